@@ -140,7 +140,9 @@ const char* find_page_problem(const char* page) {
 }
 
 bool keys_begin_with(const LeafView& leaf, std::string_view prefix) {
-  if (!leaf.wide()) return leaf.prefix().starts_with(prefix);
+  // A record that fits into one page only without a prefix of its own lies there as in a wide leaf.
+  const bool is_alone = leaf.prefix_bytes() == 0 && leaf.count() == 1;
+  if (!leaf.wide() && !is_alone) return leaf.prefix().starts_with(prefix);
   static_assert(kWideRecordOffset + kMaximumRecordFrontBytes + kMaximumTablePrefixBytes <
                 kPageContentBytes);
   RecordFront front;

@@ -235,6 +235,23 @@ INSTANTIATE_TEST_SUITE_P(All, TableShapeTest,
                                                           Compression::kSnappy,
                                                           Compression::kZstd)));
 
+// What takes a page to its last bytes may fit only without the prefix that each leaf has else.
+TEST_F(TableTest, KeysWithACommonPrefixMayFillAPage) {
+  std::vector<TestEntry> entries;
+  for (std::size_t key_bytes = 3035; key_bytes < 4075; key_bytes += 5) {
+    for (std::size_t bytes = 4070; bytes < 4085; ++bytes) {
+      std::string key = std::string(1500, 'p') + std::to_string(10'000 + entries.size());
+      key.resize(key_bytes, 's');
+      entries.push_back({std::move(key), 0, std::string(bytes - key_bytes, 'v')});
+    }
+  }
+  const auto table = open(build(entries));
+  expect_lookups(*table, entries, random);
+  expect_forward(*table->new_iterator(), entries);
+  expect_sound(*table);
+  EXPECT_TRUE(table->make_resident().ok());
+}
+
 // One by one, entries take a range three times as long.
 TEST_F(TableTest, EntriesWithLongKeysAreTakenInBatches) {
   const auto taken_with = [&](std::size_t prefix_bytes, std::size_t suffix_bytes) {
