@@ -236,6 +236,18 @@ Status VersionSet::read_state(uint64_t manifest_number, State* state,
                        });
 }
 
+// [VSET-2] Written anew, as a sync that failed may have left it in the system's memory alone.
+Status VersionSet::make_durable(uint64_t manifest_number) const {
+  const std::string path = path_of(FileType::kManifest, manifest_number);
+  ASHLAR_TRY_ASSIGN(const std::string bytes, read_file(env_, path));
+  ASHLAR_TRY_ASSIGN(const auto file, env_.open_file(path, {.mode = OpenMode::kReadWrite}));
+  // A file system that copies on write may have no room for that; it has to open all the same.
+  const Status written = file->write(0, bytes);
+  if (!written.ok() && !written.is(StatusCode::kNoSpace)) return written;
+  ASHLAR_TRY(file->sync());
+  return env_.sync_folder(folder_);  // and what CURRENT says
+}
+
 Result<bool> VersionSet::is_on_disk() const {
   const std::lock_guard apply_lock(apply_mutex_);
   ASHLAR_TRY_ASSIGN(const uint64_t number, read_current(env_, folder_));
@@ -282,7 +294,7 @@ Status VersionSet::recover(bool for_writing) {
   ASHLAR_TRY(remove_leftovers());
   // On a full disk the next edit starts it, once there is room; the old one is right until then.
   const Status started = start_manifest(state_);
-  return started.is(StatusCode::kNoSpace) ? Status() : started;
+  return started.is(StatusCode::kNoSpace) ? make_durable(manifest_number_) : started;
 }
 
 Status VersionSet::open_all(const State& state, Opened* opened) {
@@ -437,6 +449,7 @@ void VersionSet::set_current(std::shared_ptr<const Version> version) {
 
 Status VersionSet::remove_leftovers() {
   ASHLAR_TRY_ASSIGN(const auto names, env_.list(folder_));
+  std::vector<std::string> leftovers;
   for (const DirectoryEntry& entry : names) {
     if (entry.is_directory) {  // not ours, whatever it is called
       if (!is_needed_for_file(entry.name)) continue;
@@ -450,8 +463,10 @@ Status VersionSet::remove_leftovers() {
         (parsed->type == FileType::kManifest && parsed->number == manifest_number_) ||
         (parsed->type == FileType::kTable && state_.tables.contains(parsed->number)) ||
         (parsed->type == FileType::kValues && state_.value_files.contains(parsed->number));
-    if (!needed) ASHLAR_TRY(env_.remove(join_path(folder_, entry.name)));
+    if (!needed) leftovers.push_back(join_path(folder_, entry.name));
   }
+  if (!leftovers.empty()) ASHLAR_TRY(make_durable(manifest_number_));
+  for (const std::string& path : leftovers) ASHLAR_TRY(env_.remove(path));
   return {};
 }
 

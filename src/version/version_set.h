@@ -25,6 +25,8 @@ struct LogBounds {
 // Threads:   any, except while opening.
 // Invariant: [VSET-1] an edit is synced in the manifest before the version that it makes is seen,
 //            and before any file that it removes is deleted.
+//            [VSET-2] so it is when a database is opened behind a process that was killed: what the
+//            manifest says then may not be on the disk yet.
 class VersionSet {
  public:
   // `value_cache` may be null; caches and budget must outlive every version.
@@ -95,6 +97,7 @@ class VersionSet {
 
   Status read_state(uint64_t manifest_number, State* state,
                     const std::function<void(const VersionEdit&)>& visit) const;
+  Status make_durable(uint64_t manifest_number) const;
   // Whether its files are those of state_.
   Result<bool> is_described_by(uint64_t manifest_number) const;
   Status start_manifest(const State& state);

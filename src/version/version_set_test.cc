@@ -480,6 +480,41 @@ TEST(VersionSet, APowerCutLeavesAnAppliedVersion) {  // [VSET-1] [MAN-2]
   }
 }
 
+TEST(VersionSet, OpeningRemovesNothingForAnEditThatAPowerCutMayTakeBack) {  // [VSET-2]
+  VersionFolder folder;
+  ASSERT_TRUE(folder.versions->create().ok());
+  ASSERT_TRUE(folder.apply_run("a", 1).ok());
+  VersionEdit removal;
+  removal.removed_tables = {folder.versions->current()->all_tables()[0]->summary.file_number};
+  folder.env->inject({.call = SimCall::kSync, .path_part = "MANIFEST"});
+  ASSERT_FALSE(folder.apply(removal).ok());
+  folder.env->forget_history();
+  folder.reopen();
+  ASSERT_TRUE(folder.versions->recover(true).ok());
+  ASSERT_EQ(folder.runs(), "");
+
+  SimCrash crash = folder.env->crash_points();
+  SimRandom random(4);
+  for (std::size_t position = 0; position <= crash.operation_count(); ++position) {
+    crash.advance_to(position);
+    for (int i = 0; i < 16; ++i) {
+      VersionFolder after(folder.env->restart(crash.image(crash.random_fates(&random)), 1));
+      const Status recovered = after.versions->recover(true);
+      ASSERT_TRUE(recovered.ok()) << position << " " << recovered.to_string();
+    }
+  }
+}
+
+TEST(VersionSet, OpensWhereNoByteCanBeWrittenAndRemovesLeftovers) {
+  VersionFolder folder;
+  ASSERT_TRUE(folder.versions->create().ok());
+  ASSERT_TRUE(folder.env->copy(folder.path(kCurrentFileName), folder.path("000900.table")).ok());
+  folder.env->inject({.call = SimCall::kWrite, .lasting = true, .code = StatusCode::kNoSpace});
+  folder.reopen();
+  EXPECT_TRUE(folder.versions->recover(true).ok());
+  EXPECT_FALSE(folder.has("000900.table"));
+}
+
 // --- Reading -------------------------------------------------------------------------------------
 
 TEST(Version, FindsTheNewestVersionAcrossRunsFragmentsAndBottom) {  // [VER-1]
