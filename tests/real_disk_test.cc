@@ -7,7 +7,9 @@
 #include <sys/wait.h>
 
 #include <filesystem>
+#include <fstream>
 
+#include "env/posix_env.h"
 #include "support/acknowledged_writers.h"
 #include "support/expect.h"
 #include "support/loop_disk.h"
@@ -130,6 +132,16 @@ TEST_P(SmallRealDisk, IsFilledReadDeletedFromAndFilledAgain) {
 
 INSTANTIATE_TEST_SUITE_P(Orders, SmallRealDisk, testing::Bool(),
                          [](const auto& order) { return order.param ? "Sequential" : "Random"; });
+
+TEST(FullRealDisk, GivesALockThatHasNoRoomForItsHolder) {
+  LoopDisk disk(uint64_t{8} << 20);
+  if (!disk.lacking().empty()) GTEST_SKIP() << "lacking: " << disk.lacking();
+  ASSERT_TRUE(disk.mounted());
+  const std::string block(1024, 'x');
+  std::ofstream other(disk.folder() + "/other");
+  while (other) other << block << std::flush;
+  EXPECT_OK(real_env()->lock(disk.folder() + "/LOCK"));
+}
 
 }  // namespace
 }  // namespace ashlar

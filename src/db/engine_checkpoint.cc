@@ -88,9 +88,12 @@ class Engine::LogHold {
     }
     // What can't be removed now is tried again by the next flush.
     if (!engine_.log_) return;
-    (void)engine_.release_log(0);
-    if (engine_.commits_.load() == engine_.commits_at_idle_check_.load()) {
-      engine_.log_->drop_spares();
+    try {
+      (void)engine_.release_log(0);
+      if (engine_.commits_.load() == engine_.commits_at_idle_check_.load()) {
+        engine_.log_->drop_spares();
+      }
+    } catch (const std::bad_alloc&) {
     }
   }
   LogHold(const LogHold&) = delete;
@@ -111,8 +114,7 @@ Status Engine::checkpoint(const std::string& destination) const {
   ASHLAR_TRY_ASSIGN(const auto folder, NewFolder::create(env_, destination));
   const auto place = [&](const CheckpointFile& file) {
     const std::string to = join_path(folder->path(), file.name);
-    Status placed = link_or_copy(env_, file.source, to);
-    return placed.is(StatusCode::kNotFound) ? copy_file(env_, file.open, to).status() : placed;
+    return env_.link(file.source, to).ok() ? Status() : copy_file(env_, file.open, to).status();
   };
   CheckpointInfo info;
   ASHLAR_TRY(write_checkpoint(folder->path(), place, &info));

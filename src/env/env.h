@@ -198,6 +198,9 @@ class Env {
 // of `bytes`: a temporary file beside it, sync, rename, folder sync.
 Status replace_file(Env& env, const std::string& path, std::string_view bytes);
 
+// For destructors: what stays, for want of memory too, is removed when it is next in the way.
+void remove_if_possible(Env& env, const std::string& path) noexcept;
+
 // All of a small file.
 //   kCorruption  it has more than `most` bytes.
 Result<std::string> read_file(Env& env, const std::string& path, uint64_t most = UINT64_MAX);

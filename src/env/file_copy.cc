@@ -57,10 +57,4 @@ Result<FileDigest> copy_file(Env& env, const File& from, const std::string& to) 
   return digest;
 }
 
-Status link_or_copy(Env& env, const std::string& from, const std::string& to) {
-  Status linked = env.link(from, to);
-  if (linked.ok() || linked.is(StatusCode::kNotFound)) return linked;
-  return copy_file(env, from, to).status();
-}
-
 }  // namespace ashlar

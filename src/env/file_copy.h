@@ -20,8 +20,5 @@ Result<FileDigest> digest_file(Env& env, const std::string& path);
 Result<FileDigest> copy_file(Env& env, const std::string& from, const std::string& to);
 // The same of a file that is open, and may have lost its name.
 Result<FileDigest> copy_file(Env& env, const File& from, const std::string& to);
-// Gives the file a second name, or, where the file system can't, copies it. kNotFound if `from` is
-// not there.
-Status link_or_copy(Env& env, const std::string& from, const std::string& to);
 
 }  // namespace ashlar

@@ -32,17 +32,5 @@ TEST(CopyFile, ThatFailsLeavesNothing) {
   EXPECT_FALSE(sim.exists("/to").value());
 }
 
-TEST(LinkOrCopy, CopiesOnlyWhereLinksFail) {
-  SimEnv sim(1);
-  ASSERT_TRUE(replace_file(sim, "/from", "x").ok());
-  ASSERT_TRUE(link_or_copy(sim, "/from", "/linked").ok());
-  sim.inject({.call = SimCall::kLink});
-  ASSERT_TRUE(link_or_copy(sim, "/from", "/copied").ok());
-  ASSERT_TRUE(sim.overwrite("/from", 0, "y").ok());
-  EXPECT_EQ(sim.contents("/linked").value(), "y");
-  EXPECT_EQ(sim.contents("/copied").value(), "x");
-  EXPECT_TRUE(link_or_copy(sim, "/none", "/to").is(StatusCode::kNotFound));
-}
-
 }  // namespace
 }  // namespace ashlar

@@ -1,3 +1,5 @@
+#include <new>
+
 #include "base/try.h"
 #include "env/env.h"
 
@@ -40,6 +42,13 @@ Status replace_file(Env& env, const std::string& path, std::string_view bytes) {
     return status;
   }
   return env.sync_folder(std::string(parent_folder(path)));
+}
+
+void remove_if_possible(Env& env, const std::string& path) noexcept {
+  try {
+    (void)env.remove(path);
+  } catch (const std::bad_alloc&) {
+  }
 }
 
 Result<std::string> read_file(Env& env, const std::string& path, uint64_t most) {

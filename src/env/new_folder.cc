@@ -1,5 +1,7 @@
 #include "env/new_folder.h"
 
+#include <new>
+
 #include "base/try.h"
 
 namespace ashlar {
@@ -34,8 +36,11 @@ Result<std::unique_ptr<NewFolder>> NewFolder::create(Env& env, const std::string
 
 NewFolder::~NewFolder() {
   // What can't be removed now is removed by the next attempt.
-  if (!published_) (void)env_.remove_tree(partial_).ok();
-  if (lock_) (void)env_.remove(partial_ + kLockSuffix).ok();
+  try {
+    if (!published_) (void)env_.remove_tree(partial_).ok();
+    if (lock_) (void)env_.remove(partial_ + kLockSuffix).ok();
+  } catch (const std::bad_alloc&) {
+  }
 }
 
 Status NewFolder::publish() {

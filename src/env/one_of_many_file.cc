@@ -96,6 +96,8 @@ bool OneOfManyFile::close() {
 
 Result<std::unique_ptr<File>> OneOfManyFile::open() const {
   Result<std::unique_ptr<File>> opened = open_posix_file(path_, {});
+  // A file of the same name in what has taken the folder's place may pass for this one.
+  if (is_ours_) ASHLAR_TRY(check_place(path_));
   // It was there: this must not look like a key that isn't.
   if (!opened.status().is(StatusCode::kNotFound)) return opened;
   if (is_ours_) return Status::io_error(path_ + ": was removed while it was in use");

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
+#include <memory>
 #include <system_error>
 #include <thread>
 
@@ -119,16 +120,11 @@ Result<bool> PosixEnv::exists(const std::string& path) {
 }
 
 Result<std::vector<DirectoryEntry>> PosixEnv::list(const std::string& folder) {
-  ASHLAR_TRY_ASSIGN(const int descriptor, open_descriptor(folder, O_RDONLY | O_DIRECTORY));
-  DIR* const stream = fdopendir(descriptor);
-  if (stream == nullptr) {
-    const int error = errno;
-    close(descriptor);
-    return posix_error("list", folder, error);
-  }
-  auto entries = read_entries(stream, folder);
-  closedir(stream);
-  return entries;
+  ASHLAR_TRY_ASSIGN(Descriptor descriptor, open_descriptor(folder, O_RDONLY | O_DIRECTORY));
+  const std::unique_ptr<DIR, int (*)(DIR*)> stream(fdopendir(descriptor.get()), closedir);
+  if (stream == nullptr) return posix_error("list", folder, errno);
+  descriptor.release();
+  return read_entries(stream.get(), folder);
 }
 
 Status PosixEnv::create_folder(const std::string& path) {
@@ -161,15 +157,21 @@ Status PosixEnv::remove_tree(const std::string& path) {
 }
 
 Status PosixEnv::link(const std::string& existing, const std::string& created) {
+  // What has the name now may be another one of the folder that took its place.
+  ASHLAR_TRY(check_place(existing));
   ASHLAR_TRY(check_place(created));
   if (::link(existing.c_str(), created.c_str()) == 0) return {};
   return posix_error("link as " + created + " of", existing, errno);
 }
 
 Status PosixEnv::sync_folder(const std::string& path) {
-  ASHLAR_TRY_ASSIGN(const int descriptor, open_descriptor(path, O_RDONLY | O_DIRECTORY));
-  const int error = fsync(descriptor) == 0 ? 0 : errno;
-  close(descriptor);
+  // One that this process may only pass through has no names that it made.
+  const auto is_denied = [&](int mode) {
+    return faccessat(AT_FDCWD, path.c_str(), mode, AT_EACCESS) != 0 && errno == EACCES;
+  };
+  if (is_denied(R_OK) && is_denied(W_OK) && !is_denied(X_OK)) return {};
+  ASHLAR_TRY_ASSIGN(const Descriptor descriptor, open_descriptor(path, O_RDONLY | O_DIRECTORY));
+  const int error = fsync(descriptor.get()) == 0 ? 0 : errno;
   // EINVAL: the file system knows no such thing, and no other way either.
   return error == 0 || error == EINVAL ? Status() : posix_error("sync folder", path, error);
 }

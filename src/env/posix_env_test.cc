@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/fsuid.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -273,6 +274,16 @@ class OneOfManyFiles : public PosixEnvTest {
   std::vector<std::unique_ptr<File>> files_;
 };
 
+TEST_F(OneOfManyFiles, AreNotOpenedAnewInAFolderThatWasReplaced) {
+  const auto lock = env_->lock(path("LOCK")).value();
+  const FewDescriptors few(100);
+  open_files(100);
+  ASSERT_TRUE(read_all().ok());
+  std::filesystem::remove(path("LOCK"));
+  std::ofstream(path("LOCK")).close();
+  EXPECT_THAT(read_all().to_string(), HasSubstr("was moved, removed or replaced"));
+}
+
 TEST_F(OneOfManyFiles, GiveTheirDescriptorsToWhoeverNeedsThem) {
   const auto lock = env_->lock(path("LOCK")).value();
   const FewDescriptors few(100);
@@ -417,6 +428,21 @@ TEST_F(PosixEnvTest, FoldersListTheirEntries) {
   EXPECT_TRUE(env_->remove_folder(path("d")).ok());
 }
 
+// As the folder above a service's own may be.
+TEST_F(PosixEnvTest, AFolderThatMayOnlyBePassedThroughNeedsNoSync) {
+  constexpr uid_t kNobody = 65534;
+  const auto sync_with = [&](mode_t mode) {
+    EXPECT_EQ(chmod(folder_.c_str(), mode), 0);
+    const int own = setfsuid(kNobody);  // of root, who may do anything; others stay who they are
+    Status synced = env_->sync_folder(folder_);
+    setfsuid(own);
+    EXPECT_EQ(chmod(folder_.c_str(), 0700), 0);
+    return synced;
+  };
+  EXPECT_TRUE(sync_with(0111).ok());
+  EXPECT_FALSE(sync_with(0333).ok());
+}
+
 // As by a restore beside a service that still runs.
 TEST_F(PosixEnvTest, NothingIsChangedInAFolderThatReplacedALockedOne) {
   ASSERT_TRUE(env_->create_folder(path("d")).ok());
@@ -431,6 +457,7 @@ TEST_F(PosixEnvTest, NothingIsChangedInAFolderThatReplacedALockedOne) {
   EXPECT_THAT(env_->remove(path("d/own")).to_string(), HasSubstr("was moved, removed or replaced"));
   EXPECT_FALSE(env_->rename(path("d/own"), path("d/other")).ok());
   EXPECT_FALSE(env_->link(path("d/own"), path("d/other")).ok());
+  EXPECT_FALSE(env_->link(path("d/own"), path("outside")).ok());
   EXPECT_FALSE(env_->open_file(path("d/other"), {.mode = OpenMode::kCreate}).ok());
   EXPECT_FALSE(env_->open_file(path("d/own"), {.mode = OpenMode::kReadWrite}).ok());
   EXPECT_TRUE(env_->open_file(path("d/own"), {.mode = OpenMode::kRead}).ok());

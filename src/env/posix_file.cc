@@ -193,8 +193,10 @@ int flags_of(const FileOptions& options) {
 
 Result<std::unique_ptr<File>> open_posix_file(const std::string& path, const FileOptions& options) {
   const int flags = flags_of(options);
-  ASHLAR_TRY_ASSIGN(const int descriptor, open_file_descriptor(path, flags));
+  ASHLAR_TRY_ASSIGN(Descriptor opened, open_file_descriptor(path, flags));
+  const int descriptor = opened.get();
   std::unique_ptr<File> file = std::make_unique<PosixFile>(path, descriptor, options.direct);
+  opened.release();
   if (options.one_of_many) return make_one_of_many(path, std::move(file), descriptor);
   // Set afterwards, because open() with O_CREAT and O_DIRECT leaves a file behind when it fails
   // with EINVAL, where the file system can't.

@@ -105,11 +105,12 @@ class PosixFileLock final : public FileLock {
 
 Status write_process_id(int descriptor, const std::string& path) {
   const std::string id = std::to_string(getpid()) + "\n";
-  if (ftruncate(descriptor, 0) != 0) return posix_error("truncate", path, errno);
+  // Over that of the last holder, as a full disk may not give its block back once it is free. Where
+  // there is none, messages can't name this one.
   const ssize_t written = pwrite(descriptor, id.data(), id.size(), 0);
-  if (written < 0) return posix_error("write", path, errno);
-  if (static_cast<std::size_t>(written) < id.size()) return posix_error("write", path, ENOSPC);
-  return {};
+  if (written < 0 && errno != ENOSPC && errno != EDQUOT) return posix_error("write", path, errno);
+  if (ftruncate(descriptor, std::max<ssize_t>(written, 0)) == 0) return {};
+  return posix_error("truncate", path, errno);
 }
 
 Status held_by_another(int descriptor, const std::string& path) {
@@ -135,18 +136,16 @@ Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path) {
   // A lock of what has taken the folder's place would vouch for the lost one, too.
   ASHLAR_TRY(check_place(path));
   while (true) {
-    ASHLAR_TRY_ASSIGN(const int descriptor, open_file_descriptor(path, O_RDWR | O_CREAT));
-    if (Status status = lock_descriptor(descriptor, path); !status.ok()) {
-      close(descriptor);
-      return status;
-    }
+    ASHLAR_TRY_ASSIGN(Descriptor opened, open_file_descriptor(path, O_RDWR | O_CREAT));
+    const int descriptor = opened.get();
+    ASHLAR_TRY(lock_descriptor(descriptor, path));
     // Its last holder may have removed the file after it was opened here: then it excludes nobody.
     struct stat state {};
-    if (fstat(descriptor, &state) == 0 && state.st_nlink > 0) {
-      return std::unique_ptr<FileLock>(
-          std::make_unique<PosixFileLock>(descriptor, HeldLock{path, state.st_dev, state.st_ino}));
-    }
-    close(descriptor);
+    if (fstat(descriptor, &state) != 0 || state.st_nlink == 0) continue;
+    std::unique_ptr<FileLock> lock =
+        std::make_unique<PosixFileLock>(descriptor, HeldLock{path, state.st_dev, state.st_ino});
+    opened.release();
+    return lock;
   }
 }
 

@@ -3,10 +3,10 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "base/check.h"
 #include "base/try.h"
@@ -19,8 +19,17 @@ namespace {
 // Owns the mapping; the descriptor is not needed once it stands.
 class PosixMappedFile final : public MappedFile {
  public:
-  PosixMappedFile(char* data, std::size_t size) : data_(data), size_(size) {}
-  ~PosixMappedFile() override { munmap(data_, size_); }
+  // Once. False, with errno, if the system refuses.
+  bool map(int descriptor, std::size_t bytes) {
+    void* const mapped = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
+    if (mapped == MAP_FAILED) return false;
+    data_ = static_cast<char*>(mapped);
+    size_ = bytes;
+    return true;
+  }
+  ~PosixMappedFile() override {
+    if (data_ != nullptr) munmap(data_, size_);
+  }
 
   const char* data() const override { return data_; }
   std::size_t size() const override { return size_; }
@@ -30,8 +39,8 @@ class PosixMappedFile final : public MappedFile {
   }
 
  private:
-  char* const data_;
-  const std::size_t size_;
+  char* data_ = nullptr;
+  std::size_t size_ = 0;
 };
 
 Result<std::unique_ptr<MappedFile>> map_descriptor(int descriptor, const std::string& path,
@@ -42,20 +51,17 @@ Result<std::unique_ptr<MappedFile>> map_descriptor(int descriptor, const std::st
     return Status::corruption(path + ": ends at " + std::to_string(state.st_size) + ", before " +
                               std::to_string(bytes));
   }
-  void* mapped = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
-  if (mapped == MAP_FAILED) return posix_error("map", path, errno);
-  return std::unique_ptr<MappedFile>(
-      std::make_unique<PosixMappedFile>(static_cast<char*>(mapped), bytes));
+  auto file = std::make_unique<PosixMappedFile>();
+  if (!file->map(descriptor, bytes)) return posix_error("map", path, errno);
+  return std::unique_ptr<MappedFile>(std::move(file));
 }
 
 }  // namespace
 
 Result<std::unique_ptr<MappedFile>> map_posix_file(const std::string& path, std::size_t bytes) {
   if (bytes == 0) return Status::invalid_argument("map " + path + ": no bytes");
-  ASHLAR_TRY_ASSIGN(const int descriptor, open_file_descriptor(path, O_RDWR));
-  auto mapped = map_descriptor(descriptor, path, bytes);
-  close(descriptor);
-  return mapped;
+  ASHLAR_TRY_ASSIGN(const Descriptor descriptor, open_file_descriptor(path, O_RDWR));
+  return map_descriptor(descriptor.get(), path, bytes);
 }
 
 }  // namespace ashlar

@@ -22,7 +22,11 @@ int open_uninterrupted(const std::string& path, int flags) {
 
 }  // namespace
 
-Result<int> open_descriptor(const std::string& path, int flags) {
+Descriptor::~Descriptor() {
+  if (number_ >= 0) close(number_);
+}
+
+Result<Descriptor> open_descriptor(const std::string& path, int flags) {
   int opened = open_uninterrupted(path, flags);
   while (opened < 0 && (errno == EMFILE || errno == ENFILE)) {
     const int error = errno;
@@ -33,16 +37,16 @@ Result<int> open_descriptor(const std::string& path, int flags) {
     return Status::io_error("open " + path + ": a symbolic link, which is not written through");
   }
   if (opened < 0) return posix_error("open", path, errno);
-  if (opened > STDERR_FILENO) return opened;
+  if (opened > STDERR_FILENO) return Descriptor(opened);
   const int moved = fcntl(opened, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
   const int error = errno;
   close(opened);
   if (moved < 0) return posix_error("open", path, error);
-  return moved;
+  return Descriptor(moved);
 }
 
 // O_NONBLOCK would do without a look before, but fails for files that others have a lease on.
-Result<int> open_file_descriptor(const std::string& path, int flags) {
+Result<Descriptor> open_file_descriptor(const std::string& path, int flags) {
   struct stat state {};
   if (stat(path.c_str(), &state) == 0 && S_ISFIFO(state.st_mode)) {
     return Status::io_error("open " + path + ": a pipe, not a file");

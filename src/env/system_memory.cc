@@ -41,13 +41,12 @@ constexpr GroupFiles kVersion2{"memory.max", "memory.high", "memory.current", "i
 // again: the budget would be a guess otherwise.
 std::istringstream read_file(const std::string& path) {
   std::string text;
-  if (const Result<int> descriptor = open_descriptor(path, O_RDONLY); descriptor.ok()) {
+  if (const auto descriptor = open_descriptor(path, O_RDONLY); descriptor.ok()) {
     std::array<char, 4096> buffer;
     ssize_t bytes = 0;
-    while ((bytes = read(*descriptor, buffer.data(), buffer.size())) > 0) {
+    while ((bytes = read(descriptor->get(), buffer.data(), buffer.size())) > 0) {
       text.append(buffer.data(), static_cast<std::size_t>(bytes));
     }
-    close(*descriptor);
   }
   return std::istringstream(std::move(text));
 }
