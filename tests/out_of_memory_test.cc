@@ -496,6 +496,26 @@ TEST(OutOfMemory, AHundredInARowFailBesideIndexes) {
   fail_each(&Workload::work_with_indexes, 100);
 }
 
+// Or the thread's next sets would go into a transaction that nobody commits.
+TEST(OutOfMemory, ACommitThatThrowsEndsTheTransactionOfItsThread) {
+  SimEnv sim(1);
+  UncountedEnv env(&sim);
+  Options options;
+  options.env = &env;
+  const auto database = Database::open(kFolder, options).value();
+  ASSERT_TRUE(database->begin_transaction().ok());
+  ASSERT_TRUE(database->set("k", std::string(kHugeValueBytes, 'v')).ok());
+  first_to_fail = allocations;
+  failing = 1;
+  const auto commit = [&] {
+    const Counting on(true);
+    (void)database->commit();
+  };
+  EXPECT_THROW(commit(), std::bad_alloc);
+  EXPECT_FALSE(database->exists("k").value());
+  EXPECT_FALSE(database->rollback().ok());
+}
+
 // Frames that others can see must outlive the attempt to make them.
 TEST(OutOfMemory, APageCacheThatCanNotGrowKeepsItsPages) {
   constexpr uint32_t kPages = 3000;

@@ -15,6 +15,7 @@
 #include "base/recycled.h"
 #include "base/try.h"
 #include "care/backup.h"
+#include "db/begun_commit.h"
 #include "db/engine.h"
 #include "index/index_catalogue.h"
 #include "index/index_check.h"
@@ -278,8 +279,8 @@ Result<bool> Database::compare_and_set(std::string_view key,
       options, "compare_and_set", [&](const IndexSet& set) { return set.covers(stored); },
       [&](uint64_t rules) -> Result<bool> {
         CompareAndSetGate gate(stored, expected);
-        Commit commit;
-        commit.set_rules(rules);
+        BegunCommit begun(*engine_, rules);
+        Commit& commit = *begun;
         if (desired) {
           ASHLAR_TRY(engine_->add_set(stored, *desired, expires_at_ms, &commit));
         } else {
@@ -349,9 +350,12 @@ Result<Transaction*> Database::require_bound() const {
 
 Status Database::commit() {
   ASHLAR_TRY_ASSIGN(Transaction* const tx, require_bound());
-  const Status status = tx->commit();
-  parts_->bound.unbind();
-  return status;
+  // However it ends: the calls behind it are not meant to be part of it.
+  struct Unbound {
+    ~Unbound() { bound.unbind(); }
+    ThreadTransactions& bound;
+  } const unbound{parts_->bound};
+  return tx->commit();
 }
 
 Status Database::rollback() {

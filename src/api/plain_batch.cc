@@ -8,6 +8,7 @@
 
 #include "base/key_space.h"
 #include "base/try.h"
+#include "db/begun_commit.h"
 #include "index/indexed_batch.h"
 #include "txn/batch_replay.h"
 
@@ -108,14 +109,10 @@ bool PlainBatch::is_covered_by(const IndexSet& set) const {
 
 Status PlainBatch::write(Engine& engine, uint64_t rules,
                          std::optional<Durability> durability) const {
-  ThreadCommit reused;
-  Commit& commit = *reused;
-  commit.set_rules(rules);
+  BegunCommit begun(engine, rules);
+  Commit& commit = *begun;
   CommitFiller filler(engine, &commit);
-  if (Status filled = replay_batch(batch_, default_ttl_, &filler); !filled.ok()) {
-    engine.abandon(commit);
-    return filled;
-  }
+  ASHLAR_TRY(replay_batch(batch_, default_ttl_, &filler));
   return engine.write(&commit, durability);
 }
 

@@ -45,9 +45,10 @@ class ByteArena final : public std::pmr::memory_resource {
   void add_chunk(std::size_t wanted) {
     const std::size_t usual =
         std::min(kLargestChunkBytes, 2 * kFirstBytes << std::min<std::size_t>(chunks_.size(), 9));
-    left_ = std::max(wanted, usual);
-    chunks_.push_back(std::make_unique_for_overwrite<char[]>(left_));
+    const std::size_t bytes = std::max(wanted, usual);
+    chunks_.push_back(std::make_unique_for_overwrite<char[]>(bytes));
     next_ = chunks_.back().get();
+    left_ = bytes;
   }
 
   void* do_allocate(std::size_t bytes, std::size_t alignment) override {

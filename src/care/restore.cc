@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "care/backup_index.h"
 #include "care/value_salvage.h"
+#include "db/begun_commit.h"
 #include "db/engine.h"
 #include "db/log_archive.h"
 #include "env/new_folder.h"
@@ -97,8 +98,9 @@ class Replayer {
       rest.remove_prefix(used);
     }
     if (operations.empty()) return {};
-    Commit commit;
     std::vector<std::unique_ptr<std::string>> kept;  // what the commit's views point into
+    BegunCommit begun(engine_, engine_.write_rules());
+    Commit& commit = *begun;
     for (const Operation& operation : operations) ASHLAR_TRY(add(operation, &commit, &kept));
     ASHLAR_TRY(engine_.write(&commit, Durability::kProcess));
     ++report_.commits_replayed;

@@ -58,7 +58,6 @@ void Commit::set(std::string_view key, std::string_view value, uint64_t expires_
 
 void Commit::set_pointer(std::string_view key, const ValuePointer& pointer,
                          uint64_t expires_at_ms) {
-  value_files_.push_back(pointer.file_number);
   pointers_.push_back(std::make_unique<const std::string>(pointer.encode()));
   add(EntryKind::kSet, key, *pointers_.back(), expires_at_ms, true);
   user_bytes_ += pointer.length;
@@ -128,7 +127,6 @@ ThreadCommit::~ThreadCommit() {
 void Commit::clear() {
   make_empty(&items_);
   make_empty(&pointers_);
-  make_empty(&value_files_);
   make_empty(&encoded_);
   user_bytes_ = 0;
 }

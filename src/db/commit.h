@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ashlar/result.h"
@@ -75,8 +76,11 @@ class Commit {
     std::size_t size = 0;
   };
   const std::vector<Item>& items() const { return items_; }
-  // Value files that were written for this commit.
-  const std::vector<uint64_t>& value_files() const { return value_files_; }
+  // Value files that are written for this commit; clear() keeps their numbers, until the engine
+  // takes them.
+  void add_value_file(uint64_t number) { value_files_.push_back(number); }
+  bool has_value_files() const { return !value_files_.empty(); }
+  std::vector<uint64_t> take_value_files() noexcept { return std::exchange(value_files_, {}); }
 
  private:
   void add(EntryKind kind, std::string_view key, std::string_view value, uint64_t expires_at_ms,

@@ -107,14 +107,22 @@ TEST(Commit, KeepsThePointersOfHugeValues) {
   Commit commit;
   for (uint64_t i = 1; i <= 50; ++i) commit.set_pointer("k", {i, 4096, 1000, 7}, 0);
   commit.seal(1);
-  ASSERT_EQ(commit.value_files().size(), 50u);
   for (uint64_t i = 0; i < 50; ++i) {
-    EXPECT_EQ(commit.value_files()[i], i + 1);
     ValuePointer pointer;
     ASSERT_TRUE(ValuePointer::decode(commit.items()[i].operation.value, &pointer));
     EXPECT_EQ(pointer, (ValuePointer{i + 1, 4096, 1000, 7}));
     EXPECT_TRUE(commit.items()[i].operation.value_is_pointer);
   }
+}
+
+TEST(Commit, KnowsItsValueFilesUntilTheyAreTaken) {
+  Commit commit;
+  commit.add_value_file(7);
+  commit.set("k", "v", 0, false);
+  commit.clear();
+  ASSERT_TRUE(commit.has_value_files());
+  EXPECT_EQ(commit.take_value_files(), std::vector<uint64_t>{7});
+  EXPECT_FALSE(commit.has_value_files());
 }
 
 TEST(Commit, LimitsAreExact) {

@@ -195,8 +195,9 @@ class Engine {
   // have been checked and must outlive the commit.
   Status add_set(std::string_view key, std::string_view value, uint64_t expires_at_ms,
                  Commit* commit);
-  // Gives up a commit that was begun with add_set() and will not be written.
-  void abandon(const Commit& commit);
+  // Gives up what add_set() has written for a commit that was not written, if there is any; see
+  // begun_commit.h.
+  void abandon(Commit* commit) noexcept;
   Status sync();
   // The moment at which something written now expires; 0 for a ttl of zero.
   Result<uint64_t> expiry_of(std::chrono::milliseconds ttl) const;
@@ -370,10 +371,10 @@ class Engine {
   void note_result(JobResults* results, const char* what, const Status& status);
 
   // --- engine_values.cc ---
-  Result<ValuePointer> write_huge_value(std::string_view key, std::string_view value);
+  Result<ValuePointer> write_huge_value(std::string_view key, std::string_view value,
+                                        Commit* commit);
   void note_value_file(const Operation& operation);
-  void unstage(const std::vector<uint64_t>& value_files);
-  void abandon_values(const std::vector<uint64_t>& value_files);
+  void unstage(Commit* commit) noexcept;
   std::set<uint64_t> pending_value_files() const;
   void drop_unneeded_values();
 
@@ -527,7 +528,7 @@ class Engine {
   // Value files that commits point to which are not in tables yet: by memtable, and of commits that
   // are being made.
   std::map<const Memtable*, std::set<uint64_t>> unflushed_value_files_;
-  std::multiset<uint64_t> staged_value_files_;
+  std::set<uint64_t> staged_value_files_;
   uint64_t flush_bytes_per_second_ = 0;
 
   std::atomic<uint64_t> flush_started_ns_{0};  // the last one; before the first, when it was opened

@@ -101,7 +101,7 @@ class Work {
     Commit commit;
     const std::string huge(kHugeValueBytes, 'x');
     (void)engine_->add_set("never", huge, 0, &commit);
-    engine_->abandon(commit);
+    engine_->abandon(&commit);
   }
   void tend() {
     (void)engine_->flush();

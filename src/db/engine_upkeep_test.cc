@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "db/begun_commit.h"
 #include "db/engine.h"
 #include "env/sim_env.h"
 
@@ -1042,10 +1043,12 @@ TEST_F(EngineUpkeep, CommitOfOtherRulesIsAConflictAndItsValueFileGoes) {
   engine->set_write_rules(3);
   EXPECT_TRUE(engine->set("k", noise(kHugeValueBytes, 1), {}).is(StatusCode::kConflict));
   EXPECT_TRUE(engine->set("k", "v", {}, 3).ok());
-  Commit commit;
-  ASSERT_TRUE(engine->add_set("other", noise(kHugeValueBytes, 1), 0, &commit).ok());
-  engine->abandon(commit);
-  engine->abandon(commit);
+  const std::string huge = noise(kHugeValueBytes, 1);
+  {
+    BegunCommit begun(*engine, 3);
+    ASSERT_TRUE(engine->add_set("other", huge, 0, &*begun).ok());
+  }
+  EXPECT_EQ(engine->statistics().value_files, 0u);
   ASSERT_TRUE(engine->compact().ok());
   let_pass(std::chrono::seconds(10));
   const EpochGuard guard;

@@ -18,44 +18,39 @@ Status Engine::add_set(std::string_view key, std::string_view value, uint64_t ex
     commit->set(key, value, expires_at_ms, false);
     return {};
   }
-  Result<ValuePointer> pointer = write_huge_value(key, value);
+  Result<ValuePointer> pointer = write_huge_value(key, value, commit);
   // What was overwritten may be in the way, until nothing in memory points to it.
   if (pointer.status().is(StatusCode::kNoSpace) && flush().ok()) {
     drop_unneeded_values();
     collect_retired();
-    pointer = write_huge_value(key, value);
+    pointer = write_huge_value(key, value, commit);
   }
   ASHLAR_TRY(pointer.status());
   commit->set_pointer(key, *pointer, expires_at_ms);
   return {};
 }
 
-Result<ValuePointer> Engine::write_huge_value(std::string_view key, std::string_view value) {
+Result<ValuePointer> Engine::write_huge_value(std::string_view key, std::string_view value,
+                                              Commit* commit) {
   ASHLAR_TRY(writable());
   uint64_t number = 0;
   {
     // Within the lock, so that a merge either finds it staged or gives up older files only.
     const std::lock_guard lock(background_mutex_);
     number = versions_.new_file_number();
+    commit->add_value_file(number);
     staged_value_files_.insert(number);
   }
   const std::string path = versions_.path_of(FileType::kValues, number);
   // Whoever tries again and again would fill the disk.
   struct Unnamed {
     ~Unnamed() {
-      if (is_named) return;
-      try {
-        (void)engine.env_.remove(path);
-      } catch (const std::bad_alloc&) {  // of an error's text; opening removes what is left
-      }
-      const std::lock_guard lock(engine.background_mutex_);
-      engine.staged_value_files_.erase(engine.staged_value_files_.find(number));
+      if (!is_named) remove_if_possible(env, path);
     }
-    Engine& engine;
+    Env& env;
     const std::string& path;
-    const uint64_t number;
     bool is_named = false;
-  } file{*this, path, number};
+  } file{env_, path};
   ASHLAR_TRY_ASSIGN(auto builder, ValueFileBuilder::create(env_, path, number, false, &budget_,
                                                            options_.compression));
   ASHLAR_TRY_ASSIGN(const ValuePointer pointer, builder->add(key, value));
@@ -82,26 +77,23 @@ void Engine::note_value_file(const Operation& operation) {
   unflushed_value_files_[active_.get()].insert(pointer.file_number);
 }
 
-void Engine::abandon(const Commit& commit) {
-  abandon_values(commit.value_files());
-}
-
 // At once, as whoever tries again and again would fill the disk, and no commit comes to begin the
 // idle check, which sees to those that a merge keeps for the moment.
-void Engine::abandon_values(const std::vector<uint64_t>& value_files) {
-  if (value_files.empty()) return;
-  unstage(value_files);
-  drop_unneeded_values();
-  schedule_idle_check();
+void Engine::abandon(Commit* commit) noexcept {
+  if (!commit->has_value_files()) return;
+  unstage(commit);
+  try {
+    drop_unneeded_values();
+    schedule_idle_check();
+  } catch (const std::bad_alloc&) {  // the next merge does it
+  }
 }
 
-void Engine::unstage(const std::vector<uint64_t>& value_files) {
-  if (value_files.empty()) return;
+void Engine::unstage(Commit* commit) noexcept {
+  if (!commit->has_value_files()) return;
+  const std::vector<uint64_t> written = commit->take_value_files();
   const std::lock_guard lock(background_mutex_);
-  for (const uint64_t number : value_files) {
-    const auto staged = staged_value_files_.find(number);
-    if (staged != staged_value_files_.end()) staged_value_files_.erase(staged);
-  }
+  for (const uint64_t number : written) staged_value_files_.erase(number);
 }
 
 std::set<uint64_t> Engine::pending_value_files() const {

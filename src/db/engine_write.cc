@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "db/begun_commit.h"
 #include "db/commit_size.h"
 #include "db/dead_marker.h"
 #include "db/engine.h"
@@ -35,9 +36,8 @@ Status Engine::set(std::string_view key, std::string_view value, const WriteOpti
   ASHLAR_TRY(check_stored_key(key));
   ASHLAR_TRY(check_value(value));
   ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, expiry_of(options.ttl));
-  ThreadCommit reused;
-  Commit& commit = *reused;
-  commit.set_rules(rules);
+  BegunCommit begun(*this, rules);
+  Commit& commit = *begun;
   ASHLAR_TRY(add_set(key, value, expires_at_ms, &commit));
   ASHLAR_TRY(write(&commit, options.durability));
   if (timed) set_latency_.add(env_.monotonic_ns() - start);
@@ -108,10 +108,10 @@ Status Engine::write(Commit* commit, std::optional<Durability> durability) {
   }
   if (status.ok()) hidden.mark(*commit, sequence);
   if (!status.ok() || sequence == 0) {
-    abandon(*commit);
+    abandon(commit);
     return status;
   }
-  unstage(commit->value_files());
+  unstage(commit);
   return finish_commit(wanted, log_end, sequence);
 }
 
@@ -120,13 +120,12 @@ Status Engine::write_through(CommitGate* gate, Commit* commit,
   const Durability wanted = durability.value_or(options_.durability);
   uint64_t log_end = 0;
   SequenceNumber sequence = 0;
-  const std::vector<uint64_t> staged = commit->value_files();
   const Status status = commit_through(gate, commit, wanted, &log_end, &sequence);
   if (!status.ok() || sequence == 0) {
-    abandon_values(staged);
+    abandon(commit);
     return status;
   }
-  unstage(staged);
+  unstage(commit);
   const Status finished = finish_commit(wanted, log_end, sequence);
   // Before the gate nobody knew how large it would be.
   pace(*commit);

@@ -9,13 +9,11 @@
 namespace ashlar {
 
 IndexedBatch::IndexedBatch(Engine& engine, const IndexSet& set)
-    : engine_(engine), set_(set), snapshot_(engine.take_snapshot()), commit_(*reused_) {
-  commit_.set_rules(set.rules());
-}
-
-IndexedBatch::~IndexedBatch() {
-  if (!written_) engine_.abandon(commit_);
-}
+    : engine_(engine),
+      set_(set),
+      snapshot_(engine.take_snapshot()),
+      begun_(engine, set.rules()),
+      commit_(*begun_) {}
 
 Status IndexedBatch::add(std::string_view key, const StoredValue* after) {
   if (set_.covers(key)) {
@@ -40,7 +38,6 @@ Status IndexedBatch::write(std::optional<Durability> durability) {
   for (const EntryChange& change : changes_.changes()) add_change(change, &commit_);
   ASHLAR_TRY(add_traits(changes_, engine_, &commit_));
   UnchangedGate gate(snapshot_.sequence());
-  written_ = true;
   return engine_.write_through(&gate, &commit_, durability);
 }
 

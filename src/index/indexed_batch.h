@@ -7,6 +7,7 @@
 #include "ashlar/options.h"
 #include "ashlar/snapshot.h"
 #include "ashlar/status.h"
+#include "db/begun_commit.h"
 #include "db/engine.h"
 #include "index/entry_changes.h"
 #include "index/index_set.h"
@@ -21,8 +22,6 @@ namespace ashlar {
 class IndexedBatch {
  public:
   IndexedBatch(Engine& engine, const IndexSet& set);
-  // Gives up what was not written.
-  ~IndexedBatch();
 
   // `key` is a stored key, and each comes once; a null `after` deletes it. Both have been checked.
   //   kTooLarge  the limits of an index.
@@ -41,9 +40,8 @@ class IndexedBatch {
   const IndexSet& set_;
   const Snapshot snapshot_;
   EntryChanges changes_;
-  ThreadCommit reused_;
+  BegunCommit begun_;
   Commit& commit_;
-  bool written_ = false;
 };
 
 }  // namespace ashlar

@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "db/begun_commit.h"
 #include "txn/read_set.h"
 
 namespace ashlar {
@@ -69,16 +70,13 @@ class IndexedWrite {
 
   Status write(const StoredValue* after, std::optional<Durability> durability) {
     ASHLAR_TRY(look(after));
-    ThreadCommit reused;
-    Commit& commit = *reused;
-    commit.set_rules(set_.rules());
+    BegunCommit begun(engine_, set_.rules());
+    Commit& commit = *begun;
     ASHLAR_TRY(add_entries(&commit));
     if (after == nullptr) {
       commit.del(key_);
-    } else if (Status added = engine_.add_set(key_, after->text, after->expires_at_ms, &commit);
-               !added.ok()) {
-      engine_.abandon(commit);
-      return added;
+    } else {
+      ASHLAR_TRY(engine_.add_set(key_, after->text, after->expires_at_ms, &commit));
     }
     return engine_.write_through(&gate_, &commit, durability);
   }

@@ -25,10 +25,8 @@ SortRun& SortRun::operator=(SortRun&& other) noexcept {
 
 void SortRun::remove() {
   if (file_ == nullptr) return;
-  const std::string path = file_->path();
+  remove_if_possible(*env_, file_->path());
   file_.reset();
-  // If that fails, the next opening of the database does it.
-  (void)env_->remove(path);
 }
 
 // --- Writing -----------------------------------------------------------------------------------

@@ -41,7 +41,7 @@ Result<std::unique_ptr<FileAppender>> FileAppender::create(Env& env, const std::
 FileAppender::~FileAppender() {
   file_.reset();
   // What can't be removed now is an unknown file of an old number, removed at the next start.
-  if (!synced_) static_cast<void>(env_.remove(path_).ok());
+  if (!synced_) remove_if_possible(env_, path_);
 }
 
 Status FileAppender::append(std::string_view bytes) {

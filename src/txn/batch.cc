@@ -7,10 +7,16 @@ namespace ashlar {
 // Each write: operation 1, ttl in ms 8, key length and key, value length and value.
 void Batch::append(Operation operation, std::string_view key, std::string_view value,
                    std::chrono::milliseconds ttl) {
-  bytes_.push_back(static_cast<char>(operation));
-  append_fixed<int64_t>(&bytes_, ttl.count());
-  append_prefixed(&bytes_, key);
-  append_prefixed(&bytes_, value);
+  const std::size_t before = bytes_.size();
+  try {
+    bytes_.push_back(static_cast<char>(operation));
+    append_fixed<int64_t>(&bytes_, ttl.count());
+    append_prefixed(&bytes_, key);
+    append_prefixed(&bytes_, value);
+  } catch (...) {
+    bytes_.resize(before);  // half of it would be taken for a whole one
+    throw;
+  }
   ++count_;
 }
 

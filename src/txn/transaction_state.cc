@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "db/begun_commit.h"
 #include "txn/transaction_cursor.h"
 #include "txn/user_key_cursor.h"
 
@@ -257,15 +258,10 @@ Status TransactionState::commit() {
   // Reads alone are those of the snapshot: serialized where it was taken.
   Status status;
   if (!writes_.empty()) {
-    ThreadCommit reused;
-    Commit& commit = *reused;
-    commit.set_rules(*rules_);
+    BegunCommit begun(engine_, *rules_);
+    Commit& commit = *begun;
     status = writes_.fill(engine_, &commit);
-    if (status.ok()) {
-      status = engine_.write_through(this, &commit, options_.durability);
-    } else {
-      engine_.abandon(commit);
-    }
+    if (status.ok()) status = engine_.write_through(this, &commit, options_.durability);
     if (status.is(StatusCode::kConflict)) engine_.count_conflict();
   }
   end();

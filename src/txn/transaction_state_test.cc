@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <stdexcept>
 #include <string>
 
 #include "ashlar/batch.h"
@@ -116,6 +117,19 @@ TEST_F(TransactionStateTest, TakesABatch) {
   EXPECT_EQ(all(), (Entries{{"b", "1"}}));
   env_.advance(milliseconds(50));
   EXPECT_EQ(all(), Entries{});
+}
+
+// Half of it would be read as a whole one, with the next as its value.
+TEST_F(TransactionStateTest, ABatchDoesNotHaveWhatFoundNoRoomInIt) {
+  Batch batch;
+  batch.set("a", "1");
+  EXPECT_THROW(batch.set("b", {"x", SIZE_MAX / 2}), std::length_error);
+  batch.set("c", "3");
+  EXPECT_EQ(batch.size(), 2u);
+  Transaction tx = begin();
+  ASSERT_TRUE(tx.write(batch).ok());
+  ASSERT_TRUE(tx.commit().ok());
+  EXPECT_EQ(all(), (Entries{{"a", "1"}, {"c", "3"}}));
 }
 
 TEST_F(TransactionStateTest, RollsBackWhenAskedToOrWhenItGoesOutOfScope) {

@@ -3,7 +3,6 @@
 
 #include <atomic>
 #include <memory>
-#include <new>
 #include <string>
 
 #include "env/env.h"
@@ -28,11 +27,7 @@ class StoredFile {
   ~StoredFile() {
     reader.reset();
     // A file that can't be removed now is removed as a leftover when the database is next opened.
-    if (!obsolete_.load(std::memory_order_acquire)) return;
-    try {
-      (void)env_.remove(path_);
-    } catch (const std::bad_alloc&) {
-    }
+    if (obsolete_.load(std::memory_order_acquire)) remove_if_possible(env_, path_);
   }
   StoredFile(const StoredFile&) = delete;
   StoredFile& operator=(const StoredFile&) = delete;
