@@ -21,35 +21,43 @@ const bool has_upper_halves = __builtin_cpu_supports("avx") != 0;
 
 // Eight bytes at a time by the processor's own instruction. ISA-L's code for long inputs takes 14
 // ns for any, and 30 for an operation of 133 bytes, for which this one takes 13.
-__attribute__((target("sse4.2"))) uint32_t crc32c_of_few(std::string_view bytes, uint32_t state) {
-  uint64_t wide = state;
+__attribute__((target("sse4.2"))) uint32_t crc32c_of_few(std::string_view bytes, uint32_t before) {
+  uint64_t wide = ~before;
   const char* at = bytes.data();
-  const char* const end = at + bytes.size();
-  for (; end - at >= 8; at += 8) wide = __builtin_ia32_crc32di(wide, load<uint64_t>(at));
+  const auto add = [&](int words) __attribute__((target("sse4.2"))) {
+    for (; words > 0; --words, at += 8) wide = __builtin_ia32_crc32di(wide, load<uint64_t>(at));
+  };
+  for (std::size_t rounds = bytes.size() / 32; rounds > 0; --rounds) add(4);
+  if ((bytes.size() & 16) != 0) add(2);
+  if ((bytes.size() & 8) != 0) add(1);
   auto narrow = static_cast<uint32_t>(wide);
-  if (end - at >= 4) {
-    narrow = __builtin_ia32_crc32si(narrow, load<uint32_t>(at));
-    at += 4;
-  }
-  for (; at != end; ++at) narrow = __builtin_ia32_crc32qi(narrow, static_cast<unsigned char>(*at));
-  return narrow;
+  if ((bytes.size() & 4) != 0) narrow = __builtin_ia32_crc32si(narrow, load<uint32_t>(at));
+  at += bytes.size() & 4;
+  if ((bytes.size() & 2) != 0) narrow = __builtin_ia32_crc32hi(narrow, load<uint16_t>(at));
+  at += bytes.size() & 2;
+  if ((bytes.size() & 1) != 0) narrow = __builtin_ia32_crc32qi(narrow, load<uint8_t>(at));
+  return ~narrow;
+}
+__attribute__((target("sse4.2"))) uint32_t crc32c_of_few(std::initializer_list<uint32_t> words,
+                                                         uint32_t before) {
+  uint32_t state = ~before;
+  for (const uint32_t word : words) state = __builtin_ia32_crc32si(state, word);
+  return ~state;
 }
 const bool has_crc32c_instruction = __builtin_cpu_supports("sse4.2") != 0;
 #else
 void clear_upper_halves() {}
 constexpr bool has_upper_halves = false;
-uint32_t crc32c_of_few(std::string_view, uint32_t state) {
-  return state;
+template <typename Bytes>
+uint32_t crc32c_of_few(Bytes, uint32_t before) {
+  return before;
 }
 constexpr bool has_crc32c_instruction = false;
 #endif
 
 constexpr std::size_t kFew = 240;  // bytes; the library is quicker with more
 
-}  // namespace
-
-uint32_t crc32c(std::string_view bytes, uint32_t before) {
-  if (has_crc32c_instruction && bytes.size() < kFew) return ~crc32c_of_few(bytes, ~before);
+[[gnu::noinline]] uint32_t crc32c_by_library(std::string_view bytes, uint32_t before) {
   constexpr std::size_t kPiece = std::size_t{1} << 30;  // the library counts with an int
   uint32_t state = ~before;
   while (!bytes.empty()) {
@@ -60,6 +68,19 @@ uint32_t crc32c(std::string_view bytes, uint32_t before) {
   }
   if (has_upper_halves) clear_upper_halves();
   return ~state;
+}
+
+}  // namespace
+
+uint32_t crc32c(std::string_view bytes, uint32_t before) {
+  if (has_crc32c_instruction && bytes.size() < kFew) return crc32c_of_few(bytes, before);
+  return crc32c_by_library(bytes, before);
+}
+
+uint32_t crc32c_of_words(std::initializer_list<uint32_t> words, uint32_t before) {
+  if (has_crc32c_instruction) return crc32c_of_few(words, before);
+  return crc32c_by_library(
+      {reinterpret_cast<const char*>(words.begin()), words.size() * sizeof(uint32_t)}, before);
 }
 
 }  // namespace ashlar

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <string_view>
 
 namespace ashlar {
@@ -10,6 +11,10 @@ namespace ashlar {
 // CRC32C of `bytes`; pass the result of earlier bytes as `before` to go on from there. The value of
 // no bytes is `before`. crc32c("123456789") is 0xe3069283.
 uint32_t crc32c(std::string_view bytes, uint32_t before = 0);
+
+// The same of the little-endian bytes of some numbers. What was stored a moment ago in other pieces
+// than crc32c() loads would have to reach the cache first.
+uint32_t crc32c_of_words(std::initializer_list<uint32_t> words, uint32_t before);
 
 // What a checksum starts from so that bytes verify only where they were written: `file` is a file's
 // number or generation, `offset` where the bytes lie in it. Use as `before`.

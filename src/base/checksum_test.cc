@@ -40,6 +40,10 @@ TEST(Checksum, GoesOnFromEarlierBytes) {
   EXPECT_EQ(crc32c(""), 0u);
 }
 
+TEST(Checksum, OfWordsIsThatOfTheirBytes) {
+  EXPECT_EQ(crc32c_of_words({0x35343332, 0x39383736}, crc32c("1")), crc32c("123456789"));
+}
+
 TEST(Checksum, FindsEverySingleDamagedBit) {
   std::string bytes = "a page of a table";
   const uint32_t whole = crc32c(bytes);

@@ -2,6 +2,7 @@
 // DWARF and Protocol Buffers).
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <cstring>
@@ -116,21 +117,32 @@ inline void copy_key_bytes(char* to, const char* from, std::size_t bytes) {
 
 // The first eight bytes of `bytes` as a number that orders like them (big-endian, zero-padded).
 inline uint64_t order_prefix64(std::string_view bytes) {
-  uint64_t value = 0;
-  if (bytes.size() >= sizeof(value)) [[likely]] {
-    std::memcpy(&value, bytes.data(), sizeof(value));
-  } else if (!bytes.empty()) {  // an empty view may point nowhere, which memcpy must not be given
-    std::memcpy(&value, bytes.data(), bytes.size());
+  const std::size_t size = bytes.size();
+  if (size >= 8) [[likely]]
+    return __builtin_bswap64(load<uint64_t>(bytes.data()));
+  // From pieces that overlap: a copy would have to reach the cache before it is loaded as a whole.
+  if (size >= 4) {
+    const uint64_t back = load<uint32_t>(bytes.data() + size - 4);
+    return __builtin_bswap64(load<uint32_t>(bytes.data()) | back << 8 * (size - 4));
   }
-  return __builtin_bswap64(value);
+  const auto placed = [&](std::size_t at) {
+    return uint64_t{static_cast<unsigned char>(bytes[at])} << (56 - 8 * at);
+  };
+  return size == 0 ? 0 : placed(0) | placed(size / 2) | placed(size - 1);
 }
 
-// a.compare(b), without a call where the first eight bytes differ.
+// Has the sign of a.compare(b); takes no call where the first sixteen bytes tell.
 inline int compare_keys(std::string_view a, std::string_view b) {
-  const uint64_t front_of_a = order_prefix64(a);
-  const uint64_t front_of_b = order_prefix64(b);
-  if (front_of_a != front_of_b) return front_of_a < front_of_b ? -1 : 1;
-  return a.compare(b);
+  uint64_t of_a = order_prefix64(a);
+  uint64_t of_b = order_prefix64(b);
+  const std::size_t shorter = std::min(a.size(), b.size());
+  if (of_a == of_b && shorter > 8) {
+    const std::size_t at = std::min<std::size_t>(shorter - 8, 8);
+    of_a = __builtin_bswap64(load<uint64_t>(a.data() + at));
+    of_b = __builtin_bswap64(load<uint64_t>(b.data() + at));
+  }
+  if (of_a != of_b) return of_a < of_b ? -1 : 1;
+  return shorter > 16 ? a.compare(b) : (a.size() > b.size()) - (a.size() < b.size());
 }
 
 inline uint16_t order_prefix16(std::string_view bytes) {

@@ -21,13 +21,17 @@ inline std::string end_of_prefix(std::string_view prefix) {
 
 // Length of what two keys both begin with, at most `limit`.
 inline std::size_t common_prefix_bytes(std::string_view a, std::string_view b, std::size_t limit) {
-  limit = std::min({limit, a.size(), b.size()});
+  const std::size_t shorter = std::min(a.size(), b.size());
+  limit = std::min(limit, shorter);
   std::size_t length = 0;
-  while (length + 8 <= limit) {
-    const uint64_t difference =
-        load<uint64_t>(a.data() + length) ^ load<uint64_t>(b.data() + length);
-    if (difference != 0) return length + static_cast<std::size_t>(__builtin_ctzll(difference)) / 8;
-    length += 8;
+  if (shorter >= 8) [[likely]] {
+    for (; length < limit; length += 8) {
+      const std::size_t at = std::min(length, shorter - 8);
+      const uint64_t difference = load<uint64_t>(a.data() + at) ^ load<uint64_t>(b.data() + at);
+      if (difference == 0) continue;
+      return std::min(limit, at + static_cast<std::size_t>(__builtin_ctzll(difference)) / 8);
+    }
+    return limit;
   }
   while (length < limit && a[length] == b[length]) ++length;
   return length;

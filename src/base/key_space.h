@@ -42,11 +42,8 @@ inline std::string_view user_key(std::string_view stored) {
 class StoredKey {
  public:
   explicit StoredKey(std::string_view user) : view_(user) {
-    if (begins_with_escape(user)) [[unlikely]] {
-      escaped_.reserve(user.size() + 1);
-      escaped_.append(1, '\xff').append(user);
-      view_ = escaped_;
-    }
+    if (begins_with_escape(user)) [[unlikely]]
+      escape();
   }
   StoredKey(const StoredKey&) = delete;
   StoredKey& operator=(const StoredKey&) = delete;
@@ -55,6 +52,11 @@ class StoredKey {
   operator std::string_view() const { return view_; }  // NOLINT(google-explicit-constructor)
 
  private:
+  [[gnu::noinline]] void escape() {
+    escaped_.reserve(view_.size() + 1);
+    view_ = escaped_.append(1, '\xff').append(view_);
+  }
+
   std::string escaped_;
   std::string_view view_;
 };

@@ -9,48 +9,33 @@ namespace ashlar {
 
 using namespace operation_code;
 
-namespace {
+uint32_t store_operation(char* to, const Operation& operation) {
+  unsigned code = static_cast<unsigned>(operation.kind);
+  if (operation.expires_at_ms != 0) code |= kHasExpiry;
+  if (operation.value_is_pointer) code |= kIsPointer;
+  const std::string_view key = operation.key;
+  const std::string_view value = operation.value;
 
-// Time, code, expiry and two lengths.
-constexpr std::size_t kFixedFrontBytes = 8 + 1 + 8 + 2 * kMaximumVarint64Bytes;
-constexpr std::size_t kShortKeyBytes = 64;
-
-}  // namespace
-
-std::size_t encoded_operation_bytes(const Operation& operation) {
-  return 8 + 1 + varint_bytes(operation.key.size()) + operation.key.size() +
-         (operation.expires_at_ms != 0 ? 8 : 0) + varint_bytes(operation.value.size()) +
-         operation.value.size() + 4;
+  store<uint64_t>(to, operation.timestamp_us);
+  to[8] = static_cast<char>(code);
+  char* at = store_varint(to + 9, key.size());
+  copy_key_bytes(at, key.data(), key.size());
+  at += key.size();
+  if ((code & kHasExpiry) != 0) {
+    store<uint64_t>(at, operation.expires_at_ms);
+    at += 8;
+  }
+  at = store_varint(at, value.size());
+  at += value.copy(at, value.size());
+  const uint32_t checksum = crc32c({to, at});
+  store(at, checksum);
+  return checksum;
 }
 
 uint32_t encode_operation(const Operation& operation, std::string* out) {
   const std::size_t start = out->size();
-  unsigned code = static_cast<unsigned>(operation.kind);
-  if (operation.expires_at_ms != 0) code |= kHasExpiry;
-  if (operation.value_is_pointer) code |= kIsPointer;
-
-  // What comes before the value is put together here, unless the key is long.
-  char front[kFixedFrontBytes + kShortKeyBytes];
-  store<uint64_t>(front, operation.timestamp_us);
-  front[8] = static_cast<char>(code);
-  char* at = store_varint(front + 9, operation.key.size());
-  if (operation.key.size() <= kShortKeyBytes) {
-    copy_key_bytes(at, operation.key.data(), operation.key.size());
-    at += operation.key.size();
-  } else {
-    out->append(front, at).append(operation.key);
-    at = front;
-  }
-  if (operation.expires_at_ms != 0) {
-    store<uint64_t>(at, operation.expires_at_ms);
-    at += 8;
-  }
-  at = store_varint(at, operation.value.size());
-  out->append(front, at).append(operation.value);
-
-  const uint32_t checksum = crc32c(std::string_view(*out).substr(start));
-  append_fixed<uint32_t>(out, checksum);
-  return checksum;
+  out->resize(start + encoded_operation_bytes(operation));
+  return store_operation(out->data() + start, operation);
 }
 
 Result<Operation> decode_operation(std::string_view bytes, std::size_t* consumed, bool verify) {

@@ -43,10 +43,16 @@ struct Operation {
   uint32_t checksum = 0;  // as stored; filled in by decoding
 };
 
-// Bytes that encode_operation() will append.
-std::size_t encoded_operation_bytes(const Operation& operation);
+// Bytes that it takes when it is encoded.
+inline std::size_t encoded_operation_bytes(const Operation& operation) {
+  return 8 + 1 + varint_bytes(operation.key.size()) + operation.key.size() +
+         (operation.expires_at_ms != 0 ? 8 : 0) + varint_bytes(operation.value.size()) +
+         operation.value.size() + 4;
+}
 
-// Appends the operation, with its checksum, which it returns.
+// Writes so many at `to`: the operation with its checksum, which it returns.
+uint32_t store_operation(char* to, const Operation& operation);
+// The same, appended.
 uint32_t encode_operation(const Operation& operation, std::string* out);
 
 // The operation at the front of `bytes`, whose views point into them; *consumed gets its length.
@@ -60,16 +66,15 @@ inline Operation decode_trusted_operation(const char* bytes) {
   Operation operation;
   operation.timestamp_us = load<uint64_t>(bytes);
   const auto code = static_cast<unsigned char>(bytes[8]);
-  const char* const unbounded = bytes + (std::size_t{2} << 30);
   uint64_t length = 0;
-  const char* at = load_varint(bytes + 9, unbounded, &length);
+  const char* at = load_trusted_varint(bytes + 9, &length);
   operation.key = std::string_view(at, length);
   at += length;
   if ((code & operation_code::kHasExpiry) != 0) {
     operation.expires_at_ms = load<uint64_t>(at);
     at += 8;
   }
-  at = load_varint(at, unbounded, &length);
+  at = load_trusted_varint(at, &length);
   operation.value = std::string_view(at, length);
   operation.kind = static_cast<EntryKind>(code & operation_code::kKindMask);
   operation.value_is_pointer = (code & operation_code::kIsPointer) != 0;

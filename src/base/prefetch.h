@@ -1,4 +1,8 @@
 // Asking for memory before it is needed.
+//
+// A processor that has to look up a page's address for that waits for it: for several at once only
+// if little else comes between them. And of many requests in a row it may drop some, as it never
+// does with loads (docs/PERFORMANCE_NOTES.md).
 #pragma once
 
 #include <cstddef>

@@ -21,15 +21,8 @@ inline void pause_briefly() {
 class SpinMutex {
  public:
   void lock() {
-    for (int round = 0; !try_lock(); ++round) {
-      if (round < kRoundsAwake) {
-        for (int i = 0; i < 16 && held_.load(std::memory_order_relaxed); ++i) pause_briefly();
-      } else if (round < kRoundsAwake + kYields) {
-        std::this_thread::yield();
-      } else {
-        std::this_thread::sleep_for(std::chrono::microseconds(50));
-      }
-    }
+    if (!try_lock()) [[unlikely]]
+      wait_and_lock();
   }
   bool try_lock() {
     return !held_.load(std::memory_order_relaxed) &&
@@ -40,6 +33,19 @@ class SpinMutex {
  private:
   static constexpr int kRoundsAwake = 64;
   static constexpr int kYields = 64;
+
+  [[gnu::noinline]] void wait_and_lock() {
+    for (int round = 0; !try_lock(); ++round) {
+      if (round < kRoundsAwake) {
+        for (int i = 0; i < 16 && held_.load(std::memory_order_relaxed); ++i) pause_briefly();
+      } else if (round < kRoundsAwake + kYields) {
+        std::this_thread::yield();
+      } else {
+        std::this_thread::sleep_for(std::chrono::microseconds(50));
+      }
+    }
+  }
+
   std::atomic<bool> held_{false};
 };
 
