@@ -9,6 +9,7 @@
 #include "base/checksum.h"
 #include "base/coding.h"
 #include "base/hash.h"
+#include "base/key_prefix.h"
 #include "base/limits.h"
 #include "base/try.h"
 #include "memtable/ascending_iterator.h"
@@ -132,7 +133,7 @@ void Memtable::add(SequenceNumber sequence, std::string_view operation, const Op
   end_.store(next, std::memory_order_release);
 }
 
-void Memtable::count_live(const char* record, RecordNumber previous) {
+[[gnu::always_inline]] inline void Memtable::count_live(const char* record, RecordNumber previous) {
   const uint64_t live = live_keys_.load(std::memory_order_relaxed);
   const bool was_live = previous != 0 && kind_of(this->record(previous)) == EntryKind::kSet;
   if (kind_of(record) == EntryKind::kSet) {
@@ -181,25 +182,20 @@ void Memtable::begin_index(std::size_t end) {
   if (hint_ != nullptr) index_.show_buckets_to(hint_);
 }
 
-void Memtable::shrink_common_prefix(const char* record, std::string_view key) {
+[[gnu::always_inline]] inline void Memtable::shrink_common_prefix(const char* record,
+                                                                  std::string_view key) {
   if (first_entry_ == nullptr) {
     first_entry_ = record;
     common_prefix_.store(key.size(), std::memory_order_relaxed);
     return;
   }
   const std::size_t common = common_prefix_.load(std::memory_order_relaxed);
-  const std::string_view first = key_of(first_entry_);
-  const std::size_t limit = std::min(common, key.size());
-  if (std::memcmp(first.data(), key.data(), limit) == 0) {
-    if (limit < common) common_prefix_.store(limit, std::memory_order_relaxed);
-    return;
-  }
-  const auto differs = std::mismatch(key.begin(), key.begin() + limit, first.begin()).first;
-  common_prefix_.store(static_cast<std::size_t>(differs - key.begin()), std::memory_order_relaxed);
+  const std::size_t left = common_prefix_bytes(key_of(first_entry_), key, common);
+  if (left < common) common_prefix_.store(left, std::memory_order_relaxed);
 }
 
-void Memtable::note_order(const char* record, std::string_view key) {
-  if (last_entry_ != nullptr && key <= key_of(last_entry_)) {
+[[gnu::always_inline]] inline void Memtable::note_order(const char* record, std::string_view key) {
+  if (last_entry_ != nullptr && compare_keys(key, key_of(last_entry_)) <= 0) {
     ascends_.store(false, std::memory_order_relaxed);
     return;
   }
@@ -214,8 +210,8 @@ std::size_t Memtable::place_behind(SequenceNumber since) const {
   return behind == moments_.begin() ? 8 : std::prev(behind)->end;
 }
 
-void Memtable::end_commit() {
-  if (used_bytes() >= next_moment_) [[unlikely]] {
+void Memtable::note_end_of_commit() {
+  if (used_bytes() >= next_moment_) {
     moments_.push_back({largest_sequence_, used_bytes()});
     next_moment_ = used_bytes() + kBytesBetweenMoments;
   }
@@ -248,19 +244,6 @@ RecordNumber Memtable::find_in_order(std::string_view key, uint64_t hash) const 
   }
   while (number != 0 && key_at(number) < key) number = record_behind(number, end);
   return number != 0 && key_at(number) == key ? number : 0;
-}
-
-bool Memtable::visible_entry_at(RecordNumber number, SequenceNumber visible,
-                                EntryView* entry) const {
-  while (number != 0) {
-    const char* const at = record(number);
-    if (sequence_of(at) <= visible) {
-      read_entry(at, entry);
-      return true;
-    }
-    number = older_record(number);
-  }
-  return false;
 }
 
 std::unique_ptr<EntryIterator> Memtable::new_iterator(SequenceNumber oldest_reader) const {
@@ -359,23 +342,6 @@ LoggedOperation Memtable::operation_of(const EntryView& entry) const {
     operation.log_position = load<uint64_t>(arena_.data() + end - kPositionBytes);
   }
   return operation;
-}
-
-std::string_view Memtable::key_of(const char* record) {
-  const char* const at = record + kRecordHeaderBytes + 9;
-  uint64_t length = 0;
-  const char* const key = load_varint(at, at + kMaximumVarint64Bytes, &length);
-  return {key, length};
-}
-
-void Memtable::read_entry(const char* record, EntryView* entry) {
-  const Operation operation = decode_trusted_operation(record + kRecordHeaderBytes);
-  std::construct_at(&entry->key, operation.key.data(), operation.key.size());
-  entry->sequence = sequence_of(record);
-  entry->kind = operation.kind;
-  entry->value_is_pointer = operation.value_is_pointer;
-  entry->expires_at_ms = operation.expires_at_ms;
-  std::construct_at(&entry->value, operation.value.data(), operation.value.size());
 }
 
 EntryView Memtable::entry_of(const char* record) {

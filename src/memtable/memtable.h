@@ -104,7 +104,9 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
            uint64_t hash, uint64_t log_position = 0);
   // To be called behind the last operation of a commit, before the commit becomes visible: readers
   // find its range tombstones from then on. Writer only.
-  void end_commit();
+  void end_commit() {
+    if (used_bytes() >= next_moment_ || !new_range_tombstones_.empty()) note_end_of_commit();
+  }
 
   void prefetch(uint64_t hash) const {
     if (is_indexed()) index_.prefetch(hash);
@@ -238,7 +240,17 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
     return load<uint32_t>(record(number) + 8);
   }
   // The newest version that is not above `visible`, from this record on to older ones.
-  bool visible_entry_at(RecordNumber number, SequenceNumber visible, EntryView* entry) const;
+  bool visible_entry_at(RecordNumber number, SequenceNumber visible, EntryView* entry) const {
+    while (number != 0) {
+      const char* const at = record(number);
+      if (sequence_of(at) <= visible) {
+        read_entry(at, entry);
+        return true;
+      }
+      number = older_record(number);
+    }
+    return false;
+  }
   void prefetch_record(RecordNumber number) const {
     prefetch_line(record(number));
     prefetch_line(record(number) + 64);
@@ -299,11 +311,24 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   static EntryKind kind_of(const char* record) {
     return kind_of_operation(record + kRecordHeaderBytes);
   }
-  static std::string_view key_of(const char* record);
+  static std::string_view key_of(const char* record) {
+    const char* const at = record + kRecordHeaderBytes + 9;
+    uint64_t length = 0;
+    const char* const key = load_trusted_varint(at, &length);
+    return {key, length};
+  }
   static EntryView entry_of(const char* record);
   // Field by field, where the fields are looked at at once: a copy of the whole would have to wait
   // until they have reached the cache.
-  static void read_entry(const char* record, EntryView* entry);
+  static void read_entry(const char* record, EntryView* entry) {
+    const Operation operation = decode_trusted_operation(record + kRecordHeaderBytes);
+    std::construct_at(&entry->key, operation.key.data(), operation.key.size());
+    entry->sequence = sequence_of(record);
+    entry->kind = operation.kind;
+    entry->value_is_pointer = operation.value_is_pointer;
+    entry->expires_at_ms = operation.expires_at_ms;
+    std::construct_at(&entry->value, operation.value.data(), operation.value.size());
+  }
   struct Moment {
     SequenceNumber sequence;  // of the last commit before `end`
     std::size_t end;
@@ -317,6 +342,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   void begin_index(std::size_t end);
   // Returns the next older record of the key; 0 if there is none.
   RecordNumber put_into_index(uint64_t hash, RecordNumber number);
+  void note_end_of_commit();
   void count_live(const char* record, RecordNumber previous);
   // get(), as far as the newest version, while nothing is indexed.
   RecordNumber find_in_order(std::string_view key, uint64_t hash) const;

@@ -1,5 +1,6 @@
 #include "memtable/memtable_iterator.h"
 
+#include <span>
 #include <utility>
 
 namespace ashlar {
@@ -7,6 +8,14 @@ namespace {
 
 constexpr std::ptrdiff_t kPrefetchDistance = 8;
 constexpr std::ptrdiff_t kRestPrefetchDistance = 2;
+constexpr std::ptrdiff_t kLoadedAtOnce = 16;
+
+// Waits for all of them together: see base/prefetch.h for why asking is not enough.
+void load_fronts(const Memtable& memtable, std::span<const SortedRuns::Item> items) {
+  for (const SortedRuns::Item& item : items) {
+    [[maybe_unused]] const volatile SequenceNumber loaded = memtable.sequence_at(item.record);
+  }
+}
 
 }  // namespace
 
@@ -80,25 +89,29 @@ void MemtableIterator::previous() {
 
 void MemtableIterator::next_key() {
   versions_.clear();
-  for (Position& position : positions_) {
+  const SortedRuns::Item* first = nullptr;
+  for (const Position& position : positions_) {
     if (position.at == position.end) continue;
     // Of the runs that have it the newest one has its newest version.
-    if (!valid() || compare_keys(*memtable_, *position.at, key_) <= 0) {
-      key_ = *position.at;
-      versions_.assign(1, key_.record);
-    }
+    if (first == nullptr || compare_keys(*memtable_, *position.at, *first) <= 0)
+      first = position.at;
   }
-  if (!valid()) return;
+  if (first == nullptr) return;
+  key_ = *first;
+  versions_.push_back(first->record);
+  read_entry();
   for (Position& position : positions_) {
     if (position.at == position.end || !is_current(*position.at)) continue;
     ++position.at;
     // Records lie in the order of their commits: each is a cache miss, unless asked for early.
-    if (position.end - position.at > kPrefetchDistance) {
-      memtable_->prefetch_record(position.at[kPrefetchDistance].record);
-      memtable_->prefetch_rest(position.at[kRestPrefetchDistance].record);
+    const std::ptrdiff_t left = position.end - position.at;
+    if (left <= kPrefetchDistance) continue;
+    if (left % kLoadedAtOnce == kPrefetchDistance) {
+      load_fronts(*memtable_, {position.at + kPrefetchDistance, kLoadedAtOnce});
     }
+    memtable_->prefetch_record(position.at[kPrefetchDistance].record);
+    memtable_->prefetch_rest(position.at[kRestPrefetchDistance].record);
   }
-  read_entry();
 }
 
 void MemtableIterator::previous_key() {

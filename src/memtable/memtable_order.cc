@@ -22,6 +22,7 @@ constexpr std::size_t kItemsMovedInSearch = 32;
 // Longer runs are not merged while somebody waits: a run of a million would take him 20 ms.
 constexpr std::size_t kLongestMergedAtOnce = 8 << 10;
 constexpr std::size_t kItemsBetweenSamples = 16;
+constexpr std::size_t kSamplesBetweenCoarse = 32;
 // Fewer items are compared, as counting digits takes a while by itself.
 constexpr std::size_t kLeastItemsToCount = 2048;
 // A stem is what so many keys with the same head have in common, taken from among all of them.
@@ -97,37 +98,36 @@ const SortedRuns::Item* pass_lower(const SortedRuns::Item* at, const SortedRuns:
 }  // namespace
 
 SortedRuns::Run::Run(Items sorted) : memory_(std::make_shared<Memory>()) {
-  memory_->samples.reserve(sorted.size() / kItemsBetweenSamples + 1);
-  for (std::size_t i = 0; i < sorted.size(); i += kItemsBetweenSamples) {
-    memory_->samples.push_back(sorted[i].head);
-  }
   memory_->items = std::move(sorted);
+  memory_->sample();
   show();
 }
 
 SortedRuns::Run::Run(const Run& older, std::span<const Item> behind) : memory_(older.memory_) {
   const std::size_t count = older.items_.size() + behind.size();
-  if (memory_->items.size() != older.items_.size() || memory_->items.capacity() < count ||
-      memory_->samples.capacity() < count / kItemsBetweenSamples + 1) {
+  if (memory_->items.size() != older.items_.size() || memory_->items.capacity() < count) {
     memory_ = std::make_shared<Memory>();
     memory_->items.reserve(count + count / 4);
-    memory_->samples.reserve((count + count / 4) / kItemsBetweenSamples + 1);
-    memory_->append(older.items_);
+    memory_->items.assign(older.items_.begin(), older.items_.end());
   }
-  memory_->append(behind);
+  memory_->items.insert(memory_->items.end(), behind.begin(), behind.end());
+  memory_->sample();
   show();
 }
 
-void SortedRuns::Run::Memory::append(std::span<const Item> more) {
-  for (const Item& item : more) {
-    if (items.size() % kItemsBetweenSamples == 0) samples.push_back(item.head);
-    items.push_back(item);
+void SortedRuns::Run::Memory::sample() {
+  const std::size_t most = items.capacity() / kItemsBetweenSamples + 1;
+  samples.reserve(most);
+  coarse_samples.reserve(most / kSamplesBetweenCoarse);
+  while (samples.size() * kItemsBetweenSamples < items.size()) {
+    samples.push_back(items[samples.size() * kItemsBetweenSamples].head);
+    if (samples.size() % kSamplesBetweenCoarse == 0) coarse_samples.push_back(samples.back());
   }
 }
 
 int compare_keys(const Memtable& memtable, const SortedRuns::Item& a, const SortedRuns::Item& b) {
   if (a.head != b.head) return a.head < b.head ? -1 : 1;
-  return memtable.key_at(a.record).compare(memtable.key_at(b.record));
+  return compare_keys(memtable.key_at(a.record), memtable.key_at(b.record));
 }
 
 SoughtKey::SoughtKey(const Memtable& memtable, const SortedRuns& runs, std::string_view sought)
@@ -137,7 +137,7 @@ SoughtKey::SoughtKey(const Memtable& memtable, const SortedRuns& runs, std::stri
   if (runs.prefix_bytes > 0) {
     const std::string_view any = memtable.key_at(runs.runs.front()->items().front().record);
     const std::string_view prefix = any.substr(0, runs.prefix_bytes);
-    if (!key.starts_with(prefix)) {
+    if (common_prefix_bytes(key, any, prefix.size()) < prefix.size()) {
       side = key < prefix ? -1 : 1;
       return;
     }
@@ -145,17 +145,29 @@ SoughtKey::SoughtKey(const Memtable& memtable, const SortedRuns& runs, std::stri
   head = runs.head_of(key);
 }
 
-ItemRange sampled_range(const SortedRuns::Run& run, const SoughtKey& sought) {
+// All before them are below the head, and none behind them is.
+std::span<const uint64_t> samples_near(const SortedRuns::Run& run, const SoughtKey& sought) {
+  const uint64_t head = sought.head;
+  const std::size_t below =
+      count_first(run.coarse_samples(), [=](uint64_t at) { return at < head; });
+  const std::span<const uint64_t> rest = run.samples().subspan(below * kSamplesBetweenCoarse);
+  return rest.first(std::min(rest.size(), kSamplesBetweenCoarse));
+}
+
+ItemRange sampled_range(const SortedRuns::Run& run, std::span<const uint64_t> near,
+                        const SoughtKey& sought) {
   const std::span<const uint64_t> samples = run.samples();
   const SortedRuns::Item* const begin = run.items().data();
   const SortedRuns::Item* const end = begin + run.items().size();
   if (sought.side != 0) return sought.side < 0 ? ItemRange{begin, begin} : ItemRange{end, end};
   // Between the last sample below the head and the first one above it.
   const uint64_t head = sought.head;
-  const std::size_t below = count_first(samples, [=](uint64_t at) { return at < head; });
+  const std::size_t below = static_cast<std::size_t>(near.data() - samples.data()) +
+                            count_first(near, [=](uint64_t at) { return at < head; });
   if (below == 0 && samples.front() != head) return {begin, begin};
   std::size_t above = below;
-  if (below < samples.size() && samples[below] == head) {
+  if (above < samples.size() && samples[above] == head) ++above;
+  if (above < samples.size() && samples[above] == head) {
     above = count_first(samples, [=](uint64_t at) { return at <= head; });
   }
   const SortedRuns::Item* const from = begin + (below - (below > 0)) * kItemsBetweenSamples;
@@ -164,21 +176,26 @@ ItemRange sampled_range(const SortedRuns::Run& run, const SoughtKey& sought) {
   return {from, to};
 }
 
+ItemRange without_lower_heads(const ItemRange& range, const SoughtKey& sought) {
+  const auto is_lower = [head = sought.head](const SortedRuns::Item& item) {
+    return item.head < head;
+  };
+  return {range.from + count_first(std::span(range.from, range.to), is_lower), range.to};
+}
+
 const SortedRuns::Item* find_in_range(const Memtable& memtable, const ItemRange& range,
                                       const SoughtKey& sought) {
-  const uint64_t head = sought.head;
-  const SortedRuns::Item* const first =
-      range.from + count_first(std::span(range.from, range.to),
-                               [=](const SortedRuns::Item& item) { return item.head < head; });
-  if (first == range.to || first->head != head) return first;
-  return std::partition_point(first, range.to, [&](const SortedRuns::Item& item) {
-    return item.head == head && memtable.key_at(item.record) < sought.key;
-  });
+  const auto is_lower = [&](const SortedRuns::Item& item) {
+    return item.head == sought.head && compare_keys(memtable.key_at(item.record), sought.key) < 0;
+  };
+  if (range.from == range.to || !is_lower(*range.from)) return range.from;
+  return std::partition_point(range.from + 1, range.to, is_lower);
 }
 
 const SortedRuns::Item* find_in_run(const Memtable& memtable, const SortedRuns::Run& run,
                                     const SoughtKey& sought) {
-  return find_in_range(memtable, sampled_range(run, sought), sought);
+  const ItemRange range = sampled_range(run, samples_near(run, sought), sought);
+  return find_in_range(memtable, without_lower_heads(range, sought), sought);
 }
 
 std::shared_ptr<const SortedRuns> MemtableOrder::sorted() {
@@ -272,7 +289,7 @@ MemtableOrder::Items MemtableOrder::sort_new_records(std::size_t from, std::size
   for (std::size_t at = from; at < to;) {
     const char* const bytes = memtable_.arena_.data() + at;
     const auto size = load<uint32_t>(bytes + 12);
-    if (Memtable::entry_of(bytes).kind != EntryKind::kDeleteRange) {
+    if (Memtable::kind_of(bytes) != EntryKind::kDeleteRange) {
       const auto number = static_cast<RecordNumber>(at / 8);
       const uint64_t head = runs->head_of(Memtable::key_of(bytes));
       const Item item{head, number};

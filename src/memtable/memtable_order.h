@@ -45,23 +45,29 @@ struct SortedRuns {
     // The head of every so-many-th item: a search that begins here meets few lines of memory that
     // the processor's caches don't hold.
     std::span<const uint64_t> samples() const { return samples_; }
+    // The last of every so many of those, as the samples of a long run don't stay there either.
+    std::span<const uint64_t> coarse_samples() const { return coarse_samples_; }
 
    private:
     // Elements are only added, and never move: runs show the first of them.
     struct Memory {
-      void append(std::span<const Item> more);
+      // Takes the samples of the items that were added, with room for all that fit into `items`.
+      void sample();
 
       Items items;
       std::vector<uint64_t> samples;
+      std::vector<uint64_t> coarse_samples;
     };
     void show() {
       items_ = memory_->items;
       samples_ = memory_->samples;
+      coarse_samples_ = memory_->coarse_samples;
     }
 
     std::shared_ptr<Memory> memory_;
     std::span<const Item> items_;
     std::span<const uint64_t> samples_;
+    std::span<const uint64_t> coarse_samples_;
   };
 
   // Of a key that begins with the common prefix: monotone in the order of keys.
@@ -89,17 +95,20 @@ struct SoughtKey {
   uint64_t head = 0;  // of the key, if they do
 };
 
-// Where in a run the first item is whose key is not below the sought one: between `from` and `to`,
-// as far as the samples tell.
+// Where in a run the first item is whose key is not below the sought one: from `from` to `to`.
 struct ItemRange {
   const SortedRuns::Item* from;
   const SortedRuns::Item* to;
 };
-ItemRange sampled_range(const SortedRuns::Run& run, const SoughtKey& sought);
-// That item, in what sampled_range() gave, or the end of that.
+// The search for it in four steps, each of which takes what the one before gave, and looks at
+// memory that can be asked for in between: samples, items, records.
+std::span<const uint64_t> samples_near(const SortedRuns::Run& run, const SoughtKey& sought);
+ItemRange sampled_range(const SortedRuns::Run& run, std::span<const uint64_t> near,
+                        const SoughtKey& sought);
+ItemRange without_lower_heads(const ItemRange& range, const SoughtKey& sought);
 const SortedRuns::Item* find_in_range(const Memtable& memtable, const ItemRange& range,
                                       const SoughtKey& sought);
-// The same in the run, or its end.
+// All steps at once; the run's end if there is no such item.
 const SortedRuns::Item* find_in_run(const Memtable& memtable, const SortedRuns::Run& run,
                                     const SoughtKey& sought);
 

@@ -278,6 +278,28 @@ TEST(MemtableOrder, OfKeysOfSeveralKindsIsThatOfASortedList) {  // [ORDER-1]
   }
 }
 
+// Each head belongs to so many keys: within a sample's items, and across coarse samples.
+TEST(MemtableOrder, EachKeyOfALongRunIsFoundAndWhatIsBehindIt) {
+  constexpr int kKeys = 1600;
+  for (const int alike : {1, 20, 700}) {
+    const auto key = [=](int i) {
+      return std::to_string(1000 + i / alike) + " the same head " + std::to_string(1000 + i);
+    };
+    TestMemtable memtable;
+    for (int i = 0; i < kKeys; ++i) memtable.set(key(i * 7 % kKeys), i + 1, "v");
+    for (const auto& entries : {memtable->new_iterator(0), memtable->new_iterator_at(kKeys)}) {
+      const auto found = [&](const std::string& sought) {
+        entries->seek(sought, kMaximumSequence);
+        return entries->valid() ? entries->entry().key : "none";
+      };
+      for (int i = 0; i < kKeys; ++i) {
+        ASSERT_EQ(found(key(i)), key(i));
+        ASSERT_EQ(found(key(i) + '!'), i + 1 < kKeys ? key(i + 1) : "none");
+      }
+    }
+  }
+}
+
 TEST(MemtableOrder, SeekOutsideTheCommonPrefix) {
   TestMemtable memtable;
   for (int i = 0; i < 10; ++i) memtable.set("middle:" + std::to_string(i), 1u + i, "v");

@@ -64,33 +64,50 @@ void VisibleIterator::seek(std::string_view key, SequenceNumber sequence) {
   }
 }
 
+// As many steps as a table takes, so that it does not wait for its records before tables have asked
+// for theirs.
 bool VisibleIterator::seek_step(int step, std::string_view key, SequenceNumber sequence) {
   ASHLAR_CHECK(sequence == kMaximumSequence);
-  if (step == 0) {
-    if (++searches_ == kSearchesToTell) memtable_->note_searches(std::exchange(searches_, 0));
-    rests_.clear();
-    sought_ = {*memtable_, *runs_, key};
-    for (const auto& run : runs_->runs) {
-      const ItemRange range = sampled_range(*run, sought_);
-      rests_.push_back({range.from, range.to});
-      prefetch_items(range);
-    }
-    return false;
+  if (step == 0) seek_samples(key);
+  if (step == 1) seek_items();
+  if (step == 3) seek_records();
+  if (step < 4) return false;
+  arrive();
+  return true;
+}
+
+void VisibleIterator::seek_samples(std::string_view key) {
+  if (++searches_ == kSearchesToTell) memtable_->note_searches(std::exchange(searches_, 0));
+  std::construct_at(&sought_, *memtable_, *runs_, key);
+  rests_.resize(runs_->runs.size());
+  for (std::size_t i = 0; i < rests_.size(); ++i) {
+    const auto samples = samples_near(*runs_->runs[i], sought_);
+    prefetch_lines(reinterpret_cast<uintptr_t>(samples.data()), samples.size_bytes());
+    rests_[i].samples = samples;
   }
-  if (step == 1) {
-    for (std::size_t i = 0; i < rests_.size(); ++i) {
-      Rest& rest = rests_[i];
-      const auto items = runs_->runs[i]->items();
-      rest.at = find_in_range(*memtable_, {rest.at, rest.end}, sought_);
-      rest.end = items.data() + items.size();
-    }
-    prefetch_records();
-    return false;
+}
+
+void VisibleIterator::seek_items() {
+  for (std::size_t i = 0; i < rests_.size(); ++i) {
+    const SortedRuns::Run& run = *runs_->runs[i];
+    Rest& rest = rests_[i];
+    const ItemRange range = sampled_range(run, rest.samples, sought_);
+    prefetch_items(range);
+    rest.at = range.from;
+    rest.bound = range.to;
+    rest.end = run.items().data() + run.items().size();
   }
-  std::erase_if(rests_, [](const Rest& rest) { return rest.at == rest.end; });
+}
+
+void VisibleIterator::seek_records() {
+  for (Rest& rest : rests_) rest.at = without_lower_heads({rest.at, rest.bound}, sought_).from;
+  prefetch_records();
+}
+
+void VisibleIterator::arrive() {
+  for (Rest& rest : rests_) rest.at = find_in_range(*memtable_, {rest.at, rest.bound}, sought_);
   choose_front();
   find_visible();
-  return true;
 }
 
 void VisibleIterator::next() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "base/check.h"
@@ -45,7 +46,15 @@ class VisibleIterator final : public EntryIterator, public Recycled<VisibleItera
   struct Rest {
     const SortedRuns::Item* at;
     const SortedRuns::Item* end;
+    // Within seek_step(): where the search goes on, and what it ends at, at the latest.
+    std::span<const uint64_t> samples{};
+    const SortedRuns::Item* bound = nullptr;
   };
+  // The steps of a seek; each asks for the memory that the next one looks at.
+  void seek_samples(std::string_view key);
+  void seek_items();
+  void seek_records();
+  void arrive();
   // Of the first keys in each rest.
   void prefetch_records() const;
   // To the rest with the smallest key, the newest of those that have it; passes it in the others.
