@@ -15,9 +15,6 @@ namespace {
 // A buffer that one large commit has blown up is not kept for the small ones behind it.
 constexpr std::size_t kKeptBytes = 1 << 20;
 
-// What an operation ends with.
-constexpr std::size_t kChecksumBytes = sizeof(uint32_t);
-
 template <typename Buffer>
 void make_empty(Buffer* buffer) {
   buffer->clear();
@@ -78,14 +75,15 @@ void Commit::del_range(std::string_view from, std::string_view to) {
 
 void Commit::add(EntryKind kind, std::string_view key, std::string_view value,
                  uint64_t expires_at_ms, bool value_is_pointer) {
-  Item item;
+  const uint64_t hash = kind == EntryKind::kDeleteRange ? 0 : hash_key(key);
+  // Field by field, where it stays: a copy of the whole would wait for these stores.
+  Item& item = items_.emplace_back();
   item.operation.kind = kind;
   item.operation.key = key;
   item.operation.value = value;
   item.operation.expires_at_ms = expires_at_ms;
   item.operation.value_is_pointer = value_is_pointer;
-  item.hash = kind == EntryKind::kDeleteRange ? 0 : hash_key(key);
-  items_.push_back(item);
+  item.hash = hash;
   user_bytes_ += key.size() + value.size();
 }
 
@@ -99,9 +97,9 @@ void Commit::seal(uint64_t timestamp_us) {
     has_deletes_ = has_deletes_ || item.operation.kind == EntryKind::kDelete;
     item.operation.timestamp_us = timestamp_us;
     item.offset = encoded_.size();
-    item.operation.checksum = encode_operation(item.operation, &encoded_);
-    item.size = encoded_.size() - item.offset;
-    digest_ = crc32c(std::string_view(encoded_).substr(encoded_.size() - kChecksumBytes), digest_);
+    item.size = encoded_operation_bytes(item.operation);
+    item.operation.checksum = store_operation(encoded_.extend(item.size), item.operation);
+    digest_ = crc32c_of_words({item.operation.checksum}, digest_);
   }
 }
 
@@ -126,8 +124,9 @@ ThreadCommit::~ThreadCommit() {
 
 void Commit::clear() {
   make_empty(&items_);
-  make_empty(&pointers_);
-  make_empty(&encoded_);
+  if (!pointers_.empty()) [[unlikely]]
+    make_empty(&pointers_);
+  encoded_.capacity() > kKeptBytes ? encoded_.reset() : encoded_.clear();
   user_bytes_ = 0;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "ashlar/result.h"
+#include "base/byte_buffer.h"
 #include "base/limits.h"
 #include "base/operation.h"
 #include "base/value_pointer.h"
@@ -64,12 +65,14 @@ class Commit {
   // Sealed, and a single key is deleted.
   bool has_deletes() const { return has_deletes_; }
   std::size_t count() const { return items_.size(); }
-  std::string_view bytes() const { return encoded_; }
+  std::string_view bytes() const { return encoded_.view(); }
   uint32_t digest() const { return digest_; }
   // Key and value bytes handed in.
   uint64_t user_bytes() const { return user_bytes_; }
 
   struct Item {
+    Item() {}  // not defaulted, or a vector would clear all of it first, in a slow way
+
     Operation operation;  // views of the caller's bytes; they must outlive the commit
     uint64_t hash = 0;
     std::size_t offset = 0;  // in bytes(), once sealed
@@ -91,7 +94,7 @@ class Commit {
   std::vector<uint64_t> value_files_;
   bool only_deletes_ = false;
   bool has_deletes_ = false;
-  std::string encoded_;
+  ByteBuffer encoded_;
   uint32_t digest_ = 0;
   uint64_t user_bytes_ = 0;
   uint64_t rules_ = 0;

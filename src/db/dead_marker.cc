@@ -11,8 +11,7 @@ constexpr std::size_t kItemsUnderOneGuard = 256;
 
 }  // namespace
 
-void DeadMarker::mark(const Commit& commit, SequenceNumber sequence) noexcept {
-  if (!guard_) return;
+void DeadMarker::mark_and_leave(const Commit& commit, SequenceNumber sequence) noexcept {
   try {
     mark_all(commit, sequence);
   } catch (const std::bad_alloc&) {

@@ -25,11 +25,14 @@ class DeadMarker {
   }
   // Once the commit is in log and memtable, without the lock. Reads no file. Where memory runs out,
   // the rest stays unmarked: the commit has happened, and must not be reported as failed.
-  void mark(const Commit& commit, SequenceNumber sequence) noexcept;
+  void mark(const Commit& commit, SequenceNumber sequence) noexcept {
+    if (guard_) mark_and_leave(commit, sequence);
+  }
   // Instead, if it isn't.
   void leave() { guard_.reset(); }
 
  private:
+  void mark_and_leave(const Commit& commit, SequenceNumber sequence) noexcept;
   void mark_all(const Commit& commit, SequenceNumber sequence);
 
   std::optional<EpochGuard> guard_;

@@ -194,7 +194,11 @@ class Engine {
   // Adds a set to the commit, after writing a huge value to a value file of its own. key and value
   // have been checked and must outlive the commit.
   Status add_set(std::string_view key, std::string_view value, uint64_t expires_at_ms,
-                 Commit* commit);
+                 Commit* commit) {
+    if (value.size() >= kHugeValueBytes) return add_huge_set(key, value, expires_at_ms, commit);
+    commit->set(key, value, expires_at_ms, false);
+    return {};
+  }
   // Gives up what add_set() has written for a commit that was not written, if there is any; see
   // begun_commit.h.
   void abandon(Commit* commit) noexcept;
@@ -296,7 +300,12 @@ class Engine {
                       uint64_t now_ms, const VisitValue& visit) const;
 
   // --- engine_write.cc ---
-  Status writable() const;
+  Status writable() const {
+    const bool is_refused =
+        is_inherited() || options_.read_only || failed_.load(std::memory_order_acquire);
+    return is_refused ? refuse_write() : Status();
+  }
+  [[gnu::cold]] Status refuse_write() const;
   Status check_size(const Commit& commit) const;
   void pace(const Commit& commit);
   Status commit_through(CommitGate* gate, Commit* commit, Durability durability, uint64_t* log_end,
@@ -306,8 +315,10 @@ class Engine {
   Status add_to_log_and_memtable(const Commit& commit, SequenceNumber next, uint64_t* log_end);
   void fail_for_memory() noexcept;
   Status finish_commit(Durability durability, uint64_t log_end, SequenceNumber sequence);
+  Status sync_and_show(uint64_t log_end, SequenceNumber sequence);
   Status show(uint64_t log_end, SequenceNumber sequence);
   Status make_room(std::unique_lock<SpinMutex>* lock, const Commit& commit);
+  Status replace_full(std::unique_lock<SpinMutex>* lock, const Commit& commit);
   Status replace_active(uint64_t log_position, std::size_t bytes, std::size_t count, bool keep_old);
   Status end_early(std::size_t bytes, std::size_t count);
   Status end_for_its_files();
@@ -371,6 +382,8 @@ class Engine {
   void note_result(JobResults* results, const char* what, const Status& status);
 
   // --- engine_values.cc ---
+  Status add_huge_set(std::string_view key, std::string_view value, uint64_t expires_at_ms,
+                      Commit* commit);
   Result<ValuePointer> write_huge_value(std::string_view key, std::string_view value,
                                         Commit* commit);
   void note_value_file(const Operation& operation);

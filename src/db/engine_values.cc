@@ -12,12 +12,8 @@
 
 namespace ashlar {
 
-Status Engine::add_set(std::string_view key, std::string_view value, uint64_t expires_at_ms,
-                       Commit* commit) {
-  if (value.size() < kHugeValueBytes) {
-    commit->set(key, value, expires_at_ms, false);
-    return {};
-  }
+Status Engine::add_huge_set(std::string_view key, std::string_view value, uint64_t expires_at_ms,
+                            Commit* commit) {
   Result<ValuePointer> pointer = write_huge_value(key, value, commit);
   // What was overwritten may be in the way, until nothing in memory points to it.
   if (pointer.status().is(StatusCode::kNoSpace) && flush().ok()) {

@@ -1,4 +1,7 @@
 // The way of a commit: pace, log, memtable, visible.
+//
+// The steps that each commit takes are always inlined, and what is rare is kept out of them: most
+// of them take less than a call, and the registers that it saves.
 #include <algorithm>
 #include <new>
 #include <utility>
@@ -16,8 +19,8 @@ namespace {
 
 // Every how many writes of a thread one is timed.
 constexpr unsigned kLatencySampling = 32;
-// How far ahead in a batch places in the memtable are asked for: a tenth of the batch's time.
-constexpr std::size_t kItemsAhead = 8;
+// The places in the memtable of so many operations are asked for in one go (base/prefetch.h).
+constexpr std::size_t kItemsAtOnce = 32;
 // Of a commit on a full disk: the jobs that have the log's room mostly make more, but they can
 // fail.
 constexpr int kMostWaitsForBallast = 32;
@@ -25,6 +28,17 @@ constexpr int kMostWaitsForBallast = 32;
 bool sample_this_call() {
   thread_local unsigned calls = 0;
   return calls++ % kLatencySampling == 0;
+}
+
+[[gnu::cold]] Status refuse_commit(const Commit& commit, std::size_t bytes, std::size_t limit) {
+  return Status::too_large("commit of " + std::to_string(commit.count()) + " operations takes " +
+                           std::to_string(bytes) + " bytes of memory: the limit is " +
+                           std::to_string(limit) +
+                           ", an eighth of memory_budget but at most 96 MiB");
+}
+
+[[gnu::cold]] Status refuse_ttl(std::chrono::milliseconds ttl) {
+  return Status::invalid_argument("ttl is negative: " + std::to_string(ttl.count()) + " ms");
 }
 
 }  // namespace
@@ -46,9 +60,7 @@ Status Engine::set(std::string_view key, std::string_view value, const WriteOpti
 
 Result<uint64_t> Engine::expiry_of(std::chrono::milliseconds ttl) const {
   if (ttl.count() == 0) return uint64_t{0};
-  if (ttl.count() < 0) {
-    return Status::invalid_argument("ttl is negative: " + std::to_string(ttl.count()) + " ms");
-  }
+  if (ttl.count() < 0) return refuse_ttl(ttl);
   return clock_.now_ms() + static_cast<uint64_t>(ttl.count());
 }
 
@@ -58,22 +70,17 @@ Status Engine::check_process() const {
   return Status::read_only(path_ + " was opened by a process that this one was forked from");
 }
 
-Status Engine::writable() const {
+Status Engine::refuse_write() const {
   ASHLAR_TRY(check_process());
   if (options_.read_only) return Status::read_only(path_ + " was opened read-only");
-  if (!failed_.load(std::memory_order_acquire)) return {};
   const std::lock_guard lock(background_mutex_);
   return failure_;
 }
 
-Status Engine::check_size(const Commit& commit) const {
+[[gnu::always_inline]] inline Status Engine::check_size(const Commit& commit) const {
   const std::size_t limit = commit_limit(budget_.total());
   const std::size_t bytes = commit.bytes().size() + commit.count() * kMemtableBytesPerRecord;
-  if (bytes <= limit) return {};
-  return Status::too_large("commit of " + std::to_string(commit.count()) + " operations takes " +
-                           std::to_string(bytes) + " bytes of memory: the limit is " +
-                           std::to_string(limit) +
-                           ", an eighth of memory_budget but at most 96 MiB");
+  return bytes <= limit ? Status() : refuse_commit(commit, bytes, limit);
 }
 
 Status Engine::write(Commit* commit, std::optional<Durability> durability) {
@@ -132,7 +139,7 @@ Status Engine::write_through(CommitGate* gate, Commit* commit,
   return finished;
 }
 
-void Engine::pace(const Commit& commit) {
+[[gnu::always_inline]] inline void Engine::pace(const Commit& commit) {
   pacer_.pace(Memtable::record_bytes(commit.bytes().size(), commit.count()), commit.count(),
               busy_readers_.lack_processors());
 }
@@ -178,7 +185,8 @@ Status Engine::commit_through(CommitGate* gate, Commit* commit, Durability durab
 }
 
 // [ENG-1]
-Status Engine::commit_locked(const Commit& commit, uint64_t* log_end, SequenceNumber* sequence) {
+[[gnu::always_inline]] inline Status Engine::commit_locked(const Commit& commit, uint64_t* log_end,
+                                                           SequenceNumber* sequence) {
   // [ENG-4]
   if (commit.rules() != write_rules_.load(std::memory_order_relaxed) &&
       !ASHLAR_MUTANT("rules-not-compared")) {
@@ -212,8 +220,9 @@ void Engine::show_at_once(Durability durability, SequenceNumber sequence) {
   }
 }
 
-Status Engine::add_to_log_and_memtable(const Commit& commit, SequenceNumber next,
-                                       uint64_t* log_end) {
+[[gnu::always_inline]] inline Status Engine::add_to_log_and_memtable(const Commit& commit,
+                                                                     SequenceNumber next,
+                                                                     uint64_t* log_end) {
   Status logged =
       log_->append(next, commit.bytes(), commit.digest(), log_end, commit.only_deletes());
   if (!logged.ok()) {
@@ -227,7 +236,10 @@ Status Engine::add_to_log_and_memtable(const Commit& commit, SequenceNumber next
   const uint64_t position = log_->last_operations();
   const bool ends_stretches = empty_stretches_.has_any();
   for (std::size_t i = 0; i < items.size(); ++i) {
-    if (i + kItemsAhead < items.size()) active_->prefetch(items[i + kItemsAhead].hash);
+    if (i % kItemsAtOnce == 1) {  // the first one is needed at once
+      const std::size_t end = std::min(i + kItemsAtOnce, items.size());
+      for (std::size_t ahead = i; ahead < end; ++ahead) active_->prefetch(items[ahead].hash);
+    }
     const Commit::Item& item = items[i];
     active_->add(next, commit.bytes().substr(item.offset, item.size), item.operation, item.hash,
                  position + item.offset);
@@ -259,10 +271,15 @@ void Engine::go_first(std::chrono::milliseconds time) {
   (void)show(end, sequence);  // whoever writes next is told of an error
 }
 
-Status Engine::finish_commit(Durability durability, uint64_t log_end, SequenceNumber sequence) {
+[[gnu::always_inline]] inline Status Engine::finish_commit(Durability durability, uint64_t log_end,
+                                                           SequenceNumber sequence) {
   if (durability == Durability::kProcess && visible_.load(std::memory_order_relaxed) >= sequence) {
     return {};
   }
+  return sync_and_show(log_end, sequence);
+}
+
+Status Engine::sync_and_show(uint64_t log_end, SequenceNumber sequence) {
   if (Status synced = log_->sync(log_end); !synced.ok()) {
     note_write_failure(synced);
     return synced;
@@ -278,7 +295,8 @@ void Engine::make_visible(SequenceNumber sequence) {
   }
 }
 
-Status Engine::make_room(std::unique_lock<SpinMutex>* lock, const Commit& commit) {
+[[gnu::always_inline]] inline Status Engine::make_room(std::unique_lock<SpinMutex>* lock,
+                                                       const Commit& commit) {
   const std::size_t bytes = commit.bytes().size();
   const std::size_t count = commit.count();
   if (log_->end() - active_->log_position() > plan_.memtable_log_bytes ||
@@ -286,6 +304,12 @@ Status Engine::make_room(std::unique_lock<SpinMutex>* lock, const Commit& commit
     ASHLAR_TRY(end_for_its_files());
   }
   if (active_->ends_early()) ASHLAR_TRY(end_early(bytes, count));
+  return active_->fits(bytes, count) ? Status() : replace_full(lock, commit);
+}
+
+Status Engine::replace_full(std::unique_lock<SpinMutex>* lock, const Commit& commit) {
+  const std::size_t bytes = commit.bytes().size();
+  const std::size_t count = commit.count();
   while (!active_->fits(bytes, count)) {
     if (immutable_count_.load(std::memory_order_acquire) < kMaximumImmutableMemtables) {
       ASHLAR_TRY(replace_active(log_->end(), bytes, count, true));
@@ -440,12 +464,7 @@ Status Engine::sync() {
     sequence = last_sequence_;
     end = log_->end();
   }
-  if (Status synced = log_->sync(end); !synced.ok()) {
-    note_write_failure(synced);
-    return synced;
-  }
-  make_visible(sequence);
-  return {};
+  return sync_and_show(end, sequence);
 }
 
 }  // namespace ashlar

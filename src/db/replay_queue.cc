@@ -13,13 +13,12 @@ Status ReplayQueue::put(const LogFrame& frame) {
   commit.operations.assign(frame.operations);
   commit.items.clear();
   const std::string_view operations = commit.operations;
-  Commit::Item item;
-  for (std::size_t at = 0; at < operations.size(); at += item.size) {
+  for (std::size_t at = 0; at < operations.size(); at += commit.items.back().size) {
+    Commit::Item& item = commit.items.emplace_back();
     ASHLAR_TRY_ASSIGN(item.operation, decode_operation(operations.substr(at), &item.size, false));
     item.offset = at;
     item.hash = item.operation.kind == EntryKind::kDeleteRange ? 0 : hash_key(item.operation.key);
     come_(item);
-    commit.items.push_back(item);
   }
   ++entered_;
   return {};

@@ -15,10 +15,10 @@ namespace {
 
 uint32_t frame_checksum(const char* header, uint32_t digest, uint64_t generation,
                         uint64_t position) {
-  char covered[kFrameHeaderBytes];
-  std::memcpy(covered, header + 4, kFrameHeaderBytes - 4);
-  store<uint32_t>(covered + kFrameHeaderBytes - 4, digest);
-  return crc32c(std::string_view(covered, sizeof(covered)), checksum_seed(generation, position));
+  static_assert(kFrameHeaderBytes == 20);
+  const auto word = [=](std::size_t at) { return load<uint32_t>(header + at); };
+  return crc32c_of_words({word(4), word(8), word(12), word(16), digest},
+                         checksum_seed(generation, position));
 }
 
 }  // namespace
@@ -119,9 +119,7 @@ Result<uint32_t> verify_operations(std::string_view operations) {
   while (!operations.empty()) {
     std::size_t consumed = 0;
     ASHLAR_TRY_ASSIGN(const Operation operation, decode_operation(operations, &consumed));
-    char checksum[4];
-    store<uint32_t>(checksum, operation.checksum);
-    digest = crc32c(std::string_view(checksum, sizeof(checksum)), digest);
+    digest = crc32c_of_words({operation.checksum}, digest);
     operations.remove_prefix(consumed);
   }
   return digest;

@@ -354,7 +354,7 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
   if (failed_.load(std::memory_order_acquire)) return failure();
   bool appended = false;
   Notice notice;
-  const auto append_now = [&] {
+  const auto append_now = [&]() __attribute__((always_inline)) {
     const std::lock_guard lock(append_mutex_);
     appended = !exclusive_ && try_append(sequence, operations, digest, may_use_reserve);
     if (appended) {
@@ -387,7 +387,7 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
 
 // Writers that are faster than the disk would keep the ring full, and whoever comes when the disk
 // does not answer would wait all that time, 100 to 200 ms. Many short waits before that are better.
-void LogWriter::pause_if_nearly_full() {
+[[gnu::always_inline]] inline void LogWriter::pause_if_nearly_full() {
   const uint64_t tail = end();
   const auto nearly_full = [&] { return tail - written() > ring_bytes() / 4 * 3; };
   if (!nearly_full()) [[likely]] {
@@ -429,8 +429,9 @@ bool LogWriter::ring_has_room(uint64_t end) const {
   return padded_log_end(end) - written_.load(std::memory_order_acquire) <= ring_bytes();
 }
 
-bool LogWriter::try_append(SequenceNumber sequence, std::string_view operations, uint32_t digest,
-                           bool may_use_reserve) {
+[[gnu::always_inline]] inline bool LogWriter::try_append(SequenceNumber sequence,
+                                                         std::string_view operations,
+                                                         uint32_t digest, bool may_use_reserve) {
   if (in_reserve_ && !may_use_reserve) [[unlikely]]
     return false;  // [LOG-9]
   const uint64_t tail = tail_.load(std::memory_order_relaxed);
@@ -459,8 +460,9 @@ FrameHeader LogWriter::make_header(FrameKind kind, SequenceNumber sequence, uint
           static_cast<uint32_t>(std::min<uint64_t>(unsynced, UINT32_MAX))};
 }
 
-void LogWriter::put_frame(FrameKind kind, SequenceNumber sequence, std::string_view operations,
-                          uint32_t digest) {
+[[gnu::always_inline]] inline void LogWriter::put_frame(FrameKind kind, SequenceNumber sequence,
+                                                        std::string_view operations,
+                                                        uint32_t digest) {
   ASHLAR_CHECK(sequence == last_sequence_ + (kind == FrameKind::kCommit ? 1 : 0));  // [LOG-2]
   const uint64_t tail = tail_.load(std::memory_order_relaxed);
   const uint64_t bytes = kFrameHeaderBytes + operations.size();
@@ -493,7 +495,7 @@ void LogWriter::enter_next_segment() {
   files_noted_ = false;
 }
 
-LogWriter::Notice LogWriter::note_waiting() {
+[[gnu::always_inline]] inline LogWriter::Notice LogWriter::note_waiting() {
   const uint64_t tail = tail_.load(std::memory_order_relaxed);
   Notice notice;
   notice.first = !first_noted_ && tail > durable();
@@ -507,7 +509,7 @@ LogWriter::Notice LogWriter::note_waiting() {
 }
 
 // [LOG-11]
-void LogWriter::keep_borders() {
+[[gnu::always_inline]] inline void LogWriter::keep_borders() {
   const uint64_t tail = tail_.load(std::memory_order_relaxed);
   const uint64_t last = borders_.empty() ? sealed_ : borders_.back();
   if (tail < last + kBytesBetweenBorders || borders_.size() == borders_.capacity()) return;
@@ -522,7 +524,8 @@ uint64_t LogWriter::next_border(uint64_t from, uint64_t to) {
   return borders_.empty() ? to : std::min(borders_.front(), to);
 }
 
-void LogWriter::write_ring(uint64_t position, std::string_view bytes) {
+[[gnu::always_inline]] inline void LogWriter::write_ring(uint64_t position,
+                                                         std::string_view bytes) {
   const uint64_t offset = position & (ring_bytes() - 1);
   const std::string_view first = bytes.substr(0, ring_bytes() - offset);
   ring_->write(offset, first);
