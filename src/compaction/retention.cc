@@ -19,7 +19,7 @@ SequenceNumber Retention::end_of(std::size_t stripe) const {
 
 bool Retention::keep(EntryView* entry, bool bottom) {
   const std::size_t stripe = stripe_of(entry->sequence);
-  if (!any_ || !same_key(entry->key, key_)) {
+  if (!any_ || !same_key(entry->key, key_.view())) {
     key_.assign(entry->key);
   } else if (stripe == stripe_) {
     return false;  // [KEEP-1]

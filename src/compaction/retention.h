@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/byte_buffer.h"
 #include "base/entry.h"
 #include "base/range_tombstones.h"
 
@@ -44,7 +45,7 @@ class Retention {
   const uint64_t now_ms_;
   const RangeTombstones& tombstones_;
 
-  std::string key_;  // of the last entry, and its stripe
+  ByteBuffer key_;  // of the last entry, and its stripe
   std::size_t stripe_ = SIZE_MAX;
   bool any_ = false;
 };

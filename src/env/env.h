@@ -42,14 +42,15 @@ class File {
   // passes by the drive's cache, where the drive can.
   virtual Status write_synced(uint64_t offset, std::string_view bytes) = 0;
   // Begins to write what write() would write; it may go on while the caller does other things.
-  // `bytes` must stay as they are until end_begun(), which comes before anything else is asked of
-  // the file. Needs memory or a thread at times, and does without where it gets none.
+  // `bytes` must stay as they are until end_begun(), which comes before anything but more such
+  // writes is asked of the file; behind one that fails they may be left out. Needs memory or a
+  // thread at times, and does without where it gets none.
   virtual void begin_write(uint64_t offset, std::string_view bytes) {
-    begun_ = write(offset, bytes);
+    if (begun_.ok()) begun_ = write(offset, bytes);
   }
-  // The same for sync().
+  // The same for sync(); nothing else may have been begun.
   virtual void begin_sync() { begun_ = sync(); }
-  // Waits for what was begun; as write() or sync(). Ok if nothing was.
+  // Waits for all that was begun; the error of a write() or sync() that failed. Ok if nothing was.
   virtual Status end_begun() { return std::exchange(begun_, Status()); }
   // Returns when everything written so far, and the file's length, is on stable storage
   // (fdatasync). After an error nothing about the writes since the last success is known, and no

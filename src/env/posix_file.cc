@@ -133,9 +133,9 @@ Status PosixFile::write_synced(uint64_t offset, std::string_view bytes) {
 }
 
 Status PosixFile::end_begun() {
-  Status ended = File::end_begun();
-  if (writer_ && ended.ok()) ended = writer_->end();
-  return ended;
+  Status by_writer = writer_ ? writer_->end() : Status();
+  ASHLAR_TRY(File::end_begun());
+  return by_writer;
 }
 
 Status PosixFile::sync() {

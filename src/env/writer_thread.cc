@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "base/check.h"
-
 namespace ashlar {
 
 WriterThread::~WriterThread() {
@@ -18,15 +16,15 @@ WriterThread::~WriterThread() {
 void WriterThread::begin(std::function<Status()> task) {
   {
     const std::lock_guard lock(mutex_);
-    ASHLAR_CHECK(!task_);
-    task_ = std::move(task);
+    if (!ended_.ok() || thrown_) return;
+    tasks_.push_back(std::move(task));
   }
   changed_.notify_all();
 }
 
 Status WriterThread::end() {
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return !task_; });
+  changed_.wait(lock, [this] { return tasks_.empty(); });
   if (thrown_) std::rethrow_exception(std::exchange(thrown_, nullptr));
   return std::exchange(ended_, Status());
 }
@@ -34,21 +32,23 @@ Status WriterThread::end() {
 void WriterThread::run() {
   std::unique_lock lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return task_ || stopping_; });
-    if (!task_) return;
+    changed_.wait(lock, [this] { return !tasks_.empty() || stopping_; });
+    if (tasks_.empty()) return;
+    const std::function<Status()> task = std::move(tasks_.front());
     lock.unlock();
     Status ended;
     std::exception_ptr thrown;
     try {
-      ended = task_();
+      ended = task();
     } catch (...) {
       thrown = std::current_exception();
     }
     lock.lock();
     ended_ = std::move(ended);
     thrown_ = std::move(thrown);
-    task_ = nullptr;
-    changed_.notify_all();
+    tasks_.pop_front();
+    if (!ended_.ok() || thrown_) tasks_.clear();
+    if (tasks_.empty()) changed_.notify_all();
   }
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <deque>
 #include <exception>
 #include <functional>
 #include <mutex>
@@ -20,9 +21,9 @@ class WriterThread {
   WriterThread(const WriterThread&) = delete;
   WriterThread& operator=(const WriterThread&) = delete;
 
-  // Nothing may be under way.
+  // Runs behind those that were begun before, unless one of them fails before the next end().
   void begin(std::function<Status()> task);
-  // Waits for what was begun; how it ended, and throws what it threw. Ok if nothing was.
+  // Waits for all that was begun; how it ended, and throws what it threw. Ok if nothing was.
   Status end();
 
  private:
@@ -30,7 +31,7 @@ class WriterThread {
 
   std::mutex mutex_;  // guards everything below
   std::condition_variable changed_;
-  std::function<Status()> task_;  // empty: nothing is under way
+  std::deque<std::function<Status()>> tasks_;  // the first is under way
   Status ended_;
   std::exception_ptr thrown_;
   bool stopping_ = false;

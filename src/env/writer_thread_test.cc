@@ -60,5 +60,22 @@ TEST(WriterThread, EndsOnlyWithWhatWasBegun) {
   EXPECT_TRUE(done);
 }
 
+TEST(WriterThread, DoesWhatWaitsInOrderUpToTheFirstThatFails) {
+  std::atomic<bool> goes_on{false};
+  std::string done;
+  WriterThread writer;
+  for (const char name : {'a', 'b', 'c', 'd'}) {
+    writer.begin([&, name] {
+      while (!goes_on) std::this_thread::yield();
+      done += name;
+      return name == 'c' ? Status::no_space("full") : Status();
+    });
+  }
+  goes_on = true;
+  for (int i = 0; i < 1000; ++i) writer.begin([] { return Status(); });
+  EXPECT_TRUE(writer.end().is(StatusCode::kNoSpace));
+  EXPECT_EQ(done, "abc");
+}
+
 }  // namespace
 }  // namespace ashlar

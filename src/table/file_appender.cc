@@ -26,15 +26,20 @@ std::size_t FileAppender::piece_bytes(const MemoryBudget* budget) {
 }
 
 Result<std::unique_ptr<FileAppender>> FileAppender::create(Env& env, const std::string& path,
-                                                           MemoryBudget* budget) {
-  const std::size_t bytes = 2 * piece_bytes(budget);
-  ASHLAR_TRY_ASSIGN(HugeBuffer pieces,
-                    HugeBuffer::allocate(bytes, MemoryUse::kCompaction, budget, PageSize::kQuick));
-  pieces.take_pages(0, bytes);
+                                                           MemoryBudget* budget,
+                                                           std::optional<GrowingImage> image) {
+  const std::size_t bytes = piece_bytes(budget);
+  HugeBuffer pieces;
+  if (!image) {
+    ASHLAR_TRY_ASSIGN(
+        pieces, HugeBuffer::allocate(2 * bytes, MemoryUse::kCompaction, budget, PageSize::kQuick));
+    pieces.take_pages(0, pieces.size());
+  }
   ASHLAR_TRY_ASSIGN(std::unique_ptr<File> file,
                     env.open_file(path, {.mode = OpenMode::kCreate, .direct = true}));
-  std::unique_ptr<FileAppender> appender(
-      new FileAppender(env, path, std::move(file), std::move(pieces)));
+  std::unique_ptr<FileAppender> appender(new FileAppender(env, path, std::move(file), bytes));
+  appender->image_ = std::move(image);
+  appender->pieces_ = std::move(pieces);
   return appender;
 }
 
@@ -57,12 +62,22 @@ Status FileAppender::append_page(std::string_view page) {
 Status FileAppender::buffer(std::string_view bytes) {
   while (!bytes.empty() && status_.ok()) {
     const std::size_t part = std::min(bytes.size(), piece_bytes_ - buffered_);
-    std::memcpy(piece() + buffered_, bytes.data(), part);
+    ASHLAR_TRY(status_ = add_to_piece(bytes.substr(0, part)));
     buffered_ += part;
     bytes.remove_prefix(part);
     if (buffered_ == piece_bytes_) status_ = write_piece();
   }
   return status_;
+}
+
+Status FileAppender::add_to_piece(std::string_view bytes) {
+  if (!image_) {
+    std::memcpy(piece() + buffered_, bytes.data(), bytes.size());
+    return {};
+  }
+  // Nothing may be written from it while it moves.
+  if (!image_->has_room(bytes.size())) ASHLAR_TRY(file_->end_begun());
+  return image_->append(bytes);
 }
 
 Status FileAppender::pad(std::size_t unit) {
@@ -72,9 +87,9 @@ Status FileAppender::pad(std::size_t unit) {
   return beyond == 0 ? status_ : append({kZeros.data(), unit - beyond});
 }
 
-// Waits for the piece before it, and lets this one be written while the next is filled.
+// Lets this one be written while the next is filled, which may need the memory of the one before.
 Status FileAppender::write_piece() {
-  ASHLAR_TRY(file_->end_begun());
+  if (!image_) ASHLAR_TRY(file_->end_begun());
   file_->begin_write(written_, {piece(), buffered_});
   written_ += buffered_;
   buffered_ = 0;
@@ -89,9 +104,10 @@ Status FileAppender::finish(std::string_view header_page, uint32_t* checksum) {
   if (status_.ok() && buffered_ > 0) status_ = file_->write(written_, {piece(), buffered_});
   ASHLAR_TRY(status_);
   checksum_ = crc32c(header_page.substr(0, kPageContentBytes), checksum_);
-  // From a piece, whose address suits direct writes.
-  std::memcpy(piece(), header_page.data(), kPageBytes);
-  status_ = file_->write(0, {piece(), kPageBytes});
+  // From an address that suits direct writes.
+  char* const header = image_ ? image_->data() : piece();
+  std::memcpy(header, header_page.data(), kPageBytes);
+  status_ = file_->write(0, {header, kPageBytes});
   ASHLAR_TRY(status_);
   *checksum = checksum_;
   finished_ = true;
@@ -106,43 +122,6 @@ Status FileAppender::sync() {
   status_ = file_->end_begun();
   synced_ = status_.ok();
   return status_;
-}
-
-Result<GrowingImage> GrowingImage::create(std::size_t expected_bytes, PageSize pages,
-                                          MemoryBudget* budget) {
-  GrowingImage image;
-  ASHLAR_TRY_ASSIGN(image.buffer_,
-                    HugeBuffer::allocate(expected_bytes, MemoryUse::kTable, budget, pages));
-  return image;
-}
-
-Status GrowingImage::make_room(std::size_t bytes) {
-  if (buffer_.size() - size_ < bytes) {
-    ASHLAR_TRY(buffer_.grow(std::max(size_ + bytes, buffer_.size() + buffer_.size() / 2)));
-  }
-  // Not the first piece: of an image that stays small no huge page is taken.
-  for (; taken_ < size_ + bytes; taken_ += kTakenAtOnce) buffer_.take_pages(taken_, kTakenAtOnce);
-  return {};
-}
-
-Status GrowingImage::append(std::string_view bytes) {
-  ASHLAR_TRY(make_room(bytes.size()));
-  std::memcpy(buffer_.data() + size_, bytes.data(), bytes.size());
-  size_ += bytes.size();
-  return {};
-}
-
-Status GrowingImage::append_zeros(std::size_t bytes) {
-  ASHLAR_TRY(make_room(bytes));
-  size_ += bytes;
-  return {};
-}
-
-HugeBuffer GrowingImage::take() {
-  buffer_.shrink(size_);
-  size_ = 0;
-  taken_ = kTakenAtOnce;
-  return std::exchange(buffer_, HugeBuffer());
 }
 
 }  // namespace ashlar

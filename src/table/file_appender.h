@@ -3,13 +3,16 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "ashlar/result.h"
 #include "base/huge_buffer.h"
 #include "base/limits.h"
 #include "env/env.h"
+#include "table/growing_image.h"
 
 namespace ashlar {
 
@@ -17,17 +20,23 @@ namespace ashlar {
 // written while the next is collected. Removes the file, as well as it can, if it ends before
 // sync() succeeded.
 //
+// A file that stays in memory as it is on the disk is written from its image. Then any number of
+// pieces may wait for a device that is busy, and whoever appends does not
+// (docs/decisions/0030-files-are-written-from-their-images.md).
+//
 // Threads: one at a time.
 class FileAppender {
  public:
-  // How large the pieces are; two of them are taken from the budget, which may be null. Large ones,
-  // where memory allows for them, spare handing over from thread to thread, and devices take them
-  // faster: 250 us for 256 KiB on one that took 420 for 1 MiB.
+  // How large the pieces are; without an image two of them are taken from the budget, which may be
+  // null. Large ones, where memory allows for them, spare handing over from thread to thread, and
+  // devices take them faster: 250 us for 256 KiB on one that took 420 for 1 MiB.
   static std::size_t piece_bytes(const MemoryBudget* budget);
 
-  // The file must not exist. The first byte appended lies at offset kPageBytes.
+  // The file must not exist. The first byte appended lies at offset kPageBytes. `image`: a new one,
+  // which gets all that the file does.
   static Result<std::unique_ptr<FileAppender>> create(Env& env, const std::string& path,
-                                                      MemoryBudget* budget);
+                                                      MemoryBudget* budget,
+                                                      std::optional<GrowingImage> image = {});
   ~FileAppender();
   FileAppender(const FileAppender&) = delete;
   FileAppender& operator=(const FileAppender&) = delete;
@@ -47,21 +56,25 @@ class FileAppender {
   Status finish(std::string_view header_page, uint32_t* checksum);
   // Behind finish(): returns when all is on stable storage, as it begins to be meanwhile.
   Status sync();
+  // Behind finish(): what create() was given, with the whole file in it.
+  std::optional<GrowingImage> take_image() { return std::exchange(image_, {}); }
 
  private:
-  FileAppender(Env& env, std::string path, std::unique_ptr<File> file, HugeBuffer pieces)
-      : env_(env),
-        path_(std::move(path)),
-        pieces_(std::move(pieces)),
-        piece_bytes_(pieces_.size() / 2),
-        file_(std::move(file)) {}
+  FileAppender(Env& env, std::string path, std::unique_ptr<File> file, std::size_t piece_bytes)
+      : env_(env), path_(std::move(path)), piece_bytes_(piece_bytes), file_(std::move(file)) {}
   Status buffer(std::string_view bytes);
+  Status add_to_piece(std::string_view bytes);
   Status write_piece();
-  char* piece() { return pieces_.data() + (second_ ? piece_bytes_ : 0); }
+  // The one that is being filled.
+  char* piece() {
+    return image_ ? image_->data() + written_ : pieces_.data() + (second_ ? piece_bytes_ : 0);
+  }
 
   Env& env_;
   const std::string path_;
-  HugeBuffer pieces_;  // two; must outlive what the file has begun to write
+  // One or the other; they must outlive what the file has begun to write.
+  std::optional<GrowingImage> image_;
+  HugeBuffer pieces_;  // two
   const std::size_t piece_bytes_;
   std::unique_ptr<File> file_;
   bool second_ = false;  // whether that is the one being filled
@@ -71,30 +84,6 @@ class FileAppender {
   Status status_;
   bool finished_ = false;
   bool synced_ = false;
-};
-
-// Bytes in memory that grow at their end: the image of a file being written.
-class GrowingImage {
- public:
-  // Appending beyond `expected_bytes` moves what is there.
-  static Result<GrowingImage> create(std::size_t expected_bytes, PageSize pages,
-                                     MemoryBudget* budget);
-
-  std::size_t size() const { return size_; }
-  char* data() { return buffer_.data(); }
-  Status append(std::string_view bytes);
-  Status append_zeros(std::size_t bytes);
-  // All of it, cut to its size; leaves this empty.
-  HugeBuffer take();
-
- private:
-  static constexpr std::size_t kTakenAtOnce = std::size_t{2} << 20;
-
-  Status make_room(std::size_t bytes);
-
-  HugeBuffer buffer_;
-  std::size_t size_ = 0;
-  std::size_t taken_ = kTakenAtOnce;  // bytes whose pages are taken, or will be when touched
 };
 
 }  // namespace ashlar

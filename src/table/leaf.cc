@@ -181,16 +181,35 @@ bool WideRecord::decode(Record* record) const {
   return decode_record(bytes_.data(), bytes_.data() + bytes_.size(), record) != nullptr;
 }
 
-std::size_t LeafWriter::record_bytes(const Staged& staged, std::size_t prefix_bytes) {
-  const std::size_t suffix_bytes = staged.key_bytes - prefix_bytes;
-  std::size_t bytes = 1 + varint_bytes(suffix_bytes) + varint_bytes(staged.value_bytes) +
-                      suffix_bytes + staged.value_bytes;
-  if ((staged.flags & record_flags::kSequence) != 0) bytes += varint_bytes(staged.sequence);
-  if ((staged.flags & record_flags::kExpires) != 0) bytes += 8;
-  return bytes;
+inline LeafWriter::Staged::Staged(const EntryView& entry, std::size_t place, uint64_t its_tag,
+                                  bool is_tagged)
+    : at(place),
+      key_bytes(entry.key.size()),
+      value_bytes(entry.value.size()),
+      other_bytes(1 + varint_bytes(value_bytes) + value_bytes),
+      flags(static_cast<unsigned>(entry.kind)),
+      sequence(entry.sequence),
+      expires_at_ms(entry.expires_at_ms),
+      tag(its_tag),
+      tagged(is_tagged) {
+  if (entry.value_is_pointer) flags |= record_flags::kPointer;
+  if (sequence != 0) {
+    flags |= record_flags::kSequence;
+    other_bytes += varint_bytes(sequence);
+  }
+  if (expires_at_ms != 0) {
+    flags |= record_flags::kExpires;
+    other_bytes += sizeof(expires_at_ms);
+  }
 }
 
-char* LeafWriter::store_record(char* to, const Staged& staged, std::size_t prefix_bytes) const {
+std::size_t LeafWriter::record_bytes(const Staged& staged, std::size_t prefix_bytes) {
+  const std::size_t suffix_bytes = staged.key_bytes - prefix_bytes;
+  return varint_bytes(suffix_bytes) + suffix_bytes + staged.other_bytes;
+}
+
+inline char* LeafWriter::store_record(char* to, const Staged& staged,
+                                      std::size_t prefix_bytes) const {
   *to++ = static_cast<char>(staged.flags);
   to = store_varint(to, staged.key_bytes - prefix_bytes);
   to = store_varint(to, staged.value_bytes);
@@ -210,37 +229,35 @@ std::size_t LeafWriter::records_bytes(std::size_t prefix_bytes) const {
   return bytes;
 }
 
-bool LeafWriter::try_add(const EntryView& entry, uint64_t tag, bool tagged) {
-  unsigned flags = static_cast<unsigned>(entry.kind);
-  if (entry.sequence != 0) flags |= record_flags::kSequence;
-  if (entry.expires_at_ms != 0) flags |= record_flags::kExpires;
-  if (entry.value_is_pointer) flags |= record_flags::kPointer;
-  const Staged staged{bytes_.size(),
-                      entry.key.size(),
-                      entry.value.size(),
-                      flags,
-                      entry.sequence,
-                      entry.expires_at_ms,
-                      tag,
-                      tagged};
-  if (staged_.empty()) {
-    if (wide_span(record_bytes(staged, 0)) > kMaximumLeafSpan) return false;
-    prefix_bytes_ = entry.key.size();
-    records_bytes_ = round_up4(record_bytes(staged, prefix_bytes_));
-  } else {
-    // A page has no room for more records than a leaf may have, as each takes four bytes at least.
-    static_assert(leaf_bytes(0, kMaximumLeafRecords + 1, 4 * (kMaximumLeafRecords + 1)) >
-                  kPageContentBytes);
-    const std::size_t prefix = common_prefix_bytes(first_key(), entry.key, prefix_bytes_);
-    const std::size_t before = prefix == prefix_bytes_ ? records_bytes_ : records_bytes(prefix);
-    const std::size_t records = before + round_up4(record_bytes(staged, prefix));
-    if (leaf_bytes(prefix, staged_.size() + 1, records) > kPageContentBytes) return false;
-    prefix_bytes_ = prefix;
-    records_bytes_ = records;
+inline bool LeafWriter::make_room_for_last(std::string_view key) {
+  const Staged& last = staged_.back();
+  if (staged_.size() == 1) {
+    prefix_bytes_ = key.size();
+    records_bytes_ = records_bytes(prefix_bytes_);
+    return wide_span(record_bytes(last, 0)) <= kMaximumLeafSpan;
   }
-  bytes_.append(entry.key);
-  bytes_.append(entry.value);
-  staged_.push_back(staged);
+  // A page has no room for more records than a leaf may have, as each takes four bytes at least.
+  static_assert(leaf_bytes(0, kMaximumLeafRecords + 1, 4 * (kMaximumLeafRecords + 1)) >
+                kPageContentBytes);
+  const std::size_t prefix = common_prefix_bytes(first_key(), key, prefix_bytes_);
+  const std::size_t records = prefix == prefix_bytes_
+                                  ? records_bytes_ + round_up4(record_bytes(last, prefix))
+                                  : records_bytes(prefix);
+  if (leaf_bytes(prefix, staged_.size(), records) > kPageContentBytes) return false;
+  prefix_bytes_ = prefix;
+  records_bytes_ = records;
+  return true;
+}
+
+bool LeafWriter::try_add(const EntryView& entry, uint64_t tag, bool tagged) {
+  staged_.emplace_back(entry, bytes_.size(), tag, tagged);
+  if (!make_room_for_last(entry.key)) {
+    staged_.pop_back();
+    return false;
+  }
+  char* const to = bytes_.extend(entry.key.size() + entry.value.size());
+  copy_key_bytes(to, entry.key.data(), entry.key.size());
+  entry.value.copy(to + entry.key.size(), entry.value.size());
   return true;
 }
 

@@ -29,6 +29,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/byte_buffer.h"
 #include "base/coding.h"
 #include "base/entry.h"
 #include "table/table_format.h"
@@ -266,9 +267,12 @@ class LeafWriter {
 
  private:
   struct Staged {
+    Staged(const EntryView& entry, std::size_t place, uint64_t its_tag, bool is_tagged);
+
     std::size_t at;  // of the key in bytes_; the value follows it
     std::size_t key_bytes;
     std::size_t value_bytes;
+    std::size_t other_bytes;  // of the record: all but the key's suffix and its length
     unsigned flags;
     SequenceNumber sequence;
     uint64_t expires_at_ms;
@@ -279,6 +283,8 @@ class LeafWriter {
   std::string_view key(const Staged& staged) const {
     return {bytes_.data() + staged.at, staged.key_bytes};
   }
+  // Counts in the last one that is staged, which has this key; false if it does not fit.
+  bool make_room_for_last(std::string_view key);
   bool is_narrow() const;
   uint32_t wide_leaf_span() const;
   static std::size_t record_bytes(const Staged& staged, std::size_t prefix_bytes);
@@ -287,7 +293,7 @@ class LeafWriter {
   void write_narrow(char* page, std::vector<Placed>* placed) const;
   void write_wide(char* pages, uint32_t span, std::vector<Placed>* placed) const;
 
-  std::string bytes_;
+  ByteBuffer bytes_;
   std::vector<Staged> staged_;
   std::size_t prefix_bytes_ = 0;   // common to all staged keys
   std::size_t records_bytes_ = 0;  // of all staged records, each rounded up to 4

@@ -43,22 +43,22 @@ Status refused(const char* problem) {
 
 Result<std::unique_ptr<TableBuilder>> TableBuilder::create(Env& env, const std::string& path,
                                                            const TableBuilderOptions& options) {
-  ASHLAR_TRY_ASSIGN(std::unique_ptr<FileAppender> file,
-                    FileAppender::create(env, path, options.budget));
-  std::unique_ptr<TableBuilder> builder(new TableBuilder(options, std::move(file)));
+  std::unique_ptr<TableBuilder> builder(new TableBuilder(options));
   if (options.keep_image) {
     const std::size_t data = std::min(options.expected_bytes, kMaximumTableBytes);
     ASHLAR_TRY_ASSIGN(builder->image_,
                       GrowingImage::create(data + data / kIndexShare + kIndexMinimumBytes,
                                            options.image_pages, options.budget));
-    ASHLAR_TRY(builder->image_->append_zeros(kPageBytes));
   }
+  auto same_as_file =
+      options.compression == Compression::kNone ? std::exchange(builder->image_, {}) : std::nullopt;
+  ASHLAR_TRY_ASSIGN(builder->file_,
+                    FileAppender::create(env, path, options.budget, std::move(same_as_file)));
   return builder;
 }
 
-TableBuilder::TableBuilder(const TableBuilderOptions& options, std::unique_ptr<FileAppender> file)
+TableBuilder::TableBuilder(const TableBuilderOptions& options)
     : options_(options),
-      file_(std::move(file)),
       groups_(options.compression, options.file_number, PageGroupWriter::Holds::kLeaves),
       maplet_(options.budget),
       memory_(MemoryUse::kCompaction, options.budget) {
@@ -70,7 +70,7 @@ Status TableBuilder::add(const EntryView& entry) {
   ASHLAR_TRY(status_);
   if (const char* problem = find_problem(entry); problem != nullptr) return refused(problem);
   const bool first = summarizer_.entry_count() == 0;
-  const int order = first ? -1 : last_key().compare(entry.key);
+  const int order = first ? -1 : compare_keys(last_key(), entry.key);
   if (!entry_before(order, last_sequence_, entry.sequence)) return refused("out of order");
   ASHLAR_TRY(stage(entry, order != 0));
   if (first) first_key_ = entry.key;
@@ -80,7 +80,7 @@ Status TableBuilder::add(const EntryView& entry) {
   return {};
 }
 
-Status TableBuilder::stage(const EntryView& entry, bool newest) {
+[[gnu::always_inline]] inline Status TableBuilder::stage(const EntryView& entry, bool newest) {
   const uint64_t hash = newest ? hash_key(entry.key) : 0;
   if (leaf_.try_add(entry, hash, newest)) return {};
   const std::size_t bytes = entry.key.size() + entry.value.size();
@@ -237,6 +237,7 @@ Result<TableSummary> TableBuilder::finish_unsynced(std::unique_ptr<FileAppender>
   if (image_) std::memcpy(image_->data(), page.data(), kPageBytes);
   status_ = file_->finish({page.data(), page.size()}, &summary.file_checksum);
   ASHLAR_TRY(status_);
+  if (!image_) image_ = file_->take_image();
   *file = std::move(file_);
   return summary;
 }

@@ -82,7 +82,7 @@ class TableBuilder {
     uint32_t shared;
   };
 
-  TableBuilder(const TableBuilderOptions& options, std::unique_ptr<FileAppender> file);
+  explicit TableBuilder(const TableBuilderOptions& options);
 
   uint32_t data_pages() const { return next_page_ - 1 + (leaf_.empty() ? 0 : leaf_.span()); }
   // How many bytes the table's first key and this one begin with, kMaximumTablePrefixBytes at most.
@@ -103,8 +103,8 @@ class TableBuilder {
 
   const TableBuilderOptions options_;
   std::unique_ptr<FileAppender> file_;
-  std::optional<GrowingImage> image_;
-  PageGroupWriter groups_;  // of a compressed table
+  std::optional<GrowingImage> image_;  // file_ has it meanwhile, unless that is compressed
+  PageGroupWriter groups_;             // of a compressed table
   MapletBuilder maplet_;
   LeafWriter leaf_;
   MemoryReservation memory_;  // of fences_ and groups_

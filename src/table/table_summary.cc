@@ -29,7 +29,7 @@ void TableSummarizer::cover_sequence(SequenceNumber sequence) {
 void TableSummarizer::add(const EntryView& entry) {
   cover_sequence(entry.sequence);
   if (summary_.entry_count == 0) first_key_ = entry.key;
-  last_key_ = entry.key;
+  last_key_.assign(entry.key);
   ++summary_.entry_count;
   if (entry.expires_at_ms != 0) {
     summary_.earliest_expiry_ms = summary_.expiring_count++ == 0
@@ -64,7 +64,7 @@ TableSummary TableSummarizer::summary() const {
   if (summary.entry_count == 0) return summary;
   const bool alone = summary.range_tombstone_count == 0;
   if (alone || first_key_ < summary.smallest_key) summary.smallest_key = first_key_;
-  if (alone || last_key_ > summary.largest_key) summary.largest_key = last_key_;
+  if (alone || last_key() > summary.largest_key) summary.largest_key = last_key();
   return summary;
 }
 

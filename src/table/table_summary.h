@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/byte_buffer.h"
 #include "base/entry.h"
 #include "base/limits.h"
 #include "base/range_tombstones.h"
@@ -55,7 +56,7 @@ class TableSummarizer {
 
   bool empty() const { return summary_.entry_count == 0 && summary_.range_tombstone_count == 0; }
   uint64_t entry_count() const { return summary_.entry_count; }
-  const std::string& last_key() const { return last_key_; }
+  std::string_view last_key() const { return last_key_.view(); }
   // File number, length and checksum are left for the caller.
   TableSummary summary() const;
 
@@ -64,7 +65,7 @@ class TableSummarizer {
 
   TableSummary summary_;  // the keys: of range tombstones only
   std::string first_key_;
-  std::string last_key_;
+  ByteBuffer last_key_;
 };
 
 }  // namespace ashlar

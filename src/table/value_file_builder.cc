@@ -26,24 +26,22 @@ constexpr uint64_t round_up(uint64_t bytes, uint64_t unit) {
 Result<std::unique_ptr<ValueFileBuilder>> ValueFileBuilder::create(
     Env& env, const std::string& path, uint64_t file_number, bool keep_image, MemoryBudget* budget,
     Compression compression) {
-  ASHLAR_TRY_ASSIGN(std::unique_ptr<FileAppender> file, FileAppender::create(env, path, budget));
-  std::unique_ptr<ValueFileBuilder> builder(
-      new ValueFileBuilder(file_number, compression, std::move(file)));
+  std::unique_ptr<ValueFileBuilder> builder(new ValueFileBuilder(file_number, compression));
   if (keep_image) {
     const bool roomy = budget != nullptr && budget->total() >= kRoomyBudget;
     ASHLAR_TRY_ASSIGN(builder->image_,
                       GrowingImage::create(roomy ? kMaximumValueFileBytes : kFirstImageBytes,
                                            roomy ? PageSize::kQuick : PageSize::kSmall, budget));
-    ASHLAR_TRY(builder->image_->append_zeros(kPageBytes));
   }
+  auto same_as_file =
+      compression == Compression::kNone ? std::exchange(builder->image_, {}) : std::nullopt;
+  ASHLAR_TRY_ASSIGN(builder->file_,
+                    FileAppender::create(env, path, budget, std::move(same_as_file)));
   return builder;
 }
 
-ValueFileBuilder::ValueFileBuilder(uint64_t file_number, Compression compression,
-                                   std::unique_ptr<FileAppender> file)
-    : compression_(compression),
-      file_(std::move(file)),
-      groups_(compression, file_number, PageGroupWriter::Holds::kBytes) {
+ValueFileBuilder::ValueFileBuilder(uint64_t file_number, Compression compression)
+    : compression_(compression), groups_(compression, file_number, PageGroupWriter::Holds::kBytes) {
   summary_.file_number = file_number;
   if (compression != Compression::kNone) summary_.kind = ValueFileKind::kCompressed;
 }
@@ -120,6 +118,7 @@ Result<ValueFileSummary> ValueFileBuilder::finish_unsynced(std::unique_ptr<FileA
   if (image_) std::memcpy(image_->data(), page.data(), kPageBytes);
   status_ = file_->finish({page.data(), page.size()}, &summary_.file_checksum);
   ASHLAR_TRY(status_);
+  if (!image_) image_ = file_->take_image();
   *file = std::move(file_);
   return summary_;
 }

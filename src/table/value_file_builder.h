@@ -47,17 +47,16 @@ class ValueFileBuilder {
   HugeBuffer take_image();
 
  private:
-  ValueFileBuilder(uint64_t file_number, Compression compression,
-                   std::unique_ptr<FileAppender> file);
+  ValueFileBuilder(uint64_t file_number, Compression compression);
   Status append(std::string_view bytes);
   Status pad(std::size_t unit);
   Status write_groups_end();
 
   const Compression compression_;
   std::unique_ptr<FileAppender> file_;
-  PageGroupWriter groups_;          // of a compressed file
-  uint64_t position_ = kPageBytes;  // in the image
-  std::optional<GrowingImage> image_;
+  PageGroupWriter groups_;             // of a compressed file
+  uint64_t position_ = kPageBytes;     // in the image
+  std::optional<GrowingImage> image_;  // file_ has it meanwhile, unless that is compressed
   ValueFileSummary summary_;
   Status status_;
 };
