@@ -36,7 +36,7 @@ enum class Compression : unsigned char {
 enum class LogLevel : unsigned char { kDebug, kInfo, kWarning, kError };
 
 // Receives the engine's log lines. Called from any thread, also concurrently; must not call back
-// into the database. `message` is valid during the call only.
+// into the database, nor throw. `message` is valid during the call only.
 using Logger = std::function<void(LogLevel level, std::string_view message)>;
 
 // Something that happened in the background. Durations are microseconds, sizes bytes.

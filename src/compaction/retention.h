@@ -1,7 +1,6 @@
 // Which versions a merge must keep: those that a snapshot, or the present, can still see.
 #pragma once
 
-#include <string>
 #include <string_view>
 #include <vector>
 

@@ -25,6 +25,7 @@
 #include "ashlar/value.h"
 #include "base/epoch.h"
 #include "base/latency_histogram.h"
+#include "base/limits.h"
 #include "base/memory_budget.h"
 #include "base/sharded_counter.h"
 #include "base/spin_mutex.h"
@@ -192,7 +193,7 @@ class Engine {
   // That ends now, if the calling thread is the one who goes first.
   void end_turn() noexcept { write_turn_.end(); }
   // Adds a set to the commit, after writing a huge value to a value file of its own. key and value
-  // have been checked and must outlive the commit.
+  // have been checked and must outlive the commit, which is that of a BegunCommit.
   Status add_set(std::string_view key, std::string_view value, uint64_t expires_at_ms,
                  Commit* commit) {
     if (value.size() >= kHugeValueBytes) return add_huge_set(key, value, expires_at_ms, commit);

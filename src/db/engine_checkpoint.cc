@@ -1,5 +1,6 @@
 // Copies of the database at one moment, made beside its writers.
 #include <memory>
+#include <new>
 #include <optional>
 #include <utility>
 

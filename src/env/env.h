@@ -158,10 +158,11 @@ class Env {
   // Succeeds if nothing is there.
   virtual Status remove_tree(const std::string& path);
   virtual Status link(const std::string& existing, const std::string& created) = 0;
-  // Makes creations, renames and removals of entries of the folder durable.
+  // Makes creations, renames and removals of entries of the folder durable. Ok for one that this
+  // process may only pass through, as it has made none there.
   virtual Status sync_folder(const std::string& path) = 0;
   // Locks the file, creating it, against every other holder, in this process or another, and writes
-  // this process's id into it. kBusy names the holder's id.
+  // this process's id into it, if the disk has room. kBusy names the holder's id.
   virtual Result<std::unique_ptr<FileLock>> lock(const std::string& path) = 0;
 
   // The size in bytes, whatever is free of it, of the file system that `folder` lies on or, if it

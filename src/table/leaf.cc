@@ -219,7 +219,7 @@ inline char* LeafWriter::store_record(char* to, const Staged& staged,
     to += 8;
   }
   const std::size_t bytes = staged.key_bytes - prefix_bytes + staged.value_bytes;
-  std::memcpy(to, bytes_.data() + staged.at + prefix_bytes, bytes);
+  std::copy_n(bytes_.data() + staged.at + prefix_bytes, bytes, to);
   return to + bytes;
 }
 
@@ -284,7 +284,7 @@ void LeafWriter::write_narrow(char* page, std::vector<Placed>* placed) const {
   page[1] = 1;
   store(page + 2, static_cast<uint16_t>(staged_.size()));
   store(page + 4, static_cast<uint16_t>(prefix_bytes_));
-  std::memcpy(page + kLeafHeaderBytes, first_key().data(), prefix_bytes_);
+  first_key().copy(page + kLeafHeaderBytes, prefix_bytes_);
   char* offsets = page + leaf_bytes(prefix_bytes_, 0, 0);
   char* heads = offsets + 2 * staged_.size();
   std::size_t at = leaf_bytes(prefix_bytes_, staged_.size(), 0);
