@@ -8,15 +8,13 @@
 namespace ashlar {
 namespace {
 
-// A commit that waits for the disk waits behind each write of them, and for its sync: better few.
-constexpr std::size_t kZeroBytes = 512 << 10;
-// Aligned for direct writes. Never changed; a constant would take as much of the program's file.
-alignas(kLogBlockBytes) char zero_blocks[kZeroBytes];
+constexpr std::size_t kZeroBytes = 64 << 10;
+alignas(kLogBlockBytes) constexpr char kZeros[kZeroBytes] = {};  // aligned for direct writes
 
 Status write_zeros(File& file, uint64_t bytes) {
   for (uint64_t offset = 0; offset < bytes; offset += kZeroBytes) {
     const uint64_t piece = std::min<uint64_t>(kZeroBytes, bytes - offset);
-    ASHLAR_TRY(file.write(offset, std::string_view(zero_blocks, piece)));
+    ASHLAR_TRY(file.write(offset, std::string_view(kZeros, piece)));
   }
   return {};
 }
@@ -90,7 +88,7 @@ Status wipe_segment(Env& env, const std::string& folder, uint64_t number) {
   const FileOptions options{.mode = OpenMode::kReadWrite, .direct = true};
   ASHLAR_TRY_ASSIGN(const std::unique_ptr<File> file,
                     env.open_file(segment_path(folder, number), options));
-  ASHLAR_TRY(file->write(0, std::string_view(zero_blocks, kLogBlockBytes)));
+  ASHLAR_TRY(file->write(0, std::string_view(kZeros, kLogBlockBytes)));
   return file->sync();
 }
 
