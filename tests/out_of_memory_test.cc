@@ -6,6 +6,7 @@
 // failure.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -16,6 +17,7 @@
 #include <thread>
 
 #include "ashlar/database.h"
+#include "base/byte_arena.h"
 #include "base/limits.h"
 #include "env/sim_env.h"
 #include "support/random.h"
@@ -514,6 +516,24 @@ TEST(OutOfMemory, ACommitThatThrowsEndsTheTransactionOfItsThread) {
   EXPECT_THROW(commit(), std::bad_alloc);
   EXPECT_FALSE(database->exists("k").value());
   EXPECT_FALSE(database->rollback().ok());
+}
+
+TEST(OutOfMemory, AnArenaDoesNotUseTheChunkThatItDidNotGet) {
+  // More than the arena has without a chunk would be written over what lies behind it.
+  struct {
+    ByteArena arena;
+    std::array<char, 4096> behind{};
+  } memory;
+  const std::string bytes(3000, 'x');
+  first_to_fail = allocations;
+  failing = 1;
+  const auto keep = [&] {
+    const Counting on(true);
+    return memory.arena.keep(bytes);
+  };
+  EXPECT_THROW(keep(), std::bad_alloc);
+  EXPECT_EQ(keep(), bytes);
+  EXPECT_EQ(memory.behind, decltype(memory.behind){});
 }
 
 // Frames that others can see must outlive the attempt to make them.

@@ -2,10 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include <array>
 #include <cstdint>
 #include <memory_resource>
-#include <new>
 #include <string>
 #include <vector>
 
@@ -32,18 +30,6 @@ TEST(ByteArena, ContainersInItAreAlignedBesideBytesOfAnyLength) {
     ASSERT_EQ(reinterpret_cast<uintptr_t>(numbers.data()) % alignof(uint64_t), 0u);
   }
   for (uint64_t i = 0; i < 5000; ++i) ASSERT_EQ(numbers[i], i);
-}
-
-TEST(ByteArena, WhereAnAllocationFailedTheNextOneHasItsOwnRoom) {
-  // More than the arena has without a chunk would be written over what lies behind it.
-  struct {
-    ByteArena arena;
-    std::array<char, 4096> behind{};
-  } memory;
-  EXPECT_THROW(memory.arena.keep({"x", SIZE_MAX}), std::bad_alloc);
-  const std::string bytes(3000, 'x');
-  EXPECT_EQ(memory.arena.keep(bytes), bytes);
-  EXPECT_EQ(memory.behind, decltype(memory.behind){});
 }
 
 }  // namespace
