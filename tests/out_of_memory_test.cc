@@ -235,7 +235,7 @@ class Workload {
 
   // Runs everything while allocations `first` and those behind it, `count` in a row, fail.
   // Returns whether there was one to fail.
-  bool run(Work work, uint64_t first, uint64_t count);
+  bool run(Work what, uint64_t first, uint64_t count);
 
  private:
   void open();
@@ -437,12 +437,12 @@ void Workload::expect_background_to_go_on() {
   EXPECT_TRUE(status.ok() || status.is(StatusCode::kReadOnly)) << status.to_string();
 }
 
-bool Workload::run(Work work, uint64_t first, uint64_t count) {
+bool Workload::run(Work what, uint64_t first, uint64_t count) {
   allocations = 0;
   first_to_fail = first;
   failing = count;
   open();
-  if (database_) (this->*work)();
+  if (database_) (this->*what)();
   if (database_ && allocations >= first + count) expect_background_to_go_on();
   {
     const Counting on(true);
