@@ -4,6 +4,7 @@
 #include "base/checksum.h"
 #include "base/coding.h"
 #include "base/limits.h"
+#include "base/try.h"
 
 namespace ashlar {
 
@@ -39,35 +40,41 @@ uint32_t encode_operation(const Operation& operation, std::string* out) {
 }
 
 Result<Operation> decode_operation(std::string_view bytes, std::size_t* consumed, bool verify) {
-  ByteReader in(bytes);
   Operation operation;
-  operation.timestamp_us = in.fixed<uint64_t>();
+  ASHLAR_TRY(decode_operation_into(&operation, bytes, consumed, verify));
+  return operation;
+}
+
+Status decode_operation_into(Operation* operation, std::string_view bytes, std::size_t* consumed,
+                             bool verify) {
+  ByteReader in(bytes);
+  operation->timestamp_us = in.fixed<uint64_t>();
   const unsigned code = in.fixed<uint8_t>();
-  operation.key = in.prefixed();
-  if ((code & kHasExpiry) != 0) operation.expires_at_ms = in.fixed<uint64_t>();
-  operation.value = in.prefixed();
+  operation->key = in.prefixed();
+  operation->expires_at_ms = (code & kHasExpiry) != 0 ? in.fixed<uint64_t>() : 0;
+  operation->value = in.prefixed();
   const auto covered = static_cast<std::size_t>(in.at() - bytes.data());
-  operation.checksum = in.fixed<uint32_t>();
+  operation->checksum = in.fixed<uint32_t>();
   if (!in.ok()) return Status::corruption("operation is cut off");
   const unsigned kind = code & kKindMask;
   if (kind < 1 || kind > 3 || (code & ~(kKindMask | kHasExpiry | kIsPointer)) != 0) {
     return Status::corruption("unknown operation code " + std::to_string(code));
   }
-  if (operation.key.empty() && kind != static_cast<unsigned>(EntryKind::kDeleteRange)) {
+  if (operation->key.empty() && kind != static_cast<unsigned>(EntryKind::kDeleteRange)) {
     return Status::corruption("operation has an empty key");
   }
-  if (operation.key.size() > kMaximumStoredKeyBytes ||
-      operation.value.size() > kMaximumValueBytes) {
+  if (operation->key.size() > kMaximumStoredKeyBytes ||
+      operation->value.size() > kMaximumValueBytes) {
     return Status::corruption("operation's key or value is over the limit");
   }
   // Last, as it takes the longest: whoever looks for operations meets much that is none.
-  if (verify && crc32c(bytes.substr(0, covered)) != operation.checksum) {
+  if (verify && crc32c(bytes.substr(0, covered)) != operation->checksum) {
     return Status::corruption("operation's checksum does not match");
   }
-  operation.kind = static_cast<EntryKind>(kind);
-  operation.value_is_pointer = (code & kIsPointer) != 0;
+  operation->kind = static_cast<EntryKind>(kind);
+  operation->value_is_pointer = (code & kIsPointer) != 0;
   *consumed = covered + 4;
-  return operation;
+  return {};
 }
 
 }  // namespace ashlar

@@ -59,6 +59,10 @@ uint32_t encode_operation(const Operation& operation, std::string* out);
 // Checks the structure, and the checksum if `verify`. kCorruption says what does not hold.
 Result<Operation> decode_operation(std::string_view bytes, std::size_t* consumed,
                                    bool verify = true);
+// The same, into where it is to stay: a copy of what was just stored field by field waits until
+// that has reached the cache. Behind an error *operation is of no use.
+Status decode_operation_into(Operation* operation, std::string_view bytes, std::size_t* consumed,
+                             bool verify);
 
 // The same for bytes that were encoded in this process. Inline, so that whoever copies parts of it
 // need not wait for the whole to reach memory.

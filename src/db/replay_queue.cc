@@ -15,7 +15,7 @@ Status ReplayQueue::put(const LogFrame& frame) {
   const std::string_view operations = commit.operations;
   for (std::size_t at = 0; at < operations.size(); at += commit.items.back().size) {
     Commit::Item& item = commit.items.emplace_back();
-    ASHLAR_TRY_ASSIGN(item.operation, decode_operation(operations.substr(at), &item.size, false));
+    ASHLAR_TRY(decode_operation_into(&item.operation, operations.substr(at), &item.size, false));
     item.offset = at;
     item.hash = item.operation.kind == EntryKind::kDeleteRange ? 0 : hash_key(item.operation.key);
     come_(item);

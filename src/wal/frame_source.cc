@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstring>
 
 #include "base/try.h"
 #include "wal/log_segment.h"
@@ -15,9 +16,7 @@ constexpr std::size_t kLargestWindow = 256 << 10;
 
 Result<std::string_view> ReadWindow::read(const File& file, uint64_t offset, uint64_t position,
                                           std::size_t bytes, uint64_t left) {
-  const bool is_here = position >= start_ && position - start_ <= bytes_.size() &&
-                       bytes <= bytes_.size() - (position - start_);
-  if (!is_here) {
+  if (find(position, bytes) == nullptr) {
     const std::size_t wanted = std::min<uint64_t>(std::max(bytes, next_bytes_), left);
     next_bytes_ = std::min(2 * next_bytes_, kLargestWindow);
     bytes_.resize(wanted);
@@ -41,6 +40,12 @@ Result<std::unique_ptr<SegmentSource>> SegmentSource::open(Env& env, const std::
 }
 
 Result<std::string_view> SegmentSource::read(uint64_t position, std::size_t bytes) {
+  if (const char* const here = window_.find(position, bytes)) return std::string_view(here, bytes);
+  return read_from_file(position, bytes);
+}
+
+[[gnu::noinline]] Result<std::string_view> SegmentSource::read_from_file(uint64_t position,
+                                                                         std::size_t bytes) {
   if (!reach_) ASHLAR_TRY(find_reach());
   const uint64_t reach = *reach_;
   if (position < info_.start || position > reach || bytes > reach - position) {
@@ -100,26 +105,31 @@ Result<std::string_view> RingSource::read(uint64_t position, std::size_t bytes) 
 
 Result<std::optional<VerifiedFrame>> read_frame(FrameSource& source, uint64_t generation,
                                                 uint64_t position, uint64_t end) {
-  const std::optional<VerifiedFrame> none;
-  ASHLAR_TRY_ASSIGN(std::string_view bytes, source.read(position, kFrameHeaderBytes));
-  const std::optional<FrameHeader> header = decode_frame_header(bytes);
-  if (!header || header->length > end - position) return none;
-  VerifiedFrame frame{*header, {}};
+  VerifiedFrame frame;
+  ASHLAR_TRY_ASSIGN(const bool found, read_frame_into(&frame, source, generation, position, end));
+  return found ? std::optional(frame) : std::nullopt;
+}
+
+Result<bool> read_frame_into(VerifiedFrame* frame, FrameSource& source, uint64_t generation,
+                             uint64_t position, uint64_t end) {
+  ASHLAR_TRY_ASSIGN(const std::string_view front, source.read(position, kFrameHeaderBytes));
+  const std::optional<FrameHeader> header = decode_frame_header(front);
+  if (!header || header->length > end - position) return false;
+  // The next read may take its place, with what a live writer has put there since.
+  char header_bytes[kFrameHeaderBytes];
+  std::memcpy(header_bytes, front.data(), kFrameHeaderBytes);
+  frame->header = {header->length, header->kind, header->sequence, header->unsynced};
+  frame->operations = {};
   uint32_t digest = 0;
   if (header->kind == FrameKind::kCommit) {
-    ASHLAR_TRY_ASSIGN(bytes, source.read(position, header->length));
-    if (bytes.empty()) return none;
-    frame.operations = bytes.substr(kFrameHeaderBytes);
-    const Result<uint32_t> verified = verify_operations(frame.operations);
-    if (!verified.ok()) return none;
+    ASHLAR_TRY_ASSIGN(const std::string_view bytes, source.read(position, header->length));
+    if (bytes.empty()) return false;
+    frame->operations = bytes.substr(kFrameHeaderBytes);
+    const Result<uint32_t> verified = verify_operations(frame->operations);
+    if (!verified.ok()) return false;
     digest = *verified;
   }
-  // A live writer may have changed the header between the two reads.
-  if (decode_frame_header(bytes) != header ||
-      !frame_verifies(bytes, digest, generation, position)) {
-    return none;
-  }
-  return std::optional<VerifiedFrame>(frame);
+  return frame_verifies({header_bytes, kFrameHeaderBytes}, digest, generation, position);
 }
 
 }  // namespace ashlar

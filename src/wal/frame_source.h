@@ -31,6 +31,12 @@ class ReadWindow {
   // together from there on, more may be read. Valid until the next call. Errors of File::read.
   Result<std::string_view> read(const File& file, uint64_t offset, uint64_t position,
                                 std::size_t bytes, uint64_t left);
+  // Where they are if they have been read; else null.
+  const char* find(uint64_t position, std::size_t bytes) const {
+    const uint64_t offset = position - start_;
+    const bool is_here = offset < bytes_.size() && bytes <= bytes_.size() - offset;
+    return is_here ? bytes_.data() + offset : nullptr;
+  }
   // The next read sees the file as it is then.
   void forget() { bytes_.clear(); }
 
@@ -62,6 +68,7 @@ class SegmentSource final : public FrameSource {
   std::string place(uint64_t position) const;
 
  private:
+  Result<std::string_view> read_from_file(uint64_t position, std::size_t bytes);
   Status find_reach();
 
   const SegmentInfo info_;
@@ -98,5 +105,8 @@ struct VerifiedFrame {
 // included, and that ends at or before `end`. Errors are those of reading.
 Result<std::optional<VerifiedFrame>> read_frame(FrameSource& source, uint64_t generation,
                                                 uint64_t position, uint64_t end);
+// The same for whoever reads millions, as of decode_operation_into(); false if there is none.
+Result<bool> read_frame_into(VerifiedFrame* frame, FrameSource& source, uint64_t generation,
+                             uint64_t position, uint64_t end);
 
 }  // namespace ashlar

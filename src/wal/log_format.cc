@@ -87,26 +87,6 @@ void encode_frame_header(const FrameHeader& header, uint32_t digest, uint64_t ge
   store<uint32_t>(to, frame_checksum(to, digest, generation, position));
 }
 
-std::optional<FrameHeader> decode_frame_header(std::string_view bytes) {
-  if (bytes.size() < kFrameHeaderBytes) return std::nullopt;
-  FrameHeader header;
-  header.length = load<uint32_t>(bytes.data() + 4);
-  const auto sequence_and_kind = load<uint64_t>(bytes.data() + 8);
-  header.unsynced = load<uint32_t>(bytes.data() + 16);
-  header.sequence = sequence_and_kind >> 8;
-  const uint64_t kind = sequence_and_kind & 0xff;
-  if (kind < static_cast<uint64_t>(FrameKind::kCommit) ||
-      kind > static_cast<uint64_t>(FrameKind::kEnd)) {
-    return std::nullopt;
-  }
-  header.kind = static_cast<FrameKind>(kind);
-  if (header.length < kFrameHeaderBytes) return std::nullopt;
-  // Nothing that a commit claims is verified before all of it is in memory.
-  if (header.kind == FrameKind::kCommit && header.length > kMaximumCommitFrameBytes)
-    return std::nullopt;
-  return header;
-}
-
 bool frame_verifies(std::string_view bytes, uint32_t digest, uint64_t generation,
                     uint64_t position) {
   return load<uint32_t>(bytes.data()) ==
@@ -118,7 +98,8 @@ Result<uint32_t> verify_operations(std::string_view operations) {
   uint32_t digest = 0;
   while (!operations.empty()) {
     std::size_t consumed = 0;
-    ASHLAR_TRY_ASSIGN(const Operation operation, decode_operation(operations, &consumed));
+    Operation operation;
+    ASHLAR_TRY(decode_operation_into(&operation, operations, &consumed, true));
     digest = crc32c_of_words({operation.checksum}, digest);
     operations.remove_prefix(consumed);
   }

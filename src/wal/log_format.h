@@ -45,6 +45,7 @@
 #include <string_view>
 
 #include "ashlar/result.h"
+#include "base/coding.h"
 #include "base/entry.h"
 #include "base/limits.h"
 
@@ -129,8 +130,26 @@ struct FrameHeader {
 void encode_frame_header(const FrameHeader& header, uint32_t digest, uint64_t generation,
                          uint64_t position, char* to);
 // The fields in the first kFrameHeaderBytes of `bytes`, if they can be those of a frame; says
-// nothing about the checksum.
-std::optional<FrameHeader> decode_frame_header(std::string_view bytes);
+// nothing about the checksum. Inline, so that they need not pass through memory.
+inline std::optional<FrameHeader> decode_frame_header(std::string_view bytes) {
+  if (bytes.size() < kFrameHeaderBytes) return std::nullopt;
+  FrameHeader header;
+  header.length = load<uint32_t>(bytes.data() + 4);
+  const auto sequence_and_kind = load<uint64_t>(bytes.data() + 8);
+  header.unsynced = load<uint32_t>(bytes.data() + 16);
+  header.sequence = sequence_and_kind >> 8;
+  const uint64_t kind = sequence_and_kind & 0xff;
+  if (kind < static_cast<uint64_t>(FrameKind::kCommit) ||
+      kind > static_cast<uint64_t>(FrameKind::kEnd)) {
+    return std::nullopt;
+  }
+  header.kind = static_cast<FrameKind>(kind);
+  if (header.length < kFrameHeaderBytes) return std::nullopt;
+  // Nothing that a commit claims is verified before all of it is in memory.
+  if (header.kind == FrameKind::kCommit && header.length > kMaximumCommitFrameBytes)
+    return std::nullopt;
+  return header;
+}
 // Whether the frame header `bytes` was written at `position` for operations of this digest.
 bool frame_verifies(std::string_view bytes, uint32_t digest, uint64_t generation,
                     uint64_t position);

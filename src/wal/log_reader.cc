@@ -83,10 +83,11 @@ class Replay {
   Status pass_gap_before(std::size_t index);
   Status walk();
   Status walk_link(std::size_t index, bool* ended);
+  Status walk_written(SegmentSource& source, uint64_t end);
   Status enter_generation(const SegmentInfo& info);
   Status take(const VerifiedFrame& frame, bool from_ring, const SegmentSource& source);
-  Result<std::optional<VerifiedFrame>> find_frame(SegmentSource& source, uint64_t end,
-                                                  bool* from_ring);
+  Result<std::optional<VerifiedFrame>> find_unwritten_frame(SegmentSource& source, uint64_t end,
+                                                            bool* from_ring);
   Status check_end_of_log(std::size_t index, SegmentSource& source);
   Result<bool> proves_durable(FrameSource& source, const SegmentInfo& info, uint64_t border,
                               bool later_segment);
@@ -200,9 +201,11 @@ Status Replay::walk_link(std::size_t index, bool* ended) {
                     open_listed(env_, folder_, link.info));
   SegmentSource& source = *opened;
   while (end_.position < link.end) {
+    ASHLAR_TRY(walk_written(source, link.end));
+    if (end_.position == link.end) break;
     bool from_ring = false;
     ASHLAR_TRY_ASSIGN(const std::optional<VerifiedFrame> frame,
-                      find_frame(source, link.end, &from_ring));
+                      find_unwritten_frame(source, link.end, &from_ring));
     if (frame) {
       ASHLAR_TRY(take(*frame, from_ring, source));
       continue;
@@ -223,12 +226,25 @@ Status Replay::walk_link(std::size_t index, bool* ended) {
   return {};
 }
 
-Result<std::optional<VerifiedFrame>> Replay::find_frame(SegmentSource& source, uint64_t end,
-                                                        bool* from_ring) {
+// As far as the segment has frames.
+Status Replay::walk_written(SegmentSource& source, uint64_t end) {
   const uint64_t generation = source.info().generation;
-  ASHLAR_TRY_ASSIGN(std::optional<VerifiedFrame> frame,
-                    read_frame(source, generation, end_.position, end));
-  if (frame || generation != newest_generation()) return frame;
+  VerifiedFrame frame;
+  while (end_.position < end) {
+    ASHLAR_TRY_ASSIGN(const bool found,
+                      read_frame_into(&frame, source, generation, end_.position, end));
+    if (!found) break;
+    ASHLAR_TRY(take(frame, false, source));
+  }
+  return {};
+}
+
+// The next frame, which the segment did not have when it was read.
+Result<std::optional<VerifiedFrame>> Replay::find_unwritten_frame(SegmentSource& source,
+                                                                  uint64_t end, bool* from_ring) {
+  const uint64_t generation = source.info().generation;
+  std::optional<VerifiedFrame> frame;
+  if (generation != newest_generation()) return frame;
   if (ring_) {
     ASHLAR_TRY_ASSIGN(frame, read_frame(*ring_, generation, end_.position, end));
     if (!frame) {
