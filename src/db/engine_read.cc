@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "db/engine.h"
 #include "db/value_reader.h"
+#include "version/key_search.h"
 
 namespace ashlar {
 namespace {
@@ -23,6 +24,19 @@ SequenceNumber covering_tombstone(const ReadView& view, std::string_view key,
   for (const auto& memtable : view.immutables) consider(memtable->range_tombstones());
   consider(view.version->range_tombstones());
   return newest;
+}
+
+// As of Version::get(). Tables are asked for what they look at first before it is known that no
+// memtable has the key, so that all of them wait for memory together.
+Result<bool> get_from_memtables_or_tables(const ReadView& view, std::string_view key, uint64_t hash,
+                                          SequenceNumber visible, TableLookup* lookup) {
+  view.active->prefetch(hash);
+  for (const auto& memtable : view.immutables) memtable->prefetch(hash);
+  KeySearch in_tables;
+  in_tables.begin(*view.version, key, hash);
+  if (view.find_in_memtables(key, hash, visible, &lookup->entry)) return true;
+  in_tables.go_on(1);
+  return in_tables.finish(visible, lookup);
 }
 
 }  // namespace
@@ -47,19 +61,15 @@ Status Engine::find(std::string_view key, const Snapshot* snapshot, FoundEntry* 
 Status Engine::find_in(const ReadView& view, std::string_view key, SequenceNumber visible,
                        FoundEntry* found, uint64_t now_ms) const {
   const uint64_t hash = hash_key(key);
-  // Where there are several memtables, the waits for their indexes overlap.
-  if (!view.immutables.empty()) {
-    view.active->prefetch(hash);
-    for (const auto& memtable : view.immutables) memtable->prefetch(hash);
-  }
-  EntryView entry;
-  bool present = view.find_in_memtables(key, hash, visible, &entry);
-  if (!present) {
-    ASHLAR_TRY_ASSIGN(present, view.version->get(key, hash, visible, &found->lookup));
-    if (present) entry = found->lookup.entry;
+  TableLookup* const lookup = &found->lookup;
+  bool present = false;
+  if (view.active->has_entries() || !view.immutables.empty()) {
+    ASHLAR_TRY_ASSIGN(present, get_from_memtables_or_tables(view, key, hash, visible, lookup));
+  } else {
+    ASHLAR_TRY_ASSIGN(present, view.version->get(key, hash, visible, lookup));
   }
   if (!present) return Status::no_such_key();
-  return bring(view, key, visible, entry, found, now_ms);
+  return bring(view, key, visible, lookup->entry, found, now_ms);
 }
 
 Status Engine::bring(const ReadView& view, std::string_view key, SequenceNumber visible,

@@ -24,12 +24,12 @@ class KeySearch {
   void go_on(int step);
   // Whether finish() may have to read a file. Behind step 1.
   bool may_wait_for_disk() const;
-  // As of Version::get().
+  // As of Version::get(). Steps may have been left out.
   Result<bool> finish(SequenceNumber visible, TableLookup* lookup) const;
 
  private:
   // Where there are more tables, none of them is asked for ahead.
-  static constexpr std::size_t kMostTables = 12;
+  static constexpr std::size_t kMostTables = 32;
 
   const Version* version_ = nullptr;
   std::string_view key_;
