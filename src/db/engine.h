@@ -322,6 +322,7 @@ class Engine {
   Status replace_full(std::unique_lock<SpinMutex>* lock, const Commit& commit);
   Status replace_active(uint64_t log_position, std::size_t bytes, std::size_t count, bool keep_old);
   Status end_early(std::size_t bytes, std::size_t count);
+  bool has_long_log() const;
   Status end_for_its_files();
   Status wait_for_flush();
   struct SpaceSearch {
@@ -480,6 +481,7 @@ class Engine {
   std::atomic<bool> working_ahead_{false};
   std::atomic<bool> images_pay_{true};           // as load_images() found last
   std::atomic<std::size_t> immutable_count_{0};  // of the view
+  std::atomic<uint64_t> table_bytes_{0};         // the same
 
   // What each commit looks at, apart from what others change meanwhile.
   alignas(64) mutable SpinMutex commit_mutex_;

@@ -96,6 +96,7 @@ void Engine::publish_view(std::shared_ptr<const ReadView> view) {
   std::function<void()> free_old;
   if (view_owner_) free_old = [old = view_owner_]() mutable { old.reset(); };
   immutable_count_.store(view->immutables.size(), std::memory_order_release);
+  table_bytes_.store(view->version->table_bytes(), std::memory_order_relaxed);
   view_.store(view.get(), std::memory_order_seq_cst);
   view_owner_ = std::move(view);
   // [EPOCH-1] Readers that still look at the old view keep it alive.

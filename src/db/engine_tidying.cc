@@ -220,7 +220,8 @@ void Engine::note_scan(const UserCursor::Report& report) {
   const uint64_t cost = report.switches + (mostly_dead ? kSwitchesPerDeadEntry * dead : 0);
   if (cost > 0 && !awaited &&
       range_costs_.add(cost, flush_bytes_.load(std::memory_order_relaxed),
-                       merge_bytes_written_.load(std::memory_order_relaxed))) {
+                       merge_bytes_written_.load(std::memory_order_relaxed),
+                       table_bytes_.load(std::memory_order_relaxed))) {
     schedule_tidying();
   }
   if (report.runs > 1) note_runs_scanned(report.runs - 1);

@@ -17,11 +17,17 @@ class RangeCosts {
   // Until nobody writes for a while ranges have to pay half of what the merges since the last time
   // took, at some 400 MB a second.
   static constexpr uint64_t kMergedBytesPerSwitch = 80;
+  // And each time an eighth of what merging all tables would take: ranges are slower beside that.
+  static constexpr uint64_t kTableBytesPerSwitch = 320;
+  // But those that keep to a part of a large database have only that part merged.
+  static constexpr uint64_t kMostSwitchesForTables = 40 * kSwitchesBeforeOrder;
 
-  // Adds the switches of a range; true if order is to be made now. Bytes since the opening.
-  bool add(uint64_t switches, uint64_t flushed_bytes, uint64_t merged_bytes) {
+  // Adds the switches of a range; true if order is to be made now. Bytes that were flushed and
+  // merged since the opening, and that tables have now.
+  bool add(uint64_t switches, uint64_t flushed_bytes, uint64_t merged_bytes, uint64_t table_bytes) {
     const uint64_t all = switches_.fetch_add(switches, std::memory_order_relaxed) + switches;
     if (all < wanted_.load(std::memory_order_relaxed)) return false;
+    if (all < std::min(table_bytes / kTableBytesPerSwitch, kMostSwitchesForTables)) return false;
     const uint64_t before = merged_before_.load(std::memory_order_relaxed);
     if (merged_bytes - std::min(before, merged_bytes) > all * kMergedBytesPerSwitch) return false;
     merged_before_.store(merged_bytes, std::memory_order_relaxed);

@@ -52,6 +52,7 @@ void Version::complete() {
       const auto& own = table->reader->range_tombstones().all();
       tombstones.insert(tombstones.end(), own.begin(), own.end());
       largest_sequence_ = std::max(largest_sequence_, table->summary.largest_sequence);
+      table_bytes_ += table->summary.file_bytes;
     }
   }
   range_tombstones_ = RangeTombstones(std::move(tombstones));

@@ -62,6 +62,9 @@ class Version {
   // Of anything in any table.
   SequenceNumber largest_sequence() const { return largest_sequence_; }
 
+  // Of the files of all tables.
+  uint64_t table_bytes() const { return table_bytes_; }
+
   std::size_t level_count() const { return levels_.size(); }
   // Appends level_count() iterators at most that together yield every entry; the version must
   // outlive them.
@@ -103,6 +106,7 @@ class Version {
   std::vector<Level> levels_;  // newest first, the runs before all others
   RangeTombstones range_tombstones_;
   SequenceNumber largest_sequence_ = 0;
+  uint64_t table_bytes_ = 0;
 };
 
 }  // namespace ashlar
