@@ -360,8 +360,8 @@ Status Engine::start_log(const LogEnd& end) {
   log_options.segment_bytes = plan_.segment_bytes;
   log_options.ring_bytes = plan_.ring_bytes;
   log_options.ballast_bytes = plan_.ballast_bytes;
-  log_options.spare_segments = plan_.spare_segments;
   log_options.prewrite = options_.durability == Durability::kDisk;
+  log_options.spare_segments = plan_.spare_segments(log_options.prewrite);
   LogStart start;
   // recover_log() refuses a log that ends earlier.
   ASHLAR_CHECK(end.position >= versions_.log_bounds().synced);

@@ -284,5 +284,18 @@ TEST_F(EngineOpen, KeysBeyondTheirLimitsAreRefused) {
   EXPECT_TRUE(engine->set(std::string(kMaximumStoredKeyBytes, 'k'), "v", {}).ok());
 }
 
+TEST_F(EngineOpen, ASmallDatabaseLeavesNoLongLogOfPaddingToReplay) {
+  options_.memory_budget = 256 << 20;
+  options_.durability = Durability::kDisk;
+  const auto engine = Engine::open("db", options_).value();
+  const auto flushes_behind = [&](int commits) {
+    for (int i = 0; i < commits; ++i) EXPECT_TRUE(engine->set(std::to_string(i), "v", {}).ok());
+    EXPECT_TRUE(engine->wait_for_background().ok());
+    return engine->statistics().flushes;
+  };
+  EXPECT_EQ(flushes_behind(1900), 0u);
+  EXPECT_GT(flushes_behind(300), 0u);
+}
+
 }  // namespace
 }  // namespace ashlar

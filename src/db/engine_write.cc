@@ -24,6 +24,8 @@ constexpr std::size_t kItemsAtOnce = 32;
 // Of a commit on a full disk: the jobs that have the log's room mostly make more, but they can
 // fail.
 constexpr int kMostWaitsForBallast = 32;
+// A log that is mostly padding may be so long in the smallest database.
+constexpr uint64_t kPaddedLogBytes = uint64_t{8} << 20;
 
 bool sample_this_call() {
   thread_local unsigned calls = 0;
@@ -295,12 +297,20 @@ void Engine::make_visible(SequenceNumber sequence) {
   }
 }
 
+// Of the active memtable. One that is mostly padding need be no longer than all tables, as merges
+// can't write more than those for it (docs/decisions/0031-fewer-zeros-for-the-log.md).
+[[gnu::always_inline]] inline bool Engine::has_long_log() const {
+  const uint64_t bytes = log_->end() - active_->log_position();
+  if (bytes > plan_.memtable_log_bytes) return true;
+  return options_.durability == Durability::kDisk && bytes > 2 * active_->used_bytes() &&
+         bytes > std::max(kPaddedLogBytes, table_bytes_.load(std::memory_order_relaxed));
+}
+
 [[gnu::always_inline]] inline Status Engine::make_room(std::unique_lock<SpinMutex>* lock,
                                                        const Commit& commit) {
   const std::size_t bytes = commit.bytes().size();
   const std::size_t count = commit.count();
-  if (log_->end() - active_->log_position() > plan_.memtable_log_bytes ||
-      huge_value_bytes_ > plan_.huge_value_bytes) {
+  if (has_long_log() || huge_value_bytes_ > plan_.huge_value_bytes) {
     ASHLAR_TRY(end_for_its_files());
   }
   if (active_->ends_early()) ASHLAR_TRY(end_early(bytes, count));

@@ -67,7 +67,6 @@ MemoryPlan::MemoryPlan(std::size_t budget, uint64_t volume_bytes)
       ring_bytes(std::bit_floor(at_most(
           share(budget, 32, kMinimumLogRingBytes, kMaximumLogRingBytes), volume_bytes / 2))),
       segment_bytes(at_most(log_segment_bytes(budget), volume_bytes)),
-      spare_segments(memtable_bytes / segment_bytes + 2),
       memtable_log_bytes(kLogOfMemtable * std::max(memtable_bytes, segment_bytes)),
       huge_value_bytes(at_most(kHugeValuesOfMemtable, volume_bytes)),
       ballast_bytes(

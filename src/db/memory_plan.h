@@ -26,7 +26,6 @@ struct MemoryPlan {
   std::size_t memtable_bytes;   // of each memtable
   std::size_t ring_bytes;       // of the log's ring, a power of two
   std::size_t segment_bytes;    // of a log segment
-  std::size_t spare_segments;   // as many as a memtable's log has, so that none is made anew
   uint64_t memtable_log_bytes;  // of the log of one memtable, about
   uint64_t huge_value_bytes;    // of the huge values of one memtable, about
   std::size_t ballast_bytes;    // of the disk, for a flush when it is full; 0 for large memtables
@@ -39,6 +38,11 @@ struct MemoryPlan {
   // less is rewritten.
   int runs_before_distribution;
 
+  // As many as a memtable's log has, so that none is made anew. `padded`: commits wait for the
+  // disk.
+  std::size_t spare_segments(bool padded) const {
+    return (padded ? memtable_log_bytes : memtable_bytes) / segment_bytes + 2;
+  }
   // Whether segments may be twice as long, and a memtable's log has several even then.
   bool has_many_segments() const {
     return 2 * segment_bytes <= kMaximumLogSegmentBytes && memtable_bytes >= 8 * segment_bytes;

@@ -17,15 +17,16 @@ namespace ashlar {
 namespace {
 
 // The rest of a segment is padded under the lock up to this size, else by append_slowly().
-constexpr uint64_t kInlinePaddingBytes = 64 << 10;
+constexpr uint64_t kInlinePaddingBytes = 1 << 20;
 // The part of the time of a write that the writer of a group waits for others before it writes.
 constexpr uint64_t kPatience = 2;
 constexpr uint64_t kLongestWaitAwake = 500'000;  // ns
 // The last quarter of the ring is for times when the disk does not answer. It is filled in steps,
 // of which the whole ring would have so many, with a wait of at most so long at each: half a second
-// in all.
+// in all. A frame that takes several steps waits for as many, up to a few.
 constexpr uint64_t kPausesPerRing = 512;
 constexpr std::chrono::milliseconds kPause{4};
+constexpr uint64_t kMostPausesAtOnce = 5;
 constexpr std::size_t kMinimumRingBytes = 16 << 10;
 constexpr uint64_t kWriteThroughBytes = 1 << 20;  // piece of a frame that passes through the ring
 // What waits to be written has a border each time it has grown by this much [LOG-11].
@@ -381,13 +382,13 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
     if (notice.urgent) listener_(Need::kRoom);
     if (notice.files) listener_(Need::kFiles);
   }
-  pause_if_nearly_full();
+  pause_if_nearly_full(operations.size());
   return {};
 }
 
 // Writers that are faster than the disk would keep the ring full, and whoever comes when the disk
 // does not answer would wait all that time, 100 to 200 ms. Many short waits before that are better.
-[[gnu::always_inline]] inline void LogWriter::pause_if_nearly_full() {
+[[gnu::always_inline]] inline void LogWriter::pause_if_nearly_full(uint64_t bytes) {
   const uint64_t tail = end();
   const auto nearly_full = [&] { return tail - written() > ring_bytes() / 4 * 3; };
   if (!nearly_full()) [[likely]] {
@@ -395,10 +396,12 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
     return;
   }
   if (tail < next_pause_) return;
-  next_pause_ = tail + ring_bytes() / kPausesPerRing;
+  const uint64_t step = ring_bytes() / kPausesPerRing;
+  const auto steps = static_cast<int>(std::clamp<uint64_t>(bytes / step, 1, kMostPausesAtOnce));
+  next_pause_ = tail + step;
   pauses_.fetch_add(1, std::memory_order_relaxed);
   std::unique_lock lock(io_mutex_);
-  io_done_.wait_for(lock, kPause, [&] { return !io_busy_ || !nearly_full(); });
+  io_done_.wait_for(lock, steps * kPause, [&] { return !io_busy_ || !nearly_full(); });
 }
 
 // That a frame of `bytes` does not fit may be for want of the next segment, which another thread is
@@ -419,8 +422,14 @@ Status LogWriter::wait_for_segment(uint64_t bytes) {
 
 // As long as another thread writes, and makes room piece by piece.
 void LogWriter::wait_for_room(uint64_t bytes) {
+  uint64_t least_start = 0;
+  {
+    const std::lock_guard lock(append_mutex_);
+    if (!frame_fits(end(), bytes, segment_end_)) least_start = segment_end_;
+  }
   std::unique_lock lock(io_mutex_);
-  io_done_.wait(lock, [&] { return !io_busy_ || ring_has_room(end() + bytes); });
+  io_done_.wait(lock,
+                [&] { return !io_busy_ || ring_has_room(std::max(end(), least_start) + bytes); });
 }
 
 // Whether a log that ends at `end` still has all that is not written in the ring, padding up to
@@ -773,6 +782,7 @@ Status LogWriter::write_out(Reach reach) {
 Status LogWriter::make_durable() {
   if (failed_.load(std::memory_order_acquire)) return failure();
   const uint64_t to = seal(Reach::kStableStorage);
+  if (durable() < to) synced_writes_.note(to - durable());
   while (durable() < to && durable() == written()) {
     const uint64_t border = next_border(written(), to);
     const uint64_t start = env_.monotonic_ns();

@@ -23,6 +23,7 @@
 #include "base/spin_mutex.h"
 #include "env/env.h"
 #include "wal/log_format.h"
+#include "wal/synced_writes.h"
 
 namespace ashlar {
 
@@ -32,11 +33,13 @@ struct LogOptions {
   std::size_t short_segment_bytes = kShortLogSegmentBytes;
   std::size_t ring_bytes = 0;                           // a power of two, at least 16 KiB
   std::size_t small_ring_bytes = kMinimumLogRingBytes;  // the same, of what rest() leaves of it
-  // Writes zeros into new segments, so that a synced write later changes no metadata of the file.
-  // They begin short then, and grow with what is written without a rest().
+  // Writes zeros into new segments, so that a synced write later changes no metadata of the file,
+  // as long as such writes are small. They begin short then, and grow with what is written without
+  // a rest().
   bool prewrite = false;
-  std::size_t ballast_bytes = 0;   // of the file for lend_ballast(); 0: none
-  std::size_t spare_segments = 2;  // how many released segments are kept for another use
+  std::size_t ballast_bytes = 0;  // of the file for lend_ballast(); 0: none
+  // Released segments are kept for another use, as long as so many of segment_bytes in all.
+  std::size_t spare_segments = 2;
 };
 
 // Where a new generation of the log begins.
@@ -204,7 +207,7 @@ class LogWriter {
  private:
   struct Segment {
     SegmentInfo info;
-    std::unique_ptr<File> file;  // null for one of an earlier generation
+    std::unique_ptr<File> file;  // may be null once nothing is written to it any more
     uint64_t file_bytes = 0;
   };
   // What append() has to tell the listener.
@@ -273,7 +276,7 @@ class LogWriter {
 
   Status wait_for_segment(uint64_t bytes);
   void wait_for_room(uint64_t bytes);
-  void pause_if_nearly_full();
+  void pause_if_nearly_full(uint64_t bytes);
   void write_ring(uint64_t position, std::string_view bytes);
   void zero_ring(uint64_t position, uint64_t bytes);
 
@@ -292,11 +295,13 @@ class LogWriter {
                     bool from_reserve);
   Result<std::unique_ptr<File>> make_segment_file(const SegmentInfo& info);
   const Segment* segment_at(uint64_t position) const;
+  void close_full_segments();
   void remove_segment(uint64_t number);
   bool keep_as_spare(const SegmentInfo& info);
   std::vector<SegmentInfo> take_released(uint64_t position);
   bool is_shared(uint64_t number) const;
-  bool has_spare() const;
+  uint64_t next_spare_bytes() const;
+  uint64_t all_spare_bytes() const;
   void drop_next_segment();
   void note_room_for(uint64_t segment_bytes);
   Status archive_released(uint64_t position);
@@ -304,6 +309,7 @@ class LogWriter {
   uint64_t full_segment_bytes() const {
     return options_.segment_bytes * (long_segments_.load(std::memory_order_relaxed) ? 2 : 1);
   }
+  bool writes_zeros() const { return options_.prewrite && synced_writes_.want_zeros(); }
   uint64_t next_segment_bytes() const;
   uint64_t reserve_bytes() const { return std::min<uint64_t>(segment_bytes_, kLogReserveBytes); }
 
@@ -361,6 +367,7 @@ class LogWriter {
   Status failure_;                       // the reason of [LOG-7]
   std::atomic<bool> failed_{false};
 
+  SyncedWrites synced_writes_;  // noted by the holder of the IoTurn
   std::atomic<bool> long_segments_{false};
   // LogOptions::segment_bytes, or less as long as a nearly full disk had room for no more. Changes
   // under prepare_mutex_.
@@ -371,7 +378,7 @@ class LogWriter {
 
   mutable std::mutex segments_mutex_;
   std::vector<std::unique_ptr<Segment>> segments_;  // in the order of the log
-  std::vector<uint64_t> spares_;                    // numbers of wiped files of the usual length
+  std::vector<SegmentInfo> spares_;                 // what the wiped files were
   std::vector<uint64_t> unremoved_;                 // released, but still there
   std::vector<uint64_t> unarchived_;                // released, and not in the archive yet
   std::set<uint64_t> shared_;                       // [LOG-13]

@@ -37,8 +37,8 @@ bool LogWriter::lacks_next_segment() const {
 // Of what is written with zeros first no more than twice what commits took lately: for a few of
 // them now and then it would be a thousand times as much. Under append_mutex_.
 uint64_t LogWriter::next_segment_bytes() const {
-  const uint64_t full = full_segment_bytes();
-  if (!options_.prewrite) return full;
+  if (!writes_zeros()) return full_segment_bytes();
+  const uint64_t full = std::min(full_segment_bytes(), synced_writes_.segment_bytes());
   const uint64_t lately = tail_.load(std::memory_order_relaxed) - rested_at_;
   return std::clamp(std::bit_floor(2 * lately),
                     std::min<uint64_t>(full, options_.short_segment_bytes), full);
@@ -100,7 +100,10 @@ Status LogWriter::prepare_next_segment(uint64_t frame_bytes, IfTooSmall if_too_s
     if (replaces && (is_large_enough || if_too_small == IfTooSmall::kKeep)) return {};
   }
   info.number = new_file_number_();
-  if (least <= options_.segment_bytes && has_spare()) info.capacity = options_.segment_bytes;
+  if (const uint64_t spare = next_spare_bytes(); spare != 0 && least <= spare) {
+    info.capacity = spare;
+  }
+  close_full_segments();
   Result<std::unique_ptr<File>> file = make_segment_file(info);
   const uint64_t shorter = std::max<uint64_t>(least, segment_bytes_);
   if (file.status().is(StatusCode::kNoSpace) && info.capacity > shorter) {
@@ -210,12 +213,12 @@ Status LogWriter::keep_blank(uint64_t* number, uint64_t bytes) {
 }
 
 bool LogWriter::drop_spares() {
-  std::vector<uint64_t> dropped;
+  std::vector<SegmentInfo> dropped;
   {
     const std::lock_guard lock(segments_mutex_);
     dropped.swap(spares_);
   }
-  for (const uint64_t number : dropped) remove_segment(number);
+  for (const SegmentInfo& spare : dropped) remove_segment(spare.number);
   return !dropped.empty();
 }
 
@@ -299,9 +302,25 @@ void LogWriter::take_back_ballast() {
   }
 }
 
-bool LogWriter::has_spare() const {
+// Its capacity; 0 if there is none.
+uint64_t LogWriter::next_spare_bytes() const {
   const std::lock_guard lock(segments_mutex_);
-  return !spares_.empty();
+  return spares_.empty() ? 0 : spares_.back().capacity;
+}
+
+// Under segments_mutex_.
+uint64_t LogWriter::all_spare_bytes() const {
+  uint64_t bytes = 0;
+  for (const SegmentInfo& spare : spares_) bytes += spare.capacity;
+  return bytes;
+}
+
+// A long log of short segments would take many descriptors.
+void LogWriter::close_full_segments() {
+  const std::lock_guard lock(segments_mutex_);
+  for (const auto& segment : segments_) {
+    if (segment->info.end() <= durable()) segment->file.reset();
+  }
 }
 
 Result<std::unique_ptr<File>> LogWriter::make_segment_file(const SegmentInfo& info) {
@@ -309,15 +328,15 @@ Result<std::unique_ptr<File>> LogWriter::make_segment_file(const SegmentInfo& in
   bool have_spare = false;
   {
     const std::lock_guard lock(segments_mutex_);
-    have_spare = info.capacity == options_.segment_bytes && !spares_.empty();
+    have_spare = !spares_.empty() && spares_.back().capacity == info.capacity;
     if (have_spare) {
-      spare = spares_.back();
+      spare = spares_.back().number;
       spares_.pop_back();
     }
   }
   if (!have_spare) {
     ASHLAR_TRY(keep_ballast());
-    return create_segment(env_, folder_, info, options_.prewrite);
+    return create_segment(env_, folder_, info, writes_zeros());
   }
   Result<std::unique_ptr<File>> reused = reuse_segment(env_, folder_, spare, info);
   if (!reused.ok()) {
@@ -426,17 +445,18 @@ bool LogWriter::is_shared(uint64_t number) const {
 bool LogWriter::keep_as_spare(const SegmentInfo& info) {
   // Of a segment of an earlier generation nobody knows here whether it was shared.
   if (info.generation != generation_ || is_shared(info.number)) return false;
+  const bool suits_synced_writes =
+      writes_zeros() && info.capacity == synced_writes_.segment_bytes();
+  if (info.capacity != options_.segment_bytes && !suits_synced_writes) return false;
   {
     const std::lock_guard lock(segments_mutex_);
     const bool lacks_ballast = options_.ballast_bytes > 0 && ballast_ == 0;  // [LOG-10]
-    if (info.capacity != options_.segment_bytes || spares_.size() >= options_.spare_segments ||
-        lacks_ballast) {
-      return false;
-    }
+    const uint64_t most = options_.spare_segments * options_.segment_bytes;
+    if (all_spare_bytes() + info.capacity > most || lacks_ballast) return false;
   }
   if (!wipe_segment(env_, folder_, info.number).ok()) return false;
   const std::lock_guard lock(segments_mutex_);
-  spares_.push_back(info.number);
+  spares_.push_back(info);
   return true;
 }
 
@@ -449,7 +469,7 @@ LogStatistics LogWriter::statistics() const {
   statistics.segments =
       segments_.size() + spares_.size() + (reserve_ != 0 ? 1 : 0) + (ballast_ != 0 ? 1 : 0);
   for (const auto& segment : segments_) statistics.segment_bytes += segment->file_bytes;
-  statistics.segment_bytes += spares_.size() * (kLogBlockBytes + options_.segment_bytes);
+  statistics.segment_bytes += spares_.size() * kLogBlockBytes + all_spare_bytes();
   if (reserve_ != 0) statistics.segment_bytes += kLogBlockBytes + reserve_bytes();
   if (ballast_ != 0) statistics.segment_bytes += kLogBlockBytes + options_.ballast_bytes;
   return statistics;

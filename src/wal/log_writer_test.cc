@@ -658,8 +658,45 @@ TEST_F(LogWriterTest, WhatIsWrittenFirstGrowsWithWhatIsCommitted) {
   append(3000);
   const Result<LogEnd> end = log.replay();
   ASSERT_TRUE(end.ok()) << end.status().to_string();
-  EXPECT_EQ(end->segments.back().capacity, kLong);
+  EXPECT_EQ(end->segments.back().capacity, 1024 * kLogBlockBytes);
   EXPECT_EQ(log.replayed(), sequences(3050));
+}
+
+TEST_F(LogWriterTest, ShortSegmentsOfSmallSyncedWritesAreUsedAgain) {
+  TestLog log(real_env(), folder_.path(),
+              {.segment_bytes = 16 << 20, .ring_bytes = 1 << 20, .prewrite = true});
+  ASSERT_TRUE(log.create().ok());
+  const auto append = [&](int commits) {
+    for (int i = 0; i < commits; ++i) {
+      ASSERT_TRUE(log.append(10).ok());
+      ASSERT_TRUE(log.sync().ok());
+      ASSERT_TRUE(log.writer().make_files().ok());
+    }
+  };
+  append(3100);
+  const uint64_t start = log.writer().end();
+  ASSERT_TRUE(log.writer().release(start).ok());
+  const uint64_t bytes = log.writer().statistics().segment_bytes;
+  append(1100);
+  EXPECT_EQ(log.writer().statistics().segment_bytes, bytes);
+  log.drop();
+  log.lose_ring();
+  ASSERT_TRUE(log.replay(start).ok());
+  EXPECT_EQ(log.replayed(), sequences(4200, 3101));
+}
+
+TEST_F(LogWriterTest, ALargeCommitLeavesASegmentWithoutWritingOutTheRing) {
+  TestLog log(real_env(), folder_.path(), {.segment_bytes = 1 << 20, .ring_bytes = 4 << 20});
+  ASSERT_TRUE(log.create().ok());
+  const uint64_t start = log.writer().written();
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(log.append(400'000).ok());
+  EXPECT_EQ(log.writer().written(), start);
+  log.drop();
+  ASSERT_TRUE(log.reopen().ok());
+  log.drop();
+  log.lose_ring();
+  ASSERT_TRUE(log.replay().ok());
+  EXPECT_EQ(log.replayed(), sequences(5));
 }
 
 TEST_F(LogWriterTest, AShortSegmentTakesThePlaceOfALongOneThatIsNotNeeded) {
