@@ -47,14 +47,13 @@ class Replayer {
     if (last == 0) return {};
     bool reached = false;
     Status applied;
-    const auto replayed = replay_log(
-        env_, archive_, index.log_position,
-        [&](const LogFrame& frame) -> Status {
-          applied = apply(frame);
-          reached = applied.ok() && frame.sequence == last;
-          return reached ? Status::aborted("far enough") : applied;
-        },
-        known);
+    const auto replayed = replay_log(env_, archive_, index.log_position,
+                                     [&](const LogFrame& frame) -> Status {
+                                       applied = apply(frame);
+                                       reached = applied.ok() && frame.sequence == last;
+                                       return reached ? Status::aborted("far enough") : applied;
+                                     },
+                                     {.known_before = known});
     ASHLAR_TRY(applied);
     if (!reached) ASHLAR_TRY(replayed.status());
     return engine_.flush();
@@ -69,20 +68,21 @@ class Replayer {
     SequenceNumber last = 0;
     int64_t balance = 0;  // commits that are old enough, less those that are too young
     int64_t best = 0;
-    const auto replayed = replay_log(
-        env_, archive_, from,
-        [&](const LogFrame& frame) -> Status {
-          if (frame.operations.empty()) return {};
-          std::size_t used = 0;
-          ASHLAR_TRY_ASSIGN(const Operation first, decode_operation(frame.operations, &used));
-          balance += first.timestamp_us > to_us_ ? -1 : 1;
-          if (best - balance >= kProof) return Status::aborted("far enough");
-          if (balance <= best) return {};
-          best = balance;
-          last = frame.sequence;
-          return {};
-        },
-        known);
+    const auto replayed = replay_log(env_, archive_, from,
+                                     [&](const LogFrame& frame) -> Status {
+                                       if (frame.operations.empty()) return {};
+                                       std::size_t used = 0;
+                                       ASHLAR_TRY_ASSIGN(const Operation first,
+                                                         decode_operation(frame.operations, &used));
+                                       balance += first.timestamp_us > to_us_ ? -1 : 1;
+                                       if (best - balance >= kProof)
+                                         return Status::aborted("far enough");
+                                       if (balance <= best) return {};
+                                       best = balance;
+                                       last = frame.sequence;
+                                       return {};
+                                     },
+                                     {.known_before = known});
     // What is missing or damaged behind the moment is in nobody's way.
     if (balance == best) ASHLAR_TRY(replayed.status());
     return last;

@@ -226,7 +226,8 @@ Status Engine::recover_log() {
     }
     return frame.position < log_limit_ ? queue.put(frame) : Status();
   };
-  Result<LogEnd> replayed = replay_log(env_, path_, bounds.start, replay);
+  Result<LogEnd> replayed =
+      replay_log(env_, path_, bounds.start, replay, {.read_once = !options_.read_only});
   const Status finished = replayed.ok() ? queue.finish() : replayed.status();
   // Also if opening ends here: the next who tries would take as much again.
   const Status given_back =

@@ -61,6 +61,9 @@ class File {
   virtual Status allocate(uint64_t bytes) = 0;
   virtual Status truncate(uint64_t bytes) = 0;
   virtual Result<uint64_t> size() const = 0;
+  // An offset from which on all of the file reads as zeros, as nothing was ever written there
+  // (lseek(2), SEEK_HOLE); UINT64_MAX where that is not known.
+  virtual uint64_t end_of_data() const { return UINT64_MAX; }
   // Tells that a part will be read in order, or here and there, won't be read again, or will be
   // soon, so that the system's cache begins to fetch it; advice only.
   enum class Advice : unsigned char { kSequential, kRandom, kNotNeeded, kNeededSoon };

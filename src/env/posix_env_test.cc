@@ -53,6 +53,16 @@ std::unique_ptr<char, FreeAligned> aligned_buffer(std::size_t bytes, char fill) 
   return buffer;
 }
 
+TEST_F(PosixEnvTest, NothingWrittenLiesBehindTheEndOfData) {
+  const auto file = create("f");
+  ASSERT_TRUE(file->allocate(8 << 20).ok());
+  for (const uint64_t offset : {0, 3 << 20, (8 << 20) - 1}) {
+    ASSERT_TRUE(file->write(offset, "x").ok());
+    EXPECT_GT(file->end_of_data(), offset);
+    EXPECT_LE(file->end_of_data(), 8u << 20);
+  }
+}
+
 TEST_F(PosixEnvTest, ReadsBackWhatWasWrittenAnywhere) {
   const auto file = create("f");
   ASSERT_TRUE(file->write(3, "hello").ok());

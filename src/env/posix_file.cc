@@ -56,6 +56,7 @@ class PosixFile final : public File {
   Status allocate(uint64_t bytes) override;
   Status truncate(uint64_t bytes) override;
   Result<uint64_t> size() const override;
+  uint64_t end_of_data() const override;
   void advise(uint64_t offset, uint64_t bytes, Advice advice) const override;
   const std::string& path() const override { return path_; }
 
@@ -164,6 +165,16 @@ Result<uint64_t> PosixFile::size() const {
   struct stat state {};
   if (fstat(descriptor_, &state) != 0) return error("stat");
   return static_cast<uint64_t>(state.st_size);
+}
+
+uint64_t PosixFile::end_of_data() const {
+  for (off_t hole = 0;;) {
+    const off_t data = lseek(descriptor_, hole, SEEK_DATA);
+    if (data < 0) return errno == ENXIO ? static_cast<uint64_t>(hole) : UINT64_MAX;
+    const off_t next_hole = lseek(descriptor_, data, SEEK_HOLE);
+    if (next_hole <= hole) return UINT64_MAX;
+    hole = next_hole;
+  }
 }
 
 void PosixFile::advise(uint64_t offset, uint64_t bytes, Advice advice) const {

@@ -91,6 +91,13 @@ void SimDisk::read_into_zeros(SimFileId id, uint64_t offset, char* to, std::size
   });
 }
 
+uint64_t SimDisk::end_of_data(SimFileId id) const {
+  const Node& node = nodes_.at(id);
+  uint64_t pages = node.table == nullptr ? 0 : node.table->pages.size();
+  while (pages > 0 && page_of(node, pages - 1) == nullptr) --pages;
+  return pages * kSimPageBytes;
+}
+
 std::string SimDisk::contents(SimFileId id) const {
   std::string bytes(size(id), '\0');
   read_into_zeros(id, 0, bytes.data(), bytes.size());

@@ -51,6 +51,8 @@ class SimDisk {
   SimFileId unused_id() const { return nodes_.rbegin()->first + 1; }
 
   uint64_t size(SimFileId id) const { return nodes_.at(id).size; }
+  // Behind the last page that was written to.
+  uint64_t end_of_data(SimFileId id) const;
   // The range must lie before the end.
   void read(SimFileId id, uint64_t offset, char* to, std::size_t bytes) const;
   // The same into memory that is zero already, which is left untouched where the file is.

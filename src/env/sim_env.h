@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -109,6 +110,8 @@ class SimEnv : public Env {
   bool fault_waits() { return volume_.fault_waits(); }
   // Calls of a kind so far, for faults to be aimed.
   uint64_t calls(SimCall call) { return volume_.calls(call); }
+  // The paths of files of which somebody has said that the system's cache need not keep them.
+  std::set<std::string> uncached() { return volume_.uncached(); }
   // Beyond it, what takes space meets kNoSpace. UINT64_MAX, as at first: no limit.
   void set_capacity(uint64_t bytes) { volume_.set_capacity(bytes); }
   // In whole pages; what allocate() set aside counts.

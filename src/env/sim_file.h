@@ -35,7 +35,10 @@ class SimFile final : public File {
   Status allocate(uint64_t bytes) override { return volume_->allocate(handle_, bytes); }
   Status truncate(uint64_t bytes) override { return volume_->truncate(handle_, bytes); }
   Result<uint64_t> size() const override { return volume_->size(handle_); }
-  void advise(uint64_t, uint64_t, Advice) const override {}
+  uint64_t end_of_data() const override { return volume_->end_of_data(handle_); }
+  void advise(uint64_t, uint64_t, Advice advice) const override {
+    if (advice == Advice::kNotNeeded) volume_->note_uncached(handle_);
+  }
   const std::string& path() const override { return *handle_.path; }
 
  private:

@@ -227,6 +227,11 @@ Result<uint64_t> SimVolume::size(const SimHandle& handle) {
   return disk_.size(handle.file);
 }
 
+uint64_t SimVolume::end_of_data(const SimHandle& handle) {
+  const std::lock_guard lock(mutex_);
+  return disk_.end_of_data(handle.file);
+}
+
 // --- Mappings ------------------------------------------------------------------------------------
 
 Result<SimHandle> SimVolume::map(const std::string& path, std::size_t bytes, char** data) {
@@ -512,6 +517,16 @@ void SimVolume::clear_faults() {
 bool SimVolume::fault_waits() {
   const std::lock_guard lock(mutex_);
   return faults_.waiting();
+}
+
+void SimVolume::note_uncached(const SimHandle& handle) {
+  const std::lock_guard lock(mutex_);
+  uncached_.insert(*handle.path);
+}
+
+std::set<std::string> SimVolume::uncached() {
+  const std::lock_guard lock(mutex_);
+  return uncached_;
 }
 
 uint64_t SimVolume::calls(SimCall call) {

@@ -41,6 +41,8 @@ class SimVolume {
   Status allocate(const SimHandle& handle, uint64_t bytes);
   Status truncate(const SimHandle& handle, uint64_t bytes);
   Result<uint64_t> size(const SimHandle& handle);
+  uint64_t end_of_data(const SimHandle& handle);
+  void note_uncached(const SimHandle& handle);
 
   // Until unmap(), keeps the memory at `data` the same as the front of the file.
   Result<SimHandle> map(const std::string& path, std::size_t bytes, char** data);
@@ -69,6 +71,7 @@ class SimVolume {
   void clear_faults();
   bool fault_waits();
   uint64_t calls(SimCall call);
+  std::set<std::string> uncached();
   void set_capacity(uint64_t bytes);
   uint64_t capacity();
   uint64_t used_bytes();
@@ -110,6 +113,7 @@ class SimVolume {
   uint64_t capacity_ = UINT64_MAX;
   std::map<SimFileId, int> users_;  // open files, mappings and locks
   std::set<SimFileId> locked_;
+  std::set<std::string> uncached_;
   std::map<char*, Mapping> mappings_;
 };
 

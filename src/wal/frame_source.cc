@@ -64,9 +64,22 @@ void SegmentSource::forget() {
   reach_.reset();
 }
 
+uint64_t SegmentSource::end_of_data() const {
+  return position_of(file_->end_of_data());
+}
+
+void SegmentSource::uncache_before(uint64_t position) const {
+  if (position > info_.start) file_->advise(0, info_.offset_of(position), File::Advice::kNotNeeded);
+}
+
+// The nearest within the segment.
+uint64_t SegmentSource::position_of(uint64_t offset) const {
+  return info_.start + std::min(offset - std::min(offset, kLogBlockBytes), info_.capacity);
+}
+
 Status SegmentSource::find_reach() {
   ASHLAR_TRY_ASSIGN(const uint64_t bytes, file_->size());
-  reach_ = info_.start + std::min(bytes - std::min(bytes, kLogBlockBytes), info_.capacity);
+  reach_ = position_of(bytes);
   return {};
 }
 

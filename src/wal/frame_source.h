@@ -66,9 +66,16 @@ class SegmentSource final : public FrameSource {
   const std::string& path() const { return file_->path(); }
   // "folder/000012.log: offset 4096: ", as messages about a position begin.
   std::string place(uint64_t position) const;
+  // A position from which on nothing was ever written to the segment; its end, if none is known.
+  uint64_t end_of_data() const;
+  // Has the system read no more than is asked for, where it would read far ahead.
+  void expect_few_reads() const { file_->advise(0, 0, File::Advice::kRandom); }
+  // Lets the system's cache give up what lies before `position`.
+  void uncache_before(uint64_t position) const;
 
  private:
   Result<std::string_view> read_from_file(uint64_t position, std::size_t bytes);
+  uint64_t position_of(uint64_t offset) const;
   Status find_reach();
 
   const SegmentInfo info_;

@@ -11,6 +11,7 @@ namespace ashlar {
 namespace {
 
 constexpr uint64_t kRewrittenBytes = 256 << 10;  // at a time
+constexpr uint64_t kUncachedAtOnce = 1 << 20;
 
 // A segment and how far the log goes on in it: to its end, or to where a newer generation starts.
 struct ChainLink {
@@ -39,9 +40,8 @@ Result<std::unique_ptr<SegmentSource>> open_listed(Env& env, const std::string& 
 class Replay {
  public:
   Replay(Env& env, const std::string& folder, uint64_t from,
-         const std::function<Status(const LogFrame&)>& visit,
-         std::optional<SequenceNumber> known_before)
-      : env_(env), folder_(folder), from_(from), visit_(visit), known_before_(known_before) {}
+         const std::function<Status(const LogFrame&)>& visit, const ReplayOptions& options)
+      : env_(env), folder_(folder), from_(from), visit_(visit), options_(options) {}
 
   Result<LogEnd> run() {
     const Result<SegmentListing> before = list_segments(env_, folder_);
@@ -83,7 +83,8 @@ class Replay {
   Status pass_gap_before(std::size_t index);
   Status walk();
   Status walk_link(std::size_t index, bool* ended);
-  Status walk_written(SegmentSource& source, uint64_t end);
+  Result<bool> is_followed(std::size_t index) const;
+  Status walk_written(SegmentSource& source, uint64_t end, bool uncaches);
   Status enter_generation(const SegmentInfo& info);
   Status take(const VerifiedFrame& frame, bool from_ring, const SegmentSource& source);
   Result<std::optional<VerifiedFrame>> find_unwritten_frame(SegmentSource& source, uint64_t end,
@@ -103,7 +104,7 @@ class Replay {
   const std::string& folder_;
   const uint64_t from_;
   const std::function<Status(const LogFrame&)>& visit_;
-  const std::optional<SequenceNumber> known_before_;  // of an archive
+  const ReplayOptions options_;
   std::unique_ptr<RingSource> ring_;
   std::vector<ChainLink> chain_;
   LogEnd end_;
@@ -145,7 +146,7 @@ Status Replay::check_chain() {
                               ": offset 32: the log segment with position " +
                               std::to_string(from_) + " is missing");
   }
-  for (std::size_t i = 1; i < chain_.size() && !known_before_; ++i) {
+  for (std::size_t i = 1; i < chain_.size() && !options_.known_before; ++i) {
     if (is_behind_gap(i)) return gap_before(i);
   }
   return {};
@@ -160,7 +161,7 @@ Status Replay::gap_before(std::size_t index) const {
 // Of an archive. Commits are numbered without gaps [LOG-2].
 Status Replay::pass_gap_before(std::size_t index) {
   const SequenceNumber known =
-      std::max(sequence_known_ ? end_.last_sequence : 0, known_before_.value_or(0));
+      std::max(sequence_known_ ? end_.last_sequence : 0, options_.known_before.value_or(0));
   if (chain_[index].info.first_sequence > known + 1) return gap_before(index);
   end_.position = chain_[index].info.start;
   return {};
@@ -200,8 +201,10 @@ Status Replay::walk_link(std::size_t index, bool* ended) {
   ASHLAR_TRY_ASSIGN(const std::unique_ptr<SegmentSource> opened,
                     open_listed(env_, folder_, link.info));
   SegmentSource& source = *opened;
+  // [LOG-14] What may not be durable is read again, and may be nowhere but in the system's cache.
+  const bool uncaches = options_.read_once && is_followed(index).value_or(false);
   while (end_.position < link.end) {
-    ASHLAR_TRY(walk_written(source, link.end));
+    ASHLAR_TRY(walk_written(source, link.end, uncaches));
     if (end_.position == link.end) break;
     bool from_ring = false;
     ASHLAR_TRY_ASSIGN(const std::optional<VerifiedFrame> frame,
@@ -226,11 +229,27 @@ Status Replay::walk_link(std::size_t index, bool* ended) {
   return {};
 }
 
-// As far as the segment has frames.
-Status Replay::walk_written(SegmentSource& source, uint64_t end) {
+// Whether the next segment has a frame, which shows that this one is durable [LOG-12].
+Result<bool> Replay::is_followed(std::size_t index) const {
+  if (index + 1 == chain_.size()) return false;
+  const SegmentInfo& next = chain_[index + 1].info;
+  ASHLAR_TRY_ASSIGN(const std::unique_ptr<SegmentSource> source, open_listed(env_, folder_, next));
+  // Reading ahead would fill the cache with the zeros of one that was not used.
+  source->expect_few_reads();
+  VerifiedFrame frame;
+  return read_frame_into(&frame, *source, next.generation, next.start, next.end());
+}
+
+// As far as the segment has frames. `uncaches`: the system's cache gets back what was read.
+Status Replay::walk_written(SegmentSource& source, uint64_t end, bool uncaches) {
   const uint64_t generation = source.info().generation;
   VerifiedFrame frame;
+  uint64_t uncached = end_.position;
   while (end_.position < end) {
+    if (uncaches && end_.position >= uncached + kUncachedAtOnce) {
+      uncached = end_.position;
+      source.uncache_before(uncached);
+    }
     ASHLAR_TRY_ASSIGN(const bool found,
                       read_frame_into(&frame, source, generation, end_.position, end));
     if (!found) break;
@@ -299,8 +318,13 @@ Status Replay::check_end_of_log(std::size_t index, SegmentSource& source) {
     ASHLAR_TRY_ASSIGN(const std::unique_ptr<SegmentSource> segment,
                       open_listed(env_, folder_, info));
     uint64_t border = i == index ? log_block_down(end_.position) + kLogBlockBytes : info.start;
+    // Most of what lies behind the end of a log was never written, and the system's cache would
+    // take memory for all of its zeros.
+    const uint64_t end_of_data = segment->end_of_data();
     for (; border < info.end() && !damaged; border += kLogBlockBytes) {
-      ASHLAR_TRY_ASSIGN(damaged, proves_durable(*segment, info, border, i > index));
+      if (border < end_of_data) {
+        ASHLAR_TRY_ASSIGN(damaged, proves_durable(*segment, info, border, i > index));
+      }
       if (damaged || !ring_) continue;
       ASHLAR_TRY_ASSIGN(damaged, proves_durable(*ring_, info, border, false));
     }
@@ -414,8 +438,8 @@ Status copy_from_ring(RingSource& ring, const LogRange& range, const SegmentInfo
 
 Result<LogEnd> replay_log(Env& env, const std::string& folder, uint64_t from,
                           const std::function<Status(const LogFrame&)>& visit,
-                          std::optional<SequenceNumber> known_before) {
-  return Replay(env, folder, from, visit, known_before).run();
+                          const ReplayOptions& options) {
+  return Replay(env, folder, from, visit, options).run();
 }
 
 Status complete_newest_generation(Env& env, const std::string& folder, const LogEnd& end) {

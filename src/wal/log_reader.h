@@ -44,17 +44,24 @@ struct LogEnd {
   std::vector<LogRange> ring_ranges;  // where those are
 };
 
+struct ReplayOptions {
+  // Of an archive, which lacks segments of openings that did without it: the last commit that the
+  // caller has from elsewhere, before `from` or not. Segments that are missing are passed where no
+  // commit is; else everything before them is visited first.
+  std::optional<SequenceNumber> known_before{};
+  // Nobody will read this log again soon: the system's cache gets back what has been read, and
+  // takes the same memory for what follows.
+  bool read_once = false;
+};
+
 // Hands every commit at or behind `from` to `visit`, in order. `from` is where a frame begins or
 // where the log ends. The first error of `visit` ends the replay and is returned.
 //   kCorruption  damage before the end of the log, a missing segment; names file and offset. Some
 //                commits may have been visited.
 //   kBusy        a live writer changed the files meanwhile: throw away what was visited, try again.
-// `known_before`: of an archive, which lacks segments of openings that did without it: the last
-// commit that the caller has from elsewhere, before `from` or not. Segments that are missing are
-// passed where no commit is; else everything before them is visited first.
 Result<LogEnd> replay_log(Env& env, const std::string& folder, uint64_t from,
                           const std::function<Status(const LogFrame&)>& visit,
-                          std::optional<SequenceNumber> known_before = {});
+                          const ReplayOptions& options = {});
 
 // Puts what only the ring holds into its place in the newest generation's segments, and makes all
 // of these durable, so that the ring may be used again and the log may go on behind them. May be
