@@ -20,6 +20,9 @@ constexpr std::size_t kSmallPage = 4096;
 constexpr std::size_t kHugePage = std::size_t{2} << 20;
 // Of a buffer that is cut, what may stay behind its end for the sake of a huge page.
 constexpr std::size_t kLeastShareCut = 16;
+// Nobody else in the process can map memory while the system is asked for pages, and behind one who
+// waits for that, nobody gets a page at all.
+constexpr std::size_t kPopulatedAtOnce = std::size_t{256} << 10;
 
 std::size_t round_up(std::size_t bytes, std::size_t unit) {
   return (bytes + unit - 1) / unit * unit;
@@ -56,6 +59,12 @@ Result<char*> map_pages(std::size_t size) {
 void advise_pages(char* data, std::size_t size, PageSize pages) {
   if (size < kHugePage) return;
   madvise(data, size, pages == PageSize::kHuge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+}
+
+// Takes the page as a write does, and changes nothing, whatever others write there meanwhile. A
+// huge one may take milliseconds, and a fault keeps only its own mapping from changing (Linux 6.4).
+[[gnu::no_sanitize_thread]] void touch_page(char* at) {
+  __atomic_fetch_or(static_cast<volatile char*>(at), 0, __ATOMIC_RELAXED);
 }
 
 // Of this thread: what others do meanwhile on its processor says nothing about memory.
@@ -170,10 +179,9 @@ void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes) {
       from += kHugePage;
     }
   }
-  // In steps, as nobody else in the process can map memory meanwhile: a writer who needed a
-  // memtable waited for 50 ms.
   while (from < to) {
-    const std::size_t step = std::min(kHugePage - from % kHugePage, to - from);
+    if (pages_ == PageSize::kHuge) touch_page(data_ + from);
+    const std::size_t step = std::min(kPopulatedAtOnce - from % kPopulatedAtOnce, to - from);
     if (madvise(data_ + from, step, MADV_POPULATE_WRITE) != 0) return;
     from += step;
   }
@@ -184,7 +192,8 @@ bool HugeBuffer::take_huge_page(std::size_t offset) {
   HugePageSupply& supply = HugePageSupply::of_system();
   const auto start = processor_time();
   if (madvise(data_ + offset, kHugePage, MADV_HUGEPAGE) != 0) return false;
-  madvise(data_ + offset, kHugePage, MADV_POPULATE_WRITE);
+  touch_page(data_ + offset);
+  madvise(data_ + offset, kHugePage, MADV_POPULATE_WRITE);  // where small ones are all there is
   huge_bytes_ += kHugePage;
   const auto took = processor_time() - start;
   if (supply.is_slow(took) && !supply.compared()) supply.compare_with(time_small_pages());

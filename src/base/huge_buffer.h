@@ -64,9 +64,9 @@ class HugeBuffer {
   void shrink(std::size_t bytes);
   // Takes the pages of [offset, offset + bytes) now, so that nobody waits for the system when they
   // are first touched; what they hold stays. Others may read and write them meanwhile; one at a
-  // time may call this. Does nothing where the system can't (Linux before 5.14) or has no memory:
-  // touching shows that. If kQuick, whole pieces of 2 MiB become huge pages where they are at hand,
-  // and are not to have been touched before.
+  // time may call this. Huge pages are taken as a write takes them; small ones not where the system
+  // can't (Linux before 5.14) or has no memory. If kQuick, whole pieces of 2 MiB become huge pages
+  // where they are at hand, and are not to have been touched before.
   void take_pages(std::size_t offset, std::size_t bytes);
 
  private:
