@@ -5,6 +5,7 @@
 // does with loads (docs/PERFORMANCE_NOTES.md).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -30,7 +31,24 @@ inline void prefetch_lines(const char* address, std::size_t bytes) {
   prefetch_lines(reinterpret_cast<uintptr_t>(address), bytes);
 }
 
-// The same for a line that will be written.
+// For whoever copies piece behind piece, and has just been at so many `bytes` from `piece` on: asks
+// for as much of the KiB behind them as he has not asked for yet. A processor that follows such
+// copies by itself begins anew in each page.
+inline void prefetch_behind(const char* piece, std::size_t bytes) {
+  constexpr std::size_t kAheadBytes = 1024;
+  const std::size_t fresh = std::min(bytes, kAheadBytes);
+  prefetch_lines(reinterpret_cast<uintptr_t>(piece) + bytes + kAheadBytes - fresh, fresh);
+}
+
+// For whoever looks at the front of records that lie behind one another, where each says how long
+// it is: asks for that of one further on, if those in between are as long as this one.
+inline void prefetch_record_ahead(const char* record, std::size_t record_bytes) {
+  constexpr std::size_t kRecords = 12;
+  constexpr std::size_t kTwoLines = 128;
+  prefetch_lines(reinterpret_cast<uintptr_t>(record) + kRecords * record_bytes, kTwoLines);
+}
+
+// As prefetch_line(), for a line that will be written.
 inline void prefetch_line_to_write(const void* address) {
   __builtin_prefetch(address, 1);
   asm volatile("" : : "r"(address));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "base/prefetch.h"
 
 namespace ashlar {
 
@@ -45,13 +46,21 @@ void SegmentImages::fill_some() {
 }
 
 void SegmentImages::fill(const SegmentInfo& segment, HugeBuffer* image) const {
-  image->take_pages(0, image->size());
+  constexpr std::size_t kTakenAtOnce = std::size_t{2} << 20;
+  std::size_t taken = 0;
   auto value = std::partition_point(values_.begin(), values_.end(), [&](const LoggedValue& each) {
     return each.log_position < segment.start;
   });
   for (; value != values_.end() && value->log_position < segment.end(); ++value) {
-    std::memcpy(image->data() + segment.offset_of(value->log_position), value->operation.data(),
-                value->operation.size());
+    const std::string_view operation = value->operation;
+    const uint64_t offset = segment.offset_of(value->log_position);
+    // Not all of them first: what the system has just cleared is still in the processor's caches.
+    for (; taken < offset + operation.size(); taken += kTakenAtOnce) {
+      image->take_pages(taken, kTakenAtOnce);
+    }
+    prefetch_behind(operation.data(), operation.size());
+    prefetch_behind(image->data() + offset, operation.size());
+    std::memcpy(image->data() + offset, operation.data(), operation.size());
   }
 }
 

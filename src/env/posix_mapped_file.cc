@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "base/try.h"
 #include "env/posix_error.h"
 #include "env/posix_open.h"
@@ -36,6 +37,7 @@ class PosixMappedFile final : public MappedFile {
   void write(std::size_t offset, std::string_view bytes) override {
     ASHLAR_CHECK(offset <= size_ && bytes.size() <= size_ - offset);
     if (!bytes.empty()) std::memcpy(data_ + offset, bytes.data(), bytes.size());
+    prefetch_behind(data_ + offset, bytes.size());
   }
 
  private:

@@ -296,7 +296,9 @@ MemtableOrder::Items MemtableOrder::sort_new_records(std::size_t from, std::size
       in_order = in_order && (run.empty() || compare_keys(memtable_, run.back(), item) < 0);
       run.push_back(item);
     }
-    at = Memtable::record_end(at, size);
+    const std::size_t next = Memtable::record_end(at, size);
+    prefetch_record_ahead(bytes, next - at);
+    at = next;
   }
   sort(&run, in_order, runs);
   const auto end = std::unique(run.begin(), run.end(), [this](const Item& a, const Item& b) {
