@@ -45,6 +45,22 @@ class LogFaultTest : public testing::Test {
   TestLog log_{&sim_, kFolder, kOptions};
 };
 
+TEST(LogReplay, LeavesInTheSystemsCacheWhatMayNotBeDurable) {  // [LOG-14]
+  SimEnv sim(1);
+  ASSERT_TRUE(sim.create_folder(kFolder).ok());
+  TestLog log(&sim, kFolder, {.segment_bytes = 2 << 20, .ring_bytes = 1 << 20});
+  ASSERT_TRUE(log.create().ok());
+  for (int i = 0; i < 38; ++i) ASSERT_TRUE(log.append(100'000).ok());
+  ASSERT_TRUE(log.writer().write_out(LogWriter::Reach::kSegments).ok());
+  ASSERT_TRUE(log.writer().make_files().ok());
+  log.drop();
+  ASSERT_TRUE(log.replay().ok());
+  EXPECT_TRUE(sim.uncached().empty());
+  const auto pass = [](const LogFrame&) { return Status(); };
+  ASSERT_TRUE(replay_log(sim, kFolder, 0, pass, {.read_once = true}).ok());
+  EXPECT_EQ(sim.uncached(), std::set{log.segment(1)});
+}
+
 // --- Failing calls -----------------------------------------------------------------------------
 
 TEST_F(LogFaultTest, AFailedSyncIsForEver) {  // [LOG-7]
@@ -181,6 +197,17 @@ TEST_F(LogFaultTest, AFullDiskDelaysTheNextSegmentAndAppendsGoOnOnceThereIsRoom)
   const Result<LogEnd> end = log_.replay();
   ASSERT_TRUE(end.ok()) << end.status().to_string();
   EXPECT_EQ(log_.replayed(), sequences(last + 40));
+}
+
+TEST_F(LogFaultTest, SparesThatAreTooShortForACommitGiveItTheirRoom) {
+  while (log_.writer().end() < 2 * kOptions.segment_bytes + 20000) append_and_sync(3000);
+  const uint64_t start = log_.writer().end();
+  ASSERT_TRUE(log_.writer().release(start).ok());
+  sim_.set_capacity(sim_.used_bytes());
+  append_and_sync(kOptions.segment_bytes * 3 / 2);
+  log_.drop();
+  ASSERT_TRUE(log_.replay(start).ok());
+  EXPECT_EQ(log_.replayed(), std::vector{log_.last_sequence()});
 }
 
 TEST_F(LogFaultTest, TheReserveIsForThoseWhoMayUseItUntilThereIsRoom) {  // [LOG-9]

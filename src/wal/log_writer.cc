@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <cstring>
 #include <new>
 #include <thread>
 #include <utility>
@@ -31,10 +30,6 @@ constexpr std::size_t kMinimumRingBytes = 16 << 10;
 constexpr uint64_t kWriteThroughBytes = 1 << 20;  // piece of a frame that passes through the ring
 // What waits to be written has a border each time it has grown by this much [LOG-11].
 constexpr uint64_t kBytesBetweenBorders = 1 << 20;
-
-// What is written at once from a copy; less of it than a share of that is not worth copying.
-constexpr std::size_t kCopyBytes = std::size_t{2} << 20;
-constexpr std::size_t kLeastCopied = kCopyBytes / 32;
 
 constexpr char kZeroBlock[kLogBlockBytes] = {};
 
@@ -139,7 +134,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::create(Env& env, std::string folde
   std::unique_ptr<LogWriter> log(
       new LogWriter(env, std::move(folder), options, std::move(new_file_number), budget));
   ASHLAR_TRY(log->open(start, existing));
-  log->make_room_for_copies();
+  log->copies_.suit_ring(log->ring_bytes(), budget);
   return log;
 }
 
@@ -245,15 +240,8 @@ Status LogWriter::replace_ring(std::size_t bytes) {
     ring_.swap(*ring);
     note_ring_bytes(bytes);
   }
-  make_room_for_copies();
+  copies_.suit_ring(bytes, budget_);
   return {};
-}
-
-void LogWriter::make_room_for_copies() {
-  copy_ = {};
-  if (ring_bytes() < 4 * kCopyBytes) return;
-  auto memory = HugeBuffer::allocate(kCopyBytes, MemoryUse::kLog, budget_);
-  if (memory.ok()) copy_ = std::move(memory).value();  // else blocks are written as they lie
 }
 
 void LogWriter::choose_generation(const std::vector<SegmentInfo>& existing) {
@@ -447,19 +435,33 @@ bool LogWriter::ring_has_room(uint64_t end) const {
   const uint64_t bytes = kFrameHeaderBytes + operations.size();
   if (frame_fits(tail, bytes, segment_end_)) [[likely]] {
     if (!ring_has_room(tail + bytes)) return false;
-  } else {
-    const bool next_takes_it = next_segment_end_ != 0 &&
-                               frame_fits(segment_end_, bytes, next_segment_end_) &&
-                               (may_use_reserve || !next_is_reserve_);
-    if (!next_takes_it || segment_end_ - tail > kInlinePaddingBytes ||
-        !ring_has_room(segment_end_ + bytes)) {
-      return false;
-    }
-    put_padding(segment_end_ - tail);
-    enter_next_segment();
+  } else if (!try_leave_segment(bytes, may_use_reserve)) {
+    return false;
   }
   put_frame(FrameKind::kCommit, sequence, operations, digest);
   return true;
+}
+
+// Leaves room in the ring for the frame.
+bool LogWriter::try_leave_segment(uint64_t frame_bytes, bool may_use_reserve) {
+  const uint64_t left = segment_end_ - tail_.load(std::memory_order_relaxed);
+  const bool next_takes_it = next_segment_end_ != 0 &&
+                             frame_fits(segment_end_, frame_bytes, next_segment_end_) &&
+                             (may_use_reserve || !next_is_reserve_);
+  if (!next_takes_it || left > kInlinePaddingBytes || !ring_has_room(segment_end_ + frame_bytes)) {
+    return false;
+  }
+  put_padding(left);
+  enter_next_segment();
+  return true;
+}
+
+std::optional<uint64_t> LogWriter::begin_segment_for(std::size_t operation_bytes) {
+  const uint64_t bytes = kFrameHeaderBytes + operation_bytes;
+  const std::lock_guard lock(append_mutex_);
+  const bool has_left = !exclusive_ && !in_reserve_ && !frame_fits(end(), bytes, segment_end_) &&
+                        try_leave_segment(bytes, false);
+  return has_left ? std::optional(segment_start_) : std::nullopt;
 }
 
 FrameHeader LogWriter::make_header(FrameKind kind, SequenceNumber sequence, uint64_t bytes,
@@ -829,11 +831,13 @@ Status LogWriter::write_blocks(uint64_t from, uint64_t to, Writing writing) {
     const uint64_t offset = from & (ring_bytes() - 1);
     uint64_t bytes = std::min({to - from, segment->info.end() - from, ring_bytes() - offset});
     const uint64_t place = segment->info.offset_of(from);
-    const std::string_view blocks = copy_blocks({ring_->data() + offset, bytes});
+    const uint64_t start = env_.monotonic_ns();
+    const std::string_view blocks = copies_.source_of({ring_->data() + offset, bytes});
     bytes = blocks.size();
     Status written =
         synced ? segment->file->write_synced(place, blocks) : segment->file->write(place, blocks);
     if (!written.ok()) return fail(std::move(written));
+    copies_.note_written(env_.monotonic_ns() - start);
     bytes_written_.fetch_add(bytes, std::memory_order_relaxed);
     from += bytes;
     if (!synced && from == segment->info.end()) {
@@ -842,16 +846,6 @@ Status LogWriter::write_blocks(uint64_t from, uint64_t to, Writing writing) {
     }
   }
   return {};
-}
-
-// The pages of the ring lie all over memory, of which a device has to be told page by page: 512 MB
-// were written at 1.3 GB a second, and at 3.5 from a copy in huge pages. Gives the first of the
-// blocks, as many as there is room for a copy.
-std::string_view LogWriter::copy_blocks(std::string_view blocks) {
-  if (blocks.size() < kLeastCopied || !copy_) return blocks;
-  const std::size_t bytes = std::min(blocks.size(), copy_.size());
-  std::memcpy(copy_.data(), blocks.data(), bytes);
-  return {copy_.data(), bytes};
 }
 
 // Makes all that was written to the segment with this position durable.

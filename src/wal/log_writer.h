@@ -12,18 +12,19 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "base/huge_buffer.h"
 #include "base/limits.h"
 #include "base/memory_budget.h"
 #include "base/spin_mutex.h"
 #include "env/env.h"
 #include "wal/log_format.h"
 #include "wal/synced_writes.h"
+#include "wal/write_copies.h"
 
 namespace ashlar {
 
@@ -110,7 +111,7 @@ class LogWriter {
 
   // Adds one commit: `operations`, encoded, whose checksums have the crc32c `digest`. On return it
   // survives the end of the process. *end gets the position behind its frame. Mostly it waits for
-  // nothing. It waits a few milliseconds now and then if the ring is more than three quarters full,
+  // nothing. It waits for up to 20 ms now and then if the ring is more than three quarters full,
   // and for the disk if the ring is full, a segment has to be made, or the frame does not fit into
   // the ring.
   //   kTooLarge  the operations take more than kMaximumCommitBytes.
@@ -120,6 +121,11 @@ class LogWriter {
   //   kIoError   a write failed during this very call; kReadOnly: one failed earlier.
   Status append(SequenceNumber sequence, std::string_view operations, uint32_t digest,
                 uint64_t* end, bool may_use_reserve = false);
+
+  // Goes on in the next segment now, as the append() of `operation_bytes` that is to follow would,
+  // and returns its first position. None, and nothing happens, if the commit fits into the current
+  // one, or that append would have to wait. For whoever orders its calls.
+  std::optional<uint64_t> begin_segment_for(std::size_t operation_bytes);
 
   // Where the operations of the last frame begin. For whoever orders the calls of append().
   uint64_t last_operations() const { return last_operations_; }
@@ -164,8 +170,9 @@ class LogWriter {
   void set_archive(std::function<Status(const std::string& path)> archive);
 
   // Nothing before `position` is needed any more. Of the segments that lie wholly before it and
-  // are on stable storage, LogOptions::spare_segments are kept for another use and the others
-  // removed; or they are all archived and removed. What can't be is tried again by the next call.
+  // are on stable storage, some are kept for another use (LogOptions::spare_segments) and the
+  // others removed; or they are all archived and removed. What can't be is tried again by the next
+  // call.
   Status release(uint64_t position);
 
   // The segments that may be shared: made by this object, and wholly within [from, to), which is at
@@ -233,13 +240,13 @@ class LogWriter {
   Status replace_ring(std::size_t bytes);
   void note_ring_bytes(std::size_t bytes);
   std::size_t ring_bytes() const { return ring_bytes_.load(std::memory_order_relaxed); }
-  void make_room_for_copies();
   void choose_generation(const std::vector<SegmentInfo>& existing);
   Status start_at(const LogStart& start, const std::vector<SegmentInfo>& existing);
 
   // --- under append_mutex_ ---
   bool try_append(SequenceNumber sequence, std::string_view operations, uint32_t digest,
                   bool may_use_reserve);
+  bool try_leave_segment(uint64_t frame_bytes, bool may_use_reserve);
   bool ring_has_room(uint64_t end) const;
   void put_frame(FrameKind kind, SequenceNumber sequence, std::string_view operations,
                  uint32_t digest);
@@ -271,7 +278,6 @@ class LogWriter {
   bool is_waited_for();
   enum class Writing : unsigned char { kPlain, kSynced };
   Status write_blocks(uint64_t from, uint64_t to, Writing writing);
-  std::string_view copy_blocks(std::string_view blocks);
   Status sync_segment(uint64_t position);
 
   Status wait_for_segment(uint64_t bytes);
@@ -350,7 +356,7 @@ class LogWriter {
 
   std::atomic<uint64_t> written_{0};  // this and the next change by the holder of the IoTurn
   std::atomic<uint64_t> durable_{0};
-  HugeBuffer copy_;                // empty, or what is being written
+  WriteCopies copies_;
   uint64_t full_and_durable_ = 0;  // where the last segment ends that was synced when it was full
   std::atomic<uint64_t> bytes_written_{0};
   std::atomic<uint64_t> syncs_{0};

@@ -106,7 +106,8 @@ Status LogWriter::prepare_next_segment(uint64_t frame_bytes, IfTooSmall if_too_s
   close_full_segments();
   Result<std::unique_ptr<File>> file = make_segment_file(info);
   const uint64_t shorter = std::max<uint64_t>(least, segment_bytes_);
-  if (file.status().is(StatusCode::kNoSpace) && info.capacity > shorter) {
+  // Spares that are left now are too short for it.
+  if (file.status().is(StatusCode::kNoSpace) && (drop_spares() || info.capacity > shorter)) {
     info.capacity = shorter;
     info.number = new_file_number_();
     file = make_segment_file(info);

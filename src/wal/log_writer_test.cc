@@ -699,6 +699,41 @@ TEST_F(LogWriterTest, ALargeCommitLeavesASegmentWithoutWritingOutTheRing) {
   EXPECT_EQ(log.replayed(), sequences(5));
 }
 
+TEST_F(LogWriterTest, ASegmentIsBegunAheadOnlyForACommitThatWouldBeginIt) {
+  TestLog log(real_env(), folder_.path(), {.segment_bytes = 1 << 20, .ring_bytes = 4 << 20});
+  ASSERT_TRUE(log.create().ok());
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(log.append(400'000).ok());
+  EXPECT_EQ(log.writer().begin_segment_for(400'000), std::nullopt) << "the next one is not there";
+  ASSERT_TRUE(log.writer().make_files().ok());
+  EXPECT_EQ(log.writer().begin_segment_for(100'000), std::nullopt);
+  EXPECT_EQ(log.writer().end(), log.end());
+  EXPECT_EQ(log.writer().begin_segment_for(400'000), 1u << 20);
+  ASSERT_TRUE(log.append(400'000).ok());
+  log.drop();
+  ASSERT_TRUE(log.replay().ok());
+  EXPECT_EQ(log.replayed(), sequences(3));
+  ASSERT_TRUE(log.replay(1 << 20).ok());
+  EXPECT_EQ(log.replayed(), sequences(3, 3));
+}
+
+TEST_F(LogWriterTest, AHoleInFrontOfDurableCommitsIsDamage) {  // [LOG-5]
+  TestLog log(real_env(), folder_.path(), {.segment_bytes = 4 << 20, .ring_bytes = 1 << 20});
+  ASSERT_TRUE(log.create().ok());
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_TRUE(log.append(100'000).ok());
+    ASSERT_TRUE(log.sync().ok());
+  }
+  log.drop();
+  log.lose_ring();
+  const std::string bytes = read_whole(log.segment(1));
+  constexpr std::size_t kHole = 512 << 10;
+  write_whole(log.segment(1), bytes.substr(0, kHole));
+  const auto file = real_env()->open_file(log.segment(1), {.mode = OpenMode::kReadWrite}).value();
+  ASSERT_TRUE(file->write(3 * kHole, bytes.substr(3 * kHole, kHole)).ok());
+  ASSERT_TRUE(file->truncate(bytes.size()).ok());
+  EXPECT_TRUE(log.replay().status().is(StatusCode::kCorruption));
+}
+
 TEST_F(LogWriterTest, AShortSegmentTakesThePlaceOfALongOneThatIsNotNeeded) {
   constexpr std::size_t kLong = 8 << 20;
   TestLog log(real_env(), folder_.path(), {.segment_bytes = kLong, .ring_bytes = 1 << 20});
