@@ -40,8 +40,10 @@ class ValuesInLog : public testing::Test {
  protected:
   ValuesInLog() : sim_(test_seed()), random_(test_seed()) { sim_.record_history(false); }
 
-  void open() {
-    auto opened = Database::open("/db", roomy_options(sim_));
+  void open(Durability durability = Durability::kDisk) {
+    Options options = roomy_options(sim_);
+    options.durability = durability;
+    auto opened = Database::open("/db", options);
     ASSERT_OK(opened);
     database_ = std::move(*opened);
   }
@@ -193,6 +195,34 @@ TEST_F(ValuesInLog, APowerCutLosesNoneOfThem) {
     EXPECT_TRUE(report->problems.empty());
   });
   EXPECT_GT(with_segments, 0u);
+}
+
+// From a moment before the memtable ends until its flush is done.
+TEST_F(ValuesInLog, EndTheirMemtableWithASegmentWhateverCutsThatShort) {
+  open(Durability::kProcess);
+  const auto write_beside_background = [&] {
+    write(std::size_t{256} << 10);
+    sim_.run_background();
+  };
+  while (database_->statistics().memtable_bytes < std::size_t{22} << 20) write_beside_background();
+  ASSERT_OK(database_->sync());
+  sim_.record_history(true);
+  const Contents synced = expected_;
+  const auto expect_all_of = [&](const Contents& wanted, SimEnv& after) {
+    const auto opened = Database::open("/db", roomy_options(after));
+    ASSERT_OK(opened);
+    for (const auto& [key, value] : wanted) {
+      const auto got = (*opened)->get(key);
+      ASSERT_OK(got);
+      ASSERT_TRUE(*got == value || *got == expected_.at(key)) << key;
+    }
+  };
+  while (database_->statistics().flushes == 0) write_beside_background();
+  EXPECT_EQ(segments_kept(sim_).size(), 3u);
+  EXPECT_LT(database_->statistics().flush_bytes_written, 100'000u) << "values were written again";
+  expect_all_of(expected_, *sim_.after_kill(1));
+  at_power_losses(sim_, environment_number("ASHLAR_IMAGES", 8), test_seed(),
+                  [&](SimEnv& after) { expect_all_of(synced, after); });
 }
 
 // --- A full disk, and values that are gone ---

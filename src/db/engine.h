@@ -321,7 +321,9 @@ class Engine {
   Status make_room(std::unique_lock<SpinMutex>* lock, const Commit& commit);
   Status replace_full(std::unique_lock<SpinMutex>* lock, const Commit& commit);
   Status replace_active(uint64_t log_position, std::size_t bytes, std::size_t count, bool keep_old);
-  Status end_early(std::size_t bytes, std::size_t count);
+  Status end_in_order(std::size_t bytes, std::size_t count);
+  Status end_with_segment(std::size_t bytes, std::size_t count);
+  Status end_early(uint64_t log_position, std::size_t bytes, std::size_t count);
   bool has_long_log() const;
   Status end_for_its_files();
   Status wait_for_flush();
@@ -586,6 +588,7 @@ class Engine {
   std::atomic<uint64_t> merge_bytes_written_{0};
   std::atomic<uint64_t> flushes_{0};
   std::atomic<bool> flushes_settle_{true};  // whether the last one did
+  std::atomic<bool> flushes_share_{true};   // whether it left values in segments of the log
   std::atomic<uint64_t> merges_{0};
   std::atomic<uint64_t> commits_at_idle_check_{0};
 };

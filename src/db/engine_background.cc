@@ -345,6 +345,7 @@ Status Engine::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64_t 
   ASHLAR_TRY(flush_memtable(context, request, &report));
   if (tree.owns_lock()) tree.unlock();
   flushes_settle_.store(report.settled, std::memory_order_relaxed);
+  flushes_share_.store(report.shared_segments > 0, std::memory_order_relaxed);
   log_->use_long_segments(report.shared_segments > 0 && plan_.has_many_segments());
 
   flushes_.fetch_add(1, std::memory_order_relaxed);

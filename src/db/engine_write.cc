@@ -313,7 +313,8 @@ void Engine::make_visible(SequenceNumber sequence) {
   if (has_long_log() || huge_value_bytes_ > plan_.huge_value_bytes) {
     ASHLAR_TRY(end_for_its_files());
   }
-  if (active_->ends_early()) ASHLAR_TRY(end_early(bytes, count));
+  if (active_->ends_early()) ASHLAR_TRY(end_in_order(bytes, count));
+  if (active_->ends_with_segment()) ASHLAR_TRY(end_with_segment(bytes, count));
   return active_->fits(bytes, count) ? Status() : replace_full(lock, commit);
 }
 
@@ -343,13 +344,27 @@ Status Engine::replace_full(std::unique_lock<SpinMutex>* lock, const Commit& com
 }
 
 // Unless another flush runs, or flushes leave runs: of these fewer and larger ones are better.
-// Nothing has to be done here, so that a lack of memory is no error.
-Status Engine::end_early(std::size_t bytes, std::size_t count) {
+Status Engine::end_in_order(std::size_t bytes, std::size_t count) {
   if (!flushes_settle_.load(std::memory_order_relaxed) ||
       immutable_count_.load(std::memory_order_acquire) > 0) {
     return {};
   }
-  const Status replaced = replace_active(log_->end(), bytes, count, true);
+  return end_early(log_->end(), bytes, count);
+}
+
+// Unless writers would be slowed down for it, or flushes have to write the values all the same.
+Status Engine::end_with_segment(std::size_t bytes, std::size_t count) {
+  if (!flushes_share_.load(std::memory_order_relaxed) ||
+      immutable_count_.load(std::memory_order_acquire) + 1 >= kMaximumImmutableMemtables) {
+    return {};
+  }
+  const std::optional<uint64_t> start = log_->begin_segment_for(bytes);
+  return start ? end_early(*start, bytes, count) : Status();
+}
+
+// Nothing has to be done here, so that a lack of memory is no error.
+Status Engine::end_early(uint64_t log_position, std::size_t bytes, std::size_t count) {
+  const Status replaced = replace_active(log_position, bytes, count, true);
   if (replaced.is(StatusCode::kOutOfMemory)) return {};
   ASHLAR_TRY(replaced);
   schedule_flush();

@@ -50,6 +50,8 @@ class GrowingIndex {
     whole_is_warm_ = true;
   }
   bool pages_are_taken() const { return whole_is_warm_; }
+  // How many keys a small index takes.
+  std::size_t small_keys() const { return small_keys_; }
 
   void prefetch(uint64_t hash) const { used()->prefetch(hash); }
   // Points *hint to the buckets in use, now and when they change. It must outlive all writing.

@@ -105,10 +105,11 @@ void Memtable::add(SequenceNumber sequence, std::string_view operation, const Op
   store<uint32_t>(to + 8, 0);
   store<uint32_t>(to + 12, static_cast<uint32_t>(operation.size()));
   std::memcpy(to + kRecordHeaderBytes, operation.data(), operation.size());
+  prefetch_behind(to, next - at);
   if (operation.size() >= kLargeValueBytes) [[unlikely]] {
     store<uint64_t>(arena_.data() + next - kPositionBytes, log_position);
-    if (log_position != 0 && !has_logged_values_.load(std::memory_order_relaxed)) {
-      has_logged_values_.store(true, std::memory_order_relaxed);
+    if (log_position != 0) {
+      logged_bytes_.store(logged_bytes() + operation.size(), std::memory_order_relaxed);
     }
   }
   largest_sequence_ = sequence;
@@ -301,7 +302,7 @@ Status Memtable::verify_checksums() const {
 
 std::vector<LoggedValue> Memtable::logged_values() const {
   std::vector<LoggedValue> values;
-  if (!has_logged_values_.load(std::memory_order_relaxed)) return values;
+  if (logged_bytes() == 0) return values;
   std::vector<RecordNumber> numbers;  // of the same records
   std::string_view last_key;
   const std::size_t end = complete_end();
@@ -310,6 +311,7 @@ std::vector<LoggedValue> Memtable::logged_values() const {
     const char* const bytes = arena_.data() + at;
     const std::size_t size = load<uint32_t>(bytes + 12);
     next = record_end(at, size);
+    prefetch_record_ahead(bytes, next - at);
     const auto older = std::lower_bound(numbers.begin(), numbers.end(), load<uint32_t>(bytes + 8));
     if (older != numbers.end() && *older == load<uint32_t>(bytes + 8)) {
       values[static_cast<std::size_t>(older - numbers.begin())].superseded = true;

@@ -67,6 +67,8 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // Pieces in which a memtable is sorted while it is filled: each is merged with those before it.
   static constexpr std::size_t kSortedPieces = 48;
   static constexpr std::size_t kAscendingBytes = std::size_t{32} << 20;
+  // Of one that ends with a segment of the log, at least: more than the longest has.
+  static constexpr std::size_t kLargeValuesBytes = kMaximumLogSegmentBytes / 4 * 5;
   static constexpr std::size_t kBytesBetweenMoments = std::size_t{32} << 10;
   // So many can be indexed in the time that a get takes more without an index.
   static constexpr std::size_t kRecordsIndexedInGet = 4;
@@ -87,16 +89,22 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // Whether it is time to make the one that will follow: not much earlier than that is needed, as
   // one that is flushed meanwhile leaves memory that is at hand. Any thread.
   bool wants_successor() const {
+    if (ends_with_segment()) return true;
     return used_bytes() >
            (ascends() ? std::min(arena_.size(), kAscendingBytes) / 2 : arena_.size() / 4 * 3);
   }
   // Whether it holds enough to be flushed though there is room: its keys ascend, so that its table
   // will mostly settle without a merge, for which larger ones would be better, and the memtables
-  // that follow get memory that was just used. Not with large values: in a longer stretch of the
-  // log more whole segments are there for them.
+  // that follow get memory that was just used. Not with large values, which need whole segments of
+  // the log to stay in.
   bool ends_early() const {
-    return used_bytes() > kAscendingBytes && ascends() &&
-           !has_logged_values_.load(std::memory_order_relaxed);
+    return used_bytes() > kAscendingBytes && ascends() && logged_bytes() == 0;
+  }
+  // Whether it holds enough to be flushed where the log's segment ends: its large values will stay
+  // there, so that its table is small however long it goes on, and none of them is written again
+  // for a segment that two memtables have a part of.
+  bool ends_with_segment() const {
+    return logged_bytes() > kLargeValuesBytes && is_of_lasting_values();
   }
   // Adds one encoded operation, for which fits() said yes. `log_position`: where the log has it; 0
   // if that is not known. Writer only.
@@ -279,11 +287,21 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // taken for a small database, and nothing for a few keys.
   std::size_t pages_ahead() const {
     if (used_bytes() < kTouchBytes / 32) return 0;
+    if (is_of_lasting_values()) return 4 * kTouchBytes;  // it may end soon
     return std::clamp(2 * used_bytes(), 4 * kTouchBytes, kTouchedAheadBytes);
+  }
+  std::size_t logged_bytes() const { return logged_bytes_.load(std::memory_order_relaxed); }
+  // Whether nearly all of it is large values that nothing has replaced.
+  bool is_of_lasting_values() const {
+    return logged_bytes() > used_bytes() / 8 * 7 &&
+           live_keys_.load(std::memory_order_relaxed) > entry_count() / 8 * 7;
   }
   // Whether the small index will soon be full.
   bool wants_index_pages() const {
-    return !index_.pages_are_taken() && used_bytes() > arena_.size() / 32;
+    if (index_.pages_are_taken()) return false;
+    // It mostly ends with fewer keys than that has room for.
+    if (is_of_lasting_values()) return entry_count() > index_.small_keys() / 4 * 3;
+    return used_bytes() > arena_.size() / 32;
   }
   // Whether fewer than `ahead` bytes behind that are ready.
   bool is_short_of_pages(std::size_t ahead) const {
@@ -358,7 +376,6 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // Written once, and beside what never changes: an empty memtable costs readers nothing.
   std::atomic<bool> has_entries_{false};
   std::atomic<bool> has_deletes_{false};
-  std::atomic<bool> has_logged_values_{false};
   std::atomic<bool> ascends_{true};
   std::atomic<bool> indexed_{false};
   mutable std::atomic<uint64_t> gets_in_order_{0};  // about; of keys at or behind the first one
@@ -366,7 +383,8 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // "none":
   alignas(64) std::atomic<std::size_t> end_{8};
   std::atomic<uint64_t> entry_count_{0};
-  std::atomic<uint64_t> live_keys_{0};         // whose newest record is a set
+  std::atomic<std::size_t> logged_bytes_{0};  // of large operations whose place in the log is known
+  std::atomic<uint64_t> live_keys_{0};        // whose newest record is a set
   std::atomic<SequenceNumber> emptied_at_{0};  // when the last of them was deleted
   SequenceNumber largest_sequence_ = 0;
   std::size_t next_moment_ = kBytesBetweenMoments;  // writer only

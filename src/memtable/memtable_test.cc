@@ -299,6 +299,18 @@ TEST_F(LoggedValues, DoNotEndAnAscendingMemtableEarly) {
   EXPECT_FALSE(memtable->ends_early());
 }
 
+TEST_F(LoggedValues, EndAMemtableWithASegmentUnlessTheyReplaceEachOther) {
+  for (const int keys : {100, 1000}) {
+    TestMemtable memtable(std::size_t{64} << 20);
+    for (int i = 0; memtable->used_bytes() < kMaximumLogSegmentBytes * 3 / 2; ++i) {
+      const bool is_short = memtable->used_bytes() <= kMaximumLogSegmentBytes;
+      EXPECT_FALSE(is_short && memtable->ends_with_segment());
+      add_to(memtable, "key" + std::to_string(i % keys), 100'000, 4096);
+    }
+    EXPECT_EQ(memtable->ends_with_segment(), keys == 1000);
+  }
+}
+
 TEST_F(LoggedValues, FillAMemtableToItsEndAndNoFurther) {
   std::size_t count = 0;
   while (memtable_->fits(kLargeValueBytes + 17, 1)) add("k" + std::to_string(count++), 1024, 4096);
