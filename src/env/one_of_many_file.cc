@@ -3,9 +3,11 @@
 #include <atomic>
 #include <cerrno>
 #include <climits>
+#include <optional>
 #include <utility>
 
 #include "base/try.h"
+#include "env/cache_bypass.h"
 #include "env/descriptor_place.h"
 #include "env/posix_error.h"
 #include "env/posix_file.h"
@@ -19,14 +21,18 @@ class OneOfManyFile final : public File, private DescriptorPlace {
   OneOfManyFile(std::string path, std::unique_ptr<File> file, int descriptor)
       : path_(std::move(path)),
         is_ours_(holds_lock_in(parent_folder(path_))),
-        file_(std::move(file)) {
+        file_(std::move(file)),
+        bypass_(descriptor) {
     if (!take(descriptor)) close();
   }
   ~OneOfManyFile() override { leave(); }
 
   Status read(uint64_t offset, char* to, std::size_t bytes) const override {
     const Use use(*this);
-    if (use.file() != nullptr) return use.file()->read(offset, to, bytes);
+    if (use.file() != nullptr) {
+      if (bypass_->read(offset, to, bytes, &process_cache_admission())) return {};
+      return use.file()->read(offset, to, bytes);
+    }
     ASHLAR_TRY_ASSIGN(const auto file, open());
     return file->read(offset, to, bytes);
   }
@@ -81,6 +87,7 @@ class OneOfManyFile final : public File, private DescriptorPlace {
   const bool is_ours_;  // nobody else removes it
   mutable std::atomic<int> users_{0};
   std::unique_ptr<File> file_;
+  mutable std::optional<CacheBypass> bypass_;  // while there is a file_
 };
 
 bool OneOfManyFile::close_if_unused() {
@@ -90,6 +97,7 @@ bool OneOfManyFile::close_if_unused() {
 bool OneOfManyFile::close() {
   int nobody = 0;
   if (!users_.compare_exchange_strong(nobody, kClosed, std::memory_order_acquire)) return false;
+  bypass_.reset();
   file_.reset();
   return true;
 }

@@ -88,6 +88,12 @@ uint64_t spare_in_group(const std::string& folder, const GroupFiles& files) {
   return limit - std::min(limit, used - std::min(used, cached));
 }
 
+uint64_t unused_in_group(const std::string& folder, const GroupFiles& files) {
+  const uint64_t limit = limit_of_group(folder, files);
+  if (limit == kUnlimited) return kUnlimited;
+  return limit - std::min(limit, number_in(folder + "/" + std::string(files.used), 0));
+}
+
 using MeasureGroup = uint64_t (*)(const std::string& folder, const GroupFiles& files);
 
 // The least of the group `name` ("/a/b") and all above it. In a container the mounted tree may
@@ -155,6 +161,10 @@ uint64_t process_memory(const SystemFolders& folders) noexcept {
 
 uint64_t spare_memory(const SystemFolders& folders) noexcept {
   return least_of_system(folders, "MemAvailable:", spare_in_group);
+}
+
+uint64_t unused_memory(const SystemFolders& folders) noexcept {
+  return least_of_system(folders, "MemFree:", unused_in_group);
 }
 
 }  // namespace ashlar

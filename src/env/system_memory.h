@@ -22,4 +22,7 @@ uint64_t process_memory(const SystemFolders& folders) noexcept;
 // Reads some small files, which takes tens of microseconds. Never throws.
 uint64_t spare_memory(const SystemFolders& folders) noexcept;
 
+// The same without what the cache of files has: more than that it gets only by forgetting.
+uint64_t unused_memory(const SystemFolders& folders) noexcept;
+
 }  // namespace ashlar

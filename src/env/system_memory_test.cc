@@ -81,6 +81,19 @@ TEST_F(SystemMemory, IsLessInAGroupOfTheFirstVersionToo) {
   EXPECT_EQ(all(), 1'000'000u);
 }
 
+TEST_F(SystemMemory, WhatCachesFilesIsSpareButNotUnused) {
+  const auto unused = [&] {
+    return unused_memory({.proc = root_ / "proc", .groups = root_ / "groups"});
+  };
+  write("proc/meminfo", "MemTotal: 9000 kB\nMemFree: 2000 kB\nMemAvailable: 5000 kB\n");
+  EXPECT_EQ(unused(), 2000u * 1024);
+  write("proc/self/cgroup", "0::/app\n");
+  write("groups/app/memory.max", "1000000\n");
+  write("groups/app/memory.current", "700000\n");
+  write("groups/app/memory.stat", "inactive_file 50000\n");
+  EXPECT_EQ(unused(), 300'000u);
+}
+
 TEST_F(SystemMemory, OfTheProcessIsLessWithFewerAddresses) {
   rlimit before{};
   ASSERT_EQ(getrlimit(RLIMIT_AS, &before), 0);

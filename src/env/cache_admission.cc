@@ -1,0 +1,36 @@
+#include "env/cache_admission.h"
+
+#include <algorithm>
+#include <bit>
+#include <string_view>
+
+#include "base/hash.h"
+
+namespace ashlar {
+namespace {
+
+constexpr uint64_t kNeighbourhoodBytes = uint64_t{16} << 10;
+// What is remembered is half as much as memory holds: where most of the files fit in, all that is
+// missed a second time gets there.
+constexpr uint64_t kMemoryPerMark = 2 * kNeighbourhoodBytes;
+// Of all memory; a system keeps less than that unused however much is read.
+constexpr uint64_t kUnusedShare = 32;
+
+}  // namespace
+
+void CacheAdmission::note_memory(uint64_t process_bytes, uint64_t unused_bytes) {
+  const bool is_full = unused_bytes < process_bytes / kUnusedShare;
+  const uint64_t marks = std::min<uint64_t>(process_bytes / kMemoryPerMark, kMostMarks);
+  mark_count_.store(is_full ? std::bit_floor(marks) : 0, std::memory_order_relaxed);
+}
+
+bool CacheAdmission::admits(uint64_t file, uint64_t offset) {
+  const std::size_t count = mark_count_.load(std::memory_order_relaxed);
+  if (count == 0) return true;
+  const std::array<uint64_t, 2> place{file, offset / kNeighbourhoodBytes};
+  const uint64_t hash = hash_key({reinterpret_cast<const char*>(place.data()), sizeof(place)});
+  const auto mark = static_cast<uint16_t>(hash >> 48 | 1);
+  return marks_[hash & (count - 1)].exchange(mark, std::memory_order_relaxed) == mark;
+}
+
+}  // namespace ashlar

@@ -1,0 +1,33 @@
+// Which of the pieces that the system's cache of files lacks are worth a place in it.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+namespace ashlar {
+
+// While memory is unused, all are. Once it is full, each page that comes displaces one that was as
+// likely to be asked for; so a piece comes in only if it, or one near it, was missed not long ago.
+// That is true of what is asked for often, and of what is read in order.
+//
+// Threads: any; of marks that are set at the same moment one may get lost.
+class CacheAdmission {
+ public:
+  // True at first.
+  bool admits_all() const { return mark_count_.load(std::memory_order_relaxed) == 0; }
+  // Tells what process_memory() and unused_memory() are now (env/system_memory.h).
+  void note_memory(uint64_t process_bytes, uint64_t unused_bytes);
+  // For a piece that the cache lacks, which is remembered. `file`: any number that tells it apart.
+  bool admits(uint64_t file, uint64_t offset);
+
+ private:
+  static constexpr std::size_t kMostMarks = std::size_t{1} << 18;
+
+  std::atomic<std::size_t> mark_count_{0};  // of marks_, so many are used
+  // Of the neighbourhoods that were missed: some bits of their hashes, at places that others name.
+  std::array<std::atomic<uint16_t>, kMostMarks> marks_{};
+};
+
+}  // namespace ashlar

@@ -1,0 +1,118 @@
+#include "env/cache_bypass.h"
+
+#include <fcntl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <cstring>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/limits.h"
+#include "env/awake_read.h"
+#include "env/posix_open.h"
+#include "env/system_memory.h"
+
+namespace ashlar {
+namespace {
+
+constexpr std::size_t kLargestPiece = std::size_t{128} << 10;
+// A thread looks at the clock behind so many reads, and at the memory behind so long a time.
+constexpr unsigned kReadsPerLook = 256;
+constexpr std::chrono::milliseconds kTimePerLook{200};
+// To ask whether a piece is cached takes half as long as to read it from there. Behind so many in a
+// row that were, a thread asks about one of so many.
+constexpr unsigned kCachedBeforeTrusting = 32;
+constexpr unsigned kReadsPerQuestion = 16;
+
+constinit CacheAdmission process_admission;
+constinit std::atomic<std::chrono::steady_clock::time_point> next_look{};
+
+constinit thread_local unsigned reads_of_thread = 0;
+constinit thread_local unsigned cached_in_a_row = 0;
+
+// Whether the system's cache has all of these pages; nothing if it does not say.
+std::optional<bool> is_cached(int descriptor, uint64_t offset, std::size_t bytes) {
+  // The headers of Debian 12 are older than the call.
+  constexpr long kCachestat = 451;
+  struct {
+    uint64_t offset, bytes;
+  } range{offset, bytes};
+  struct {
+    uint64_t cached, dirty, being_written, evicted, recently_evicted;
+  } pages{};
+  if (syscall(kCachestat, descriptor, &range, &pages, 0) != 0) return std::nullopt;
+  return pages.cached * static_cast<uint64_t>(getpagesize()) >= bytes;
+}
+
+// Some file systems have a cache of their own, or leave it to another below them (ZFS, overlayfs).
+bool tells_what_is_cached(int descriptor) {
+  char first = 0;
+  return pread(descriptor, &first, 1, 0) == 1 && is_cached(descriptor, 0, 1).value_or(false);
+}
+
+// The same file once more, whatever has become of its name.
+std::optional<Descriptor> open_direct(int descriptor) {
+  rlimit allowed{};
+  if (getrlimit(RLIMIT_NOFILE, &allowed) != 0 || !tells_what_is_cached(descriptor)) return {};
+  // Not by open_descriptor(), which closes other files where none is left.
+  const std::string path = "/proc/self/fd/" + std::to_string(descriptor);
+  const int number = open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
+  if (number < 0) return {};
+  Descriptor opened(number);
+  // The system gives out the lowest number that is free.
+  if (number <= STDERR_FILENO || static_cast<rlim_t>(number) >= allowed.rlim_cur / 4) return {};
+  return opened;
+}
+
+}  // namespace
+
+CacheAdmission& process_cache_admission() {
+  if (++reads_of_thread % kReadsPerLook != 0) return process_admission;
+  const auto now = std::chrono::steady_clock::now();
+  auto due = next_look.load(std::memory_order_relaxed);
+  if (now >= due && next_look.compare_exchange_strong(due, now + kTimePerLook)) {
+    process_admission.note_memory(process_memory({}), unused_memory({}));
+  }
+  return process_admission;
+}
+
+CacheBypass::~CacheBypass() {
+  if (const int descriptor = direct_.load(); descriptor >= 0) close(descriptor);
+}
+
+int CacheBypass::direct() {
+  int known = direct_.load(std::memory_order_acquire);
+  if (known != kNotOpened) return known;
+  std::optional<Descriptor> opened = open_direct(cached_);
+  if (!direct_.compare_exchange_strong(known, opened ? opened->get() : kNone)) return known;
+  return opened ? opened->release() : kNone;
+}
+
+bool CacheBypass::read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission) {
+  if (admission->admits_all() || bytes > kLargestPiece) return false;
+  if (direct_.load(std::memory_order_relaxed) == kNone) return false;
+  const bool trusts = ++cached_in_a_row > kCachedBeforeTrusting;
+  if (trusts && cached_in_a_row % kReadsPerQuestion != 0) return false;
+  const std::size_t in_front = offset % kPageBytes;
+  const uint64_t from = offset - in_front;
+  const std::size_t whole = (in_front + bytes + kPageBytes - 1) / kPageBytes * kPageBytes;
+  if (is_cached(cached_, from, whole).value_or(false)) return false;
+  cached_in_a_row = 0;
+  if (admission->admits(reinterpret_cast<uintptr_t>(this), offset)) return false;
+  const int descriptor = direct();
+  if (descriptor == kNone) return false;
+  const std::unique_ptr<char, void (*)(void*)> pages(
+      static_cast<char*>(std::aligned_alloc(kPageBytes, whole)), std::free);
+  if (pages == nullptr) return false;
+  // The file may end within the last page.
+  const int64_t got = read_awake(descriptor, from, pages.get(), whole);
+  if (got < static_cast<int64_t>(in_front + bytes)) return false;
+  std::memcpy(to, pages.get() + in_front, bytes);
+  return true;
+}
+
+}  // namespace ashlar

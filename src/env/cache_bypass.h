@@ -1,0 +1,46 @@
+// A second way to a file's bytes, past the system's cache, for small pieces that are not in it and
+// not worth a place there (docs/decisions/0033-misses-pass-the-system-cache.md).
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+#include "env/cache_admission.h"
+
+namespace ashlar {
+
+// The one of the process. Whoever asks often sees to it that it knows how full memory is, which
+// takes a tenth of a millisecond some times a second.
+//
+// Threads: any.
+CacheAdmission& process_cache_admission();
+
+// Ownership: of a second descriptor, once it is needed, and only while the process uses less than a
+//            quarter of those that it may have.
+// Threads:   any.
+class CacheBypass {
+ public:
+  // `descriptor`: of the file, which is read through the cache there; it must outlive this.
+  explicit CacheBypass(int descriptor) : cached_(descriptor) {}
+  ~CacheBypass();
+  CacheBypass(const CacheBypass&) = delete;
+  CacheBypass& operator=(const CacheBypass&) = delete;
+
+  // Fills [to, to + bytes) from `offset` on; blocks. False if the piece is to be read through the
+  // cache: it is there, or large, or admitted; the system can't tell what is cached (cachestat(2),
+  // Linux 6.5) or can't read past it; or anything failed, which that read will then tell of.
+  bool read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission);
+
+ private:
+  static constexpr int kNotOpened = -1;
+  static constexpr int kNone = -2;  // and never will be
+
+  // The second descriptor, or kNone.
+  int direct();
+
+  const int cached_;
+  std::atomic<int> direct_{kNotOpened};
+};
+
+}  // namespace ashlar

@@ -1,0 +1,190 @@
+#include "env/cache_bypass.h"
+
+#include <fcntl.h>
+#include <gtest/gtest.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <memory>
+#include <random>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "base/limits.h"
+
+namespace ashlar {
+namespace {
+
+// Far enough apart not to be neighbours.
+constexpr std::size_t kStep = 64 << 10;
+constexpr std::size_t kSteps = 96;
+constexpr unsigned kCachestat = 451;
+
+// From now on this system call fails in this process, as if there were none.
+void forbid(unsigned call) {
+  std::array<sock_filter, 4> program{{
+      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1),
+      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS),
+      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+  }};
+  const sock_fprog filter{program.size(), program.data()};
+  ASSERT_EQ(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), 0);
+  ASSERT_EQ(prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter), 0);
+}
+
+// A file without a name, of which nothing is cached, on a system whose memory is full.
+class CacheBypassTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    std::mt19937_64 random(1);
+    for (char& byte : content_) byte = static_cast<char>(random());
+    std::string path = testing::TempDir() + "/ashlar_bypass_XXXXXX";
+    descriptor_ = mkstemp(path.data());
+    ASSERT_EQ(unlink(path.c_str()), 0);
+    ASSERT_EQ(write(descriptor_, content_.data(), content_.size()), std::ssize(content_));
+    ASSERT_EQ(fdatasync(descriptor_), 0);
+    ASSERT_EQ(posix_fadvise(descriptor_, 0, 0, POSIX_FADV_DONTNEED), 0);
+    ASSERT_EQ(posix_fadvise(descriptor_, 0, 0, POSIX_FADV_RANDOM), 0);
+    const std::array<uint64_t, 2> all{};
+    std::array<uint64_t, 5> pages{};
+    cache(0);
+    if (syscall(kCachestat, descriptor_, &all, &pages, 0) != 0 || pages[0] == 0 ||
+        is_cached(kStep)) {
+      GTEST_SKIP() << "this system does not tell what it caches, or caches everything";
+    }
+    admission_->note_memory(uint64_t{1} << 40, 0);
+    bypass_ = std::make_unique<CacheBypass>(descriptor_);
+  }
+  ~CacheBypassTest() override { close(descriptor_); }
+
+  void cache(uint64_t offset) const {
+    char byte = 0;
+    ASSERT_EQ(pread(descriptor_, &byte, 1, static_cast<off_t>(offset)), 1);
+  }
+  bool is_cached(uint64_t offset) const {
+    void* const page =
+        mmap(nullptr, 1, PROT_READ, MAP_SHARED, descriptor_, static_cast<off_t>(offset));
+    unsigned char state = 0;
+    EXPECT_EQ(mincore(page, 1, &state), 0);
+    munmap(page, 1);
+    return (state & 1) != 0;
+  }
+  // Whether the piece was read past the cache; then it must be right.
+  bool passes(uint64_t offset, std::size_t bytes = 1000) {
+    std::string got(bytes, '\0');
+    if (!bypass_->read(offset, got.data(), bytes, admission_.get())) return false;
+    EXPECT_TRUE(got == content_.substr(offset, bytes)) << bytes << " bytes at " << offset;
+    return true;
+  }
+  // In a process of its own, for whoever changes what it may do.
+  template <typename Check>
+  static void expect_in_child(const Check& check) {
+    EXPECT_EXIT(_exit(check() && !HasFailure() ? 0 : 1), testing::ExitedWithCode(0), "");
+  }
+
+  std::string content_ = std::string(kSteps * kStep + 100, '\0');
+  int descriptor_ = -1;
+  const std::unique_ptr<CacheAdmission> admission_ = std::make_unique<CacheAdmission>();
+  std::unique_ptr<CacheBypass> bypass_;
+};
+
+TEST_F(CacheBypassTest, ReadsPiecesWhereverTheyLieAndLeavesThemUncached) {
+  EXPECT_TRUE(passes(kStep, kPageBytes));
+  EXPECT_TRUE(passes(2 * kStep + 1, 1));
+  EXPECT_TRUE(passes(3 * kStep + kPageBytes - 1, 2));
+  EXPECT_TRUE(passes(4 * kStep + 77, 50'000));
+  EXPECT_TRUE(passes(kSteps * kStep, 100)) << "the file's end";
+  for (std::size_t step = 1; step <= 4; ++step) EXPECT_FALSE(is_cached(step * kStep));
+}
+
+TEST_F(CacheBypassTest, LeavesToTheCacheWhatItHasOrShouldGet) {
+  cache(kStep);
+  EXPECT_FALSE(passes(kStep));
+  cache(2 * kStep);
+  EXPECT_TRUE(passes(2 * kStep + kPageBytes - 10)) << "only its front is cached";
+  EXPECT_TRUE(passes(3 * kStep));
+  EXPECT_FALSE(passes(3 * kStep)) << "missed before";
+  EXPECT_FALSE(passes(4 * kStep, 1 << 20)) << "large";
+  admission_->note_memory(uint64_t{1} << 40, uint64_t{1} << 39);
+  EXPECT_FALSE(passes(5 * kStep)) << "there is room";
+}
+
+TEST_F(CacheBypassTest, LeavesItToTheOtherWayToTellThatTheFileEnds) {
+  EXPECT_FALSE(passes(kSteps * kStep, 101));
+  EXPECT_FALSE(passes((kSteps + 1) * kStep));
+}
+
+TEST_F(CacheBypassTest, NoticesMissesAgainBehindManyHits) {
+  for (int i = 0; i < 1000; ++i) ASSERT_FALSE(passes(0));
+  std::size_t passed = 0;
+  for (std::size_t step = 1; step < kSteps; ++step) passed += passes(step * kStep);
+  EXPECT_GT(passed, kSteps - 20);
+}
+
+TEST_F(CacheBypassTest, ManyThreadsGetWhatIsTheirs) {
+  for (const std::size_t count : {2u, 12u}) {
+    std::vector<std::jthread> threads;
+    for (std::size_t first = 1; first <= count; ++first) {
+      threads.emplace_back([=, this] {
+        for (std::size_t step = first; step < kSteps; step += count) {
+          EXPECT_TRUE(passes(step * kStep + count * 2000));
+        }
+      });
+    }
+  }
+}
+
+TEST_F(CacheBypassTest, AChildReadsWithWhatItsParentOpened) {
+  ASSERT_TRUE(passes(kStep));
+  expect_in_child([&] { return passes(2 * kStep) && passes(3 * kStep); });
+  EXPECT_TRUE(passes(4 * kStep));
+}
+
+TEST_F(CacheBypassTest, ReadsAsleepWithoutAsynchronousCalls) {
+  for (const unsigned call : {SYS_io_setup, SYS_io_submit}) {
+    expect_in_child([&] {
+      forbid(call);
+      return passes(kStep) && passes(2 * kStep);
+    });
+  }
+  expect_in_child([&] {
+    forbid(SYS_io_getevents);
+    passes(kStep);  // whose answer is never heard
+    return passes(2 * kStep);
+  });
+}
+
+TEST_F(CacheBypassTest, IsNotUsedWhereTheSystemDoesNotTellWhatIsCached) {
+  expect_in_child([&] {
+    forbid(kCachestat);
+    return !passes(kStep) && !passes(2 * kStep);
+  });
+}
+
+TEST_F(CacheBypassTest, TakesNoDescriptorWhereFewAreLeft) {
+  expect_in_child([&] {
+    const rlimit few{static_cast<rlim_t>(descriptor_) * 4, static_cast<rlim_t>(descriptor_) * 4};
+    return setrlimit(RLIMIT_NOFILE, &few) == 0 && !passes(kStep);
+  });
+}
+
+TEST_F(CacheBypassTest, GivesItsDescriptorBack) {
+  const int lowest_free = dup(descriptor_);
+  close(lowest_free);
+  ASSERT_TRUE(passes(kStep));
+  EXPECT_NE(fcntl(lowest_free, F_GETFD), -1);
+  bypass_.reset();
+  EXPECT_EQ(fcntl(lowest_free, F_GETFD), -1);
+}
+
+}  // namespace
+}  // namespace ashlar
