@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/prefetch.h"
 #include "base/try.h"
+#include "table/paged_fences.h"
 #include "table/table_cursor.h"
 #include "table/table_verifier.h"
 
@@ -23,6 +24,10 @@ enum class Match : unsigned char {
 
 // What is asked for of a record before its length is known.
 constexpr std::size_t kUsualRecordBytes = 192;
+
+// A table's score of lookups: one point for a key that it had, so many less for one that it lacked.
+constexpr int kPointsOfAbsentKey = 2;
+constexpr int kMostPoints = 16;
 
 // Decodes the record at `at` in a data page into *record. The top of the page, with the leaf's
 // prefix, and the record are fetched at the same time, as neither address depends on the other.
@@ -134,6 +139,12 @@ Status Table::make_filter() {
   return {};
 }
 
+void Table::uncache_maplet() const {
+  const uint64_t bytes = uint64_t{pages_for(bucket_count_, kBucketsPerPage)} * kPageBytes;
+  if (bytes == 0) return;
+  file().advise(file_->file_offset(file_->header().maplet_page), bytes, File::Advice::kNotNeeded);
+}
+
 Result<bool> Table::get(std::string_view key, uint64_t hash, SequenceNumber visible,
                         TableLookup* lookup) const {
   const char* image = image_.data();
@@ -198,9 +209,43 @@ Result<bool> Table::get_resident(const char* image, std::string_view key, uint64
   return false;
 }
 
+// By the fences a lookup reads a leaf whether the key is there or not, and by the maplet a page of
+// that as well, but of keys that are not there nothing else.
 Result<bool> Table::get_paged(std::string_view key, uint64_t hash, SequenceNumber visible,
                               TableLookup* lookup) const {
   if (find_kept(key, hash, visible, lookup)) return true;
+  const int points = lookup_points_.load(std::memory_order_relaxed);
+  const uint32_t page = points > 0 ? find_page_by_fences(*file_, *cache_, key) : 0;
+  ASHLAR_TRY_ASSIGN(const bool found, page != 0 ? get_from_page(page, key, hash, visible, lookup)
+                                                : get_by_maplet(key, hash, visible, lookup));
+  const int now = std::clamp(points + (found ? 1 : -kPointsOfAbsentKey), -kMostPoints, kMostPoints);
+  if (now != points) lookup_points_.store(now, std::memory_order_relaxed);
+  return found;
+}
+
+Result<bool> Table::get_from_page(uint32_t number, std::string_view key, uint64_t hash,
+                                  SequenceNumber visible, TableLookup* lookup) const {
+  Result<PagePin> page = pin_page(*file_, *cache_, number);
+  // A key that is not there need not fail for the damage of others.
+  if (!page.ok()) return get_by_maplet(key, hash, visible, lookup);
+  const LeafView leaf(page->data());
+  // The key of a wide leaf is like its fence.
+  if (!leaf.is_leaf() || leaf.wide()) return false;
+  const uint32_t slot = leaf.lower_bound_in(leaf.slots_like(key), key, kMaximumSequence);
+  if (slot == leaf.count()) return false;
+  Record record;
+  const Match match = match_record(page->data(), leaf.record_offset(slot), key, visible, &record);
+  if (match == Match::kOther) return false;
+  if (match != Match::kFound) {
+    page->reset();
+    return search_paged(key, visible, lookup);
+  }
+  hand_out(record.entry(key), hash, std::move(page).value(), lookup);
+  return true;
+}
+
+Result<bool> Table::get_by_maplet(std::string_view key, uint64_t hash, SequenceNumber visible,
+                                  TableLookup* lookup) const {
   const uint16_t fingerprint = maplet_fingerprint(hash);
   uint32_t number = maplet_home(hash, bucket_count_);
   for (uint32_t visited = 0; visited < bucket_count_; ++visited) {
@@ -223,10 +268,7 @@ Result<bool> Table::get_paged(std::string_view key, uint64_t hash, SequenceNumbe
         case Match::kOther:
           break;
         case Match::kFound:
-          lookup->entry = record.entry(key);
-          lookup->value_in_image = false;
-          lookup->pin = std::move(page);
-          offer(lookup->entry, hash);
+          hand_out(record.entry(key), hash, std::move(page), lookup);
           return true;
         case Match::kSearch:
           page.reset();
@@ -259,8 +301,11 @@ bool Table::find_kept(std::string_view key, uint64_t hash, SequenceNumber visibl
   return true;
 }
 
-// The newest version of its key in the table.
-void Table::offer(const EntryView& entry, uint64_t hash) const {
+void Table::hand_out(const EntryView& entry, uint64_t hash, PagePin page,
+                     TableLookup* lookup) const {
+  lookup->entry = entry;
+  lookup->value_in_image = false;
+  lookup->pin = std::move(page);
   if (records_ == nullptr || !records_->has_capacity()) return;
   const KeptRecord kept{entry.sequence, entry.expires_at_ms,
                         static_cast<uint32_t>(entry.key.size()), entry.kind,

@@ -119,6 +119,8 @@ class Table {
   void read_ahead() const {
     file_->file().advise(0, summary_.file_bytes, File::Advice::kNeededSoon);
   }
+  // Has the system's cache forget what make_filter() reads.
+  void uncache_maplet() const;
   // To release it, which makes the table paged, or to replace it.
   FileImage& image() { return image_; }
 
@@ -141,10 +143,16 @@ class Table {
                             SequenceNumber visible, TableLookup* lookup) const;
   Result<bool> get_paged(std::string_view key, uint64_t hash, SequenceNumber visible,
                          TableLookup* lookup) const;
+  // `number`: the only page that may have the key.
+  Result<bool> get_from_page(uint32_t number, std::string_view key, uint64_t hash,
+                             SequenceNumber visible, TableLookup* lookup) const;
+  Result<bool> get_by_maplet(std::string_view key, uint64_t hash, SequenceNumber visible,
+                             TableLookup* lookup) const;
   // In the cache of records, which has what was read from pages again and again.
   bool find_kept(std::string_view key, uint64_t hash, SequenceNumber visible,
                  TableLookup* lookup) const;
-  void offer(const EntryView& entry, uint64_t hash) const;
+  // The newest version of its key in the table, which lies in `page`; offers it to that cache.
+  void hand_out(const EntryView& entry, uint64_t hash, PagePin page, TableLookup* lookup) const;
   // Like get(), by the order of keys.
   Result<bool> search_resident(const char* image, std::string_view key, SequenceNumber visible,
                                TableLookup* lookup) const;
@@ -160,6 +168,8 @@ class Table {
 
   mutable DeadMarks dead_marks_;  // a cache, as far as anybody can see
   mutable std::atomic<bool> lacks_marks_{true};
+  // Above 0 where lookups in the file have mostly found their keys.
+  mutable std::atomic<int> lookup_points_{0};
 
   // What a lookup needs of the header, beside the image's address.
   KeyFilter filter_;

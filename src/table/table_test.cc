@@ -213,6 +213,19 @@ TEST_P(TableShapeTest, AnswersWithWhatItWasAskedForAgain) {
   }
 }
 
+// Which way a lookup takes depends on those before it.
+TEST_P(TableShapeTest, AnswersForAnyKeyBehindLookupsThatFoundTheirs) {
+  const auto [shape, compression] = GetParam();
+  const std::vector<TestEntry> entries = make_entries(shape, random);
+  const auto table = open(build(entries, {}, compression));
+  for (std::size_t i = 0; i < entries.size() && !HasFatalFailure(); i += 1 + random() % 16) {
+    for (int found = 0; found < 3; ++found) {
+      expect_lookup(*table, entries, entries[i].key, entries[i].sequence);
+    }
+    expect_lookup(*table, entries, mutated(entries[i].key, random), entries[i].sequence);
+  }
+}
+
 TEST_P(TableShapeTest, BuilderKeepsTheImageThatTheFileHolds) {
   const auto [shape, compression] = GetParam();
   const std::vector<TestEntry> entries = make_entries(shape, random);
@@ -288,7 +301,7 @@ TEST_F(TableTest, KeptEntryIsNotTakenForThatOfAKeyWithTheSameHash) {
   };
   for (int i = 0; i < 4; ++i) EXPECT_EQ(get("a", kMaximumSequence), "new");
   EXPECT_GT(records.statistics().hits, 0u);
-  EXPECT_EQ(get("b", kMaximumSequence), "none");
+  EXPECT_EQ(get("ab", kMaximumSequence), "none");
   EXPECT_EQ(get("a", 8), "old");
 }
 
@@ -469,6 +482,39 @@ TEST_F(TableTest, WithAFilterAPagedTableIsSeldomReadForKeysThatItDoesNotHave) {
   }
   EXPECT_LT(cache.statistics().misses + cache.statistics().hits - reads_before, 250u);
   expect_lookups(*table, entries, random);
+}
+
+TEST_F(TableTest, WhereTheMapletHasNoRoomOnlyKeysThatAreNotThereReadIt) {
+  constexpr uint64_t kCount = 200'000;
+  constexpr uint64_t kLookups = 2000;
+  const auto key_of = [](uint64_t number) { return std::to_string(1'000'000 + number); };
+  std::vector<TestEntry> entries;
+  for (uint64_t i = 0; i < kCount; ++i) {
+    entries.push_back({.key = key_of(2 * i), .sequence = 1, .value = std::string(100, 'v')});
+  }
+  const auto table = open(build(entries));
+  const auto pages_read_for = [&](uint64_t odd, std::size_t cache_bytes) {
+    cache.set_capacity(cache_bytes);
+    const uint64_t before = cache.statistics().misses;
+    for (uint64_t i = 0; i < kLookups; ++i) {
+      expect_lookup(*table, entries, key_of(random() % kCount * 2 + odd), kMaximumSequence);
+    }
+    return cache.statistics().misses - before;
+  };
+  EXPECT_LT(pages_read_for(0, 256 << 10), kLookups * 11 / 10) << "a leaf each";
+  EXPECT_LT(pages_read_for(1, 2 << 20), kLookups / 4) << "the maplet once";
+}
+
+TEST_F(TableTest, KeyThatIsNotThereDoesNotFailForTheLeafWhereItWouldBe) {
+  const std::vector<TestEntry> entries = {{"a", 1, "first"}, {"c", 1, "last"}};
+  const auto table = open(build(entries));
+  for (int i = 0; i < 8; ++i) expect_lookup(*table, entries, "c", kMaximumSequence);
+  ASSERT_TRUE(env.flip_bit(path, (kPageBytes + 20) * 8).ok());
+  cache.erase_file(kFileNumber);
+  expect_lookup(*table, entries, "b", kMaximumSequence);
+  const EpochGuard guard;
+  TableLookup lookup;
+  EXPECT_TRUE(table->get("c", hash_key("c"), 1, &lookup).status().is(StatusCode::kCorruption));
 }
 
 TEST_F(TableTest, LooksUpOldVersionsWhileItBecomesResidentAndPaged) {

@@ -1,0 +1,38 @@
+#include "table/paged_fences.h"
+
+#include <algorithm>
+
+#include "base/coding.h"
+#include "table/fences.h"
+#include "table/page_reader.h"
+
+namespace ashlar {
+
+uint32_t find_page_by_fences(const TableFile& file, PageCache& cache, std::string_view key) {
+  const TableHeader& header = file.header();
+  if (!key.starts_with(header.prefix)) return 0;
+  const uint64_t wanted = order_prefix64(key.substr(header.prefix.size()));
+  // Fences are numbered from 0 and data pages from 1, so that as many fences as are below `wanted`
+  // name the last page that begins before the key.
+  uint32_t low = 0;
+  uint32_t high = pages_for(header.data_page_count, kFencesPerPage);
+  while (low < high) {
+    const uint32_t middle = low + (high - low) / 2;
+    const Result<PagePin> page = pin_page(file, cache, header.fence_page + middle);
+    if (!page.ok()) return 0;
+    const uint32_t first = middle * kFencesPerPage;
+    const uint32_t count = std::min(kFencesPerPage, header.data_page_count - first);
+    const uint32_t below = FenceStretch{.fences = page->data(), .count = count}.search(wanted);
+    if (below < count && fence_at(page->data(), below) == wanted) return 0;
+    if (below == 0) {
+      high = middle;
+    } else if (below == count) {
+      low = middle + 1;
+    } else {
+      return first + below;
+    }
+  }
+  return std::min(low * kFencesPerPage, header.data_page_count);
+}
+
+}  // namespace ashlar
