@@ -411,12 +411,14 @@ class Engine {
 
   // --- engine_memory.cc ---
   void load_images();
-  void make_filters(const Version& version);
+  void make_filters(const Version& version, bool uncaches);
   void use_huge_pages();
   void release_images();
   // `change` returns the image that it took out of a file, or null.
   void change_image(const std::function<std::shared_ptr<const HugeBuffer>()>& change);
-  void update_cache_capacity();
+  void update_cache_capacity();  // does without where memory runs out
+  bool caches_owe_memtables() const;
+  void share_among_caches(std::size_t bytes);
   bool may_keep_image(std::size_t bytes) const;
   bool may_keep_merged(std::size_t bytes) const;
   std::size_t image_limit() const;
@@ -426,6 +428,7 @@ class Engine {
   bool lacks_next_memtable() const;
   void make_next_memtable();
   void drop_next_memtable();
+  void lend_memtable_memory(std::size_t spare_memtables);
 
   // --- engine_checkpoint.cc ---
   class LogHold;
@@ -484,6 +487,8 @@ class Engine {
   std::atomic<bool> images_pay_{true};           // as load_images() found last
   std::atomic<std::size_t> immutable_count_{0};  // of the view
   std::atomic<uint64_t> table_bytes_{0};         // the same
+  // As update_cache_capacity() found last.
+  std::atomic<std::size_t> memtable_bytes_beside_caches_{0};
 
   // What each commit looks at, apart from what others change meanwhile.
   alignas(64) mutable SpinMutex commit_mutex_;

@@ -123,10 +123,7 @@ void Engine::collect_retired() {
     readers_are_left = retired_.collect() > 0;
   }
   old_views_.free();
-  try {
-    update_cache_capacity();
-  } catch (const std::bad_alloc&) {  // the next version will do
-  }
+  update_cache_capacity();
   if (readers_are_left) schedule_collection(kCollectionDelay);
 }
 

@@ -69,15 +69,26 @@ bool Engine::fits_system_cache() const {
   return 2 * bytes < spare - std::min<uint64_t>(spare, unused);
 }
 
-// The caches take what images leave: that of pages what tables need that are not resident, that of
-// values and entries the rest.
+// The caches take what images and memtables leave.
 void Engine::update_cache_capacity() {
-  const std::size_t images = budget_.used(MemoryUse::kTable);
-  const std::size_t left = std::max(plan_.cache_bytes - std::min(plan_.cache_bytes, images),
-                                    plan_.minimum_page_cache_bytes);
+  const std::size_t memtables = budget_.used(MemoryUse::kMemtable);
+  try {
+    share_among_caches(plan_.bytes_for_caches(budget_.used(MemoryUse::kTable), memtables));
+    memtable_bytes_beside_caches_.store(memtables, std::memory_order_relaxed);
+  } catch (const std::bad_alloc&) {  // the next time will do
+  }
+}
+
+bool Engine::caches_owe_memtables() const {
+  return budget_.used(MemoryUse::kMemtable) >
+         memtable_bytes_beside_caches_.load(std::memory_order_relaxed);
+}
+
+// That of pages gets what tables need that are not resident, that of values and entries the rest.
+void Engine::share_among_caches(std::size_t bytes) {
   const auto version = versions_.current();
-  const auto missing = [](uint64_t bytes, const auto& file) {
-    return bytes + (file->reader->resident() ? 0 : file->reader->image_bytes());
+  const auto missing = [](uint64_t sum, const auto& file) {
+    return sum + (file->reader->resident() ? 0 : file->reader->image_bytes());
   };
   uint64_t of_tables = 0;
   for (const auto& table : version->all_tables()) of_tables = missing(of_tables, table);
@@ -86,10 +97,10 @@ void Engine::update_cache_capacity() {
   // Pages that the system has at hand need no second cache.
   const uint64_t of_entries = images_pay_.load(std::memory_order_relaxed) ? 0 : of_tables;
   const std::size_t values = std::min<uint64_t>(
-      of_values + of_entries, of_tables == 0 ? left - left / kLeastPageCacheShare : left / 2);
+      of_values + of_entries, of_tables == 0 ? bytes - bytes / kLeastPageCacheShare : bytes / 2);
   source_pool_.enable(of_tables == 0 && of_values == 0);
   value_cache_.set_capacity(values);
-  page_cache_.set_capacity(left - values);
+  page_cache_.set_capacity(bytes - values);
 }
 
 // Brings tables into memory as long as there is room, the youngest first; then the value files, but
@@ -98,12 +109,18 @@ void Engine::load_images() {
   images_pay_.store(do_images_pay(), std::memory_order_relaxed);
   if (!images_pay_.load(std::memory_order_relaxed)) release_images();
   const auto version = versions_.current();
-  make_filters(*version);
-  const auto load = [this](const auto& file) {
+  // A system's cache that can't hold all has better use for its room than for what was read just
+  // once; but a process that writes there may be reading it.
+  const bool uncaches = !options_.read_only && !fits_system_cache();
+  make_filters(*version, uncaches);
+  const auto load = [&](const auto& file) {
     const std::size_t bytes = file->reader->image_bytes();
     if (file->reader->resident() || !may_keep_image(bytes) || stopping_.load()) return;
     if (file->is_damaged()) return;
     const Status loaded = file->reader->make_resident();
+    if (uncaches) {
+      file->reader->file().advise(0, file->summary.file_bytes, File::Advice::kNotNeeded);
+    }
     if (loaded.is(StatusCode::kCorruption)) {
       file->note_damage(true);
       tell_of_given_up("loading a table", loaded);
@@ -128,7 +145,7 @@ void Engine::load_images() {
 // Who asks a table that is not in memory for a key that it doesn't have would read a page to find
 // out. The youngest tables come first: most keys are not in them. Those that will be in memory get
 // their filters then.
-void Engine::make_filters(const Version& version) {
+void Engine::make_filters(const Version& version, bool uncaches) {
   const std::vector<std::shared_ptr<StoredTable>> tables = version.all_tables();
   std::size_t missing = 0;
   for (const auto& table : tables) {
@@ -147,6 +164,7 @@ void Engine::make_filters(const Version& version) {
     if (const Status made = table->reader->make_filter(); !made.ok()) {
       log(LogLevel::kWarning, "a table has no filter: " + made.to_string());
     }
+    if (uncaches) table->reader->uncache_maplet();
   }
 }
 
@@ -172,12 +190,13 @@ void Engine::work_ahead_of_writers() {
     active = view_owner_->active;
     wanted = lacks_next_memtable();
   }
-  wanted = wanted || active->wants_touching() || active->wants_sorting();
+  wanted = wanted || caches_owe_memtables() || active->wants_touching() || active->wants_sorting();
   if (!wanted || working_ahead_.exchange(true)) return;
   const auto work = [this, active] {
     try {
       do {
         make_next_memtable();
+        if (caches_owe_memtables()) update_cache_capacity();
       } while (!stopping_.load() && active->touch_ahead());
       if (!stopping_.load() && active->wants_sorting()) {
         active->sort_ahead();
@@ -216,6 +235,13 @@ void Engine::make_next_memtable() {
   const std::shared_ptr<Memtable> next = std::move(made).value();
   const std::lock_guard lock(view_mutex_);
   if (lacks_next_memtable()) next_memtable_ = next;
+}
+
+// What writers needed at their busiest is of more use to the caches, where these can't hold all.
+void Engine::lend_memtable_memory(std::size_t spare_memtables) {
+  if (!value_cache_.has_capacity()) return;
+  memtable_memory_.trim(spare_memtables);
+  update_cache_capacity();
 }
 
 void Engine::drop_next_memtable() {

@@ -59,6 +59,7 @@ void Engine::check_idle() {
   }
   collect_retired();
   if (!is_idle) {
+    lend_memtable_memory(1);
     schedule_idle_check();
     return;
   }
@@ -74,6 +75,7 @@ void Engine::check_idle() {
   drop_unneeded_values();
   budget_.spare_memory().drop();
   drop_next_memtable();
+  lend_memtable_memory(0);
   drop_unused_segments();
   schedule_settling(false);
 }

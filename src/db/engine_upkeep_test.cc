@@ -319,6 +319,47 @@ TEST_F(EngineUpkeep, TablesLeaveMemoryToWhatIsAskedForOnceTheyDontAllFit) {
   EXPECT_GT(engine->statistics().value_cache_hits, 500u);
 }
 
+TEST_F(EngineUpkeep, CachesHaveTheMemoryOfMemtablesUntilWritersNeedIt) {
+  constexpr std::size_t kBudget = std::size_t{64} << 20;
+  constexpr int kCount = 120'000;
+  options_.memory_budget = kBudget;
+  const auto engine = open();
+  const MemoryBudget& budget = engine->memory_budget();
+  const MemoryPlan plan(kBudget);
+  const auto key_of = [](int i) { return "key" + std::to_string(1'000'000 + i); };
+  const auto cached = [&] {
+    return budget.used(MemoryUse::kPageCache) + budget.used(MemoryUse::kValueCache) +
+           budget.used(MemoryUse::kTable);
+  };
+  // Flushes come so late that there are as many memtables as there may be.
+  const auto write_all = [&] {
+    for (int i = 0; i < kCount; ++i) set(*engine, key_of(i), noise(400, static_cast<uint64_t>(i)));
+  };
+  write_all();
+  ASSERT_GT(budget.used(MemoryUse::kMemtable), 3 * plan.memtable_bytes);
+  ASSERT_TRUE(engine->wait_for_background().ok());
+  let_pass(std::chrono::milliseconds(3000));
+  EXPECT_LE(budget.used(MemoryUse::kMemtable), plan.memtable_bytes);
+
+  for (int i = 0; i < 2 * kCount; ++i) {
+    const EpochGuard guard;
+    FoundEntry found;
+    ASSERT_TRUE(engine->find(key_of(i / 2), nullptr, &found).ok());
+  }
+  EXPECT_GT(cached(), plan.cache_bytes + plan.memtable_bytes);
+  write_all();
+  EXPECT_LE(cached(), plan.cache_bytes + plan.memtable_bytes / 8);
+  EXPECT_LE(budget.used(), kBudget + kBudget / 10);
+}
+
+TEST_F(EngineUpkeep, WhatIsInItsMemoryLeavesASystemCacheThatHasNoRoom) {
+  fill(*open(), "key", 100);
+  const auto engine = open();
+  let_pass(std::chrono::milliseconds(100));
+  ASSERT_GT(engine->statistics().resident_table_bytes, 0u);
+  EXPECT_TRUE(env_.uncached().contains(file_with(".table")));
+}
+
 TEST_F(EngineUpkeep, KeysThatATableLacksAreSeldomLookedForInItsFile) {
   options_.memory_budget = std::size_t{64} << 20;
   const auto count_pages_read = [](Engine& engine) {

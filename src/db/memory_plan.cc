@@ -84,4 +84,10 @@ MemoryPlan::MemoryPlan(std::size_t budget, uint64_t volume_bytes)
                               kMaximumRunsBeforeDistribution));
 }
 
+std::size_t MemoryPlan::bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const {
+  const std::size_t memtables = memtable_bytes * (kMaximumImmutableMemtables + 1);
+  return std::max(cache_bytes - std::min(cache_bytes, of_images), minimum_page_cache_bytes) +
+         (memtables - std::min(memtables, of_memtables));
+}
+
 }  // namespace ashlar

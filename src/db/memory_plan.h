@@ -38,6 +38,8 @@ struct MemoryPlan {
   // less is rewritten.
   int runs_before_distribution;
 
+  // For the caches of pages and of values, while tables held whole and memtables take so much.
+  std::size_t bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const;
   // As many as a memtable's log has, so that none is made anew. `padded`: commits wait for the
   // disk.
   std::size_t spare_segments(bool padded) const {

@@ -30,6 +30,7 @@ Result<MemtableMemory::Piece> MemtableMemory::take(std::size_t capacity, std::si
     if (!kept_.empty()) {
       Piece piece = std::move(kept_.back());
       kept_.pop_back();
+      fewest_kept_ = std::min(fewest_kept_, kept_.size());
       ++in_use_;
       return piece;
     }
@@ -47,6 +48,21 @@ void MemtableMemory::give_back(std::size_t capacity, Piece piece) {
   const std::lock_guard lock(mutex_);
   --in_use_;
   if (in_use_ + kept_.size() < most_) kept_.push_back(std::move(piece));
+}
+
+void MemtableMemory::trim(std::size_t spare) {
+  while (true) {
+    Piece unneeded;  // is freed without the lock
+    const std::lock_guard lock(mutex_);
+    fewest_kept_ = spare == 0 ? kept_.size() : std::min(fewest_kept_, kept_.size());
+    if (fewest_kept_ <= spare) {
+      fewest_kept_ = kept_.size();
+      return;
+    }
+    unneeded = std::move(kept_.front());
+    kept_.erase(kept_.begin());
+    --fewest_kept_;
+  }
 }
 
 MemtableMemory::Piece MemtableMemory::take_small() {

@@ -42,6 +42,10 @@ class MemtableMemory {
   // Takes back what take() gave for `capacity`.
   void give_back(std::size_t capacity, Piece piece);
 
+  // Gives back to the system what has been kept ever since the last call, but for `spare` pieces;
+  // with 0 all that is kept.
+  void trim(std::size_t spare);
+
   // For times when nobody writes: makes what is kept in small pages anew in huge ones, which are
   // faster to look into, and takes as many of them as have been in use. Ends as soon as `go_on`
   // says so, which is asked every few milliseconds.
@@ -56,8 +60,9 @@ class MemtableMemory {
   const std::size_t most_;
   MemoryBudget* const budget_;
   std::mutex mutex_;
-  std::vector<Piece> kept_;  // guarded by mutex_, as is
-  std::size_t in_use_ = 0;   // of the usual capacity
+  std::vector<Piece> kept_;      // guarded by mutex_, as are
+  std::size_t in_use_ = 0;       // of the usual capacity
+  std::size_t fewest_kept_ = 0;  // since the last trim()
 };
 
 }  // namespace ashlar

@@ -46,6 +46,27 @@ TEST(MemtableMemory, GoesToTheNextMemtableWithoutWhatItHeld) {
   EXPECT_EQ(budget.used(), used) << "what is kept counts";
 }
 
+TEST(MemtableMemory, GivesBackWhatNobodyNeededForAWhile) {
+  MemoryBudget budget(std::size_t{1} << 30);
+  MemtableMemory memory(kCapacity, 4, &budget);
+  const auto use_at_once = [&](std::size_t count) {
+    std::vector<std::shared_ptr<Memtable>> memtables(count);
+    for (auto& memtable : memtables) memtable = memtable_with(&memory, kCapacity, "key");
+  };
+  use_at_once(4);
+  const std::size_t of_one = budget.used() / 4;
+  memory.trim(1);
+  EXPECT_EQ(budget.used(), 4 * of_one);
+  use_at_once(2);
+  memory.trim(1);
+  EXPECT_EQ(budget.used(), 3 * of_one);
+  memory.trim(1);
+  EXPECT_EQ(budget.used(), of_one);
+  use_at_once(2);
+  memory.trim(0);
+  EXPECT_EQ(budget.used(), 0u);
+}
+
 TEST(MemtableMemory, IsMadeAnewInHugePagesWhenNobodyWrites) {
   constexpr std::size_t kLarge = std::size_t{16} << 20;
   MemoryBudget budget(std::size_t{1} << 30);

@@ -50,7 +50,9 @@ class alignas(64) ValueCache::Shard {
     if (chunks == most_chunks_) return;
     // All that is ever allocated but the chunks: a read must not fail for want of a place here.
     const std::size_t heads = std::bit_floor(2 * kRecordsPerChunk * chunks);
-    const bool same = heads == chains_.size();
+    // To make it anew takes a look at each record: not for every little that comes and goes.
+    const bool same = heads <= chains_.size() && chains_.size() <= 3 * kRecordsPerChunk * chunks;
+    if (same) chunks = std::min(chunks, (bytes - bookkeeping_.bytes()) / kChunkBytes);
     std::vector<uint32_t> chains(same ? 0 : heads, kNowhere);
     std::vector<uint64_t> missed(same ? 0 : heads / 2, 0);
     chunks_.reserve(chunks);

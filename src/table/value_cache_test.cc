@@ -91,6 +91,8 @@ TEST_F(ValueCacheTest, HoldsNoMoreThanItsCapacityAndGivesItBack) {
   EXPECT_GT(budget_.used(MemoryUse::kValueCache), kCapacity * 9 / 10);
   EXPECT_EQ(cache_.statistics().bytes, budget_.used(MemoryUse::kValueCache));
 
+  cache_.set_capacity(kCapacity * 3 / 4);
+  EXPECT_LE(budget_.used(MemoryUse::kValueCache), kCapacity * 3 / 4);
   cache_.set_capacity(kCapacity / 2);
   EXPECT_LE(budget_.used(MemoryUse::kValueCache), kCapacity / 2);
   EXPECT_TRUE(read(1, 39'999 * 8)) << "the youngest";
