@@ -38,6 +38,8 @@ struct JobContext {
   // Set when the database closes: jobs end in kAborted. They look once in
   // kEntriesBetweenStopChecks.
   const std::atomic<bool>& stopping;
+  // Is offered the large values that are written; may be null.
+  ValueCache* value_cache = nullptr;
 };
 
 // What a job did, for statistics and events.

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "table/cached_values.h"
 #include "version/file_names.h"
 
 namespace ashlar {
@@ -68,6 +69,9 @@ void OutputWriter::take_value_file(const ValueFileSummary& summary, HugeBuffer i
 }
 
 Status OutputWriter::add_pointed(const EntryView& entry, const ValuePointer& pointer) {
+  if (ValueCache* cache = context_.value_cache; cache != nullptr && cache->has_capacity()) {
+    offer_value(*cache, ValueCache::Occasion::kWritten, pointer, entry.key, entry.value);
+  }
   const std::string encoded = pointer.encode();
   EntryView separated = entry;
   separated.value = encoded;

@@ -98,6 +98,7 @@ Engine::Engine(std::string path, const Options& options, Env& env)
             collect_retired();
           },
       .stopping = stopping_,
+      .value_cache = &value_cache_,
   });
   spare_memory_error_ = Status::out_of_memory("background work of " + path_ +
                                               " found no memory; it will be tried again");

@@ -352,6 +352,22 @@ TEST_F(EngineUpkeep, CachesHaveTheMemoryOfMemtablesUntilWritersNeedIt) {
   EXPECT_LE(budget.used(), kBudget + kBudget / 10);
 }
 
+TEST_F(EngineUpkeep, AValueThatIsReadOftenIsCachedBehindEachFlush) {
+  options_.memory_budget = std::size_t{64} << 20;
+  const auto engine = open();
+  for (uint64_t i = 0; i < 6000; ++i) set(*engine, "cold" + std::to_string(i), noise(10'000, i));
+  for (uint64_t round = 0; round < 10; ++round) {
+    set(*engine, "hot", noise(2000, round));
+    ASSERT_TRUE(engine->flush().ok());
+    const EpochGuard guard;
+    FoundEntry found;
+    ASSERT_TRUE(engine->find("hot", nullptr, &found).ok());
+    EXPECT_EQ(found.value, noise(2000, round));
+  }
+  EXPECT_EQ(engine->statistics().value_cache_misses, 1u);
+  EXPECT_GT(engine->statistics().value_cache_hits, 4u) << "others lay in files that are in memory";
+}
+
 TEST_F(EngineUpkeep, WhatIsInItsMemoryLeavesASystemCacheThatHasNoRoom) {
   fill(*open(), "key", 100);
   const auto engine = open();

@@ -233,7 +233,7 @@ TEST_F(SegmentValuesTest, ACachedValueNeedsNoFileAndIsGivenToItsKeyOnly) {
     EXPECT_EQ(got, second.value);
   }
   EXPECT_TRUE(file->read(first.pointer, first.key, &got).is(StatusCode::kIoError));
-  EXPECT_TRUE(refuses(*file, second.pointer, "secone"));
+  EXPECT_FALSE(file->read(second.pointer, "secone", &got).ok());
   ValuePointer shorter = second.pointer;
   shorter.length -= 1;
   EXPECT_FALSE(file->read(shorter, second.key, &got).ok());

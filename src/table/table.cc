@@ -287,7 +287,7 @@ bool Table::find_kept(std::string_view key, uint64_t hash, SequenceNumber visibl
                       TableLookup* lookup) const {
   if (records_ == nullptr || !records_->has_capacity()) return false;
   std::string* const bytes = lookup->wide.memory();
-  if (!records_->find(summary_.file_number, hash, bytes)) return false;
+  if (!records_->find({hash, summary_.file_number, 0}, bytes)) return false;
   const auto kept = load<KeptRecord>(bytes->data());
   const std::string_view rest = std::string_view(*bytes).substr(sizeof(kept));
   if (kept.sequence > visible || rest.substr(0, kept.key_bytes) != key) return false;
@@ -311,7 +311,8 @@ void Table::hand_out(const EntryView& entry, uint64_t hash, PagePin page,
                         static_cast<uint32_t>(entry.key.size()), entry.kind,
                         entry.value_is_pointer};
   const std::string_view front(reinterpret_cast<const char*>(&kept), sizeof(kept));
-  records_->offer(summary_.file_number, hash, {front, entry.key, entry.value});
+  records_->offer({hash, summary_.file_number, 0}, ValueCache::Occasion::kMissed,
+                  {front, entry.key, entry.value});
 }
 
 Result<bool> Table::search_resident(const char* image, std::string_view key, SequenceNumber visible,

@@ -29,13 +29,6 @@ constexpr std::size_t kBookkeepingPerChunk =
 
 using Pieces = std::initializer_list<std::string_view>;
 
-uint64_t mix(uint64_t file_number, uint64_t offset) {
-  uint64_t x = (file_number ^ (offset << 24) ^ (offset >> 40)) * 0x9e3779b97f4a7c15u;
-  x ^= x >> 32;
-  x *= 0xd6e8feb86659fd93u;
-  return x ^ (x >> 32);
-}
-
 }  // namespace
 
 class alignas(64) ValueCache::Shard {
@@ -62,10 +55,10 @@ class alignas(64) ValueCache::Shard {
     if (!same) use_index(std::move(chains), std::move(missed));
   }
 
-  bool find(uint64_t hash, uint64_t file_number, uint64_t offset, std::string* record) {
+  bool find(const Name& name, std::string* record) {
     const std::lock_guard lock(mutex_);
     if (most_chunks_ == 0) return false;
-    const uint32_t at = place_of(hash, file_number, offset);
+    const uint32_t at = place_of(name);
     if (at == kNowhere) {
       ++misses_;
       return false;
@@ -80,20 +73,17 @@ class alignas(64) ValueCache::Shard {
     return true;
   }
 
-  void offer(uint64_t hash, uint64_t file_number, uint64_t offset, Pieces pieces) {
+  void offer(const Name& name, Occasion occasion, Pieces pieces) {
     std::size_t bytes = 0;
     for (const std::string_view piece : pieces) bytes += piece.size();
     if (bytes > kLargestRecord) return;
     const std::lock_guard lock(mutex_);
-    if (most_chunks_ == 0 || !missed_before(hash)) return;
-    if (place_of(hash, file_number, offset) != kNowhere) return;
-    append({.file_number = file_number,
-            .offset = offset,
-            .hash = hash,
-            .next = kNowhere,
-            .bytes = static_cast<uint32_t>(bytes),
-            .found = false},
-           pieces);
+    if (most_chunks_ == 0 || place_of(name) != kNowhere) return;
+    if (!make_way_for_version(name.subject) && !was_missed(name.subject)) {
+      if (occasion == Occasion::kMissed) note_missed(name.subject);
+      return;
+    }
+    append({.name = name, .bytes = static_cast<uint32_t>(bytes)}, pieces);
   }
 
   void add_to(Statistics* statistics) const {
@@ -108,12 +98,11 @@ class alignas(64) ValueCache::Shard {
   // Of the space in all chunks, in units of eight bytes: a record's header, with the record behind.
   static constexpr uint32_t kNowhere = UINT32_MAX;
   struct Header {
-    uint64_t file_number;
-    uint64_t offset;
-    uint64_t hash;
-    uint32_t next;  // in its chain
-    uint32_t bytes;
-    bool found;  // since it was appended
+    Name name;
+    uint32_t next = kNowhere;  // in its chain
+    uint32_t bytes = 0;
+    bool found = false;     // since it was appended
+    bool outdated = false;  // and in no chain any more
   };
   struct Chunk {
     HugeBuffer memory;
@@ -133,18 +122,38 @@ class alignas(64) ValueCache::Shard {
   }
   uint32_t& chain_of(uint64_t hash) { return chains_[(hash >> 8) & (chains_.size() - 1)]; }
 
-  uint32_t place_of(uint64_t hash, uint64_t file_number, uint64_t offset) {
-    uint32_t at = chain_of(hash);
+  uint32_t place_of(const Name& name) {
+    uint32_t at = chain_of(name.subject);
     while (at != kNowhere) {
       const Header header = header_at(at);
-      if (header.offset == offset && header.file_number == file_number) break;
+      if (header.name == name) break;
       at = header.next;
     }
     return at;
   }
 
+  // Whether there is a record of this subject. One stays for whoever reads an older state, but has
+  // to be found anew to get a second chance; with more, chains would grow with each version.
+  bool make_way_for_version(uint64_t subject) {
+    bool is_here = false;
+    for (uint32_t at = chain_of(subject); at != kNowhere;) {
+      Header header = header_at(at);
+      if (header.name.subject == subject) {
+        header.found = false;
+        header.outdated = std::exchange(is_here, true);
+        store(bytes_at(at), header);
+        if (header.outdated) {
+          unlink(at, header);
+          --records_;
+        }
+      }
+      at = header.next;
+    }
+    return is_here;
+  }
+
   void link(uint32_t at, Header* header) {
-    uint32_t& chain = chain_of(header->hash);
+    uint32_t& chain = chain_of(header->name.subject);
     header->next = chain;
     store(bytes_at(at), *header);
     chain = at;
@@ -152,11 +161,11 @@ class alignas(64) ValueCache::Shard {
 
   void unlink(uint32_t at, const Header& header) {
     uint32_t before = kNowhere;
-    for (uint32_t here = chain_of(header.hash); here != at; here = header_at(here).next) {
+    for (uint32_t here = chain_of(header.name.subject); here != at; here = header_at(here).next) {
       before = here;
     }
     if (before == kNowhere) {
-      chain_of(header.hash) = header.next;
+      chain_of(header.name.subject) = header.next;
       return;
     }
     Header changed = header_at(before);
@@ -164,25 +173,26 @@ class alignas(64) ValueCache::Shard {
     store(bytes_at(before), changed);
   }
 
-  // True for one that was asked about not long ago; remembers it. Four marks of 16 bits share a
-  // place, the youngest in the low bits.
-  bool missed_before(uint64_t hash) {
-    uint64_t& marks = missed_[(hash >> 8) & (missed_.size() - 1)];
-    const uint64_t mark = (hash >> 48) | 1;
+  // Four marks of 16 bits share a place, the youngest in the low bits.
+  uint64_t& marks_of(uint64_t hash) { return missed_[(hash >> 8) & (missed_.size() - 1)]; }
+  static uint64_t mark_of(uint64_t hash) { return (hash >> 48) | 1; }
+  void note_missed(uint64_t hash) { marks_of(hash) = marks_of(hash) << 16 | mark_of(hash); }
+  // Not long ago.
+  bool was_missed(uint64_t hash) {
     for (int shift = 0; shift < 64; shift += 16) {
-      if ((marks >> shift & 0xffff) == mark) return true;
+      if ((marks_of(hash) >> shift & 0xffff) == mark_of(hash)) return true;
     }
-    marks = marks << 16 | mark;
     return false;
   }
 
+  // But for those that are outdated.
   template <typename Visit>
   void for_each_record(uint32_t chunk, const Visit& visit) {
     for (std::size_t used = 0; used < chunks_[chunk].used;) {
       const uint32_t at = place_in(chunk, used);
       const Header header = header_at(at);
       used += room_for(header.bytes);
-      visit(at, header);
+      if (!header.outdated) visit(at, header);
     }
   }
 
@@ -285,14 +295,12 @@ ValueCache::Shard& ValueCache::shard_of(uint64_t hash) const {
   return *shards_[hash % kShards];
 }
 
-bool ValueCache::find(uint64_t file_number, uint64_t offset, std::string* record) {
-  const uint64_t hash = mix(file_number, offset);
-  return shard_of(hash).find(hash, file_number, offset, record);
+bool ValueCache::find(const Name& name, std::string* record) {
+  return shard_of(name.subject).find(name, record);
 }
 
-void ValueCache::offer(uint64_t file_number, uint64_t offset, Pieces pieces) {
-  const uint64_t hash = mix(file_number, offset);
-  shard_of(hash).offer(hash, file_number, offset, pieces);
+void ValueCache::offer(const Name& name, Occasion occasion, Pieces pieces) {
+  shard_of(name.subject).offer(name, occasion, pieces);
 }
 
 ValueCache::Statistics ValueCache::statistics() const {

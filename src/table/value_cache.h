@@ -19,9 +19,10 @@ namespace ashlar {
 //
 // Each shard is a log of chunks. Records are appended; when the chunks that it may have are full,
 // the oldest is emptied: records that were found since they came are appended anew, the others go
-// (FIFO with second chance). A record gets in when it was missed twice within a while, so that a
-// scan over everything displaces nothing (the filter of TinyLFU, without counters: Einziger,
-// Friedman, Manes, "TinyLFU", 2017).
+// (FIFO with second chance). A record gets in when its key was missed before within a while, so
+// that a scan over everything displaces nothing (the filter of TinyLFU, without counters: Einziger,
+// Friedman, Manes, "TinyLFU", 2017), or when another version of it is here: what is read often is
+// often what is written often, and then lies in a new file behind each flush.
 //
 // Threads: any; calls block each other for the copy of a record, or of a chunk's at the worst.
 class ValueCache {
@@ -38,12 +39,24 @@ class ValueCache {
   // Whether there is any point in asking.
   bool has_capacity() const { return has_capacity_.load(std::memory_order_relaxed); }
 
-  // Replaces *record by what was offered for this place. False if it is not here.
-  bool find(uint64_t file_number, uint64_t offset, std::string* record);
-  // What a find() missed and the file had, verified. File numbers never come again, and a file's
-  // records never change. `offset`: where it lies, or any other number that tells it apart.
-  // The record is that of all pieces behind one another.
-  void offer(uint64_t file_number, uint64_t offset, std::initializer_list<std::string_view> pieces);
+  // File numbers never come again, and a file's records never change.
+  struct Name {
+    uint64_t subject;  // a hash that all versions of a record have in common
+    uint64_t file_number;
+    uint64_t offset;  // where it lies, or any other number that tells it apart
+
+    bool operator==(const Name&) const = default;
+  };
+  enum class Occasion : unsigned char {
+    kMissed,   // by a find(), and the file had it
+    kWritten,  // which is no sign that anybody will ask for it
+  };
+
+  // Replaces *record by what was offered under this name. False if it is not here.
+  bool find(const Name& name, std::string* record);
+  // The record is that of all pieces behind one another, and has been verified. Of a subject's
+  // records two are kept at most.
+  void offer(const Name& name, Occasion occasion, std::initializer_list<std::string_view> pieces);
 
   struct Statistics {
     uint64_t hits = 0;

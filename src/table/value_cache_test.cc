@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/hash.h"
 #include "base/memory_budget.h"
 
 namespace ashlar {
@@ -19,17 +20,25 @@ std::string record_of(uint64_t file, uint64_t offset) {
          std::to_string(file) + "/" + std::to_string(offset);
 }
 
+// Records at one offset are versions of one another.
+ValueCache::Name name_of(uint64_t file, uint64_t offset) {
+  return {hash_key(std::to_string(offset)), file, offset};
+}
+
 class ValueCacheTest : public testing::Test {
  protected:
   // What a reader does; whether it was found.
   bool read(uint64_t file, uint64_t offset) {
     std::string record;
-    if (cache_.find(file, offset, &record)) {
+    if (cache_.find(name_of(file, offset), &record)) {
       EXPECT_EQ(record, record_of(file, offset));
       return true;
     }
-    cache_.offer(file, offset, {record_of(file, offset)});
+    cache_.offer(name_of(file, offset), ValueCache::Occasion::kMissed, {record_of(file, offset)});
     return false;
+  }
+  void write(uint64_t file, uint64_t offset) {
+    cache_.offer(name_of(file, offset), ValueCache::Occasion::kWritten, {record_of(file, offset)});
   }
 
   MemoryBudget budget_{std::size_t{64} << 20};
@@ -48,7 +57,7 @@ TEST_F(ValueCacheTest, KeepsWhatIsMissedASecondTime) {
   EXPECT_TRUE(read(1, 4096));
   EXPECT_FALSE(read(2, 4096)) << "another file's";
   EXPECT_FALSE(read(1, 8192)) << "another place's";
-  EXPECT_EQ(cache_.statistics().records, 1u);
+  EXPECT_EQ(cache_.statistics().records, 2u) << "two versions";
   EXPECT_EQ(cache_.statistics().hits, 1u);
   EXPECT_EQ(cache_.statistics().misses, 4u);
 }
@@ -106,13 +115,38 @@ TEST_F(ValueCacheTest, HoldsNoMoreThanItsCapacityAndGivesItBack) {
   EXPECT_FALSE(read(1, 39'999 * 8));
 }
 
+TEST_F(ValueCacheTest, KeepsOfWhatIsWrittenOnlyWhatWasAskedFor) {
+  cache_.set_capacity(kCapacity);
+  for (uint64_t file = 1; file <= 3; ++file) write(file, 8);
+  EXPECT_EQ(cache_.statistics().records, 0u);
+  EXPECT_FALSE(read(3, 8));
+  write(4, 8);
+  EXPECT_TRUE(read(4, 8));
+}
+
+TEST_F(ValueCacheTest, WhatIsWrittenAgainAndAgainStaysInTwoVersions) {
+  cache_.set_capacity(kCapacity);
+  constexpr uint64_t kSubjects = 1000;
+  constexpr uint64_t kVersions = 60;  // of four times the capacity
+  for (uint64_t i = 0; i < kSubjects; ++i) read(1, i);
+  for (uint64_t file = 2; file <= kVersions; ++file) {
+    for (uint64_t i = 0; i < kSubjects; ++i) write(file, i);
+    for (uint64_t i = 0; i < kSubjects; ++i) ASSERT_TRUE(read(file, i));
+  }
+  EXPECT_EQ(cache_.statistics().records, 2 * kSubjects);
+  EXPECT_TRUE(read(kVersions - 1, 0));
+  EXPECT_FALSE(read(kVersions - 2, 0));
+  cache_.set_capacity(0);
+  EXPECT_EQ(cache_.statistics().records, 0u);
+}
+
 TEST_F(ValueCacheTest, ALargeRecordIsNotKept) {
   cache_.set_capacity(kCapacity);
   const std::string large(64 << 10, 'x');
   std::string record;
   for (int i = 0; i < 3; ++i) {
-    EXPECT_FALSE(cache_.find(1, 4096, &record));
-    cache_.offer(1, 4096, {large});
+    EXPECT_FALSE(cache_.find(name_of(1, 4096), &record));
+    cache_.offer(name_of(1, 4096), ValueCache::Occasion::kMissed, {large});
   }
 }
 
@@ -125,7 +159,7 @@ TEST_F(ValueCacheTest, ManyThreadsGetWhatIsTheirs) {
       for (int i = 0; i < 20'000; ++i) {
         state = state * 6364136223846793005u + 1442695040888963407u;
         const uint64_t place = (state >> 40) % 3000;
-        read(place % 5, place * 8);
+        read((state >> 30) % 5, place * 8);
       }
     });
   }

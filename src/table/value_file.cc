@@ -13,6 +13,7 @@
 #include "base/mutants.h"
 #include "base/prefetch.h"
 #include "base/try.h"
+#include "table/cached_values.h"
 #include "table/segment_values.h"
 #include "table/table_format.h"
 
@@ -223,25 +224,24 @@ Status ValueFile::read(const ValuePointer& pointer, std::string_view key,
   return {};
 }
 
-bool ValueFile::find_cached(const ValuePointer& pointer, std::size_t bytes,
-                            std::string* record) const {
-  return cache_ != nullptr && cache_->find(summary_.file_number, pointer.offset, record) &&
-         record->size() == bytes;
+std::optional<std::string_view> ValueFile::find_cached(const ValuePointer& pointer,
+                                                       std::string_view key,
+                                                       std::string* memory) const {
+  return cache_ != nullptr ? find_cached_value(*cache_, pointer, key, memory) : std::nullopt;
 }
 
 Result<std::string_view> ValueFile::value_of_read(std::string_view record,
                                                   const ValuePointer& pointer,
                                                   std::string_view key) const {
   ASHLAR_TRY_ASSIGN(const std::string_view value, value_in(record, pointer, key, true));
-  if (cache_ != nullptr) cache_->offer(summary_.file_number, pointer.offset, {record});
+  if (cache_ != nullptr) offer_value(*cache_, ValueCache::Occasion::kMissed, pointer, key, value);
   return value;
 }
 
 Result<std::string_view> ValueFile::read_record(const ValuePointer& pointer, std::string_view key,
                                                 std::string* record) const {
-  const std::size_t bytes = record_bytes(pointer, key);
-  if (find_cached(pointer, bytes, record)) return value_in(*record, pointer, key, false);
-  record->resize(bytes);
+  if (const auto cached = find_cached(pointer, key, record)) return *cached;
+  record->resize(record_bytes(pointer, key));
   ASHLAR_TRY(stored_->read(pointer.offset, record->data(), record->size()));
   return value_of_read(*record, pointer, key);
 }
@@ -253,7 +253,7 @@ Result<std::string_view> ValueFile::read_in_order(const ValuePointer& pointer, s
   if (bytes > ValueWindows::kMostBytes) return read_record(pointer, key, copy);
   const char* record = windows->find(summary_.file_number, pointer.offset, bytes);
   if (record == nullptr) {
-    if (find_cached(pointer, bytes, copy)) return value_in(*copy, pointer, key, false);
+    if (const auto cached = find_cached(pointer, key, copy)) return *cached;
     ASHLAR_TRY_ASSIGN(record, windows->read(*stored_, summary_, pointer.offset, bytes, budget_));
   }
   return value_of_read({record, bytes}, pointer, key);

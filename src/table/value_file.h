@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -142,8 +143,9 @@ class ValueFile {
   // checksum matches.
   Result<std::string_view> value_in(std::string_view record, const ValuePointer& pointer,
                                     std::string_view key, bool verify) const;
-  // Fills *record, which has so many bytes, if it is cached.
-  bool find_cached(const ValuePointer& pointer, std::size_t bytes, std::string* record) const;
+  // The value, in *memory, if it is cached.
+  std::optional<std::string_view> find_cached(const ValuePointer& pointer, std::string_view key,
+                                              std::string* memory) const;
   // The value in a record that was read from the file, which is offered to the cache.
   Result<std::string_view> value_of_read(std::string_view record, const ValuePointer& pointer,
                                          std::string_view key) const;

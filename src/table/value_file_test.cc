@@ -202,10 +202,13 @@ TEST_F(ValueFileTest, ACachedRecordNeedsNoFileAndIsGivenToItsKeyOnly) {
   EXPECT_FALSE(file->read(values[0].pointer, values[0].key, &got).ok());
   std::string other = wanted.key;
   other.back() ^= 1;
-  EXPECT_TRUE(file->read(wanted.pointer, other, &got).is(StatusCode::kCorruption));
+  EXPECT_FALSE(file->read(wanted.pointer, other, &got).ok());
   ValuePointer shorter = wanted.pointer;
   shorter.length -= 1;
   EXPECT_FALSE(file->read(shorter, wanted.key, &got).ok());
+  ValuePointer of_other_bytes = wanted.pointer;
+  of_other_bytes.checksum ^= 1;
+  EXPECT_FALSE(file->read(of_other_bytes, wanted.key, &got).ok());
 }
 
 TEST_F(ValueFileTest, PointersThatAreNotItsOwnAreCorruption) {
