@@ -225,14 +225,17 @@ bool Engine::lacks_next_memtable() const {
 // If it is time to. Whoever maps memory waits for all others of the process who take pages
 // meanwhile, 50 ms at worst.
 void Engine::make_next_memtable() {
+  std::shared_ptr<const Memtable> active;
   {
     const std::lock_guard lock(view_mutex_);
     if (!lacks_next_memtable()) return;
+    active = view_owner_->active;
   }
   auto made = Memtable::create(plan_.memtable_bytes, 0, &memtable_memory_);
   if (!made.ok()) return;  // a writer will say so
   // One that is not needed any more is freed without the lock.
   const std::shared_ptr<Memtable> next = std::move(made).value();
+  next->prepare_to_follow(*active);
   const std::lock_guard lock(view_mutex_);
   if (lacks_next_memtable()) next_memtable_ = next;
 }

@@ -3,7 +3,8 @@
 // Keys go to places all over the index, so that the first few thousand of them would touch all of
 // its memory: a small database would wait longer for that than for all else, and its gets would
 // find nothing in the processor's caches. So a memtable in fresh memory begins with an index of a
-// sixteenth, and changes to the whole one when that has as many keys as it was made for.
+// sixteenth, and changes to the whole one when that has as many keys as it was made for; if the
+// whole one's pages are not there by then, as late as it can, or one write would wait for them all.
 #pragma once
 
 #include <atomic>
@@ -49,6 +50,11 @@ class GrowingIndex {
     whole_.take_pages();
     whole_is_warm_ = true;
   }
+  // The same, and uses it from the first key on. Before anybody else knows of the index.
+  void begin_whole() {
+    if (!whole_is_warm_) take_pages();
+    used_.store(&whole_, std::memory_order_relaxed);
+  }
   bool pages_are_taken() const { return whole_is_warm_; }
   // How many keys a small index takes.
   std::size_t small_keys() const { return small_keys_; }
@@ -68,20 +74,23 @@ class GrowingIndex {
   void visit_likely(uint64_t hash, Visit&& visit) const {
     used()->visit_likely(hash, visit);
   }
-  // As of HashIndex; `hash_of` gives the hash of a record's key.
-  template <typename SameKey, typename Link, typename HashOf>
-  void put(uint64_t hash, RecordNumber record, SameKey&& same_key, Link&& link, HashOf&& hash_of) {
-    if (uses_small() && small_->key_count() >= small_keys_) [[unlikely]]
-      grow(hash_of);
+  // As of HashIndex; `records`: as for its copy_to().
+  template <typename SameKey, typename Link, typename Records>
+  void put(uint64_t hash, RecordNumber record, SameKey&& same_key, Link&& link,
+           const Records& records) {
+    if (uses_small() && small_->key_count() >= small_keys_) [[unlikely]] {
+      if (whole_is_warm_ || !small_->has_room(1)) grow(records);
+    }
     used()->put(hash, record, same_key, link);
   }
 
  private:
   HashIndex* used() const { return used_.load(std::memory_order_acquire); }
   bool uses_small() const { return small_ && used_.load(std::memory_order_relaxed) == &*small_; }
-  template <typename HashOf>
-  void grow(HashOf&& hash_of) {
-    small_->copy_to(&whole_, hash_of);
+  template <typename Records>
+  void grow(const Records& records) {
+    if (!whole_is_warm_) whole_.write_to_pages();
+    small_->copy_to(&whole_, records);
     used_.store(&whole_, std::memory_order_release);
     if (hint_ != nullptr) hint_->point_to(whole_);
   }

@@ -32,10 +32,15 @@ uint64_t hash_of(RecordNumber record) {
   return hash_key(std::to_string(record));
 }
 
+struct Records {
+  static uint64_t hash_of(RecordNumber record) { return ashlar::hash_of(record); }
+  static void prefetch(RecordNumber) {}
+};
+
 void put(GrowingIndex* index, RecordNumber record) {
   index->put(
       hash_of(record), record, [&](RecordNumber other) { return other == record; },
-      [](RecordNumber previous) { EXPECT_EQ(previous, 0u); }, hash_of);
+      [](RecordNumber previous) { EXPECT_EQ(previous, 0u); }, Records());
 }
 
 RecordNumber find(const GrowingIndex& index, RecordNumber record) {
@@ -64,6 +69,37 @@ TEST(GrowingIndex, LeavesTheWholeOnesPagesAloneWhileItIsSmall) {
   const auto [memory, is_warm] = grown->take_memory();
   EXPECT_TRUE(is_warm);
   for (std::size_t i = 0; i < memory.size(); ++i) ASSERT_EQ(memory.data()[i], 0) << i;
+}
+
+TEST(GrowingIndex, StaysSmallForLongerWhileTheWholeOnesPagesAreNotThere) {
+  const auto index = make_index();
+  const auto twice = static_cast<RecordNumber>(2 * index->small_keys());
+  for (RecordNumber record = 1; record <= twice; ++record) put(index.get(), record);
+  EXPECT_FALSE(index->take_memory().second);
+}
+
+TEST(GrowingIndex, GrowsOnceThePagesAreThereOrNeverIsSmall) {
+  const auto grows_within = [](GrowingIndex* index, RecordNumber from, RecordNumber to) {
+    struct Counting : Records {
+      void prefetch(RecordNumber) const { ++*copied; }
+      int* copied;
+    };
+    int copied = 0;
+    for (RecordNumber record = from; record <= to; ++record) {
+      index->put(
+          hash_of(record), record, [](RecordNumber) { return false; }, [](RecordNumber) {},
+          Counting{{}, &copied});
+    }
+    return copied > 0;
+  };
+  const auto index = make_index();
+  EXPECT_FALSE(grows_within(index.get(), 1, 8000));
+  index->take_pages();
+  EXPECT_TRUE(grows_within(index.get(), 8001, 8001));
+  const auto whole = make_index();
+  whole->begin_whole();
+  EXPECT_FALSE(grows_within(whole.get(), 1, 50'000));
+  EXPECT_EQ(find(*whole, 77), 77u);
 }
 
 // [HASH-4]

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limits.h"
 
 namespace ashlar {
 namespace {
@@ -32,6 +33,12 @@ HugeBuffer HashIndex::take_memory() {
   // What was never used may have no pages yet.
   if (key_count_ > 0) std::memset(memory_.data(), 0, next_overflow_ * sizeof(Bucket));
   return std::move(memory_);
+}
+
+void HashIndex::write_to_pages() {
+  for (std::size_t number = 0; number < bucket_count_; number += kPageBytes / sizeof(Bucket)) {
+    buckets()[number].overflow.store(0, std::memory_order_relaxed);
+  }
 }
 
 std::atomic<uint32_t>* HashIndex::free_slot(uint64_t hash) {

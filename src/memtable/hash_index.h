@@ -57,6 +57,9 @@ class HashIndex {
   std::size_t memory_bytes() const { return memory_.size(); }
   // Of the buckets that keys go to, which they touch in no order; see HugeBuffer.
   void take_pages() { memory_.take_pages(0, bucket_count_ * sizeof(Bucket)); }
+  // The same for the writer of an empty index, beside whoever is at that. A page that is read first
+  // is the system's page of zeros, and to replace it interrupts all processors.
+  void write_to_pages();
   void prefetch(uint64_t hash) const { prefetch_line(&buckets()[home(hash)]); }
   friend class BucketHint;
 
@@ -93,18 +96,22 @@ class HashIndex {
     slot->store(tag(hash) << 24 | record, std::memory_order_release);
   }
 
-  // Adds all that this index leads to to an empty one, which must have room for it. `hash_of` gives
-  // the hash of a record's key. Writer only.
-  template <typename HashOf>
-  void copy_to(HashIndex* other, HashOf&& hash_of) const {
+  // Adds all that this index leads to to an empty one, which must have room for it. Of a record,
+  // `records.hash_of` gives the hash of its key, and `records.prefetch` brings it closer. Writer
+  // only.
+  template <typename Records>
+  void copy_to(HashIndex* other, const Records& records) const {
+    constexpr std::size_t kBucketsAhead = 2;
     for (std::size_t number = 0; number < next_overflow_; ++number) {
-      for (const std::atomic<uint32_t>& slot : buckets()[number].slots) {
-        const RecordNumber record = slot.load(std::memory_order_relaxed) & (kRecordLimit - 1);
-        if (record == 0) break;
-        const uint64_t hash = hash_of(record);
+      if (number + kBucketsAhead < next_overflow_) {
+        visit_records(number + kBucketsAhead,
+                      [&](RecordNumber record) { records.prefetch(record); });
+      }
+      visit_records(number, [&](RecordNumber record) {
+        const uint64_t hash = records.hash_of(record);
         other->free_slot(hash)->store(tag(hash) << 24 | record, std::memory_order_release);
         ++other->key_count_;
-      }
+      });
     }
   }
 
@@ -149,6 +156,14 @@ class HashIndex {
     }
   }
   std::atomic<uint32_t>* free_slot(uint64_t hash);
+  template <typename Visit>
+  void visit_records(std::size_t bucket, const Visit& visit) const {
+    for (const std::atomic<uint32_t>& slot : buckets()[bucket].slots) {
+      const RecordNumber record = slot.load(std::memory_order_relaxed) & (kRecordLimit - 1);
+      if (record == 0) return;
+      visit(record);
+    }
+  }
 
   HugeBuffer memory_;
   std::size_t bucket_count_ = 0;   // home buckets; as many overflow buckets follow

@@ -24,6 +24,8 @@ constexpr std::size_t kIndexBytesPerRecord = 16;
 constexpr std::size_t kOrderBytesPerRecord = 16;
 // The hash index is laid out for records of this size; smaller ones fill it before the arena.
 constexpr std::size_t kTypicalRecordBytes = 128;
+// Of a record, up to the end of a short key.
+constexpr std::size_t kRecordFrontBytes = 48;
 // Commits with range tombstones copy some of those before them, and old copies stay: this many in
 // all, at most, besides those of one commit.
 constexpr std::size_t kMaximumRangeTombstoneCopies = 32 << 10;
@@ -85,6 +87,10 @@ bool Memtable::touch_ahead() {
   arena_.take_pages(from, kTouchBytes);
   touched_.store(from + kTouchBytes, std::memory_order_relaxed);
   return true;
+}
+
+void Memtable::prepare_to_follow(const Memtable& before) {
+  if (before.is_indexed() && before.entry_count() > index_.small_keys()) index_.begin_whole();
 }
 
 bool Memtable::fits(std::size_t bytes, std::size_t count) const {
@@ -150,6 +156,11 @@ void Memtable::add(SequenceNumber sequence, std::string_view operation, const Op
 RecordNumber Memtable::put_into_index(uint64_t hash, RecordNumber number) {
   char* const to = arena_.data() + std::size_t{number} * 8;
   const std::string_view key = key_of(to);
+  struct Records {
+    uint64_t hash_of(RecordNumber other) const { return hash_key(of.key_at(other)); }
+    void prefetch(RecordNumber other) const { prefetch_lines(of.record(other), kRecordFrontBytes); }
+    const Memtable& of;
+  };
   RecordNumber older = 0;
   index_.put(
       hash, number, [&](RecordNumber other) { return key_at(other) == key; },
@@ -158,7 +169,7 @@ RecordNumber Memtable::put_into_index(uint64_t hash, RecordNumber number) {
         if (previous != 0) store<uint32_t>(to + 8, previous);
         older = previous;
       },
-      [&](RecordNumber other) { return hash_key(key_at(other)); });
+      Records{*this});
   return older;
 }
 

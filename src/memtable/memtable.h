@@ -178,6 +178,10 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
     return is_short_of_pages(pages_ahead() / 2) || wants_index_pages();
   }
 
+  // Gets ready for as many keys as that one has, so that no write has to wait for the index to
+  // grow. Takes some milliseconds; before anybody else knows of this memtable.
+  void prepare_to_follow(const Memtable& before);
+
   // Sorts what has been added, so that the next who wants order has little to wait for. Any thread.
   void sort_ahead() const {
     order_.sorted();
