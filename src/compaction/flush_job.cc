@@ -167,6 +167,7 @@ Status flush_memtable(const JobContext& context, const FlushRequest& request, Jo
   const bool scattered_values = !settlement && !request.memtable->ascends();
   // Whoever writes waits for flushes: an idle database compresses what they leave.
   OutputWriter writer(context, request.image_pages, Compression::kNone, scattered_values);
+  writer.offer_values_to(context.value_cache);
   ValuesInLog values(context, request.log, *request.memtable, request.log_start, &writer);
   std::optional<RunBorders> borders;
   // Of keys in no order, the first tables of all are where the borders of later runs will lie.

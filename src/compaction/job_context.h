@@ -38,7 +38,7 @@ struct JobContext {
   // Set when the database closes: jobs end in kAborted. They look once in
   // kEntriesBetweenStopChecks.
   const std::atomic<bool>& stopping;
-  // Is offered the large values that are written; may be null.
+  // Is offered the large values that are flushed; may be null.
   ValueCache* value_cache = nullptr;
 };
 

@@ -69,8 +69,8 @@ void OutputWriter::take_value_file(const ValueFileSummary& summary, HugeBuffer i
 }
 
 Status OutputWriter::add_pointed(const EntryView& entry, const ValuePointer& pointer) {
-  if (ValueCache* cache = context_.value_cache; cache != nullptr && cache->has_capacity()) {
-    offer_value(*cache, ValueCache::Occasion::kWritten, pointer, entry.key, entry.value);
+  if (value_cache_ != nullptr && value_cache_->has_capacity()) {
+    offer_value(*value_cache_, ValueCache::Occasion::kWritten, pointer, entry.key, entry.value);
   }
   const std::string encoded = pointer.encode();
   EntryView separated = entry;

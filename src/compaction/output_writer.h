@@ -33,6 +33,10 @@ class OutputWriter {
         scattered_values_(scattered_values) {}
   ~OutputWriter();
 
+  // `cache`, unless null, is offered the large values that are added. Not for merges: they have
+  // just read each value, which looks as if somebody had asked for it.
+  void offer_values_to(ValueCache* cache) { value_cache_ = cache; }
+
   // Starts a table; `tag` tells the caller later which one it was.
   Status begin_table(std::size_t tag, Compression compression);
   bool table_open() const { return builder_ != nullptr; }
@@ -80,6 +84,7 @@ class OutputWriter {
   const PageSize image_pages_;
   const Compression value_compression_;
   const bool scattered_values_;
+  ValueCache* value_cache_ = nullptr;
   std::unique_ptr<TableBuilder> builder_;
   uint64_t table_number_ = 0;
   std::size_t tag_ = 0;

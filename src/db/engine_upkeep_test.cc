@@ -368,6 +368,17 @@ TEST_F(EngineUpkeep, AValueThatIsReadOftenIsCachedBehindEachFlush) {
   EXPECT_GT(engine->statistics().value_cache_hits, 4u) << "others lay in files that are in memory";
 }
 
+TEST_F(EngineUpkeep, ValuesThatAMergeMovesDoNotFillTheCache) {
+  options_.memory_budget = std::size_t{64} << 20;
+  const auto engine = open();
+  const auto key_of = [](uint64_t i) { return "cold" + std::to_string(i); };
+  for (uint64_t i = 0; i < 6000; ++i) set(*engine, key_of(i), noise(10'000, i));
+  for (uint64_t i = 0; i < 6000; i += 2) set(*engine, key_of(i), "small");
+  ASSERT_TRUE(engine->compact().ok());
+  ASSERT_GT(engine->statistics().value_cache_misses, 1000u) << "it has read them";
+  EXPECT_LT(engine->statistics().value_cache_bytes, 4'000'000u);
+}
+
 TEST_F(EngineUpkeep, WhatIsInItsMemoryLeavesASystemCacheThatHasNoRoom) {
   fill(*open(), "key", 100);
   const auto engine = open();
