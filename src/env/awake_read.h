@@ -1,7 +1,7 @@
 // Reads for whose end the thread stays awake.
 //
-// To fall asleep and be woken takes a third of the time that a quick device needs for a page, and
-// on a virtual machine more (docs/decisions/0033-misses-pass-the-system-cache.md).
+// To fall asleep and be woken took up to a quarter of such a read's time on a virtual machine with
+// a quick device (docs/decisions/0033-misses-pass-the-system-cache.md).
 #pragma once
 
 #include <cstddef>

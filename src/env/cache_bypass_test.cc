@@ -41,7 +41,8 @@ void forbid(unsigned call) {
   ASSERT_EQ(prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter), 0);
 }
 
-// A file without a name, of which nothing is cached, on a system whose memory is full.
+// A file without a name, of which nothing is cached, on a system whose memory is full. Where the
+// system does not tell what it caches, or caches everything, no read may pass.
 class CacheBypassTest : public testing::Test {
  protected:
   void SetUp() override {
@@ -57,10 +58,8 @@ class CacheBypassTest : public testing::Test {
     const std::array<uint64_t, 2> all{};
     std::array<uint64_t, 5> pages{};
     cache(0);
-    if (syscall(kCachestat, descriptor_, &all, &pages, 0) != 0 || pages[0] == 0 ||
-        is_cached(kStep)) {
-      GTEST_SKIP() << "this system does not tell what it caches, or caches everything";
-    }
+    can_pass_ =
+        syscall(kCachestat, descriptor_, &all, &pages, 0) == 0 && pages[0] > 0 && !is_cached(kStep);
     admission_->note_memory(uint64_t{1} << 40, 0);
     bypass_ = std::make_unique<CacheBypass>(descriptor_);
   }
@@ -85,6 +84,9 @@ class CacheBypassTest : public testing::Test {
     EXPECT_TRUE(got == content_.substr(offset, bytes)) << bytes << " bytes at " << offset;
     return true;
   }
+  bool passes_if_it_can(uint64_t offset, std::size_t bytes = 1000) {
+    return passes(offset, bytes) == can_pass_;
+  }
   // In a process of its own, for whoever changes what it may do.
   template <typename Check>
   static void expect_in_child(const Check& check) {
@@ -93,25 +95,26 @@ class CacheBypassTest : public testing::Test {
 
   std::string content_ = std::string(kSteps * kStep + 100, '\0');
   int descriptor_ = -1;
+  bool can_pass_ = false;
   const std::unique_ptr<CacheAdmission> admission_ = std::make_unique<CacheAdmission>();
   std::unique_ptr<CacheBypass> bypass_;
 };
 
 TEST_F(CacheBypassTest, ReadsPiecesWhereverTheyLieAndLeavesThemUncached) {
-  EXPECT_TRUE(passes(kStep, kPageBytes));
-  EXPECT_TRUE(passes(2 * kStep + 1, 1));
-  EXPECT_TRUE(passes(3 * kStep + kPageBytes - 1, 2));
-  EXPECT_TRUE(passes(4 * kStep + 77, 50'000));
-  EXPECT_TRUE(passes(kSteps * kStep, 100)) << "the file's end";
-  for (std::size_t step = 1; step <= 4; ++step) EXPECT_FALSE(is_cached(step * kStep));
+  EXPECT_TRUE(passes_if_it_can(kStep, kPageBytes));
+  EXPECT_TRUE(passes_if_it_can(2 * kStep + 1, 1));
+  EXPECT_TRUE(passes_if_it_can(3 * kStep + kPageBytes - 1, 2));
+  EXPECT_TRUE(passes_if_it_can(4 * kStep + 77, 50'000));
+  EXPECT_TRUE(passes_if_it_can(kSteps * kStep, 100)) << "the file's end";
+  for (std::size_t step = 1; step <= 4; ++step) EXPECT_FALSE(can_pass_ && is_cached(step * kStep));
 }
 
 TEST_F(CacheBypassTest, LeavesToTheCacheWhatItHasOrShouldGet) {
   cache(kStep);
   EXPECT_FALSE(passes(kStep));
   cache(2 * kStep);
-  EXPECT_TRUE(passes(2 * kStep + kPageBytes - 10)) << "only its front is cached";
-  EXPECT_TRUE(passes(3 * kStep));
+  EXPECT_TRUE(passes_if_it_can(2 * kStep + kPageBytes - 10)) << "only its front is cached";
+  EXPECT_TRUE(passes_if_it_can(3 * kStep));
   EXPECT_FALSE(passes(3 * kStep)) << "missed before";
   EXPECT_FALSE(passes(4 * kStep, 1 << 20)) << "large";
   admission_->note_memory(uint64_t{1} << 40, uint64_t{1} << 39);
@@ -126,7 +129,7 @@ TEST_F(CacheBypassTest, LeavesItToTheOtherWayToTellThatTheFileEnds) {
 TEST_F(CacheBypassTest, NoticesMissesAgainBehindManyHits) {
   for (int i = 0; i < 1000; ++i) ASSERT_FALSE(passes(0));
   std::size_t passed = 0;
-  for (std::size_t step = 1; step < kSteps; ++step) passed += passes(step * kStep);
+  for (std::size_t step = 1; step < kSteps; ++step) passed += passes_if_it_can(step * kStep);
   EXPECT_GT(passed, kSteps - 20);
 }
 
@@ -136,7 +139,7 @@ TEST_F(CacheBypassTest, ManyThreadsGetWhatIsTheirs) {
     for (std::size_t first = 1; first <= count; ++first) {
       threads.emplace_back([=, this] {
         for (std::size_t step = first; step < kSteps; step += count) {
-          EXPECT_TRUE(passes(step * kStep + count * 2000));
+          EXPECT_TRUE(passes_if_it_can(step * kStep + count * 2000));
         }
       });
     }
@@ -144,22 +147,22 @@ TEST_F(CacheBypassTest, ManyThreadsGetWhatIsTheirs) {
 }
 
 TEST_F(CacheBypassTest, AChildReadsWithWhatItsParentOpened) {
-  ASSERT_TRUE(passes(kStep));
-  expect_in_child([&] { return passes(2 * kStep) && passes(3 * kStep); });
-  EXPECT_TRUE(passes(4 * kStep));
+  ASSERT_TRUE(passes_if_it_can(kStep));
+  expect_in_child([&] { return passes_if_it_can(2 * kStep) && passes_if_it_can(3 * kStep); });
+  EXPECT_TRUE(passes_if_it_can(4 * kStep));
 }
 
 TEST_F(CacheBypassTest, ReadsAsleepWithoutAsynchronousCalls) {
   for (const unsigned call : {SYS_io_setup, SYS_io_submit}) {
     expect_in_child([&] {
       forbid(call);
-      return passes(kStep) && passes(2 * kStep);
+      return passes_if_it_can(kStep) && passes_if_it_can(2 * kStep);
     });
   }
   expect_in_child([&] {
     forbid(SYS_io_getevents);
     passes(kStep);  // whose answer is never heard
-    return passes(2 * kStep);
+    return passes_if_it_can(2 * kStep);
   });
 }
 
@@ -180,8 +183,8 @@ TEST_F(CacheBypassTest, TakesNoDescriptorWhereFewAreLeft) {
 TEST_F(CacheBypassTest, GivesItsDescriptorBack) {
   const int lowest_free = dup(descriptor_);
   close(lowest_free);
-  ASSERT_TRUE(passes(kStep));
-  EXPECT_NE(fcntl(lowest_free, F_GETFD), -1);
+  ASSERT_TRUE(passes_if_it_can(kStep));
+  EXPECT_EQ(fcntl(lowest_free, F_GETFD) != -1, can_pass_);
   bypass_.reset();
   EXPECT_EQ(fcntl(lowest_free, F_GETFD), -1);
 }

@@ -237,6 +237,8 @@ TEST_F(SegmentValuesTest, ACachedValueNeedsNoFileAndIsGivenToItsKeyOnly) {
   ValuePointer shorter = second.pointer;
   shorter.length -= 1;
   EXPECT_FALSE(file->read(shorter, second.key, &got).ok());
+  env.clear_faults();  // the cache leaves it to the file to say what is wrong
+  EXPECT_TRUE(refuses(*file, second.pointer, "secone"));
 }
 
 TEST_F(SegmentValuesTest, ThroughACacheEveryValueIsTheSameEachTime) {

@@ -209,6 +209,8 @@ TEST_F(ValueFileTest, ACachedRecordNeedsNoFileAndIsGivenToItsKeyOnly) {
   ValuePointer of_other_bytes = wanted.pointer;
   of_other_bytes.checksum ^= 1;
   EXPECT_FALSE(file->read(of_other_bytes, wanted.key, &got).ok());
+  env.clear_faults();  // the cache leaves it to the file to say what is wrong
+  EXPECT_TRUE(file->read(wanted.pointer, other, &got).is(StatusCode::kCorruption));
 }
 
 TEST_F(ValueFileTest, PointersThatAreNotItsOwnAreCorruption) {
