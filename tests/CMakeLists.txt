@@ -59,6 +59,7 @@ ashlar_test(fallbacks)
 ashlar_test(faults)
 ashlar_long_test(faults ASHLAR_FLIPS=500)
 ashlar_test(format)
+ashlar_test(full_memory)
 target_compile_definitions(format_test PRIVATE
   ASHLAR_FORMAT_CORPUS="${CMAKE_CURRENT_SOURCE_DIR}/format")
 ashlar_test(kill)
