@@ -45,15 +45,15 @@ Result<std::shared_ptr<Memtable>> Memtable::create(std::size_t capacity, uint64_
   const std::size_t small_index_bytes = GrowingIndex::small_bytes(expected);
   const std::size_t arena_bytes = std::min(whole_pages(capacity - index_bytes - small_index_bytes),
                                            std::size_t{kRecordLimit} * 8);
-  AscendingSamples::Memory samples = AscendingSamples::allocate(arena_bytes);
-  if (samples == nullptr) return Status::out_of_memory("can't allocate a memtable's samples");
+  std::optional<AscendingSamples::Memory> samples = AscendingSamples::allocate(arena_bytes);
+  if (!samples) return Status::out_of_memory("can't allocate a memtable's samples");
   ASHLAR_TRY_ASSIGN(MemtableMemory::Piece piece, memory->take(capacity, arena_bytes, index_bytes));
   HugeBuffer small_index;
   if (small_index_bytes > 0 && !piece.index_is_touched) {
     small_index = memory->take_small_index(small_index_bytes);
   }
   return std::shared_ptr<Memtable>(new Memtable(capacity, std::move(piece), std::move(small_index),
-                                                std::move(samples), expected, log_position,
+                                                std::move(*samples), expected, log_position,
                                                 memory));
 }
 

@@ -268,6 +268,10 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
     prefetch_line(record(number) + 64);
     prefetch_line(record(number) + 128);
   }
+  // All that begin within so many bytes.
+  void prefetch_records_from(RecordNumber number, std::size_t bytes) const {
+    prefetch_lines(record(number), bytes + 64);
+  }
   // The rest of a large record, whose front is fetched: its first KiB, from where the processor
   // goes on by itself, and its end.
   void prefetch_rest(RecordNumber number) const {
