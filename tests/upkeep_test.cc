@@ -207,6 +207,32 @@ TEST(Images, WhatWasGivenOutStaysWhenTheyMove) {
   EXPECT_EQ(moved->view(), value);
 }
 
+TEST(Images, OfRunsThatAreAboutToBeMergedStayWhereTheyAre) {
+  SimEnv sim(1);
+  sim.record_history(false);
+  Options options = layered_options(sim);
+  options.memory_budget = std::size_t{256} << 20;
+  const auto opened = Database::open("/db", options);
+  ASSERT_OK(opened);
+  Database& database = **opened;
+  for (int run = 0; run < 4; ++run) {
+    for (int key = run; key < 4000; key += 4) ASSERT_OK(database.set(std::to_string(key), "value"));
+    if (run < 3) ASSERT_OK(database.flush());
+  }
+  const auto before = database.get_pinned("1");
+  ASSERT_OK(before);
+  // The last flush of a load ends behind its last write, and before the database counts as idle.
+  sim.advance(std::chrono::seconds(1));
+  sim.run_background();
+  ASSERT_OK(database.flush());
+  sim.run_background();
+  ASSERT_EQ(database.statistics().compactions, 0u);
+  EXPECT_EQ(database.get_pinned("1")->view().data(), before->view().data());
+  sim.advance(std::chrono::seconds(1));
+  sim.run_background();
+  EXPECT_GT(database.statistics().compactions, 0u);
+}
+
 // --- Scrubbing -----------------------------------------------------------------------------------
 
 class Scrub : public testing::Test {

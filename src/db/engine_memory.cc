@@ -254,14 +254,18 @@ void Engine::drop_next_memtable() {
 }
 
 // For what flushes left in small pages and no merge has replaced, and for the memory of memtables.
-// Ends as soon as somebody writes.
+// Ends as soon as somebody writes. Merges come first, and the last one calls for this again: beside
+// it they would lack a processor, and the pages of their inputs, which this lane gives back.
 void Engine::use_huge_pages() {
+  if (immutable_count_.load() > 0 || merges_runs_when_idle()) return;
   const uint64_t commits = commits_.load();
-  memtable_memory_.use_huge_pages([&] { return commits_.load() == commits && !stopping_.load(); });
+  const auto go_on = [&] {
+    return commits_.load() == commits && !merge_running_.load() && !stopping_.load();
+  };
+  memtable_memory_.use_huge_pages(go_on);
   const auto use_huge_pages = [&](const auto& file) {
     FileImage& image = file->reader->image();
-    if (!image.in_small_pages() || !may_keep_image(file->reader->image_bytes())) return;
-    if (commits_.load() != commits || stopping_.load()) return;
+    if (!image.in_small_pages() || !may_keep_image(file->reader->image_bytes()) || !go_on()) return;
     auto copy = image.copy_in_huge_pages(&budget_);
     if (!copy.ok() || *copy == nullptr) return;  // without memory, small pages will do
     change_image([&] { return image.replace(std::move(copy).value()); });
