@@ -104,12 +104,13 @@ Result<HugeBuffer> HugeBuffer::allocate(std::size_t bytes, MemoryUse use, Memory
   return HugeBuffer(data, size, use, budget, pages);
 }
 
-Result<HugeBuffer> HugeBuffer::allocate_used(std::size_t bytes, MemoryUse use,
-                                             MemoryBudget* budget) {
+Result<HugeBuffer> HugeBuffer::allocate_used(std::size_t bytes, MemoryUse use, MemoryBudget* budget,
+                                             PageSize pages) {
   const std::size_t size = whole_pages(bytes);
-  char* const data = budget == nullptr ? nullptr : budget->spare_memory().take(size);
-  if (data == nullptr) return allocate(bytes, use, budget);
-  return HugeBuffer(data, size, use, budget, PageSize::kHuge);
+  const auto used = budget == nullptr ? SpareMemory::Piece() : budget->spare_memory().take(size);
+  if (used.data == nullptr) return allocate(bytes, use, budget, pages);
+  return HugeBuffer(used.data, size, use, budget,
+                    used.is_of_huge_pages ? PageSize::kHuge : PageSize::kSmall);
 }
 
 HugeBuffer::HugeBuffer(char* data, std::size_t size, MemoryUse use, MemoryBudget* budget,
@@ -164,18 +165,19 @@ HugeBuffer::~HugeBuffer() {
   if (data_ == nullptr) return;
   if (budget_ != nullptr) {
     budget_->release(use_, size_);
-    if (pages_ == PageSize::kHuge && budget_->spare_memory().keep(data_, size_)) return;
+    if (budget_->spare_memory().keep({data_, pages() == PageSize::kHuge}, size_)) return;
   }
   munmap(data_, size_);
 }
 
-void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes) {
+void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes, bool in_order) {
   std::size_t from = offset / kSmallPage * kSmallPage;
   const std::size_t to = std::min(size_, round_up(offset + bytes, kSmallPage));
-  if (pages_ == PageSize::kQuick && from % kHugePage == 0) {
-    const HugePageSupply& supply = HugePageSupply::of_system();
+  const bool is_quick = pages_ == PageSize::kQuick || pages_ == PageSize::kQuickInOrder;
+  if (is_quick && from % kHugePage == 0) {
+    HugePageSupply& supply = HugePageSupply::of_system(in_order || pages_ != PageSize::kQuick);
     while (from + kHugePage <= to && supply.worth_trying(HugePageSupply::Clock::now()) &&
-           take_huge_page(from)) {
+           take_huge_page(from, &supply)) {
       from += kHugePage;
     }
   }
@@ -188,16 +190,15 @@ void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes) {
 }
 
 // False if the system has none at all.
-bool HugeBuffer::take_huge_page(std::size_t offset) {
-  HugePageSupply& supply = HugePageSupply::of_system();
+bool HugeBuffer::take_huge_page(std::size_t offset, HugePageSupply* supply) {
   const auto start = processor_time();
   if (madvise(data_ + offset, kHugePage, MADV_HUGEPAGE) != 0) return false;
   touch_page(data_ + offset);
   madvise(data_ + offset, kHugePage, MADV_POPULATE_WRITE);  // where small ones are all there is
   huge_bytes_ += kHugePage;
   const auto took = processor_time() - start;
-  if (supply.is_slow(took) && !supply.compared()) supply.compare_with(time_small_pages());
-  supply.note(took, HugePageSupply::Clock::now());
+  if (supply->is_slow(took) && !supply->compared()) supply->compare_with(time_small_pages());
+  supply->note(took, HugePageSupply::Clock::now());
   return true;
 }
 

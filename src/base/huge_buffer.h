@@ -9,13 +9,20 @@
 
 namespace ashlar {
 
+class HugePageSupply;
+
 // What pages a buffer of 2 MiB or more is made of, where the system has transparent huge pages.
 enum class PageSize {
   kHuge,   // from the first touch on: for what is looked into at random
   kSmall,  // the first at hand
   kQuick,  // for what is filled in a hurry: take_pages() takes huge ones as long as the system has
            // them at hand (base/huge_page_supply.h), and small ones are all others
+  kQuickInOrder,  // the same for what is gone through in order, which huge ones are worth less to
 };
+
+inline PageSize for_use_in_order(PageSize pages) {
+  return pages == PageSize::kQuick ? PageSize::kQuickInOrder : pages;
+}
 
 // Memory, zeroed unless allocate_used() says otherwise, that is given back, to system and budget,
 // when the object ends. Buffers of 2 MiB and more are aligned to 2 MiB and may be of huge pages
@@ -32,7 +39,8 @@ class HugeBuffer {
                                      PageSize pages = PageSize::kHuge);
   // The same for whoever will write all that is read later: memory of a buffer of this size that
   // has ended, whatever it holds, if the budget has some.
-  static Result<HugeBuffer> allocate_used(std::size_t bytes, MemoryUse use, MemoryBudget* budget);
+  static Result<HugeBuffer> allocate_used(std::size_t bytes, MemoryUse use, MemoryBudget* budget,
+                                          PageSize pages = PageSize::kHuge);
 
   HugeBuffer(HugeBuffer&& other) noexcept { swap(other); }
   HugeBuffer& operator=(HugeBuffer&& other) noexcept {
@@ -46,7 +54,7 @@ class HugeBuffer {
   std::size_t size() const { return size_; }
   // kHuge or kSmall: what it is of, or mostly.
   PageSize pages() const {
-    if (pages_ != PageSize::kQuick) return pages_;
+    if (pages_ == PageSize::kHuge || pages_ == PageSize::kSmall) return pages_;
     return huge_bytes_ > size_ / 2 ? PageSize::kHuge : PageSize::kSmall;
   }
   explicit operator bool() const { return data_ != nullptr; }
@@ -67,11 +75,12 @@ class HugeBuffer {
   // time may call this. Huge pages are taken as a write takes them; small ones not where the system
   // can't (Linux before 5.14) or has no memory. If kQuick, whole pieces of 2 MiB become huge pages
   // where they are at hand, and are not to have been touched before.
-  void take_pages(std::size_t offset, std::size_t bytes);
+  // `in_order`: these are to be taken as if it were kQuickInOrder.
+  void take_pages(std::size_t offset, std::size_t bytes, bool in_order = false);
 
  private:
   HugeBuffer(char* data, std::size_t size, MemoryUse use, MemoryBudget* budget, PageSize pages);
-  bool take_huge_page(std::size_t offset);
+  bool take_huge_page(std::size_t offset, HugePageSupply* supply);
   Status grow_by_copying(std::size_t bytes);
   void swap(HugeBuffer& other) noexcept {
     std::swap(data_, other.data_);

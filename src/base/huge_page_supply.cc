@@ -12,13 +12,12 @@ constexpr HugePageSupply::Clock::duration kLongestPause = milliseconds(6400);
 
 }  // namespace
 
-HugePageSupply& HugePageSupply::of_system() {
-  static HugePageSupply supply;
-  return supply;
+HugePageSupply& HugePageSupply::of_system(bool in_order) {
+  static HugePageSupply used_at_random(kWorthAtRandom);
+  static HugePageSupply used_in_order(kWorthInOrder);
+  return in_order ? used_in_order : used_at_random;
 }
 
-// Some milliseconds are made good by those who look into the page later, each of whom finds a place
-// in it sooner, and the next ones may be quick.
 void HugePageSupply::compare_with(Clock::duration small_pages) {
   samples_.fetch_add(1, std::memory_order_relaxed);
   if (small_pages <= Clock::duration::zero()) return;
@@ -27,8 +26,7 @@ void HugePageSupply::compare_with(Clock::duration small_pages) {
       before == 0 ? small_pages.count() : std::min(before, small_pages.count());
   small_pages_.store(quickest, std::memory_order_relaxed);
   slow_.store(
-      std::clamp<Clock::duration>(kWorthSmallPages * Clock::duration(quickest), kSlow, kSlowest)
-          .count(),
+      std::clamp<Clock::duration>(worth_ * Clock::duration(quickest), kSlow, kSlowest).count(),
       std::memory_order_relaxed);
 }
 

@@ -19,8 +19,16 @@ class HugePageSupply {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // Of this system: what one part of the process has found out helps the others.
-  static HugePageSupply& of_system();
+  // What a huge page may take, as a multiple of as many small ones. Those who look into it at
+  // random make up for much, as each finds his place sooner; who goes through it in order for
+  // little.
+  static constexpr int kWorthAtRandom = 6;
+  static constexpr int kWorthInOrder = 2;
+
+  explicit HugePageSupply(int worth = kWorthAtRandom) : worth_(worth) {}
+  // Of this system, for memory that is used in one way or the other: what one part of the process
+  // has found out helps the others.
+  static HugePageSupply& of_system(bool in_order = false);
 
   bool worth_trying(Clock::time_point now) const {
     return now.time_since_epoch().count() >= not_before_.load(std::memory_order_relaxed);
@@ -42,12 +50,11 @@ class HugePageSupply {
   // Clearing a huge page takes 0.1 ms; getting it from a host first, 3 and more.
   static constexpr Clock::duration kSlow = std::chrono::milliseconds(1);
 
-  // Waiting so many times as long as for as many small ones is no loss.
-  static constexpr int kWorthSmallPages = 6;
-  // But not waiting for so long.
+  // No page is worth so long.
   static constexpr Clock::duration kSlowest = std::chrono::milliseconds(10);
   static constexpr int kSamples = 3;
 
+  const int worth_;
   std::atomic<Clock::rep> slow_{kSlow.count()};
   std::atomic<Clock::rep> small_pages_{0};  // 0: not known
   std::atomic<int> samples_{0};

@@ -60,8 +60,19 @@ TEST(HugePageSupply, IsSlowFromAMillisecondOnWhereSmallPagesAreQuick) {
   EXPECT_TRUE(supply.is_slow(milliseconds(1)));
 }
 
+TEST(HugePageSupply, IsSlowSoonerForWhatIsUsedInOrder) {
+  HugePageSupply at_random;
+  HugePageSupply in_order(HugePageSupply::kWorthInOrder);
+  at_random.compare_with(microseconds(700));
+  in_order.compare_with(microseconds(700));
+  EXPECT_FALSE(at_random.is_slow(microseconds(2'900)));
+  EXPECT_TRUE(in_order.is_slow(microseconds(2'900)));
+  EXPECT_FALSE(in_order.is_slow(microseconds(1'300)));
+}
+
 TEST(HugePageSupply, IsOneForTheWholeProcess) {
   EXPECT_EQ(&HugePageSupply::of_system(), &HugePageSupply::of_system());
+  EXPECT_NE(&HugePageSupply::of_system(true), &HugePageSupply::of_system(false));
 }
 
 }  // namespace

@@ -13,9 +13,9 @@ SpareMemory::SpareMemory(std::size_t most_bytes, MemoryBudget& budget)
   pieces_.reserve(most_bytes / kLeastBytes);
 }
 
-char* SpareMemory::take(std::size_t bytes) {
+SpareMemory::Piece SpareMemory::take(std::size_t bytes) {
   bool other_size = false;
-  char* piece = nullptr;
+  Piece piece;
   {
     const std::lock_guard lock(mutex_);
     other_size = size_ != bytes;
@@ -24,7 +24,7 @@ char* SpareMemory::take(std::size_t bytes) {
       pieces_.pop_back();
     }
   }
-  if (piece != nullptr) budget_.release(MemoryUse::kCompaction, bytes);
+  if (piece.data != nullptr) budget_.release(MemoryUse::kCompaction, bytes);
   if (other_size) {
     drop();
     const std::lock_guard lock(mutex_);
@@ -33,19 +33,19 @@ char* SpareMemory::take(std::size_t bytes) {
   return piece;
 }
 
-bool SpareMemory::keep(char* data, std::size_t bytes) {
+bool SpareMemory::keep(Piece piece, std::size_t bytes) {
   const std::lock_guard lock(mutex_);
   if (bytes != size_ || bytes < kLeastBytes || (pieces_.size() + 1) * bytes > most_bytes_ ||
       !budget_.try_reserve(MemoryUse::kCompaction, bytes)) {
     return false;
   }
-  pieces_.push_back(data);
+  pieces_.push_back(piece);
   return true;
 }
 
 void SpareMemory::drop() {
   while (true) {
-    char* piece = nullptr;
+    Piece piece;
     std::size_t bytes = 0;
     {
       const std::lock_guard lock(mutex_);
@@ -58,7 +58,7 @@ void SpareMemory::drop() {
       bytes = size_;
     }
     budget_.release(MemoryUse::kCompaction, bytes);
-    munmap(piece, bytes);
+    munmap(piece.data, bytes);
   }
 }
 

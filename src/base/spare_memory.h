@@ -20,17 +20,22 @@ class MemoryBudget;
 // Threads:   any.
 class SpareMemory {
  public:
+  struct Piece {
+    char* data = nullptr;
+    bool is_of_huge_pages = false;  // mostly
+  };
+
   // Keeps `most_bytes` at most.
   SpareMemory(std::size_t most_bytes, MemoryBudget& budget);
   ~SpareMemory() { drop(); }
   SpareMemory(const SpareMemory&) = delete;
   SpareMemory& operator=(const SpareMemory&) = delete;
 
-  // A piece of that size, which holds whatever it held; null if there is none.
-  char* take(std::size_t bytes);
+  // A piece of that size, which holds whatever it held; its data is null if there is none.
+  Piece take(std::size_t bytes);
   // Takes the piece over, unless it is of another size, there are enough, or the budget has no
   // room.
-  bool keep(char* data, std::size_t bytes);
+  bool keep(Piece piece, std::size_t bytes);
   // Gives all of them back to the system, and keeps none until somebody asks again.
   void drop();
 
@@ -42,7 +47,7 @@ class SpareMemory {
   MemoryBudget& budget_;
   SpinMutex mutex_;
   std::size_t size_ = 0;       // guarded by mutex_, as is
-  std::vector<char*> pieces_;  // of size_ bytes each
+  std::vector<Piece> pieces_;  // of size_ bytes each
 };
 
 }  // namespace ashlar

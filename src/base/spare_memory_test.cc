@@ -56,6 +56,17 @@ TEST(SpareMemory, IsOfTheSizeLastAskedFor) {
   EXPECT_EQ(budget.used(), 2 * kPiece);
 }
 
+// An idle database has to know what to move to huge pages.
+TEST(SpareMemory, SaysWhatPagesItIsOf) {
+  MemoryBudget budget(kPiece * 64);
+  for (const PageSize pages : {PageSize::kSmall, PageSize::kHuge}) {
+    HugeBuffer::allocate_used(kPiece, MemoryUse::kTable, &budget, pages).value().data()[5] = 'x';
+    EXPECT_TRUE(take(&budget).pages() == pages);
+    EXPECT_EQ(take(&budget).data()[5], 'x');
+    budget.spare_memory().drop();
+  }
+}
+
 // Memory that is taken otherwise is empty, whatever lay in a buffer of the same size.
 TEST(SpareMemory, IsNotForThoseWhoNeedZeros) {
   MemoryBudget budget(kPiece * 64);

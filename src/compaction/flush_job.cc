@@ -165,8 +165,11 @@ Status flush_memtable(const JobContext& context, const FlushRequest& request, Jo
   const RangeTombstones tombstones = request.memtable->range_tombstones().merged();
   Retention retention(snapshots, context.now_ms(), tombstones);
   const bool scattered_values = !settlement && !request.memtable->ascends();
+  // Who loads keys in their order mostly reads none of them before an idle database has seen to it.
+  const PageSize pages =
+      request.memtable->ascends() ? for_use_in_order(request.image_pages) : request.image_pages;
   // Whoever writes waits for flushes: an idle database compresses what they leave.
-  OutputWriter writer(context, request.image_pages, Compression::kNone, scattered_values);
+  OutputWriter writer(context, pages, Compression::kNone, scattered_values);
   writer.offer_values_to(context.value_cache);
   ValuesInLog values(context, request.log, *request.memtable, request.log_start, &writer);
   std::optional<RunBorders> borders;

@@ -33,6 +33,8 @@ class OutputWriter {
         scattered_values_(scattered_values) {}
   ~OutputWriter();
 
+  PageSize image_pages() const { return image_pages_; }
+
   // `cache`, unless null, is offered the large values that are added. Not for merges: they have
   // just read each value, which looks as if somebody had asked for it.
   void offer_values_to(ValueCache* cache) { value_cache_ = cache; }

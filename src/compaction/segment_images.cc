@@ -12,12 +12,12 @@
 namespace ashlar {
 
 SegmentImages::SegmentImages(const JobContext& context, std::vector<SegmentInfo> segments,
-                             const std::vector<LoggedValue>& values)
+                             const std::vector<LoggedValue>& values, PageSize pages)
     : segments_(std::move(segments)), values_(values), images_(segments_.size()) {
   for (std::size_t i = 0; i < segments_.size(); ++i) {
     const std::size_t bytes = kLogBlockBytes + segments_[i].capacity;
     if (!context.may_keep_image(bytes)) continue;
-    auto memory = HugeBuffer::allocate_used(bytes, MemoryUse::kTable, &context.budget);
+    auto memory = HugeBuffer::allocate_used(bytes, MemoryUse::kTable, &context.budget, pages);
     if (memory.ok()) images_[i] = std::move(memory).value();
   }
   if (segments_.size() < 2) return;

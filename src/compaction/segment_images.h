@@ -22,7 +22,7 @@ namespace ashlar {
 class SegmentImages {
  public:
   SegmentImages(const JobContext& context, std::vector<SegmentInfo> segments,
-                const std::vector<LoggedValue>& values);
+                const std::vector<LoggedValue>& values, PageSize pages);
   ~SegmentImages();
   SegmentImages(const SegmentImages&) = delete;
   SegmentImages& operator=(const SegmentImages&) = delete;

@@ -36,7 +36,8 @@ ValuesInLog::ValuesInLog(const JobContext& context, LogWriter* log, const Memtab
       choose(log->segments_within(memtable.log_position(), log_end), values, &summaries);
   // Where the log has failed, values are saved by writing them elsewhere.
   if (chosen.empty()) return;
-  SegmentImages filled(context, chosen, values);
+  // A get takes longer to copy such a value than to find its page.
+  SegmentImages filled(context, chosen, values, for_use_in_order(writer->image_pages()));
   if (!ASHLAR_MUTANT("shared-segment-not-durable") && !log->sync(chosen.back().end()).ok()) return;
   std::vector<HugeBuffer> images = filled.finish();
   // The names that a flush gave in vain, whose edit failed, are in the way until then.

@@ -424,7 +424,7 @@ class Engine {
   std::size_t image_limit() const;
   bool do_images_pay() const;
   bool fits_system_cache() const;
-  void work_ahead_of_writers();
+  void work_ahead_of_writers(bool replays = false);
   bool lacks_next_memtable() const;
   void make_next_memtable();
   void drop_next_memtable();

@@ -182,7 +182,7 @@ void Engine::release_images() {
 // Memory that a writer touches first is slow: on a virtual machine whose host takes free memory
 // back, half a million small writes spent a third of their time there. And the first range behind a
 // million writes waited a tenth of a second for their order.
-void Engine::work_ahead_of_writers() {
+void Engine::work_ahead_of_writers(bool replays) {
   std::shared_ptr<Memtable> active;
   bool wanted = false;
   {
@@ -192,12 +192,12 @@ void Engine::work_ahead_of_writers() {
   }
   wanted = wanted || caches_owe_memtables() || active->wants_touching() || active->wants_sorting();
   if (!wanted || working_ahead_.exchange(true)) return;
-  const auto work = [this, active] {
+  const auto work = [this, active, replays] {
     try {
       do {
         make_next_memtable();
         if (caches_owe_memtables()) update_cache_capacity();
-      } while (!stopping_.load() && active->touch_ahead());
+      } while (!stopping_.load() && active->touch_ahead(replays));
       if (!stopping_.load() && active->wants_sorting()) {
         active->sort_ahead();
         source_pool_.free(nullptr);  // which hold the order that was

@@ -222,7 +222,7 @@ Status Engine::recover_log() {
   uint64_t next_look = bounds.start + kReplayedBetweenLooks;
   const auto replay = [&](const LogFrame& frame) {
     if (frame.position >= next_look) {
-      work_ahead_of_writers();
+      work_ahead_of_writers(true);
       next_look = frame.position + kReplayedBetweenLooks;
     }
     return frame.position < log_limit_ ? queue.put(frame) : Status();

@@ -79,12 +79,12 @@ Memtable::~Memtable() {
   memory_->give_back(capacity_, {std::move(arena_), std::move(index), touched, index_is_touched});
 }
 
-bool Memtable::touch_ahead() {
+bool Memtable::touch_ahead(bool in_order) {
   if (wants_index_pages()) index_.take_pages();
   if (!is_short_of_pages(pages_ahead())) return false;
   const std::size_t touched = touched_.load(std::memory_order_relaxed);
   const std::size_t from = std::max(touched, behind_writer());
-  arena_.take_pages(from, kTouchBytes);
+  arena_.take_pages(from, kTouchBytes, in_order || ascends() || is_of_lasting_values());
   touched_.store(from + kTouchBytes, std::memory_order_relaxed);
   return true;
 }

@@ -171,8 +171,9 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
 
   // Takes pages of memory that add() is about to fill, one step further with each call, so that the
   // writer does not wait for them; nothing to do for memory that was used before. False if enough
-  // is ready for now. Any thread, one at a time, beside the writer.
-  bool touch_ahead();
+  // is ready for now. `in_order`: nobody will look at its records at random for a while, as is
+  // presumed where keys ascend or values are large. Any thread, one at a time, beside the writer.
+  bool touch_ahead(bool in_order = false);
   // Whether it is time to call it until it returns false.
   bool wants_touching() const {
     return is_short_of_pages(pages_ahead() / 2) || wants_index_pages();
