@@ -178,13 +178,17 @@ TEST(Merges, OfALargeLoadAreDoneInParts) {
 
 // --- Images --------------------------------------------------------------------------------------
 
-// An idle database moves images to huge pages; whoever was given a view of them keeps it.
-TEST(Images, WhatWasGivenOutStaysWhenTheyMove) {
-  SimEnv sim(1);
+Result<std::unique_ptr<Database>> open_with_room_for_images(SimEnv& sim) {
   sim.record_history(false);
   Options options = layered_options(sim);
   options.memory_budget = std::size_t{256} << 20;
-  const auto opened = Database::open("/db", options);
+  return Database::open("/db", options);
+}
+
+// An idle database moves images to huge pages; whoever was given a view of them keeps it.
+TEST(Images, WhatWasGivenOutStaysWhenTheyMove) {
+  SimEnv sim(1);
+  const auto opened = open_with_room_for_images(sim);
   ASSERT_OK(opened);
   Database& database = **opened;
   const std::string value = Recipe{1, 3000}.make();
@@ -209,10 +213,7 @@ TEST(Images, WhatWasGivenOutStaysWhenTheyMove) {
 
 TEST(Images, OfRunsThatAreAboutToBeMergedStayWhereTheyAre) {
   SimEnv sim(1);
-  sim.record_history(false);
-  Options options = layered_options(sim);
-  options.memory_budget = std::size_t{256} << 20;
-  const auto opened = Database::open("/db", options);
+  const auto opened = open_with_room_for_images(sim);
   ASSERT_OK(opened);
   Database& database = **opened;
   for (int run = 0; run < 4; ++run) {
