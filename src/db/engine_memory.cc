@@ -47,7 +47,8 @@ std::size_t Engine::image_limit() const {
 bool Engine::do_images_pay() const {
   const std::size_t excess = images_pay_.load(std::memory_order_relaxed) ? image_limit() / 8 : 0;
   std::size_t tables = 0;
-  for (const auto& partition : versions_.current()->partitions) {
+  const auto version = versions_.current();  // a loop would not keep a temporary alive
+  for (const auto& partition : version->partitions) {
     if (partition->bottom != nullptr) tables += partition->bottom->reader->image_bytes();
   }
   return tables <= image_limit() + excess || fits_system_cache();
