@@ -5,6 +5,8 @@
 # 1. No file includes "../…", the one way around the include roots of cmake/Layers.cmake.
 # 2. The table between the marks <!-- layers --> and <!-- /layers --> in ARCHITECTURE.md is the one
 #    that the build uses. Its rows: | `layer` | anything | layers it may include, by commas |
+# 3. No loop of the engine goes over a part of a version that nothing holds: the temporary ends
+#    before the first round, and only a race would show it.
 cmake_minimum_required(VERSION 3.25)
 set(problems "")
 
@@ -15,6 +17,14 @@ foreach(file IN LISTS files)
   file(STRINGS ${file} lines REGEX "^[ \t]*#[ \t]*include[ \t]*[\"<]\\.\\./")
   if(lines)
     string(APPEND problems "  ${file} goes around the layers: ${lines}\n")
+  endif()
+endforeach()
+
+file(GLOB engine_files ${SOURCES}/src/db/*.cc)
+foreach(file IN LISTS engine_files)
+  file(STRINGS ${file} lines REGEX "for \\(.* : .*current\\(\\)->")
+  if(lines)
+    string(APPEND problems "  ${file} loops over a version that may be gone: ${lines}\n")
   endif()
 endforeach()
 
