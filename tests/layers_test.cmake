@@ -1,4 +1,4 @@
-# Guards the layers. Run by CTest:
+# Guards the layers, and what else the compiler lets pass. Run by CTest:
 #
 #   cmake -D SOURCES=… -D BUILD=… -P tests/layers_test.cmake
 #
@@ -10,23 +10,24 @@
 cmake_minimum_required(VERSION 3.25)
 set(problems "")
 
+# forbid(PATTERN COMPLAINT FILE…): each of the files with such a line is a problem.
+function(forbid pattern complaint)
+  foreach(file IN LISTS ARGN)
+    file(STRINGS ${file} lines REGEX "${pattern}")
+    if(lines)
+      string(APPEND problems "  ${file} ${complaint}: ${lines}\n")
+    endif()
+  endforeach()
+  set(problems "${problems}" PARENT_SCOPE)
+endfunction()
+
 file(GLOB_RECURSE files ${SOURCES}/src/*.h ${SOURCES}/src/*.cc ${SOURCES}/include/*.h
   ${SOURCES}/tools/*.h ${SOURCES}/tools/*.cc ${SOURCES}/tests/*.h ${SOURCES}/tests/*.cc
   ${SOURCES}/fuzz/*.h ${SOURCES}/fuzz/*.cc ${SOURCES}/bench/*.h ${SOURCES}/bench/*.cc)
-foreach(file IN LISTS files)
-  file(STRINGS ${file} lines REGEX "^[ \t]*#[ \t]*include[ \t]*[\"<]\\.\\./")
-  if(lines)
-    string(APPEND problems "  ${file} goes around the layers: ${lines}\n")
-  endif()
-endforeach()
+forbid("^[ \t]*#[ \t]*include[ \t]*[\"<]\\.\\./" "goes around the layers" ${files})
 
 file(GLOB engine_files ${SOURCES}/src/db/*.cc)
-foreach(file IN LISTS engine_files)
-  file(STRINGS ${file} lines REGEX "for \\(.* : .*current\\(\\)->")
-  if(lines)
-    string(APPEND problems "  ${file} loops over a version that may be gone: ${lines}\n")
-  endif()
-endforeach()
+forbid("for \\(.* : .*current\\(\\)->" "loops over a version that may be gone" ${engine_files})
 
 # "name: dep, dep" for each layer, in the build's order.
 file(STRINGS ${BUILD}/layers.txt built)
