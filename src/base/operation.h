@@ -64,8 +64,8 @@ Result<Operation> decode_operation(std::string_view bytes, std::size_t* consumed
 Status decode_operation_into(Operation* operation, std::string_view bytes, std::size_t* consumed,
                              bool verify);
 
-// The same for bytes that were encoded in this process. Inline, so that whoever copies parts of it
-// need not wait for the whole to reach memory.
+// The same for bytes that were encoded or verified in this process. Inline, so that whoever copies
+// parts of it need not wait for the whole to reach memory.
 inline Operation decode_trusted_operation(const char* bytes) {
   Operation operation;
   operation.timestamp_us = load<uint64_t>(bytes);
@@ -84,6 +84,20 @@ inline Operation decode_trusted_operation(const char* bytes) {
   operation.value_is_pointer = (code & operation_code::kIsPointer) != 0;
   operation.checksum = load<uint32_t>(at + length);
   return operation;
+}
+
+// How long such an operation is.
+inline std::size_t trusted_operation_bytes(const char* bytes) {
+  const std::string_view value = decode_trusted_operation(bytes).value;
+  return static_cast<std::size_t>(value.data() - bytes) + value.size() +
+         sizeof(Operation::checksum);
+}
+
+// How many such operations lie behind one another.
+inline std::size_t count_trusted_operations(std::string_view bytes) {
+  std::size_t count = 0;
+  for (; !bytes.empty(); ++count) bytes.remove_prefix(trusted_operation_bytes(bytes.data()));
+  return count;
 }
 
 // What the operation does whose bytes, encoded in this process, begin here.

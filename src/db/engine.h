@@ -45,7 +45,6 @@
 #include "db/range_costs.h"
 #include "db/range_sources.h"
 #include "db/read_view.h"
-#include "db/replay_queue.h"
 #include "db/scrubber.h"
 #include "db/snapshot_registry.h"
 #include "db/user_cursor.h"
@@ -266,7 +265,7 @@ class Engine {
   Status recover_log();
   Status check_ring(const LogEnd& end) const;
   Status check_value_files_of_log();
-  Status replay_commit(const ReplayedCommit& commit);
+  Status replay_commit(const LogFrame& frame);
   Result<bool> try_to_flush_active(uint64_t log_position);
   Status keep_room_for_log();
   Status flush_while_recovering(uint64_t log_position);

@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/coding.h"
-#include "base/hash.h"
 #include "base/limits.h"
 #include "base/try.h"
 #include "compaction/flush_job.h"
@@ -217,24 +216,22 @@ LogArchive Engine::log_archive() const {
 
 Status Engine::recover_log() {
   const LogBounds bounds = versions_.log_bounds();
-  ReplayQueue queue([this](const Commit::Item& item) { active_->prefetch(item.hash); },
-                    [this](const ReplayedCommit& commit) { return replay_commit(commit); });
   uint64_t next_look = bounds.start + kReplayedBetweenLooks;
   const auto replay = [&](const LogFrame& frame) {
     if (frame.position >= next_look) {
       work_ahead_of_writers(true);
       next_look = frame.position + kReplayedBetweenLooks;
     }
-    return frame.position < log_limit_ ? queue.put(frame) : Status();
+    return frame.position < log_limit_ ? replay_commit(frame) : Status();
   };
   Result<LogEnd> replayed =
       replay_log(env_, path_, bounds.start, replay, {.read_once = !options_.read_only});
-  const Status finished = replayed.ok() ? queue.finish() : replayed.status();
   // Also if opening ends here: the next who tries would take as much again.
   const Status given_back =
       room_for_log_ == 0 ? Status() : env_.remove(versions_.path_of(FileType::kLog, room_for_log_));
-  ASHLAR_TRY(finished);
+  ASHLAR_TRY(replayed.status());
   ASHLAR_TRY(given_back);
+  active_->end_appending();
   const LogEnd end = std::move(replayed).value();
   if (end.position < bounds.synced) {
     return Status::corruption(path_ + ": the log ends at position " + std::to_string(end.position) +
@@ -305,20 +302,24 @@ Status Engine::check_value_files_of_log() {
   return {};
 }
 
-Status Engine::replay_commit(const ReplayedCommit& commit) {
-  const std::size_t bytes = commit.operations.size();
-  if (!active_->fits(bytes, commit.items.size())) {
-    ASHLAR_TRY_ASSIGN(const bool in_tables, try_to_flush_active(commit.position));
-    ASHLAR_TRY(replace_active(commit.position, bytes, commit.items.size(), !in_tables));
+// Its operations have been verified.
+Status Engine::replay_commit(const LogFrame& frame) {
+  std::string_view operations = frame.operations;
+  const std::size_t count = count_trusted_operations(operations);
+  if (!active_->fits(operations.size(), count)) {
+    active_->end_appending();
+    ASHLAR_TRY_ASSIGN(const bool in_tables, try_to_flush_active(frame.position));
+    ASHLAR_TRY(replace_active(frame.position, operations.size(), count, !in_tables));
   }
-  const std::string_view operations = commit.operations;
-  for (const Commit::Item& item : commit.items) {
-    active_->add(commit.sequence, operations.substr(item.offset, item.size), item.operation,
-                 item.hash);
-    note_value_file(item.operation);
+  while (!operations.empty()) {
+    const Operation operation = decode_trusted_operation(operations.data());
+    const std::size_t bytes = trusted_operation_bytes(operations.data());
+    active_->append(frame.sequence, operations.substr(0, bytes), operation);
+    if (operation.value_is_pointer) note_value_file(operation);
+    operations.remove_prefix(bytes);
   }
   active_->end_commit();
-  last_sequence_ = std::max(last_sequence_, commit.sequence);
+  last_sequence_ = std::max(last_sequence_, frame.sequence);
   return {};
 }
 

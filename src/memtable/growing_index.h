@@ -55,6 +55,12 @@ class GrowingIndex {
     if (!whole_is_warm_) take_pages();
     used_.store(&whole_, std::memory_order_relaxed);
   }
+  // For the writer of an empty index, beside whoever takes its pages: so many keys are coming.
+  void expect(std::size_t keys) {
+    if (!uses_small() || keys <= small_keys_) return;
+    if (!whole_is_warm_) whole_.write_to_pages();
+    use_whole();
+  }
   bool pages_are_taken() const { return whole_is_warm_; }
   // How many keys a small index takes.
   std::size_t small_keys() const { return small_keys_; }
@@ -91,6 +97,9 @@ class GrowingIndex {
   void grow(const Records& records) {
     if (!whole_is_warm_) whole_.write_to_pages();
     small_->copy_to(&whole_, records);
+    use_whole();
+  }
+  void use_whole() {
     used_.store(&whole_, std::memory_order_release);
     if (hint_ != nullptr) hint_->point_to(whole_);
   }

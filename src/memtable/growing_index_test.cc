@@ -71,6 +71,16 @@ TEST(GrowingIndex, LeavesTheWholeOnesPagesAloneWhileItIsSmall) {
   for (std::size_t i = 0; i < memory.size(); ++i) ASSERT_EQ(memory.data()[i], 0) << i;
 }
 
+TEST(GrowingIndex, IsWholeFromTheStartForMoreKeysThanASmallOneTakes) {
+  for (const bool are_more : {false, true}) {
+    const auto index = make_index();
+    index->expect(index->small_keys() + (are_more ? 1 : 0));
+    put(index.get(), 1);
+    EXPECT_EQ(find(*index, 1), 1u);
+    EXPECT_EQ(index->take_memory().second, are_more);
+  }
+}
+
 TEST(GrowingIndex, StaysSmallForLongerWhileTheWholeOnesPagesAreNotThere) {
   const auto index = make_index();
   const auto twice = static_cast<RecordNumber>(2 * index->small_keys());

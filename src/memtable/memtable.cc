@@ -101,9 +101,11 @@ bool Memtable::fits(std::size_t bytes, std::size_t count) const {
          range_tombstone_copies_ <= kMaximumRangeTombstoneCopies;
 }
 
-void Memtable::add(SequenceNumber sequence, std::string_view operation, const Operation& decoded,
-                   uint64_t hash, uint64_t log_position) {
-  const std::size_t at = end_.load(std::memory_order_relaxed);
+[[gnu::always_inline]] inline std::size_t Memtable::write_record(std::size_t at,
+                                                                 SequenceNumber sequence,
+                                                                 std::string_view operation,
+                                                                 const Operation& decoded,
+                                                                 uint64_t log_position) {
   const std::size_t next = record_end(at, operation.size());
   ASHLAR_CHECK(next <= arena_.size());
   char* const to = arena_.data() + at;
@@ -123,21 +125,53 @@ void Memtable::add(SequenceNumber sequence, std::string_view operation, const Op
   if (decoded.kind == EntryKind::kDeleteRange) {
     new_range_tombstones_.push_back(
         {std::string(decoded.key), std::string(decoded.value), sequence});
-    // They lie among the entries, which a search by order walks.
-    const std::size_t count = range_tombstones().size() + new_range_tombstones_.size();
-    if (!is_indexed() && count > kFewRangeTombstones) begin_index(at);
   } else {
     shrink_common_prefix(to, decoded.key);
     if (ascends()) note_order(to, decoded.key);
+  }
+  return next;
+}
+
+void Memtable::add(SequenceNumber sequence, std::string_view operation, const Operation& decoded,
+                   uint64_t hash, uint64_t log_position) {
+  const std::size_t at = end_.load(std::memory_order_relaxed);
+  const std::size_t next = write_record(at, sequence, operation, decoded, log_position);
+  if (decoded.kind == EntryKind::kDeleteRange) {
+    if (!is_indexed() && has_many_range_tombstones()) begin_index(at);
+  } else {
     if (!is_indexed() && (!ascends() || wants_index())) begin_index(at);
     // While nothing is indexed, each key is a new one.
-    count_live(to, is_indexed() ? put_into_index(hash, static_cast<RecordNumber>(at / 8)) : 0);
-    entry_count_.store(entry_count() + 1, std::memory_order_relaxed);
-    if (!has_entries_.load(std::memory_order_relaxed)) {
-      has_entries_.store(true, std::memory_order_release);
-    }
+    const auto number = static_cast<RecordNumber>(at / 8);
+    count_entry(record(number), is_indexed() ? put_into_index(hash, number) : 0);
   }
   end_.store(next, std::memory_order_release);
+}
+
+void Memtable::append(SequenceNumber sequence, std::string_view operation,
+                      const Operation& decoded) {
+  const std::size_t at = end_.load(std::memory_order_relaxed);
+  const std::size_t next = write_record(at, sequence, operation, decoded, 0);
+  if (decoded.kind != EntryKind::kDeleteRange) count_entry(arena_.data() + at, 0);
+  end_.store(next, std::memory_order_release);
+}
+
+void Memtable::end_appending() {
+  if (ascends() && !has_many_range_tombstones()) return;
+  index_.expect(entry_count());
+  begin_index(used_bytes());
+}
+
+bool Memtable::has_many_range_tombstones() const {
+  return range_tombstones().size() + new_range_tombstones_.size() > kFewRangeTombstones;
+}
+
+[[gnu::always_inline]] inline void Memtable::count_entry(const char* record,
+                                                         RecordNumber previous) {
+  count_live(record, previous);
+  entry_count_.store(entry_count() + 1, std::memory_order_relaxed);
+  if (!has_entries_.load(std::memory_order_relaxed)) {
+    has_entries_.store(true, std::memory_order_release);
+  }
 }
 
 [[gnu::always_inline]] inline void Memtable::count_live(const char* record, RecordNumber previous) {
@@ -180,16 +214,23 @@ void Memtable::begin_index(std::size_t end) {
   };
   std::array<Waiting, 16> waiting{};  // for their buckets to arrive from memory
   std::size_t count = 0;
+  uint64_t replaced = 0;  // sets
+  const auto put = [&](const Waiting& place) {
+    const RecordNumber older = put_into_index(place.hash, place.number);
+    if (older != 0 && kind_of(record(older)) == EntryKind::kSet) ++replaced;
+  };
   for (RecordNumber number = first_record(end); number != 0; number = record_behind(number, end)) {
+    prefetch_record_ahead(record(number), load<uint32_t>(record(number) + 12) + kRecordHeaderBytes);
     Waiting& place = waiting[count % waiting.size()];
-    if (count >= waiting.size()) put_into_index(place.hash, place.number);
+    if (count >= waiting.size()) put(place);
     place = {hash_key(key_at(number)), number};
     index_.prefetch(place.hash);
     ++count;
   }
   for (std::size_t i = count - std::min(count, waiting.size()); i < count; ++i) {
-    put_into_index(waiting[i % waiting.size()].hash, waiting[i % waiting.size()].number);
+    put(waiting[i % waiting.size()]);
   }
+  live_keys_.fetch_sub(replaced, std::memory_order_relaxed);
   indexed_.store(true, std::memory_order_release);
   if (hint_ != nullptr) index_.show_buckets_to(hint_);
 }

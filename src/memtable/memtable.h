@@ -110,6 +110,11 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // if that is not known. Writer only.
   void add(SequenceNumber sequence, std::string_view operation, const Operation& decoded,
            uint64_t hash, uint64_t log_position = 0);
+  // The same for whoever fills a memtable that nobody reads yet, as replay does: the hash index is
+  // made at once for all of them, by end_appending(), where no place in it has to be waited for.
+  // Not behind add(); before end_appending() it may be sorted and touched ahead, but not read.
+  void append(SequenceNumber sequence, std::string_view operation, const Operation& decoded);
+  void end_appending();
   // To be called behind the last operation of a commit, before the commit becomes visible: readers
   // find its range tombstones from then on. Writer only.
   void end_commit() {
@@ -365,7 +370,15 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   bool wants_index() const {
     return gets_in_order_.load(std::memory_order_relaxed) > entry_count() / kRecordsIndexedInGet;
   }
-  // Begins the index, with the records before `end`. Some 20 ns for each.
+  // Too many for a search by order, which walks the entries among which they lie.
+  bool has_many_range_tombstones() const;
+  // Writes a record at `at`, and notes all about it that does not depend on older ones of its key.
+  // Returns where it ends.
+  std::size_t write_record(std::size_t at, SequenceNumber sequence, std::string_view operation,
+                           const Operation& decoded, uint64_t log_position);
+  void count_entry(const char* record, RecordNumber previous);
+  // Begins the index, with the records before `end`, which were counted as if each had a new key.
+  // Some 20 ns for each.
   void begin_index(std::size_t end);
   // Returns the next older record of the key; 0 if there is none.
   RecordNumber put_into_index(uint64_t hash, RecordNumber number);

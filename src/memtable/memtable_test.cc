@@ -643,5 +643,62 @@ TEST(Memtable, KnowsWhenAllOfItsKeysAreDeleted) {
   EXPECT_TRUE(memtable->may_show_keys(10));
 }
 
+// What was appended is found as if it had been added, also behind what is added later.
+void expect_appending_to_be_adding(const std::vector<TestRecord>& records, std::size_t appended) {
+  TestMemtable memtable(std::size_t{16} << 20);
+  TestMemtable model(std::size_t{16} << 20);
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    ASSERT_TRUE(model.add(records[i]));
+    ASSERT_TRUE(memtable.add(records[i],
+                             i < appended ? TestMemtable::Way::kAppend : TestMemtable::Way::kAdd));
+    if (i + 1 != appended) continue;
+    memtable->end_appending();
+    EXPECT_EQ(memtable->is_indexed(), model->is_indexed());
+  }
+  EXPECT_EQ(memtable->entry_count(), model->entry_count());
+  for (const TestRecord& record : records) {
+    for (const SequenceNumber visible : {record.sequence - 1, record.sequence, kMaximumSequence}) {
+      ASSERT_EQ(memtable.get(record.key, visible), model.get(record.key, visible));
+    }
+  }
+}
+
+TEST(AppendedMemtable, HasEveryVersion) {
+  std::mt19937_64 random(7);
+  for (const std::size_t appended :
+       {std::size_t{1}, std::size_t{15}, std::size_t{500}, std::size_t{20'000}}) {
+    expect_appending_to_be_adding(random_records(random, appended + 100), appended);
+  }
+  expect_appending_to_be_adding(records_of_few_keys(random, 2000), 1900);
+}
+
+TEST(AppendedMemtable, NeedsNoIndexWhileKeysAscendAndFewRangesAreDeleted) {
+  for (const EntryKind kind : {EntryKind::kSet, EntryKind::kDeleteRange}) {
+    std::vector<TestRecord> records;
+    for (SequenceNumber sequence = 1; sequence <= 1000; ++sequence) {
+      records.push_back({std::to_string(1000 + sequence), sequence, "9",
+                         sequence % 2 == 0 ? kind : EntryKind::kSet});
+    }
+    expect_appending_to_be_adding(records, 900);
+  }
+}
+
+TEST(AppendedMemtable, KnowsWhenAllOfItsKeysAreDeleted) {
+  TestMemtable memtable;
+  SequenceNumber sequence = 0;
+  const auto append = [&](const char* key, EntryKind kind) {
+    ASSERT_TRUE(memtable.add({key, ++sequence, "", kind}, TestMemtable::Way::kAppend));
+  };
+  for (const char* key : {"b", "a", "a", "c"}) append(key, EntryKind::kSet);
+  for (const char* key : {"c", "c", "b", "of a table"}) append(key, EntryKind::kDelete);
+  append("b", EntryKind::kSet);
+  memtable->end_appending();
+  for (const char* key : {"a", "b"}) {
+    EXPECT_TRUE(memtable->may_show_keys(sequence)) << key;
+    ASSERT_TRUE(memtable.add({key, ++sequence, "", EntryKind::kDelete}));
+  }
+  EXPECT_FALSE(memtable->may_show_keys(sequence));
+}
+
 }  // namespace
 }  // namespace ashlar

@@ -53,8 +53,10 @@ class TestMemtable {
   const MemoryBudget& budget() const { return budget_; }
   const std::vector<TestRecord>& records() const { return records_; }
 
+  enum class Way { kAdd, kAppend };
+
   // False if fits() says no; then nothing was added.
-  bool add(const TestRecord& record) {
+  bool add(const TestRecord& record, Way way = Way::kAdd) {
     Operation operation;
     operation.timestamp_us = record.sequence;
     operation.kind = record.kind;
@@ -64,7 +66,11 @@ class TestMemtable {
     std::string bytes;
     operation.checksum = encode_operation(operation, &bytes);
     if (!memtable_->fits(bytes.size(), 1)) return false;
-    memtable_->add(record.sequence, bytes, operation, hash_key(record.key));
+    if (way == Way::kAppend) {
+      memtable_->append(record.sequence, bytes, operation);
+    } else {
+      memtable_->add(record.sequence, bytes, operation, hash_key(record.key));
+    }
     memtable_->end_commit();
     if (record.kind != EntryKind::kDeleteRange) records_.push_back(record);
     return true;
