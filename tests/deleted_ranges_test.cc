@@ -164,6 +164,21 @@ TEST_F(DeletedRanges, ASnapshotKeepsWhatIsDeletedBehindIt) {
   expect_range({{key_of(77), "again"}}, "", "", UINT64_MAX, nullptr);
 }
 
+// [DEAD-2] Deletions that still wait to be marked when their memtable ends must not reach what is
+// set again behind them, whose sequence a merge takes away.
+TEST_F(DeletedRanges, WhatWasSetAgainAndMergedIsNotTakenForDeleted) {
+  open();
+  for (uint64_t i = 0; i < kKeys; ++i) ASSERT_OK(database_->set(key_of(i), "value"));
+  settle();
+  ASSERT_OK(database_->del(key_of(1500)));
+  ASSERT_OK(database_->set(key_of(1500), "again"));
+  ASSERT_OK(database_->compact());
+  for (uint64_t i = 0; i < kKeys; ++i) {
+    if (i != 1500) ASSERT_OK(database_->del(key_of(i)));
+  }
+  expect_range({{key_of(1500), "again"}}, "", "", UINT64_MAX, nullptr);
+}
+
 // Keys are deleted in ascending order, round and round, and set again in ascending order behind
 // that: whatever the moment, what is there are the keys up to one place and those from another on.
 TEST_F(DeletedRanges, HaveNoHolesWhileOthersDeleteAndSet) {

@@ -35,6 +35,7 @@
 #include "compaction/tidying.h"
 #include "db/busy_readers.h"
 #include "db/commit.h"
+#include "db/dead_marker.h"
 #include "db/empty_stretches.h"
 #include "db/expiry_clock.h"
 #include "db/latest_state.h"
@@ -310,7 +311,8 @@ class Engine {
   void pace(const Commit& commit);
   Status commit_through(CommitGate* gate, Commit* commit, Durability durability, uint64_t* log_end,
                         SequenceNumber* sequence);
-  Status commit_locked(const Commit& commit, uint64_t* log_end, SequenceNumber* sequence);
+  Status commit_locked(const Commit& commit, uint64_t* log_end, SequenceNumber* sequence,
+                       DeadMarker* hidden);
   void show_at_once(Durability durability, SequenceNumber sequence);
   Status add_to_log_and_memtable(const Commit& commit, SequenceNumber next, uint64_t* log_end);
   void fail_for_memory() noexcept;
@@ -492,6 +494,7 @@ class Engine {
   // What each commit looks at, apart from what others change meanwhile.
   alignas(64) mutable SpinMutex commit_mutex_;
   std::shared_ptr<Memtable> active_;  // the view's; under commit_mutex_
+  UnmarkedCommits unmarked_;          // of active_
   BucketHint active_buckets_;         // of active_; for anybody
   std::unique_ptr<LogWriter> log_;
   SequenceNumber last_sequence_ = 0;  // assigned; under commit_mutex_

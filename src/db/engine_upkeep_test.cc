@@ -487,6 +487,21 @@ TEST_F(EngineUpkeep, WhatIsInMemtablesBelongsToWhatAnIdleDatabaseMerges) {
       jobs, testing::ElementsAre("flush", "flush", "flush", "flush", "flush", "distribute 4 runs"));
 }
 
+// A table takes memory for marks with the first one.
+TEST_F(EngineUpkeep, DeletionsMarkWhatTheyHideOnceThereAreSome) {
+  const auto engine = open();
+  fill(*engine, "key", 100);
+  env_.run_background();
+  const uint64_t before = engine->memory_budget().used(MemoryUse::kTable);
+  for (std::size_t i = 0; i < UnmarkedCommits::kOperations; ++i) {
+    EXPECT_EQ(engine->memory_budget().used(MemoryUse::kTable), before);
+    Commit commit;
+    commit.del("key" + std::to_string(1000 + i));
+    ASSERT_TRUE(engine->write(&commit, {}).ok());
+  }
+  EXPECT_GT(engine->memory_budget().used(MemoryUse::kTable), before);
+}
+
 // Whoever deletes everything may write nothing for a long time.
 TEST_F(EngineUpkeep, RoomOfWhatWasDeletedComesBackAlthoughNobodyWrites) {
   std::vector<std::string> keys;

@@ -11,7 +11,6 @@
 #include "base/try.h"
 #include "db/begun_commit.h"
 #include "db/commit_size.h"
-#include "db/dead_marker.h"
 #include "db/engine.h"
 
 namespace ashlar {
@@ -102,20 +101,16 @@ Status Engine::write(Commit* commit, std::optional<Durability> durability) {
       std::unique_lock lock(commit_mutex_);
       for (SpaceSearch search;;) {
         status = make_room(&lock, *commit);
-        if (status.ok()) {
-          hidden.look_at(view_, *commit);
-          status = commit_locked(*commit, &log_end, &sequence);
-        }
+        if (status.ok()) status = commit_locked(*commit, &log_end, &sequence, &hidden);
         if (status.ok()) {
           show_at_once(wanted, sequence);
           break;
         }
-        hidden.leave();
         if (!status.is(StatusCode::kNoSpace) || !find_space(&lock, *commit, &search)) break;
       }
     }
   }
-  if (status.ok()) hidden.mark(*commit, sequence);
+  hidden.mark();
   if (!status.ok() || sequence == 0) {
     abandon(commit);
     return status;
@@ -170,25 +165,22 @@ Status Engine::commit_through(CommitGate* gate, Commit* commit, Durability durab
     // Waiting for room lets others commit in between.
     if (status.ok() && last_sequence_ != looked_at) continue;
     DeadMarker hidden;
-    if (status.ok()) {
-      hidden.look_at(view_, *commit);
-      status = commit_locked(*commit, log_end, sequence);
-    }
-    if (!status.ok()) hidden.leave();
+    if (status.ok()) status = commit_locked(*commit, log_end, sequence, &hidden);
     if (status.is(StatusCode::kNoSpace) && find_space(&lock, *commit, &search)) continue;
     ASHLAR_TRY(status);
     gate->committed(*sequence);
     show_at_once(durability, *sequence);
     lock.unlock();
     write_turn_.end();
-    hidden.mark(*commit, *sequence);
+    hidden.mark();
     return {};
   }
 }
 
 // [ENG-1]
 [[gnu::always_inline]] inline Status Engine::commit_locked(const Commit& commit, uint64_t* log_end,
-                                                           SequenceNumber* sequence) {
+                                                           SequenceNumber* sequence,
+                                                           DeadMarker* hidden) {
   // [ENG-4]
   if (commit.rules() != write_rules_.load(std::memory_order_relaxed) &&
       !ASHLAR_MUTANT("rules-not-compared")) {
@@ -196,6 +188,7 @@ Status Engine::commit_through(CommitGate* gate, Commit* commit, Durability durab
   }
   const SequenceNumber next = last_sequence_ + 1;
   const uint64_t log_before = log_->end();
+  const std::size_t begin = active_->used_bytes();
   try {
     ASHLAR_TRY(add_to_log_and_memtable(commit, next, log_end));
   } catch (const std::bad_alloc&) {
@@ -209,6 +202,10 @@ Status Engine::commit_through(CommitGate* gate, Commit* commit, Durability durab
   commits_.store(commits_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
   user_bytes_.store(user_bytes_.load(std::memory_order_relaxed) + commit.user_bytes(),
                     std::memory_order_relaxed);
+  if (commit.has_deletes()) {
+    unmarked_.add(begin, active_->used_bytes(), commit.count());
+    if (unmarked_.are_due()) hidden->take(view_, &unmarked_);
+  }
   return {};
 }
 
@@ -420,6 +417,9 @@ Status Engine::wait_for_flush() {
 
 Status Engine::replace_active(uint64_t log_position, std::size_t bytes, std::size_t count,
                               bool keep_old) {
+  DeadMarker hidden;
+  hidden.take(view_, &unmarked_);
+  hidden.mark();
   const std::size_t least = (bytes + count * kMemtableBytesPerRecord) * 5 / 4 + (64 << 10);
   std::shared_ptr<Memtable> fresh;
   if (least <= plan_.memtable_bytes) {

@@ -2,60 +2,20 @@
 
 #include <gtest/gtest.h>
 
-#include <memory>
+#include <atomic>
 #include <string>
 
-#include "compaction/compaction_test_support.h"
-#include "memtable/memtable_test_support.h"
+#include "db/marks_test_support.h"
 
 namespace ashlar {
 namespace {
 
-constexpr int kKeys = 1000;
-
-std::string key_of(int number) {
-  return "key" + std::to_string(10'000 + number);
-}
-
-class LateMarks : public testing::Test {
+class LateMarks : public MarksTest {
  protected:
-  LateMarks() {
-    tree_.context.table_bytes = 1 << 20;
-    tree_.context.may_keep_image = [](std::size_t) { return true; };
-  }
-
-  void set_all() {
-    for (int i = 0; i < kKeys; ++i) tree_.set(key_of(i), "value");
-  }
   void delete_all() {
     for (int i = 0; i < kKeys; ++i) tree_.del(key_of(i));
   }
-  // In the memtable, behind everything in the tree.
-  void delete_in_memtable(int from, int to) {
-    for (int i = from; i < to; ++i) {
-      memtable_.add({key_of(i), ++sequence_, "", EntryKind::kDelete});
-    }
-  }
   void mark() { mark_late(*tree_.versions.current(), {memtable_.shared()}, stop_); }
-  // The first key that a range has to look at, by what the tables know; "-" if there is none.
-  static std::string first_live(const std::vector<std::shared_ptr<StoredTable>>& tables,
-                                SequenceNumber visible = kMaximumSequence) {
-    for (const auto& table : tables) {
-      const auto entries = table->reader->new_iterator();
-      entries->seek_first();
-      std::string nearest;
-      uint64_t passed = 0;
-      if (entries->find_live(visible, 2 * kKeys, &nearest, &passed)) return nearest;
-    }
-    return "-";
-  }
-  std::vector<std::shared_ptr<StoredTable>> newest_run() const {
-    return tree_.versions.current()->runs.front()->tables;
-  }
-  std::vector<std::shared_ptr<StoredTable>> bottom() const {
-    return {tree_.versions.current()->partitions.front()->bottom};
-  }
-
   void delete_all_and_expect_what_is_set_again() {
     delete_all();
     ASSERT_TRUE(tree_.flush().ok());
@@ -65,9 +25,6 @@ class LateMarks : public testing::Test {
     EXPECT_EQ(first_live(newest_run()), key_of(7));
   }
 
-  TestTree tree_;
-  TestMemtable memtable_;
-  SequenceNumber sequence_ = 1'000'000;
   std::atomic<bool> stop_{false};
 };
 

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "base/mutants.h"
+#include "base/prefetch.h"
 
 namespace ashlar {
 namespace {
@@ -69,6 +70,11 @@ void DeadMarks::mark(uint32_t page, uint32_t slot, uint32_t count, uint32_t span
   for (uint32_t each = page + span; each-- > page;) {
     words[each / 64].fetch_or(bit_of(each), std::memory_order_seq_cst);
   }
+}
+
+void DeadMarks::prefetch(uint32_t page) const {
+  Word* const words = words_.load(std::memory_order_relaxed);
+  if (words != nullptr && page <= data_pages_) prefetch_line_to_write(slots_of(words, page));
 }
 
 bool DeadMarks::is_marked(uint32_t page, uint32_t slot) const {

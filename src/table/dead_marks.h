@@ -36,6 +36,8 @@ class DeadMarks {
   // Marks the record in this slot of the leaf of `span` pages at `page`, which has `count` records.
   // [DEAD-1] is the caller's business. Does nothing if there is no memory, or no room for the slot.
   void mark(uint32_t page, uint32_t slot, uint32_t count, uint32_t span, SequenceNumber deletion);
+  // Fetches what mark() will change of the page, which may be any.
+  void prefetch(uint32_t page) const;
 
   // Whether the record is marked. What a reader concludes holds if afterwards newest() is not above
   // the sequence that he reads at.

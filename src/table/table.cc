@@ -153,18 +153,33 @@ Result<bool> Table::get(std::string_view key, uint64_t hash, SequenceNumber visi
                           : get_paged(key, hash, visible, lookup);
 }
 
-void Table::prefetch_records(uint64_t hash) const {
+template <typename Visit>
+void Table::visit_likely(uint64_t hash, const Visit& visit) const {
   const char* const image = image_.data();
   if (image == nullptr || bucket_count_ == 0) return;
   const char* const bucket =
       image + maplet_offset_ + bucket_offset(maplet_home(hash, bucket_count_));
   for (unsigned left = bucket_matches(bucket, maplet_fingerprint(hash)); left != 0;
        left &= left - 1) {
-    const std::size_t offset =
-        bucket_record_offset(bucket, static_cast<unsigned>(__builtin_ctz(left)));
+    visit(image, bucket_record_offset(bucket, static_cast<unsigned>(__builtin_ctz(left))));
+  }
+}
+
+void Table::prefetch_records(uint64_t hash) const {
+  visit_likely(hash, [](const char* image, std::size_t offset) {
     prefetch_line(image + offset / kPageBytes * kPageBytes);
     prefetch_lines(image + offset, kUsualRecordBytes);
-  }
+  });
+}
+
+void Table::prefetch_to_mark(uint64_t hash) const {
+  if (dead_marks_.only_tombstones()) return;
+  visit_likely(hash, [this](const char* image, std::size_t offset) {
+    constexpr std::size_t kTwoLines = 128;  // of a leaf, header and offsets; of a record, its key
+    prefetch_lines(image + offset / kPageBytes * kPageBytes, kTwoLines);
+    prefetch_lines(image + offset, kTwoLines);
+    dead_marks_.prefetch(static_cast<uint32_t>(offset / kPageBytes));
+  });
 }
 
 Status Table::wrong_position(uint32_t bucket) const {

@@ -84,6 +84,8 @@ class Table {
   // Marks the version of the key that is in the table, for ranges to pass it, if the table is
   // resident: `deletion` hides it [DEAD-1]. Under an EpochGuard.
   void mark_dead(std::string_view key, uint64_t hash, SequenceNumber deletion) const;
+  // As prefetch_records(), of what that will look at.
+  void prefetch_to_mark(uint64_t hash) const;
   // Whether the table has come into memory, or was not there when somebody wanted to mark something
   // in it, since this was last called: deletions that are newer than the table have to be marked.
   bool begin_marking() const {
@@ -137,6 +139,10 @@ class Table {
   bool is_data_offset(std::size_t offset) const {
     return offset >= kPageBytes && offset / kPageBytes <= data_page_count_;
   }
+  // Calls `visit(image, offset)` for the records in the hash's first bucket that may be of its key,
+  // if the table is resident.
+  template <typename Visit>
+  void visit_likely(uint64_t hash, const Visit& visit) const;
   void mark_wide(const char* image, std::string_view key, SequenceNumber deletion) const;
   Status wrong_position(uint32_t bucket) const;
   Result<bool> get_resident(const char* image, std::string_view key, uint64_t hash,

@@ -62,4 +62,13 @@ Result<bool> KeySearch::finish(SequenceNumber visible, TableLookup* lookup) cons
   return false;
 }
 
+void KeySearch::prefetch_to_mark() const {
+  for (std::size_t i = 0; i < count_; ++i) tables_[i]->prefetch_to_mark(hash_);
+}
+
+void KeySearch::mark_dead(SequenceNumber deletion) const {
+  if (!has_all_tables_) return version_->mark_dead(key_, hash_, deletion);
+  for (std::size_t i = 0; i < count_; ++i) tables_[i]->mark_dead(key_, hash_, deletion);
+}
+
 }  // namespace ashlar

@@ -27,6 +27,11 @@ class KeySearch {
   // As of Version::get(). Steps may have been left out.
   Result<bool> finish(SequenceNumber visible, TableLookup* lookup) const;
 
+  // Instead of the last step and finish(), for whoever has deleted the key: as of
+  // Version::mark_dead().
+  void prefetch_to_mark() const;
+  void mark_dead(SequenceNumber deletion) const;
+
  private:
   // Where there are more tables, none of them is asked for ahead.
   static constexpr std::size_t kMostTables = 32;
