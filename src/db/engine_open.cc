@@ -26,6 +26,8 @@ constexpr int kReadOnlyAttempts = 20;
 constexpr std::chrono::milliseconds kReadOnlyPause{5};
 // So much of the log is replayed between two looks whether memory has to be taken ahead.
 constexpr uint64_t kReplayedBetweenLooks = 1 << 20;
+// The index of so much is made by another thread.
+constexpr std::size_t kReplayedWorthAThread = 1 << 20;
 // Each opening begins one: a log of more goes to tables, so that the next one does not replay it.
 constexpr std::size_t kMaximumReplayedGenerations = 8;
 
@@ -231,7 +233,6 @@ Status Engine::recover_log() {
       room_for_log_ == 0 ? Status() : env_.remove(versions_.path_of(FileType::kLog, room_for_log_));
   ASHLAR_TRY(replayed.status());
   ASHLAR_TRY(given_back);
-  active_->end_appending();
   const LogEnd end = std::move(replayed).value();
   if (end.position < bounds.synced) {
     return Status::corruption(path_ + ": the log ends at position " + std::to_string(end.position) +
@@ -242,11 +243,19 @@ Status Engine::recover_log() {
   last_sequence_ = std::max(last_sequence_, end.last_sequence);
   replayed_end_ = std::min(end.position, log_limit_);
   replayed_generation_ = end.segments.back().generation;
-  if (options_.read_only) return check_value_files_of_log();
+  if (options_.read_only) {
+    active_->end_appending();
+    return check_value_files_of_log();
+  }
+  // Beside what follows, which waits for the disk about as long.
+  if (active_->used_bytes() > kReplayedWorthAThread) {
+    submit(Lane::kFlush, {}, [active = active_] { active->end_appending(); });
+  }
   ASHLAR_TRY(complete_newest_generation(env_, path_, end));
   ASHLAR_TRY(open_archive());
   ASHLAR_TRY(start_log(end));
   ASHLAR_TRY(log_->mark_start());
+  active_->end_appending();
   if (count_generations(end.segments) > kMaximumReplayedGenerations) {
     ASHLAR_TRY(flush_replayed(log_->durable()));
   }

@@ -156,9 +156,11 @@ void Memtable::append(SequenceNumber sequence, std::string_view operation,
 }
 
 void Memtable::end_appending() {
-  if (ascends() && !has_many_range_tombstones()) return;
-  index_.expect(entry_count());
-  begin_index(used_bytes());
+  std::call_once(appending_ended_, [this] {
+    if (ascends() && !has_many_range_tombstones()) return;
+    index_.expect(entry_count());
+    begin_index(used_bytes());
+  });
 }
 
 bool Memtable::has_many_range_tombstones() const {

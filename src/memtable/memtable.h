@@ -114,6 +114,8 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // made at once for all of them, by end_appending(), where no place in it has to be waited for.
   // Not behind add(); before end_appending() it may be sorted and touched ahead, but not read.
   void append(SequenceNumber sequence, std::string_view operation, const Operation& decoded);
+  // Any thread, any number of times: the first does it, some 50 ns for each record, and others
+  // wait.
   void end_appending();
   // To be called behind the last operation of a commit, before the commit becomes visible: readers
   // find its range tombstones from then on. Writer only.
@@ -424,6 +426,8 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   std::size_t range_tombstone_copies_ = 0;                                        // writer only
 
   std::atomic<std::size_t> touched_;  // bytes of the arena; changed by touch_ahead() only
+
+  std::once_flag appending_ended_;
 
   mutable MemtableOrder order_;
 };

@@ -129,5 +129,36 @@ TEST_F(BesideAWriter, ReadersAndIteratorsSeeWhatIsVisible) {  // [MEM-1] [HASH-2
   for (std::thread& thread : threads) thread.join();
 }
 
+// As in replay: two threads want the index, while a third still takes pages and sorts.
+TEST(MemtableConcurrency, WhoeverEndsAppendingFindsEverything) {
+  constexpr SequenceNumber kRecords = 30'000;
+  constexpr SequenceNumber kKeys = 10'000;
+  TestMemtable memtable(std::size_t{16} << 20);
+  std::atomic<bool> done{false};
+  std::thread ahead([&] {
+    while (!done.load()) {
+      memtable->touch_ahead(true);
+      memtable->sort_ahead();
+      std::this_thread::yield();
+    }
+  });
+  for (SequenceNumber sequence = 1; sequence <= kRecords; ++sequence) {
+    EXPECT_TRUE(memtable.add({std::to_string(sequence % kKeys), sequence, "v"},
+                             TestMemtable::Way::kAppend));
+  }
+  const auto end_and_read = [&] {
+    memtable->end_appending();
+    for (SequenceNumber sequence = kRecords; sequence > 0; --sequence) {
+      ASSERT_EQ(memtable.get(std::to_string(sequence % kKeys), sequence),
+                "v@" + std::to_string(sequence));
+    }
+  };
+  std::thread other(end_and_read);
+  end_and_read();
+  other.join();
+  done.store(true);
+  ahead.join();
+}
+
 }  // namespace
 }  // namespace ashlar
