@@ -44,7 +44,7 @@ class UnmarkedCommits {
   std::size_t operations_ = 0;
 };
 
-// Takes such commits under the commit lock, and marks without it.
+// Takes such commits under the commit lock, and needs no lock to mark.
 //
 // [DEAD-2] The tables are those of a view in whose active memtable the deletions are, so that
 //          nothing in them is newer [VIEW-1]; a later one may hold what was set again behind them.

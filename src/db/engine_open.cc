@@ -315,8 +315,9 @@ Status Engine::check_value_files_of_log() {
 Status Engine::replay_commit(const LogFrame& frame) {
   std::string_view operations = frame.operations;
   const std::size_t count = count_trusted_operations(operations);
+  // With its index a memtable knows how many keys it has, and may have room for more.
+  if (!active_->fits(operations.size(), count)) active_->end_appending();
   if (!active_->fits(operations.size(), count)) {
-    active_->end_appending();
     ASHLAR_TRY_ASSIGN(const bool in_tables, try_to_flush_active(frame.position));
     ASHLAR_TRY(replace_active(frame.position, operations.size(), count, !in_tables));
   }

@@ -487,6 +487,31 @@ TEST_F(EngineUpkeep, WhatIsInMemtablesBelongsToWhatAnIdleDatabaseMerges) {
       jobs, testing::ElementsAre("flush", "flush", "flush", "flush", "flush", "distribute 4 runs"));
 }
 
+// Before it has an index, each record may be of a new key, and those of counters are so small that
+// the index would be full first.
+TEST_F(EngineUpkeep, WhatFittedIntoAMemtableFitsIntoOneWhenItIsReplayed) {
+  auto engine = open();
+  int fitting = 0;
+  const auto count = [&](int times) {
+    set(*engine, std::to_string(times % 10), std::to_string(times % 1000));
+  };
+  for (; engine->statistics().flushes == 0; ++fitting) {
+    count(fitting);
+    env_.run_background();
+  }
+  ASSERT_TRUE(engine->flush().ok());
+  const int counted = fitting / 100 * 98;
+  for (int i = 0; i < counted; ++i) count(i);
+  ASSERT_EQ(engine->statistics().memtable_entries, counted);
+  engine.reset();
+  engine = open();
+  EXPECT_EQ(engine->statistics().memtable_entries, counted);
+  const EpochGuard guard;
+  FoundEntry found;
+  ASSERT_TRUE(engine->find("9", nullptr, &found).ok());
+  EXPECT_EQ(found.value, std::to_string((counted / 10 * 10 - 1) % 1000));
+}
+
 // A table takes memory for marks with the first one.
 TEST_F(EngineUpkeep, DeletionsMarkWhatTheyHideOnceThereAreSome) {
   const auto engine = open();

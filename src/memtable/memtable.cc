@@ -90,7 +90,8 @@ bool Memtable::touch_ahead(bool in_order) {
 }
 
 void Memtable::prepare_to_follow(const Memtable& before) {
-  if (before.is_indexed() && before.entry_count() > index_.small_keys()) index_.begin_whole();
+  const bool needs_index = before.is_indexed() || !before.ascends();
+  if (needs_index && before.entry_count() > index_.small_keys()) index_.begin_whole();
 }
 
 bool Memtable::fits(std::size_t bytes, std::size_t count) const {
@@ -149,6 +150,7 @@ void Memtable::add(SequenceNumber sequence, std::string_view operation, const Op
 
 void Memtable::append(SequenceNumber sequence, std::string_view operation,
                       const Operation& decoded) {
+  if (is_indexed()) return add(sequence, operation, decoded, hash_key(decoded.key));
   const std::size_t at = end_.load(std::memory_order_relaxed);
   const std::size_t next = write_record(at, sequence, operation, decoded, 0);
   if (decoded.kind != EntryKind::kDeleteRange) count_entry(arena_.data() + at, 0);
@@ -157,7 +159,7 @@ void Memtable::append(SequenceNumber sequence, std::string_view operation,
 
 void Memtable::end_appending() {
   std::call_once(appending_ended_, [this] {
-    if (ascends() && !has_many_range_tombstones()) return;
+    if (is_indexed() || (ascends() && !has_many_range_tombstones())) return;
     index_.expect(entry_count());
     begin_index(used_bytes());
   });
@@ -201,7 +203,7 @@ RecordNumber Memtable::put_into_index(uint64_t hash, RecordNumber number) {
   index_.put(
       hash, number, [&](RecordNumber other) { return key_at(other) == key; },
       [&](RecordNumber previous) {
-        // Where there is none, add() has said so; somebody may be reading that.
+        // Where there is none, write_record() has said so; somebody may be reading that.
         if (previous != 0) store<uint32_t>(to + 8, previous);
         older = previous;
       },

@@ -112,10 +112,10 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
            uint64_t hash, uint64_t log_position = 0);
   // The same for whoever fills a memtable that nobody reads yet, as replay does: the hash index is
   // made at once for all of them, by end_appending(), where no place in it has to be waited for.
-  // Not behind add(); before end_appending() it may be sorted and touched ahead, but not read.
+  // Until then it may be sorted and touched ahead, but not read, and fits() takes each record for
+  // one of a new key. Afterwards records may still be appended if that has made an index.
   void append(SequenceNumber sequence, std::string_view operation, const Operation& decoded);
-  // Any thread, any number of times: the first does it, some 50 ns for each record, and others
-  // wait.
+  // Any thread, any number of times, but not beside append(): the first does it, and others wait.
   void end_appending();
   // To be called behind the last operation of a commit, before the commit becomes visible: readers
   // find its range tombstones from then on. Writer only.
@@ -380,7 +380,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
                            const Operation& decoded, uint64_t log_position);
   void count_entry(const char* record, RecordNumber previous);
   // Begins the index, with the records before `end`, which were counted as if each had a new key.
-  // Some 20 ns for each.
+  // 20 to 80 ns for each, as they are in the processor's caches or not.
   void begin_index(std::size_t end);
   // Returns the next older record of the key; 0 if there is none.
   RecordNumber put_into_index(uint64_t hash, RecordNumber number);

@@ -683,6 +683,27 @@ TEST(AppendedMemtable, NeedsNoIndexWhileKeysAscendAndFewRangesAreDeleted) {
   }
 }
 
+TEST(AppendedMemtable, IsNotIndexedTwice) {
+  TestMemtable memtable;
+  memtable.set("b", 1, "v");
+  memtable.set("a", 2, "v");
+  memtable->end_appending();
+  EXPECT_TRUE(memtable->may_show_keys(2));
+}
+
+// So that no writer has to wait for the index of that one to grow.
+TEST(AppendedMemtable, WithManyKeysHasASuccessorWhoseIndexIsWhole) {
+  constexpr std::size_t kCapacity = std::size_t{16} << 20;
+  TestMemtable memtable(kCapacity);
+  for (SequenceNumber sequence = 1; sequence <= 20'000; ++sequence) {
+    ASSERT_TRUE(
+        memtable.add({std::to_string(sequence), sequence, "v"}, TestMemtable::Way::kAppend));
+  }
+  MemtableMemory memory(kCapacity, 1, nullptr);
+  Memtable::create(kCapacity, 0, &memory).value()->prepare_to_follow(*memtable.shared());
+  EXPECT_TRUE(memory.take(kCapacity, 0, 0).value().index_is_touched);
+}
+
 TEST(AppendedMemtable, KnowsWhenAllOfItsKeysAreDeleted) {
   TestMemtable memtable;
   SequenceNumber sequence = 0;
