@@ -520,8 +520,9 @@ TEST_F(EngineUpkeep, DeletionsMarkWhatTheyHideOnceThereAreSome) {
   const uint64_t before = engine->memory_budget().used(MemoryUse::kTable);
   for (std::size_t i = 0; i < UnmarkedCommits::kOperations; ++i) {
     EXPECT_EQ(engine->memory_budget().used(MemoryUse::kTable), before);
+    const std::string key = "key" + std::to_string(1000 + i);
     Commit commit;
-    commit.del("key" + std::to_string(1000 + i));
+    commit.del(key);
     ASSERT_TRUE(engine->write(&commit, {}).ok());
   }
   EXPECT_GT(engine->memory_budget().used(MemoryUse::kTable), before);
