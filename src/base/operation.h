@@ -86,7 +86,8 @@ inline Operation decode_trusted_operation(const char* bytes) {
   return operation;
 }
 
-// How long such an operation is.
+// How long such an operation is. One that was only verified may be longer than
+// encoded_operation_bytes() says: its lengths may be padded, and it may have an expiry of 0.
 inline std::size_t trusted_operation_bytes(const char* bytes) {
   const std::string_view value = decode_trusted_operation(bytes).value;
   return static_cast<std::size_t>(value.data() - bytes) + value.size() +
