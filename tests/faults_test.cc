@@ -165,28 +165,32 @@ TEST(BadFolder, AFileInPlaceOfTheFolderIsAnError) {
   EXPECT_EQ(file_bytes(folder / "db"), "a file");
 }
 
+// Whether who opens the folder is refused, and told which process has it.
+bool is_told_of(pid_t holder, const std::string& folder) {
+  const Status refusal = Database::open(folder, sample_options()).status();
+  return refusal.is(StatusCode::kBusy) &&
+         refusal.to_string().find("process " + std::to_string(holder)) != std::string::npos;
+}
+
+// The other process begins before this one has threads: it would inherit the locks that they hold,
+// those of a sanitizer's allocator among them.
 TEST(BadFolder, ASecondOpenerIsToldWhoHasIt) {
   const TemporaryFolder folder;
-  const auto database = open_new(folder / "db");
-  ASSERT_NE(database, nullptr);
-  const auto here = Database::open(folder / "db", sample_options());
-  EXPECT_CODE(here, kBusy);
-  EXPECT_NE(here.status().to_string().find(std::to_string(getpid())), std::string::npos)
-      << here.status().to_string();
-
-  const std::string holder = std::to_string(getpid());
+  int until_open[2];
+  ASSERT_EQ(pipe(until_open), 0);
   const pid_t child = fork();
   if (child == 0) {
-    const auto there = Database::open(folder / "db", sample_options());
-    const bool told = there.status().is(StatusCode::kBusy) &&
-                      there.status().to_string().find(holder) != std::string::npos;
-    _exit(told ? 0 : 1);
+    close(until_open[1]);
+    char none = 0;
+    _exit(read(until_open[0], &none, 1) == 0 && is_told_of(getppid(), folder / "db") ? 0 : 1);
   }
+  const auto database = open_new(folder / "db");
+  for (const int end : until_open) close(end);
   int status = 0;
   ASSERT_EQ(waitpid(child, &status, 0), child);
+  ASSERT_NE(database, nullptr);
   EXPECT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0);
-  // The child's end must not have ended its parent's lock.
-  EXPECT_CODE(Database::open(folder / "db", sample_options()), kBusy);
+  EXPECT_TRUE(is_told_of(getpid(), folder / "db"));
   EXPECT_OK(database->set("still", "mine"));
 }
 
@@ -260,20 +264,22 @@ TEST(ForkedChild, HarmsNothingOfWhatItsParentHasOpen) {
     alarm(60);
     Batch batch;
     batch.set("child", "1");
-    const bool refused = database->set("child", "1", fast).is(StatusCode::kReadOnly) &&
-                         database->del("before1", fast).is(StatusCode::kReadOnly) &&
-                         database->write(batch, fast).is(StatusCode::kReadOnly) &&
-                         database->increment("count", 1, fast).status().is(StatusCode::kReadOnly) &&
-                         database->checkpoint(folder / "copy").is(StatusCode::kReadOnly) &&
-                         database->sync().is(StatusCode::kReadOnly) &&
-                         database->flush().is(StatusCode::kReadOnly) &&
-                         database->compact().is(StatusCode::kReadOnly);
+    const bool refused =
+        database->set("child", "1", fast).is(StatusCode::kReadOnly) &&
+        database->del("before1", fast).is(StatusCode::kReadOnly) &&
+        database->write(batch, fast).is(StatusCode::kReadOnly) &&
+        database->increment("count", 1, fast).status().is(StatusCode::kReadOnly) &&
+        database->checkpoint(folder / "copy").is(StatusCode::kReadOnly) &&
+        database->sync().is(StatusCode::kReadOnly) && database->flush().is(StatusCode::kReadOnly) &&
+        database->compact().is(StatusCode::kReadOnly) && is_told_of(getppid(), folder / "db");
     database.reset();
     _exit(refused ? 0 : 1);
   }
   int status = 0;
   ASSERT_EQ(waitpid(child, &status, 0), child);
   EXPECT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0) << status;
+  // The child's end must not have ended its parent's lock.
+  EXPECT_TRUE(is_told_of(getpid(), folder / "db"));
   for (int i = 0; i < 100; ++i) ASSERT_OK(database->set("behind" + std::to_string(i), "1", fast));
   database.reset();
   database = open_new(folder / "db");
