@@ -67,6 +67,7 @@ class LateMarker {
   // In the order of keys within a level, whose tables have none in common.
   void look_at(const StoredTable& table, std::size_t level) {
     if (!table.reader->begin_marking()) return;
+    if (!stopped()) table.reader->mark_tombstones();
     const TableSummary& summary = table.summary;
     if (!found_ || summary.smallest_key < from_) from_ = summary.smallest_key;
     if (!found_ || summary.largest_key > last_) last_ = summary.largest_key;

@@ -60,6 +60,23 @@ TEST_F(LateMarks, WhatWasSetBehindTheDeletionOfSomethingOlderStays) {
   delete_all_and_expect_what_is_set_again();
 }
 
+TEST_F(LateMarks, LeavesOfTombstonesAndDeletedSetsArePassedAsAWhole) {
+  for (int i = 0; i < kKeys; ++i) {
+    if (i % 10 == 0) {
+      tree_.set(key_of(i), "value");
+    } else {
+      tree_.del(key_of(i));
+    }
+  }
+  ASSERT_TRUE(tree_.flush().ok());
+  constexpr std::size_t kSteps = 20;
+  ASSERT_GT(newest_run().front()->summary.tombstone_count, kSteps);
+  for (int i = 0; i < kKeys; i += 10) delete_in_memtable(i, i + 1);
+  mark();
+  EXPECT_EQ(first_live(newest_run(), kMaximumSequence, kSteps), "-");
+  EXPECT_EQ(first_live(newest_run(), tree_.sequence()), key_of(0)) << "for earlier readers";
+}
+
 // So that a pass over all deletions is made once for each table.
 TEST_F(LateMarks, ATableIsLookedAtOnceUnlessItWasNotInMemory) {
   set_all();

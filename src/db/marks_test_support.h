@@ -31,15 +31,17 @@ class MarksTest : public testing::Test {
       memtable_.add({key_of(i), ++sequence_, "", EntryKind::kDelete});
     }
   }
-  // The first key that a range has to look at, by what the tables know; "-" if there is none.
+  // The first key that a range has to look at, by what the tables know, or have found behind so
+  // many steps; "-" if there is none.
   static std::string first_live(const std::vector<std::shared_ptr<StoredTable>>& tables,
-                                SequenceNumber visible = kMaximumSequence) {
+                                SequenceNumber visible = kMaximumSequence,
+                                std::size_t steps = 2 * kKeys) {
     for (const auto& table : tables) {
       const auto entries = table->reader->new_iterator();
       entries->seek_first();
       std::string nearest;
       uint64_t passed = 0;
-      if (entries->find_live(visible, 2 * kKeys, &nearest, &passed)) return nearest;
+      if (entries->find_live(visible, steps, &nearest, &passed)) return nearest;
     }
     return "-";
   }

@@ -5,10 +5,10 @@
 // only, as an index of PostgreSQL marks entries whose rows are dead (LP_DEAD): a hint that may be
 // missing and is never wrong.
 //
-// [DEAD-1] A record is marked only behind the commit of a deletion of its key with a higher
-//          sequence, and newest() is never below the sequence of such a deletion. So a reader at
-//          newest() or above sees, of the key of a marked record, something newer than it,
-//          whatever becomes of the tombstone.
+// [DEAD-1] A set is marked only behind the commit of a deletion of its key with a higher sequence,
+//          and newest() is never below the sequence of such a deletion. So a reader at newest() or
+//          above sees, of the key of a marked set, something newer than it, whatever becomes of the
+//          tombstone. A tombstone is shown to nobody, and may be marked without a deletion.
 #pragma once
 
 #include <atomic>
@@ -34,7 +34,8 @@ class DeadMarks {
   DeadMarks& operator=(const DeadMarks&) = delete;
 
   // Marks the record in this slot of the leaf of `span` pages at `page`, which has `count` records.
-  // [DEAD-1] is the caller's business. Does nothing if there is no memory, or no room for the slot.
+  // [DEAD-1] is the caller's business; `deletion` 0: the record is a tombstone. Does nothing if
+  // there is no memory, or no room for the slot.
   void mark(uint32_t page, uint32_t slot, uint32_t count, uint32_t span, SequenceNumber deletion);
   // Fetches what mark() will change of the page, which may be any.
   void prefetch(uint32_t page) const;

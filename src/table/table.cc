@@ -389,6 +389,18 @@ void Table::mark_wide(const char* image, std::string_view key, SequenceNumber de
   dead_marks_.mark(cursor.page(), cursor.slot(), cursor.count(), cursor.span(), deletion);
 }
 
+void Table::mark_tombstones() const {
+  if (summary_.tombstone_count == 0) return;
+  const std::shared_ptr<const HugeBuffer> image = image_.pin();
+  if (image == nullptr) return;
+  ImagePageReader reader(image->data());
+  TableCursor cursor(*file_, reader, reader);
+  for (Status moved = cursor.seek_first(); moved.ok() && cursor.valid(); moved = cursor.next()) {
+    if (cursor.record().kind != EntryKind::kDelete) continue;
+    dead_marks_.mark(cursor.page(), cursor.slot(), cursor.count(), cursor.span(), 0);
+  }
+}
+
 std::unique_ptr<PageReader> Table::new_reader() const {
   if (std::shared_ptr<const HugeBuffer> image = image_.pin(); image != nullptr) {
     const char* data = image->data();
