@@ -13,6 +13,8 @@ namespace {
 
 // Of what both caches have, for pages at least, though all tables are resident.
 constexpr std::size_t kLeastPageCacheShare = 16;
+// Of pages, where every file is in memory or about to be: any more would be there twice.
+constexpr std::size_t kPassingPageCacheBytes = std::size_t{16} << 20;
 // Of the memory for tables and caches, for the filters of tables that are not in memory.
 constexpr std::size_t kFilterShare = 4;
 
@@ -101,7 +103,9 @@ void Engine::share_among_caches(std::size_t bytes) {
       of_values + of_entries, of_tables == 0 ? bytes - bytes / kLeastPageCacheShare : bytes / 2);
   source_pool_.enable(of_tables == 0 && of_values == 0);
   value_cache_.set_capacity(values);
-  page_cache_.set_capacity(bytes - values);
+  const bool all_have_room = may_keep_image(of_tables + of_values);
+  page_cache_.set_capacity(
+      std::min(bytes - values, all_have_room ? kPassingPageCacheBytes : bytes));
 }
 
 // Brings tables into memory as long as there is room, the youngest first; then the value files, but

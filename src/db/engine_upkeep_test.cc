@@ -352,6 +352,23 @@ TEST_F(EngineUpkeep, CachesHaveTheMemoryOfMemtablesUntilWritersNeedIt) {
   EXPECT_LE(budget.used(), kBudget + kBudget / 10);
 }
 
+TEST_F(EngineUpkeep, WhatIsReadBeforeItsTableIsInMemoryIsNotKeptTwice) {
+  constexpr int kCount = 50'000;
+  options_.memory_budget = std::size_t{1} << 30;
+  fill(*open(), "key", kCount);
+  const auto engine = open();
+  int count = 0;
+  for (const auto cursor = engine->new_cursor({}, nullptr); cursor->valid(); cursor->next()) {
+    ++count;
+  }
+  EXPECT_EQ(count, kCount);
+  ASSERT_GT(engine->statistics().page_cache_misses, 0u);
+  let_pass(std::chrono::milliseconds(100));
+  const uint64_t resident = engine->statistics().resident_table_bytes;
+  ASSERT_GT(resident, kCount * 900u);
+  EXPECT_LT(engine->memory_budget().used(MemoryUse::kPageCache), resident / 2);
+}
+
 TEST_F(EngineUpkeep, AValueThatIsReadOftenIsCachedBehindEachFlush) {
   options_.memory_budget = std::size_t{64} << 20;
   const auto engine = open();
