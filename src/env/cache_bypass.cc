@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
@@ -20,6 +21,10 @@ namespace ashlar {
 namespace {
 
 constexpr std::size_t kLargestPiece = std::size_t{128} << 10;
+// Whoever reads so much into pages of his own keeps it. He gets it in pieces, behind which the
+// reads of others don't wait long.
+constexpr std::size_t kLeastKeptBytes = std::size_t{4} << 20;
+constexpr std::size_t kKeptPiece = std::size_t{2} << 20;
 // A thread looks at the clock behind so many reads, and at the memory behind so long a time.
 constexpr unsigned kReadsPerLook = 256;
 constexpr std::chrono::milliseconds kTimePerLook{200};
@@ -68,6 +73,21 @@ std::optional<Descriptor> open_direct(int descriptor) {
   return opened;
 }
 
+// With a descriptor of its own: a file that is kept in memory is not read again.
+bool read_to_keep(int cached, uint64_t offset, char* to, std::size_t bytes) {
+  if ((offset | reinterpret_cast<uintptr_t>(to) | bytes) % kPageBytes != 0) return false;
+  const std::optional<Descriptor> direct = open_direct(cached);
+  if (!direct) return false;
+  for (std::size_t done = 0; done < bytes; done += kKeptPiece) {
+    const std::size_t piece = std::min(kKeptPiece, bytes - done);
+    const uint64_t from = offset + done;
+    const int descriptor = is_cached(cached, from, piece).value_or(true) ? cached : direct->get();
+    const ssize_t got = pread(descriptor, to + done, piece, static_cast<off_t>(from));
+    if (got != static_cast<ssize_t>(piece)) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 CacheAdmission& process_cache_admission() {
@@ -93,6 +113,7 @@ int CacheBypass::direct() {
 }
 
 bool CacheBypass::read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission) {
+  if (bytes >= kLeastKeptBytes) return read_to_keep(cached_, offset, to, bytes);
   if (admission->admits_all() || bytes > kLargestPiece) return false;
   if (direct_.load(std::memory_order_relaxed) == kNone) return false;
   const bool trusts = ++cached_in_a_row > kCachedBeforeTrusting;

@@ -1,5 +1,6 @@
-// A second way to a file's bytes, past the system's cache, for small pieces that are not in it and
-// not worth a place there (docs/decisions/0033-misses-pass-the-system-cache.md).
+// A second way to a file's bytes, past the system's cache, for what is not in it and not worth a
+// place there: small pieces that are seldom asked for, and whole files that their reader keeps
+// (docs/decisions/0033-misses-pass-the-system-cache.md).
 #pragma once
 
 #include <atomic>
@@ -27,9 +28,11 @@ class CacheBypass {
   CacheBypass(const CacheBypass&) = delete;
   CacheBypass& operator=(const CacheBypass&) = delete;
 
-  // Fills [to, to + bytes) from `offset` on; blocks. False if the piece is to be read through the
-  // cache: it is there, or large, or admitted; the system can't tell what is cached (cachestat(2),
-  // Linux 6.5) or can't read past it; or anything failed, which that read will then tell of.
+  // Fills [to, to + bytes) from `offset` on; blocks. Of 4 MiB and more of whole pages, read into
+  // whole pages, nothing is added to the cache, and what is there comes from there. False if the
+  // piece is to be read through the cache: any other that is there, or large, or admitted; the
+  // system can't tell what is cached (cachestat(2), Linux 6.5) or can't read past it; or anything
+  // failed, which that read will then tell of.
   bool read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission);
 
  private:

@@ -12,6 +12,7 @@
 
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <memory>
 #include <random>
 #include <string>
@@ -119,6 +120,23 @@ TEST_F(CacheBypassTest, LeavesToTheCacheWhatItHasOrShouldGet) {
   EXPECT_FALSE(passes(4 * kStep, 1 << 20)) << "large";
   admission_->note_memory(uint64_t{1} << 40, uint64_t{1} << 39);
   EXPECT_FALSE(passes(5 * kStep)) << "there is room";
+}
+
+TEST_F(CacheBypassTest, WhatItsReaderKeepsIsNotCachedThoughThereIsRoom) {
+  admission_->note_memory(uint64_t{1} << 40, uint64_t{1} << 39);
+  constexpr std::size_t kBytes = kSteps * kStep - kPageBytes;
+  const std::unique_ptr<char, void (*)(void*)> pages(
+      static_cast<char*>(std::aligned_alloc(kPageBytes, kBytes + kPageBytes)), std::free);
+  const auto read = [&](char* to, std::size_t bytes) {
+    return bypass_->read(kPageBytes, to, bytes, admission_.get());
+  };
+  // One of its pieces is there already.
+  for (uint64_t offset = 0; offset < kBytes / 2; offset += kPageBytes) cache(offset);
+  ASSERT_EQ(read(pages.get(), kBytes), can_pass_);
+  EXPECT_TRUE(!can_pass_ || content_.compare(kPageBytes, kBytes, pages.get(), kBytes) == 0);
+  EXPECT_FALSE(can_pass_ && is_cached(kBytes));
+  EXPECT_FALSE(read(pages.get() + 1, kBytes)) << "not into whole pages";
+  EXPECT_FALSE(read(pages.get(), kBytes + kPageBytes)) << "the file ends before";
 }
 
 TEST_F(CacheBypassTest, LeavesItToTheOtherWayToTellThatTheFileEnds) {
