@@ -486,6 +486,7 @@ class Engine {
   std::atomic<bool> collection_scheduled_{false};
   std::atomic<bool> working_ahead_{false};
   std::atomic<bool> images_pay_{true};           // as load_images() found last
+  std::atomic<bool> awaits_images_{true};        // until it has ended for the first time
   std::atomic<std::size_t> immutable_count_{0};  // of the view
   std::atomic<uint64_t> table_bytes_{0};         // the same
   // As update_cache_capacity() found last.

@@ -103,9 +103,9 @@ void Engine::share_among_caches(std::size_t bytes) {
       of_values + of_entries, of_tables == 0 ? bytes - bytes / kLeastPageCacheShare : bytes / 2);
   source_pool_.enable(of_tables == 0 && of_values == 0);
   value_cache_.set_capacity(values);
-  const bool all_have_room = may_keep_image(of_tables + of_values);
-  page_cache_.set_capacity(
-      std::min(bytes - values, all_have_room ? kPassingPageCacheBytes : bytes));
+  const uint64_t of_all = of_tables + of_values;
+  const bool is_passing = of_all == 0 || (awaits_images_.load() && may_keep_image(of_all));
+  page_cache_.set_capacity(std::min(bytes - values, is_passing ? kPassingPageCacheBytes : bytes));
 }
 
 // Brings tables into memory as long as there is room, the youngest first; then the value files, but
@@ -142,6 +142,7 @@ void Engine::load_images() {
   if (may_keep_image(values)) {
     for (const auto& [number, file] : version->value_files) load(file);
   }
+  awaits_images_.store(false);
   update_cache_capacity();
   if (commits_.load() == commits_at_idle_check_.load()) use_huge_pages();
   submit(Lane::kCompaction, {}, [this] { mark_what_came_late(); });

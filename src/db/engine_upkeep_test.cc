@@ -369,6 +369,27 @@ TEST_F(EngineUpkeep, WhatIsReadBeforeItsTableIsInMemoryIsNotKeptTwice) {
   EXPECT_LT(engine->memory_budget().used(MemoryUse::kPageCache), resident / 2);
 }
 
+TEST_F(EngineUpkeep, TablesThatHaveRoomButCouldNotBeLoadedHaveTheCache) {
+  constexpr int kCount = 50'000;
+  options_.memory_budget = std::size_t{1} << 30;
+  options_.compression = Compression::kNone;
+  fill(*open(), "key", kCount);
+  for (const std::string& file : env_.files_below("db")) {
+    if (!file.ends_with(".table")) continue;
+    ASSERT_TRUE(env_.flip_bit(file, (kPageBytes + 1000) * 8).ok());
+  }
+  const auto engine = open();
+  let_pass(std::chrono::milliseconds(100));
+  int sound = 0;
+  for (int i = 0; i < kCount; ++i) {
+    const EpochGuard guard;
+    FoundEntry found;
+    sound += engine->find("key" + std::to_string(1000 + i), nullptr, &found).ok();
+  }
+  EXPECT_GT(sound, kCount - 100);
+  EXPECT_GT(engine->statistics().page_cache_bytes, kCount * 800u);
+}
+
 TEST_F(EngineUpkeep, AValueThatIsReadOftenIsCachedBehindEachFlush) {
   options_.memory_budget = std::size_t{64} << 20;
   const auto engine = open();
