@@ -3,7 +3,7 @@
 // Whoever deletes marks what he hides in the tables that are there (db/dead_marker.h). Flushes and
 // merges that are under way meanwhile write it anew, without the mark, and tables that are not in
 // memory have none. So a table that comes is shown the deletions that are newer than it: those of
-// the memtables, and those of newer runs. Its own tombstones are marked, too.
+// the memtables, and those of newer runs. Its own tombstones are marked, too, if they are many.
 #pragma once
 
 #include <atomic>

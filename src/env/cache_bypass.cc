@@ -21,7 +21,7 @@ namespace ashlar {
 namespace {
 
 constexpr std::size_t kLargestPiece = std::size_t{128} << 10;
-// Whoever reads so much into pages of his own keeps it. He gets it in pieces, behind which the
+// Of what its reader keeps: less is not worth a descriptor. It comes in pieces, behind which the
 // reads of others don't wait long.
 constexpr std::size_t kLeastKeptBytes = std::size_t{4} << 20;
 constexpr std::size_t kKeptPiece = std::size_t{2} << 20;
@@ -73,21 +73,6 @@ std::optional<Descriptor> open_direct(int descriptor) {
   return opened;
 }
 
-// With a descriptor of its own: a file that is kept in memory is not read again.
-bool read_to_keep(int cached, uint64_t offset, char* to, std::size_t bytes) {
-  if ((offset | reinterpret_cast<uintptr_t>(to) | bytes) % kPageBytes != 0) return false;
-  const std::optional<Descriptor> direct = open_direct(cached);
-  if (!direct) return false;
-  for (std::size_t done = 0; done < bytes; done += kKeptPiece) {
-    const std::size_t piece = std::min(kKeptPiece, bytes - done);
-    const uint64_t from = offset + done;
-    const int descriptor = is_cached(cached, from, piece).value_or(true) ? cached : direct->get();
-    const ssize_t got = pread(descriptor, to + done, piece, static_cast<off_t>(from));
-    if (got != static_cast<ssize_t>(piece)) return false;
-  }
-  return true;
-}
-
 }  // namespace
 
 CacheAdmission& process_cache_admission() {
@@ -113,7 +98,6 @@ int CacheBypass::direct() {
 }
 
 bool CacheBypass::read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission) {
-  if (bytes >= kLeastKeptBytes) return read_to_keep(cached_, offset, to, bytes);
   if (admission->admits_all() || bytes > kLargestPiece) return false;
   if (direct_.load(std::memory_order_relaxed) == kNone) return false;
   const bool trusts = ++cached_in_a_row > kCachedBeforeTrusting;
@@ -133,6 +117,22 @@ bool CacheBypass::read(uint64_t offset, char* to, std::size_t bytes, CacheAdmiss
   const int64_t got = read_awake(descriptor, from, pages.get(), whole);
   if (got < static_cast<int64_t>(in_front + bytes)) return false;
   std::memcpy(to, pages.get() + in_front, bytes);
+  return true;
+}
+
+// With a descriptor of its own: a file that is kept in memory is not read again.
+bool CacheBypass::read_to_keep(uint64_t offset, char* to, std::size_t bytes) const {
+  const bool is_aligned = (offset | reinterpret_cast<uintptr_t>(to) | bytes) % kPageBytes == 0;
+  if (bytes < kLeastKeptBytes || !is_aligned) return false;
+  const std::optional<Descriptor> direct = open_direct(cached_);
+  if (!direct) return false;
+  for (std::size_t done = 0; done < bytes; done += kKeptPiece) {
+    const std::size_t piece = std::min(kKeptPiece, bytes - done);
+    const uint64_t from = offset + done;
+    const int descriptor = is_cached(cached_, from, piece).value_or(true) ? cached_ : direct->get();
+    const ssize_t got = pread(descriptor, to + done, piece, static_cast<off_t>(from));
+    if (got != static_cast<ssize_t>(piece)) return false;
+  }
   return true;
 }
 

@@ -28,12 +28,13 @@ class CacheBypass {
   CacheBypass(const CacheBypass&) = delete;
   CacheBypass& operator=(const CacheBypass&) = delete;
 
-  // Fills [to, to + bytes) from `offset` on; blocks. Of 4 MiB and more of whole pages, read into
-  // whole pages, nothing is added to the cache, and what is there comes from there. False if the
-  // piece is to be read through the cache: any other that is there, or large, or admitted; the
-  // system can't tell what is cached (cachestat(2), Linux 6.5) or can't read past it; or anything
-  // failed, which that read will then tell of.
+  // Fills [to, to + bytes) from `offset` on; blocks. False if the piece is to be read through the
+  // cache: it is there, or large, or admitted; the system can't tell what is cached (cachestat(2),
+  // Linux 6.5) or can't read past it; or anything failed, which that read will then tell of.
   bool read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission);
+  // Fills it with what the cache has from there, and with the rest from the device. False if it is
+  // less than 4 MiB, or not of whole pages in file and memory; and if it can't be done, as above.
+  bool read_to_keep(uint64_t offset, char* to, std::size_t bytes) const;
 
  private:
   static constexpr int kNotOpened = -1;

@@ -42,6 +42,13 @@ void forbid(unsigned call) {
   ASSERT_EQ(prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter), 0);
 }
 
+// Of 512 bytes, that were read for this thread.
+long blocks_from_device() {
+  rusage usage{};
+  getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_inblock;
+}
+
 // A file without a name, of which nothing is cached, on a system whose memory is full. Where the
 // system does not tell what it caches, or caches everything, no read may pass.
 class CacheBypassTest : public testing::Test {
@@ -122,21 +129,24 @@ TEST_F(CacheBypassTest, LeavesToTheCacheWhatItHasOrShouldGet) {
   EXPECT_FALSE(passes(5 * kStep)) << "there is room";
 }
 
-TEST_F(CacheBypassTest, WhatItsReaderKeepsIsNotCachedThoughThereIsRoom) {
-  admission_->note_memory(uint64_t{1} << 40, uint64_t{1} << 39);
+TEST_F(CacheBypassTest, WhatItsReaderKeepsIsNotCached) {
   constexpr std::size_t kBytes = kSteps * kStep - kPageBytes;
   const std::unique_ptr<char, void (*)(void*)> pages(
       static_cast<char*>(std::aligned_alloc(kPageBytes, kBytes + kPageBytes)), std::free);
   const auto read = [&](char* to, std::size_t bytes) {
-    return bypass_->read(kPageBytes, to, bytes, admission_.get());
+    return bypass_->read_to_keep(kPageBytes, to, bytes);
   };
-  // One of its pieces is there already.
-  for (uint64_t offset = 0; offset < kBytes / 2; offset += kPageBytes) cache(offset);
   ASSERT_EQ(read(pages.get(), kBytes), can_pass_);
   EXPECT_TRUE(!can_pass_ || content_.compare(kPageBytes, kBytes, pages.get(), kBytes) == 0);
   EXPECT_FALSE(can_pass_ && is_cached(kBytes));
+  EXPECT_FALSE(read(pages.get(), kStep)) << "little";
   EXPECT_FALSE(read(pages.get() + 1, kBytes)) << "not into whole pages";
   EXPECT_FALSE(read(pages.get(), kBytes + kPageBytes)) << "the file ends before";
+
+  for (uint64_t offset = 0; offset <= kBytes; offset += kPageBytes) cache(offset);
+  const long before = blocks_from_device();
+  EXPECT_EQ(read(pages.get(), kBytes), can_pass_);
+  EXPECT_LT(blocks_from_device() - before, long{kBytes} / 512 / 2) << "the cache has it";
 }
 
 TEST_F(CacheBypassTest, LeavesItToTheOtherWayToTellThatTheFileEnds) {

@@ -35,6 +35,10 @@ class File {
   // Reads exactly `bytes` at `offset`. kCorruption if the file ends earlier: whoever asks knows how
   // long it has to be. On a file opened `direct`, offset, address and length are multiples of 4096.
   virtual Status read(uint64_t offset, char* to, std::size_t bytes) const = 0;
+  // The same for whoever keeps what he reads, so that the system's cache need not.
+  virtual Status read_to_keep(uint64_t offset, char* to, std::size_t bytes) const {
+    return read(offset, to, bytes);
+  }
   // Writes all of `bytes` at `offset`, growing the file if need be; the same alignment if direct.
   virtual Status write(uint64_t offset, std::string_view bytes) = 0;
   // The same, and returns only when these bytes, and what it takes to find them, are on stable

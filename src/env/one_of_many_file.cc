@@ -36,6 +36,11 @@ class OneOfManyFile final : public File, private DescriptorPlace {
     ASHLAR_TRY_ASSIGN(const auto file, open());
     return file->read(offset, to, bytes);
   }
+  Status read_to_keep(uint64_t offset, char* to, std::size_t bytes) const override {
+    const Use use(*this);
+    if (use.file() != nullptr && bypass_->read_to_keep(offset, to, bytes)) return {};
+    return read(offset, to, bytes);
+  }
   Status write(uint64_t, std::string_view) override { return only_read(); }
   Status write_synced(uint64_t, std::string_view) override { return only_read(); }
   Status sync() override { return only_read(); }

@@ -36,6 +36,10 @@ Status StoredImage::read(uint64_t offset, char* to, std::size_t bytes) const {
   return read_groups(offset + of_header, to + of_header, bytes - of_header);
 }
 
+Status StoredImage::read_all(char* to) const {
+  return header_.compressed() ? read(0, to, size()) : file_->read_to_keep(0, to, size());
+}
+
 Status StoredImage::read_groups(uint64_t offset, char* to, std::size_t bytes) const {
   std::string group;
   while (bytes > 0) {

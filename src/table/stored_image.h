@@ -33,6 +33,8 @@ class StoredImage {
   // decompresses each group that it touches, whole. kCorruption with file and offset; errors of
   // File::read.
   Status read(uint64_t offset, char* to, std::size_t bytes) const;
+  // The same of all size() bytes, for whoever keeps them.
+  Status read_all(char* to) const;
 
  private:
   StoredImage(std::unique_ptr<File> file, const ValueFileHeader& header, MemoryBudget* budget)

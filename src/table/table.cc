@@ -112,16 +112,9 @@ Result<std::shared_ptr<Table>> Table::open(Env& env, const std::string& path,
 
 Status Table::make_resident() {
   if (resident()) return {};
-  const TableHeader& header = file_->header();
   ASHLAR_TRY_ASSIGN(HugeBuffer image,
                     HugeBuffer::allocate(image_bytes(), MemoryUse::kTable, budget_));
-  ASHLAR_TRY(file_->load(0, 1, image.data()));
-  if (data_page_count_ > 0) {
-    ASHLAR_TRY(file_->load(1, data_page_count_, image.data() + kPageBytes));
-  }
-  const uint32_t index = header.first_index_page();
-  ASHLAR_TRY(file_->load(index, header.page_count - index,
-                         image.data() + std::size_t{index} * kPageBytes));
+  ASHLAR_TRY(file_->load_image(image.data()));
   file_->prepare_searches(image.data());
   filter_.prepare(image.data() + maplet_offset_);
   image_.adopt(std::move(image));
@@ -390,7 +383,8 @@ void Table::mark_wide(const char* image, std::string_view key, SequenceNumber de
 }
 
 void Table::mark_tombstones() const {
-  if (summary_.tombstone_count == 0) return;
+  constexpr uint64_t kShareWorthMarking = 4;
+  if (summary_.tombstone_count * kShareWorthMarking < summary_.entry_count) return;
   const std::shared_ptr<const HugeBuffer> image = image_.pin();
   if (image == nullptr) return;
   ImagePageReader reader(image->data());

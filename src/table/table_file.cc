@@ -80,8 +80,23 @@ Status TableFile::load(uint32_t first, uint32_t count, char* to) const {
   } else {
     ASHLAR_TRY(file_->read(file_offset(first), to, std::size_t{count} * kPageBytes));
   }
+  return check_pages(first, count, to);
+}
+
+Status TableFile::load_image(char* to) const {
+  if (!header_.compressed()) {
+    ASHLAR_TRY(file_->read_to_keep(0, to, std::size_t{header_.page_count} * kPageBytes));
+    return check_pages(0, header_.page_count, to);
+  }
+  ASHLAR_TRY(load(0, 1, to));
+  if (header_.data_page_count > 0) ASHLAR_TRY(load(1, header_.data_page_count, to + kPageBytes));
+  const uint32_t index = header_.first_index_page();
+  return load(index, header_.page_count - index, to + std::size_t{index} * kPageBytes);
+}
+
+Status TableFile::check_pages(uint32_t first, uint32_t count, const char* bytes) const {
   for (uint32_t i = 0; i < count; ++i) {
-    ASHLAR_TRY(check_page(first + i, to + std::size_t{i} * kPageBytes));
+    ASHLAR_TRY(check_page(first + i, bytes + std::size_t{i} * kPageBytes));
   }
   return {};
 }

@@ -44,6 +44,8 @@ class TableFile {
   // data pages or all index pages. Damage to a compressed group is noticed if it concerns them, or
   // if they are the whole group. kCorruption, or errors of File::read.
   Status load(uint32_t first, uint32_t count, char* to) const;
+  // The same of all pages, for whoever keeps them.
+  Status load_image(char* to) const;
   // Of a page in memory that was read from here.
   Status check_page(uint32_t page, const char* bytes) const;
 
@@ -61,6 +63,8 @@ class TableFile {
   void prepare_searches(const char* image);
 
  private:
+  Status check_pages(uint32_t first, uint32_t count, const char* bytes) const;
+
   explicit TableFile(std::unique_ptr<File> file, MemoryBudget* budget)
       : file_(std::move(file)), groups_(budget), budget_(budget) {}
 

@@ -292,7 +292,7 @@ Status ValueFile::make_resident() {
   ASHLAR_TRY_ASSIGN(HugeBuffer image,
                     HugeBuffer::allocate(image_bytes(), MemoryUse::kTable, budget_));
   const std::string_view bytes(image.data(), image_bytes());
-  ASHLAR_TRY(stored_->read(0, image.data(), bytes.size()));
+  ASHLAR_TRY(stored_->read_all(image.data()));
   ASHLAR_TRY(is_segment() ? check_segment(bytes, summary_, path())
                           : check_image(bytes, summary_, path()));
   image_.adopt(std::move(image));
