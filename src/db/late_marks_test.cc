@@ -62,7 +62,7 @@ TEST_F(LateMarks, WhatWasSetBehindTheDeletionOfSomethingOlderStays) {
 
 TEST_F(LateMarks, LeavesOfTombstonesAndDeletedSetsArePassedAsAWhole) {
   for (int i = 0; i < kKeys; ++i) {
-    if (i % 10 == 0) {
+    if (i % 10 != 0) {
       tree_.set(key_of(i), "value");
     } else {
       tree_.del(key_of(i));
@@ -70,11 +70,11 @@ TEST_F(LateMarks, LeavesOfTombstonesAndDeletedSetsArePassedAsAWhole) {
   }
   ASSERT_TRUE(tree_.flush().ok());
   constexpr std::size_t kSteps = 20;
-  ASSERT_GT(newest_run().front()->summary.tombstone_count, kSteps);
-  for (int i = 0; i < kKeys; i += 10) delete_in_memtable(i, i + 1);
+  ASSERT_GT(newest_run().front()->summary.tombstone_count, 0u);
+  for (int i = 0; i < kKeys; i += 10) delete_in_memtable(i + 1, i + 10);
   mark();
   EXPECT_EQ(first_live(newest_run(), kMaximumSequence, kSteps), "-");
-  EXPECT_EQ(first_live(newest_run(), tree_.sequence()), key_of(0)) << "for earlier readers";
+  EXPECT_EQ(first_live(newest_run(), tree_.sequence()), key_of(1)) << "for earlier readers";
 }
 
 // So that a pass over all deletions is made once for each table.

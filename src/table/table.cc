@@ -383,8 +383,9 @@ void Table::mark_wide(const char* image, std::string_view key, SequenceNumber de
 }
 
 void Table::mark_tombstones() const {
-  constexpr uint64_t kShareWorthMarking = 4;
-  if (summary_.tombstone_count * kShareWorthMarking < summary_.entry_count) return;
+  // A single one has ranges walk through its leaf.
+  constexpr uint64_t kMostPagesForOne = 4;
+  if (summary_.tombstone_count * kMostPagesForOne < data_page_count_) return;
   const std::shared_ptr<const HugeBuffer> image = image_.pin();
   if (image == nullptr) return;
   ImagePageReader reader(image->data());

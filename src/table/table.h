@@ -86,8 +86,8 @@ class Table {
   void mark_dead(std::string_view key, uint64_t hash, SequenceNumber deletion) const;
   // As prefetch_records(), of what that will look at.
   void prefetch_to_mark(uint64_t hash) const;
-  // Marks the table's own tombstones, if it is resident and they are a quarter of its records: a
-  // leaf is passed as a whole only once all its records are marked. Looks at each record then.
+  // Marks the table's own tombstones, if it is resident and has one for every few pages: a leaf is
+  // passed as a whole only once all its records are marked. Looks at each record then.
   void mark_tombstones() const;
   // Whether the table has come into memory, or was not there when somebody wanted to mark something
   // in it, since this was last called: deletions that are newer than the table have to be marked.
