@@ -396,6 +396,28 @@ class FaultedRun {
   std::map<std::string, std::set<Value>> possible_;
 };
 
+TEST(InjectedErrors, ACreationWhoseWritesAreCutShortCanBeTriedAgain) {
+  for (uint64_t skip = 0; skip < 40; ++skip) {
+    for (const uint64_t bytes : {3, 10, 100}) {
+      SCOPED_TRACE("write " + std::to_string(skip) + ", " + std::to_string(bytes) + " bytes");
+      SimEnv sim(1);
+      Options options;
+      options.memory_budget = Options::kMinimumMemoryBudget;
+      options.env = &sim;
+      SimFault fault;
+      fault.call = SimCall::kWrite;
+      fault.skip = skip;
+      fault.lasting = true;
+      fault.code = StatusCode::kIoError;
+      fault.bytes = bytes;
+      sim.inject(fault);
+      (void)Database::open("/db", options).ok();
+      sim.clear_faults();
+      ASSERT_OK(Database::open("/db", options));
+    }
+  }
+}
+
 TEST(InjectedErrors, EndInAnErrorOrARightAnswer) {
   const uint64_t first_seed = test_seed();
   const uint64_t faults = environment_number("ASHLAR_FAULTS", 400);

@@ -193,7 +193,10 @@ Status Engine::open_folder() {
 // CURRENT comes last: from then on the folder is a database, and has a log.
 Status Engine::create_database() {
   ASHLAR_TRY(start_log(LogEnd{}));
-  ASHLAR_TRY(versions_.create());
+  const Status created = versions_.create();
+  // Closing the log writes to it, and half of that would look like the remains of a commit.
+  if (!created.ok()) failed_.store(true);
+  ASHLAR_TRY(created);
   return open_archive();
 }
 
