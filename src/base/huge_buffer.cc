@@ -91,6 +91,35 @@ HugePageSupply::Clock::duration time_small_pages() {
   return took;
 }
 
+// False if the system has none at all.
+bool take_huge_page(char* at) {
+  if (madvise(at, kHugePage, MADV_HUGEPAGE) != 0) return false;
+  touch_page(at);
+  madvise(at, kHugePage, MADV_POPULATE_WRITE);  // where small ones are all there is
+  return true;
+}
+
+// The same if `supply` thinks it worth trying, which is told how long it took.
+bool try_huge_page(char* at, HugePageSupply* supply) {
+  if (!supply->worth_trying(HugePageSupply::Clock::now())) return false;
+  const auto start = processor_time();
+  if (!take_huge_page(at)) return false;
+  const auto took = processor_time() - start;
+  if (supply->is_slow(took) && !supply->compared()) supply->compare_with(time_small_pages());
+  supply->note(took, HugePageSupply::Clock::now());
+  return true;
+}
+
+// Tries one where nobody else looks, and frees it.
+bool fetch_huge_page(HugePageSupply* supply) {
+  if (!supply->worth_trying(HugePageSupply::Clock::now())) return false;
+  const Result<char*> mapped = map_pages(kHugePage);
+  if (!mapped.ok()) return false;
+  const bool fetched = try_huge_page(*mapped, supply);
+  munmap(*mapped, kHugePage);
+  return fetched;
+}
+
 }  // namespace
 
 Result<HugeBuffer> HugeBuffer::allocate(std::size_t bytes, MemoryUse use, MemoryBudget* budget,
@@ -170,36 +199,39 @@ HugeBuffer::~HugeBuffer() {
   munmap(data_, size_);
 }
 
-void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes, bool in_order) {
+void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes) {
   std::size_t from = offset / kSmallPage * kSmallPage;
   const std::size_t to = std::min(size_, round_up(offset + bytes, kSmallPage));
-  const bool is_quick = pages_ == PageSize::kQuick || pages_ == PageSize::kQuickInOrder;
-  if (is_quick && from % kHugePage == 0) {
-    HugePageSupply& supply = HugePageSupply::of_system(in_order || pages_ != PageSize::kQuick);
-    while (from + kHugePage <= to && supply.worth_trying(HugePageSupply::Clock::now()) &&
-           take_huge_page(from, &supply)) {
+  if (is_quick() && from % kHugePage == 0) {
+    HugePageSupply& supply = HugePageSupply::of_system(pages_ == PageSize::kQuickInOrder);
+    while (from + kHugePage <= to && try_huge_page(data_ + from, &supply)) {
+      huge_bytes_ += kHugePage;
       from += kHugePage;
     }
   }
+  populate(from, to);
+}
+
+// A page that was freed a moment ago is the next one that the system gives to the same processor.
+std::size_t HugeBuffer::take_piece_ahead(const std::function<std::size_t()>& place, bool in_order) {
+  HugePageSupply& supply = HugePageSupply::of_system(in_order || pages_ == PageSize::kQuickInOrder);
+  const bool is_at_hand = is_quick() && place() + kHugePage <= size_ && fetch_huge_page(&supply);
+  const std::size_t offset = place();
+  if (is_at_hand && offset + kHugePage <= size_ && take_huge_page(data_ + offset)) {
+    huge_bytes_ += kHugePage;
+  } else {
+    populate(offset, std::min(size_, offset + kHugePage));
+  }
+  return offset;
+}
+
+void HugeBuffer::populate(std::size_t from, std::size_t to) {
   while (from < to) {
     if (pages_ == PageSize::kHuge) touch_page(data_ + from);
     const std::size_t step = std::min(kPopulatedAtOnce - from % kPopulatedAtOnce, to - from);
     if (madvise(data_ + from, step, MADV_POPULATE_WRITE) != 0) return;
     from += step;
   }
-}
-
-// False if the system has none at all.
-bool HugeBuffer::take_huge_page(std::size_t offset, HugePageSupply* supply) {
-  const auto start = processor_time();
-  if (madvise(data_ + offset, kHugePage, MADV_HUGEPAGE) != 0) return false;
-  touch_page(data_ + offset);
-  madvise(data_ + offset, kHugePage, MADV_POPULATE_WRITE);  // where small ones are all there is
-  huge_bytes_ += kHugePage;
-  const auto took = processor_time() - start;
-  if (supply->is_slow(took) && !supply->compared()) supply->compare_with(time_small_pages());
-  supply->note(took, HugePageSupply::Clock::now());
-  return true;
 }
 
 void HugeBuffer::shrink(std::size_t bytes) {

@@ -2,14 +2,13 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <utility>
 
 #include "ashlar/result.h"
 #include "base/memory_budget.h"
 
 namespace ashlar {
-
-class HugePageSupply;
 
 // What pages a buffer of 2 MiB or more is made of, where the system has transparent huge pages.
 enum class PageSize {
@@ -75,12 +74,18 @@ class HugeBuffer {
   // time may call this. Huge pages are taken as a write takes them; small ones not where the system
   // can't (Linux before 5.14) or has no memory. If kQuick, whole pieces of 2 MiB become huge pages
   // where they are at hand, and are not to have been touched before.
-  // `in_order`: these are to be taken as if it were kQuickInOrder.
-  void take_pages(std::size_t offset, std::size_t bytes, bool in_order = false);
+  void take_pages(std::size_t offset, std::size_t bytes);
+  // The same for 2 MiB in front of a thread that fills the buffer. If he came to a huge page that
+  // is being taken, he would wait for another one, which a host can take 25 ms and more to give. So
+  // it is fetched elsewhere first, while he gets small ones. `place` says at which multiple of 2
+  // MiB the piece is to begin, and is asked again behind that wait; returns its last answer.
+  // `in_order`: as if it were kQuickInOrder.
+  std::size_t take_piece_ahead(const std::function<std::size_t()>& place, bool in_order);
 
  private:
   HugeBuffer(char* data, std::size_t size, MemoryUse use, MemoryBudget* budget, PageSize pages);
-  bool take_huge_page(std::size_t offset, HugePageSupply* supply);
+  bool is_quick() const { return pages_ == PageSize::kQuick || pages_ == PageSize::kQuickInOrder; }
+  void populate(std::size_t from, std::size_t to);
   Status grow_by_copying(std::size_t bytes);
   void swap(HugeBuffer& other) noexcept {
     std::swap(data_, other.data_);

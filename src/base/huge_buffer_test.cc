@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 namespace ashlar {
 namespace {
@@ -146,6 +147,31 @@ TEST(HugeBuffer, TakesPagesAheadAndLeavesWhatTheyHold) {
   EXPECT_EQ(is_taken(buffer.data() + 3 * kHugePage - 4096), can);
   EXPECT_EQ(buffer.data()[kHugePage], 'x');
   EXPECT_EQ(*last, 0);
+}
+
+// Nothing is done to a piece that the writer may come to while a huge page is waited for.
+TEST(HugeBuffer, TakesThePieceThatIsAheadBehindTheWaitForItsPage) {
+  auto buffer =
+      HugeBuffer::allocate(8 * kHugePage, MemoryUse::kMemtable, nullptr, PageSize::kQuick).value();
+  std::size_t ahead = kHugePage;
+  const std::size_t taken =
+      buffer.take_piece_ahead([&] { return std::exchange(ahead, 2 * kHugePage); }, false);
+  EXPECT_EQ(taken, 2 * kHugePage);
+  EXPECT_FALSE(is_taken(buffer.data() + taken - 4096));
+  EXPECT_EQ(is_taken(buffer.data() + taken + kHugePage - 4096), system_takes_pages());
+  EXPECT_FALSE(is_taken(buffer.data() + taken + kHugePage));
+}
+
+TEST(HugeBuffer, TakesAheadWhatIsLeftOfItsLastPieceAndNothingBehindIt) {
+  auto buffer =
+      HugeBuffer::allocate(kHugePage + 8192, MemoryUse::kMemtable, nullptr, PageSize::kQuick)
+          .value();
+  buffer.data()[kHugePage] = 'x';
+  for (const std::size_t place : {kHugePage, 2 * kHugePage}) {
+    EXPECT_EQ(buffer.take_piece_ahead([&] { return place; }, false), place);
+  }
+  EXPECT_EQ(is_taken(buffer.data() + kHugePage + 4096), system_takes_pages());
+  EXPECT_EQ(buffer.data()[kHugePage], 'x');
 }
 
 TEST(HugeBuffer, EmptyOneOwnsNothing) {

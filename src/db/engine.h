@@ -506,7 +506,7 @@ class Engine {
       }};
   std::atomic<SequenceNumber> visible_{0};
   std::atomic<uint64_t> write_rules_{0};  // changes under commit_mutex_
-  std::atomic<bool> failed_{false};       // a log write failed: read-only from now on
+  std::atomic<bool> failed_{false};       // the log, or the creation: read-only from now on
   std::atomic<bool> out_of_space_{false};
   bool is_archived_ = false;  // there is an archive_
   WriteTurn write_turn_{env_};

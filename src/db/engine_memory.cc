@@ -241,7 +241,7 @@ void Engine::make_next_memtable() {
   if (!made.ok()) return;  // a writer will say so
   // One that is not needed any more is freed without the lock.
   const std::shared_ptr<Memtable> next = std::move(made).value();
-  next->prepare_to_follow(*active);
+  next->prepare_to_follow(*active, false);
   const std::lock_guard lock(view_mutex_);
   if (lacks_next_memtable()) next_memtable_ = next;
 }

@@ -431,6 +431,7 @@ Status Engine::replace_active(uint64_t log_position, std::size_t bytes, std::siz
   } else {
     ASHLAR_TRY_ASSIGN(fresh, Memtable::create(std::max(plan_.memtable_bytes, least), log_position,
                                               &memtable_memory_));
+    if (count > 0) fresh->prepare_to_follow(*active_, true);
   }
   const std::lock_guard lock(view_mutex_);
   auto next = new_view(*view_owner_);

@@ -25,7 +25,7 @@ GrowingIndex::GrowingIndex(std::size_t expected, Memory memory)
 }
 
 std::pair<HugeBuffer, bool> GrowingIndex::take_memory() {
-  const bool is_warm = whole_is_warm_ || !uses_small();
+  const bool is_warm = whole_is_warm_ || !small_;
   return {whole_.take_memory(), is_warm};
 }
 

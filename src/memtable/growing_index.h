@@ -50,15 +50,10 @@ class GrowingIndex {
     whole_.take_pages();
     whole_is_warm_ = true;
   }
-  // The same, and uses it from the first key on. Before anybody else knows of the index.
-  void begin_whole() {
-    if (!whole_is_warm_) take_pages();
-    used_.store(&whole_, std::memory_order_relaxed);
-  }
   // For the writer of an empty index, beside whoever takes its pages: so many keys are coming.
   void expect(std::size_t keys) {
     if (!uses_small() || keys <= small_keys_) return;
-    if (!whole_is_warm_) whole_.write_to_pages();
+    warm_whole();
     use_whole();
   }
   bool pages_are_taken() const { return whole_is_warm_; }
@@ -95,9 +90,12 @@ class GrowingIndex {
   bool uses_small() const { return small_ && used_.load(std::memory_order_relaxed) == &*small_; }
   template <typename Records>
   void grow(const Records& records) {
-    if (!whole_is_warm_) whole_.write_to_pages();
+    warm_whole();
     small_->copy_to(&whole_, records);
     use_whole();
+  }
+  void warm_whole() {
+    if (!whole_is_warm_.exchange(true)) whole_.write_to_pages();
   }
   void use_whole() {
     used_.store(&whole_, std::memory_order_release);

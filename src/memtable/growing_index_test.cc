@@ -107,7 +107,7 @@ TEST(GrowingIndex, GrowsOnceThePagesAreThereOrNeverIsSmall) {
   index->take_pages();
   EXPECT_TRUE(grows_within(index.get(), 8001, 8001));
   const auto whole = make_index();
-  whole->begin_whole();
+  whole->expect(50'000);
   EXPECT_FALSE(grows_within(whole.get(), 1, 50'000));
   EXPECT_EQ(find(*whole, 77), 77u);
 }

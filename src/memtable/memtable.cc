@@ -83,15 +83,19 @@ bool Memtable::touch_ahead(bool in_order) {
   if (wants_index_pages()) index_.take_pages();
   if (!is_short_of_pages(pages_ahead())) return false;
   const std::size_t touched = touched_.load(std::memory_order_relaxed);
-  const std::size_t from = std::max(touched, behind_writer());
-  arena_.take_pages(from, kTouchBytes, in_order || ascends() || is_of_lasting_values());
+  const std::size_t from =
+      arena_.take_piece_ahead([&] { return std::max(touched, behind_writer()); },
+                              in_order || ascends() || is_of_lasting_values());
   touched_.store(from + kTouchBytes, std::memory_order_relaxed);
   return true;
 }
 
-void Memtable::prepare_to_follow(const Memtable& before) {
+void Memtable::prepare_to_follow(const Memtable& before, bool writer_waits) {
   const bool needs_index = before.is_indexed() || !before.ascends();
-  if (needs_index && before.entry_count() > index_.small_keys()) index_.begin_whole();
+  const std::size_t keys = before.entry_count();
+  if (!needs_index || keys <= index_.small_keys()) return;
+  if (!writer_waits && !index_.pages_are_taken()) index_.take_pages();
+  index_.expect(keys);
 }
 
 bool Memtable::fits(std::size_t bytes, std::size_t count) const {

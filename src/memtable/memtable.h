@@ -187,8 +187,9 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   }
 
   // Gets ready for as many keys as that one has, so that no write has to wait for the index to
-  // grow. Takes some milliseconds; before anybody else knows of this memtable.
-  void prepare_to_follow(const Memtable& before);
+  // grow. Takes some milliseconds; before anybody else knows of this memtable. `writer_waits`: in
+  // small pages, as there is no telling how long a huge one takes.
+  void prepare_to_follow(const Memtable& before, bool writer_waits);
 
   // Sorts what has been added, so that the next who wants order has little to wait for. Any thread.
   void sort_ahead() const {
@@ -297,8 +298,11 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
            AscendingSamples::Memory samples, std::size_t expected, uint64_t log_position,
            MemtableMemory* memory);
   const char* record(RecordNumber number) const { return arena_.data() + std::size_t{number} * 8; }
-  // Where the step behind the one that the writer is in begins: it takes pages before that itself.
-  std::size_t behind_writer() const { return (used_bytes() / kTouchBytes + 1) * kTouchBytes; }
+  // Where the first step begins that the writer will not reach while its pages are taken: he takes
+  // those before it himself.
+  std::size_t behind_writer() const {
+    return ((used_bytes() + kTouchBytes / 8) / kTouchBytes + 1) * kTouchBytes;
+  }
   // How many bytes behind that are to be ready: twice as many as were filled, so that little is
   // taken for a small database, and nothing for a few keys.
   std::size_t pages_ahead() const {

@@ -699,9 +699,13 @@ TEST(AppendedMemtable, WithManyKeysHasASuccessorWhoseIndexIsWhole) {
     ASSERT_TRUE(
         memtable.add({std::to_string(sequence), sequence, "v"}, TestMemtable::Way::kAppend));
   }
-  MemtableMemory memory(kCapacity, 1, nullptr);
-  Memtable::create(kCapacity, 0, &memory).value()->prepare_to_follow(*memtable.shared());
-  EXPECT_TRUE(memory.take(kCapacity, 0, 0).value().index_is_touched);
+  for (const bool writer_waits : {false, true}) {
+    MemtableMemory memory(kCapacity, 1, nullptr);
+    Memtable::create(kCapacity, 0, &memory)
+        .value()
+        ->prepare_to_follow(*memtable.shared(), writer_waits);
+    EXPECT_TRUE(memory.take(kCapacity, 0, 0).value().index_is_touched) << writer_waits;
+  }
 }
 
 TEST(AppendedMemtable, KnowsWhenAllOfItsKeysAreDeleted) {

@@ -63,10 +63,10 @@ class TableFile {
   void prepare_searches(const char* image);
 
  private:
-  Status check_pages(uint32_t first, uint32_t count, const char* bytes) const;
-
   explicit TableFile(std::unique_ptr<File> file, MemoryBudget* budget)
       : file_(std::move(file)), groups_(budget), budget_(budget) {}
+
+  Status check_pages(uint32_t first, uint32_t count, const char* bytes) const;
 
   const std::unique_ptr<File> file_;
   TableHeader header_;
