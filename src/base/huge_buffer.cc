@@ -202,7 +202,8 @@ HugeBuffer::~HugeBuffer() {
 void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes) {
   std::size_t from = offset / kSmallPage * kSmallPage;
   const std::size_t to = std::min(size_, round_up(offset + bytes, kSmallPage));
-  if (is_quick() && from % kHugePage == 0) {
+  const bool is_quick = pages_ == PageSize::kQuick || pages_ == PageSize::kQuickInOrder;
+  if (is_quick && from % kHugePage == 0) {
     HugePageSupply& supply = HugePageSupply::of_system(pages_ == PageSize::kQuickInOrder);
     while (from + kHugePage <= to && try_huge_page(data_ + from, &supply)) {
       huge_bytes_ += kHugePage;
@@ -215,7 +216,8 @@ void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes) {
 // A page that was freed a moment ago is the next one that the system gives to the same processor.
 std::size_t HugeBuffer::take_piece_ahead(const std::function<std::size_t()>& place, bool in_order) {
   HugePageSupply& supply = HugePageSupply::of_system(in_order || pages_ == PageSize::kQuickInOrder);
-  const bool is_at_hand = is_quick() && place() + kHugePage <= size_ && fetch_huge_page(&supply);
+  const bool is_at_hand =
+      pages_ != PageSize::kSmall && place() + kHugePage <= size_ && fetch_huge_page(&supply);
   const std::size_t offset = place();
   if (is_at_hand && offset + kHugePage <= size_ && take_huge_page(data_ + offset)) {
     huge_bytes_ += kHugePage;
@@ -223,6 +225,10 @@ std::size_t HugeBuffer::take_piece_ahead(const std::function<std::size_t()>& pla
     populate(offset, std::min(size_, offset + kHugePage));
   }
   return offset;
+}
+
+void HugeBuffer::leave_to_pieces(std::size_t offset) {
+  if (offset < size_) advise_pages(data_ + offset, size_ - offset, PageSize::kSmall);
 }
 
 void HugeBuffer::populate(std::size_t from, std::size_t to) {

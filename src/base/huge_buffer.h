@@ -81,10 +81,11 @@ class HugeBuffer {
   // MiB the piece is to begin, and is asked again behind that wait; returns its last answer.
   // `in_order`: as if it were kQuickInOrder.
   std::size_t take_piece_ahead(const std::function<std::size_t()>& place, bool in_order);
+  // Of kHuge: from `offset` on, a multiple of 2 MiB, only take_piece_ahead() takes huge pages.
+  void leave_to_pieces(std::size_t offset);
 
  private:
   HugeBuffer(char* data, std::size_t size, MemoryUse use, MemoryBudget* budget, PageSize pages);
-  bool is_quick() const { return pages_ == PageSize::kQuick || pages_ == PageSize::kQuickInOrder; }
   void populate(std::size_t from, std::size_t to);
   Status grow_by_copying(std::size_t bytes);
   void swap(HugeBuffer& other) noexcept {

@@ -95,6 +95,7 @@ void MemtableMemory::use_huge_pages(const std::function<bool()>& go_on) {
       huge.arena.take_pages(huge.touched, kStepBytes);
       huge.touched += kStepBytes;
     }
+    huge.arena.leave_to_pieces(huge.touched);  // no writer is to wait for one of the rest
     const std::lock_guard lock(mutex_);
     if (in_use_ + kept_.size() < most_) kept_.push_back(std::move(huge));
   }

@@ -1,6 +1,7 @@
 #include "memtable/memtable_memory.h"
 
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 
 #include "memtable/memtable.h"
 #include "memtable/memtable_test_support.h"
@@ -93,6 +94,22 @@ TEST(MemtableMemory, IsMadeAnewInHugePagesWhenNobodyWrites) {
   const auto memtable = memtable_with(&memory, kLarge, "key");
   EntryView entry;
   EXPECT_TRUE(memtable->get("key", hash_key("key"), 1, &entry));
+}
+
+TEST(MemtableMemory, LeavesAWriterSmallPagesWhereItHasTakenNoHugeOnes) {
+  constexpr std::size_t kLarge = std::size_t{16} << 20;
+  constexpr std::size_t kTouched = std::size_t{2} << 20;
+  MemtableMemory memory(kLarge, 1, nullptr);
+  MemtableMemory::Piece piece = memory.take(kLarge, kLarge / 2, kLarge / 4).value();
+  piece.touched = kTouched;
+  memory.give_back(kLarge, std::move(piece));
+  memory.use_huge_pages([] { return true; });
+  piece = memory.take(kLarge, kLarge / 2, kLarge / 4).value();
+  ASSERT_EQ(piece.touched, kTouched);
+  piece.arena.data()[kTouched] = 'x';
+  unsigned char is_there = 0;
+  ASSERT_EQ(mincore(piece.arena.data() + 2 * kTouched - 4096, 4096, &is_there), 0);
+  EXPECT_EQ(is_there & 1, 0);
 }
 
 TEST(MemtableMemory, KeepsNoMoreThanItMayAndOnlyTheUsualSize) {
