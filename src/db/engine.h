@@ -412,6 +412,7 @@ class Engine {
 
   // --- engine_memory.cc ---
   void load_images();
+  void load_images_into_freed_room();
   void make_filters(const Version& version, bool uncaches);
   void use_huge_pages();
   void release_images();
@@ -487,6 +488,7 @@ class Engine {
   std::atomic<bool> working_ahead_{false};
   std::atomic<bool> images_pay_{true};           // as load_images() found last
   std::atomic<bool> awaits_images_{true};        // until it has ended for the first time
+  std::size_t table_memory_at_loading_ = 0;      // when it ended last; of Lane::kMaintenance
   std::atomic<std::size_t> immutable_count_{0};  // of the view
   std::atomic<uint64_t> table_bytes_{0};         // the same
   // As update_cache_capacity() found last.

@@ -133,6 +133,7 @@ void Engine::schedule_collection(std::chrono::milliseconds delay) {
     submit(Lane::kMaintenance, delay, [this] {
       collection_scheduled_.store(false);
       collect_retired();
+      load_images_into_freed_room();
     });
   } catch (const std::bad_alloc&) {
     collection_scheduled_.store(false);

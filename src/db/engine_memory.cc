@@ -143,9 +143,17 @@ void Engine::load_images() {
     for (const auto& [number, file] : version->value_files) load(file);
   }
   awaits_images_.store(false);
+  table_memory_at_loading_ = budget_.used(MemoryUse::kTable);
   update_cache_capacity();
   if (commits_.load() == commits_at_idle_check_.load()) use_huge_pages();
   submit(Lane::kCompaction, {}, [this] { mark_what_came_late(); });
+}
+
+// A reader may keep the inputs of a merge in memory long behind its end. A merge that runs needs
+// the room itself, and loads when it ends.
+void Engine::load_images_into_freed_room() {
+  if (merge_running_.load() || budget_.used(MemoryUse::kTable) >= table_memory_at_loading_) return;
+  load_images();
 }
 
 // Who asks a table that is not in memory for a key that it doesn't have would read a page to find

@@ -369,6 +369,34 @@ TEST_F(EngineUpkeep, WhatIsReadBeforeItsTableIsInMemoryIsNotKeptTwice) {
   EXPECT_LT(engine->memory_budget().used(MemoryUse::kPageCache), resident / 2);
 }
 
+TEST_F(EngineUpkeep, WhatARangeLeftNoRoomForComesIntoMemoryWhenItEnds) {
+  options_.memory_budget = std::size_t{64} << 20;
+  const std::size_t room = MemoryPlan(*options_.memory_budget).cache_bytes;
+  const auto count = static_cast<int>(room / 900 / 5 * 3);
+  const auto engine = open();
+  const auto set_all = [&] {
+    fill(*engine, "key", count);
+    ASSERT_TRUE(engine->compact().ok());
+  };
+  const auto pages_asked_for = [&] {
+    const Statistics statistics = engine->statistics();
+    return statistics.page_cache_hits + statistics.page_cache_misses;
+  };
+  const auto is_in_memory = [&] {
+    let_pass(std::chrono::milliseconds(3000));
+    const uint64_t before = pages_asked_for();
+    for (const auto cursor = engine->new_cursor({}, nullptr); cursor->valid();) cursor->next();
+    return pages_asked_for() == before;
+  };
+  set_all();
+  ASSERT_TRUE(is_in_memory());
+  auto cursor = engine->new_cursor({}, nullptr);
+  set_all();
+  ASSERT_FALSE(is_in_memory());
+  cursor.reset();
+  EXPECT_TRUE(is_in_memory());
+}
+
 TEST_F(EngineUpkeep, TablesThatHaveRoomButCouldNotBeLoadedHaveTheCache) {
   constexpr int kCount = 50'000;
   options_.memory_budget = std::size_t{1} << 30;
