@@ -149,10 +149,14 @@ void Engine::load_images() {
   submit(Lane::kCompaction, {}, [this] { mark_what_came_late(); });
 }
 
-// A reader may keep the inputs of a merge in memory long behind its end. A merge that runs needs
-// the room itself, and loads when it ends.
+// A reader may keep the inputs of a merge in memory long behind its end. Merges that go on need
+// the room themselves, and load when they end.
 void Engine::load_images_into_freed_room() {
-  if (merge_running_.load() || budget_.used(MemoryUse::kTable) >= table_memory_at_loading_) return;
+  if (budget_.used(MemoryUse::kTable) >= table_memory_at_loading_) return;
+  {
+    const std::lock_guard lock(background_mutex_);
+    if (merge_scheduled_) return;
+  }
   load_images();
 }
 
