@@ -91,11 +91,10 @@ HugePageSupply::Clock::duration time_small_pages() {
   return took;
 }
 
-// False if the system has none at all.
+// Or a small one, where the system has no other; false if it knows of none at all.
 bool take_huge_page(char* at) {
   if (madvise(at, kHugePage, MADV_HUGEPAGE) != 0) return false;
   touch_page(at);
-  madvise(at, kHugePage, MADV_POPULATE_WRITE);  // where small ones are all there is
   return true;
 }
 
@@ -110,14 +109,15 @@ bool try_huge_page(char* at, HugePageSupply* supply) {
   return true;
 }
 
-// Tries one where nobody else looks, and frees it.
+// Tries one where nobody else looks, and frees it. False unless it was a huge one.
 bool fetch_huge_page(HugePageSupply* supply) {
   if (!supply->worth_trying(HugePageSupply::Clock::now())) return false;
   const Result<char*> mapped = map_pages(kHugePage);
   if (!mapped.ok()) return false;
-  const bool fetched = try_huge_page(*mapped, supply);
+  unsigned char end = 0;
+  if (try_huge_page(*mapped, supply)) mincore(*mapped + kHugePage - kSmallPage, kSmallPage, &end);
   munmap(*mapped, kHugePage);
-  return fetched;
+  return (end & 1) != 0;
 }
 
 }  // namespace
@@ -200,35 +200,36 @@ HugeBuffer::~HugeBuffer() {
 }
 
 void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes) {
-  std::size_t from = offset / kSmallPage * kSmallPage;
+  const std::size_t from = offset / kSmallPage * kSmallPage;
   const std::size_t to = std::min(size_, round_up(offset + bytes, kSmallPage));
-  const bool is_quick = pages_ == PageSize::kQuick || pages_ == PageSize::kQuickInOrder;
-  if (is_quick && from % kHugePage == 0) {
+  if (is_quick() && from % kHugePage == 0) {
     HugePageSupply& supply = HugePageSupply::of_system(pages_ == PageSize::kQuickInOrder);
-    while (from + kHugePage <= to && try_huge_page(data_ + from, &supply)) {
+    for (std::size_t at = from; at + kHugePage <= to && try_huge_page(data_ + at, &supply);
+         at += kHugePage) {
       huge_bytes_ += kHugePage;
-      from += kHugePage;
     }
   }
   populate(from, to);
 }
 
+void HugeBuffer::take_huge_piece(std::size_t offset) {
+  if (offset + kHugePage <= size_) take_huge_page(data_ + offset);
+  huge_bytes_ += kHugePage;
+  populate(offset, std::min(size_, offset + kHugePage));
+}
+
 // A page that was freed a moment ago is the next one that the system gives to the same processor.
 std::size_t HugeBuffer::take_piece_ahead(const std::function<std::size_t()>& place, bool in_order) {
   HugePageSupply& supply = HugePageSupply::of_system(in_order || pages_ == PageSize::kQuickInOrder);
-  const bool is_at_hand =
-      pages_ != PageSize::kSmall && place() + kHugePage <= size_ && fetch_huge_page(&supply);
+  const bool is_at_hand = is_quick() && place() + kHugePage <= size_ && fetch_huge_page(&supply);
   const std::size_t offset = place();
-  if (is_at_hand && offset + kHugePage <= size_ && take_huge_page(data_ + offset)) {
-    huge_bytes_ += kHugePage;
+  ASHLAR_CHECK(offset % kHugePage == 0);
+  if (is_at_hand) {
+    take_huge_piece(offset);
   } else {
     populate(offset, std::min(size_, offset + kHugePage));
   }
   return offset;
-}
-
-void HugeBuffer::leave_to_pieces(std::size_t offset) {
-  if (offset < size_) advise_pages(data_ + offset, size_ - offset, PageSize::kSmall);
 }
 
 void HugeBuffer::populate(std::size_t from, std::size_t to) {

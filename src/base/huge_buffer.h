@@ -51,11 +51,10 @@ class HugeBuffer {
   char* data() { return data_; }
   const char* data() const { return data_; }
   std::size_t size() const { return size_; }
+  // About how many of them were asked for in huge pages.
+  std::size_t huge_bytes() const { return pages_ == PageSize::kHuge ? size_ : huge_bytes_; }
   // kHuge or kSmall: what it is of, or mostly.
-  PageSize pages() const {
-    if (pages_ == PageSize::kHuge || pages_ == PageSize::kSmall) return pages_;
-    return huge_bytes_ > size_ / 2 ? PageSize::kHuge : PageSize::kSmall;
-  }
+  PageSize pages() const { return huge_bytes() > size_ / 2 ? PageSize::kHuge : PageSize::kSmall; }
   explicit operator bool() const { return data_ != nullptr; }
 
   // Gives up the memory, which is the caller's from then on, until take_over() makes a buffer of it
@@ -81,11 +80,12 @@ class HugeBuffer {
   // MiB the piece is to begin, and is asked again behind that wait; returns its last answer.
   // `in_order`: as if it were kQuickInOrder.
   std::size_t take_piece_ahead(const std::function<std::size_t()>& place, bool in_order);
-  // Of kHuge: from `offset` on, a multiple of 2 MiB, only take_piece_ahead() takes huge pages.
-  void leave_to_pieces(std::size_t offset);
+  // Of kQuick: the 2 MiB from `offset` on, a multiple of that, as a huge page whatever it takes.
+  void take_huge_piece(std::size_t offset);
 
  private:
   HugeBuffer(char* data, std::size_t size, MemoryUse use, MemoryBudget* budget, PageSize pages);
+  bool is_quick() const { return pages_ == PageSize::kQuick || pages_ == PageSize::kQuickInOrder; }
   void populate(std::size_t from, std::size_t to);
   Status grow_by_copying(std::size_t bytes);
   void swap(HugeBuffer& other) noexcept {

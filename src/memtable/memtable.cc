@@ -74,7 +74,9 @@ Memtable::Memtable(std::size_t capacity, MemtableMemory::Piece piece, HugeBuffer
 }
 
 Memtable::~Memtable() {
-  const std::size_t touched = std::max(touched_.load(std::memory_order_relaxed), used_bytes());
+  const std::size_t steps = (used_bytes() + kTouchBytes - 1) / kTouchBytes;
+  const std::size_t touched =
+      std::max(touched_.load(std::memory_order_relaxed), steps * kTouchBytes);
   auto [index, index_is_touched] = index_.take_memory();
   memory_->give_back(capacity_, {std::move(arena_), std::move(index), touched, index_is_touched});
 }

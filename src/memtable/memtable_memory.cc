@@ -14,12 +14,13 @@ MemtableMemory::MemtableMemory(std::size_t capacity, std::size_t most, MemoryBud
 
 Result<MemtableMemory::Piece> MemtableMemory::allocate(std::size_t arena_bytes,
                                                        std::size_t index_bytes,
-                                                       PageSize pages) const {
+                                                       PageSize index_pages) const {
   Piece piece;
-  ASHLAR_TRY_ASSIGN(piece.arena,
-                    HugeBuffer::allocate(arena_bytes, MemoryUse::kMemtable, budget_, pages));
+  // Never kHuge: a writer would wait for each page that he is the first to reach.
+  ASHLAR_TRY_ASSIGN(piece.arena, HugeBuffer::allocate(arena_bytes, MemoryUse::kMemtable, budget_,
+                                                      PageSize::kQuick));
   ASHLAR_TRY_ASSIGN(piece.index,
-                    HugeBuffer::allocate(index_bytes, MemoryUse::kMemtable, budget_, pages));
+                    HugeBuffer::allocate(index_bytes, MemoryUse::kMemtable, budget_, index_pages));
   return piece;
 }
 
@@ -68,7 +69,8 @@ void MemtableMemory::trim(std::size_t spare) {
 MemtableMemory::Piece MemtableMemory::take_small() {
   const std::lock_guard lock(mutex_);
   const auto small = std::find_if(kept_.begin(), kept_.end(), [](const Piece& piece) {
-    return piece.arena.pages() == PageSize::kSmall;
+    return piece.arena.huge_bytes() < std::min(piece.touched, piece.arena.size()) / 2 ||
+           (piece.index_is_touched && piece.index.huge_bytes() == 0);
   });
   if (small == kept_.end()) return {};
   Piece piece = std::move(*small);
@@ -92,10 +94,9 @@ void MemtableMemory::use_huge_pages(const std::function<bool()>& go_on) {
     huge.index.take_pages(0, huge.index.size() / 2);  // see HashIndex: the rest is for overflows
     huge.index_is_touched = true;
     while (huge.touched < wanted && go_on()) {
-      huge.arena.take_pages(huge.touched, kStepBytes);
+      huge.arena.take_huge_piece(huge.touched);
       huge.touched += kStepBytes;
     }
-    huge.arena.leave_to_pieces(huge.touched);  // no writer is to wait for one of the rest
     const std::lock_guard lock(mutex_);
     if (in_use_ + kept_.size() < most_) kept_.push_back(std::move(huge));
   }

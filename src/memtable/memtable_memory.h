@@ -52,8 +52,10 @@ class MemtableMemory {
   void use_huge_pages(const std::function<bool()>& go_on);
 
  private:
-  Result<Piece> allocate(std::size_t arena_bytes, std::size_t index_bytes, PageSize pages) const;
-  // A kept one in small pages; its arena is empty if there is none.
+  Result<Piece> allocate(std::size_t arena_bytes, std::size_t index_bytes,
+                         PageSize index_pages) const;
+  // A kept one whose index, or most of what was used of its arena, is in small pages. Its arena is
+  // empty if there is none.
   Piece take_small();
 
   const std::size_t capacity_;

@@ -112,6 +112,33 @@ TEST(MemtableMemory, LeavesAWriterSmallPagesWhereItHasTakenNoHugeOnes) {
   EXPECT_EQ(is_there & 1, 0);
 }
 
+TEST(MemtableMemory, IsMadeAnewOnceWritersHaveUsedSmallPagesOfIt) {
+  constexpr std::size_t kLarge = std::size_t{16} << 20;
+  MemtableMemory memory(kLarge, 1, nullptr);
+  const auto after_a_pause = [&](std::size_t touched, bool index_is_touched) {
+    MemtableMemory::Piece piece = memory.take(kLarge, kLarge / 2, kLarge / 4).value();
+    piece.touched = touched;
+    piece.index_is_touched = index_is_touched;
+    memory.give_back(kLarge, std::move(piece));
+    memory.use_huge_pages([] { return true; });
+    piece = memory.take(kLarge, kLarge / 2, kLarge / 4).value();
+    const std::pair huge_bytes(piece.arena.huge_bytes(), piece.index.huge_bytes());
+    memory.give_back(kLarge, std::move(piece));
+    return huge_bytes;
+  };
+  EXPECT_EQ(after_a_pause(0, true).second, kLarge / 4);
+  EXPECT_EQ(after_a_pause(kLarge / 8, true).first, kLarge / 8);
+  EXPECT_EQ(after_a_pause(kLarge / 2, true).first, kLarge / 2);
+}
+
+TEST(MemtableMemory, IsTouchedInWholeStepsWhereverItsLastWriterEnded) {
+  constexpr std::size_t kLarge = std::size_t{32} << 20;
+  constexpr std::size_t kStep = std::size_t{2} << 20;
+  MemtableMemory memory(kLarge, 1, nullptr);
+  memtable_with(&memory, kLarge, "key");
+  EXPECT_EQ(memory.take(kLarge, 0, 0).value().touched, kStep);
+}
+
 TEST(MemtableMemory, KeepsNoMoreThanItMayAndOnlyTheUsualSize) {
   MemoryBudget budget(std::size_t{1} << 30);
   MemtableMemory memory(kCapacity, 2, &budget);
