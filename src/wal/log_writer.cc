@@ -26,6 +26,9 @@ constexpr uint64_t kLongestWaitAwake = 500'000;  // ns
 constexpr uint64_t kPausesPerRing = 512;
 constexpr std::chrono::milliseconds kPause{4};
 constexpr uint64_t kMostPausesAtOnce = 5;
+// Waking the thread that writes makes a commit slow: fewer than one in a thousand is to do it, as
+// far as a quarter of the ring holds so many.
+constexpr SequenceNumber kCommitsBetweenWrites = 2048;
 constexpr std::size_t kMinimumRingBytes = 16 << 10;
 constexpr uint64_t kWriteThroughBytes = 1 << 20;  // piece of a frame that passes through the ring
 // What waits to be written has a border each time it has grown by this much [LOG-11].
@@ -510,7 +513,9 @@ void LogWriter::enter_next_segment() {
   const uint64_t tail = tail_.load(std::memory_order_relaxed);
   Notice notice;
   notice.first = !first_noted_ && tail > durable();
-  notice.urgent = !urgent_noted_ && tail > sealed_ + kLogFlushBytes;
+  notice.urgent = !urgent_noted_ && tail > sealed_ + kLogFlushBytes &&
+                  (last_sequence_ >= sealed_sequence_ + kCommitsBetweenWrites ||
+                   tail > sealed_ + ring_bytes() / 4);
   notice.files = !files_noted_ && (lacks_next_segment() || ring_is_outgrown());
   if (urgent_noted_) keep_borders();
   first_noted_ |= notice.first;
@@ -817,6 +822,7 @@ uint64_t LogWriter::seal(Reach reach) {
   if (borders_.size() < borders_.capacity()) borders_.push_back(sealed_);
   if (reach == Reach::kStableStorage) first_noted_ = false;
   urgent_noted_ = false;
+  sealed_sequence_ = last_sequence_;
   return sealed_;
 }
 

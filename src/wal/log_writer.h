@@ -157,7 +157,7 @@ class LogWriter {
   // What append() tells the background.
   enum class Need : unsigned char {
     kDurability,  // the first frame waits to be made durable, which is to happen in time
-    kRoom,        // more than kLogFlushBytes wait to be written out
+    kRoom,        // more than kLogFlushBytes wait, in many commits or a quarter of the ring
     kFiles,       // the next segment is to be made, even while the log is being written out
   };
   // `listener` is called from append(), outside the locks, once for each need until it is met. To
@@ -352,7 +352,8 @@ class LogWriter {
   bool exclusive_ = false;         // one append_slowly() keeps all others out
   bool first_noted_ = false;       // somebody was told, and will make all durable
   bool urgent_noted_ = false;
-  bool files_noted_ = false;  // for this segment
+  SequenceNumber sealed_sequence_ = 0;  // the last one when seal() was called
+  bool files_noted_ = false;            // for this segment
 
   std::atomic<uint64_t> written_{0};  // this and the next change by the holder of the IoTurn
   std::atomic<uint64_t> durable_{0};

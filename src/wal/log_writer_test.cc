@@ -991,6 +991,23 @@ TEST_F(LogWriterTest, ListenerIsCalledOncePerTransitionAndOnceWhenMuchWaits) {
   EXPECT_EQ(urgent, 1);
 }
 
+TEST_F(LogWriterTest, ListenerHearsOfALargeRingBehindManyCommitsOrAQuarterOfIt) {
+  TestLog log(real_env(), folder_.path(), {.segment_bytes = 16 << 20, .ring_bytes = 8 << 20});
+  ASSERT_TRUE(log.create().ok());
+  bool urgent = false;
+  log.writer().set_listener([&](Need need) { urgent |= need == Need::kRoom; });
+  const auto commits_until_told = [&](std::size_t bytes) {
+    EXPECT_TRUE(log.writer().write_out(LogWriter::Reach::kSegments).ok());
+    int commits = 0;
+    for (urgent = false; !urgent && commits < 10'000; ++commits)
+      EXPECT_TRUE(log.append(bytes).ok());
+    return commits;
+  };
+  EXPECT_EQ(commits_until_told(500), 2048);
+  EXPECT_EQ(commits_until_told(500), 2048);
+  EXPECT_EQ(commits_until_told(64 << 10), 32);
+}
+
 // Also while the log is being written out, which may take long.
 TEST_F(LogWriterTest, ListenerIsCalledOncePerSegmentForTheNextOne) {
   constexpr std::size_t kSegment = 64 << 10;
