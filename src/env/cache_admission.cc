@@ -19,7 +19,10 @@ constexpr uint64_t kUnusedShare = 32;
 }  // namespace
 
 void CacheAdmission::note_memory(uint64_t process_bytes, uint64_t unused_bytes) {
-  const bool is_full = unused_bytes < process_bytes / kUnusedShare;
+  const uint64_t always_unused = process_bytes / kUnusedShare;
+  const bool is_full = unused_bytes < always_unused;
+  room_.store(is_full ? 0 : static_cast<int64_t>(unused_bytes - always_unused),
+              std::memory_order_relaxed);
   const uint64_t marks = std::min<uint64_t>(process_bytes / kMemoryPerMark, kMostMarks);
   mark_count_.store(is_full ? std::bit_floor(marks) : 0, std::memory_order_relaxed);
 }
@@ -31,6 +34,11 @@ bool CacheAdmission::admits(uint64_t file, uint64_t offset) {
   const uint64_t hash = hash_key({reinterpret_cast<const char*>(place.data()), sizeof(place)});
   const auto mark = static_cast<uint16_t>(hash >> 48 | 1);
   return marks_[hash & (count - 1)].exchange(mark, std::memory_order_relaxed) == mark;
+}
+
+bool CacheAdmission::take_room(std::size_t bytes) {
+  const auto wanted = static_cast<int64_t>(bytes);
+  return room_.fetch_sub(wanted, std::memory_order_relaxed) >= wanted;
 }
 
 }  // namespace ashlar

@@ -21,11 +21,15 @@ class CacheAdmission {
   void note_memory(uint64_t process_bytes, uint64_t unused_bytes);
   // For a piece that the cache lacks, which is remembered. `file`: any number that tells it apart.
   bool admits(uint64_t file, uint64_t offset);
+  // For bytes that nobody has asked for: whether memory is known to be unused for them, besides all
+  // for which it was since note_memory().
+  bool take_room(std::size_t bytes);
 
  private:
   static constexpr std::size_t kMostMarks = std::size_t{1} << 18;
 
   std::atomic<std::size_t> mark_count_{0};  // of marks_, so many are used
+  std::atomic<int64_t> room_{0};            // bytes; less than 0: so many were refused
   // Of the neighbourhoods that were missed: some bits of their hashes, at places that others name.
   std::array<std::atomic<uint16_t>, kMostMarks> marks_{};
 };

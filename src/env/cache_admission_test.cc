@@ -33,6 +33,17 @@ TEST_F(CacheAdmissionTest, AdmitsAllWhileMemoryIsUnusedOrNothingIsKnown) {
   EXPECT_EQ(count_admitted(100, 100 * kMemory), 100);
 }
 
+TEST_F(CacheAdmissionTest, HasRoomOnlyInMemoryThatIsKnownToBeUnused) {
+  EXPECT_FALSE(admission_->take_room(1));
+  admission_->note_memory(kMemory, kMemory / 2);
+  EXPECT_TRUE(admission_->take_room(kMemory / 4));
+  EXPECT_FALSE(admission_->take_room(kMemory / 4)) << "a little always stays unused";
+  admission_->note_memory(kMemory, kMemory / 2);
+  EXPECT_TRUE(admission_->take_room(kMemory / 4));
+  admission_->note_memory(kMemory, 0);
+  EXPECT_FALSE(admission_->take_room(1));
+}
+
 TEST_F(CacheAdmissionTest, AdmitsToFullMemoryWhatLiesNearAnEarlierMiss) {
   admission_->note_memory(kMemory, 0);
   EXPECT_FALSE(admission_->admits(1, 0));

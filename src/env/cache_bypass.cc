@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "env/awake_read.h"
 #include "env/posix_open.h"
+#include "env/read_around.h"
 #include "env/system_memory.h"
 
 namespace ashlar {
@@ -39,32 +40,12 @@ constinit std::atomic<std::chrono::steady_clock::time_point> next_look{};
 constinit thread_local unsigned reads_of_thread = 0;
 constinit thread_local unsigned cached_in_a_row = 0;
 
-// Whether the system's cache has all of these pages; nothing if it does not say.
-std::optional<bool> is_cached(int descriptor, uint64_t offset, std::size_t bytes) {
-  // The headers of Debian 12 are older than the call.
-  constexpr long kCachestat = 451;
-  struct {
-    uint64_t offset, bytes;
-  } range{offset, bytes};
-  struct {
-    uint64_t cached, dirty, being_written, evicted, recently_evicted;
-  } pages{};
-  if (syscall(kCachestat, descriptor, &range, &pages, 0) != 0) return std::nullopt;
-  return pages.cached * static_cast<uint64_t>(getpagesize()) >= bytes;
-}
-
-// Some file systems have a cache of their own, or leave it to another below them (ZFS, overlayfs).
-bool tells_what_is_cached(int descriptor) {
-  char first = 0;
-  return pread(descriptor, &first, 1, 0) == 1 && is_cached(descriptor, 0, 1).value_or(false);
-}
-
 // The same file once more, whatever has become of its name.
-std::optional<Descriptor> open_direct(int descriptor) {
+std::optional<Descriptor> open_direct(const CachedPages& pages) {
   rlimit allowed{};
-  if (getrlimit(RLIMIT_NOFILE, &allowed) != 0 || !tells_what_is_cached(descriptor)) return {};
+  if (getrlimit(RLIMIT_NOFILE, &allowed) != 0 || !pages.are_known()) return {};
   // Not by open_descriptor(), which closes other files where none is left.
-  const std::string path = "/proc/self/fd/" + std::to_string(descriptor);
+  const std::string path = "/proc/self/fd/" + std::to_string(pages.descriptor());
   const int number = open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
   if (number < 0) return {};
   Descriptor opened(number);
@@ -98,15 +79,15 @@ int CacheBypass::direct() {
 }
 
 bool CacheBypass::read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission) {
-  if (admission->admits_all() || bytes > kLargestPiece) return false;
-  if (direct_.load(std::memory_order_relaxed) == kNone) return false;
+  if (bytes > kLargestPiece) return false;
   const bool trusts = ++cached_in_a_row > kCachedBeforeTrusting;
   if (trusts && cached_in_a_row % kReadsPerQuestion != 0) return false;
   const std::size_t in_front = offset % kPageBytes;
   const uint64_t from = offset - in_front;
   const std::size_t whole = (in_front + bytes + kPageBytes - 1) / kPageBytes * kPageBytes;
-  if (is_cached(cached_, from, whole).value_or(false)) return false;
+  if (!cached_.lack_any(from, whole)) return false;
   cached_in_a_row = 0;
+  if (admission->admits_all()) read_around(cached_, offset, admission);
   if (admission->admits(reinterpret_cast<uintptr_t>(this), offset)) return false;
   const int descriptor = direct();
   if (descriptor == kNone) return false;
@@ -129,7 +110,7 @@ bool CacheBypass::read_to_keep(uint64_t offset, char* to, std::size_t bytes) con
   for (std::size_t done = 0; done < bytes; done += kKeptPiece) {
     const std::size_t piece = std::min(kKeptPiece, bytes - done);
     const uint64_t from = offset + done;
-    const int descriptor = is_cached(cached_, from, piece).value_or(true) ? cached_ : direct->get();
+    const int descriptor = cached_.lack_any(from, piece) ? direct->get() : cached_.descriptor();
     const ssize_t got = pread(descriptor, to + done, piece, static_cast<off_t>(from));
     if (got != static_cast<ssize_t>(piece)) return false;
   }

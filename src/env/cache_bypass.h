@@ -8,6 +8,7 @@
 #include <cstdint>
 
 #include "env/cache_admission.h"
+#include "env/cached_pages.h"
 
 namespace ashlar {
 
@@ -29,8 +30,9 @@ class CacheBypass {
   CacheBypass& operator=(const CacheBypass&) = delete;
 
   // Fills [to, to + bytes) from `offset` on; blocks. False if the piece is to be read through the
-  // cache: it is there, or large, or admitted; the system can't tell what is cached (cachestat(2),
-  // Linux 6.5) or can't read past it; or anything failed, which that read will then tell of.
+  // cache: it is there, or large, or admitted, perhaps with its surroundings (env/read_around.h);
+  // the system can't tell what is cached or can't read past it; or anything failed, which that read
+  // will then tell of.
   bool read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission);
   // Fills it with what the cache has from there, and with the rest from the device. False if it is
   // less than 4 MiB, or not of whole pages in file and memory; and if it can't be done, as above.
@@ -43,7 +45,7 @@ class CacheBypass {
   // The second descriptor, or kNone.
   int direct();
 
-  const int cached_;
+  const CachedPages cached_;
   std::atomic<int> direct_{kNotOpened};
 };
 

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "env/read_around.h"
 
 namespace ashlar {
 namespace {
@@ -127,6 +128,26 @@ TEST_F(CacheBypassTest, LeavesToTheCacheWhatItHasOrShouldGet) {
   EXPECT_FALSE(passes(4 * kStep, 1 << 20)) << "large";
   admission_->note_memory(uint64_t{1} << 40, uint64_t{1} << 39);
   EXPECT_FALSE(passes(5 * kStep)) << "there is room";
+}
+
+TEST_F(CacheBypassTest, ASecondMissFetchesItsSurroundingsAsFarAsThereIsRoom) {
+  // Whether their last page is cached, or on its way, behind two misses at their front.
+  const auto come_with_second_miss = [&](uint64_t surroundings) {
+    const uint64_t from = surroundings * kSurroundingsBytes;
+    const auto has = [&](uint64_t offset) {
+      return CachedPages(descriptor_).bytes_among(offset, kPageBytes) > 0u;
+    };
+    EXPECT_FALSE(passes(from));
+    cache(from);
+    EXPECT_FALSE(has(from + kSurroundingsBytes - kPageBytes)) << "behind the first";
+    EXPECT_FALSE(passes(from + 8 * kPageBytes));
+    EXPECT_FALSE(has(from - kPageBytes) || has(from + kSurroundingsBytes)) << "beyond them";
+    return has(from + kSurroundingsBytes - kPageBytes);
+  };
+  admission_->note_memory(1, 2 * kSurroundingsBytes);
+  EXPECT_EQ(come_with_second_miss(2), can_pass_);
+  EXPECT_EQ(come_with_second_miss(4), can_pass_);
+  EXPECT_FALSE(come_with_second_miss(6));
 }
 
 TEST_F(CacheBypassTest, WhatItsReaderKeepsIsNotCached) {
