@@ -9,6 +9,7 @@
 
 #include "base/coding.h"
 #include "base/huge_buffer.h"
+#include "base/prefetch.h"
 #include "base/spin_mutex.h"
 #include "table/memory_reservation.h"
 
@@ -58,6 +59,7 @@ class alignas(64) ValueCache::Shard {
   bool find(const Name& name, std::string* record) {
     const std::lock_guard lock(mutex_);
     if (most_chunks_ == 0) return false;
+    prefetch_line(&marks_of(name.subject));  // for offer()
     const uint32_t at = place_of(name);
     if (at == kNowhere) {
       ++misses_;
@@ -80,7 +82,7 @@ class alignas(64) ValueCache::Shard {
     const std::lock_guard lock(mutex_);
     if (most_chunks_ == 0 || place_of(name) != kNowhere) return;
     if (!make_way_for_version(name.subject) && !was_missed(name.subject)) {
-      if (occasion == Occasion::kMissed) note_missed(name.subject);
+      if (occasion == Occasion::kMissed) note_missed(name.subject, bytes);
       return;
     }
     append({.name = name, .bytes = static_cast<uint32_t>(bytes)}, pieces);
@@ -176,7 +178,15 @@ class alignas(64) ValueCache::Shard {
   // Four marks of 16 bits share a place, the youngest in the low bits.
   uint64_t& marks_of(uint64_t hash) { return missed_[(hash >> 8) & (missed_.size() - 1)]; }
   static uint64_t mark_of(uint64_t hash) { return (hash >> 48) | 1; }
-  void note_missed(uint64_t hash) { marks_of(hash) = marks_of(hash) << 16 | mark_of(hash); }
+  // There are marks for a few times as many usual records as fit in. Once all chunks are in use,
+  // a larger one makes more of them go: else nearly all would have been missed before.
+  void note_missed(uint64_t hash, std::size_t bytes) {
+    const std::size_t marks = log_.size() == most_chunks_ ? bytes / kUsualRecord : 1;
+    for (std::size_t i = 1; i < marks; ++i) {
+      missed_[forgetting_++ & (missed_.size() - 1)] <<= 16;
+    }
+    marks_of(hash) = marks_of(hash) << 16 | mark_of(hash);
+  }
   // Not long ago.
   bool was_missed(uint64_t hash) {
     for (int shift = 0; shift < 64; shift += 16) {
@@ -274,6 +284,7 @@ class alignas(64) ValueCache::Shard {
   std::vector<uint32_t> log_;  // numbers of chunks, the oldest first
   std::vector<uint32_t> chains_;
   std::vector<uint64_t> missed_;
+  std::size_t forgetting_ = 0;  // counts the places of missed_ that had to give up a mark
   MemoryReservation bookkeeping_;
   uint64_t records_ = 0;
   uint64_t hits_ = 0;

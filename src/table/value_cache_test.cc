@@ -73,6 +73,24 @@ TEST_F(ValueCacheTest, AScanOverMuchMoreDisplacesNothing) {
   EXPECT_GT(kept, 4900);
 }
 
+TEST_F(ValueCacheTest, OnceItIsFullItForgetsMissesOfSomeTimesItsCapacity) {
+  cache_.set_capacity(kCapacity);
+  constexpr uint64_t kRecords = kCapacity / 1000;  // about as many as fit
+  uint64_t next = 1'000'000;
+  // Of a hundred records, so many are kept at their second miss, behind that of so many others.
+  const auto kept_behind = [&](uint64_t others) {
+    const uint64_t first = next;
+    for (uint64_t i = 0; i < 100 + others; ++i) read(1, next++);
+    int kept = 0;
+    for (uint64_t i = first; i < first + 100; ++i) kept += !read(1, i) && read(1, i);
+    return kept;
+  };
+  EXPECT_GT(kept_behind(6 * kRecords), 50) << "while there is room";
+  for (uint64_t i = 0; i < 4 * kRecords; ++i) read(2, i / 2);
+  EXPECT_GT(kept_behind(kRecords), 80);
+  EXPECT_LT(kept_behind(6 * kRecords), 10);
+}
+
 TEST_F(ValueCacheTest, WhatIsFoundStaysWhenOthersCome) {
   cache_.set_capacity(kCapacity);
   for (int round = 0; round < 2; ++round) {

@@ -251,11 +251,14 @@ Result<std::string_view> ValueFile::read_in_order(const ValuePointer& pointer, s
   ASHLAR_TRY(check_place(pointer, key));
   const std::size_t bytes = record_bytes(pointer, key);
   if (bytes > ValueWindows::kMostBytes) return read_record(pointer, key, copy);
-  const char* record = windows->find(summary_.file_number, pointer.offset, bytes);
-  if (record == nullptr) {
-    if (const auto cached = find_cached(pointer, key, copy)) return *cached;
-    ASHLAR_TRY_ASSIGN(record, windows->read(*stored_, summary_, pointer.offset, bytes, budget_));
+  if (const char* record = windows->find(summary_.file_number, pointer.offset, bytes)) {
+    // What came along with another, as it is stored, is not worth a place in the cache.
+    if (!stored_->header().compressed()) return value_in({record, bytes}, pointer, key, true);
+    return value_of_read({record, bytes}, pointer, key);
   }
+  if (const auto cached = find_cached(pointer, key, copy)) return *cached;
+  ASHLAR_TRY_ASSIGN(const char* record,
+                    windows->read(*stored_, summary_, pointer.offset, bytes, budget_));
   return value_of_read({record, bytes}, pointer, key);
 }
 

@@ -25,6 +25,13 @@ std::size_t most_ahead(const MemoryBudget* budget) {
   return std::clamp(budget->total() / kShare, kLeastAhead, ValueWindows::kMostBytes);
 }
 
+// For a value and so many more, `step` bytes or a little more apart, as far as `most` allows.
+std::size_t room_for(uint64_t more, uint64_t step, std::size_t most) {
+  constexpr uint64_t kSlack = 32;
+  const uint64_t fitting = std::min(more, std::max<uint64_t>(most / step, 1) - 1);
+  return step + fitting * (step + step / kSlack);
+}
+
 }  // namespace
 
 void ValueWindows::make_room(Window* window, std::size_t bytes, MemoryBudget* budget) {
@@ -51,6 +58,8 @@ ValueWindows::Window& ValueWindows::window_of(uint64_t file_number) {
 
 const char* ValueWindows::find(uint64_t file_number, uint64_t offset, std::size_t bytes) {
   Window& window = window_of(file_number);
+  is_known_ = expected_ > 0;
+  if (expected_ > 0) --expected_;
   if (offset < window.from || offset + bytes > window.end) return nullptr;
   window.asked_from = offset;
   window.asked_end = offset + bytes;
@@ -69,10 +78,13 @@ Result<const char*> ValueWindows::read(const StoredImage& image, const ValueFile
   const bool goes_back = was_asked && from < window.asked_from && window.asked_from <= end + kNear;
   if (goes_on || goes_back) {
     window.ahead = std::clamp(2 * window.ahead, kLeastAhead, most);
+    const uint64_t step = goes_on ? from - window.asked_from : window.asked_from - from;
+    if (is_known_)
+      window.ahead = room_for(expected_, std::max<uint64_t>(step, bytes), window.ahead);
   } else {
     // Other files have their share of what is expected.
     const uint64_t values = file.in_key_order ? expected_ / windows_.size() : 0;
-    window.ahead = std::min<uint64_t>(values, most / bytes) * bytes;
+    window.ahead = room_for(values, bytes, most);
   }
   if (window.ahead > bytes) {
     if (goes_back || (backwards_ && !goes_on)) {
@@ -81,7 +93,7 @@ Result<const char*> ValueWindows::read(const StoredImage& image, const ValueFile
       end = from + window.ahead;
     }
   }
-  if (window.ahead > bytes || image.header().compressed()) {
+  if (image.header().compressed()) {
     from = group_begin(from);
     end = group_begin(end - 1) + kCompressedGroupBytes;
   }

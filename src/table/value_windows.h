@@ -31,7 +31,7 @@ class ValueWindows {
     backwards_ = backwards;
   }
   // Bytes [offset, offset + bytes) of the file, kMostBytes at most, if its window has them; null
-  // otherwise. Until the next read().
+  // otherwise. Until the next read(). To be asked once for each value.
   const char* find(uint64_t file_number, uint64_t offset, std::size_t bytes);
   // Moves the file's window there; the image is that file's. Nothing in it is checked yet. What
   // windows take is counted in `budget`, always the same, which may be null: a small one has small
@@ -58,7 +58,8 @@ class ValueWindows {
   // The file's, which is the first one then.
   Window& window_of(uint64_t file_number);
 
-  uint64_t expected_ = 0;
+  uint64_t expected_ = 0;  // behind the one that was asked for last
+  bool is_known_ = false;  // and that one was expected
   bool backwards_ = false;
   std::vector<Window> windows_;  // the last used first
   std::optional<MemoryReservation> memory_;

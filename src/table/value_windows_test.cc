@@ -82,6 +82,31 @@ TEST_P(ValueWindowsTest, ARangeOfKnownLengthIsReadAtOnce) {
   }
 }
 
+TEST_P(ValueWindowsTest, LittleIsReadBehindARangeOfKnownLength) {
+  const std::size_t of_a_group = GetParam() == Compression::kNone ? 0 : 17;
+  for (const std::size_t count : {5u, 150u}) {  // of one window, and of two
+    windows_.emplace();
+    windows_->expect(count, false);
+    for (std::size_t i = 0; i < count; ++i) expect_value(0, 500 + i);
+    EXPECT_EQ(windows_->find(1, pointers_[0][504 + count + of_a_group].offset, 1), nullptr)
+        << count;
+  }
+}
+
+TEST_P(ValueWindowsTest, NeighboursAreCachedOnlyIfTheyHadToBeDecompressed) {
+  ValueCache cache(nullptr);
+  cache.set_capacity(std::size_t{16} << 20);
+  files_[0] = ValueFile::open(env_, path(1), files_[0]->summary(), nullptr, {}, &cache).value();
+  for (int round = 0; round < 2; ++round) {
+    windows_.emplace();
+    for (std::size_t i = 0; i < 100; ++i) expect_value(0, i);
+  }
+  const uint64_t kept = cache.statistics().records;
+  EXPECT_GT(kept, 0u) << "the one that a read begins with";
+  EXPECT_TRUE(GetParam() == Compression::kNone ? kept < 10 : kept == 100) << kept;
+  files_[0].reset();
+}
+
 TEST_P(ValueWindowsTest, ScatteredValuesAreReadOneByOne) {
   const uint64_t before = reads();
   std::size_t i = 0;
