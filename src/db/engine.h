@@ -413,7 +413,7 @@ class Engine {
   // --- engine_memory.cc ---
   void load_images();
   void load_images_into_freed_room();
-  void make_filters(const Version& version, bool uncaches);
+  void load_outlines(const Version& version, bool uncaches);
   void use_huge_pages();
   void release_images();
   // `change` returns the image that it took out of a file, or null.

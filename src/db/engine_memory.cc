@@ -15,8 +15,8 @@ namespace {
 constexpr std::size_t kLeastPageCacheShare = 16;
 // Of pages, where every file is in memory or about to be: any more would be there twice.
 constexpr std::size_t kPassingPageCacheBytes = std::size_t{16} << 20;
-// Of the memory for tables and caches, for the filters of tables that are not in memory.
-constexpr std::size_t kFilterShare = 4;
+// Of the memory for tables and caches, for the outlines of tables that are not in memory.
+constexpr std::size_t kOutlineShare = 4;
 
 }  // namespace
 
@@ -117,7 +117,7 @@ void Engine::load_images() {
   // A system's cache that can't hold all has better use for its room than for what was read just
   // once; but a process that writes there may be reading it.
   const bool uncaches = !options_.read_only && !fits_system_cache();
-  make_filters(*version, uncaches);
+  load_outlines(*version, uncaches);
   const auto load = [&](const auto& file) {
     const std::size_t bytes = file->reader->image_bytes();
     if (file->reader->resident() || !may_keep_image(bytes) || stopping_.load()) return;
@@ -161,28 +161,29 @@ void Engine::load_images_into_freed_room() {
 }
 
 // Who asks a table that is not in memory for a key that it doesn't have would read a page to find
-// out. The youngest tables come first: most keys are not in them. Those that will be in memory get
-// their filters then.
-void Engine::make_filters(const Version& version, bool uncaches) {
+// out. The youngest tables come first: most keys are not in them. None is needed where all tables
+// will be in memory.
+void Engine::load_outlines(const Version& version, bool uncaches) {
   const std::vector<std::shared_ptr<StoredTable>> tables = version.all_tables();
   std::size_t missing = 0;
   for (const auto& table : tables) {
     if (!table->reader->resident()) missing += table->reader->image_bytes();
   }
   if (may_keep_image(missing)) return;
-  std::size_t room = image_limit() / kFilterShare;
+  std::size_t room = image_limit() / kOutlineShare;
   for (const auto& table : tables) {
-    const KeyFilter& filter = table->reader->filter();
     if (table->reader->resident()) continue;
-    if (filter.bytes() > room || stopping_.load()) return;
-    room -= filter.bytes();
-    if (filter.prepared()) continue;
-    if (budget_.used(MemoryUse::kTable) + filter.bytes() > image_limit()) return;
+    const std::size_t bytes = table->reader->outline_bytes();
+    if (bytes > room || stopping_.load()) return;
+    room -= bytes;
+    if (table->reader->has_outline()) continue;
+    const bool had_filter = table->reader->filter().prepared();
+    if (budget_.used(MemoryUse::kTable) + bytes > image_limit()) return;
     // Nobody needs it, so that no writer has to hear of this.
-    if (const Status made = table->reader->make_filter(); !made.ok()) {
-      log(LogLevel::kWarning, "a table has no filter: " + made.to_string());
+    if (const Status loaded = table->reader->load_outline(); !loaded.ok()) {
+      log(LogLevel::kWarning, "a table has no filter or fences in memory: " + loaded.to_string());
     }
-    if (uncaches) table->reader->uncache_maplet();
+    if (uncaches && !had_filter) table->reader->uncache_maplet();
   }
 }
 

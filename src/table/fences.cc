@@ -1,6 +1,7 @@
 #include "table/fences.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace ashlar {
 namespace {
@@ -50,6 +51,13 @@ FenceStretch FenceSamples::find(const char* fences, uint64_t wanted) const {
   return {.fences = fences + std::size_t{page} * kPageBytes + place * sizeof(uint64_t),
           .first = first,
           .count = std::min({kFencesPerSample, kFencesPerPage - place, count_ - first})};
+}
+
+KeptFences::KeptFences(std::vector<char> pages, uint32_t count, MemoryBudget* budget)
+    : pages_(std::move(pages)),
+      samples_(pages_.data(), count, budget),
+      memory_(MemoryUse::kTable, budget) {
+  memory_.set(pages_.size());
 }
 
 }  // namespace ashlar

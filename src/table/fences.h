@@ -1,4 +1,4 @@
-// Searching the fences of a table in memory.
+// Searching the fences of a table, where they are in memory.
 //
 // A table has a fence of eight bytes for each data page, and halving all of them looks at a dozen
 // places far apart, each of which may have to come from memory. One in 32, side by side, stay in
@@ -48,6 +48,23 @@ class FenceSamples {
  private:
   const uint32_t count_;
   std::vector<uint64_t> samples_;
+  MemoryReservation memory_;
+};
+
+// The fences of a table that is not in memory, with their samples.
+//
+// Threads: any; never changes.
+class KeptFences {
+ public:
+  // `pages`: those of `count` fences, at least one. `budget` may be null.
+  KeptFences(std::vector<char> pages, uint32_t count, MemoryBudget* budget);
+
+  const char* pages() const { return pages_.data(); }
+  const FenceSamples& samples() const { return samples_; }
+
+ private:
+  const std::vector<char> pages_;
+  const FenceSamples samples_;
   MemoryReservation memory_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "base/check.h"
 #include "base/limits.h"
@@ -21,7 +22,7 @@ struct PageFrame {
   // Rises under the shard's mutex only, so that a frame seen unpinned under it stays so.
   // Sequentially consistent because of PagePin::reset().
   std::atomic<uint32_t> pins{0};
-  PageFrame* next = nullptr;  // in the index's chain
+  PageFrame* next = nullptr;  // in the index's chain, or among those that are unused
   char* data = nullptr;
 };
 
@@ -29,9 +30,11 @@ namespace {
 
 // Pages of a maplet, each of which hundreds of keys need, come back often, but not on each round.
 constexpr uint8_t kMostChances = 3;
+constexpr std::size_t kProbationFrames = 4;  // of a shard
 constexpr std::size_t kMaximumExtentFrames = (std::size_t{2} << 20) / kPageBytes;
-// A frame's bookkeeping: itself, a place in the clock and about one in the index.
-constexpr std::size_t kFrameOverheadBytes = sizeof(PageFrame) + 2 * sizeof(PageFrame*);
+// A frame's bookkeeping: itself, a place in the clock, about one in the index, and a mark.
+constexpr std::size_t kFrameOverheadBytes =
+    sizeof(PageFrame) + 2 * sizeof(PageFrame*) + sizeof(uint16_t);
 constexpr std::size_t kFrameBytes = kPageBytes + kFrameOverheadBytes;
 
 uint64_t mix(uint64_t file_number, uint32_t page) {
@@ -61,6 +64,10 @@ struct alignas(64) PageCache::Shard {
   std::vector<PageFrame*> clock;
   std::size_t hand = 0;
   std::vector<PageFrame*> index;  // chains; a power of two of them
+  std::vector<uint16_t> missed;   // some bits of pages' hashes, at places that others name
+  PageFrame* unused = nullptr;    // the first of those without a page or a pin, as far as known
+  std::array<PageFrame*, kProbationFrames> on_probation{};  // or null; none of them is unused
+  std::size_t probations = 0;
   std::size_t found_count = 0;
   uint64_t hits = 0;
   uint64_t misses = 0;
@@ -93,16 +100,48 @@ struct alignas(64) PageCache::Shard {
     frame->chances = 0;
     --found_count;
   }
-  // Makes as many chains as there are frames, or up to twice as many.
-  // For so many frames.
+  // Makes as many chains and marks as there are `frames`, or up to twice as many.
   void rehash(std::size_t frames) {
     const std::size_t chains = frames == 0 ? 0 : std::bit_ceil(frames);
+    missed.resize(chains);
+    missed.shrink_to_fit();
     index.assign(chains, nullptr);
     index.shrink_to_fit();
     found_count = 0;
     for (PageFrame* frame : clock) {
       if (frame->found) link(frame);
     }
+  }
+  // Of the clock's last `count` frames, those without a page or a pin: to be taken in its order.
+  void add_unused(std::size_t count) {
+    for (std::size_t i = 1; i <= count; ++i) {
+      PageFrame* const frame = clock[clock.size() - i];
+      if (!frame->found && frame->pins.load() == 0) frame->next = std::exchange(unused, frame);
+    }
+  }
+  // For when frames go, or are looked for anew.
+  void forget_unused() {
+    unused = nullptr;
+    on_probation = {};
+  }
+  void find_unused() {
+    forget_unused();
+    add_unused(clock.size());
+  }
+  // Whether the page was missed not long ago, as it has been now.
+  bool note_missed(uint64_t hash) {
+    const auto mark = static_cast<uint16_t>(hash >> 48 | 1);
+    return std::exchange(missed[(hash >> 3) & (missed.size() - 1)], mark) == mark;
+  }
+  // As evict(), for a page with this hash.
+  PageFrame* take_frame(uint64_t hash, Stay stay) {
+    if (unused != nullptr) return std::exchange(unused, unused->next);
+    if (stay == Stay::kAsAnyOther || clock.empty() || note_missed(hash)) return evict();
+    PageFrame*& oldest = on_probation[probations++ % kProbationFrames];
+    if (oldest == nullptr || oldest->chances > 0 || oldest->pins.load() > 0)
+      return oldest = evict();
+    if (oldest->found) unlink(oldest);
+    return oldest;
   }
   // An unpinned frame, its page forgotten; null if all are pinned. A round of the clock for each
   // chance takes them all away.
@@ -116,6 +155,7 @@ struct alignas(64) PageCache::Shard {
         continue;
       }
       if (frame->found) unlink(frame);
+      std::ranges::replace(on_probation, frame, nullptr);
       return frame;
     }
     return nullptr;
@@ -185,18 +225,18 @@ PagePin PageCache::find(uint64_t file_number, uint32_t page) {
   return pin_frame(frame);
 }
 
-PagePin PageCache::reserve(uint64_t file_number, uint32_t page) {
+PagePin PageCache::reserve(uint64_t file_number, uint32_t page, Stay stay) {
   Shard& shard = shard_of(file_number, page);
   if (frame_count_.load(std::memory_order_relaxed) <
       wanted_frames_.load(std::memory_order_relaxed)) {
     std::unique_lock lock(shard.mutex);
-    const bool full = shard.found_count == shard.clock.size();
+    const bool full = shard.unused == nullptr;
     lock.unlock();
     if (full) grow();
   }
   {
     const std::lock_guard lock(shard.mutex);
-    if (PageFrame* frame = shard.evict(); frame != nullptr) {
+    if (PageFrame* frame = shard.take_frame(mix(file_number, page), stay); frame != nullptr) {
       frame->file_number = file_number;
       frame->page = page;
       return pin_frame(frame);
@@ -232,6 +272,7 @@ void PageCache::erase_file(uint64_t file_number) {
     for (PageFrame* frame : shard.clock) {
       if (frame->found && frame->file_number == file_number) shard.unlink(frame);
     }
+    shard.find_unused();
   }
 }
 
@@ -245,6 +286,7 @@ void PageCache::set_capacity(std::size_t bytes) {
     const std::lock_guard shard_lock(shard.mutex);
     shard.rehash(shard.clock.size());
     shard.clock.shrink_to_fit();
+    shard.find_unused();
   }
   collect_dropped_locked();
 }
@@ -287,6 +329,7 @@ bool PageCache::add_extent(std::size_t frame_count) {
     for (std::size_t i = number; i < frame_count; i += kShards) {
       shard.clock.push_back(&extent->frames[i]);
     }
+    shard.add_unused(frame_count / kShards);
   }
   extents_.push_back(std::move(extent));
   frame_count_.fetch_add(frame_count);
@@ -299,6 +342,7 @@ void PageCache::drop_last_extent() {
   frame_count_.fetch_sub(extent->frame_count);
   for (Shard& shard : *shards_) {
     const std::lock_guard lock(shard.mutex);
+    shard.forget_unused();
     // Extents are added and dropped at the end, so this one's frames are the last in each clock.
     shard.clock.resize(shard.clock.size() - extent->frame_count / kShards);
     for (std::size_t i = static_cast<std::size_t>(&shard - shards_->data());

@@ -4,6 +4,11 @@
 // (second chance: Corbató, "A paging experiment with the Multics system", 1968), with more chances
 // for what was found more often. Their memory comes in extents of at most 2 MiB, each of which
 // gives every shard the same number of frames, so that shrinking can give back whole extents.
+//
+// Once no frame is unused, a page may come on probation: it takes one of a few frames that change
+// hands quickly, and so stay in the processor's caches, unless it was missed not long ago. So what
+// is read once displaces next to nothing (S3-FIFO's small queue and ghosts: Yang et al., SOSP
+// 2023).
 #pragma once
 
 #include <array>
@@ -75,14 +80,16 @@ class PageCache {
   // such pin ends.
   void set_capacity(std::size_t bytes);
   RecentGroups& recent_groups() { return recent_groups_; }
-  // How many pages one reader may add ahead of its need, so that several don't evict each other's.
+  // How many pages one reader may read ahead of its need, so that several don't evict each other's.
   uint32_t most_at_once() const;
 
   // The page, or an empty pin. Counts a hit or a miss.
   PagePin find(uint64_t file_number, uint32_t page);
+  enum class Stay : unsigned char { kAsAnyOther, kOnProbation };
   // A page of undefined content that nobody else sees yet: fill it, then publish it, or drop it. If
-  // every frame is pinned, the page is allocated for the caller alone.
-  PagePin reserve(uint64_t file_number, uint32_t page);
+  // every frame is pinned, the page is allocated for the caller alone. Probation ends when the page
+  // is found.
+  PagePin reserve(uint64_t file_number, uint32_t page, Stay stay = Stay::kAsAnyOther);
   // Lets others find the page. If somebody was faster, *pin becomes theirs. One that `leads` to
   // many others, as of an index, stays as long as one that was found often.
   void publish(PagePin* pin, bool leads = false);

@@ -13,6 +13,7 @@ namespace ashlar {
 namespace {
 
 constexpr std::size_t kMiB = std::size_t{1} << 20;
+constexpr auto kOnProbation = PageCache::Stay::kOnProbation;
 
 void fill(PagePin& pin, uint64_t file_number, uint32_t page) {
   for (std::size_t at = 0; at < kPageBytes; at += 8)
@@ -24,8 +25,9 @@ bool holds(const PagePin& pin, uint64_t file_number, uint32_t page) {
          load<uint64_t>(pin.data() + kPageBytes - 8) == file_number * 1000 + page;
 }
 
-PagePin add(PageCache& cache, uint64_t file_number, uint32_t page) {
-  PagePin pin = cache.reserve(file_number, page);
+PagePin add(PageCache& cache, uint64_t file_number, uint32_t page,
+            PageCache::Stay stay = PageCache::Stay::kAsAnyOther) {
+  PagePin pin = cache.reserve(file_number, page, stay);
   fill(pin, file_number, page);
   cache.publish(&pin);
   return pin;
@@ -71,6 +73,37 @@ TEST(PageCache, KeepsWhatIsUsedAgain) {
       for (uint32_t hot = 0; hot < 50; ++hot) ASSERT_TRUE(cache.find(1, hot)) << page;
     }
   }
+}
+
+TEST(PageCache, PagesOnProbationDisplaceNextToNothing) {
+  PageCache cache(nullptr, kMiB);
+  const auto add_others = [&](uint64_t file_number, uint32_t count) {
+    for (uint32_t page = 0; page < count; ++page) add(cache, file_number, page, kOnProbation);
+  };
+  const auto count_kept = [&](uint64_t file_number) {
+    uint32_t kept = 0;
+    for (uint32_t page = 0; page < 100; ++page) kept += cache.find(file_number, page) ? 1 : 0;
+    return kept;
+  };
+  add_others(1, 100);
+  EXPECT_EQ(count_kept(1), 100u) << "while frames are unused";
+  add_others(2, 10'000);
+  EXPECT_EQ(count_kept(1), 100u);
+
+  add(cache, 3, 0, kOnProbation);
+  add(cache, 3, 1, kOnProbation);
+  EXPECT_TRUE(cache.find(3, 1));
+  add(cache, 3, 2, kOnProbation);
+  add_others(4, 64);
+  add(cache, 3, 2, kOnProbation);
+  add_others(5, 1000);
+  EXPECT_FALSE(cache.find(3, 0));
+  EXPECT_TRUE(cache.find(3, 1)) << "found in time";
+  EXPECT_TRUE(cache.find(3, 2)) << "missed twice";
+
+  cache.erase_file(1);
+  add_others(6, 1000);
+  EXPECT_GT(count_kept(6), 80u) << "in the frames that have become unused";
 }
 
 TEST(PageCache, KeepsWhatWasUsedOftenLongerThanWhatWasUsedOnce) {
@@ -202,7 +235,8 @@ TEST(PageCache, ThreadsReadRightPagesWhileItIsResizedAndErased) {
           const uint64_t file = random() % 3;
           const auto page = static_cast<uint32_t>(random() % 400);
           PagePin pin = cache.find(file, page);
-          if (!pin) pin = add(cache, file, page);
+          if (!pin)
+            pin = add(cache, file, page, file == 0 ? PageCache::Stay::kAsAnyOther : kOnProbation);
           ASSERT_TRUE(holds(pin, file, page));
           held[random() % held.size()] = std::move(pin);
         }

@@ -10,13 +10,8 @@
 namespace ashlar {
 namespace {
 
-struct Pages {
-  uint32_t first;
-  uint32_t end;
-};
-
 // With the groups that they belong to, of a compressed table, as a whole.
-Pages whole_groups(const TableHeader& header, Pages pages) {
+PageRange whole_groups(const TableHeader& header, PageRange pages) {
   if (!header.compressed()) return pages;
   return {
       first_page_of_group(group_of_page(pages.first)),
@@ -29,16 +24,22 @@ bool reads_in_order(const TableFile& file, PageCache& cache, uint32_t page) {
          cache.recent_groups().note(file.header().file_number, group_of_page(page));
 }
 
+PagePin copy_into_cache(const TableFile& file, PageCache& cache, uint32_t page, const char* bytes,
+                        PageCache::Stay stay) {
+  PagePin pin = cache.reserve(file.header().file_number, page, stay);
+  std::memcpy(pin.fill(), bytes, kPageBytes);
+  cache.publish(&pin);
+  return pin;
+}
+
 // Reads data pages into the cache. `room` is for all of them. Gives `wanted`.
-Result<PagePin> read_into_cache(const TableFile& file, PageCache& cache, Pages pages, char* room,
-                                uint32_t wanted) {
-  const uint64_t file_number = file.header().file_number;
-  ASHLAR_TRY(file.load(pages.first, pages.end - pages.first, room));
+Result<PagePin> read_into_cache(const TableFile& file, PageCache& cache, PageRange pages,
+                                char* room, uint32_t wanted) {
+  ASHLAR_TRY(file.load(pages.first, pages.count(), room));
   PagePin found;
   for (uint32_t page = pages.first; page < pages.end; ++page) {
-    PagePin pin = cache.reserve(file_number, page);
-    std::memcpy(pin.fill(), room + std::size_t{page - pages.first} * kPageBytes, kPageBytes);
-    cache.publish(&pin);
+    PagePin pin = copy_into_cache(file, cache, page, room + pages.offset_of(page),
+                                  PageCache::Stay::kAsAnyOther);
     if (page == wanted) found = std::move(pin);
   }
   return found;
@@ -46,7 +47,7 @@ Result<PagePin> read_into_cache(const TableFile& file, PageCache& cache, Pages p
 
 // The page alone, which is not in the cache.
 Result<PagePin> read_page(const TableFile& file, PageCache& cache, uint32_t number) {
-  PagePin pin = cache.reserve(file.header().file_number, number);
+  PagePin pin = cache.reserve(file.header().file_number, number, PageCache::Stay::kOnProbation);
   ASHLAR_TRY(file.load(number, 1, pin.fill()));
   cache.publish(&pin, !file.header().is_data_page(number));
   return pin;
@@ -59,7 +60,7 @@ Result<PagePin> pin_page(const TableFile& file, PageCache& cache, uint32_t numbe
   if (pin) return pin;
   if (file.header().is_data_page(number) && reads_in_order(file, cache, number)) {
     std::array<char, kCompressedGroupBytes> group;
-    const Pages pages = whole_groups(file.header(), {number, number + 1});
+    const PageRange pages = whole_groups(file.header(), {number, number + 1});
     Result<PagePin> read = read_into_cache(file, cache, pages, group.data(), number);
     if (read.ok()) return read;  // else what is wrong may be with the neighbours
   }
@@ -70,45 +71,54 @@ Result<const char*> CachedPageReader::page(uint32_t number) {
   if (pin_ && number == number_) return pin_.data();
   pin_ = cache_.find(file_.header().file_number, number);
   number_ = number;
-  if (!file_.header().is_data_page(number)) {
-    if (!pin_) {
-      ASHLAR_TRY_ASSIGN(pin_, read_page(file_, cache_, number));
-    }
-    return pin_.data();
+  const bool is_data = file_.header().is_data_page(number);
+  if (!pin_) {
+    ASHLAR_TRY_ASSIGN(pin_, is_data ? read_data_page(number) : read_page(file_, cache_, number));
   }
-  if (!pin_) ASHLAR_TRY(read_data_pages(number));
-  last_data_ = number;
+  if (is_data) last_data_ = number;
   return pin_.data();
 }
 
-Status CachedPageReader::read_data_pages(uint32_t number) {
+Result<PagePin> CachedPageReader::read_data_page(uint32_t number) {
+  if (ahead_.has(number)) return take_from_room(number);
+  if (const PageRange pages = choose_pages(number); pages.count() > 1) {
+    make_room(pages);
+    if (file_.header().compressed()) {
+      Result<PagePin> read = read_into_cache(file_, cache_, pages, room_.get(), number);
+      if (read.ok()) return read;
+    } else if (file_.file().read(file_.file_offset(pages.first), room_.get(), pages.bytes()).ok()) {
+      ahead_ = pages;
+      return take_from_room(number);
+    }
+    at_once_ = 1;  // what is wrong may be with the neighbours
+  }
+  return read_page(file_, cache_, number);
+}
+
+PageRange CachedPageReader::choose_pages(uint32_t number) {
   const bool goes_back = number + 1 == last_data_;
   const bool goes_on = last_data_ != 0 && number == last_data_ + 1;
   at_once_ = goes_on || goes_back ? 2 * at_once_ : expected_;
   at_once_ = std::clamp<uint32_t>(at_once_, 1, std::min(kMostAtOnce, cache_.most_at_once()));
-  Pages pages{number, number + at_once_};
+  PageRange pages{number, number + at_once_};
   if (goes_back) pages = {number - std::min(number, at_once_) + 1, number + 1};
   pages.end = std::min(pages.end, file_.header().data_page_count + 1);
   const bool needs_few = expected_ != 0 && !goes_on && !goes_back && at_once_ < kPagesPerGroup;
-  if (!needs_few || reads_in_order(file_, cache_, number)) {
-    pages = whole_groups(file_.header(), pages);
-  }
-  if (pages.end - pages.first == 1) {
-    ASHLAR_TRY_ASSIGN(pin_, read_page(file_, cache_, number));
-    return {};
-  }
-  const std::size_t bytes = std::size_t{pages.end - pages.first} * kPageBytes;
-  if (bytes > room_memory_.bytes()) {
-    room_ = std::make_unique_for_overwrite<char[]>(bytes);
-    room_memory_.set(bytes);
-  }
-  Result<PagePin> read = read_into_cache(file_, cache_, pages, room_.get(), number);
-  if (!read.ok()) {  // what is wrong may be with the neighbours
-    at_once_ = 1;
-    read = read_page(file_, cache_, number);
-  }
-  ASHLAR_TRY_ASSIGN(pin_, std::move(read));
-  return {};
+  if (needs_few && !reads_in_order(file_, cache_, number)) return pages;
+  return whole_groups(file_.header(), pages);
+}
+
+void CachedPageReader::make_room(PageRange pages) {
+  ahead_ = {};
+  if (pages.bytes() <= room_memory_.bytes()) return;
+  room_ = std::make_unique_for_overwrite<char[]>(pages.bytes());
+  room_memory_.set(pages.bytes());
+}
+
+Result<PagePin> CachedPageReader::take_from_room(uint32_t number) {
+  const char* const bytes = room_.get() + ahead_.offset_of(number);
+  ASHLAR_TRY(file_.check_page(number, bytes));
+  return copy_into_cache(file_, cache_, number, bytes, PageCache::Stay::kOnProbation);
 }
 
 StreamPageReader::StreamPageReader(const TableFile& file, std::size_t buffer_bytes,

@@ -12,6 +12,18 @@
 
 namespace ashlar {
 
+// Pages [first, end) of a table.
+struct PageRange {
+  uint32_t first = 0;
+  uint32_t end = 0;
+
+  uint32_t count() const { return end - first; }
+  bool has(uint32_t page) const { return page >= first && page < end; }
+  std::size_t bytes() const { return offset_of(end); }
+  // From the first one's beginning.
+  std::size_t offset_of(uint32_t page) const { return std::size_t{page - first} * kPageBytes; }
+};
+
 // Threads: one at a time.
 class PageReader {
  public:
@@ -39,12 +51,13 @@ class ImagePageReader final : public PageReader {
   std::shared_ptr<const void> owner_;
 };
 
-// Finds the page in the cache, or reads it, and of a compressed table its group, into the cache.
-// kCorruption, or errors of File::read.
+// Finds the page in the cache, or reads it there: on probation, or with its group if the table is
+// compressed and read in order. kCorruption, or errors of File::read.
 Result<PagePin> pin_page(const TableFile& file, PageCache& cache, uint32_t number);
 
 // Through the page cache. Of data pages that are asked for one behind the other, in either
-// direction, more and more are read at once.
+// direction, more and more are read at once. Unless they had to be decompressed, these are checked,
+// and put into the cache, only when their turn comes.
 class CachedPageReader final : public PageReader {
  public:
   CachedPageReader(const TableFile& file, PageCache& cache)
@@ -57,7 +70,13 @@ class CachedPageReader final : public PageReader {
  private:
   static constexpr uint32_t kMostAtOnce = 32;
 
-  Status read_data_pages(uint32_t number);
+  // Of a data page that is not in the cache.
+  Result<PagePin> read_data_page(uint32_t number);
+  // What is worth reading along with it.
+  PageRange choose_pages(uint32_t number);
+  void make_room(PageRange pages);
+  // Of a page in ahead_.
+  Result<PagePin> take_from_room(uint32_t number);
 
   const TableFile& file_;
   PageCache& cache_;
@@ -68,6 +87,7 @@ class CachedPageReader final : public PageReader {
   uint32_t expected_ = 0;
   std::unique_ptr<char[]> room_;  // for several: room_memory_.bytes()
   MemoryReservation room_memory_;
+  PageRange ahead_;  // what room_ has, not checked
 };
 
 // Past the page cache: data pages only, many in one piece, for whoever reads them in order.

@@ -93,6 +93,35 @@ TEST_P(ReadAhead, GetsInOrderReadAGroupOnce) {
   }
 }
 
+TEST_P(ReadAhead, WithTheOutlineNothingButLeavesIsRead) {
+  ASSERT_TRUE(table_->load_outline().ok());
+  EXPECT_EQ(reads_of(5000, 100, 100), 1u);
+  expect_lookup(*table_, entries_, entries_[0].key, kMaximumSequence);  // by the maplet
+  cache.erase_file(kFileNumber);
+  const uint64_t before = env.calls(SimCall::kRead);
+  expect_lookup(*table_, entries_, entries_[7777].key, kMaximumSequence);
+  EXPECT_EQ(env.calls(SimCall::kRead) - before, 1u);
+}
+
+TEST_P(ReadAhead, AScanDisplacesLittleUnlessItIsCompressed) {
+  fill_cache();
+  expect_forward(*table_->new_iterator(), entries_);
+  cache.erase_file(kFileNumber + 1);
+  EXPECT_EQ(cache.statistics().bytes < kPages / 4 * kPageBytes, GetParam() == Compression::kNone);
+}
+
+TEST_P(ReadAhead, GetsInOrderReadNoMoreThroughAFullCache) {
+  const auto count_reads = [&] {
+    const uint64_t before = env.calls(SimCall::kRead);
+    for (const TestEntry& entry : entries_)
+      expect_lookup(*table_, entries_, entry.key, kMaximumSequence);
+    return env.calls(SimCall::kRead) - before;
+  };
+  const uint64_t through_empty = count_reads();
+  fill_cache();
+  EXPECT_LE(count_reads(), through_empty + through_empty / 10);
+}
+
 TEST_P(ReadAhead, DamageFurtherOnConcernsNobodyWhoDoesNotGetThere) {
   // Somewhere near the middle of the file, and so of the entries.
   ASSERT_TRUE(env.flip_bit(path, summary_.file_bytes * 4).ok());

@@ -7,13 +7,18 @@
 #include "table/page_reader.h"
 
 namespace ashlar {
+namespace {
 
-uint32_t find_page_by_fences(const TableFile& file, PageCache& cache, std::string_view key) {
+// Both: how many fences are below `wanted`; 0 if one is like it.
+uint32_t count_kept_below(const KeptFences& kept, uint32_t count, uint64_t wanted) {
+  const FenceStretch stretch = kept.samples().find(kept.pages(), wanted);
+  stretch.prefetch();
+  const uint32_t below = stretch.search(wanted);
+  return below < count && fence_at(kept.pages(), below) == wanted ? 0 : below;
+}
+
+uint32_t count_cached_below(const TableFile& file, PageCache& cache, uint64_t wanted) {
   const TableHeader& header = file.header();
-  if (!key.starts_with(header.prefix)) return 0;
-  const uint64_t wanted = order_prefix64(key.substr(header.prefix.size()));
-  // Fences are numbered from 0 and data pages from 1, so that as many fences as are below `wanted`
-  // name the last page that begins before the key.
   uint32_t low = 0;
   uint32_t high = pages_for(header.data_page_count, kFencesPerPage);
   while (low < high) {
@@ -33,6 +38,19 @@ uint32_t find_page_by_fences(const TableFile& file, PageCache& cache, std::strin
     }
   }
   return std::min(low * kFencesPerPage, header.data_page_count);
+}
+
+}  // namespace
+
+// Fences are numbered from 0 and data pages from 1, so that as many fences as are below the key's
+// name the last page that begins before it.
+uint32_t find_page_by_fences(const TableFile& file, PageCache& cache, std::string_view key) {
+  const TableHeader& header = file.header();
+  if (!key.starts_with(header.prefix)) return 0;
+  const uint64_t wanted = order_prefix64(key.substr(header.prefix.size()));
+  const KeptFences* const kept = file.kept_fences();
+  return kept != nullptr ? count_kept_below(*kept, header.data_page_count, wanted)
+                         : count_cached_below(file, cache, wanted);
 }
 
 }  // namespace ashlar

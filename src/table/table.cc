@@ -121,6 +121,11 @@ Status Table::make_resident() {
   return {};
 }
 
+Status Table::load_outline() {
+  ASHLAR_TRY(make_filter());
+  return file_->keep_fences();
+}
+
 Status Table::make_filter() {
   if (filter_.prepared() || bucket_count_ == 0) return {};
   const uint32_t pages = pages_for(bucket_count_, kBucketsPerPage);

@@ -114,17 +114,22 @@ class Table {
   // Reads and checks the whole file, unless resident; takes the memory from the budget whether it
   // is left or not. kCorruption, kOutOfMemory, errors of File::read: the table stays paged.
   Status make_resident();
-  // Resident tables have a filter for may_hold(), and keep it when they are paged; this makes one
-  // of a paged table, from the file. kCorruption, kOutOfMemory, errors of File::read: there is
-  // none.
-  Status make_filter();
+  // The *outline* is what spares lookups in a paged table most pages of its index: the filter for
+  // may_hold(), which a table that was resident has already, and the fences. This reads what is
+  // missing of it. kCorruption, kOutOfMemory, errors of File::read: the table does without.
+  Status load_outline();
+  bool has_outline() const {
+    return bucket_count_ == 0 || (filter_.prepared() && file_->kept_fences() != nullptr);
+  }
+  // What it takes when it is there, about.
+  std::size_t outline_bytes() const { return filter_.bytes() + file_->fence_bytes(); }
   const KeyFilter& filter() const { return filter_; }
   const File& file() const { return file_->file(); }
   // Has the system's cache fetch the file, in the background.
   void read_ahead() const {
     file_->file().advise(0, summary_.file_bytes, File::Advice::kNeededSoon);
   }
-  // Has the system's cache forget what make_filter() reads.
+  // Has the system's cache forget what load_outline() reads for the filter.
   void uncache_maplet() const;
   // To release it, which makes the table paged, or to replace it.
   FileImage& image() { return image_; }
@@ -138,6 +143,7 @@ class Table {
   Table(std::unique_ptr<TableFile> file, const TableSummary& summary, PageCache* cache,
         MemoryBudget* budget, ValueCache* records);
 
+  Status make_filter();
   std::unique_ptr<PageReader> new_reader() const;
   bool is_data_offset(std::size_t offset) const {
     return offset >= kPageBytes && offset / kPageBytes <= data_page_count_;

@@ -184,10 +184,9 @@ Status TableCursor::seek(std::string_view key, SequenceNumber sequence) {
 
 void TableCursor::seek_fences(std::string_view key) {
   stretch_ = {};
-  const TableFile::SearchAids* const aids = fences_ != nullptr ? file_.search_aids() : nullptr;
-  if (aids == nullptr) return;
+  if (samples_ == nullptr) return;
   const std::size_t common = std::min(file_.header().prefix.size(), key.size());
-  stretch_ = aids->samples.find(fences_, order_prefix64(key.substr(common)));
+  stretch_ = samples_->find(fences_, order_prefix64(key.substr(common)));
   stretch_.prefetch();
 }
 

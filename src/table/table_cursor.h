@@ -24,15 +24,17 @@ namespace ashlar {
 // Threads:   one at a time.
 class TableCursor {
  public:
-  // Leaves are read by `data`, fences by `index`; they may be the same.
+  // Leaves are read by `data`, fences by `index` unless the file keeps them; they may be the same.
   TableCursor(const TableFile& file, PageReader& data, PageReader& index)
-      : file_(file),
-        data_(data),
-        index_(index),
-        image_(data.image()),
-        fences_(index.image() == nullptr
-                    ? nullptr
-                    : index.image() + std::size_t{file.header().fence_page} * kPageBytes) {}
+      : file_(file), data_(data), index_(index), image_(data.image()) {
+    if (const char* const image = index.image(); image != nullptr) {
+      fences_ = image + std::size_t{file.header().fence_page} * kPageBytes;
+      if (const auto* const aids = file.search_aids(); aids != nullptr) samples_ = &aids->samples;
+    } else if (const auto* const kept = file.kept_fences(); kept != nullptr) {
+      fences_ = kept->pages();
+      samples_ = &kept->samples();
+    }
+  }
 
   bool valid() const { return page_ != 0; }
   // Decoded when it is first asked for, as most of what ranges search is not.
@@ -158,7 +160,8 @@ class TableCursor {
   PageReader& data_;
   PageReader& index_;
   const char* const image_;                 // of data_, or null
-  const char* const fences_;                // in the image of index_, or null
+  const char* fences_ = nullptr;            // their pages, if those are in memory
+  const FenceSamples* samples_ = nullptr;   // of fences_, if there are any
   FenceStretch stretch_;                    // by seek_fences(): where to search; empty if among all
   uint32_t sought_ = 0;                     // by seek_leaf(): a page of the leaf
   LeafView::SlotRange sought_slots_{0, 0};  // by seek_slots()

@@ -46,6 +46,21 @@ void TableFile::prepare_searches(const char* image) {
   search_aids_.store(prepared_aids_.get(), std::memory_order_release);
 }
 
+Status TableFile::keep_fences() {
+  if (loaded_fences_ != nullptr || header_.data_page_count == 0) return {};
+  try {
+    std::vector<char> pages(fence_bytes());
+    ASHLAR_TRY(
+        load(header_.fence_page, static_cast<uint32_t>(pages.size() / kPageBytes), pages.data()));
+    loaded_fences_ =
+        std::make_unique<KeptFences>(std::move(pages), header_.data_page_count, budget_);
+  } catch (const std::bad_alloc&) {
+    return {};
+  }
+  kept_fences_.store(loaded_fences_.get(), std::memory_order_release);
+  return {};
+}
+
 uint64_t TableFile::file_offset(uint32_t page) const {
   if (page >= header_.first_index_page()) {
     return header_.index_offset + uint64_t{page - header_.first_index_page()} * kPageBytes;

@@ -62,6 +62,16 @@ class TableFile {
   // thread at a time.
   void prepare_searches(const char* image);
 
+  // The same for a table that is not in memory. Null before keep_fences().
+  const KeptFences* kept_fences() const { return kept_fences_.load(std::memory_order_acquire); }
+  // What their pages take.
+  std::size_t fence_bytes() const {
+    return std::size_t{pages_for(header_.data_page_count, kFencesPerPage)} * kPageBytes;
+  }
+  // Reads them, unless they are kept, or there are none, or no memory for them. One thread at a
+  // time. Errors of load().
+  Status keep_fences();
+
  private:
   explicit TableFile(std::unique_ptr<File> file, MemoryBudget* budget)
       : file_(std::move(file)), groups_(budget), budget_(budget) {}
@@ -74,6 +84,8 @@ class TableFile {
   MemoryBudget* const budget_;
   std::unique_ptr<const SearchAids> prepared_aids_;
   std::atomic<const SearchAids*> search_aids_{nullptr};
+  std::unique_ptr<const KeptFences> loaded_fences_;
+  std::atomic<const KeptFences*> kept_fences_{nullptr};
 };
 
 }  // namespace ashlar

@@ -199,6 +199,22 @@ TEST_P(TableShapeTest, AnswersThroughACacheSmallerThanARecord) {
   }
 }
 
+TEST_P(TableShapeTest, AnswersWithItsOutlineThroughACacheThatIsFull) {
+  const auto [shape, compression] = GetParam();
+  const std::vector<TestEntry> entries = make_entries(shape, random);
+  const auto table = open(build(entries, {}, compression));
+  const std::size_t before = budget.used(MemoryUse::kTable);
+  ASSERT_TRUE(table->load_outline().ok());
+  EXPECT_TRUE(table->has_outline());
+  EXPECT_GE(budget.used(MemoryUse::kTable), before + table->outline_bytes());
+  fill_cache();
+  expect_lookups(*table, entries, random, 7);
+  expect_forward(*table->new_iterator(), entries);
+  fill_cache();
+  expect_backward(*table->new_iterator(), entries);
+  expect_seeks(*table->new_iterator(), entries, random, 100);
+}
+
 TEST_P(TableShapeTest, AnswersWithWhatItWasAskedForAgain) {
   const auto [shape, compression] = GetParam();
   const std::vector<TestEntry> entries = make_entries(shape, random);
@@ -472,7 +488,7 @@ TEST_F(TableTest, WithAFilterAPagedTableIsSeldomReadForKeysThatItDoesNotHave) {
   const std::vector<TestEntry> entries = make_entries(Shape::kBinary, random);
   const auto table = open(build(entries));
   const uint64_t reads_before = cache.statistics().misses + cache.statistics().hits;
-  ASSERT_TRUE(table->make_filter().ok());
+  ASSERT_TRUE(table->load_outline().ok());
   EXPECT_FALSE(table->resident());
   TableLookup lookup;
   const EpochGuard guard;

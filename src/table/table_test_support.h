@@ -59,10 +59,11 @@ inline testing::AssertionResult same_entry(const EntryView& got, const TestEntry
 class TableTestBase {
  public:
   static constexpr uint64_t kFileNumber = 34;
+  static constexpr std::size_t kCacheBytes = std::size_t{4} << 20;
 
   SimEnv env{1};
   MemoryBudget budget{std::size_t{1} << 30};
-  PageCache cache{&budget, std::size_t{4} << 20};
+  PageCache cache{&budget, kCacheBytes};
   std::string path = "000034.table";
   HugeBuffer image;
 
@@ -94,6 +95,14 @@ class TableTestBase {
   }
   std::shared_ptr<Table> open(const TableSummary& summary) {
     return Table::open(env, path, summary, &cache, &budget).value();
+  }
+  // With pages of another file, and of no table.
+  void fill_cache() {
+    cache.erase_file(kFileNumber);
+    for (uint32_t page = 0; page < 2 * kCacheBytes / kPageBytes; ++page) {
+      PagePin pin = cache.reserve(kFileNumber + 1, page);
+      cache.publish(&pin);
+    }
   }
 };
 
