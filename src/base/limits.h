@@ -34,7 +34,7 @@ inline constexpr std::size_t kMinimumLogRingBytes = std::size_t{1} << 20;
 inline constexpr std::size_t kShortLogSegmentBytes = std::size_t{1} << 20;
 // What deletions may still use of the log when the disk is full.
 inline constexpr std::size_t kLogReserveBytes = std::size_t{2} << 20;
-// When more than this waits in the ring, the background writes it to the segment.
+// The background is not woken to write to the segment before more than this waits in the ring.
 inline constexpr std::size_t kLogFlushBytes = std::size_t{256} << 10;
 // Age at which the background makes frames durable that nobody waits for.
 inline constexpr int64_t kLogFlushMilliseconds = 50;
