@@ -97,8 +97,9 @@ void Engine::share_among_caches(std::size_t bytes) {
   for (const auto& table : version->all_tables()) of_tables = missing(of_tables, table);
   uint64_t of_values = 0;
   for (const auto& [number, file] : version->value_files) of_values = missing(of_values, file);
-  // Pages that the system has at hand need no second cache.
-  const uint64_t of_entries = images_pay_.load(std::memory_order_relaxed) ? 0 : of_tables;
+  // Where all pages have room, their entries need no second cache.
+  const bool pages_fit = images_pay_.load(std::memory_order_relaxed) && of_tables <= bytes;
+  const uint64_t of_entries = pages_fit ? 0 : of_tables;
   const std::size_t values = std::min<uint64_t>(
       of_values + of_entries, of_tables == 0 ? bytes - bytes / kLeastPageCacheShare : bytes / 2);
   source_pool_.enable(of_tables == 0 && of_values == 0);

@@ -291,31 +291,53 @@ TEST_F(EngineUpkeep, NoCommitIsLostBesideALogThatIsMadeShort) {
   }
 }
 
-TEST_F(EngineUpkeep, TablesLeaveMemoryToWhatIsAskedForOnceTheyDontAllFit) {
-  options_.memory_budget = std::size_t{64} << 20;
-  const auto engine = open();
-  const auto add = [&](int from, int to) {
+class MoreThanTheBudget : public EngineUpkeep {
+ protected:
+  MoreThanTheBudget() { options_.memory_budget = std::size_t{64} << 20; }
+
+  static void add(Engine& engine, SimEnv& env, int from, int to) {
     for (int i = from; i < to; ++i) {
-      set(*engine, "key" + std::to_string(1'000'000 + i), noise(400, static_cast<uint64_t>(i)));
-      if (i % 100 == 0) env_.run_background();
+      set(engine, "key" + std::to_string(1'000'000 + i), noise(400, static_cast<uint64_t>(i)));
+      if (i % 100 == 0) env.run_background();
     }
-    ASSERT_TRUE(engine->wait_for_background().ok());
-    let_pass(std::chrono::milliseconds(100));
-  };
-  const auto read_hot_ones = [&](int count) {
+    ASSERT_TRUE(engine.wait_for_background().ok());
+  }
+  static void read_hot_ones(Engine& engine, int count) {
     for (int i = 0; i < count; i += 100) {
       const EpochGuard guard;
       FoundEntry found;
-      const Status status = engine->find("key" + std::to_string(1'000'000 + i), nullptr, &found);
+      const Status status = engine.find("key" + std::to_string(1'000'000 + i), nullptr, &found);
       ASSERT_TRUE(status.ok()) << status.to_string();
       ASSERT_EQ(found.value, noise(400, static_cast<uint64_t>(i)));
     }
-  };
-  add(0, 20'000);
+  }
+};
+
+TEST_F(MoreThanTheBudget, TablesLeaveMemoryToWhatIsAskedForOnceTheyDontAllFit) {
+  const auto engine = open();
+  add(*engine, env_, 0, 20'000);
+  let_pass(std::chrono::milliseconds(100));
   EXPECT_GT(engine->statistics().resident_table_bytes, 5'000'000u);
-  add(20'000, 120'000);
+  add(*engine, env_, 20'000, 120'000);
+  let_pass(std::chrono::milliseconds(100));
   EXPECT_LT(engine->statistics().resident_table_bytes, 1'000'000u);
-  for (int round = 0; round < 4; ++round) read_hot_ones(120'000);
+  for (int round = 0; round < 4; ++round) read_hot_ones(*engine, 120'000);
+  EXPECT_GT(engine->statistics().value_cache_hits, 500u);
+}
+
+class EnvWithSpareMemory : public SimEnv {
+ public:
+  EnvWithSpareMemory() : SimEnv(1) { record_history(false); }
+  uint64_t spare_memory() override { return uint64_t{1} << 40; }
+};
+
+TEST_F(MoreThanTheBudget, EntriesAreCachedAlsoWhereTheSystemHasRoomForTheirPages) {
+  EnvWithSpareMemory env;
+  options_.env = &env;
+  const auto engine = open();
+  add(*engine, env, 0, 160'000);
+  EXPECT_GT(engine->statistics().resident_table_bytes, 5'000'000u);
+  for (int round = 0; round < 4; ++round) read_hot_ones(*engine, 160'000);
   EXPECT_GT(engine->statistics().value_cache_hits, 500u);
 }
 
