@@ -97,9 +97,12 @@ void Engine::share_among_caches(std::size_t bytes) {
   for (const auto& table : version->all_tables()) of_tables = missing(of_tables, table);
   uint64_t of_values = 0;
   for (const auto& [number, file] : version->value_files) of_values = missing(of_values, file);
-  // Where all pages have room, their entries need no second cache.
-  const bool pages_fit = images_pay_.load(std::memory_order_relaxed) && of_tables <= bytes;
-  const uint64_t of_entries = pages_fit ? 0 : of_tables;
+  uint64_t of_entries = of_tables;
+  // Beside whole tables, entries have a cache only as far as the pages of the others lack room.
+  if (images_pay_.load(std::memory_order_relaxed)) {
+    of_entries -= std::min<uint64_t>(of_tables, bytes);
+    if (std::min<uint64_t>(of_entries, bytes / 2) < ValueCache::least_capacity()) of_entries = 0;
+  }
   const std::size_t values = std::min<uint64_t>(
       of_values + of_entries, of_tables == 0 ? bytes - bytes / kLeastPageCacheShare : bytes / 2);
   source_pool_.enable(of_tables == 0 && of_values == 0);
@@ -179,7 +182,8 @@ void Engine::load_outlines(const Version& version, bool uncaches) {
     room -= bytes;
     if (table->reader->has_outline()) continue;
     const bool had_filter = table->reader->filter().prepared();
-    if (budget_.used(MemoryUse::kTable) + bytes > image_limit()) return;
+    const std::size_t more = bytes - (had_filter ? table->reader->filter().bytes() : 0);
+    if (budget_.used(MemoryUse::kTable) + more > image_limit()) return;
     // Nobody needs it, so that no writer has to hear of this.
     if (const Status loaded = table->reader->load_outline(); !loaded.ok()) {
       log(LogLevel::kWarning, "a table has no filter or fences in memory: " + loaded.to_string());

@@ -128,10 +128,18 @@ struct alignas(64) PageCache::Shard {
     forget_unused();
     add_unused(clock.size());
   }
-  // Whether the page was missed not long ago, as it has been now.
+  // Whether the page was missed not long ago, as it has been now. Another's mark gives way one time
+  // in two: else two pages that take turns at one place would keep each other out for ever.
   bool note_missed(uint64_t hash) {
     const auto mark = static_cast<uint16_t>(hash >> 48 | 1);
-    return std::exchange(missed[(hash >> 3) & (missed.size() - 1)], mark) == mark;
+    uint16_t& place = missed[(hash >> 3) & (missed.size() - 1)];
+    const bool was_missed = place == mark;
+    if (was_missed) {
+      place = 0;
+    } else if (place == 0 || mix(hash + probations, 0) >> 63 != 0) {
+      place = mark;
+    }
+    return was_missed;
   }
   // As evict(), for a page with this hash.
   PageFrame* take_frame(uint64_t hash, Stay stay) {

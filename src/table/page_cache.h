@@ -88,7 +88,7 @@ class PageCache {
   enum class Stay : unsigned char { kAsAnyOther, kOnProbation };
   // A page of undefined content that nobody else sees yet: fill it, then publish it, or drop it. If
   // every frame is pinned, the page is allocated for the caller alone. Probation ends when the page
-  // is found.
+  // is found, or published as one that leads.
   PagePin reserve(uint64_t file_number, uint32_t page, Stay stay = Stay::kAsAnyOther);
   // Lets others find the page. If somebody was faster, *pin becomes theirs. One that `leads` to
   // many others, as of an index, stays as long as one that was found often.

@@ -93,17 +93,29 @@ TEST(PageCache, PagesOnProbationDisplaceNextToNothing) {
   add(cache, 3, 0, kOnProbation);
   add(cache, 3, 1, kOnProbation);
   EXPECT_TRUE(cache.find(3, 1));
-  add(cache, 3, 2, kOnProbation);
-  add_others(4, 64);
-  add(cache, 3, 2, kOnProbation);
   add_others(5, 1000);
   EXPECT_FALSE(cache.find(3, 0));
   EXPECT_TRUE(cache.find(3, 1)) << "found in time";
-  EXPECT_TRUE(cache.find(3, 2)) << "missed twice";
 
   cache.erase_file(1);
   add_others(6, 1000);
   EXPECT_GT(count_kept(6), 80u) << "in the frames that have become unused";
+}
+
+TEST(PageCache, PagesThatComeOnProbationAgainAndAgainAllStay) {
+  constexpr uint32_t kPages = 1000;  // half of what fits
+  PageCache cache(nullptr, 8 * kMiB);
+  for (uint32_t page = 0; page < 10 * kPages; ++page) add(cache, 1, page, kOnProbation);
+  uint32_t missing = 0;
+  for (int round = 0; round < 12; ++round) {
+    missing = 0;
+    for (uint32_t page = 0; page < kPages; ++page) {
+      if (cache.find(2, page)) continue;
+      add(cache, 2, page, kOnProbation);
+      ++missing;
+    }
+  }
+  EXPECT_LT(missing, kPages / 50);
 }
 
 TEST(PageCache, KeepsWhatWasUsedOftenLongerThanWhatWasUsedOnce) {

@@ -297,6 +297,10 @@ ValueCache::ValueCache(MemoryBudget* budget) {
 
 ValueCache::~ValueCache() = default;
 
+std::size_t ValueCache::least_capacity() {
+  return kShards * kFewestChunks * (kChunkBytes + kBookkeepingPerChunk);
+}
+
 void ValueCache::set_capacity(std::size_t bytes) {
   for (const auto& shard : shards_) shard->set_capacity(bytes / kShards);
   has_capacity_.store(bytes > 0, std::memory_order_relaxed);

@@ -33,6 +33,8 @@ class ValueCache {
   ValueCache(const ValueCache&) = delete;
   ValueCache& operator=(const ValueCache&) = delete;
 
+  // With less it keeps nothing.
+  static std::size_t least_capacity();
   // Memory for at most so many bytes, bookkeeping included, taken as records come, from
   // MemoryUse::kValueCache. Shrinking forgets the oldest records.
   void set_capacity(std::size_t bytes);

@@ -25,7 +25,7 @@ std::size_t most_ahead(const MemoryBudget* budget) {
   return std::clamp(budget->total() / kShare, kLeastAhead, ValueWindows::kMostBytes);
 }
 
-// For a value and so many more, `step` bytes or a little more apart, as far as `most` allows.
+// For a value and so many more, `step` bytes or a little more apart, but little over `most`.
 std::size_t room_for(uint64_t more, uint64_t step, std::size_t most) {
   constexpr uint64_t kSlack = 32;
   const uint64_t fitting = std::min(more, std::max<uint64_t>(most / step, 1) - 1);
