@@ -22,6 +22,7 @@ class CachedPages {
   bool lack_any(uint64_t offset, std::size_t bytes) const {
     return bytes_among(offset, bytes).value_or(bytes) < bytes;
   }
+  // Whether the system tells of this file at all. Asked once, by reading the file's first byte.
   bool are_known() const;
 
  private:
