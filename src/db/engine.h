@@ -2,8 +2,8 @@
 //
 // One file for each thing that it does: engine_open.cc, engine_write.cc, engine_read.cc,
 // engine_read_many.cc, engine_background.cc (flushes, merges, the log), engine_tidying.cc (what is
-// merged while nobody writes), engine_values.cc (huge values), engine_memory.cc,
-// engine_checkpoint.cc, engine_care.cc (verify, statistics).
+// merged while nobody writes), engine_values.cc (huge values), engine_images.cc (files in memory),
+// engine_memory.cc (caches, memtables), engine_checkpoint.cc, engine_care.cc (verify, statistics).
 #pragma once
 
 #include <atomic>
@@ -399,6 +399,8 @@ class Engine {
   // --- engine_tidying.cc ---
   void schedule_idle_check();
   void check_idle();
+  // Since the last idle check was scheduled.
+  bool nobody_writes() const { return commits_.load() == commits_at_idle_check_.load(); }
   void drop_unused_segments();
   void shorten_log();
   void schedule_expiry_check();
@@ -410,22 +412,26 @@ class Engine {
   bool merges_runs_when_idle() const;
   bool outdates_tables() const;
 
-  // --- engine_memory.cc ---
-  void load_images();
-  void load_images_into_freed_room();
-  void load_outlines(const Version& version, bool uncaches);
-  void use_huge_pages();
-  void release_images();
-  // `change` returns the image that it took out of a file, or null.
-  void change_image(const std::function<std::shared_ptr<const HugeBuffer>()>& change);
-  void update_cache_capacity();  // does without where memory runs out
-  bool caches_owe_memtables() const;
-  void share_among_caches(std::size_t bytes);
+  // --- engine_images.cc ---
   bool may_keep_image(std::size_t bytes) const;
   bool may_keep_merged(std::size_t bytes) const;
   std::size_t image_limit() const;
+  uint64_t excess_image_bytes() const;
   bool do_images_pay() const;
+  uint64_t system_cache_bytes() const;
   bool fits_system_cache() const;
+  void load_images();
+  void load_images_into_freed_room();
+  void load_outlines(const Version& version, bool uncaches);
+  void release_excess_images();
+  void use_huge_pages();
+  // `change` returns the image that it took out of a file, or null.
+  void change_image(const std::function<std::shared_ptr<const HugeBuffer>()>& change);
+
+  // --- engine_memory.cc ---
+  void update_cache_capacity();  // does without where memory runs out
+  bool caches_owe_memtables() const;
+  void share_among_caches(std::size_t bytes);
   void work_ahead_of_writers(bool replays = false);
   bool lacks_next_memtable() const;
   void make_next_memtable();
@@ -488,7 +494,7 @@ class Engine {
   std::atomic<bool> working_ahead_{false};
   std::atomic<bool> images_pay_{true};           // as load_images() found last
   std::atomic<bool> awaits_images_{true};        // until it has ended for the first time
-  std::size_t table_memory_at_loading_ = 0;      // when it ended last; of Lane::kMaintenance
+  std::size_t memory_at_loading_ = 0;            // when it ended last; of Lane::kMaintenance
   std::atomic<std::size_t> immutable_count_{0};  // of the view
   std::atomic<uint64_t> table_bytes_{0};         // the same
   // As update_cache_capacity() found last.

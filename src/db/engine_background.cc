@@ -133,6 +133,7 @@ void Engine::schedule_collection(std::chrono::milliseconds delay) {
     submit(Lane::kMaintenance, delay, [this] {
       collection_scheduled_.store(false);
       collect_retired();
+      release_excess_images();
       load_images_into_freed_room();
     });
   } catch (const std::bad_alloc&) {
@@ -421,7 +422,7 @@ std::optional<MergePlan> Engine::pick_next_merge() {
     const std::lock_guard lock(background_mutex_);
     merge_requests_seen_ = merge_requests_;
     // Of what writers leave there is no end.
-    if (commits_.load() != commits_at_idle_check_.load()) settle_while_idle_ = false;
+    if (!nobody_writes()) settle_while_idle_ = false;
     const bool has_time = settle_eagerly_ || settle_while_idle_;
     state.idle = has_time || out_of_space_.load();  // merges make room
     state.may_order_values = has_time && order_values_ && !out_of_space_.load();

@@ -91,7 +91,7 @@ class Engine::LogHold {
     if (!engine_.log_) return;
     try {
       (void)engine_.release_log(0);
-      if (engine_.commits_.load() == engine_.commits_at_idle_check_.load()) {
+      if (engine_.nobody_writes()) {
         engine_.log_->drop_spares();
       }
     } catch (const std::bad_alloc&) {

@@ -50,6 +50,30 @@ TEST(MemoryPlan, StaysWithinEveryBudget) {
   }
 }
 
+TEST(MemoryPlan, ImagesHaveWhatMemtablesLeaveUnlessFilesAreFarLarger) {
+  constexpr std::size_t kMiB = std::size_t{1} << 20;
+  const MemoryPlan plan(256 * kMiB);
+  const auto for_images = [&](std::size_t mib_of_tables, std::size_t memtables,
+                              std::size_t mib_of_values = 0) {
+    const std::size_t of_memtables = memtables * plan.memtable_bytes;
+    const std::size_t bytes =
+        plan.bytes_for_images({mib_of_tables * kMiB, mib_of_values * kMiB}, of_memtables);
+    EXPECT_EQ(bytes + plan.bytes_for_caches(bytes, of_memtables) + of_memtables,
+              plan.bytes_for_files(0));
+    return bytes / kMiB;
+  };
+  EXPECT_EQ(for_images(180, 1), 180u);
+  EXPECT_EQ(for_images(180, 2), 180u);
+  EXPECT_EQ(for_images(181, 2), 152u);
+  EXPECT_EQ(for_images(140, 4), 148u);
+  EXPECT_EQ(for_images(180, 4), 120u);
+  EXPECT_EQ(for_images(432, 1), 152u);
+  EXPECT_EQ(for_images(433, 1), 120u);
+  EXPECT_EQ(for_images(10, 1, 170), 180u);
+  EXPECT_EQ(for_images(10, 1, 171), 120u);
+  EXPECT_EQ(for_images(124, 1, 5000), 140u);
+}
+
 TEST(MemoryPlan, TakesSmallPartsOfASmallVolume) {
   constexpr uint64_t kMiB = uint64_t{1} << 20;
   const MemoryPlan large(std::size_t{256} << 20, 64 * 1024 * kMiB);

@@ -51,7 +51,7 @@ void Engine::check_idle() {
   bool is_idle = false;
   {
     const std::lock_guard lock(background_mutex_);
-    is_idle = commits_.load() == commits_at_idle_check_.load();
+    is_idle = nobody_writes();
     // What waits to be flushed belongs to what is merged: the last flush looks again.
     idle_check_awaits_flushes_ = is_idle && flush_scheduled_ && immutable_count_.load() > 0;
     if (idle_check_awaits_flushes_) return;

@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "db/begun_commit.h"
 #include "db/engine.h"
+#include "db/upkeep_test_support.h"
 #include "env/sim_env.h"
 
 namespace ashlar {
@@ -20,71 +21,6 @@ namespace {
 
 using ::testing::HasSubstr;
 using ::testing::SizeIs;
-
-class EngineUpkeep : public testing::Test {
- protected:
-  EngineUpkeep() {
-    env_.record_history(false);
-    options_.memory_budget = Options::kMinimumMemoryBudget;
-    options_.durability = Durability::kProcess;
-    options_.scrub_bytes_per_second = 0;
-    options_.env = &env_;
-    options_.listener = [this](const Event& event) {
-      if (event.kind == Event::Kind::kCorruptionFound) told_.emplace_back(event.message);
-    };
-  }
-
-  std::unique_ptr<Engine> open() { return Engine::open("db", options_).value(); }
-  std::unique_ptr<Engine> open_for_reading() {
-    Options reading = options_;
-    reading.read_only = true;
-    return Engine::open("db", reading).value();
-  }
-  static void set(Engine& engine, const std::string& key, const std::string& value) {
-    const Status status = engine.set(key, value, {});
-    ASSERT_TRUE(status.ok()) << status.to_string();
-  }
-  // Values that don't shrink by compression.
-  static std::string noise(std::size_t bytes, uint64_t seed) {
-    std::string out(bytes, '\0');
-    for (char& byte : out) {
-      seed = seed * 6364136223846793005u + 1442695040888963407u;
-      byte = static_cast<char>(seed >> 56);
-    }
-    return out;
-  }
-  void fill(Engine& engine, const std::string& prefix, int count) {
-    for (int i = 0; i < count; ++i) {
-      set(engine, prefix + std::to_string(1000 + i), noise(900, static_cast<uint64_t>(i)));
-    }
-    ASSERT_TRUE(engine.flush().ok());
-  }
-  std::string file_with(const std::string& ending) {
-    for (const std::string& file : env_.files_below("db")) {
-      if (file.ends_with(ending)) return file;
-    }
-    ADD_FAILURE() << "no file " << ending;
-    return "";
-  }
-  void let_pass(std::chrono::milliseconds time) {
-    constexpr std::chrono::milliseconds kStep{20};
-    for (std::chrono::milliseconds passed{0}; passed < time; passed += kStep) {
-      env_.advance(kStep);
-      env_.run_background();
-    }
-  }
-  // Until the scrubber is through once.
-  void scrub_once(const Engine& engine) {
-    for (int i = 0; i < 3000 && engine.statistics().scrub_passes == 0; ++i) {
-      let_pass(std::chrono::milliseconds(20));
-    }
-    ASSERT_EQ(engine.statistics().scrub_passes, 1u);
-  }
-
-  SimEnv env_{1};
-  Options options_;
-  std::vector<std::string> told_;
-};
 
 // --- The log -------------------------------------------------------------------------------------
 
@@ -212,8 +148,6 @@ TEST_F(EngineUpkeep, CompactingDropsWhatASnapshotHadKept) {
   for (const TierStatistics& tier : engine->statistics().tiers) EXPECT_EQ(tier.entries, 0u);
 }
 
-// --- Memory --------------------------------------------------------------------------------------
-
 // The simulated system has no memory for a cache of files.
 TEST_F(EngineUpkeep, ALogAllOfWhichIsInTablesIsShortWhileNobodyWrites) {
   options_.memory_budget = std::size_t{256} << 20;
@@ -291,229 +225,7 @@ TEST_F(EngineUpkeep, NoCommitIsLostBesideALogThatIsMadeShort) {
   }
 }
 
-class MoreThanTheBudget : public EngineUpkeep {
- protected:
-  MoreThanTheBudget() { options_.memory_budget = std::size_t{64} << 20; }
-
-  static void add(Engine& engine, SimEnv& env, int from, int to) {
-    for (int i = from; i < to; ++i) {
-      set(engine, "key" + std::to_string(1'000'000 + i), noise(400, static_cast<uint64_t>(i)));
-      if (i % 100 == 0) env.run_background();
-    }
-    ASSERT_TRUE(engine.wait_for_background().ok());
-  }
-  static void read_hot_ones(Engine& engine, int count) {
-    for (int i = 0; i < count; i += 100) {
-      const EpochGuard guard;
-      FoundEntry found;
-      const Status status = engine.find("key" + std::to_string(1'000'000 + i), nullptr, &found);
-      ASSERT_TRUE(status.ok()) << status.to_string();
-      ASSERT_EQ(found.value, noise(400, static_cast<uint64_t>(i)));
-    }
-  }
-};
-
-TEST_F(MoreThanTheBudget, TablesLeaveMemoryToWhatIsAskedForOnceTheyDontAllFit) {
-  const auto engine = open();
-  add(*engine, env_, 0, 20'000);
-  let_pass(std::chrono::milliseconds(100));
-  EXPECT_GT(engine->statistics().resident_table_bytes, 5'000'000u);
-  add(*engine, env_, 20'000, 120'000);
-  let_pass(std::chrono::milliseconds(100));
-  EXPECT_LT(engine->statistics().resident_table_bytes, 1'000'000u);
-  for (int round = 0; round < 4; ++round) read_hot_ones(*engine, 120'000);
-  EXPECT_GT(engine->statistics().value_cache_hits, 500u);
-}
-
-class EnvWithSpareMemory : public SimEnv {
- public:
-  EnvWithSpareMemory() : SimEnv(1) { record_history(false); }
-  uint64_t spare_memory() override { return uint64_t{1} << 40; }
-};
-
-TEST_F(MoreThanTheBudget, EntriesAreCachedAlsoWhereTheSystemHasRoomForTheirPages) {
-  EnvWithSpareMemory env;
-  options_.env = &env;
-  const auto engine = open();
-  add(*engine, env, 0, 160'000);
-  EXPECT_GT(engine->statistics().resident_table_bytes, 5'000'000u);
-  for (int round = 0; round < 4; ++round) read_hot_ones(*engine, 160'000);
-  EXPECT_GT(engine->statistics().value_cache_hits, 500u);
-}
-
-TEST_F(EngineUpkeep, CachesHaveTheMemoryOfMemtablesUntilWritersNeedIt) {
-  constexpr std::size_t kBudget = std::size_t{64} << 20;
-  constexpr int kCount = 120'000;
-  options_.memory_budget = kBudget;
-  const auto engine = open();
-  const MemoryBudget& budget = engine->memory_budget();
-  const MemoryPlan plan(kBudget);
-  const auto key_of = [](int i) { return "key" + std::to_string(1'000'000 + i); };
-  const auto cached = [&] {
-    return budget.used(MemoryUse::kPageCache) + budget.used(MemoryUse::kValueCache) +
-           budget.used(MemoryUse::kTable);
-  };
-  // Flushes come so late that there are as many memtables as there may be.
-  const auto write_all = [&] {
-    for (int i = 0; i < kCount; ++i) set(*engine, key_of(i), noise(400, static_cast<uint64_t>(i)));
-  };
-  write_all();
-  ASSERT_GT(budget.used(MemoryUse::kMemtable), 3 * plan.memtable_bytes);
-  ASSERT_TRUE(engine->wait_for_background().ok());
-  let_pass(std::chrono::milliseconds(3000));
-  EXPECT_LE(budget.used(MemoryUse::kMemtable), plan.memtable_bytes);
-
-  for (int i = 0; i < 2 * kCount; ++i) {
-    const EpochGuard guard;
-    FoundEntry found;
-    ASSERT_TRUE(engine->find(key_of(i / 2), nullptr, &found).ok());
-  }
-  EXPECT_GT(cached(), plan.cache_bytes + plan.memtable_bytes);
-  write_all();
-  EXPECT_LE(cached(), plan.cache_bytes + plan.memtable_bytes / 8);
-  EXPECT_LE(budget.used(), kBudget + kBudget / 10);
-}
-
-TEST_F(EngineUpkeep, WhatIsReadBeforeItsTableIsInMemoryIsNotKeptTwice) {
-  constexpr int kCount = 50'000;
-  options_.memory_budget = std::size_t{1} << 30;
-  fill(*open(), "key", kCount);
-  const auto engine = open();
-  int count = 0;
-  for (const auto cursor = engine->new_cursor({}, nullptr); cursor->valid(); cursor->next()) {
-    ++count;
-  }
-  EXPECT_EQ(count, kCount);
-  ASSERT_GT(engine->statistics().page_cache_misses, 0u);
-  let_pass(std::chrono::milliseconds(100));
-  const uint64_t resident = engine->statistics().resident_table_bytes;
-  ASSERT_GT(resident, kCount * 900u);
-  EXPECT_LT(engine->memory_budget().used(MemoryUse::kPageCache), resident / 2);
-}
-
-TEST_F(EngineUpkeep, WhatARangeLeftNoRoomForComesIntoMemoryWhenItEnds) {
-  options_.memory_budget = std::size_t{64} << 20;
-  const std::size_t room = MemoryPlan(*options_.memory_budget).cache_bytes;
-  const auto count = static_cast<int>(room / 900 / 5 * 3);
-  const auto engine = open();
-  const auto set_all = [&] {
-    fill(*engine, "key", count);
-    ASSERT_TRUE(engine->compact().ok());
-  };
-  const auto pages_asked_for = [&] {
-    const Statistics statistics = engine->statistics();
-    return statistics.page_cache_hits + statistics.page_cache_misses;
-  };
-  const auto is_in_memory = [&] {
-    let_pass(std::chrono::milliseconds(3000));
-    const uint64_t before = pages_asked_for();
-    for (const auto cursor = engine->new_cursor({}, nullptr); cursor->valid();) cursor->next();
-    return pages_asked_for() == before;
-  };
-  set_all();
-  ASSERT_TRUE(is_in_memory());
-  auto cursor = engine->new_cursor({}, nullptr);
-  set_all();
-  ASSERT_FALSE(is_in_memory());
-  cursor.reset();
-  EXPECT_TRUE(is_in_memory());
-}
-
-TEST_F(EngineUpkeep, TablesThatHaveRoomButCouldNotBeLoadedHaveTheCache) {
-  constexpr int kCount = 50'000;
-  options_.memory_budget = std::size_t{1} << 30;
-  options_.compression = Compression::kNone;
-  fill(*open(), "key", kCount);
-  for (const std::string& file : env_.files_below("db")) {
-    if (!file.ends_with(".table")) continue;
-    ASSERT_TRUE(env_.flip_bit(file, (kPageBytes + 1000) * 8).ok());
-  }
-  const auto engine = open();
-  let_pass(std::chrono::milliseconds(100));
-  int sound = 0;
-  for (int i = 0; i < kCount; ++i) {
-    const EpochGuard guard;
-    FoundEntry found;
-    sound += engine->find("key" + std::to_string(1000 + i), nullptr, &found).ok();
-  }
-  EXPECT_GT(sound, kCount - 100);
-  EXPECT_GT(engine->statistics().page_cache_bytes, kCount * 800u);
-}
-
-TEST_F(EngineUpkeep, AValueThatIsReadOftenIsCachedBehindEachFlush) {
-  options_.memory_budget = std::size_t{64} << 20;
-  const auto engine = open();
-  for (uint64_t i = 0; i < 6000; ++i) set(*engine, "cold" + std::to_string(i), noise(10'000, i));
-  for (uint64_t round = 0; round < 10; ++round) {
-    set(*engine, "hot", noise(2000, round));
-    ASSERT_TRUE(engine->flush().ok());
-    const EpochGuard guard;
-    FoundEntry found;
-    ASSERT_TRUE(engine->find("hot", nullptr, &found).ok());
-    EXPECT_EQ(found.value, noise(2000, round));
-  }
-  EXPECT_EQ(engine->statistics().value_cache_misses, 1u);
-  EXPECT_GT(engine->statistics().value_cache_hits, 4u) << "others lay in files that are in memory";
-}
-
-TEST_F(EngineUpkeep, ValuesThatAMergeMovesDoNotFillTheCache) {
-  options_.memory_budget = std::size_t{64} << 20;
-  const auto engine = open();
-  const auto key_of = [](uint64_t i) { return "cold" + std::to_string(i); };
-  for (uint64_t i = 0; i < 6000; ++i) set(*engine, key_of(i), noise(10'000, i));
-  for (uint64_t i = 0; i < 6000; i += 2) set(*engine, key_of(i), "small");
-  ASSERT_TRUE(engine->compact().ok());
-  ASSERT_GT(engine->statistics().value_cache_misses, 1000u) << "it has read them";
-  EXPECT_LT(engine->statistics().value_cache_bytes, 4'000'000u);
-}
-
-TEST_F(EngineUpkeep, WhatIsInItsMemoryLeavesASystemCacheThatHasNoRoom) {
-  fill(*open(), "key", 100);
-  const auto engine = open();
-  let_pass(std::chrono::milliseconds(100));
-  ASSERT_GT(engine->statistics().resident_table_bytes, 0u);
-  EXPECT_TRUE(env_.uncached().contains(file_with(".table")));
-}
-
-TEST_F(EngineUpkeep, KeysThatATableLacksAreSeldomLookedForInItsFile) {
-  options_.memory_budget = std::size_t{64} << 20;
-  const auto count_pages_read = [](Engine& engine) {
-    const auto statistics = engine.statistics();
-    return statistics.page_cache_hits + statistics.page_cache_misses;
-  };
-  const auto look = [&](Engine& engine) {
-    ASSERT_TRUE(engine.wait_for_background().ok());
-    let_pass(std::chrono::milliseconds(100));
-    EXPECT_LT(engine.statistics().resident_table_bytes, 1'000'000u);
-    const uint64_t before = count_pages_read(engine);
-    for (int i = 0; i < 1000; ++i) {
-      const EpochGuard guard;
-      FoundEntry found;
-      const std::string absent = "key" + std::to_string(1'000'000 + i) + "?";
-      ASSERT_TRUE(engine.find(absent, nullptr, &found).is(StatusCode::kNotFound));
-    }
-    EXPECT_LT(count_pages_read(engine) - before, 500u);
-  };
-  {
-    const auto engine = open();
-    for (int i = 0; i < 120'000; ++i) {
-      set(*engine, "key" + std::to_string(1'000'000 + i), noise(400, static_cast<uint64_t>(i)));
-      if (i % 100 == 0) env_.run_background();
-    }
-    look(*engine);
-  }
-  look(*open());
-
-  // Damage of an index that only a filter was wanted from is no business of writers.
-  const std::string table = file_with(".table");
-  const uint64_t bytes = env_.open_file(table, {}).value()->size().value();
-  ASSERT_TRUE(env_.flip_bit(table, (bytes - kPageBytes + 1000) * 8).ok());
-  const auto engine = open();
-  let_pass(std::chrono::milliseconds(100));
-  EXPECT_TRUE(engine->wait_for_background().ok());
-}
-
-// --- Scrubbing -----------------------------------------------------------------------------------
+// --- Flushes before their time -------------------------------------------------------------------
 
 // Memtables are of 64 MiB here.
 class EarlyFlushes : public EngineUpkeep {
@@ -833,6 +545,8 @@ TEST_F(EngineUpkeep, AMergeThatIsGivenUpBecauseTheLogFailedIsNoSuccess) {
   });
   EXPECT_FALSE(engine->compact().ok());
 }
+
+// --- Scrubbing -----------------------------------------------------------------------------------
 
 TEST_F(EngineUpkeep, ScrubberFindsNothingToReadInAnEmptyDatabase) {
   options_.scrub_bytes_per_second = uint64_t{1} << 20;

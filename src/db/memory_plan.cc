@@ -22,6 +22,10 @@ constexpr uint64_t kVolumeShare = 32;
 // Of larger ones a file beside the log that a table of it fits into would be too much.
 constexpr std::size_t kLargestBallastedMemtable = std::size_t{2} << 20;
 constexpr std::size_t kLeastOnSmallVolumes = std::size_t{128} << 10;
+// Of the least page cache, what is left of it where every file is in memory.
+constexpr std::size_t kIdleCacheShare = 8;
+// Up to so many times as much as there is room for, images are of more use than larger caches.
+constexpr uint64_t kTablesNearMemory = 2;
 
 std::size_t share(std::size_t budget, std::size_t divisor, std::size_t low, std::size_t high) {
   return std::clamp(budget / divisor / kPage * kPage, low, high);
@@ -39,6 +43,12 @@ std::size_t log_segment_bytes(std::size_t budget) {
   constexpr std::size_t kLeast = 2 * kMinimumLogRingBytes;
   return std::max(share(budget, 16, kLeast, kMaximumLogSegmentBytes / 2),
                   share(budget, kLargeDivisor, kLeast, kMaximumLogSegmentBytes));
+}
+
+// A memtable that is flushed, and the next. Images never have their memory: they are freed only
+// once readers have left them, and would have to be read again behind each flush.
+std::size_t of_any_writer(const MemoryPlan& plan) {
+  return 2 * plan.memtable_bytes;
 }
 
 // Of what the process may use.
@@ -84,10 +94,28 @@ MemoryPlan::MemoryPlan(std::size_t budget, uint64_t volume_bytes)
                               kMaximumRunsBeforeDistribution));
 }
 
-std::size_t MemoryPlan::bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const {
+std::size_t MemoryPlan::bytes_for_files(std::size_t of_memtables) const {
   const std::size_t memtables = memtable_bytes * (kMaximumImmutableMemtables + 1);
-  return std::max(cache_bytes - std::min(cache_bytes, of_images), minimum_page_cache_bytes) +
-         (memtables - std::min(memtables, of_memtables));
+  return cache_bytes + memtables - std::min(memtables, of_memtables);
+}
+
+std::size_t MemoryPlan::bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const {
+  const std::size_t shared = bytes_for_files(std::max(of_memtables, of_any_writer(*this)));
+  const std::size_t for_all = shared - minimum_page_cache_bytes / kIdleCacheShare;
+  if (wanted.of_all() <= for_all) return for_all;
+  const std::size_t least = cache_bytes - minimum_page_cache_bytes;
+  if (wanted.of_tables > kTablesNearMemory * bytes_for_files(0)) return least;
+  const uint64_t with_next = wanted.of_tables + memtable_bytes;  // what the next flush leaves
+  return std::clamp<uint64_t>(with_next, least, shared - minimum_page_cache_bytes);
+}
+
+std::size_t MemoryPlan::most_bytes_for_tables() const {
+  return bytes_for_files(of_any_writer(*this)) - minimum_page_cache_bytes;
+}
+
+std::size_t MemoryPlan::bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const {
+  const std::size_t shared = bytes_for_files(of_memtables);
+  return std::max(shared - std::min(shared, of_images), minimum_page_cache_bytes / kIdleCacheShare);
 }
 
 }  // namespace ashlar

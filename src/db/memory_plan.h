@@ -7,6 +7,7 @@
 
 #include "ashlar/status.h"
 #include "base/limits.h"
+#include "version/image_bytes.h"
 
 namespace ashlar {
 
@@ -30,15 +31,23 @@ struct MemoryPlan {
   uint64_t huge_value_bytes;    // of the huge values of one memtable, about
   std::size_t ballast_bytes;    // of the disk, for a flush when it is full; 0 for large memtables
   std::size_t table_bytes;      // at which tables are cut
-  std::size_t merge_buffer_bytes;  // of each input of a merge
-  std::size_t cache_bytes;         // what is left for tables held whole and for the page cache
-  std::size_t minimum_page_cache_bytes;
+  std::size_t merge_buffer_bytes;        // of each input of a merge
+  std::size_t cache_bytes;               // for images and caches, whatever memtables take
+  std::size_t minimum_page_cache_bytes;  // of that, where not all files are in memory
   // How many runs are waited for before they are distributed. Each is one more place to look for a
   // key, which is cheap while all of them are in memory; and the more are distributed at once, the
   // less is rewritten.
   int runs_before_distribution;
 
-  // For the caches of pages and of values, while tables held whole and memtables take so much.
+  // For images and caches together, while memtables take so much.
+  std::size_t bytes_for_files(std::size_t of_memtables) const;
+  // For images alone, where those of all files would take `wanted`. They have what memtables don't
+  // need if all fit then; else only tables have, unless they are far larger
+  // (docs/decisions/0035-images-have-what-memtables-leave.md).
+  std::size_t bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const;
+  // The most that this gives where not all files fit.
+  std::size_t most_bytes_for_tables() const;
+  // For the caches of pages and of values, while images and memtables take so much.
   std::size_t bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const;
   // As many as a memtable's log has, so that none is made anew. `padded`: commits wait for the
   // disk.

@@ -53,9 +53,21 @@ void Version::complete() {
       tombstones.insert(tombstones.end(), own.begin(), own.end());
       largest_sequence_ = std::max(largest_sequence_, table->summary.largest_sequence);
       table_bytes_ += table->summary.file_bytes;
+      images_.of_tables += table->reader->image_bytes();
     }
   }
+  for (const auto& [number, file] : value_files) images_.of_values += file->reader->image_bytes();
   range_tombstones_ = RangeTombstones(std::move(tombstones));
+}
+
+ImageBytes Version::missing_images() const {
+  const auto missing = [](const auto& file) { return file.resident() ? 0 : file.image_bytes(); };
+  ImageBytes bytes;
+  for (const Level& level : levels_) {
+    for (const StoredTable* table : level.tables()) bytes.of_tables += missing(*table->reader);
+  }
+  for (const auto& [number, file] : value_files) bytes.of_values += missing(*file->reader);
+  return bytes;
 }
 
 template <typename Look>

@@ -18,6 +18,7 @@
 
 #include "base/range_tombstones.h"
 #include "version/borders.h"
+#include "version/image_bytes.h"
 #include "version/level.h"
 #include "version/stored_file.h"
 
@@ -64,6 +65,10 @@ class Version {
 
   // Of the files of all tables.
   uint64_t table_bytes() const { return table_bytes_; }
+  // What all tables and value files take in memory, or would.
+  const ImageBytes& images() const { return images_; }
+  // The same of those that are not in memory at the moment. Looks at each file.
+  ImageBytes missing_images() const;
 
   std::size_t level_count() const { return levels_.size(); }
   // Appends level_count() iterators at most that together yield every entry; the version must
@@ -107,6 +112,7 @@ class Version {
   RangeTombstones range_tombstones_;
   SequenceNumber largest_sequence_ = 0;
   uint64_t table_bytes_ = 0;
+  ImageBytes images_;
 };
 
 }  // namespace ashlar
