@@ -13,13 +13,16 @@ void ok(const ashlar::Status& status, const char* what) {
   if (!status.ok()) die(std::string("ashlar ") + what + ": " + status.to_string());
 }
 
+enum class Gets { kCopied, kPinned };
+
 class AshlarSession : public Session {
  public:
-  explicit AshlarSession(ashlar::Database* db) : db_(db) {}
+  AshlarSession(ashlar::Database* db, Gets gets) : db_(db), gets_(gets) {}
   void put(std::string_view key, std::string_view value) override {
     ok(db_->set(key, value), "set");
   }
   bool get(std::string_view key, std::string_view& value) override {
+    if (gets_ == Gets::kPinned) return get_pinned(key, value);
     const ashlar::Status status = db_->get(key, &buffer_);
     if (status.is(ashlar::StatusCode::kNotFound)) return false;
     ok(status, "get");
@@ -58,7 +61,17 @@ class AshlarSession : public Session {
   }
 
  private:
+  bool get_pinned(std::string_view key, std::string_view& value) {
+    auto pinned = db_->get_pinned(key);
+    if (pinned.status().is(ashlar::StatusCode::kNotFound)) return false;
+    ok(pinned.status(), "get_pinned");
+    value = pinned_ = std::move(pinned).value();
+    return true;
+  }
+
   ashlar::Database* const db_;
+  const Gets gets_;
+  ashlar::PinnedValue pinned_;
   ashlar::Batch batch_;
   std::string buffer_;
   std::vector<std::string_view> keys_;
@@ -67,7 +80,8 @@ class AshlarSession : public Session {
 
 class AshlarEngine : public Engine {
  public:
-  explicit AshlarEngine(ashlar::Compression compression) : compression_(compression) {}
+  explicit AshlarEngine(ashlar::Compression compression, Gets gets = Gets::kCopied)
+      : compression_(compression), gets_(gets) {}
   void open(const OpenOptions& o) override {
     ashlar::Options options;
     options.memory_budget = o.cache_bytes;
@@ -79,7 +93,9 @@ class AshlarEngine : public Engine {
     db_ = std::move(opened).value();
   }
   void close() override { db_.reset(); }
-  std::unique_ptr<Session> session() override { return std::make_unique<AshlarSession>(db_.get()); }
+  std::unique_ptr<Session> session() override {
+    return std::make_unique<AshlarSession>(db_.get(), gets_);
+  }
   void settle(bool compact) override {
     if (compact) {
       ok(db_->compact(), "compact");
@@ -92,11 +108,14 @@ class AshlarEngine : public Engine {
 
  private:
   const ashlar::Compression compression_;
+  const Gets gets_;
   std::unique_ptr<ashlar::Database> db_;
 };
 
 KVB_ENGINE("ashlar", std::make_unique<AshlarEngine>(ashlar::Compression::kNone));
 KVB_ENGINE("ashlar-lz4", std::make_unique<AshlarEngine>(ashlar::Compression::kLz4));
+KVB_ENGINE("ashlar-pinned",
+           std::make_unique<AshlarEngine>(ashlar::Compression::kNone, Gets::kPinned));
 
 }  // namespace
 }  // namespace kvb

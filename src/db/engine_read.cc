@@ -95,16 +95,23 @@ Status Engine::bring(const ReadView& view, std::string_view key, SequenceNumber 
 Result<PinnedValue> Engine::find_pinned(std::string_view key, const Snapshot* snapshot) const {
   const EpochGuard guard;
   const ReadPoint point = read_point(snapshot);
-  // Keeps memtables and images in memory.
+  FoundEntry found;
+  ASHLAR_TRY(find_in(*point.view, key, point.visible, &found, 0));
+  const std::string_view value = found.value;
+  // A copy of it takes less time than a reference to the view, which all threads count in one
+  // place.
+  if (value.size() < kLargeValueBytes) {
+    auto copy = std::make_shared_for_overwrite<char[]>(value.size());
+    const std::string_view copied(copy.get(), value.copy(copy.get(), value.size()));
+    return PinnedValue(copied, std::move(copy));
+  }
+  // Keeps memtables and images in memory. What `found` holds is too long to move with it.
   struct Pin {
     std::shared_ptr<const ReadView> view;
     FoundEntry found;
   };
-  auto pin = std::make_shared<Pin>();
-  ASHLAR_TRY(find_in(*point.view, key, point.visible, &pin->found, 0));
-  pin->view = point.view->shared_from_this();
-  const std::string_view value = pin->found.value;
-  return PinnedValue(value, std::move(pin));
+  return PinnedValue(value,
+                     std::make_shared<Pin>(Pin{point.view->shared_from_this(), std::move(found)}));
 }
 
 std::unique_ptr<UserCursor> Engine::new_cursor(const CursorBoundsView& bounds,

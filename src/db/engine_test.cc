@@ -379,14 +379,35 @@ TEST_F(EngineTest, RunsThatRangesLookIntoAllTheTimeAreDistributed) {
 }
 
 TEST_F(EngineTest, APinnedValueOutlivesWhatItWasReadFrom) {
+  for (const std::size_t bytes : {std::size_t{0}, std::size_t{5}, kLargeValueBytes}) {
+    const std::string value(bytes, 'v');
+    set("k", value);
+    ASSERT_TRUE(engine_->flush().ok());
+    open();  // the file is not in memory at first
+    const auto paged = engine_->find_pinned("k", nullptr);
+    env_.run_background();
+    const auto resident = engine_->find_pinned("k", nullptr);
+    set("k", value);
+    const auto in_memtable = engine_->find_pinned("k", nullptr);
+    del("k");
+    ASSERT_TRUE(engine_->compact().ok());
+    EXPECT_EQ(get("k"), "-");
+    for (const auto* pinned : {&paged, &resident, &in_memtable}) {
+      ASSERT_TRUE(pinned->ok());
+      EXPECT_EQ(pinned->value().view(), value);
+    }
+  }
+}
+
+TEST_F(EngineTest, ASmallPinnedValueKeepsNoFileInMemory) {
   set("k", "value");
   ASSERT_TRUE(engine_->flush().ok());
   const auto pinned = engine_->find_pinned("k", nullptr);
-  ASSERT_TRUE(pinned.ok());
   del("k");
   ASSERT_TRUE(engine_->compact().ok());
-  EXPECT_EQ(get("k"), "-");
-  EXPECT_EQ(pinned->view(), "value");
+  env_.run_background();
+  EXPECT_EQ(engine_->statistics().resident_table_bytes, 0u);
+  EXPECT_EQ(pinned.value().view(), "value");
 }
 
 // --- Threads -------------------------------------------------------------------------------------
