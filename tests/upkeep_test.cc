@@ -185,6 +185,12 @@ Result<std::unique_ptr<Database>> open_with_room_for_images(SimEnv& sim) {
   return Database::open("/db", options);
 }
 
+// Where the range's first value lies: in the image, as that of a small pinned one does not.
+std::string_view first_value(const EntryRange& range) {
+  const auto& [key, value] = *range.begin();
+  return value;
+}
+
 // An idle database moves images to huge pages; whoever was given a view of them keeps it.
 TEST(Images, WhatWasGivenOutStaysWhenTheyMove) {
   SimEnv sim(1);
@@ -196,9 +202,9 @@ TEST(Images, WhatWasGivenOutStaysWhenTheyMove) {
   ASSERT_OK(database.set("small", "in the table itself"));
   ASSERT_OK(database.flush());
   const auto large = database.get_pinned("large");
-  const auto small = database.get_pinned("small");
   ASSERT_OK(large);
-  ASSERT_OK(small);
+  const auto from_small = database.prefix("small");
+  const std::string_view small = first_value(from_small);
   for (int second = 0; second < 5; ++second) {
     sim.advance(std::chrono::seconds(1));
     sim.run_background();
@@ -207,7 +213,7 @@ TEST(Images, WhatWasGivenOutStaysWhenTheyMove) {
   ASSERT_OK(moved);
   EXPECT_NE(moved->view().data(), large->view().data()) << "it did not move";
   EXPECT_EQ(large->view(), value);
-  EXPECT_EQ(small->view(), "in the table itself");
+  EXPECT_EQ(small, "in the table itself");
   EXPECT_EQ(moved->view(), value);
 }
 
@@ -220,15 +226,15 @@ TEST(Images, OfRunsThatAreAboutToBeMergedStayWhereTheyAre) {
     for (int key = run; key < 4000; key += 4) ASSERT_OK(database.set(std::to_string(key), "value"));
     if (run < 3) ASSERT_OK(database.flush());
   }
-  const auto before = database.get_pinned("1");
-  ASSERT_OK(before);
+  const auto before = database.prefix("1");
+  const std::string_view value = first_value(before);
   // The last flush of a load ends behind its last write, and before the database counts as idle.
   sim.advance(std::chrono::seconds(1));
   sim.run_background();
   ASSERT_OK(database.flush());
   sim.run_background();
   ASSERT_EQ(database.statistics().compactions, 0u);
-  EXPECT_EQ(database.get_pinned("1")->view().data(), before->view().data());
+  EXPECT_EQ(static_cast<const void*>(first_value(database.prefix("1")).data()), value.data());
   sim.advance(std::chrono::seconds(1));
   sim.run_background();
   EXPECT_GT(database.statistics().compactions, 0u);

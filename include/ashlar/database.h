@@ -94,7 +94,7 @@ class Database {
   // The same into a string whose capacity is reused; `*value` is unspecified after an error.
   Status get(std::string_view key, std::string* value, const ReadOptions& options = {}) const;
   // The same without a copy where the engine can: the value stays in the engine's memory, pinned.
-  // That is quicker from some KiB on; values of less than one are copied nevertheless.
+  // That is quicker from some KiB on; values of less than 1 KiB are copied nevertheless.
   Result<PinnedValue> get_pinned(std::string_view key, const ReadOptions& options = {}) const;
 
   // Succeeds whether the key is there or not.

@@ -1,4 +1,4 @@
-// A value read without a copy.
+// A value read without a copy, unless it is small.
 #pragma once
 
 #include <memory>

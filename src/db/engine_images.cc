@@ -31,7 +31,7 @@ bool Engine::may_keep_merged(std::size_t bytes) const {
   const std::size_t used = budget_.used(MemoryUse::kTable) + budget_.used(MemoryUse::kPageCache) +
                            budget_.used(MemoryUse::kValueCache);
   return versions_.current()->images().of_all() <= image_limit() &&
-         used + bytes <= plan_.bytes_for_files(budget_.used(MemoryUse::kMemtable));
+         used + bytes <= plan_.bytes_beside_writer(budget_.used(MemoryUse::kMemtable));
 }
 
 std::size_t Engine::image_limit() const {
@@ -46,10 +46,9 @@ uint64_t Engine::excess_image_bytes() const {
   return resident - std::min(resident, allowed);
 }
 
-// Where more than a third of the files has to be read from the device, tables among them, memory is
-// better filled with what is asked for, wherever it lies, than with whole tables. Tables that
-// merges will do away with are not counted, and not every byte too many changes what was found the
-// last time.
+// Where the settled tables have no room, and much has to be read from the device, memory is better
+// filled with what is asked for, wherever it lies, than with whole tables. Not every byte too many
+// changes what was found the last time.
 bool Engine::do_images_pay() const {
   const auto version = versions_.current();
   uint64_t tables = 0;
@@ -60,8 +59,10 @@ bool Engine::do_images_pay() const {
   const auto fit = [paid](uint64_t bytes, uint64_t room) {
     return bytes <= room + (paid ? room / 8 : 0);
   };
-  const uint64_t room = plan_.most_bytes_for_tables();
-  return fit(tables, room) || fit(version->images().of_all() / 3 * 2, room + system_cache_bytes());
+  const uint64_t room = plan_.bytes_beside_writer(0) - plan_.minimum_page_cache_bytes;
+  const uint64_t two_thirds = version->images().of_all() / 3 * 2;
+  return fit(tables, room) || fit(two_thirds, room + system_cache_bytes()) ||
+         fits_system_cache();  // as compressed files may, whose images don't
 }
 
 // The memory that nobody needs, the budget's own aside.

@@ -64,13 +64,15 @@ TEST(MemoryPlan, ImagesHaveWhatMemtablesLeaveUnlessFilesAreFarLarger) {
   };
   EXPECT_EQ(for_images(180, 1), 180u);
   EXPECT_EQ(for_images(180, 2), 180u);
-  EXPECT_EQ(for_images(181, 2), 152u);
+  EXPECT_EQ(for_images(190, 2), 170u);
+  EXPECT_EQ(for_images(220, 2), 152u);
   EXPECT_EQ(for_images(140, 4), 148u);
   EXPECT_EQ(for_images(180, 4), 120u);
   EXPECT_EQ(for_images(432, 1), 152u);
   EXPECT_EQ(for_images(433, 1), 120u);
   EXPECT_EQ(for_images(10, 1, 170), 180u);
-  EXPECT_EQ(for_images(10, 1, 171), 120u);
+  EXPECT_EQ(for_images(10, 1, 180), 170u);
+  EXPECT_EQ(for_images(10, 1, 240), 120u);
   EXPECT_EQ(for_images(124, 1, 5000), 140u);
 }
 

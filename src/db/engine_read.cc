@@ -105,7 +105,8 @@ Result<PinnedValue> Engine::find_pinned(std::string_view key, const Snapshot* sn
     const std::string_view copied(copy.get(), value.copy(copy.get(), value.size()));
     return PinnedValue(copied, std::move(copy));
   }
-  // Keeps memtables and images in memory. What `found` holds is too long to move with it.
+  // Keeps memtables and images in memory. A value this long that `found` holds is on the heap or in
+  // a page, and stays there when that is moved.
   struct Pin {
     std::shared_ptr<const ReadView> view;
     FoundEntry found;

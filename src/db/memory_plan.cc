@@ -24,7 +24,8 @@ constexpr std::size_t kLargestBallastedMemtable = std::size_t{2} << 20;
 constexpr std::size_t kLeastOnSmallVolumes = std::size_t{128} << 10;
 // Of the least page cache, what is left of it where every file is in memory.
 constexpr std::size_t kIdleCacheShare = 8;
-// Up to so many times as much as there is room for, images are of more use than larger caches.
+// Of tables that take up to so many times what images and caches can ever have, images are of more
+// use than larger caches.
 constexpr uint64_t kTablesNearMemory = 2;
 
 std::size_t share(std::size_t budget, std::size_t divisor, std::size_t low, std::size_t high) {
@@ -43,12 +44,6 @@ std::size_t log_segment_bytes(std::size_t budget) {
   constexpr std::size_t kLeast = 2 * kMinimumLogRingBytes;
   return std::max(share(budget, 16, kLeast, kMaximumLogSegmentBytes / 2),
                   share(budget, kLargeDivisor, kLeast, kMaximumLogSegmentBytes));
-}
-
-// A memtable that is flushed, and the next. Images never have their memory: they are freed only
-// once readers have left them, and would have to be read again behind each flush.
-std::size_t of_any_writer(const MemoryPlan& plan) {
-  return 2 * plan.memtable_bytes;
 }
 
 // Of what the process may use.
@@ -99,18 +94,23 @@ std::size_t MemoryPlan::bytes_for_files(std::size_t of_memtables) const {
   return cache_bytes + memtables - std::min(memtables, of_memtables);
 }
 
-std::size_t MemoryPlan::bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const {
-  const std::size_t shared = bytes_for_files(std::max(of_memtables, of_any_writer(*this)));
-  const std::size_t for_all = shared - minimum_page_cache_bytes / kIdleCacheShare;
-  if (wanted.of_all() <= for_all) return for_all;
-  const std::size_t least = cache_bytes - minimum_page_cache_bytes;
-  if (wanted.of_tables > kTablesNearMemory * bytes_for_files(0)) return least;
-  const uint64_t with_next = wanted.of_tables + memtable_bytes;  // what the next flush leaves
-  return std::clamp<uint64_t>(with_next, least, shared - minimum_page_cache_bytes);
+// A memtable that is flushed, and the next, count in any case: images are freed only once readers
+// have left them, and would have to be read again behind each flush.
+std::size_t MemoryPlan::bytes_beside_writer(std::size_t of_memtables) const {
+  return bytes_for_files(std::max(of_memtables, 2 * memtable_bytes));
 }
 
-std::size_t MemoryPlan::most_bytes_for_tables() const {
-  return bytes_for_files(of_any_writer(*this)) - minimum_page_cache_bytes;
+std::size_t MemoryPlan::bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const {
+  const std::size_t shared = bytes_beside_writer(of_memtables);
+  const std::size_t for_all = shared - minimum_page_cache_bytes / kIdleCacheShare;
+  // For each byte that has no room, the caches get one.
+  const uint64_t beyond = wanted.of_all() - std::min<uint64_t>(wanted.of_all(), for_all);
+  const std::size_t for_most = for_all - std::min<uint64_t>(for_all, beyond);
+  const std::size_t least = std::max(for_most, cache_bytes - minimum_page_cache_bytes);
+  if (wanted.of_tables > kTablesNearMemory * bytes_for_files(0)) return least;
+  const uint64_t with_next_run = wanted.of_tables + memtable_bytes;
+  return std::max<uint64_t>(least,
+                            std::min<uint64_t>(with_next_run, shared - minimum_page_cache_bytes));
 }
 
 std::size_t MemoryPlan::bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const {

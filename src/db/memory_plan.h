@@ -41,12 +41,12 @@ struct MemoryPlan {
 
   // For images and caches together, while memtables take so much.
   std::size_t bytes_for_files(std::size_t of_memtables) const;
-  // For images alone, where those of all files would take `wanted`. They have what memtables don't
-  // need if all fit then; else only tables have, unless they are far larger
+  // The same, less what any writer is about to take.
+  std::size_t bytes_beside_writer(std::size_t of_memtables) const;
+  // Of that, for images, where those of all files would take `wanted`: nearly all if they fit; less
+  // the more is missing, and so sooner for value files than for tables
   // (docs/decisions/0035-images-have-what-memtables-leave.md).
   std::size_t bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const;
-  // The most that this gives where not all files fit.
-  std::size_t most_bytes_for_tables() const;
   // For the caches of pages and of values, while images and memtables take so much.
   std::size_t bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const;
   // As many as a memtable's log has, so that none is made anew. `padded`: commits wait for the
