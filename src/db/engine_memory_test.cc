@@ -88,6 +88,13 @@ class NearTheBudget : public EngineUpkeep, public testing::WithParamInterface<st
   void set_all() {
     for (uint64_t i = 0; i < count_; ++i) set(*engine_, key_of(i), noise(GetParam(), i));
   }
+  // The same of one key, so that the files stay what they are.
+  void fill_memtables() {
+    const std::string value = noise(GetParam(), 0);
+    for (std::size_t bytes = 0; bytes < 4 * plan_.memtable_bytes; bytes += value.size()) {
+      set(*engine_, key_of(0), value);
+    }
+  }
   void read_all() const {
     uint64_t i = 0;
     for (const auto cursor = engine_->new_cursor({}, nullptr); cursor->valid(); cursor->next()) {
@@ -123,7 +130,7 @@ TEST_P(NearTheBudget, FilesHaveTheMemoryOfMemtablesUntilWritersNeedIt) {
   EXPECT_GT(budget.used(MemoryUse::kTable), plan_.cache_bytes);
   EXPECT_TRUE(is_in_memory());
 
-  set_all();
+  fill_memtables();
   ASSERT_GT(budget.used(MemoryUse::kMemtable), 3 * plan_.memtable_bytes);
   env_.run_background();
   read_all();
@@ -159,7 +166,9 @@ TEST_P(NearTheBudget, ReadersGoOnWhileImagesLeaveAndComeBack) {  // [VIEW-2]
   std::thread reader([&] {
     while (!done.load() && !HasFailure()) read_all();
   });
-  set_all();
+  fill_memtables();
+  env_.run_background();
+  EXPECT_FALSE(is_in_memory());
   EXPECT_TRUE(engine_->compact().ok());
   let_pass(std::chrono::milliseconds(3000));
   done = true;
