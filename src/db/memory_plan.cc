@@ -22,8 +22,8 @@ constexpr uint64_t kVolumeShare = 32;
 // Of larger ones a file beside the log that a table of it fits into would be too much.
 constexpr std::size_t kLargestBallastedMemtable = std::size_t{2} << 20;
 constexpr std::size_t kLeastOnSmallVolumes = std::size_t{128} << 10;
-// Of the least page cache, what is left of it where every file is in memory.
-constexpr std::size_t kIdleCacheShare = 8;
+// Of minimum_page_cache_bytes, what the caches keep however much images take.
+constexpr std::size_t kKeptCacheShare = 8;
 // Of tables that take up to so many times what images and caches can ever have, images are of more
 // use than larger caches.
 constexpr uint64_t kTablesNearMemory = 2;
@@ -102,7 +102,7 @@ std::size_t MemoryPlan::bytes_beside_writer(std::size_t of_memtables) const {
 
 std::size_t MemoryPlan::bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const {
   const std::size_t shared = bytes_beside_writer(of_memtables);
-  const std::size_t for_all = shared - minimum_page_cache_bytes / kIdleCacheShare;
+  const std::size_t for_all = shared - minimum_page_cache_bytes / kKeptCacheShare;
   // For each byte that has no room, the caches get one.
   const uint64_t beyond = wanted.of_all() - std::min<uint64_t>(wanted.of_all(), for_all);
   const std::size_t for_most = for_all - std::min<uint64_t>(for_all, beyond);
@@ -115,7 +115,7 @@ std::size_t MemoryPlan::bytes_for_images(const ImageBytes& wanted, std::size_t o
 
 std::size_t MemoryPlan::bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const {
   const std::size_t shared = bytes_for_files(of_memtables);
-  return std::max(shared - std::min(shared, of_images), minimum_page_cache_bytes / kIdleCacheShare);
+  return std::max(shared - std::min(shared, of_images), minimum_page_cache_bytes / kKeptCacheShare);
 }
 
 }  // namespace ashlar

@@ -33,7 +33,7 @@ struct MemoryPlan {
   std::size_t table_bytes;      // at which tables are cut
   std::size_t merge_buffer_bytes;        // of each input of a merge
   std::size_t cache_bytes;               // for images and caches, whatever memtables take
-  std::size_t minimum_page_cache_bytes;  // of that, where not all files are in memory
+  std::size_t minimum_page_cache_bytes;  // of that, where much is not in memory
   // How many runs are waited for before they are distributed. Each is one more place to look for a
   // key, which is cheap while all of them are in memory; and the more are distributed at once, the
   // less is rewritten.
