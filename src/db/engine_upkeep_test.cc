@@ -40,6 +40,21 @@ TEST_F(EngineUpkeep, SmallCommitsThatWaitForTheDiskDoNotMakeTheLogLong) {
   EXPECT_GT(engine->statistics().flushes, 1u);
 }
 
+TEST_F(EngineUpkeep, CommitsBehindOneThatFillsASegmentAreStillMadeDurableInTime) {
+  options_.memory_budget = std::size_t{256} << 20;
+  const auto engine = open();
+  set(*engine, "first", "v");
+  const std::string value(2 * MemoryPlan(*options_.memory_budget).segment_bytes, 'v');
+  Commit large;
+  large.set("large", value, 0, false);
+  ASSERT_TRUE(engine->write(&large, {}).ok());
+  let_pass(std::chrono::milliseconds(2 * kLogFlushMilliseconds));
+  const uint64_t before = engine->statistics().log_bytes_written;
+  set(*engine, "last", "v");
+  let_pass(std::chrono::milliseconds(2 * kLogFlushMilliseconds));
+  EXPECT_GT(engine->statistics().log_bytes_written, before);
+}
+
 // --- Writers that are faster than the flush ------------------------------------------------------
 
 // Each look at the clock takes a while, so that flushes have a speed.

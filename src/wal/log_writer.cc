@@ -512,7 +512,7 @@ void LogWriter::enter_next_segment() {
 [[gnu::always_inline]] inline LogWriter::Notice LogWriter::note_waiting() {
   const uint64_t tail = tail_.load(std::memory_order_relaxed);
   Notice notice;
-  notice.first = !first_noted_ && tail > durable();
+  notice.first = !first_noted_;
   notice.urgent = !urgent_noted_ && tail > sealed_ + kLogFlushBytes &&
                   (last_sequence_ >= sealed_sequence_ + kCommitsBetweenWrites ||
                    tail > sealed_ + ring_bytes() / 4);
@@ -762,24 +762,20 @@ void LogWriter::wait_awake(uint64_t position) const {
   }
 }
 
-// Whether somebody was told of something that is not durable yet, and has still to see to it.
-bool LogWriter::is_waited_for() {
-  const std::lock_guard lock(append_mutex_);
-  return first_noted_ && tail_.load(std::memory_order_relaxed) > durable();
-}
-
 Status LogWriter::write_out(Reach reach) {
   const bool plainly = reach == Reach::kSegments;
-  for (uint64_t position = end(); position > (plainly ? written() : durable()); position = end()) {
+  if (!plainly) {
+    // Also where nothing is sealed below, as all is durable with a segment that became full.
+    const std::lock_guard lock(append_mutex_);
+    first_noted_ = false;
+  }
+  if (const uint64_t position = end(); position > (plainly ? written() : durable())) {
     // Threads that commit to the disk without a pause may take every turn, and write this, too.
     const IoTurn turn(*this, position, IoTurn::Waiter::kOther, reach);
     if (turn.held()) {
       ASHLAR_TRY(or_fail_for_memory(
           [&] { return plainly ? empty_ring_until([] { return false; }) : make_durable(); }));
-      break;
     }
-    // Others may have got as far as the end of a segment only.
-    if (plainly || !is_waited_for()) break;
   }
   return failed_.load(std::memory_order_acquire) ? failure() : Status();
 }

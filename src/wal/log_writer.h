@@ -275,7 +275,6 @@ class LogWriter {
   void note_durable(uint64_t border);
   uint64_t next_border(uint64_t from, uint64_t to);
   uint64_t seal(Reach reach);
-  bool is_waited_for();
   enum class Writing : unsigned char { kPlain, kSynced };
   Status write_blocks(uint64_t from, uint64_t to, Writing writing);
   Status sync_segment(uint64_t position);

@@ -971,6 +971,20 @@ TEST_F(LogWriterTest, ListenerIsCalledForAllThatIsNotDurable) {
   EXPECT_EQ(first, 3);
 }
 
+TEST_F(LogWriterTest, ListenerIsCalledBehindACommitThatBecameDurableWithItsSegment) {
+  TestLog log(real_env(), folder_.path(), kSmall);
+  ASSERT_TRUE(log.create().ok());
+  int first = 0;
+  log.writer().set_listener([&](Need need) { first += need == Need::kDurability ? 1 : 0; });
+  ASSERT_TRUE(log.append(100).ok());
+  ASSERT_TRUE(log.append(2 * kSmall.segment_bytes).ok());
+  ASSERT_EQ(log.writer().durable(), log.writer().end());
+  ASSERT_TRUE(log.writer().write_out(LogWriter::Reach::kStableStorage).ok());
+  ASSERT_EQ(first, 1);
+  ASSERT_TRUE(log.append(100).ok());
+  EXPECT_EQ(first, 2);
+}
+
 TEST_F(LogWriterTest, ListenerIsCalledOncePerTransitionAndOnceWhenMuchWaits) {
   TestLog log(real_env(), folder_.path(), kRoomy);
   ASSERT_TRUE(log.create().ok());
