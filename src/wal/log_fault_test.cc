@@ -63,6 +63,27 @@ TEST(LogReplay, LeavesInTheSystemsCacheWhatMayNotBeDurable) {  // [LOG-14]
 
 // --- Failing calls -----------------------------------------------------------------------------
 
+TEST_F(LogFaultTest, ASegmentThatCouldNotBeOpenedLeavesNoFile) {
+  append_and_sync(kOptions.segment_bytes / 2);
+  for (uint64_t skip = 0; skip < 2; ++skip) {
+    const std::string next = log_.segment(log_.last_number() + 1);
+    sim_.inject(
+        {.call = SimCall::kOpen, .skip = skip, .code = StatusCode::kBusy, .path_part = next});
+    const Status appended = log_.append(2 * kOptions.segment_bytes);
+    sim_.clear_faults();
+    EXPECT_EQ(sim_.exists(next).value(), appended.ok()) << skip;
+  }
+}
+
+// Without the ring, an empty segment behind the last one would look like lost commits.
+TEST_F(LogFaultTest, ALogThatEndsWithItsSegmentKeepsItsRingAsLongAsTheNextOneIsThere) {
+  while (log_.writer().end() < kOptions.segment_bytes) append_and_sync(100);
+  ASSERT_TRUE(log_.writer().make_files().ok());
+  sim_.inject({.call = SimCall::kRemove, .lasting = true, .path_part = ".log"});
+  ASSERT_TRUE(log_.close().ok());
+  EXPECT_TRUE(log_.replay().value().ended || sim_.exists(join_path(kFolder, kLogRingName)).value());
+}
+
 TEST_F(LogFaultTest, AFailedSyncIsForEver) {  // [LOG-7]
   append_and_sync(10);
   append(10);

@@ -37,20 +37,18 @@ Result<std::unique_ptr<File>> build_blank(Env& env, const std::string& path, uin
 }
 
 // Everything but the name's removal after a failure.
-Status build_segment(Env& env, const std::string& folder, const SegmentInfo& info, bool prewrite) {
+Result<std::unique_ptr<File>> build_segment(Env& env, const std::string& folder,
+                                            const SegmentInfo& info, bool prewrite) {
   const std::string path = segment_path(folder, info.number);
   const uint64_t bytes = kLogBlockBytes + info.capacity;
-  ASHLAR_TRY_ASSIGN(const std::unique_ptr<File> file, build_blank(env, path, bytes));
+  ASHLAR_TRY_ASSIGN(std::unique_ptr<File> file, build_blank(env, path, bytes));
   if (prewrite) {
     ASHLAR_TRY(write_zeros(*file, bytes));
     ASHLAR_TRY(file->sync());
   }
   ASHLAR_TRY(env.sync_folder(folder));
-  return write_header(env, *file, info);
-}
-
-Result<std::unique_ptr<File>> open_for_log(Env& env, const std::string& path) {
-  return env.open_file(path, {.mode = OpenMode::kReadWrite, .direct = true});
+  ASHLAR_TRY(write_header(env, *file, info));
+  return file;
 }
 
 Status name_file(const File& file, const Status& status) {
@@ -65,14 +63,10 @@ std::string segment_path(const std::string& folder, uint64_t number) {
 
 Result<std::unique_ptr<File>> create_segment(Env& env, const std::string& folder,
                                              const SegmentInfo& info, bool prewrite) {
-  const std::string path = segment_path(folder, info.number);
-  Status built = build_segment(env, folder, info, prewrite);
-  if (!built.ok()) {
-    // A file that can't be removed now is blank, or superseded by the next one with this start.
-    (void)env.remove(path);
-    return built;
-  }
-  return open_for_log(env, path);
+  Result<std::unique_ptr<File>> built = build_segment(env, folder, info, prewrite);
+  // A file that can't be removed now is blank, or superseded by the next one with this start.
+  if (!built.ok()) (void)env.remove(segment_path(folder, info.number));
+  return built;
 }
 
 Status create_blank_segment(Env& env, const std::string& folder, uint64_t number,
@@ -98,7 +92,8 @@ Result<std::unique_ptr<File>> reuse_segment(Env& env, const std::string& folder,
   ASHLAR_TRY(env.rename(segment_path(folder, wiped), path));
   // Before the header: a crash must not leave the new header under the old name.
   ASHLAR_TRY(env.sync_folder(folder));
-  ASHLAR_TRY_ASSIGN(std::unique_ptr<File> file, open_for_log(env, path));
+  ASHLAR_TRY_ASSIGN(std::unique_ptr<File> file,
+                    env.open_file(path, {.mode = OpenMode::kReadWrite, .direct = true}));
   ASHLAR_TRY(write_header(env, *file, info));
   return file;
 }

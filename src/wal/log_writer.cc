@@ -311,6 +311,11 @@ Status LogWriter::close() {
   if (end() == segment_end_ && next_segment_end_ != 0) enter_next_segment();
   if (end() < segment_end_) {
     ASHLAR_TRY(end_generation(env_, folder_, segment_at(end())->info, end(), last_sequence_));
+  } else {
+    // There is no room to say that the log ends. If a segment that was made ahead were found
+    // without the ring, commits might be missing from it.
+    if (!unremoved_.empty()) return {};
+    ASHLAR_TRY(env_.sync_folder(folder_));
   }
   ring_.reset();
   return env_.remove(join_path(folder_, kLogRingName));

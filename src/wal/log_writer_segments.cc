@@ -365,9 +365,12 @@ Status LogWriter::release(uint64_t position) {
     unremoved.swap(unremoved_);
   }
   for (const uint64_t number : unremoved) remove_segment(number);
-  if (archive_) ASHLAR_TRY(archive_released(position));
-  for (const SegmentInfo& info : take_released(position)) {
-    if (!keep_as_spare(info)) remove_segment(info.number);
+  if (archive_) {
+    ASHLAR_TRY(archive_released(position));
+  } else {
+    for (const SegmentInfo& info : take_released(position)) {
+      if (!keep_as_spare(info)) remove_segment(info.number);
+    }
   }
   keep_reserve();  // before new segments take the room
   const std::lock_guard lock(segments_mutex_);

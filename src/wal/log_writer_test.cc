@@ -539,6 +539,24 @@ TEST_F(LogWriterTest, AFullArchiveIsTriedWithOneSegmentAtATime) {
   EXPECT_TRUE(std::is_sorted(archived.begin(), archived.end()));
 }
 
+TEST_F(LogWriterTest, ASegmentThatGetsItsSuccessorWhileOthersAreArchivedIsArchivedToo) {
+  TestLog log(real_env(), folder_.path(), kSmall);
+  ASSERT_TRUE(log.create().ok());
+  std::size_t archived = 0;
+  log.writer().set_archive([&](const std::string&) {
+    ++archived;
+    return log.writer().make_files();
+  });
+  while (log.writer().end() < 2 * kSmall.segment_bytes) {
+    ASSERT_TRUE(log.append(100).ok());
+    ASSERT_TRUE(log.sync().ok());
+  }
+  for (int release = 0; release < 2; ++release) {
+    ASSERT_TRUE(log.writer().release(2 * kSmall.segment_bytes).ok());
+  }
+  EXPECT_EQ(archived, 2u);
+}
+
 TEST_F(LogWriterTest, AsManySpareSegmentsAsWantedAreKeptUntilTheyAreDropped) {
   LogOptions options = kSmall;
   options.spare_segments = 4;
