@@ -136,7 +136,9 @@ class Database {
   // Deletes every key in [from, to) in one step, whose cost does not depend on their number, unless
   // an index covers some of them and others beside: then each of those documents is read.
   //   kInvalidArgument  `to` is not empty and lies before `from`. An empty `to`: to the last key.
-  //   kTooLarge         with indexes: more entries than fit into one commit; nothing was deleted.
+  //   kTooLarge         a bound has more than 65,537 bytes; or, with indexes, there are more
+  //   entries
+  //                     than fit into one commit. Nothing was deleted.
   Status del_range(std::string_view from, std::string_view to, const WriteOptions& options = {});
 
   // --- Read, decide, write: as one atomic step ---------------------------------------------------

@@ -37,7 +37,7 @@ class CommitFiller {
     return {};
   }
   Status del_range(std::string_view from, std::string_view to) {
-    if (!to.empty() && to < from) return Status::invalid_argument("range ends before it starts");
+    ASHLAR_TRY(check_range(from, to));
     if (from == to && !to.empty()) return {};
     if (!to.empty() && to <= kSystemKeysBegin) {
       commit_->del_range(from, to);

@@ -48,6 +48,16 @@ Status refuse_value(std::size_t bytes) {
                            std::to_string(kMaximumValueBytes));
 }
 
+Status check_range(std::string_view from, std::string_view to) {
+  constexpr std::size_t kMostBytes = kMaximumKeyBytes + 1;
+  if (const std::size_t bytes = std::max(from.size(), to.size()); bytes > kMostBytes) {
+    return Status::too_large("bound of a range has " + std::to_string(bytes) +
+                             " bytes; the limit is " + std::to_string(kMostBytes));
+  }
+  if (!to.empty() && to < from) return Status::invalid_argument("range ends before it starts");
+  return {};
+}
+
 void Commit::set(std::string_view key, std::string_view value, uint64_t expires_at_ms,
                  bool value_is_pointer) {
   add(EntryKind::kSet, key, value, expires_at_ms, value_is_pointer);

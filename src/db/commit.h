@@ -33,6 +33,10 @@ inline Status check_value(std::string_view value) {
   return value.size() <= kMaximumValueBytes ? Status() : refuse_value(value.size());
 }
 
+// Whether [from, to) of users' keys can be deleted. A bound may be a byte longer than any key, to
+// lie right behind one. kInvalidArgument, kTooLarge.
+Status check_range(std::string_view from, std::string_view to);
+
 // Operations in the order in which they take effect.
 //
 // [COMMIT-1] All operations of a commit have the same sequence, and a range tombstone deletes only

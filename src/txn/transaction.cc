@@ -10,14 +10,6 @@
 #include "txn/transaction_state.h"
 
 namespace ashlar {
-namespace {
-
-Status check_range(std::string_view from, std::string_view to) {
-  if (!to.empty() && to < from) return Status::invalid_argument("range ends before it starts");
-  return {};
-}
-
-}  // namespace
 
 Transaction::Transaction(std::shared_ptr<TransactionState> state) : state_(std::move(state)) {}
 Transaction::Transaction(Transaction&&) noexcept = default;
