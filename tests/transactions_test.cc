@@ -141,6 +141,40 @@ TEST_F(Transactions, WhatWasReadTogetherIsComparedLikeWhatWasReadByItself) {
   }
 }
 
+TEST_F(Transactions, RangesOutliveTheBoundTransactionThatTheyWereMadeIn) {
+  for (const char* key : {"a1", "a3", "b"}) ASSERT_OK(database_->set(key, "{}"));
+  for (const bool commits : {false, true}) {
+    ASSERT_OK(database_->begin_transaction());
+    ASSERT_OK(database_->set("a2", "{}"));
+    const auto some = database_->keys("a");
+    const auto all = database_->keys("");
+    const auto documents = database_->find("a", "");
+    ASSERT_OK(commits ? database_->commit() : database_->rollback());
+    EXPECT_EQ(database_->statistics().open_transactions, 0u);
+    ASSERT_OK(database_->begin_transaction());  // in the memory of the last one, if that is free
+    ASSERT_OK(database_->del("a3"));
+    EXPECT_EQ(some.to_vector(), (std::vector<std::string>{"a1", "a2", "a3"}));
+    EXPECT_EQ(all.to_vector().size(), 4u);
+    EXPECT_EQ(documents.to_vector().size(), 3u);
+    ASSERT_OK(database_->rollback());
+  }
+}
+
+// The log could not be read behind it.
+TEST_F(Transactions, ARangeWithABoundLongerThanAnyKeyIsNotDeleted) {
+  const std::string longest(65'536, 'a');
+  const std::string far(200'000, 'a');
+  ASSERT_OK(database_->set(longest, "v"));
+  EXPECT_TRUE(database_->del_range(far, "b").is(StatusCode::kTooLarge));
+  EXPECT_TRUE(database_->del_range("a", far).is(StatusCode::kTooLarge));
+  EXPECT_TRUE(database_->begin().del_range(far, "b").is(StatusCode::kTooLarge));
+  ASSERT_OK(database_->del_range(longest, longest + '\0'));
+  ASSERT_OK(database_->set("c", "v"));
+  open();
+  EXPECT_EQ(get(longest), "-");
+  EXPECT_EQ(get("c"), "v");
+}
+
 TEST_F(Transactions, ABoundTransactionCanBeRolledBack) {
   ASSERT_OK(database_->begin_transaction());
   ASSERT_OK(database_->set("a", "1"));

@@ -94,7 +94,8 @@ class Transaction {
   Status del_range(std::string_view from, std::string_view to);
 
   // What was looked at counts as read, as far as the range was consumed. The range sees writes that
-  // are made while it is open, if they lie ahead of it, and must be gone before the transaction is.
+  // are made while it is open, if they lie ahead of it. It may be read on when the transaction has
+  // ended, and shows what that saw.
   EntryRange range(std::string_view from, std::string_view to, bool reverse = false,
                    uint64_t limit = UINT64_MAX);
   EntryRange prefix(std::string_view prefix, bool reverse = false, uint64_t limit = UINT64_MAX);
@@ -113,7 +114,7 @@ class Transaction {
 
   // Queries see the transaction's own writes; the ranges of keys and of index entries that they
   // looked at count as read. What is written while a range of documents is open may be seen in it,
-  // or not.
+  // or not; behind the transaction's end it may end in kInvalidArgument.
   DocumentRange find(std::string_view prefix, std::string_view filter,
                      const QueryOptions& options = {});
   Result<uint64_t> count_where(std::string_view prefix, std::string_view filter,

@@ -56,10 +56,10 @@ class SnapshotReadMoment final : public ReadMoment {
   const uint64_t now_ms_;
 };
 
-// What is looked at counts as read by the transaction, which must outlive it.
+// What is looked at counts as read by the transaction, whose state it keeps.
 class TransactionMoment final : public ReadMoment {
  public:
-  explicit TransactionMoment(TransactionState& state) : state_(state) {}
+  explicit TransactionMoment(TransactionState& state) : state_(state), kept_(state.keep()) {}
 
   Status get(std::string_view key, std::string* value) override {
     return state_.get(key, value, nullptr);
@@ -77,6 +77,7 @@ class TransactionMoment final : public ReadMoment {
 
  private:
   TransactionState& state_;
+  const std::shared_ptr<const void> kept_;
 };
 
 }  // namespace ashlar

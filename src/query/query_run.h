@@ -23,7 +23,7 @@ struct QueryMoment {
   // As of the caller's snapshot, which must outlive it.
   static QueryMoment of(Engine& engine, std::shared_ptr<const IndexSet> indexes,
                         const Snapshot& snapshot);
-  // Inside a transaction, which must outlive it.
+  // Inside a transaction.
   static QueryMoment of(TransactionState& transaction);
 
   std::unique_ptr<const Snapshot> snapshot;

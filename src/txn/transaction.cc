@@ -13,8 +13,17 @@ namespace ashlar {
 
 Transaction::Transaction(std::shared_ptr<TransactionState> state) : state_(std::move(state)) {}
 Transaction::Transaction(Transaction&&) noexcept = default;
-Transaction& Transaction::operator=(Transaction&&) noexcept = default;
-Transaction::~Transaction() = default;
+
+Transaction& Transaction::operator=(Transaction&& other) noexcept {
+  Transaction replaced(std::move(other));
+  state_.swap(replaced.state_);
+  return *this;
+}
+
+// Ranges may keep the state for longer.
+Transaction::~Transaction() {
+  if (state_ != nullptr) state_->rollback();
+}
 
 Status Transaction::set(std::string_view key, std::string_view value,
                         std::chrono::milliseconds ttl) {

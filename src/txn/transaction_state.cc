@@ -208,7 +208,7 @@ std::unique_ptr<Cursor> TransactionState::new_cursor(CursorBounds bounds) {
   if (cut.has_below) ranges.push_back(std::move(cut.below));
   ranges.push_back(std::move(cut.behind));
   if (bounds.reverse) std::reverse(ranges.begin(), ranges.end());
-  const auto open = [this, reverse = bounds.reverse, keys_only = bounds.keys_only](
+  const auto open = [this, kept = keep(), reverse = bounds.reverse, keys_only = bounds.keys_only](
                         const StoredRange& range, uint64_t limit) {
     return new_stored_cursor({.from = range.from,
                               .to = range.to,
@@ -225,10 +225,10 @@ std::unique_ptr<Cursor> TransactionState::new_stored_cursor(CursorBounds bounds)
                          .reverse = bounds.reverse,
                          .keys_only = bounds.keys_only});
   if (base == nullptr) return std::make_unique<FailedCursor>(young());
-  const auto open_rest = [this](const CursorBoundsView& rest) {
+  auto open_rest = [this, kept = keep()](const CursorBoundsView& rest) {
     return is_open() ? open_base(rest) : nullptr;
   };
-  return std::make_unique<TransactionCursor>(std::move(base), open_rest, &writes_,
+  return std::make_unique<TransactionCursor>(std::move(base), std::move(open_rest), &writes_,
                                              records_reads() ? reads_.add_range() : nullptr,
                                              std::move(bounds), hold_.clock_ms);
 }
@@ -254,10 +254,9 @@ Status TransactionState::rollback_to(std::string_view name) {
 }
 
 Status TransactionState::commit() {
-  ASHLAR_TRY(usable());
+  Status status = usable();
   // Reads alone are those of the snapshot: serialized where it was taken.
-  Status status;
-  if (!writes_.empty()) {
+  if (status.ok() && !writes_.empty()) {
     BegunCommit begun(engine_, *rules_);
     Commit& commit = *begun;
     status = writes_.fill(engine_, &commit);

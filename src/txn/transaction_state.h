@@ -24,9 +24,9 @@ namespace ashlar {
 // [TXN-4] With an age limit that ends by itself, so that a forgotten transaction costs nothing; its
 //         age is therefore looked at behind each read, too.
 //
-// Ownership: the Transaction's. The engine must outlive it.
-// Threads:   one at a time.
-class TransactionState : public CommitGate {
+// Ownership: the Transaction's, and shared by its cursors, which may outlive that. The engine must
+// outlive it. Threads:   one at a time.
+class TransactionState : public CommitGate, public std::enable_shared_from_this<TransactionState> {
  public:
   // `source` may be null: nothing is written along with keys then.
   TransactionState(Engine& engine, const TransactionOptions& options,
@@ -73,8 +73,10 @@ class TransactionState : public CommitGate {
   uint64_t now_ms() const { return hold_.clock_ms; }
   Engine& engine() const { return engine_; }
   const WriteCompanionSource* source() const { return source_; }
-  // The last commit that it sees; it must be open.
-  SequenceNumber sequence() const { return snapshot_->sequence(); }
+  // The last commit that it sees.
+  SequenceNumber sequence() const { return hold_.sequence; }
+  // Keeps this alive; null if it is not shared, and then has to outlive whoever reads through it.
+  std::shared_ptr<const void> keep() const { return weak_from_this().lock(); }
 
  private:
   // Whether the transaction itself has written or deleted the key; *value is then what it reads

@@ -261,6 +261,7 @@ TEST_F(TransactionStateTest, EndsAtItsAgeLimit) {
   EXPECT_EQ(code_of(tx.set("a", "2")), StatusCode::kAborted);
   EXPECT_EQ(code_of(tx.range("", "").status()), StatusCode::kAborted);
   EXPECT_EQ(code_of(tx.commit()), StatusCode::kAborted);
+  EXPECT_FALSE(tx.is_open());
   EXPECT_EQ(read("a"), "1");
 }
 
