@@ -407,6 +407,24 @@ TEST_F(IndexCatalogueTest, AWriterWithAnOldMomentMeetsTheBuilder) {
   }
 }
 
+TEST_F(IndexCatalogueTest, WhoLeavesAnothersUniqueEntryAloneMeetsTheBuilder) {
+  for (int i = 0; i < 3000; ++i) {
+    must(set("k" + std::to_string(1000 + i), R"({"n":)" + std::to_string(i % 2999) + "}"));
+  }
+  must(catalogue_->create("by_n", {.fields = {"$.n"}, .unique = true, .wait = false}));
+  while (info("by_n").documents_done == 0) env_.run_background(1);
+  Transaction old = begin({.isolation = Isolation::kSnapshot});
+  must(old.del("k3999"));
+  must(del("k1000"));
+  for (int step = 0; step < 100; ++step) {
+    env_.advance(std::chrono::milliseconds(1));  // after a conflict
+    run_background();
+  }
+  ASSERT_EQ(info("by_n").state, IndexState::kReady);
+  EXPECT_TRUE(old.commit().is(StatusCode::kConflict));
+  EXPECT_EQ(problems(), Lines{});
+}
+
 TEST_F(IndexCatalogueTest, EveryDocumentAndPrefixMayBeIndexedTwice) {
   must(catalogue_->create("a", {.fields = {"$.n"}}));
   must(catalogue_->create("b", {.prefix = "x", .fields = {descending("$.n"), "$.m"}}));

@@ -40,12 +40,17 @@ void compare_entries(const Index& index, const DocumentEntries& before,
 Status apply_change(const EntryChange& change, TransactionState* transaction) {
   if (change.exclusive) {
     std::string value;
-    const Status status = transaction->get(change.key, &value, nullptr);
+    uint64_t expires_at_ms = 0;
+    const Status status = transaction->get(change.key, &value, &expires_at_ms);
     if (!status.ok() && !status.is(StatusCode::kNotFound)) return status;
     const std::string_view found = value;
     ASHLAR_TRY_ASSIGN(const EntryTurn turn,
                       judge_exclusive(change, status.ok() ? &found : nullptr));
-    if (turn == EntryTurn::kPassOver) return {};
+    // Under snapshot isolation only writes are compared, and the builder may enter this document
+    // once the other one is gone.
+    if (turn == EntryTurn::kPassOver) {
+      return status.ok() ? transaction->set_until(change.key, value, expires_at_ms) : Status();
+    }
   }
   if (!change.added) return transaction->del(change.key);
   return transaction->set_until(change.key, change.value, change.expires_at_ms);
