@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <functional>
 #include <map>
 #include <new>
 #include <optional>
@@ -20,9 +21,11 @@
 #include "base/byte_arena.h"
 #include "base/limits.h"
 #include "env/sim_env.h"
+#include "memtable/memtable.h"
 #include "support/random.h"
 #include "support/replaced_new.h"
 #include "table/page_cache.h"
+#include "txn/key_ranges.h"
 
 namespace {
 
@@ -516,6 +519,129 @@ TEST(OutOfMemory, ACommitThatThrowsEndsTheTransactionOfItsThread) {
   EXPECT_THROW(commit(), std::bad_alloc);
   EXPECT_FALSE(database->exists("k").value());
   EXPECT_FALSE(database->rollback().ok());
+}
+
+// Makes the call while the allocation of this number fails; true if that came out of it.
+bool throws_at(uint64_t allocation, const std::function<void()>& call) {
+  allocations = 0;
+  first_to_fail = allocation;
+  failing = 1;
+  bool threw = false;
+  try {
+    const Counting on(true);
+    call();
+  } catch (const std::bad_alloc&) {
+    threw = true;
+  }
+  failing = 0;
+  return threw;
+}
+
+// Does something once when the next commit asks for its time, on its way to the commit lock.
+class EnvWithIncident : public SimEnv {
+ public:
+  EnvWithIncident() : SimEnv(1) {}
+  uint64_t wall_clock_us() override {
+    if (incident) std::exchange(incident, nullptr)();
+    return SimEnv::wall_clock_us();
+  }
+
+  std::function<void()> incident;
+};
+
+TEST(OutOfMemory, ACommitThatWaitedBehindOneThatThrewIsRefused) {  // [ENG-6]
+  const std::string huge(kHugeValueBytes, 'v');
+  int refused = 0;
+  bool has_failed = true;
+  for (uint64_t first = 0; has_failed; ++first) {
+    EnvWithIncident sim;
+    UncountedEnv env(&sim);
+    Options options;
+    options.memory_budget = Options::kMinimumMemoryBudget;
+    options.env = &env;
+    const auto database = Database::open(kFolder, options).value();
+    sim.incident = [&] {
+      throws_at(first, [&] { (void)database->set("other", huge); });
+      has_failed = allocations > first;
+    };
+    const Status status = database->set("k", "v");
+    EXPECT_TRUE(status.ok() || status.is(StatusCode::kReadOnly)) << status.to_string();
+    refused += status.ok() ? 0 : 1;
+  }
+  EXPECT_GT(refused, 0);
+}
+
+TEST(OutOfMemory, AMergeLeavesTheValueOfACommitThatThrewToTheLog) {  // [ENG-6]
+  const std::string huge(kHugeValueBytes, 'v');
+  bool has_failed = true;
+  for (uint64_t first = 0; has_failed; ++first) {
+    SimEnv sim(1);
+    UncountedEnv env(&sim);
+    Options options;
+    options.memory_budget = Options::kMinimumMemoryBudget;
+    options.env = &env;
+    auto database = Database::open(kFolder, options).value();
+    for (int flush = 0; flush < 3; ++flush) {
+      ASSERT_TRUE(database->set("k", "v").ok() && database->flush().ok());
+    }
+    throws_at(first, [&] { (void)database->set("k", huge); });
+    has_failed = allocations > first;
+    for (int second = 0; second < 5; ++second) {
+      sim.advance(std::chrono::seconds(1));
+      sim.run_background();
+    }
+    database.reset();
+    const Result<std::string> value = Database::open(kFolder, options).value()->get("k");
+    ASSERT_TRUE(value.ok()) << first << ": " << value.status().to_string();
+  }
+}
+
+TEST(OutOfMemory, RangesThatCouldNotBeJoinedStay) {
+  KeyRanges ranges;
+  ranges.add("k", "z");
+  ASSERT_TRUE(throws_at(0, [&] { ranges.add("a", "m"); }));
+  EXPECT_TRUE(ranges.around("x"));
+}
+
+// Going on in the next table takes memory.
+TEST(OutOfMemory, ARangeThatThrowsHasEndedAndLeavesNothingToTheNext) {
+  constexpr std::size_t kKeys = 3000;
+  SimEnv sim(1);
+  UncountedEnv env(&sim);
+  Options options;
+  options.memory_budget = Options::kMinimumMemoryBudget;
+  options.durability = Durability::kProcess;
+  options.env = &env;
+  const auto database = Database::open(kFolder, options).value();
+  for (std::size_t i = 0; i < kKeys; ++i) {
+    ASSERT_TRUE(database->set(std::to_string(10'000 + i), "v").ok());
+    ASSERT_TRUE(i % 1000 != 999 || database->flush().ok());
+  }
+  ASSERT_TRUE(database->wait_for_background().ok());
+  int thrown = 0;
+  const auto walk = [&](uint64_t first) {
+    {
+      const auto range = database->range("", "");
+      auto at = range.begin();
+      if (!throws_at(first, [&] { std::ranges::advance(at, range.end()); })) return;
+      ++thrown;
+      EXPECT_TRUE(at == range.end());
+    }
+    EXPECT_EQ(database->count().value(), kKeys);
+  };
+  // What threads keep for themselves is allocated anew each time.
+  for (uint64_t first = 0; first < 8; ++first) std::thread(walk, first).join();
+  EXPECT_GT(thrown, 0);
+}
+
+TEST(OutOfMemory, MemtablesThatCouldNotBeMadeDoNotCountAsInUse) {
+  constexpr std::size_t kCapacity = std::size_t{1} << 20;
+  MemoryBudget budget(std::size_t{1} << 30);
+  MemtableMemory memory(kCapacity, 1, &budget);
+  const auto make = [&] { (void)Memtable::create(kCapacity, 0, &memory); };
+  for (uint64_t first = 0; first < 20; ++first) throws_at(first, make);
+  ASSERT_FALSE(throws_at(UINT64_MAX, make));
+  EXPECT_GT(budget.used(), kCapacity / 2) << "kept for the next one";
 }
 
 TEST(OutOfMemory, AnArenaDoesNotUseTheChunkThatItDidNotGet) {

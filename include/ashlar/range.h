@@ -44,7 +44,8 @@ class Cursor {
 //   if (!range.status().ok()) …   // the loop ended early: an error, not the end of the data
 //
 // A range holds the moment at which it was made, however long it lives, and the disk space and
-// memory that this takes; it must be gone before the database is closed.
+// memory that this takes; it must be gone before the database is closed. If advancing it throws
+// std::bad_alloc, it has ended there, whatever its status says.
 //
 // Threads: one at a time.
 template <typename Element, Element (*Project)(const Entry&)>

@@ -77,6 +77,11 @@ void Engine::note_value_file(const Operation& operation) {
 // idle check, which sees to those that a merge keeps for the moment.
 void Engine::abandon(Commit* commit) noexcept {
   if (!commit->has_value_files()) return;
+  if (failed_.load(std::memory_order_acquire)) {
+    // The log may hold the commit all the same: merges have to leave its files alone.
+    (void)commit->take_value_files();
+    return;
+  }
   unstage(commit);
   try {
     drop_unneeded_values();

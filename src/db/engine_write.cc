@@ -181,6 +181,9 @@ Status Engine::commit_through(CommitGate* gate, Commit* commit, Durability durab
 [[gnu::always_inline]] inline Status Engine::commit_locked(const Commit& commit, uint64_t* log_end,
                                                            SequenceNumber* sequence,
                                                            DeadMarker* hidden) {
+  // [ENG-6] Another commit may have failed while this one waited for the lock.
+  if (failed_.load(std::memory_order_relaxed)) [[unlikely]]
+    return refuse_write();
   // [ENG-4]
   if (commit.rules() != write_rules_.load(std::memory_order_relaxed) &&
       !ASHLAR_MUTANT("rules-not-compared")) {

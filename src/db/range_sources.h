@@ -26,13 +26,14 @@ class RangeSources final : public Recycled<RangeSources> {
   MergingIterator& entries() { return entries_; }
 
   bool reusable() const { return reusable_ && entries_.status().ok(); }
+  void give_up() { reusable_ = false; }
   // For another range, forward as the last one. False if the active memtable can't be shown
   // any more as it was: then they are of no more use.
   bool renew(SequenceNumber visible);
 
  private:
   const std::shared_ptr<const ReadView> view_;
-  const bool reusable_;
+  bool reusable_;
   const bool lacks_active_;    // as it was empty
   const bool active_ascends_;  // and is shown as what does
   PointedValues values_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <new>
 #include <utility>
 
 #include "base/key_prefix.h"
@@ -136,14 +137,21 @@ void UserCursor::next() {
 }
 
 void UserCursor::find_next() {
-  if (reverse_) {
-    find_backward();
-  } else {
-    skip_key();
-    find_forward();
+  try {
+    if (reverse_) {
+      find_backward();
+    } else {
+      skip_key();
+      find_forward();
+    }
+    if (!run_begin_.empty()) [[unlikely]]
+      end_run();
+  } catch (const std::bad_alloc&) {
+    // Halfway through a step, iterators are of no use to this range or another.
+    valid_ = false;
+    sources_->give_up();
+    throw;
   }
-  if (!run_begin_.empty()) [[unlikely]]
-    end_run();
 }
 
 void UserCursor::follow_run(std::string_view begin, bool is_known) {

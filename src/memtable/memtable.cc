@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <new>
 #include <utility>
 
 #include "base/check.h"
@@ -48,13 +49,19 @@ Result<std::shared_ptr<Memtable>> Memtable::create(std::size_t capacity, uint64_
   std::optional<AscendingSamples::Memory> samples = AscendingSamples::allocate(arena_bytes);
   if (!samples) return Status::out_of_memory("can't allocate a memtable's samples");
   ASHLAR_TRY_ASSIGN(MemtableMemory::Piece piece, memory->take(capacity, arena_bytes, index_bytes));
-  HugeBuffer small_index;
-  if (small_index_bytes > 0 && !piece.index_is_touched) {
-    small_index = memory->take_small_index(small_index_bytes);
+  std::unique_ptr<Memtable> memtable;
+  try {
+    HugeBuffer small_index;
+    if (small_index_bytes > 0 && !piece.index_is_touched) {
+      small_index = memory->take_small_index(small_index_bytes);
+    }
+    memtable.reset(new Memtable(capacity, std::move(piece), std::move(small_index),
+                                std::move(*samples), expected, log_position, memory));
+  } catch (const std::bad_alloc&) {
+    memory->give_back(capacity, {});
+    throw;
   }
-  return std::shared_ptr<Memtable>(new Memtable(capacity, std::move(piece), std::move(small_index),
-                                                std::move(*samples), expected, log_position,
-                                                memory));
+  return std::shared_ptr<Memtable>(std::move(memtable));
 }
 
 Memtable::Memtable(std::size_t capacity, MemtableMemory::Piece piece, HugeBuffer small_index,

@@ -48,7 +48,7 @@ void MemtableMemory::give_back(std::size_t capacity, Piece piece) {
   if (capacity != capacity_) return;
   const std::lock_guard lock(mutex_);
   --in_use_;
-  if (in_use_ + kept_.size() < most_) kept_.push_back(std::move(piece));
+  if (piece.arena && in_use_ + kept_.size() < most_) kept_.push_back(std::move(piece));
 }
 
 void MemtableMemory::trim(std::size_t spare) {

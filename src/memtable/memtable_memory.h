@@ -39,7 +39,7 @@ class MemtableMemory {
     auto small = HugeBuffer::allocate(bytes, MemoryUse::kMemtable, budget_, PageSize::kSmall);
     return small.ok() ? std::move(small).value() : HugeBuffer();
   }
-  // Takes back what take() gave for `capacity`.
+  // Takes back what take() gave for `capacity`; an empty piece if that has been freed.
   void give_back(std::size_t capacity, Piece piece);
 
   // Gives back to the system what has been kept ever since the last call, but for `spare` pieces;

@@ -19,15 +19,17 @@ void KeyRanges::add(std::string_view from, std::string_view to) {
     return end.empty() || end >= key;
   };
   auto next = ranges_.upper_bound(from);
-  if (next != ranges_.begin() && reaches(std::prev(next)->second, from)) {
-    --next;
-    from = next->first;
+  const bool joins_last = next != ranges_.begin() && reaches(std::prev(next)->second, from);
+  // What may fail comes before anything is changed.
+  std::string_view& end =
+      (joins_last ? std::prev(next) : ranges_.emplace_hint(next, from, to))->second;
+  const auto extend = [&](std::string_view other) {
+    if (!end.empty() && reaches(other, end)) end = other;
+  };
+  extend(to);
+  for (; next != ranges_.end() && reaches(end, next->first); next = ranges_.erase(next)) {
+    extend(next->second);
   }
-  while (next != ranges_.end() && reaches(to, next->first)) {
-    if (!to.empty() && reaches(next->second, to)) to = next->second;
-    next = ranges_.erase(next);
-  }
-  ranges_.emplace_hint(next, from, to);
 }
 
 void KeyRanges::remove(std::string_view from, std::string_view to) {

@@ -16,6 +16,7 @@ void UserKeyCursor::open_next() {
 
 void UserKeyCursor::next() {
   --left_;
+  valid_ = false;  // if memory runs out
   current_->next();
   find();
 }
