@@ -1,5 +1,7 @@
 #include "base/epoch.h"
 
+#include <pthread.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -14,10 +16,29 @@ struct alignas(64) Slot {
   std::atomic<bool> taken{true};
 };
 
+// [EPOCH-4] A slot belongs to one thread at a time, until its last guard is gone. This has no
+// destructor: objects may still read behind all destructors of a thread's end.
+struct ThreadSlot {
+  Slot* slot = nullptr;
+  int depth = 0;
+  bool is_lent = false;  // for one guard: the thread is ending, nobody gives the slot back later
+};
+
+ThreadSlot& this_thread() {
+  thread_local constinit ThreadSlot thread{};
+  return thread;
+}
+
 // All threads that ever read, and the clock that retiring advances. Slots of ended threads are
 // taken over by new ones.
 class Registry {
  public:
+  // Never destroyed: threads may end after static destructors have run.
+  static Registry& instance() {
+    static Registry* const registry = new Registry;
+    return *registry;
+  }
+
   Slot* take() {
     const std::lock_guard lock(mutex_);
     for (const auto& slot : slots_) {
@@ -37,29 +58,25 @@ class Registry {
   }
 
  private:
+  Registry() {
+    pthread_atfork([] { instance().mutex_.lock(); }, [] { instance().mutex_.unlock(); },
+                   [] { instance().begin_in_child(); });
+  }
+  // A child process has no other thread than the one that forked: those that were reading would
+  // keep all that it retires from being freed.
+  void begin_in_child() {
+    for (const auto& slot : slots_) {
+      if (slot.get() == this_thread().slot) continue;
+      slot->epoch.store(kOutside);
+      slot->taken.store(false);
+    }
+    mutex_.unlock();
+  }
+
   std::atomic<uint64_t> clock_{1};
   std::mutex mutex_;
   std::vector<std::unique_ptr<Slot>> slots_;
 };
-
-// Never destroyed: threads may end after static destructors have run.
-Registry& registry() {
-  static Registry* const instance = new Registry;
-  return *instance;
-}
-
-// [EPOCH-4] A slot belongs to one thread at a time, until its last guard is gone. This has no
-// destructor: objects may still read behind all destructors of a thread's end.
-struct ThreadSlot {
-  Slot* slot = nullptr;
-  int depth = 0;
-  bool is_lent = false;  // for one guard: the thread is ending, nobody gives the slot back later
-};
-
-ThreadSlot& this_thread() {
-  thread_local constinit ThreadSlot thread{};
-  return thread;
-}
 
 void give_slot_back(ThreadSlot* thread) {
   std::exchange(thread->slot, nullptr)->taken.store(false, std::memory_order_release);
@@ -75,7 +92,7 @@ struct AtThreadEnd {
 };
 
 [[gnu::noinline]] void take_slot(ThreadSlot* thread) {
-  thread->slot = registry().take();
+  thread->slot = Registry::instance().take();
   if (!thread->is_lent) thread_local const AtThreadEnd given_back;
 }
 
@@ -87,7 +104,7 @@ EpochGuard::EpochGuard() {
     take_slot(&thread);
   // [EPOCH-2] The announcement is globally visible before anything is read under it.
   if (thread.depth++ == 0) {
-    thread.slot->epoch.exchange(registry().now(), std::memory_order_seq_cst);
+    thread.slot->epoch.exchange(Registry::instance().now(), std::memory_order_seq_cst);
   }
 }
 
@@ -109,7 +126,7 @@ void RetireList::reserve() {
 }
 
 void RetireList::retire(std::function<void()> free) noexcept {
-  const uint64_t epoch = registry().advance();
+  const uint64_t epoch = Registry::instance().advance();
   const std::lock_guard lock(mutex_);
   items_.push_back({epoch, std::move(free)});
 }
@@ -117,8 +134,8 @@ void RetireList::retire(std::function<void()> free) noexcept {
 std::size_t RetireList::collect() noexcept {
   // [EPOCH-3] What is retired from here on has this epoch or a later one, and readers that were not
   // yet inside when they were looked for.
-  const uint64_t begun = registry().now();
-  const uint64_t oldest = std::min(begun, registry().oldest_inside());
+  const uint64_t begun = Registry::instance().now();
+  const uint64_t oldest = std::min(begun, Registry::instance().oldest_inside());
   while (true) {
     std::function<void()> free;
     {

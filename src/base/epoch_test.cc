@@ -1,9 +1,12 @@
 #include "base/epoch.h"
 
 #include <gtest/gtest.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <thread>
@@ -142,6 +145,28 @@ TEST(Epoch, ThreadsComeAndGo) {
     EXPECT_EQ(list.collect(), 0u);
     EXPECT_EQ(freed, 1);
   }
+}
+
+TEST(Epoch, ReadersOfTheParentKeepNothingOfAChildProcess) {
+  std::promise<void> inside;
+  std::promise<void> forked;
+  std::thread reader([&] {
+    const EpochGuard guard;
+    inside.set_value();
+    forked.get_future().wait();
+  });
+  inside.get_future().wait();
+  const pid_t child = fork();
+  if (child == 0) {
+    RetireList list;
+    list.retire([] {});
+    _exit(static_cast<int>(list.collect()));
+  }
+  forked.set_value();
+  reader.join();
+  int status = 0;
+  ASSERT_EQ(waitpid(child, &status, 0), child);
+  EXPECT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0) << status;
 }
 
 // Objects that belong to a thread may read when it ends, behind what the epochs keep for it.
