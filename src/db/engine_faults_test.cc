@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <random>
 
 #include "base/base_test_support.h"
 #include "base/limits.h"
@@ -325,6 +326,28 @@ TEST_F(EngineFaults, WithoutRoomForAManifestNoFilesPileUp) {
   EXPECT_LT(base_.files_below("db").size(), 20u);
   base_.clear_faults();
   EXPECT_TRUE(engine->flush().ok());
+}
+
+TEST_F(EngineFaults, FilesOfAnEditWithoutRoomAreNotInTheWayOfTheNextAttempt) {
+  constexpr std::size_t kBytes = 3 * kHugeValueBytes;
+  std::mt19937_64 random(1);
+  std::string noise(kBytes, '\0');
+  for (char& byte : noise) byte = static_cast<char>(random());
+  for (const bool huge : {false, true}) {
+    SimEnv env(1);
+    Options roomy = options(env);
+    roomy.memory_budget = std::size_t{256} << 20;
+    const auto engine = Engine::open("db", roomy).value();
+    for (std::size_t at = 0; at < kBytes && !huge; at += 512) {
+      ASSERT_TRUE(put(*engine, std::to_string(at), noise.substr(at, 512)).ok());
+    }
+    ASSERT_TRUE(engine->sync().ok());
+    env.run_background();
+    env.set_capacity(env.used_bytes() + kBytes * 3 / 2);
+    env.inject({.call = SimCall::kWrite, .code = StatusCode::kNoSpace, .path_part = "MANIFEST"});
+    const auto attempt = [&] { return huge ? put(*engine, "huge", noise) : engine->flush(); };
+    EXPECT_TRUE(attempt().ok() || attempt().ok()) << huge;
+  }
 }
 
 // What is in memory is taken for newer than all tables.

@@ -17,6 +17,7 @@ Status Engine::add_huge_set(std::string_view key, std::string_view value, uint64
   Result<ValuePointer> pointer = write_huge_value(key, value, commit);
   // What was overwritten may be in the way, until nothing in memory points to it.
   if (pointer.status().is(StatusCode::kNoSpace) && flush().ok()) {
+    (void)versions_.make_ready();  // so may the file of an attempt whose edit failed
     drop_unneeded_values();
     collect_retired();
     pointer = write_huge_value(key, value, commit);

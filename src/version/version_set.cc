@@ -204,12 +204,17 @@ VersionSet::Frozen VersionSet::freeze() const {
 Status VersionSet::start_manifest(const State& state) {
   const uint64_t number = new_file_number();
   auto writer = ManifestWriter::create(env_, folder_, number, describe(state));
-  if (!writer.ok()) {
+  if (Status made = writer.ok() ? env_.sync_folder(folder_) : writer.status(); !made.ok()) {
     (void)env_.remove(path_of(FileType::kManifest, number));  // nothing names it yet
-    return writer.status();
+    return made;
   }
-  ASHLAR_TRY(env_.sync_folder(folder_));
-  ASHLAR_TRY(write_current(env_, folder_, number));
+  if (Status named = write_current(env_, folder_, number); !named.ok()) {
+    // CURRENT may have been replaced all the same.
+    if (read_current(env_, folder_).value_or(number) != number) {
+      (void)env_.remove(path_of(FileType::kManifest, number));
+    }
+    return named;
+  }
   const uint64_t old = std::exchange(manifest_number_, number);
   manifest_ = std::move(writer).value();
   manifest_limit_ = std::max(kManifestBytesBeforeRestart, 2 * manifest_->bytes());
@@ -399,6 +404,14 @@ Status VersionSet::renew_manifest() {
 Status VersionSet::apply(VersionEdit edit, const Opened& opened,
                          const std::function<void(std::shared_ptr<const Version>)>& publish) {
   const std::lock_guard apply_lock(apply_mutex_);
+  // Until it is known to have succeeded.
+  const std::size_t given_up_before = given_up_.size();
+  for (const auto& table : opened.tables) {
+    given_up_.emplace_back(FileType::kTable, table->summary.file_number);
+  }
+  for (const auto& file : opened.value_files) {
+    given_up_.emplace_back(FileType::kValues, file->summary.file_number);
+  }
   const std::shared_ptr<const Version> base = current();
   ASHLAR_TRY(renew_manifest());
 
@@ -410,13 +423,6 @@ Status VersionSet::apply(VersionEdit edit, const Opened& opened,
   ASHLAR_TRY_ASSIGN(auto version, build(next, all));
 
   edit.next_file_number = next_file_number_.load();
-  const std::size_t given_up_before = given_up_.size();
-  for (const auto& table : opened.tables) {
-    given_up_.emplace_back(FileType::kTable, table->summary.file_number);
-  }
-  for (const auto& file : opened.value_files) {
-    given_up_.emplace_back(FileType::kValues, file->summary.file_number);
-  }
   // What fails half-way is taken back, and the next manifest says so.
   try {
     if (Status appended = manifest_->append(edit); !appended.ok()) {

@@ -425,6 +425,24 @@ TEST(VersionSet, TheFilesOfAFailedEditGoWithItsManifest) {
   EXPECT_FALSE(folder.env->exists(values->path()).value());
 }
 
+TEST(VersionSet, WithoutAManifestToWriteToNothingIsLeftOfAnEdit) {
+  for (const SimFault& fault : {SimFault{.call = SimCall::kSyncFolder},
+                                SimFault{.call = SimCall::kWrite, .path_part = "CURRENT"}}) {
+    VersionFolder folder;
+    ASSERT_TRUE(folder.versions->create().ok());
+    const std::size_t files = folder.env->files_below("db").size();
+    VersionEdit edit;
+    VersionSet::Opened opened;
+    folder.add_value_file(&edit, &opened);
+    folder.env->inject({.call = SimCall::kSync});
+    ASSERT_FALSE(folder.apply({}, {}).ok());
+    folder.env->inject(fault);
+    ASSERT_FALSE(folder.apply(edit, opened).ok());
+    ASSERT_TRUE(folder.versions->make_ready().ok());
+    EXPECT_EQ(folder.env->files_below("db").size(), files) << to_string(fault.call);
+  }
+}
+
 TEST(VersionSet, AnEditThatIsAppliedAtTheSecondTryKeepsItsFiles) {
   VersionFolder folder;
   ASSERT_TRUE(folder.versions->create().ok());
