@@ -292,7 +292,8 @@ void Engine::run_flushes() {
   background_changed_.notify_all();
   if (looks_whether_idle) submit(Lane::kMaintenance, kNow, [this] { check_idle(); });
   if (!status.ok()) {
-    if (stopping_.load()) return;
+    // What a log that has failed did not make durable can never be flushed.
+    if (stopping_.load() || (failed_.load() && status.is(StatusCode::kReadOnly))) return;
     retry_later(&flush_retry_scheduled_, Lane::kFlush, kRetryDelay, [this] { schedule_flush(); });
     return;
   }

@@ -151,7 +151,9 @@ void Engine::shorten_log() {
     edit.last_sequence = last_sequence_;
     status = replace_active(start, 0, 0, false);
   }
-  edit.log_start = edit.log_synced = start;
+  edit.log_start = start;
+  // Others may have committed and flushed since the segment was entered.
+  edit.log_synced = std::min(start, log_->durable());
   if (status.ok()) status = versions_.apply(std::move(edit), {}, jobs_->publish);
   if (status.ok()) status = release_log(start);
   log_->drop_spares();

@@ -664,6 +664,20 @@ TEST_F(EngineUpkeep, WhatFailsIsTriedOnceEachHalfSecondHoweverManyAskedForIt) {
   EXPECT_EQ(engine->statistics().flushes, 1u);
 }
 
+TEST_F(EngineUpkeep, WhatAFailedLogNeverShowedIsNotFlushedAgainAndAgain) {
+  int errors = 0;
+  options_.logger = [&](LogLevel level, std::string_view) { errors += level == LogLevel::kError; };
+  options_.log_archive = "archive";
+  const auto engine = open();
+  set(*engine, "k", "v");
+  env_.inject({.call = SimCall::kWrite, .lasting = true, .path_part = ".log"});
+  EXPECT_FALSE(engine->flush().ok());
+  let_pass(std::chrono::seconds(2));
+  errors = 0;
+  let_pass(std::chrono::seconds(10));
+  EXPECT_EQ(errors, 0);
+}
+
 // --- Damage --------------------------------------------------------------------------------------
 
 TEST_F(EngineUpkeep, WhatIsDamagedIsLeftOutOfMergesAndTheRestGoesOn) {
