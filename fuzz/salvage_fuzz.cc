@@ -51,7 +51,9 @@ std::vector<FuzzEntry> entries_of(const TableSalvage& table) {
     found.push_back({std::string(entry.key), entry.sequence, entry.kind, entry.value_is_pointer,
                      entry.expires_at_ms, std::string(entry.value)});
   }
-  ASHLAR_CHECK((*entries)->status().ok());
+  // An error exactly if a call fails now that went well before.
+  const bool lacks_some = found.size() < table.entry_count();
+  ASHLAR_CHECK((*entries)->status().is(lacks_some ? StatusCode::kIoError : StatusCode::kOk));
   if (!found.empty()) {
     // Not there only if a call fails now that went well before.
     (*entries)->seek(found.back().key, found.back().sequence);

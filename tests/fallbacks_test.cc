@@ -16,6 +16,7 @@
 #include <string>
 
 #include "ashlar/database.h"
+#include "ashlar/repair.h"
 #include "support/expect.h"
 #include "support/random.h"
 #include "support/temporary_folder.h"
@@ -156,6 +157,9 @@ TEST_F(Fallbacks, WithFewerDescriptorsThanFiles) {
     EXPECT_TRUE(got.ok() && *got == value(i));
   }
   database_.reset();
+  RepairReport report;
+  EXPECT_OK(repair(folder_ / "db", folder_ / "saved", {}, &report));
+  EXPECT_EQ(report.entries, kValues) << report.to_text();
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
 }
 

@@ -230,6 +230,34 @@ TEST_P(Repair, DamageInTheMiddleOfTheLogCostsTheCommitsThere) {
   EXPECT_GT(report_.commits, 340u);
 }
 
+TEST_P(Repair, AMissingRingOfALogThatWasNotEndedIsALoss) {
+  ASSERT_OK(sim_->erase("/db/log.ring"));
+  repair_and_compare();
+  ASSERT_EQ(report_.lost.size(), 1u) << report_.to_text();
+  EXPECT_EQ(report_.lost.front().file, "/db/log.ring");
+}
+
+// A failing disk gives a page once, and then no more.
+TEST_P(Repair, APageThatCanBeReadOnlyOnceIsNotLeftOutSilently) {
+  const std::string table = settled_table();
+  for (uint64_t skip = 0;; skip += 5) {
+    sim_->inject({.call = SimCall::kRead, .skip = skip, .lasting = true, .path_part = table});
+    const Status repaired = repair("/db", "/saved", options(), &report_);
+    sim_->clear_faults();
+    if (!repaired.ok()) continue;
+    if (report_.complete()) break;
+    ASSERT_OK(sim_->remove_tree("/saved"));
+  }
+  EXPECT_TRUE(open_and_read(*sim_, "/saved") == expected_);
+}
+
+TEST_P(Repair, AFileForWhichThereIsNoDescriptorIsNotLost) {
+  for (const std::string& path : {settled_table(), file(".values")}) {
+    sim_->inject({.call = SimCall::kOpen, .code = StatusCode::kBusy, .path_part = path});
+    EXPECT_TRUE(repair("/db", "/saved", options(), &report_).is(StatusCode::kBusy)) << path;
+  }
+}
+
 TEST_P(Repair, ADamagedValueIsNamedByItsKey) {
   // Past the header, in the middle of the values.
   const std::string values = file(".values");
@@ -362,6 +390,26 @@ TEST(RepairCall, KeepsTheTimeThatEntriesLive) {
   EXPECT_EQ(open_and_read(sim, "/saved"), (Contents{{"k", "v"}}));
   sim.advance(std::chrono::hours(2));
   EXPECT_EQ(open_and_read(sim, "/saved"), Contents{});
+}
+
+// Where the log begins is not known then, and its first commit has long been merged away.
+TEST(RepairCall, WithoutTheManifestsFirstRecordNothingComesBackThatWasDeleted) {
+  SimEnv sim(1);
+  {
+    const auto database = Database::open("/db", layered_options(sim)).value();
+    ASSERT_OK(database->set("deleted", "v"));
+    ASSERT_OK(database->set("kept", "v"));
+    ASSERT_OK(database->del("deleted"));
+    ASSERT_OK(database->flush());
+  }
+  for (const std::string& path : sim.files_below("/db")) {
+    if (path.find("MANIFEST") == std::string::npos) continue;
+    ASSERT_OK(sim.overwrite(path, 30, "XXXX"));
+  }
+  RepairReport report;
+  ASSERT_OK(repair("/db", "/saved", {.memory_budget = Options::kMinimumMemoryBudget, .env = &sim},
+                   &report));
+  EXPECT_EQ(open_and_read(sim, "/saved"), (Contents{{"kept", "v"}}));
 }
 
 // More than are merged at once: they are merged in groups.

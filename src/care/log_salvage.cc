@@ -297,7 +297,7 @@ Status Salvage::take(const VerifiedFrame& frame) {
   const SequenceNumber sequence = frame.header.sequence;
   const bool is_commit = frame.header.kind == FrameKind::kCommit;
   if (hole_) close_hole(is_commit ? sequence : sequence + 1);
-  const bool known = known_ && sequence <= log_.last_sequence;
+  const bool known = sequence <= log_.last_sequence;
   known_ = true;
   log_.last_sequence = std::max(log_.last_sequence, sequence);
   if (!is_commit || known) return {};
@@ -336,6 +336,12 @@ Result<SalvagedLog> salvage_log(Env& env, const std::string& folder, std::option
                    log.last_sequence = frame.sequence;
                    return visit(frame.sequence, frame.operations);
                  }).status());
+      // Who ends a log says so in it before the ring goes.
+      const std::string ring = join_path(folder, kLogRingName);
+      if (!sound->ended && !env.exists(ring).value_or(false)) {
+        log.holes.push_back({ring, 0, std::max(log.last_sequence, last_in_tables) + 1, 0,
+                             "is missing, though the log was not ended"});
+      }
       return log;
     }
   }

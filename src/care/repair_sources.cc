@@ -204,7 +204,10 @@ Status RepairSources::take_commit(SequenceNumber sequence, std::string_view oper
 Status RepairSources::read_table(uint64_t number, const TableSummary* summary) {
   const std::string path = join_path(folder_, file_name(FileType::kTable, number));
   auto opened = TableSalvage::open(env_, path, number, summary);
-  if (opened.status().is(StatusCode::kUnsupported)) return opened.status();
+  // Neither says anything against the file.
+  if (opened.status().is(StatusCode::kUnsupported) || opened.status().is(StatusCode::kBusy)) {
+    return opened.status();
+  }
   if (!opened.ok()) {
     note_lost_table(number, summary, std::string(opened.status().message()));
     return {};

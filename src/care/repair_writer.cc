@@ -82,10 +82,11 @@ class RepairWriter {
     if (entry.value_is_pointer) {
       ValueSalvage::Place place;
       const Status read = sources_.values().read(entry.key, entry.value, &value_, &place);
-      if (!read.ok()) {
+      if (read.is(StatusCode::kCorruption)) {
         note_lost_value(entry.key, place, read);
         return {};
       }
+      ASHLAR_TRY(read);
       entry.value = value_;
       entry.value_is_pointer = false;
     }

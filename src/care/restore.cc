@@ -120,10 +120,11 @@ class Replayer {
         ValueSalvage::Place place;
         kept->push_back(std::make_unique<std::string>());
         const Status read = values_.read(operation.key, value, kept->back().get(), &place);
-        if (!read.ok()) {
+        if (read.is(StatusCode::kCorruption)) {
           return Status::corruption(place.file + ": offset " + std::to_string(place.offset) + ": " +
                                     std::string(read.message()));
         }
+        ASHLAR_TRY(read);
         value = *kept->back();
       }
       return engine_.add_set(operation.key, value, operation.expires_at_ms, commit);

@@ -24,7 +24,7 @@ constexpr uint64_t kLastPagesTried = 8;
 
 Result<std::unique_ptr<TableLayout>> TableLayout::open_file(Env& env, const std::string& path,
                                                             uint64_t number) {
-  ASHLAR_TRY_ASSIGN(auto file, env.open_file(path, {.mode = OpenMode::kRead}));
+  ASHLAR_TRY_ASSIGN(auto file, env.open_file(path, {.one_of_many = true}));
   ASHLAR_TRY_ASSIGN(const uint64_t bytes, file->size());
   return std::unique_ptr<TableLayout>(new TableLayout(std::move(file), number, bytes));
 }

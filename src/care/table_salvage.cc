@@ -12,7 +12,9 @@ namespace {
 
 class SalvageIterator final : public EntryIterator {
  public:
-  explicit SalvageIterator(std::unique_ptr<TableLayout> layout) : layout_(std::move(layout)) {}
+  // `entries`: as many as were found when the table's losses were noted.
+  SalvageIterator(std::unique_ptr<TableLayout> layout, uint64_t entries)
+      : layout_(std::move(layout)), entries_(entries) {}
 
   bool valid() const override { return valid_; }
   const EntryView& entry() const override { return entry_; }
@@ -20,6 +22,7 @@ class SalvageIterator final : public EntryIterator {
     walker_.emplace(*layout_);
     count_ = 0;
     slot_ = 0;
+    seen_ = 0;
     load();
   }
   void seek(std::string_view key, SequenceNumber sequence) override {
@@ -41,7 +44,12 @@ class SalvageIterator final : public EntryIterator {
       slot_ = 0;
       count_ = walker_->count();
     }
-    if (valid_) entry_ = walker_->entry(slot_, &key_);
+    if (valid_) {
+      entry_ = walker_->entry(slot_, &key_);
+      ++seen_;
+    } else if (seen_ < entries_) {
+      status_ = Status::io_error(layout_->path() + ": could be read once, but not a second time");
+    }
   }
   void refuse() {
     valid_ = false;
@@ -49,6 +57,8 @@ class SalvageIterator final : public EntryIterator {
   }
 
   const std::unique_ptr<TableLayout> layout_;
+  const uint64_t entries_;
+  uint64_t seen_ = 0;
   std::optional<LeafWalker> walker_;
   uint32_t slot_ = 0;
   uint32_t count_ = 0;
@@ -179,7 +189,8 @@ void TableSalvage::read_range_tombstones(const TableSummary* summary) {
 
 Result<std::unique_ptr<EntryIterator>> TableSalvage::new_iterator() const {
   ASHLAR_TRY_ASSIGN(auto layout, TableLayout::open(env_, path(), number()));
-  return std::unique_ptr<EntryIterator>(std::make_unique<SalvageIterator>(std::move(layout)));
+  return std::unique_ptr<EntryIterator>(
+      std::make_unique<SalvageIterator>(std::move(layout), entry_count_));
 }
 
 }  // namespace ashlar

@@ -27,18 +27,20 @@ bool is_stored_plainly(const File& file, const std::string& path) {
 
 }  // namespace
 
-ValueSalvage::Source& ValueSalvage::open(uint64_t number) {
-  if (const auto found = files_.find(number); found != files_.end()) return found->second;
+Result<const ValueSalvage::Source*> ValueSalvage::open(uint64_t number) {
+  if (const auto found = files_.find(number); found != files_.end()) return &found->second;
   if (files_.size() >= kOpenFiles) files_.clear();
-  Source& source = files_[number];
+  Source source;
   const std::string path = join_path(folder_, file_name(FileType::kValues, number));
-  auto opened = env_.open_file(path, {});
-  if (!opened.ok()) return source;
-  source.file = std::move(*opened);
-  if (is_stored_plainly(*source.file, path)) return source;
-  auto layout = TableLayout::open_values(env_, path, number);
-  if (layout.ok()) source.layout = std::move(*layout);
-  return source;
+  auto opened = env_.open_file(path, {.one_of_many = true});
+  if (opened.status().is(StatusCode::kBusy)) return opened.status();
+  if (opened.ok()) source.file = std::move(*opened);
+  if (source.file != nullptr && !is_stored_plainly(*source.file, path)) {
+    auto layout = TableLayout::open_values(env_, path, number);
+    if (layout.status().is(StatusCode::kBusy)) return layout.status();
+    if (layout.ok()) source.layout = std::move(*layout);
+  }
+  return &(files_[number] = std::move(source));
 }
 
 Status ValueSalvage::read(std::string_view key, std::string_view encoded_pointer,
@@ -48,7 +50,8 @@ Status ValueSalvage::read(std::string_view key, std::string_view encoded_pointer
     return Status::corruption("the value pointer has a wrong length");
   }
   *place = {join_path(folder_, file_name(FileType::kValues, pointer.file_number)), pointer.offset};
-  const Source& source = open(pointer.file_number);
+  ASHLAR_TRY_ASSIGN(const Source* const opened, open(pointer.file_number));
+  const Source& source = *opened;
   if (source.file == nullptr) return Status::corruption("the value file can't be opened");
   const uint64_t image_bytes = source.layout
                                    ? uint64_t{source.layout->data_page_count() + 1} * kPageBytes

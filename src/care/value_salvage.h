@@ -27,7 +27,8 @@ class ValueSalvage {
     uint64_t offset = 0;
   };
   // Replaces *value by the value that `encoded_pointer` leads to, which was stored under `key`.
-  // kCorruption says, without the place, why it can't be had.
+  // kCorruption says, without the place, why it can't be had; kBusy: there is no descriptor for its
+  // file.
   Status read(std::string_view key, std::string_view encoded_pointer, std::string* value,
               Place* place);
 
@@ -37,7 +38,7 @@ class ValueSalvage {
     std::unique_ptr<TableLayout> layout;  // of a compressed file
   };
 
-  Source& open(uint64_t number);
+  Result<const Source*> open(uint64_t number);
 
   Env& env_;
   const std::string folder_;

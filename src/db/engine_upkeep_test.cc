@@ -573,6 +573,20 @@ TEST_F(EngineUpkeep, ScrubberFindsNothingToReadInAnEmptyDatabase) {
   EXPECT_EQ(engine->statistics().scrub_bytes_read, 0u);
 }
 
+TEST_F(EngineUpkeep, ScrubberDoesNotTakeALackOfDescriptorsForDamage) {
+  options_.scrub_bytes_per_second = uint64_t{16} << 20;
+  auto engine = open();
+  set(*engine, "large", noise(5000, 1));
+  fill(*engine, "a", 20);
+  ASSERT_TRUE(engine->compact().ok());
+  engine.reset();
+  engine = open();
+  env_.inject({.call = SimCall::kOpen, .lasting = true, .code = StatusCode::kBusy});
+  scrub_once(*engine);
+  env_.clear_faults();
+  EXPECT_THAT(told_, testing::IsEmpty());
+}
+
 TEST_F(EngineUpkeep, ScrubberGoesOnWhereFilesWereMergedAway) {
   options_.scrub_bytes_per_second = uint64_t{1} << 20;
   for (const std::chrono::milliseconds before :

@@ -89,6 +89,8 @@ void Scrubber::end_target() {
 }
 
 void Scrubber::report(const Status& status) {
+  // For want of descriptors or memory a file waits for the next pass.
+  if (status.is(StatusCode::kBusy) || status.is(StatusCode::kOutOfMemory)) return;
   {
     const std::lock_guard lock(mutex_);
     ++statistics_.problems;
