@@ -83,10 +83,10 @@ Result<PagePin> CachedPageReader::read_data_page(uint32_t number) {
   if (ahead_.has(number)) return take_from_room(number);
   if (const PageRange pages = choose_pages(number); pages.count() > 1) {
     make_room(pages);
-    if (file_.header().compressed()) {
+    if (file_.header().compressed() && !is_beside_last(number)) {
       Result<PagePin> read = read_into_cache(file_, cache_, pages, room_.get(), number);
       if (read.ok()) return read;
-    } else if (file_.file().read(file_.file_offset(pages.first), room_.get(), pages.bytes()).ok()) {
+    } else if (read_into_room(pages).ok()) {
       ahead_ = pages;
       return take_from_room(number);
     }
@@ -97,13 +97,12 @@ Result<PagePin> CachedPageReader::read_data_page(uint32_t number) {
 
 PageRange CachedPageReader::choose_pages(uint32_t number) {
   const bool goes_back = number + 1 == last_data_;
-  const bool goes_on = last_data_ != 0 && number == last_data_ + 1;
-  at_once_ = goes_on || goes_back ? 2 * at_once_ : expected_;
+  at_once_ = is_beside_last(number) ? 2 * at_once_ : expected_;
   at_once_ = std::clamp<uint32_t>(at_once_, 1, std::min(kMostAtOnce, cache_.most_at_once()));
   PageRange pages{number, number + at_once_};
   if (goes_back) pages = {number - std::min(number, at_once_) + 1, number + 1};
   pages.end = std::min(pages.end, file_.header().data_page_count + 1);
-  const bool needs_few = expected_ != 0 && !goes_on && !goes_back && at_once_ < kPagesPerGroup;
+  const bool needs_few = expected_ != 0 && !is_beside_last(number) && at_once_ < kPagesPerGroup;
   if (needs_few && !reads_in_order(file_, cache_, number)) return pages;
   return whole_groups(file_.header(), pages);
 }
@@ -115,9 +114,14 @@ void CachedPageReader::make_room(PageRange pages) {
   room_memory_.set(pages.bytes());
 }
 
+Status CachedPageReader::read_into_room(PageRange pages) {
+  if (file_.header().compressed()) return file_.load(pages.first, pages.count(), room_.get());
+  return file_.file().read(file_.file_offset(pages.first), room_.get(), pages.bytes());
+}
+
 Result<PagePin> CachedPageReader::take_from_room(uint32_t number) {
   const char* const bytes = room_.get() + ahead_.offset_of(number);
-  ASHLAR_TRY(file_.check_page(number, bytes));
+  if (!file_.header().compressed()) ASHLAR_TRY(file_.check_page(number, bytes));
   return copy_into_cache(file_, cache_, number, bytes, PageCache::Stay::kOnProbation);
 }
 

@@ -56,8 +56,9 @@ class ImagePageReader final : public PageReader {
 Result<PagePin> pin_page(const TableFile& file, PageCache& cache, uint32_t number);
 
 // Through the page cache. Of data pages that are asked for one behind the other, in either
-// direction, more and more are read at once. Unless they had to be decompressed, these are checked,
-// and put into the cache, only when their turn comes.
+// direction, more and more are read at once. These are put into the cache, on probation, only when
+// their turn comes, and checked only then unless they had to be decompressed. Of a compressed table
+// all that comes with a range's first page stays, for the range that begins where this one ends.
 class CachedPageReader final : public PageReader {
  public:
   CachedPageReader(const TableFile& file, PageCache& cache)
@@ -72,9 +73,13 @@ class CachedPageReader final : public PageReader {
 
   // Of a data page that is not in the cache.
   Result<PagePin> read_data_page(uint32_t number);
+  bool is_beside_last(uint32_t number) const {
+    return last_data_ != 0 && (number == last_data_ + 1 || number + 1 == last_data_);
+  }
   // What is worth reading along with it.
   PageRange choose_pages(uint32_t number);
   void make_room(PageRange pages);
+  Status read_into_room(PageRange pages);
   // Of a page in ahead_.
   Result<PagePin> take_from_room(uint32_t number);
 
@@ -87,7 +92,7 @@ class CachedPageReader final : public PageReader {
   uint32_t expected_ = 0;
   std::unique_ptr<char[]> room_;  // for several: room_memory_.bytes()
   MemoryReservation room_memory_;
-  PageRange ahead_;  // what room_ has, not checked
+  PageRange ahead_;  // what room_ has
 };
 
 // Past the page cache: data pages only, many in one piece, for whoever reads them in order.

@@ -103,11 +103,11 @@ TEST_P(ReadAhead, WithTheOutlineNothingButLeavesIsRead) {
   EXPECT_EQ(env.calls(SimCall::kRead) - before, 1u);
 }
 
-TEST_P(ReadAhead, AScanDisplacesLittleUnlessItIsCompressed) {
+TEST_P(ReadAhead, AScanDisplacesLittle) {
   fill_cache();
   expect_forward(*table_->new_iterator(), entries_);
   cache.erase_file(kFileNumber + 1);
-  EXPECT_EQ(cache.statistics().bytes < kPages / 4 * kPageBytes, GetParam() == Compression::kNone);
+  EXPECT_LT(cache.statistics().bytes, kPages / 4 * kPageBytes);
 }
 
 TEST_P(ReadAhead, GetsInOrderReadNoMoreThroughAFullCache) {
