@@ -199,7 +199,6 @@ void MergingIterator::begin_stretch() {
   note_source(source);
   note_flags(source);
   stretch_distinct_ = source.batch != nullptr && source.batch->distinct;
-  stretch_source_ = &source;
   current_ = source.at;
   source.at = forward_ || !has_neighbours ? source.end : end_before_others(source);
   stretch_end_ = source.at;
@@ -238,7 +237,6 @@ void MergingIterator::merge_stretch() {
   } while (complete && taken < most && fronts_[first_].head != UINT64_MAX);
   // What is older was left out. (Of entries taken singly the newest is not known.)
   stretch_distinct_ = stretch_plain_ && reader_ != 0 && stretch_newest_ <= reader_;
-  stretch_source_ = nullptr;
   current_ = merged_.data();
   stretch_end_ = current_ + taken;
   expected_left_ -= std::min(expected_left_, uint64_t{taken});
@@ -373,33 +371,6 @@ void MergingIterator::seek_before(std::string_view key) {
   for (Source& source : sources_) seek_child_before(source.child.get(), key);
   rebuild();
   if (valid() && current_->key >= key) fail_order();
-}
-
-// Puts every child beside the current entry, on the side to be visited next, but the one that the
-// entry comes from, which may have gone on: that one back to it.
-void MergingIterator::turn(bool forward) {
-  const Source* const here = source_of(current_);
-  const std::string key(current_->key);
-  const SequenceNumber sequence = current_->sequence;
-  here->child->seek(key, sequence);
-  forward_ = forward;
-  for (Source& source : sources_) {
-    if (&source == here) continue;
-    EntryIterator& child = *source.child;
-    child.seek(key, sequence);
-    // Of equals, those given before the current child precede it.
-    const bool equal =
-        child.valid() && child.entry().sequence == sequence && child.entry().key == key;
-    if (forward && equal && &source < here) child.next();
-    if (!forward && !(equal && &source < here)) {
-      if (child.valid()) {
-        child.previous();
-      } else if (child.status().ok()) {
-        child.seek_last();
-      }
-    }
-  }
-  rebuild();
 }
 
 }  // namespace ashlar

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/entry.h"
 #include "base/entry_batch.h"
@@ -24,7 +25,8 @@ namespace ashlar {
 // was taken is handed out in stretches, within which nothing has to be compared: a child's batch,
 // if all of it comes before the other children's, or else some entries of several, merged ahead.
 //
-// An error in any child ends the iteration at once: what lies behind it could be wrong.
+// It does not turn: previous() goes on behind seek_last() and seek_before(), next() behind the
+// others. An error in any child ends the iteration at once: what lies behind it could be wrong.
 class MergingIterator final : public EntryIterator {
  public:
   explicit MergingIterator(EntryIterators children);
@@ -36,20 +38,8 @@ class MergingIterator final : public EntryIterator {
   void seek_first() override;
   void seek_last() override;
   void seek(std::string_view key, SequenceNumber sequence) override;
-  void next() override {
-    if (!forward_) {
-      turn(true);
-      if (!valid()) return;
-    }
-    if (++current_ == stretch_end_) end_stretch();
-  }
-  void previous() override {
-    if (forward_) {
-      turn(false);
-      if (!valid()) return;
-    }
-    if (++current_ == stretch_end_) end_stretch();
-  }
+  void next() override { go_on(true); }
+  void previous() override { go_on(false); }
   // To the last version of any key before this one.
   void seek_before(std::string_view key);
   void renew(SequenceNumber visible) override;
@@ -158,6 +148,10 @@ class MergingIterator final : public EntryIterator {
   bool pass_hidden(uint64_t head, const EntryView& entry, const Source& source);
   // Backward: where those entries of the front end that come before all other children's.
   const EntryView* end_before_others(const Source& source) const;
+  void go_on(bool forward) {
+    ASHLAR_CHECK(forward == forward_);
+    if (++current_ == stretch_end_) end_stretch();
+  }
   // To the first entry behind the stretch.
   void end_stretch();
   void begin_stretch();
@@ -172,11 +166,6 @@ class MergingIterator final : public EntryIterator {
     switches_ += &source != last_source_ ? 1 : 0;
     last_source_ = &source;
   }
-  // The child that an entry of the stretch comes from.
-  const Source* source_of(const EntryView* entry) const {
-    return stretch_source_ != nullptr ? stretch_source_ : merged_from_[entry - merged_.data()];
-  }
-  void turn(bool forward);
   // Every child, not this.
   void seek_children(std::string_view key, SequenceNumber sequence);
   void fail(const Status& status);
@@ -202,7 +191,6 @@ class MergingIterator final : public EntryIterator {
   SequenceNumber stretch_newest_ = 0;
   bool stretch_plain_ = false;
   bool stretch_distinct_ = false;
-  const Source* stretch_source_ = nullptr;  // null if it was merged from several
   std::array<EntryView, kMostMerged> merged_;
   std::array<const Source*, kMostMerged> merged_from_{};
   Status status_;

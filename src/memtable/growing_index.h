@@ -42,9 +42,6 @@ class GrowingIndex {
   bool has_room(std::size_t count) const {
     return whole_.has_room(count + (uses_small() ? small_->key_count() : 0));
   }
-  std::size_t memory_bytes() const {
-    return whole_.memory_bytes() + (small_ ? small_->memory_bytes() : 0);
-  }
   // Takes the pages of the whole index before it is needed. One thread at a time.
   void take_pages() {
     whole_.take_pages();

@@ -54,7 +54,6 @@ class HashIndex {
   }
 
   std::size_t key_count() const { return key_count_; }  // writer only
-  std::size_t memory_bytes() const { return memory_.size(); }
   // Of the buckets that keys go to, which they touch in no order; see HugeBuffer.
   void take_pages() { memory_.take_pages(0, bucket_count_ * sizeof(Bucket)); }
   // The same for the writer of an empty index, beside whoever is at that. A page that is read first

@@ -223,7 +223,6 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   std::size_t used_bytes() const { return end_.load(std::memory_order_relaxed); }
   // The same for whoever is going to look at what lies before.
   std::size_t complete_end() const { return end_.load(std::memory_order_acquire); }
-  std::size_t memory_bytes() const { return arena_.size() + index_.memory_bytes(); }
   uint64_t log_position() const { return log_position_; }
   // For one that was made before its time; to be called before it is used.
   void begin_log_at(uint64_t position) { log_position_ = position; }

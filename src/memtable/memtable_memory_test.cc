@@ -153,7 +153,7 @@ TEST(MemtableMemory, KeepsNoMoreThanItMayAndOnlyTheUsualSize) {
   in_use.reset();
   EXPECT_EQ(budget.used(), 2 * one);
   const auto large = memtable_with(&memory, 3 * kCapacity, "k");
-  EXPECT_GT(large->memory_bytes(), 2 * kCapacity);
+  EXPECT_GT(budget.used(), 2 * one + 2 * kCapacity);
 }
 
 TEST(MemtableMemory, ThatKeepsNothingGivesAllBack) {

@@ -396,7 +396,7 @@ TEST(Memtable, AddNeverOverflowsWhatFitsAllowed) {
       TestMemtable memtable(std::size_t{1} << 20);
       fill(memtable, key_bytes, value_bytes);
       ASSERT_GT(memtable.records().size(), 50u);
-      EXPECT_LE(memtable->used_bytes(), memtable->memory_bytes());
+      EXPECT_LE(memtable->used_bytes(), memtable.budget().used(MemoryUse::kMemtable));
       for (const TestRecord& record : memtable.records()) {
         ASSERT_EQ(memtable.get(record.key), record.value + "@" + std::to_string(record.sequence));
       }
@@ -408,7 +408,6 @@ TEST(Memtable, AddNeverOverflowsWhatFitsAllowed) {
 TEST(Memtable, TakesNoMoreMemoryThanItsCapacity) {
   constexpr std::size_t kCapacity = std::size_t{4} << 20;
   TestMemtable memtable(kCapacity);
-  EXPECT_LE(memtable->memory_bytes(), kCapacity);
   EXPECT_LE(memtable.budget().used(MemoryUse::kMemtable), kCapacity);
   EXPECT_GT(memtable.budget().used(MemoryUse::kMemtable), kCapacity / 2);
 }
