@@ -60,7 +60,7 @@ function(ashlar_layer name)
     elseif(ASHLAR_SANITIZE STREQUAL "thread")
       # These have one thread, and would take longer than all others together.
       set_tests_properties(${name} PROPERTIES
-        ENVIRONMENT "GTEST_FILTER=-*Fault*:LogCrash*:TableDamageTest*:*TableShapeTest*:*Flipped*:EngineUpkeep*:ScannedMemtable*:EarlyFlushes*")
+        ENVIRONMENT "GTEST_FILTER=-*Fault*:LogCrash*:TableDamageTest*:*TableShapeTest*:*Flipped*:EngineUpkeep*:FewLargeValues*:ScannedMemtable*:EarlyFlushes*")
     endif()
   endif()
 endfunction()

@@ -596,7 +596,7 @@ class Manifest:
         added_tables, added_values = set(), set()
         while fields.left():
             tag = fields.varint()
-            if tag in (1, 2, 3, 5, 6):
+            if tag in (1, 2, 3, 5, 6, 15):
                 fields.varint()
             elif tag == 4:
                 self.log_start = fields.varint()

@@ -4,10 +4,12 @@
 #include <bit>
 #include <iterator>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 
 #include "base/limits.h"
+#include "compaction/garbage.h"
 #include "compaction/value_references.h"
 
 namespace ashlar {
@@ -23,7 +25,7 @@ constexpr double kIncomingShareWhenRangesPay = 0.15;
 // Many fragments that are less than this share are merged with each other, not with the bottom: a
 // few entries in each of them would have all of it written anew.
 constexpr double kFragmentShareJoined = 0.05;
-// So is a partition in which this share of the entries is known to be garbage.
+// So is a partition in which this share of the entries or bytes is known to be garbage.
 constexpr double kGarbageShareBeforeMerge = 0.2;
 constexpr double kGarbageShareWhenIdle = 0.04;
 // An idle database distributes runs once they are this share of the partitions.
@@ -96,15 +98,23 @@ uint64_t partition_bytes(const Version& version) {
   return bytes;
 }
 
+// That the table points to.
+uint64_t value_bytes_of(const std::shared_ptr<StoredTable>& table) {
+  if (table == nullptr) return 0;
+  uint64_t bytes = 0;
+  for (const ValueReference& reference : table->summary.value_references) bytes += reference.bytes;
+  return bytes;
+}
+
+uint64_t value_bytes_of(const std::vector<std::shared_ptr<StoredTable>>& tables) {
+  uint64_t bytes = 0;
+  for (const auto& table : tables) bytes += value_bytes_of(table);
+  return bytes;
+}
+
 uint64_t value_bytes_of_runs(const Version& version) {
   uint64_t bytes = 0;
-  for (const auto& run : version.runs) {
-    for (const auto& table : run->tables) {
-      for (const ValueReference& reference : table->summary.value_references) {
-        bytes += reference.bytes;
-      }
-    }
-  }
+  for (const auto& run : version.runs) bytes += value_bytes_of(run->tables);
   return bytes;
 }
 
@@ -114,20 +124,22 @@ bool values_outweigh_tables(const Version& version) {
              kValuesPerTableByte * (run_bytes(version) + partition_bytes(version));
 }
 
-// Entries of the table that have expired, if expiries are spread evenly.
-double expired_entries(const TableSummary& table, uint64_t now_ms) {
-  if (table.expiring_count == 0 || now_ms <= table.earliest_expiry_ms) return 0;
-  if (now_ms >= table.latest_expiry_ms) return static_cast<double>(table.expiring_count);
-  const double passed = static_cast<double>(now_ms - table.earliest_expiry_ms);
-  const double all = static_cast<double>(table.latest_expiry_ms - table.earliest_expiry_ms);
-  return static_cast<double>(table.expiring_count) * passed / all;
+template <typename Tables>
+Garbage garbage_of(const Tables& tables, const PickerState& state) {
+  Garbage garbage(state.now_ms, state.oldest_snapshot);
+  for (const auto& table : tables) garbage.add(*table);
+  return garbage;
 }
 
-// Entries that a merge into the bottom would drop for what they are themselves.
-double garbage_entries(const TableSummary& table, const PickerState& state) {
-  const bool droppable = table.largest_sequence <= state.oldest_snapshot;
-  if (!droppable) return 0;
-  return static_cast<double>(table.tombstone_count) + expired_entries(table, state.now_ms);
+Garbage garbage_of(const std::shared_ptr<StoredTable>& table, const PickerState& state) {
+  return garbage_of(std::span(&table, 1), state);
+}
+
+// Whether newer tables point to this share of what the older ones stand for: a few large values
+// that were set again leave as much garbage as many small ones.
+bool values_may_replace(uint64_t newer, uint64_t older, double share) {
+  return newer >= kHugeValueBytes &&
+         static_cast<double>(newer) > share * static_cast<double>(older);
 }
 
 double fragment_share(double incoming, const PickerState& state) {
@@ -145,14 +157,13 @@ bool wants_settling(const Partition& partition, double incoming, const PickerSta
       fragments >= kFragmentShareJoined * static_cast<double>(bytes_of(partition.bottom))) {
     return true;
   }
-  double garbage = 0;
-  double entries = 0;
-  const auto add = [&](const std::shared_ptr<StoredTable>& table) {
-    garbage += garbage_entries(table->summary, state);
-    entries += static_cast<double>(table->summary.entry_count);
-  };
-  for (const auto& fragment : partition.fragments) add(fragment);
-  if (partition.bottom) add(partition.bottom);
+  Garbage garbage = garbage_of(partition.fragments, state);
+  if (partition.bottom) garbage.add(*partition.bottom);
+  const uint64_t below = bytes_of(partition.bottom) + value_bytes_of(partition.bottom);
+  if (state.idle && (garbage.deleted_values_exceed(kGarbageShareWhenIdle) ||
+                     values_may_replace(value_bytes_of(partition.fragments), below, share))) {
+    return true;
+  }
   // A range tombstone may have emptied everything below it.
   const bool range_deleted = std::any_of(
       partition.fragments.begin(), partition.fragments.end(), [&](const auto& fragment) {
@@ -160,7 +171,7 @@ bool wants_settling(const Partition& partition, double incoming, const PickerSta
                fragment->summary.largest_sequence <= state.oldest_snapshot;
       });
   const double garbage_share = state.idle ? kGarbageShareWhenIdle : kGarbageShareBeforeMerge;
-  return range_deleted || garbage > garbage_share * entries;
+  return range_deleted || garbage.exceeds(garbage_share);
 }
 
 bool has_something_to_settle(const Partition& partition, const PickerState& state) {
@@ -170,7 +181,7 @@ bool has_something_to_settle(const Partition& partition, const PickerState& stat
   // Only what a snapshot kept apart has sequences there.
   const SequenceNumber newest = partition.bottom->summary.largest_sequence;
   const bool was_kept = newest > 0 && newest <= state.oldest_snapshot;
-  return was_kept || garbage_entries(partition.bottom->summary, state) > 0;
+  return was_kept || garbage_of(partition.bottom, state).exceeds(0);
 }
 
 std::set<uint64_t> garbage_value_files(const Version& version, double garbage_share) {
@@ -499,8 +510,7 @@ std::optional<MergePlan> plan_value_order(const std::shared_ptr<const Version>& 
 bool run_is_garbage(const Run& run, const PickerState& state) {
   return std::any_of(run.tables.begin(), run.tables.end(), [&](const auto& table) {
     return table->summary.range_tombstone_count > 0 ||
-           garbage_entries(table->summary, state) >
-               kGarbageShareBeforeMerge * static_cast<double>(table->summary.entry_count);
+           garbage_of(table, state).exceeds(kGarbageShareBeforeMerge);
   });
 }
 
@@ -508,8 +518,12 @@ bool idle_distribution_pays(const Version& version, const PickerState& state) {
   if (version.runs.empty()) return false;
   const auto runs = static_cast<double>(run_bytes(version));
   const double share = state.ranges_pay ? kRunShareWhenRangesPay : kRunShareWhenIdle;
-  return version.runs.size() > 1 || runs > share * static_cast<double>(partition_bytes(version)) ||
-         run_is_garbage(*version.runs.front(), state);
+  const uint64_t below = partition_bytes(version);
+  if (version.runs.size() > 1 || runs > share * static_cast<double>(below)) return true;
+  const uint64_t newer = value_bytes_of_runs(version);
+  const uint64_t older = value_bytes_of(version.all_tables()) - newer;
+  return run_is_garbage(*version.runs.front(), state) || has_deleted_values(version, state) ||
+         values_may_replace(newer, below + older, share);
 }
 
 }  // namespace
@@ -550,9 +564,13 @@ uint64_t next_expiry_ms(const Version& version) {
 bool has_expired_garbage(const Version& version, uint64_t now_ms) {
   const auto tables = version.all_tables();
   return std::any_of(tables.begin(), tables.end(), [&](const auto& table) {
-    const double expired = expired_entries(table->summary, now_ms);
-    return expired > kGarbageShareWhenIdle * static_cast<double>(table->summary.entry_count);
+    const PickerState unwatched{.now_ms = now_ms, .oldest_snapshot = kMaximumSequence};
+    return garbage_of(table, unwatched).expired_exceeds(kGarbageShareWhenIdle);
   });
+}
+
+bool has_deleted_values(const Version& version, const PickerState& state) {
+  return garbage_of(version.all_tables(), state).deleted_values_exceed(kGarbageShareWhenIdle);
 }
 
 std::optional<MergePlan> plan_full_merge(std::shared_ptr<const Version> version,

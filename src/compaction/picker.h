@@ -54,6 +54,9 @@ std::optional<MergePlan> pick_merge(std::shared_ptr<const Version> version,
 uint64_t next_expiry_ms(const Version& version);
 // Whether some table has so many expired entries that an idle database would remove them.
 bool has_expired_garbage(const Version& version, uint64_t now_ms);
+// Whether so many bytes of large values have been deleted that an idle database would remove them,
+// once the deletions are in tables.
+bool has_deleted_values(const Version& version, const PickerState& state);
 
 // Everything, into settled tables; nothing if there is nothing to gain. Large values stay where
 // they are, but for those beside garbage: all of them at once would need as much room again.

@@ -20,6 +20,7 @@ namespace {
 //   fragment 100                    of the last partition, newest first
 //   ... dead=30 of=100 seq=7        tombstones, entries, largest sequence of the table
 //   ... expires=50-200x10           ten entries expire between these moments
+//   ... quarter=70                  a quarter of its bytes has expired behind this moment
 //   ... values=9:1000               the table points to so many bytes of a value file
 //   ... damaged                     of a table or a value file
 //   values 9 4000000 of=4000000     a value file, its bytes and value bytes; "compressed", or
@@ -57,6 +58,7 @@ class TestVersion {
     summary.smallest_key = smallest;
     summary.largest_key = largest;
     summary.file_bytes = std::stoull(bytes);
+    summary.user_bytes = summary.file_bytes;
     summary.entry_count = 100;
     summary.largest_sequence = newest;
     bool damaged = false;
@@ -81,6 +83,7 @@ class TestVersion {
       summary->latest_expiry_ms = number(word.find('-') + 1);
       summary->expiring_count = number(word.find('x', 8) + 1);
     }
+    if (word.starts_with("quarter=")) summary->quarter_expired_ms = number(8);
     if (word.starts_with("values=")) {
       summary->value_references.push_back({number(7), number(word.find(':') + 1)});
     }
@@ -273,6 +276,24 @@ TEST(Picker, SettlesExpiredEntries) {
   EXPECT_EQ(pick("partition - bottom 1000 expires=500-1500x100 of=100", busy()),
             "settle partition 1: 1 settle");
   EXPECT_EQ(pick("partition - bottom 1000 expires=500-1500x30 of=100", busy()), "nothing");
+}
+
+TEST(Picker, SettlesWhatHasExpiredBesideAFewThatLiveLong) {
+  const std::string table = "partition - bottom 1000 expires=100-90000000x100 seq=7 quarter=";
+  EXPECT_EQ(pick(table + "1000", busy()), "nothing");
+  EXPECT_EQ(pick(table + "999", busy()), "settle partition 1: 1 settle");
+  EXPECT_EQ(pick(table + "999", with_snapshot_at(6)), "nothing");
+  EXPECT_FALSE(has_expired_garbage(*TestVersion(table + "1000").get(), 1000));
+  EXPECT_TRUE(has_expired_garbage(*TestVersion(table + "999").get(), 1000));
+}
+
+TEST(Picker, AnIdleDatabaseMergesAFewLargeValuesThatMayReplaceOthers) {
+  const std::string bottom = "partition - bottom 1000000 values=8:90000000\n";
+  EXPECT_EQ(pick(bottom + "run a-z 100 values=9:4000000", idle()), "nothing");
+  EXPECT_EQ(pick(bottom + "run a-z 100 values=9:5000000", idle()), "distribute 1 runs: 1 fragment");
+  EXPECT_EQ(pick(bottom + "fragment 100 values=9:7000000", idle()), "nothing");
+  EXPECT_EQ(pick(bottom + "fragment 100 values=9:8000000", idle()), "settle partition 1: 1 settle");
+  EXPECT_EQ(pick(bottom + "fragment 100 values=9:8000000", busy()), "nothing");
 }
 
 TEST(Picker, SettlesBelowARangeTombstoneThatNobodyLooksBehind) {

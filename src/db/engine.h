@@ -409,6 +409,7 @@ class Engine {
   void note_runs_scanned(uint64_t count);
   void schedule_tidying();
   bool rotate_memtable(uint64_t least_entries);
+  void mark_last_deletions();
   bool merges_runs_when_idle() const;
   bool outdates_tables() const;
 

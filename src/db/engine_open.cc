@@ -184,7 +184,7 @@ Status Engine::open_folder() {
   if (!options_.read_only) {
     schedule_flush();
     schedule_merge();
-    if (!active_->empty()) schedule_idle_check();  // nobody may write any more
+    schedule_idle_check();  // nobody may write any more, and the last closing cut tidying short
     schedule_scrub(scrubber_.first_wait(*versions_.current()));
   }
   return {};

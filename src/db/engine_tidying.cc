@@ -63,6 +63,7 @@ void Engine::check_idle() {
     schedule_idle_check();
     return;
   }
+  mark_last_deletions();
   if ((merges_runs_when_idle() || outdates_tables()) && rotate_memtable(1)) {
     {
       const std::lock_guard lock(background_mutex_);
@@ -78,6 +79,16 @@ void Engine::check_idle() {
   lend_memtable_memory(0);
   drop_unused_segments();
   schedule_settling(false);
+}
+
+// Those that wait for more to come: a single one may have deleted most of the database's bytes.
+void Engine::mark_last_deletions() {
+  DeadMarker hidden;
+  {
+    const std::lock_guard lock(commit_mutex_);
+    hidden.take(view_, &unmarked_);
+  }
+  hidden.mark();
 }
 
 // What is left in the memtable belongs to them: by itself it would be a run that each range has to
@@ -109,6 +120,8 @@ bool Engine::outdates_tables() const {
   }
   for (const auto& [number, file] : view->version->value_files) bytes += file->summary.file_bytes;
   if (entries == 0 || bytes < kLeastBytes) return false;
+  if (view->active->has_deletes() && has_deleted_values(*view->version, picker_state()))
+    return true;
   uint64_t outdated = view->active->entry_count();
   std::size_t ranges = 0;
   for (const auto& layer : view->active->range_tombstones().layers()) {

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/prefetch.h"
 #include "base/try.h"
+#include "base/value_pointer.h"
 #include "table/paged_fences.h"
 #include "table/table_cursor.h"
 #include "table/table_verifier.h"
@@ -376,7 +377,13 @@ void Table::mark_dead(std::string_view key, uint64_t hash, SequenceNumber deleti
     const uint32_t middle = low + (high - low) / 2;
     (leaf.record_offset(middle) <= at % kPageBytes ? low : high) = middle;
   }
-  dead_marks_.mark(static_cast<uint32_t>(at / kPageBytes), low, leaf.count(), 1, deletion);
+  const auto page = static_cast<uint32_t>(at / kPageBytes);
+  ValuePointer pointer;
+  if (lookup.entry.value_is_pointer && !dead_marks_.is_marked(page, low) &&
+      ValuePointer::decode(lookup.entry.value, &pointer)) {
+    deleted_value_bytes_.fetch_add(pointer.length, std::memory_order_relaxed);
+  }
+  dead_marks_.mark(page, low, leaf.count(), 1, deletion);
 }
 
 void Table::mark_wide(const char* image, std::string_view key, SequenceNumber deletion) const {

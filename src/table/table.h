@@ -89,6 +89,12 @@ class Table {
   // Marks the table's own tombstones, if it is resident and has one for every few pages: a leaf is
   // passed as a whole only once all its records are marked. Looks at each record then.
   void mark_tombstones() const;
+  // Of the large values that marked records point to, about; 0 if a reader at `visible` may still
+  // see some of them.
+  uint64_t deleted_value_bytes(SequenceNumber visible) const {
+    return dead_marks_.newest() <= visible ? deleted_value_bytes_.load(std::memory_order_relaxed)
+                                           : 0;
+  }
   // Whether the table has come into memory, or was not there when somebody wanted to mark something
   // in it, since this was last called: deletions that are newer than the table have to be marked.
   bool begin_marking() const {
@@ -183,6 +189,7 @@ class Table {
 
   mutable DeadMarks dead_marks_;  // a cache, as far as anybody can see
   mutable std::atomic<bool> lacks_marks_{true};
+  mutable std::atomic<uint64_t> deleted_value_bytes_{0};
   // Above 0 where lookups in the file have mostly found their keys.
   mutable std::atomic<int> lookup_points_{0};
 

@@ -47,7 +47,9 @@ void TableSummarizer::add(const EntryView& entry) {
     value_bytes = pointer.length;
     add_reference(&summary_.value_references, pointer);
   }
-  summary_.user_bytes += entry.key.size() + value_bytes;
+  const uint64_t bytes = entry.key.size() + value_bytes;
+  summary_.user_bytes += bytes;
+  if (entry.expires_at_ms != 0) expiries_.add(entry.expires_at_ms, bytes);
 }
 
 void TableSummarizer::add(const RangeTombstone& tombstone) {
@@ -62,6 +64,7 @@ void TableSummarizer::add(const RangeTombstone& tombstone) {
 TableSummary TableSummarizer::summary() const {
   TableSummary summary = summary_;
   if (summary.entry_count == 0) return summary;
+  summary.quarter_expired_ms = expiries_.moment_of(summary.user_bytes / 4);
   const bool alone = summary.range_tombstone_count == 0;
   if (alone || first_key_ < summary.smallest_key) summary.smallest_key = first_key_;
   if (alone || last_key() > summary.largest_key) summary.largest_key = last_key();

@@ -10,6 +10,7 @@
 #include "base/entry.h"
 #include "base/limits.h"
 #include "base/range_tombstones.h"
+#include "table/expiry_sample.h"
 
 namespace ashlar {
 
@@ -32,6 +33,8 @@ struct TableSummary {
   uint64_t latest_expiry_ms = 0;
   // Key and value bytes of set entries; for a value pointer, the length that it names.
   uint64_t user_bytes = 0;
+  // When about a quarter of them will have expired; 0: never, or it is not known.
+  uint64_t quarter_expired_ms = 0;
   // Of entries and range tombstones.
   SequenceNumber smallest_sequence = 0;
   SequenceNumber largest_sequence = 0;
@@ -67,6 +70,7 @@ class TableSummarizer {
   TableSummary summary_;  // the keys: of range tombstones only
   std::string first_key_;
   ByteBuffer last_key_;
+  ExpirySample expiries_;
 };
 
 }  // namespace ashlar

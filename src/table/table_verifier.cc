@@ -240,6 +240,7 @@ Status TableVerifier::check_summary() {
   found.file_number = header_.file_number;
   found.file_bytes = header_.file_bytes;
   found.file_checksum = summary_.file_checksum;
+  found.quarter_expired_ms = summary_.quarter_expired_ms;  // an estimate, which may be missing
   if (found != summary_) note(0, "the contents don't agree with what is known of the table");
   return {};
 }

@@ -22,6 +22,7 @@ enum class Tag : unsigned char {
   kAddedSegment = 12,  // of the log, as a value file
   kAddedCompressedValueFile = 13,
   kAddedScatteredValueFile = 14,  // its values' neighbours in key order lie in other files
+  kQuarterExpired = 15,           // of the table that was added last
 };
 
 void append_tagged(std::string* out, Tag tag, uint64_t value) {
@@ -49,6 +50,9 @@ void append_table(std::string* out, const TablePlacement& placement) {
   for (const ValueReference& reference : table.value_references) {
     append_varint(out, reference.file_number);
     append_varint(out, reference.bytes);
+  }
+  if (table.quarter_expired_ms != 0) {
+    append_tagged(out, Tag::kQuarterExpired, table.quarter_expired_ms);
   }
 }
 
@@ -142,6 +146,10 @@ Status read_field(uint64_t tag, ByteReader* in, VersionEdit* edit) {
       return {};
     case Tag::kAddedTable:
       return read_table(in, edit);
+    case Tag::kQuarterExpired:
+      if (edit->added_tables.empty()) return Status::corruption("an expiry of no table");
+      edit->added_tables.back().table.quarter_expired_ms = in->varint();
+      return {};
     case Tag::kRemovedValueFile:
       edit->removed_value_files.push_back(in->varint());
       return {};

@@ -27,6 +27,7 @@ VersionEdit full_edit() {
   table.table.earliest_expiry_ms = 5;
   table.table.latest_expiry_ms = UINT64_MAX;
   table.table.user_bytes = 6;
+  table.table.quarter_expired_ms = 13;
   table.table.smallest_sequence = 7;
   table.table.largest_sequence = 8;
   table.table.file_checksum = 0xffffffff;
@@ -112,9 +113,13 @@ TEST(VersionEdit, GarbageIsAnErrorAndNeverACrash) {
   }
 }
 
+TEST(VersionEdit, AnExpiryWithoutItsTableIsDamage) {
+  EXPECT_TRUE(VersionEdit::decode("\x0f\x01").status().is(StatusCode::kCorruption));
+}
+
 TEST(VersionEdit, AnUnknownFieldIsOfANewerVersion) {
   std::string bytes = full_edit().encode();
-  append_varint(&bytes, 15);
+  append_varint(&bytes, 16);
   append_varint(&bytes, 0);
   EXPECT_TRUE(VersionEdit::decode(bytes).status().is(StatusCode::kUnsupported));
 }

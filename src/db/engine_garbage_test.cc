@@ -1,0 +1,134 @@
+// Room on the disk comes back although nobody writes, where what is garbage is few entries, or lies
+// beside what lives long.
+#include <gtest/gtest.h>
+
+#include <optional>
+
+#include "ashlar/snapshot.h"
+#include "base/limits.h"
+#include "db/upkeep_test_support.h"
+
+namespace ashlar {
+namespace {
+
+using std::chrono::hours;
+using std::chrono::seconds;
+
+// Three huge values among many small ones, settled.
+class FewLargeValues : public EngineUpkeep {
+ protected:
+  static constexpr int kLarge = 3;
+
+  FewLargeValues() { options_.memory_budget = std::size_t{64} << 20; }
+
+  static std::string large_key(int number) { return std::to_string(11'000 + 1000 * number) + "x"; }
+  void set_large(uint64_t seed, seconds ttl = {}) {
+    for (int i = 0; i < kLarge; ++i) {
+      ASSERT_TRUE(engine_->set(large_key(i), noise(kHugeValueBytes, seed), {.ttl = ttl}).ok());
+    }
+  }
+  void load(seconds ttl = {}) {
+    engine_ = open();
+    for (int i = 0; i < 20'000; ++i) set(*engine_, std::to_string(10'000 + i), noise(40, i));
+    set_large(1, ttl);
+    ASSERT_TRUE(engine_->compact().ok());
+    let_pass(seconds(3));
+    ASSERT_EQ(large_values_on_disk(), kLarge);
+  }
+  void delete_large() {
+    for (int i = 0; i < kLarge; ++i) {
+      Commit commit;
+      commit.del(large_key(i));
+      ASSERT_TRUE(engine_->write(&commit, {}).ok());
+    }
+  }
+  void reopen() {
+    engine_.reset();
+    engine_ = open();
+  }
+  int large_values_on_disk() const {
+    return static_cast<int>(engine_->statistics().value_file_bytes / kHugeValueBytes);
+  }
+
+  std::unique_ptr<Engine> engine_;
+};
+
+TEST_F(FewLargeValues, GoWhenTheyAreDeleted) {
+  load();
+  delete_large();
+  let_pass(seconds(5));
+  EXPECT_EQ(large_values_on_disk(), 0);
+}
+
+TEST_F(FewLargeValues, GoWhereTheirDeletionsAreReplayed) {
+  load();
+  delete_large();
+  reopen();
+  let_pass(seconds(5));
+  EXPECT_EQ(large_values_on_disk(), 0);
+}
+
+TEST_F(FewLargeValues, GoWhereTheDatabaseWasClosedRightBehindAFlush) {
+  load();
+  delete_large();
+  ASSERT_TRUE(engine_->flush().ok());
+  reopen();
+  let_pass(seconds(5));
+  EXPECT_EQ(large_values_on_disk(), 0);
+}
+
+// A merge beside the snapshot would leave values and tombstones in the bottom, for long.
+TEST_F(FewLargeValues, WaitForASnapshotThatSeesThem) {
+  load();
+  std::optional<Snapshot> snapshot(engine_->take_snapshot());
+  delete_large();
+  let_pass(seconds(5));
+  EXPECT_EQ(large_values_on_disk(), kLarge);
+  snapshot.reset();
+  set(*engine_, "k", "v");
+  let_pass(seconds(5));
+  EXPECT_EQ(large_values_on_disk(), 0);
+}
+
+TEST_F(FewLargeValues, GoWhenTheyAreSetAgainAndFlushed) {
+  load();
+  set_large(2);
+  ASSERT_TRUE(engine_->flush().ok());
+  let_pass(seconds(5));
+  EXPECT_EQ(large_values_on_disk(), kLarge);
+}
+
+TEST_F(FewLargeValues, GoWhenTheyHaveExpired) {
+  load(seconds(30));
+  let_pass(seconds(100));
+  EXPECT_EQ(large_values_on_disk(), 0);
+}
+
+TEST_F(FewLargeValues, AreNoReasonToMergeWhereSmallOnesAreDeleted) {
+  load();
+  const uint64_t flushes = engine_->statistics().flushes;
+  Commit commit;
+  commit.del("10000");
+  ASSERT_TRUE(engine_->write(&commit, {}).ok());
+  let_pass(seconds(5));
+  EXPECT_EQ(engine_->statistics().flushes, flushes);
+}
+
+// Keys that ascend, so that no later write has their table merged.
+TEST_F(EngineUpkeep, WhatHasExpiredGoesAlthoughAFewBesideItLiveLong) {
+  auto engine = open();
+  for (int i = 0; i < 5000; ++i) {
+    const seconds ttl = i % 100 == 0 ? hours(24 * 365) : seconds(30);
+    ASSERT_TRUE(engine->set(std::to_string(10'000 + i), "value", {.ttl = ttl}).ok());
+  }
+  ASSERT_TRUE(engine->flush().ok());
+  engine.reset();
+  engine = open();
+  let_pass(seconds(100));
+  uint64_t entries = 0;
+  for (const TierStatistics& tier : engine->statistics().tiers) entries += tier.entries;
+  EXPECT_EQ(entries, 50u);
+}
+
+}  // namespace
+}  // namespace ashlar
