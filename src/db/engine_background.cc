@@ -748,7 +748,7 @@ void Engine::note_result(JobResults* results, const char* what, const Status& st
   if (!failed) return;
   background_changed_.notify_all();
   // The files of an edit that failed may take the room that the next attempt needs.
-  (void)versions_.make_ready();
+  if (!options_.read_only) (void)versions_.make_ready();
   log(LogLevel::kError, std::string(what) + " failed: " + status.to_string());
   if (status.is(StatusCode::kNoSpace) && !out_of_space_.exchange(true)) {
     tell({.kind = Event::Kind::kSpaceExhausted, .message = status.message()});

@@ -893,6 +893,18 @@ TEST_F(EngineUpkeep, ReaderWhoseLogWasGivenUpIsTooLateForACopy) {
 
 // --- A reader ------------------------------------------------------------------------------------
 
+TEST_F(EngineUpkeep, ReaderWhoseWorkFailsBeginsNoManifest) {
+  fill(*open(), "a", 20);
+  const std::vector<std::string> files = env_.files_below("db");
+  int errors = 0;
+  options_.logger = [&](LogLevel level, std::string_view) { errors += level == LogLevel::kError; };
+  const auto reader = open_for_reading();
+  env_.inject({.call = SimCall::kRead, .lasting = true, .path_part = ".table"});
+  env_.run_background();
+  ASSERT_GT(errors, 0);
+  EXPECT_EQ(env_.files_below("db"), files);
+}
+
 TEST_F(EngineUpkeep, ReaderWritesNothingAndSaysSo) {
   {
     const auto engine = open();
