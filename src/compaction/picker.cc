@@ -135,6 +135,12 @@ Garbage garbage_of(const std::shared_ptr<StoredTable>& table, const PickerState&
   return garbage_of(std::span(&table, 1), state);
 }
 
+Garbage garbage_of(const Partition& partition, const PickerState& state) {
+  Garbage garbage = garbage_of(partition.fragments, state);
+  if (partition.bottom) garbage.add(*partition.bottom);
+  return garbage;
+}
+
 // Whether newer tables point to this share of what the older ones stand for: a few large values
 // that were set again leave as much garbage as many small ones.
 bool values_may_replace(uint64_t newer, uint64_t older, double share) {
@@ -157,11 +163,16 @@ bool wants_settling(const Partition& partition, double incoming, const PickerSta
       fragments >= kFragmentShareJoined * static_cast<double>(bytes_of(partition.bottom))) {
     return true;
   }
-  Garbage garbage = garbage_of(partition.fragments, state);
-  if (partition.bottom) garbage.add(*partition.bottom);
+  const Garbage garbage = garbage_of(partition, state);
+  // Deletions that are still in a memtable free nothing, and would mark the new bottom again.
+  const bool has_deletions =
+      incoming > 0 || std::ranges::any_of(partition.fragments, [](const auto& fragment) {
+        return fragment->summary.tombstone_count > 0;
+      });
+  const bool frees_values = has_deletions && garbage.deleted_values_exceed(kGarbageShareWhenIdle);
   const uint64_t below = bytes_of(partition.bottom) + value_bytes_of(partition.bottom);
-  if (state.idle && (garbage.deleted_values_exceed(kGarbageShareWhenIdle) ||
-                     values_may_replace(value_bytes_of(partition.fragments), below, share))) {
+  if (state.idle &&
+      (frees_values || values_may_replace(value_bytes_of(partition.fragments), below, share))) {
     return true;
   }
   // A range tombstone may have emptied everything below it.
@@ -570,7 +581,14 @@ bool has_expired_garbage(const Version& version, uint64_t now_ms) {
 }
 
 bool has_deleted_values(const Version& version, const PickerState& state) {
-  return garbage_of(version.all_tables(), state).deleted_values_exceed(kGarbageShareWhenIdle);
+  const auto has_many = [&](const auto& tables) {
+    return garbage_of(tables, state).deleted_values_exceed(kGarbageShareWhenIdle);
+  };
+  return std::ranges::any_of(version.runs,
+                             [&](const auto& run) { return has_many(run->tables); }) ||
+         std::ranges::any_of(version.partitions, [&](const auto& partition) {
+           return !is_damaged(*partition) && has_many(*partition);
+         });
 }
 
 std::optional<MergePlan> plan_full_merge(std::shared_ptr<const Version> version,

@@ -114,6 +114,30 @@ TEST_F(FewLargeValues, AreNoReasonToMergeWhereSmallOnesAreDeleted) {
   EXPECT_EQ(engine_->statistics().flushes, flushes);
 }
 
+// What has expired makes the bottom worth a look each time, and the new one would be marked again.
+TEST_F(FewLargeValues, AreNoReasonToMergeWhileTheirDeletionsAreInTheMemtable) {
+  load();
+  ASSERT_TRUE(engine_->set("10001", "v", {.ttl = seconds(10)}).ok());
+  ASSERT_TRUE(engine_->compact().ok());
+  let_pass(seconds(20));
+  const uint64_t merges = engine_->statistics().compactions;
+  for (std::size_t i = 0; i < UnmarkedCommits::kOperations; ++i) delete_large();
+  ASSERT_TRUE(engine_->wait_for_background().ok());
+  EXPECT_EQ(engine_->statistics().compactions, merges);
+}
+
+TEST_F(FewLargeValues, GoWhereTheyAreMuchOfTheirPartitionAndLittleOfTheDatabase) {
+  options_.memory_budget = std::size_t{256} << 20;
+  load();
+  const std::string value(1000, 'v');
+  for (int i = 0; i < 80'000; ++i) set(*engine_, "z" + std::to_string(100'000 + i), value);
+  ASSERT_TRUE(engine_->flush().ok());
+  let_pass(seconds(5));
+  delete_large();
+  let_pass(seconds(5));
+  EXPECT_EQ(large_values_on_disk(), 0);
+}
+
 // Keys that ascend, so that no later write has their table merged.
 TEST_F(EngineUpkeep, WhatHasExpiredGoesAlthoughAFewBesideItLiveLong) {
   auto engine = open();
