@@ -95,7 +95,7 @@ class Transaction {
 
   // What was looked at counts as read, as far as the range was consumed. The range sees writes that
   // are made while it is open, if they lie ahead of it. It may be read on when the transaction has
-  // ended, and shows what that saw.
+  // ended; where it then goes to or from keys that begin with FF FF, it may show newer values.
   EntryRange range(std::string_view from, std::string_view to, bool reverse = false,
                    uint64_t limit = UINT64_MAX);
   EntryRange prefix(std::string_view prefix, bool reverse = false, uint64_t limit = UINT64_MAX);

@@ -25,7 +25,8 @@ namespace ashlar {
 //         age is therefore looked at behind each read, too.
 //
 // Ownership: the Transaction's, and shared by its cursors, which may outlive that. The engine must
-// outlive it. Threads:   one at a time.
+//            outlive it.
+// Threads:   one at a time.
 class TransactionState : public CommitGate, public std::enable_shared_from_this<TransactionState> {
  public:
   // `source` may be null: nothing is written along with keys then.
