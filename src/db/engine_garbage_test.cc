@@ -37,8 +37,9 @@ class FewLargeValues : public EngineUpkeep {
   }
   void delete_large() {
     for (int i = 0; i < kLarge; ++i) {
+      const std::string key = large_key(i);
       Commit commit;
-      commit.del(large_key(i));
+      commit.del(key);
       ASSERT_TRUE(engine_->write(&commit, {}).ok());
     }
   }
