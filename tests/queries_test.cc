@@ -109,6 +109,15 @@ TEST_F(QueriesTest, SortsBySeveralFieldsThenByKey) {
   EXPECT_EQ(find("", {.sort = {"x", descending("y")}, .limit = 2, .skip = 1}), (Keys{"c", "e"}));
 }
 
+TEST_F(QueriesTest, AnArrayIsSortedByItsSmallestOrLargestElement) {
+  set("wide", R"({"a":[1,9]})");
+  set("narrow", R"({"a":[5,6]})");
+  set("number", R"({"a":100})");
+  set("empty", R"({"a":[]})");
+  EXPECT_EQ(find("", {.sort = {"a"}}), (Keys{"wide", "narrow", "number", "empty"}));
+  EXPECT_EQ(find("", {.sort = {descending("a")}}), (Keys{"empty", "number", "wide", "narrow"}));
+}
+
 TEST_F(QueriesTest, ProjectsFields) {
   set("a", R"({"x":1,"y":{"z":2,"w":3},"l":[{"m":1,"n":2},5,{"n":3}]})");
   const auto project = [&](const QueryOptions& options) {

@@ -41,9 +41,9 @@ using SortField = IndexField;
 
 struct QueryOptions {
   // By the first field, then the next one. Order of values: null (and missing), false, true,
-  // numbers, strings, arrays, objects. Of several values of a field the smallest counts;
-  // descending, the largest. Documents that are equal in all of them come by their keys, or as an
-  // index has them that serves for the order. Empty: any order.
+  // numbers, strings, arrays, objects. Of several values of a field, or the elements of an array
+  // that has any, the smallest counts; descending, the largest. Documents that are equal in all of
+  // them come by their keys, or as an index has them that serves for the order. Empty: any order.
   std::vector<SortField> sort{};
   // At most so many documents, after leaving out `skip` of them.
   uint64_t limit = UINT64_MAX;

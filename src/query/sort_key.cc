@@ -10,11 +10,17 @@ void append_sort_key(const std::vector<SortPath>& sort, const JsonValue& documen
   static const JsonValue& null = *new JsonValue;  // static objects may still query
   for (const SortPath& field : sort) {
     const JsonValue* first = nullptr;
-    visit_compared_values(document, field.path, [&](const JsonValue* found) {
-      const JsonValue* const value = found != nullptr ? found : &null;
-      if (first == nullptr || (field.descending ? compare_json(*first, *value) < 0
-                                                : compare_json(*value, *first) < 0)) {
-        first = value;
+    const auto consider = [&](const JsonValue& value) {
+      if (first == nullptr ||
+          (field.descending ? compare_json(*first, value) : compare_json(value, *first)) < 0) {
+        first = &value;
+      }
+    };
+    visit_path_values(document, field.path, [&](const JsonValue* found) {
+      if (found != nullptr && found->is_array() && !found->as_array().empty()) {
+        for (const JsonValue& element : found->as_array()) consider(element);
+      } else {
+        consider(found != nullptr ? *found : null);
       }
       return false;
     });

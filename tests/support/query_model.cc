@@ -414,7 +414,13 @@ std::vector<ModelJson> model_single_values(const ModelJson& document, const std:
 
 ModelJson model_sort_value(const ModelJson& document, const std::string& field, bool descending) {
   std::vector<ModelJson> all;
-  for (const MaybeValue& value : compared(document, field)) all.push_back(value.value_or(nullptr));
+  for (const MaybeValue& value : values_at(document, field)) {
+    if (value && value->is_array() && !value->empty()) {
+      all.insert(all.end(), value->begin(), value->end());
+    } else {
+      all.push_back(value.value_or(nullptr));
+    }
+  }
   const auto is_less = [](const ModelJson& a, const ModelJson& b) {
     return compare_model(a, b) < 0;
   };
