@@ -175,6 +175,18 @@ TEST_F(QueriesTest, ASumIsExactWhateverComesFirst) {
             Texts{R"({"sum_n":9223372036854775806})"});
 }
 
+TEST_F(QueriesTest, ASumIsTheSameFromDocumentsAndFromAnIndex) {
+  set("a", R"({"n":1e19})");
+  set("b", R"({"n":1})");
+  ASSERT_OK(database_->create_index("by_n", {.fields = {"n"}}));
+  for (const char* const plan : {"scan", "index by_n"}) {
+    EXPECT_EQ(
+        texts_of(database_->group("", {.by = {}, .values = {sum("n")}}, "n > 0", {.plan = plan})),
+        Texts{R"({"sum_n":10000000000000000001})"})
+        << plan;
+  }
+}
+
 TEST_F(QueriesTest, HugeNumbersHaveAnAverageThoughTheirSumIsBeyondADouble) {
   const auto sum_and_average = [&] {
     const Grouping grouping{.by = {}, .values = {sum("n", "sum"), average("n", "avg")}};

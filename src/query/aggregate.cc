@@ -110,9 +110,9 @@ void AggregateState::add_number(const JsonValue& value) {
     return;
   }
   const double number = as_double(value);
-  constexpr double kBehindIntegers = 0x1p63;
-  if (std::abs(number) < kBehindIntegers && number == std::trunc(number)) {
-    integers_ += static_cast<int64_t>(number);
+  // An index can't tell these from integers.
+  if (number >= -0x1p63 && number < 0x1p64 && number == std::trunc(number)) {
+    integers_ += static_cast<decltype(integers_)>(number);
   } else {
     has_fractions_ = true;
     if (std::abs(number) < kHuge) {
