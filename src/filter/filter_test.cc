@@ -151,6 +151,11 @@ TEST(Filter, APatternTellsWhatItsStringsBeginWith) {
   EXPECT_EQ(prefix("^ab|c"), "");
   EXPECT_EQ(prefix("^(ab)"), "");
   EXPECT_EQ(prefix("^a\\d"), "a");
+  // These stand for nothing, so that a quantifier behind them is about what is before.
+  for (const char* const source : {"^ab\\Q\\E*c", "^ab(?i)*c"}) {
+    EXPECT_TRUE(Pattern::compile(source, "").value()->is_found_in("ac")) << source;
+    EXPECT_EQ(prefix(source), "a") << source;
+  }
   EXPECT_EQ(prefix("abc"), "");
   EXPECT_EQ(prefix("^abc", "i"), "");
   EXPECT_EQ(prefix("^abc", "m"), "");

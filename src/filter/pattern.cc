@@ -84,7 +84,10 @@ std::string Pattern::literal_prefix() const {
     return prefix;
   }
   for (std::size_t at = 1; at < source_.size(); ++at) {
-    if (kQuantifiers.find(source_[at]) != std::string_view::npos) {
+    // A quotation, or a group that sets flags, may be nothing, with a quantifier behind it.
+    const std::string_view next_two = std::string_view(source_).substr(at, 2);
+    if (kQuantifiers.find(source_[at]) != std::string_view::npos || next_two == "\\Q" ||
+        next_two == "(?") {
       remove_last_character(&prefix);
       return prefix;
     }
