@@ -670,6 +670,37 @@ TEST_F(QueriesTest, ATransactionSeesItsOwnWrites) {
   EXPECT_EQ(find("age in (3, 4)"), (Keys{"user:1003", "user:1004"}));
 }
 
+// A union knows the next key before its document is read.
+TEST_F(QueriesTest, WhatATransactionChangesWhileItsRangeIsOpenHasToMatchStill) {
+  ASSERT_OK(database_->create_index("by_a", {.fields = {"a"}}));
+  ASSERT_OK(database_->create_index("by_b", {.fields = {"b"}}));
+  for (const char* const key : {"k1", "k2", "k3"}) set(key, R"({"a":1})");
+  for (const char* const changed : {R"({"a":5})", "no JSON"}) {
+    auto transaction = database_->begin();
+    const auto found = transaction.find("k", "a = 1 or b = 1", {.plan = "union"});
+    Keys keys;
+    for (const auto& [key, json] : found) {
+      keys.emplace_back(key);
+      if (key == "k1") {
+        ASSERT_OK(transaction.set("k2", std::string_view(changed)));
+      }
+    }
+    EXPECT_OK(found.status());
+    EXPECT_EQ(keys, (Keys{"k1", "k3"})) << changed;
+  }
+}
+
+TEST_F(QueriesTest, ADocumentIsNotShownThatWasReadWhenItsTransactionWasTooOld) {
+  ASSERT_OK(database_->create_index("by_a", {.fields = {"a"}}));
+  ASSERT_OK(database_->create_index("by_b", {.fields = {"b"}}));
+  set("k", R"({"a":1,"padding":")" + std::string(2 << 20, 'x') + "\"}");
+  auto transaction = database_->begin({.age_limit = std::chrono::seconds(1)});
+  env_.set_reads(std::chrono::seconds(2), 1);  // only the document lies in a file
+  const auto found = transaction.find("k", "a = 1 or b = 1", {.plan = "union"});
+  EXPECT_TRUE(found.begin() == found.end());
+  EXPECT_CODE(found.status(), kAborted);
+}
+
 TEST_F(QueriesTest, WhatAQueryLookedAtCountsAsRead) {
   add_people(10);
   ASSERT_OK(database_->create_index("by_age", {.fields = {"age"}}));

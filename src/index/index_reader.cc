@@ -65,7 +65,7 @@ Result<bool> IndexReader::has_trait(IndexTrait trait, std::size_t field) {
   // A transaction's own documents may show what it had no need to store, as somebody did so behind
   // its moment.
   if (status.is(StatusCode::kNotFound)) {
-    return moment_.has_own_writes() ? is_trait_stored(*index_, key, moment_.engine()) : false;
+    return moment_.own_changes() > 0 ? is_trait_stored(*index_, key, moment_.engine()) : false;
   }
   ASHLAR_TRY(status);
   return true;

@@ -29,8 +29,8 @@ class ReadMoment {
   virtual Engine& engine() = 0;
   // Whether what is read counts, so that nothing should be that is not needed.
   virtual bool notes_reads() const = 0;
-  // Whether there may be what no commit has written.
-  virtual bool has_own_writes() const = 0;
+  // How often something was written, or taken back, that no commit has; never becomes less.
+  virtual uint64_t own_changes() const = 0;
 };
 
 // Entries expire by the clock as it is when this is made. Engine and snapshot must outlive it.
@@ -47,7 +47,7 @@ class SnapshotReadMoment final : public ReadMoment {
   SequenceNumber sequence() const override { return snapshot_.sequence(); }
   Engine& engine() override { return engine_; }
   bool notes_reads() const override { return false; }
-  bool has_own_writes() const override { return false; }
+  uint64_t own_changes() const override { return 0; }
   uint64_t now_ms() const { return now_ms_; }
 
  private:
@@ -73,7 +73,7 @@ class TransactionMoment final : public ReadMoment {
   SequenceNumber sequence() const override { return state_.sequence(); }
   Engine& engine() override { return state_.engine(); }
   bool notes_reads() const override { return true; }
-  bool has_own_writes() const override { return true; }
+  uint64_t own_changes() const override { return state_.changes(); }
 
  private:
   TransactionState& state_;

@@ -86,6 +86,9 @@ class FetchSource : public RowSource {
     };
     // Which document an error is about shows when each of them is read by itself.
     const Status read = moment_.get_many(StoredKeys(keys).views(), keep);
+    if (!read.ok()) {
+      for (Ahead& document : ahead_) document.found = Found::kLater;
+    }
     if (!read.ok() || bytes > kMostBytesAhead) most_ = 0;
     return {};
   }
@@ -177,7 +180,9 @@ class FilterSource : public RowSource {
   FilterSource(PlanNode& node, const RunContext& context)
       : filter_(context.spec.filter),
         wanted_(context.wanted),
+        moment_(context.moment),
         are_matches_(are_matches(*node.children.front())),
+        is_fetched_(node.children.front()->kind == PlanNode::Kind::kFetch),
         is_read_(!context.spec.read_paths.empty()),
         child_(make_source(*node.children.front(), context)) {}
 
@@ -185,17 +190,22 @@ class FilterSource : public RowSource {
     for (;;) {
       ASHLAR_TRY_ASSIGN(const bool found, child_->next(row));
       if (!found) return false;
+      // A transaction may have changed a document since its key was found.
+      const bool is_match = are_matches_ && !(is_fetched_ && moment_.own_changes() != changes_);
       // What has an entry in an index is a document.
-      if (are_matches_ && !is_read_) return true;
+      if (is_match && !is_read_) return true;
       if (!row->parse_parts(wanted_)) continue;
-      if (are_matches_ || filter_.matches(row->document)) return true;
+      if (is_match || filter_.matches(row->document)) return true;
     }
   }
 
  private:
   const Filter& filter_;
   const WantedParts& wanted_;
+  const ReadMoment& moment_;
+  const uint64_t changes_ = moment_.own_changes();  // when the query began
   const bool are_matches_;
+  const bool is_fetched_;
   const bool is_read_;  // by grouping, which expects the documents to be parsed here
   const std::unique_ptr<RowSource> child_;
 };

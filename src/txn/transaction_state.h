@@ -61,6 +61,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
     }
   }
   Status rollback_to(std::string_view name);
+  // How many writes it has made or taken back.
+  uint64_t changes() const { return writes_.changes(); }
   // What the keys written by now take in the commit, and how much it may take.
   std::size_t commit_bytes() const { return writes_.commit_bytes(); }
   std::size_t commit_limit() const { return ashlar::commit_limit(engine_.memory_budget().total()); }

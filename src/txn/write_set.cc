@@ -177,6 +177,7 @@ void WriteSet::truncate(std::size_t size) {
     if (!empty_.empty()) forget_empty(journal_.back());
     if (replaced_.size() == journal_.size()) take_back_last();
     journal_.pop_back();
+    ++undone_;
   }
 }
 

@@ -35,6 +35,8 @@ class WriteSet {
 
   bool empty() const { return journal_.empty(); }
   std::size_t size() const { return journal_.size(); }
+  // How many writes were made or undone.
+  uint64_t changes() const { return journal_.size() + 2 * undone_; }
   // How many writes, from the first on, need not be put in order any more.
   std::size_t ordered() const { return replaced_.size(); }
 
@@ -107,6 +109,7 @@ class WriteSet {
 
   ByteArena bytes_;  // what the views below look at
   std::pmr::vector<Write> journal_{&bytes_};
+  uint64_t undone_ = 0;      // writes that the journal has had
   bool has_ranges_ = false;  // or had, before they were undone
   // Of each write that the order has, the one whose place it took in points_; or kNone.
   mutable std::vector<std::size_t> replaced_;
