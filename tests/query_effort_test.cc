@@ -64,5 +64,24 @@ TEST_F(QueryEffort, AnIndexWhoseConditionIsAboutOtherFieldsCostsLittle) {
   EXPECT_FALSE(database_->count_where("d:", "kind = 2000", {.plan = "index some"}).ok());
 }
 
+TEST_F(QueryEffort, ALongValueIsNotCopiedForEachOfAList) {
+  const std::string long_text = '"' + std::string(50'000, 'x') + '"';
+  ASSERT_OK(database_->set("d:long", "{\"id\":7,\"name\":" + long_text + "}"));
+  ASSERT_OK(database_->create_index("name_first", {.fields = {"name", "id"}}));
+  ASSERT_OK(database_->create_index("name_last", {.fields = {"id", "name"}}));
+  EXPECT_LT(bytes_for("name = " + long_text + " and id in " + list(2000), 1), 20u << 20);
+}
+
+TEST_F(QueryEffort, EntriesThatNoCommitTakesAreNotMade) {
+  ASSERT_OK(database_->create_index("both", {.fields = {"name", "tags"}}));
+  std::string tags = list(5000);
+  tags.front() = '[';
+  tags.back() = ']';
+  const std::string json = "{\"name\":\"" + std::string(50'000, 'x') + "\",\"tags\":" + tags + "}";
+  const std::size_t before = bytes_asked_for;
+  EXPECT_CODE(database_->set("d:large", json), kTooLarge);
+  EXPECT_LT(bytes_asked_for - before, 20u << 20);
+}
+
 }  // namespace
 }  // namespace ashlar

@@ -241,6 +241,18 @@ Status Index::append_entries(std::string_view document_key, const JsonValue& doc
   }
   if (options().sparse && !present) return {};
 
+  // Each value of a field is in an equal share of the entries.
+  std::size_t bytes = combinations * document_key.size();
+  for (const FieldValues& field : fields) {
+    for (const FieldValues::Encoded& value : field.values) {
+      bytes += value.bytes.size() * (combinations / field.values.size());
+    }
+  }
+  if (bytes > kMaximumCommitBytes) {
+    return Status::too_large(quoted(name()) + ": the document's entries take " +
+                             std::to_string(bytes) + " bytes, more than any commit");
+  }
+
   std::vector<std::size_t> at(fields.size(), 0);  // one value of each field
   for (std::size_t number = 0; number < combinations; ++number) {
     std::string values;

@@ -14,6 +14,8 @@ namespace {
 constexpr std::size_t kEstimatedIntervals = 20;
 // So many bounds are read side by side.
 constexpr std::size_t kMergedIntervals = 100;
+// Bounds take about so much at most, where values of one field are put behind those of another.
+constexpr std::size_t kCombinedBytes = std::size_t{1} << 20;
 // That many entries are read where they are planned with.
 constexpr std::size_t kFewEntries = 8;
 
@@ -83,6 +85,7 @@ class BoundsBuilder {
     for (std::size_t field = 0; field < sets.size() && !ends_in_range; ++field) {
       const ValueSet& values = sets[field];
       if (values.is_all() || fronts.size() * values.intervals().size() > kMaximumIntervals) break;
+      if (field > 0 && combine_to_too_much(field, values, fronts)) break;
       access_->bounded_values.push_back(values);
       ends_in_range = !values.is_points();
       if (ends_in_range) {
@@ -99,6 +102,18 @@ class BoundsBuilder {
   }
 
  private:
+  bool combine_to_too_much(std::size_t field, const ValueSet& values,
+                           const std::vector<std::string>& fronts) const {
+    if (fronts.size() * values.intervals().size() <= 1) return false;
+    std::size_t bytes = 0;
+    for (const std::string& front : fronts) bytes += front.size() * values.intervals().size();
+    for (const ValueInterval& interval : values.intervals()) {
+      const IndexBounds alone = bounds_of(index_, field, {}, interval);
+      bytes += std::max(alone.from.size(), alone.to.size()) * fronts.size();
+    }
+    return bytes > kCombinedBytes;
+  }
+
   void add_ranges(std::size_t field, const ValueSet& values,
                   const std::vector<std::string>& fronts) {
     for (const std::string& front : fronts) {
