@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <new>
+#include <span>
 #include <utility>
 
 #include "base/epoch.h"
 #include "base/key_prefix.h"
 #include "base/key_space.h"
 #include "base/try.h"
+#include "db/commit_size.h"
 #include "index/index_catalogue.h"
 #include "index/index_upkeep.h"
 #include "index/unchanged_gate.h"
@@ -16,7 +18,7 @@ namespace ashlar {
 namespace {
 
 constexpr std::size_t kChunkDocuments = 1024;
-// A chunk ends with the document that takes it past this many bytes of values.
+// A chunk ends with the document that takes it past this many bytes of values and entries.
 constexpr std::size_t kChunkBytes = std::size_t{1} << 20;
 // A walk over the documents goes on over many chunks, as each new one has to sort what was written
 // since the last; for so long, as it keeps the memory and the files that it reads.
@@ -119,11 +121,12 @@ Status IndexBuilder::wait(IndexId id) {
   std::unique_lock lock(mutex_);
   Status error;
   const auto ended = [&] {
-    const auto job = std::find_if(jobs_.begin(), jobs_.end(),
-                                  [&](const Job& each) { return each.index->id() == id; });
-    if (job == jobs_.end()) return true;
-    error = stopping_ ? Status::aborted("the database is being closed") : job->error;
-    if (error.ok() && job->lacked_memory) error = Status::out_of_memory("to build an index");
+    const auto is_it = [&](const Job& each) { return each.index->id() == id; };
+    if (std::none_of(jobs_.begin(), jobs_.end(), is_it)) return true;
+    // Nothing is built before the first is.
+    const Job& first = jobs_.front();
+    error = stopping_ ? Status::aborted("the database is being closed") : first.error;
+    if (error.ok() && first.lacked_memory) error = Status::out_of_memory("to build an index");
     return !error.ok();
   };
   engine_.wait(lock, changed_, ended);
@@ -246,7 +249,11 @@ Status IndexBuilder::read_chunk(Chunk* chunk, EntryChanges* changes) {
     ++chunk->documents;
     bytes += entry.value.size();
     const StoredValue document{entry.value, cursor.expires_at_ms()};
+    const std::size_t before = changes->changes().size();
     ASHLAR_TRY(reading_->upkeep.collect(StoredKey(entry.key), nullptr, &document, changes));
+    for (const EntryChange& change : std::span(changes->changes()).subspan(before)) {
+      bytes += bytes_in_commit(change.key, change.value, change.expires_at_ms);
+    }
   }
   ASHLAR_TRY(cursor.status());
   chunk->at_end = !cursor.valid();

@@ -41,8 +41,8 @@ class IndexBuilder : public std::enable_shared_from_this<IndexBuilder> {
 
   // Of an index that is being built.
   std::optional<BuildProgress> progress(IndexId id) const;
-  // Returns when the index is not being built any more, or when building it fails for a reason that
-  // may pass, such as a full disk: that error; it is tried again.
+  // Returns when the index is not being built any more, or when building it, or one before it,
+  // fails for a reason that may pass, such as a full disk: that error; it is tried again.
   Status wait(IndexId id);
 
  private:

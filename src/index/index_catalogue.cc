@@ -26,6 +26,13 @@ IndexDefinition definition_now(const ListedIndex& listed) {
   return definition;
 }
 
+// Whether it has entries with the sort keys of another version of ICU.
+bool is_outdated(const ListedIndex& listed) {
+  const Collation* const collation = listed.index->collation();
+  return collation != nullptr && listed.kept_up() &&
+         collation->version() != listed.index->definition().collation_version;
+}
+
 ListedIndex* find_id(std::vector<ListedIndex>* indexes, IndexId id) {
   const auto found = std::find_if(indexes->begin(), indexes->end(),
                                   [&](const auto& listed) { return listed.index->id() == id; });
@@ -95,10 +102,7 @@ Status IndexCatalogue::load() {
   if (engine_.read_only()) return {};
   const auto stored = shared_set();
   for (const ListedIndex& listed : stored->indexes()) {
-    const Collation* const collation = listed.index->collation();
-    const bool outdated = collation != nullptr && listed.state == IndexState::kReady &&
-                          collation->version() != listed.index->definition().collation_version;
-    if (outdated) ASHLAR_TRY(begin_anew(listed));
+    if (is_outdated(listed)) ASHLAR_TRY(begin_anew(listed));
   }
   const auto current = shared_set();
   for (const ListedIndex& listed : current->indexes()) {
@@ -121,6 +125,7 @@ Status IndexCatalogue::load_definition(std::string_view key, std::string_view te
                                ": this build cannot keep the index up");
   }
   listed.index = std::move(index).value();
+  if (is_outdated(listed)) listed.state = IndexState::kBuilding;  // by the next writer
   indexes->push_back(std::move(listed));
   return {};
 }
@@ -350,9 +355,11 @@ Status IndexCatalogue::fail_building(IndexId id, const Status& reason) {
 }
 
 Status IndexCatalogue::end_building(IndexId id, const Status& outcome) {
-  ASHLAR_TRY(make_change(false, [&] { return end_building_within_change(id, outcome); }));
-  builder_->remove(id);
-  return {};
+  return make_change(false, [&]() -> Status {
+    ASHLAR_TRY(end_building_within_change(id, outcome));
+    builder_->remove(id);  // before anybody can have it built anew
+    return {};
+  });
 }
 
 Status IndexCatalogue::end_building_within_change(IndexId id, const Status& outcome) {

@@ -12,7 +12,22 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class IndexCatalogueTest : public IndexTest {};
+class IndexCatalogueTest : public IndexTest {
+ protected:
+  // As if another version of ICU had made the index's entries so far; closes the database.
+  void store_as_outdated(std::string_view name, IndexState state) {
+    IndexDefinition definition = index(name)->definition();
+    definition.state = state;
+    definition.collation_version = "0.0";
+    const std::string key = definition_key(definition.id);
+    const std::string text = definition.to_text();
+    Commit commit;
+    commit.set_rules(engine_->write_rules());
+    commit.set(key, text, 0, false);
+    must(engine_->write(&commit, {}));
+    close();
+  }
+};
 
 TEST_F(IndexCatalogueTest, EntersWhatIsThereAndWhatComes) {
   must(set("user:1", R"({"age":30})"));
@@ -452,22 +467,52 @@ TEST_F(IndexCatalogueTest, ADocumentBeyondTheLimitsIsRefusedOrFailsTheBuilding) 
 TEST_F(IndexCatalogueTest, AnIndexWithSortKeysOfAnotherVersionIsBuiltAnew) {
   must(set("a", R"({"n":"x"})"));
   must(catalogue_->create("by_n", {.fields = {"$.n"}, .collation = "de"}));
-  IndexDefinition definition = index("by_n")->definition();
-  definition.state = IndexState::kReady;
-  definition.collation_version = "0.0";
-  const std::string key = definition_key(definition.id);
-  const std::string text = definition.to_text();
-  Commit commit;
-  commit.set_rules(engine_->write_rules());
-  commit.set(key, text, 0, false);
-  must(engine_->write(&commit, {}));
-  close();
+  store_as_outdated("by_n", IndexState::kReady);
   open();
   EXPECT_EQ(info("by_n").state, IndexState::kBuilding);
   run_background();
   EXPECT_EQ(info("by_n").state, IndexState::kReady);
   EXPECT_EQ(entries("by_n").size(), 1u);
   EXPECT_EQ(problems(), Lines{});
+}
+
+TEST_F(IndexCatalogueTest, WhoOnlyReadsDoesNotUseSortKeysOfAnotherVersion) {
+  must(catalogue_->create("by_n", {.fields = {"$.n"}, .collation = "de"}));
+  store_as_outdated("by_n", IndexState::kReady);
+  open(Durability::kProcess, true);
+  EXPECT_EQ(info("by_n").state, IndexState::kBuilding);
+  EXPECT_TRUE(catalogue_->shared_set()->usable_at(kMaximumSequence).empty());
+}
+
+TEST_F(IndexCatalogueTest, BuildingDoesNotGoOnBehindSortKeysOfAnotherVersion) {
+  for (int i = 0; i < 100; ++i) must(set("k" + std::to_string(i), R"({"n":"x"})"));
+  must(catalogue_->create("by_n", {.fields = {"$.n"}, .collation = "de", .wait = false}));
+  while (info("by_n").documents_done == 0) env_.run_background(1);
+  store_as_outdated("by_n", IndexState::kBuilding);
+  open();
+  EXPECT_EQ(info("by_n").documents_done, 0u);
+  run_background();
+  EXPECT_EQ(entries("by_n").size(), 100u);
+}
+
+TEST_F(IndexCatalogueTest, AChunkEndsBeforeItsEntriesAreMoreThanACommitTakes) {
+  for (int i = 0; i < 63; ++i) must(set("a" + std::to_string(i), "{}"));
+  std::string numbers = "[0";
+  for (int i = 1; i < 30; ++i) numbers += "," + std::to_string(i);
+  const std::string many = "{\"x\":" + numbers + "],\"y\":" + numbers + "]}";
+  for (int i = 0; i < 32; ++i) must(set("b" + std::to_string(i), many));
+  must(catalogue_->create("by_both", {.fields = {"$.x", "$.y"}, .wait = false}));
+  // A chunk that is thrown away is tried again later, and here no time passes.
+  while (info("by_both").documents_done <= 63) ASSERT_GT(env_.run_background(1), 0u);
+}
+
+TEST_F(IndexCatalogueTest, WhoWaitsBehindAnotherIndexIsToldWhyThatIsNotBuilt) {
+  for (int i = 0; i < 100; ++i) must(set("k" + std::to_string(i), R"({"n":1})"));
+  must(catalogue_->create("first", {.fields = {"$.n"}, .wait = false}));
+  must(catalogue_->create("second", {.fields = {"$.n"}, .wait = false}));
+  env_.inject({.call = SimCall::kWrite, .lasting = true});
+  EXPECT_FALSE(engine_->sync().ok());
+  EXPECT_TRUE(catalogue_->rebuild("second").is(StatusCode::kReadOnly));
 }
 
 TEST_F(IndexCatalogueTest, AnUnreadableDefinitionIsAnErrorOfOpening) {

@@ -28,8 +28,9 @@ class IndexTest : public testing::Test {
  protected:
   IndexTest() { open(); }
 
-  void open(Durability durability = Durability::kProcess) {
+  void open(Durability durability = Durability::kProcess, bool read_only = false) {
     Options options;
+    options.read_only = read_only;
     options.memory_budget = Options::kMinimumMemoryBudget;
     options.durability = durability;
     options.env = &env_;
