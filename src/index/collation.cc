@@ -4,6 +4,7 @@
 #include <unicode/uloc.h>
 #include <unicode/ustring.h>
 
+#include <new>
 #include <utility>
 
 #include "document/utf8.h"
@@ -64,7 +65,7 @@ Result<std::shared_ptr<const Collation>> Collation::open(const std::string& loca
   char id[ULOC_FULLNAME_CAPACITY];
   int32_t parsed = 0;
   uloc_forLanguageTag(locale.c_str(), id, sizeof(id), &parsed, &error);
-  if (U_FAILURE(error)) return failed(locale, error);
+  if (U_FAILURE(error) || error == U_STRING_NOT_TERMINATED_WARNING) return failed(locale, error);
   if (parsed != static_cast<int32_t>(locale.size())) {
     return Status::invalid_argument("collation '" + locale + "' is no language tag from byte " +
                                     std::to_string(parsed) + " on");
@@ -99,8 +100,9 @@ std::string Collation::sort_key(std::string_view text) const {
     needed = ucol_getSortKey(rules_->collator, units.data(), length,
                              reinterpret_cast<uint8_t*>(key.data()), needed);
   }
+  if (needed == 0) throw std::bad_alloc();  // nothing else can go wrong for ICU
   // Without the zero byte at its end.
-  key.resize(needed > 0 ? static_cast<std::size_t>(needed) - 1 : 0);
+  key.resize(static_cast<std::size_t>(needed) - 1);
   return to_text(key);
 }
 

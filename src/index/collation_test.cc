@@ -47,5 +47,14 @@ TEST(Collation, UnknownLanguagesAreRefused) {
   }
 }
 
+// Its name for ICU fills the buffer to the last byte, without room for the zero behind it.
+TEST(Collation, ATagThatIsJustTooLongIsRefused) {
+  std::string locale = "en-x";
+  for (int i = 0; i < 17; ++i) locale += "-abcdefgh";
+  EXPECT_TRUE(Collation::open(locale).status().is(StatusCode::kInvalidArgument));
+  locale.pop_back();
+  EXPECT_TRUE(Collation::open(locale).ok());
+}
+
 }  // namespace
 }  // namespace ashlar
