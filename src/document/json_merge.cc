@@ -11,20 +11,27 @@ namespace {
 // Where the members of an object are, by name: one after the other while they are few.
 class MemberPlaces {
  public:
-  MemberPlaces(const JsonValue::Object& members, std::size_t lookups) {
+  MemberPlaces(const JsonValue::Object& members, std::size_t lookups) : count_(members.size()) {
     constexpr std::size_t kFewComparisons = 256;
     if (members.size() * lookups <= kFewComparisons) return;
     for (std::size_t place = 0; place < members.size(); ++place) {
       places_.emplace(members[place].name, place);
     }
   }
-  JsonValue* find(const std::string& name, JsonValue* object) const {
-    if (places_.empty()) return object->find(name);
+  // Among the members that were there at first; more may have been added behind them.
+  JsonValue* find(const std::string& name, JsonValue::Object& members) const {
+    if (places_.empty()) {
+      for (std::size_t place = 0; place < count_; ++place) {
+        if (members[place].name == name) return &members[place].value;
+      }
+      return nullptr;
+    }
     const auto found = places_.find(name);
-    return found == places_.end() ? nullptr : &object->as_object()[found->second].value;
+    return found == places_.end() ? nullptr : &members[found->second].value;
   }
 
  private:
+  const std::size_t count_;
   std::unordered_map<std::string, std::size_t> places_;
 };
 
@@ -45,7 +52,7 @@ void merge_patch(const JsonValue& patch, JsonValue* target) {
       removed.insert(name);
       continue;
     }
-    JsonValue* member = places.find(name, target);
+    JsonValue* member = places.find(name, members);
     if (member == nullptr) member = &members.emplace_back(JsonValue::Member{name, {}}).value;
     merge_patch(value, member);
   }
