@@ -76,12 +76,12 @@ std::string BackupIndex::encode() const {
 Result<BackupIndex> BackupIndex::decode(std::string_view text) {
   if (!text.starts_with(kAnyFirstLine)) return Status::corruption("offset 0: not a backup's index");
   const std::size_t end = text.rfind("end ");
-  if (!text.starts_with(std::string(kFirstLine) + "\n")) {
-    return Status::unsupported("offset 0: the backup was made by a newer version");
-  }
   if (end == std::string_view::npos ||
       text.substr(end) != "end " + hexadecimal(crc32c(text.substr(0, end))) + "\n") {
     return Status::corruption("offset 0: the checksum does not match");
+  }
+  if (!text.starts_with(std::string(kFirstLine) + "\n")) {
+    return Status::unsupported("offset 0: the backup was made by a newer version");
   }
   BackupIndex index;
   std::size_t at = kFirstLine.size() + 1;

@@ -2,7 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdio>
 #include <random>
+
+#include "base/checksum.h"
 
 namespace ashlar {
 namespace {
@@ -48,7 +51,12 @@ TEST(BackupIndex, AnyChangedByteIsFound) {
 
 TEST(BackupIndex, ANewerVersionIsNotSupported) {
   std::string text = sample().encode();
-  text.replace(0, 15, "ashlar backup 2");
+  text.replace(0, 15, "ashlar backup 3");
+  EXPECT_TRUE(BackupIndex::decode(text).status().is(StatusCode::kCorruption)) << "a wrong bit";
+  text.resize(text.rfind("end "));
+  char end[16];
+  std::snprintf(end, sizeof(end), "end %08x\n", crc32c(text));
+  text += end;
   EXPECT_TRUE(BackupIndex::decode(text).status().is(StatusCode::kUnsupported));
 }
 
