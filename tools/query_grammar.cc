@@ -152,8 +152,9 @@ Status take_changes(QueryScanner& scanner, Changes* changes) {
       const QueryToken word = scanner.take();
       verb = *std::ranges::find_if(kVerbs, [&](auto name) { return word.is_word(name); });
     }
+    const bool follows_merge = !changes->merge.empty();
     ASHLAR_TRY(take_change(scanner, verb, changes));
-    if (!changes->merge.empty() && (verb != "merge" || !changes->members.empty())) {
+    if (follows_merge || (verb == "merge" && !changes->members.empty())) {
       return scanner.error_at(at, "merge stands alone");
     }
     more = scanner.peek().kind == Kind::kComma || is_one_of(scanner.peek(), kVerbs);

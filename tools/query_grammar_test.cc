@@ -107,6 +107,7 @@ TEST(QueryGrammar, ChangesBecomeOperators) {
             R"({"$set": {"a": 1, "b.c": "it's \"x\""}, "$unset": {"$.d": true, "e": true}})");
   EXPECT_EQ(update("increment n, m by -2 append tags {\"x\": [1, 2]}"),
             R"({"$inc": {"n": 1, "m": -2}, "$push": {"tags": {"x":[1,2]}}})");
+  EXPECT_EQ(update(R"(set a = 'x\ny\\')"), R"({"$set": {"a": "x\ny\\"}})");  // as filters read it
   EXPECT_EQ(update("merge {\"a\": null} limit 1"), R"({"a":null})");
 }
 
@@ -119,6 +120,8 @@ TEST(QueryGrammar, ChangesAndDeletionsNeedAFilter) {
   EXPECT_THAT(error_of("update", "user: where true set a 1"), HasSubstr("expected ="));
   EXPECT_THAT(error_of("update", "user: where true set a = {\"b\": "), HasSubstr("a JSON value"));
   EXPECT_THAT(error_of("update", "user: where true merge {}, set a = 1"), HasSubstr("alone"));
+  EXPECT_THAT(error_of("update", "user: where true merge {}, merge {}"), HasSubstr("alone"));
+  EXPECT_THAT(error_of("update", R"(user: where true set a = 'C:\data')"), HasSubstr("JSON"));
 }
 
 TEST(QueryGrammar, IndexesHaveFieldsAndProperties) {

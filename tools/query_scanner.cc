@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "filter/text_spelling.h"
 #include "tools/json_text.h"
 #include "tools/text.h"
 #include "tools/words.h"
@@ -31,16 +32,6 @@ char lower(char letter) {
 
 bool continues_character(char byte) {
   return (static_cast<unsigned char>(byte) & 0xc0) == 0x80;
-}
-
-// A string in single quotes as JSON.
-std::string json_of_single_quoted(std::string_view quoted) {
-  std::string content;
-  for (std::size_t at = 1; at + 1 < quoted.size(); ++at) {
-    const bool escaped = quoted[at] == '\\' && at + 2 < quoted.size();
-    content += escaped ? quoted[++at] : quoted[at];
-  }
-  return json_string(content);
 }
 
 }  // namespace
@@ -156,8 +147,10 @@ Result<std::string> QueryScanner::take_json(std::string_view what) {
     }
   }
   const std::string_view text = text_.substr(first.at, end - first.at);
-  if (text.size() >= 2 && text.front() == '\'' && text.back() == '\'' && is_utf8(text)) {
-    return json_of_single_quoted(text);
+  if (text.size() >= 2 && text.front() == '\'' && text.back() == '\'') {
+    std::string json;
+    append_requoted(text, &json);
+    if (is_json(json)) return json;
   }
   if (is_json(text)) return compact_json(text);
   return error_at(first.at,

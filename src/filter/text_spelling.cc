@@ -240,26 +240,25 @@ class Reader {
     json->push_back(is_array ? ']' : '}');
   }
 
-  static void append_requoted(std::string_view token, std::string* json) {
-    token = token.substr(1, token.size() - 2);
-    json->push_back('"');
-    for (std::size_t at = 0; at < token.size(); ++at) {
-      if (token[at] == '\\' && token[at + 1] == '\'') {
-        json->push_back(token[++at]);
-      } else if (token[at] == '\\') {
-        json->push_back(token[at]);
-        json->push_back(token[++at]);
-      } else {
-        json->append(token[at] == '"' ? "\\\"" : token.substr(at, 1));
-      }
-    }
-    json->push_back('"');
-  }
-
   const std::string_view text_;
 };
 
 }  // namespace
+
+void append_requoted(std::string_view token, std::string* json) {
+  token = token.substr(1, token.size() - 2);
+  json->push_back('"');
+  for (std::size_t at = 0; at < token.size(); ++at) {
+    const std::string_view escape = token.substr(at, 2);
+    if (token[at] == '\\') {
+      json->append(escape == "\\'" ? "'" : escape);
+      ++at;
+    } else {
+      json->append(token[at] == '"' ? "\\\"" : token.substr(at, 1));
+    }
+  }
+  json->push_back('"');
+}
 
 Result<FilterNodePtr> parse_text_filter(std::string_view text) {
   if (text.size() > kMaximumFilterBytes) return Status::too_large("a filter of over 1 MiB");

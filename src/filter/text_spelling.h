@@ -36,6 +36,10 @@ Result<FilterNodePtr> parse_text_filter(std::string_view text);
 
 std::string write_text_filter(const FilterNode& filter);
 
+// Appends a string in single quotes, which `token` includes, as JSON would have it: its escapes are
+// JSON's, and \'. Whether they are right shows when that is parsed.
+void append_requoted(std::string_view token, std::string* json);
+
 // Whether a field's name has to be quoted because it is a key word, in whatever case.
 bool is_reserved_word(std::string_view name);
 
