@@ -21,7 +21,9 @@ bool standard_input_is_read = false;
 
 Status system_error(std::string_view name, int error) {
   const std::string message = fmt::format("{}: {}", name, std::strerror(error));
-  return error == ENOENT ? Status::not_found(message) : Status::io_error(message);
+  if (error != ENOENT) return Status::io_error(message);
+  // A script would go on behind a mere "no", and commit the rest.
+  return standard_input_is_read ? Status::invalid_argument(message) : Status::not_found(message);
 }
 
 }  // namespace

@@ -228,6 +228,8 @@ expect 'lines of a pipe are commands' 0 $'{"a":[1,2]}\n3' \
 expect 'a no does not end a script' 0 0 script 'get nothing' 'count z'
 expect 'an error does' 2 '' script 'nonsense' 'count'
 complains 'line 1: there is no command'
+expect 'a missing file does, too' 2 '' script begin 'delrange a ""' 'import nothing' commit
+complains 'line 3'
 expect 'exit ends it' 0 '' script 'exit' 'count'
 expect 'and so does quit' 0 '' script 'quit' 'count'
 expect 'an open quote' 2 '' script 'get "a'
