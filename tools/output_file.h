@@ -14,8 +14,8 @@ namespace ashlar::tools {
 // What errno says of writing to `name`: kNoSpace or kIoError.
 Status write_error(std::string_view name);
 
-// Writes to PATH.part and renames it at the end; straight to what is no regular file, and behind
-// what is there of one that is open already (/dev/stdout). Threads: one.
+// Writes to a new file, PATH.*.part, and renames it at the end; straight to what is no regular
+// file, and behind what is there of one that is open already (/dev/stdout). Threads: one.
 class OutputFile {
  public:
   // "-" is standard output. kIoError with the system's reason.
@@ -30,13 +30,11 @@ class OutputFile {
   Status finish();
 
  private:
-  OutputFile(std::FILE* file, std::string path, bool in_place);
-  // Of what is written to.
-  std::string written_path() const { return in_place_ ? path_ : path_ + ".part"; }
+  OutputFile(std::FILE* file, std::string path, std::string part);
 
   std::FILE* file_;
   std::string path_;
-  bool in_place_;
+  std::string part_;  // what is written to until then; empty: path_ itself
 };
 
 }  // namespace ashlar::tools

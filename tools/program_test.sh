@@ -164,6 +164,17 @@ ln -s behind link
 expect 'export through a link' 0 '' db export link
 expect 'to what it leads to' 0 '' cmp link out
 expect 'which is still there' 0 behind readlink link
+chmod 600 behind
+ln -s precious behind.part
+echo kept >precious
+expect 'export over a private file' 0 '' db export behind
+expect 'which stays private' 0 600 stat -c %a behind
+expect 'and touches no other' 0 kept cat precious
+mkdir -p real/deep
+ln -s real/deep short
+ln -s ../above real/deep/latest
+expect 'export through a link that leads up' 0 '' db export short/latest
+expect 'from where that is' 0 '' cmp real/above out
 expect 'export to standard output by its name' 0 $'first\n4' \
   sh -c "(echo first; '$program' db export /dev/stdout 2>notes) >all; head -1 all; grep -c key all"
 script begin 'del json' 'set new 1' 'export within' rollback 2>errors
