@@ -310,6 +310,8 @@ for command in 'get k' 'get k --json' 'find --format jsonl' 'range k' 'range k -
   expect "$command shows no control characters" 0 1 \
     sh -c "HOME=$work script -qec '$program controls $command' /dev/null | grep -c 'u007f.u009b'"
 done
+expect 'nor does CSV' 0 1 sh -c \
+  "HOME=$work script -qec '$program controls find select a --format csv' /dev/null | grep -c x7f"
 
 # --- Transactions
 expect 'a commit keeps its writes' 0 $'5\n5' script begin 'set t 5' 'get t' commit 'get t'
@@ -445,6 +447,8 @@ expect 'and verify counts it' 0 1 sh -c "'$program' small verify --json | grep -
 expect 'stats for people' 0 ok sh -c "'$program' db stats | grep -q '^Memory' && echo ok"
 expect 'stats for programs' 0 ok sh -c "'$program' db stats --json | grep -q '^{.*}$' && echo ok"
 expect 'bench' 0 7 sh -c "'$program' db bench --entries 2000 --threads 2 --json | grep -c p99_ns"
+expect 'bench leaves the log archive alone' 2 '' \
+  sh -c "'$program' --log-archive benched db bench --entries 10 >&2 && ls benched"
 expect 'bench cleans up' 2 '' ls -d ashlar-bench-*
 expect 'bench --here wants an empty database' 2 '' db bench --here --entries 10
 
@@ -483,6 +487,8 @@ db set d 4
 expect 'a second backup' 0 1 sh -c "'$program' db backup kept --json | grep -c '\"number\":2'"
 expect 'backups are listed' 0 2 sh -c "'$program' backups kept | grep -c '^00000[12]  20'"
 expect 'and verified' 0 'all good' sh -c "'$program' backups kept --verify | tail -1"
+mkdir unmounted
+expect 'no backups are not all good' 1 '' "$program" backups unmounted --verify
 expect 'restore' 0 '' sh -c "'$program' restore kept restored >/dev/null"
 expect 'the latest is restored' 0 4 "$program" restored get d
 expect 'restore of the first' 0 '' sh -c "'$program' restore kept first --backup 1 >/dev/null"

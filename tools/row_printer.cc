@@ -70,7 +70,7 @@ class CsvPrinter : public RowPrinter {
     std::vector<std::string> head;
     if (shape_.has_key) head.emplace_back("key");
     for (const Column& column : shape_.columns) head.push_back(column.title);
-    print(head);
+    print(std::move(head));
   }
 
   Status row(std::string_view key, std::string_view json) override {
@@ -82,12 +82,17 @@ class CsvPrinter : public RowPrinter {
         cells.push_back(cell_text(cell_value(value, column)));
       }
     }
-    print(cells);
+    print(std::move(cells));
     return {};
   }
 
  private:
-  void print(const std::vector<std::string>& cells) const { out_.bytes(csv_line(cells) + "\r\n"); }
+  void print(std::vector<std::string> cells) const {
+    if (out_.is_terminal()) {
+      for (std::string& cell : cells) cell = escape(cell);
+    }
+    out_.bytes(csv_line(cells) + "\r\n");
+  }
 
   const Output& out_;
   RowShape shape_;

@@ -122,6 +122,7 @@ Outcome backups(Session& session, const Arguments& arguments) {
     }
   }
   if (problems->empty()) {
+    if (found.empty()) return Status::not_found(fmt::format("{} has no backups", arguments[0]));
     if (!out.json()) out.line("all good");
     return true;
   }

@@ -91,6 +91,7 @@ Status measure_beside(Session& session, const BenchmarkSettings& settings) {
   Options options = session.options();
   options.read_only = false;
   options.create_if_missing = true;
+  options.log_archive.clear();  // which is the real database's
   ASHLAR_TRY_ASSIGN(const auto db, Database::open(folder.path(), options));
   return measure(session.out(), *db, settings);
 }
