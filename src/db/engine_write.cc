@@ -145,6 +145,7 @@ Status Engine::commit_through(CommitGate* gate, Commit* commit, Durability durab
                               uint64_t* log_end, SequenceNumber* sequence) {
   ASHLAR_TRY(writable());
   write_turn_.wait();
+  if (!commit->empty()) active_buckets_.prefetch(commit->items().front().hash);  // as in write()
   std::unique_lock lock(commit_mutex_);
   for (SpaceSearch search;;) {
     const SequenceNumber looked_at = last_sequence_;
