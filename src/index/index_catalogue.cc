@@ -26,13 +26,6 @@ IndexDefinition definition_now(const ListedIndex& listed) {
   return definition;
 }
 
-// Whether it has entries with the sort keys of another version of ICU.
-bool is_outdated(const ListedIndex& listed) {
-  const Collation* const collation = listed.index->collation();
-  return collation != nullptr && listed.kept_up() &&
-         collation->version() != listed.index->definition().collation_version;
-}
-
 ListedIndex* find_id(std::vector<ListedIndex>* indexes, IndexId id) {
   const auto found = std::find_if(indexes->begin(), indexes->end(),
                                   [&](const auto& listed) { return listed.index->id() == id; });
@@ -102,7 +95,7 @@ Status IndexCatalogue::load() {
   if (engine_.read_only()) return {};
   const auto stored = shared_set();
   for (const ListedIndex& listed : stored->indexes()) {
-    if (is_outdated(listed)) ASHLAR_TRY(begin_anew(listed));
+    if (listed.is_outdated()) ASHLAR_TRY(begin_anew(listed));
   }
   const auto current = shared_set();
   for (const ListedIndex& listed : current->indexes()) {
@@ -125,7 +118,7 @@ Status IndexCatalogue::load_definition(std::string_view key, std::string_view te
                                ": this build cannot keep the index up");
   }
   listed.index = std::move(index).value();
-  if (is_outdated(listed)) listed.state = IndexState::kBuilding;  // by the next writer
+  if (listed.is_outdated()) listed.state = IndexState::kBuilding;  // by the next writer
   indexes->push_back(std::move(listed));
   return {};
 }

@@ -477,11 +477,18 @@ TEST_F(IndexCatalogueTest, AnIndexWithSortKeysOfAnotherVersionIsBuiltAnew) {
 }
 
 TEST_F(IndexCatalogueTest, WhoOnlyReadsDoesNotUseSortKeysOfAnotherVersion) {
+  must(set("a", R"({"n":"x"})"));
   must(catalogue_->create("by_n", {.fields = {"$.n"}, .collation = "de"}));
+  Commit other_sort_key;
+  other_sort_key.set_rules(engine_->write_rules());
+  other_sort_key.set("a", R"({"n":"y"})", 0, false);
+  must(engine_->write(&other_sort_key, {}));
   store_as_outdated("by_n", IndexState::kReady);
   open(Durability::kProcess, true);
+  EXPECT_EQ(problems(), Lines{});
   EXPECT_EQ(info("by_n").state, IndexState::kBuilding);
   EXPECT_TRUE(catalogue_->shared_set()->usable_at(kMaximumSequence).empty());
+  EXPECT_EQ(catalogue_->rebuild("by_n").code(), StatusCode::kReadOnly);
 }
 
 TEST_F(IndexCatalogueTest, BuildingDoesNotGoOnBehindSortKeysOfAnotherVersion) {

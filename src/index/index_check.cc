@@ -214,7 +214,7 @@ Status check_indexes(Engine& engine, const IndexCatalogue& catalogue,
   // After the snapshot: what was dropped in between is not looked at.
   const auto set = catalogue.shared_set();
   for (const ListedIndex& listed : set->indexes()) {
-    if (listed.ready_at > snapshot.sequence()) continue;
+    if (listed.ready_at > snapshot.sequence() || listed.is_outdated()) continue;
     ASHLAR_TRY(IndexCheck(engine, snapshot, listed, go_on, problem).run());
   }
   return {};

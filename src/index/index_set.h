@@ -23,6 +23,11 @@ struct ListedIndex {
 
   // Whether writes keep up its entries.
   bool kept_up() const { return state != IndexState::kFailed; }
+  // Whether it has entries with the sort keys of another version of ICU.
+  bool is_outdated() const {
+    return kept_up() && index->collation() != nullptr &&
+           index->collation()->version() != index->definition().collation_version;
+  }
 };
 
 // Ownership: shared by the catalogue and by the transactions that write under it.
