@@ -9,8 +9,8 @@
 
 namespace ashlar {
 
-// Appends bytes that sort as the query asks for. Of several values of a field the smallest counts;
-// descending, the largest. A missing value counts as null.
+// Appends bytes that sort as the query asks for. Of several values of a field, or the elements of
+// an array that has any, the smallest counts; descending, the largest. A missing one is null.
 void append_sort_key(const std::vector<SortPath>& sort, const JsonValue& document,
                      std::string* out);
 
