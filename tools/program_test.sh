@@ -449,6 +449,7 @@ expect 'stats for programs' 0 ok sh -c "'$program' db stats --json | grep -q '^{
 expect 'bench' 0 7 sh -c "'$program' db bench --entries 2000 --threads 2 --json | grep -c p99_ns"
 expect 'bench leaves the log archive alone' 2 '' \
   sh -c "'$program' --log-archive benched db bench --entries 10 >&2 && ls benched"
+expect 'bench needs no database' 0 7 sh -c "'$program' bench --entries 10 --json | grep -c p99_ns"
 expect 'bench cleans up' 2 '' ls -d ashlar-bench-*
 expect 'bench --here wants an empty database' 2 '' db bench --here --entries 10
 

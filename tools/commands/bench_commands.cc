@@ -19,7 +19,8 @@ namespace {
 
 constexpr uint64_t kMaximumThreads = 256;
 
-// A folder for one measurement beside `path`, removed with all that is in it.
+// A folder for one measurement beside `path`, or in the working folder if that is empty; removed
+// with all that is in it.
 class ScratchFolder {
  public:
   explicit ScratchFolder(const std::filesystem::path& path)
@@ -35,6 +36,7 @@ class ScratchFolder {
 
  private:
   static std::filesystem::path folder_of(const std::filesystem::path& path) {
+    if (path.empty()) return std::filesystem::current_path();
     const auto normal = std::filesystem::absolute(path).lexically_normal();
     return normal.has_filename() ? normal.parent_path() : normal.parent_path().parent_path();
   }
