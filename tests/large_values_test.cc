@@ -1,11 +1,16 @@
 // Large values at rest: what merges that put them in order and compress them do where there is no
-// room, damage, or a value larger than all else.
+// room, damage, or a value larger than all else; and ranges over them.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
+#include <map>
 #include <memory>
+#include <random>
 #include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
 #include "ashlar/database.h"
 #include "env/sim_env.h"
@@ -175,6 +180,44 @@ TEST_F(LargeValues, AreNotReadForTheirKeysAlone) {
   look();
   EXPECT_EQ(sim_.calls(SimCall::kRead), reads);
   EXPECT_EQ(database_->get(key(7)).value(), (Recipe{7, 100'000}.make()));
+}
+
+// In memtables, runs and partitions at once, with small, deleted and expired ones among them.
+TEST_F(LargeValues, AreShownByRangesInBothDirections) {
+  using Entries = std::vector<std::pair<std::string, std::string>>;
+  constexpr uint64_t kCount = 400;
+  durability_ = Durability::kProcess;
+  open(Compression::kNone, std::size_t{256} << 20);
+  std::mt19937_64 random(1);
+  std::map<std::string, std::string> model;
+  for (uint64_t round = 0; round < 12; ++round) {
+    for (uint64_t i = 0; i < (round == 0 ? 4 * kCount : kCount / 8); ++i) {
+      const std::string changed = key(random() % kCount);
+      const uint32_t bytes = random() % 8 == 0 ? 20 : 1100;
+      const std::string& value = model[changed] = Recipe{random(), bytes}.make();
+      const uint64_t fate = round < 4 ? 2 : random() % 10;
+      const std::chrono::milliseconds ttl(fate == 0 ? 1 : 0);
+      ASSERT_OK(fate == 1 ? database_->del(changed) : database_->set(changed, value, {.ttl = ttl}));
+      if (fate < 2) model.erase(changed);
+    }
+    sim_.advance(std::chrono::milliseconds(2));
+    if (round % 6 == 1) ASSERT_OK(database_->compact());
+    if (round % 2 == 1) ASSERT_OK(database_->flush());
+    for (int i = 0; i < 20; ++i) {
+      const uint64_t first = random() % kCount;
+      const std::string from = key(first);
+      const std::string to = key(first + random() % 100);
+      const RangeOptions options{.reverse = i % 2 == 1, .limit = 1 + random() % 100};
+      Entries wanted(model.lower_bound(from), model.lower_bound(to));
+      if (options.reverse) std::reverse(wanted.begin(), wanted.end());
+      wanted.resize(std::min<uint64_t>(wanted.size(), options.limit));
+      Entries shown;
+      auto range = database_->range(from, to, options);
+      for (const auto& [name, value] : range) shown.emplace_back(name, value);
+      ASSERT_OK(range.status());
+      ASSERT_TRUE(shown == wanted) << "round " << round << ", range " << i;
+    }
+  }
 }
 
 // They stay in the log's segments, where those of one batch lie closer together than others.

@@ -1,6 +1,7 @@
 // Some entries that lie behind one another, taken from an iterator in one call.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 
@@ -16,7 +17,21 @@ struct EntryBatch {
 
   EntryBatch() {}
 
+  // Before the first entry is noted.
+  void begin() {
+    newest = 0;
+    lasting = true;
+    plain = true;
+  }
+  // Adds it to what is said below of all entries, but for `distinct`.
+  void note(const EntryView& entry) {
+    newest = std::max(newest, entry.sequence);
+    lasting = lasting && entry.is_lasting();
+    plain = plain && entry.is_plain();
+  }
+
   SequenceNumber newest;  // among the entries
+  bool lasting;           // all of them
   bool plain;             // all of them
   bool distinct;          // no two have the same key; false if that is not known
   union {

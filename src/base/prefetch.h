@@ -11,6 +11,8 @@
 
 namespace ashlar {
 
+inline constexpr std::size_t kLineBytes = 64;
+
 // Brings the cache line at `address`, which may be any, closer to the processor; returns at once.
 //
 // Not the bare builtin: GCC takes a function that does nothing but prefetch for one without effect
@@ -22,13 +24,21 @@ inline void prefetch_line(const void* address) {
 
 // The same for every line of `bytes` bytes.
 inline void prefetch_lines(uintptr_t address, std::size_t bytes) {
-  constexpr std::size_t kLineBytes = 64;
   for (std::size_t at = 0; at < bytes; at += kLineBytes) {
     prefetch_line(reinterpret_cast<const void*>(address + at));
   }
 }
 inline void prefetch_lines(const char* address, std::size_t bytes) {
   prefetch_lines(reinterpret_cast<uintptr_t>(address), bytes);
+}
+
+// For whoever is about to read a large value: all lines of one that is no longer than about a page,
+// as he waits for any that is left out; of a longer one the first KiB, from where the processor
+// goes on by itself.
+inline void prefetch_value(uintptr_t address, std::size_t bytes) {
+  constexpr std::size_t kWholeBytes = 4096 + 512;
+  constexpr std::size_t kFirstBytes = 1024;
+  prefetch_lines(address, bytes <= kWholeBytes ? address % kLineBytes + bytes : kFirstBytes);
 }
 
 // For whoever copies piece behind piece, and has just been at so many `bytes` from `piece` on: asks

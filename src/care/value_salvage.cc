@@ -70,8 +70,8 @@ Status ValueSalvage::read(std::string_view key, std::string_view encoded_pointer
   } else if (!source.file->read(pointer.offset, value->data(), value->size()).ok()) {
     return Status::corruption("the value can't be read");
   }
-  auto found = value_of_record(*value, pointer, key, true, place->file);
-  if (!found.ok()) found = value_of_operation(*value, pointer, key, true, place->file);
+  auto found = value_of_record(*value, pointer, key, place->file);
+  if (!found.ok()) found = value_of_operation(*value, pointer, key, place->file);
   if (!found.ok()) return Status::corruption("the value's checksum does not match");
   const auto begin = static_cast<std::size_t>(found->data() - value->data());
   value->resize(begin + pointer.length);

@@ -190,6 +190,7 @@ void MergingIterator::begin_stretch() {
     choose_prefix();
   }
   stretch_newest_ = 0;
+  stretch_lasting_ = true;
   stretch_plain_ = true;
   Source& source = *fronts_[first_].source;
   const bool has_neighbours = fronts_.size() > 1;
@@ -236,7 +237,7 @@ void MergingIterator::merge_stretch() {
     if (complete) choose_front();
   } while (complete && taken < most && fronts_[first_].head != UINT64_MAX);
   // What is older was left out. (Of entries taken singly the newest is not known.)
-  stretch_distinct_ = stretch_plain_ && reader_ != 0 && stretch_newest_ <= reader_;
+  stretch_distinct_ = stretch_lasting_ && reader_ != 0 && stretch_newest_ <= reader_;
   current_ = merged_.data();
   stretch_end_ = current_ + taken;
   expected_left_ -= std::min(expected_left_, uint64_t{taken});

@@ -68,10 +68,12 @@ class MergingIterator final : public EntryIterator {
   // The end of the current entry's stretch, which begins at entry(). Backward, no other child has a
   // version of a key in a stretch of several entries.
   const EntryView* stretch_end() const { return stretch_end_; }
-  // Whether all of the stretch is plain (see EntryBatch) and not newer than `visible`.
-  bool stretch_is_plain(SequenceNumber visible) const {
-    return stretch_plain_ && stretch_newest_ <= visible;
+  // Whether all of the stretch is lasting (see EntryView) and not newer than `visible`.
+  bool stretch_is_lasting(SequenceNumber visible) const {
+    return stretch_lasting_ && stretch_newest_ <= visible;
   }
+  // Whether all of it is plain; false if that is not known.
+  bool stretch_is_plain() const { return stretch_plain_; }
   // Whether no two entries of the stretch have the same key; false if that is not known.
   bool stretch_is_distinct() const { return stretch_distinct_; }
   // Makes an entry of the stretch the current one.
@@ -159,8 +161,10 @@ class MergingIterator final : public EntryIterator {
   void merge_stretch();
   // Adds what is known of the child's batch to what is known of the stretch.
   void note_flags(const Source& source) {
-    stretch_plain_ = stretch_plain_ && source.batch != nullptr && source.batch->plain;
-    if (source.batch != nullptr) stretch_newest_ = std::max(stretch_newest_, source.batch->newest);
+    const EntryBatch* const batch = source.batch;
+    stretch_lasting_ &= batch != nullptr && batch->lasting;
+    stretch_plain_ &= batch != nullptr && batch->plain;
+    if (batch != nullptr) stretch_newest_ = std::max(stretch_newest_, batch->newest);
   }
   void note_source(const Source& source) {
     switches_ += &source != last_source_ ? 1 : 0;
@@ -189,6 +193,7 @@ class MergingIterator final : public EntryIterator {
   const EntryView* stretch_end_ = nullptr;
   // Of the stretch, as of an EntryBatch.
   SequenceNumber stretch_newest_ = 0;
+  bool stretch_lasting_ = false;
   bool stretch_plain_ = false;
   bool stretch_distinct_ = false;
   std::array<EntryView, kMostMerged> merged_;

@@ -50,15 +50,14 @@ class ListIterator : public EntryIterator {
   // `step`: 1 or -1; beyond either end a place is too large.
   std::size_t take(EntryBatch* batch, std::size_t most, int step) {
     std::size_t taken = 0;
-    batch->newest = 0;
-    batch->plain = true;
+    batch->begin();
     batch->distinct = true;
     std::size_t at = at_;
     for (; taken < std::min(most, std::size_t{5}) && at < entries_.size() && at != broken_at_;
          at += static_cast<std::size_t>(step)) {
       const EntryView entry = entries_[at].view();
       std::construct_at(&batch->entries[taken], entry);
-      batch->newest = std::max(batch->newest, entry.sequence);
+      batch->note(entry);
       if (taken > 0 && entry.key == batch->entries[taken - 1].key) batch->distinct = false;
       ++taken;
     }

@@ -5,45 +5,45 @@
 
 #include "base/try.h"
 #include "db/value_reader.h"
-#include "table/value_file.h"
 
 namespace ashlar {
 namespace {
 
 constexpr std::size_t kMostPlaces = 1024;
+// Two files with one place would take it from each other at each value.
+constexpr std::size_t kPlacesOfFile = 4;
 
 }  // namespace
 
-const PointedValues::Place* PointedValues::place_of(uint64_t number) {
+const PointedValues::Place* PointedValues::find_place(uint64_t number) {
   if (places_.empty()) {
     places_.resize(std::min(std::bit_ceil(2 * version_.value_files.size() + 1), kMostPlaces));
   }
-  Place& place = places_[number & (places_.size() - 1)];
-  if (place.file != nullptr && place.number == number) return &place;
+  Place* place = nullptr;
+  for (std::size_t i = 0; i < kPlacesOfFile; ++i) {
+    place = &places_[(number + i) & (places_.size() - 1)];
+    if (place->file == nullptr) break;
+    if (place->number == number) return place;
+  }
   const auto found = version_.value_files.find(number);
   if (found == version_.value_files.end()) return nullptr;
   ValueFile& file = *found->second->reader;
-  place = {number, &file, file.image().pin()};
-  return &place;
+  *place = {number, &file, file.image().pin()};
+  return place;
 }
 
-Result<std::string_view> PointedValues::find(std::string_view key,
-                                             std::string_view encoded_pointer) {
-  if (left_out_) return std::string_view();
+Status PointedValues::read(std::string_view key, std::string_view encoded_pointer,
+                           std::string_view* value) {
+  *value = {};
+  if (left_out_) return {};
   ValuePointer pointer;
   ASHLAR_TRY(decode_pointer(encoded_pointer, &pointer));
   const Place* const place = place_of(pointer.file_number);
   if (place == nullptr) return missing_value_file(pointer);
-  if (place->image != nullptr) return place->file->view_in(place->image->data(), pointer, key);
-  return place->file->read_in_order(pointer, key, &windows_, &copy_);
-}
-
-void PointedValues::prefetch(std::string_view encoded_pointer) {
-  ValuePointer pointer;
-  if (left_out_ || !ValuePointer::decode(encoded_pointer, &pointer)) return;
-  const Place* const place = place_of(pointer.file_number);
-  if (place == nullptr || place->image == nullptr) return;
-  prefetch_value_record(place->image->data(), pointer);
+  ASHLAR_TRY_ASSIGN(*value, place->image != nullptr
+                                ? place->file->view_in(place->image->data(), pointer, key)
+                                : place->file->read_in_order(pointer, key, &windows_, &copy_));
+  return {};
 }
 
 }  // namespace ashlar

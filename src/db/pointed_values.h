@@ -7,8 +7,12 @@
 #include <string_view>
 #include <vector>
 
+#include "base/entry.h"
 #include "base/huge_buffer.h"
+#include "base/limits.h"
+#include "base/prefetch.h"
 #include "base/value_pointer.h"
+#include "table/value_file.h"
 #include "table/value_windows.h"
 #include "version/version.h"
 
@@ -24,16 +28,33 @@ class PointedValues {
   // The version must outlive it.
   explicit PointedValues(const Version& version) : version_(version) {}
 
-  // The value that `encoded_pointer` leads to, which must have been stored under `key`: where it is
-  // in memory, or what was read, until the next call.
+  // Makes *value show what `encoded_pointer` leads to, which must have been stored under `key`:
+  // where it is in memory, or what was read, until the next call.
   //   kCorruption  it is not there, or not that key's. Errors of File::read.
-  Result<std::string_view> find(std::string_view key, std::string_view encoded_pointer);
+  Status find(std::string_view key, std::string_view encoded_pointer, std::string_view* value) {
+    ValuePointer pointer;
+    const Place* const place = place_in_memory(encoded_pointer, &pointer);
+    const char* const found =
+        place != nullptr ? place->file->find_in(place->image->data(), pointer, key) : nullptr;
+    if (found == nullptr) [[unlikely]]
+      return read(key, encoded_pointer, value);
+    *value = {found, pointer.length};
+    return {};
+  }
   // About how many will be looked for from now on, 0 if that is not known, and in which direction.
   void expect(uint64_t values, bool backwards) { windows_.expect(values, backwards); }
   // Whether all of them are taken for empty from now on, and none is looked for.
   void leave_out(bool all) { left_out_ = all; }
-  // Brings it closer, if it is in memory.
-  void prefetch(std::string_view encoded_pointer);
+  // Brings the entry's value closer, if it is large and in memory, pointed to or not.
+  void prefetch(const EntryView& entry) {
+    if (entry.value_is_pointer) {
+      ValuePointer pointer;
+      const Place* const place = place_in_memory(entry.value, &pointer);
+      if (place != nullptr) prefetch_value_record(place->image->data(), pointer);
+    } else if (entry.value.size() >= kLargeValueBytes && !left_out_) {
+      prefetch_value(reinterpret_cast<uintptr_t>(entry.value.data()), entry.value.size());
+    }
+  }
 
  private:
   struct Place {
@@ -43,11 +64,27 @@ class PointedValues {
   };
 
   // Null if the version has no such file.
-  const Place* place_of(uint64_t number);
+  const Place* place_of(uint64_t number) {
+    if (!places_.empty()) [[likely]] {
+      const Place& first = places_[number & (places_.size() - 1)];
+      if (first.number == number && first.file != nullptr) return &first;
+    }
+    return find_place(number);
+  }
+  // The same, behind the file's first place.
+  const Place* find_place(uint64_t number);
+  // Decodes the pointer; null unless it leads into an image, and values are wanted.
+  const Place* place_in_memory(std::string_view encoded_pointer, ValuePointer* pointer) {
+    if (left_out_ || !ValuePointer::decode(encoded_pointer, pointer)) return nullptr;
+    const Place* const place = place_of(pointer->file_number);
+    return place != nullptr && place->image != nullptr ? place : nullptr;
+  }
+  // find() in all other cases.
+  Status read(std::string_view key, std::string_view encoded_pointer, std::string_view* value);
 
   const Version& version_;
   bool left_out_ = false;
-  std::vector<Place> places_;  // each file has one of them, which it may have to leave to another
+  std::vector<Place> places_;  // each file has a few to choose from, and may have to leave its own
   ValueWindows windows_;
   std::string copy_;
 };

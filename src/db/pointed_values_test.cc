@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "base/try.h"
 #include "env/sim_env.h"
 #include "table/value_file.h"
 
@@ -39,6 +40,15 @@ class PointedValuesTest : public testing::Test {
   static std::string value_of(const std::string& key) {
     return key + std::string(1000 + 7 * key.size(), 'v');
   }
+  static Result<std::string_view> find(PointedValues& values, std::string_view key,
+                                       std::string_view pointer) {
+    std::string_view value;
+    ASHLAR_TRY(values.find(key, pointer, &value));
+    return value;
+  }
+  static void prefetch(PointedValues& values, std::string_view pointer) {
+    values.prefetch({.key = {}, .value_is_pointer = true, .value = pointer});
+  }
 
   SimEnv env_{1};
   Version version_;
@@ -50,8 +60,8 @@ TEST_F(PointedValuesTest, AreFoundInTurnsInManyFiles) {
   for (std::size_t i = 0; i < kValuesEach; ++i) {
     for (uint64_t number = 1; number <= kFiles; ++number) {
       const std::string key = key_of(number, i);
-      if (number + i < 20) values.prefetch(pointers_[key_of(number, kValuesEach - 1)]);
-      const auto found = values.find(key, pointers_[key]);
+      if (number + i < 20) prefetch(values, pointers_[key_of(number, kValuesEach - 1)]);
+      const auto found = find(values, key, pointers_[key]);
       ASSERT_TRUE(found.ok()) << found.status().to_string();
       EXPECT_EQ(*found, value_of(key));
     }
@@ -61,11 +71,42 @@ TEST_F(PointedValuesTest, AreFoundInTurnsInManyFiles) {
 TEST_F(PointedValuesTest, StayWhenTheirFileLeavesMemory) {
   PointedValues values(version_);
   const std::string key = key_of(2, 0);
-  const std::string_view found = values.find(key, pointers_[key]).value();
+  const std::string_view found = find(values, key, pointers_[key]).value();
   version_.value_files.at(2)->reader->image().release();
   EXPECT_EQ(found, value_of(key));
-  EXPECT_EQ(values.find(key_of(2, 1), pointers_[key_of(2, 1)]).value(), value_of(key_of(2, 1)));
-  EXPECT_EQ(PointedValues(version_).find(key, pointers_[key]).value(), value_of(key));
+  EXPECT_EQ(find(values, key_of(2, 1), pointers_[key_of(2, 1)]).value(), value_of(key_of(2, 1)));
+  PointedValues others(version_);
+  EXPECT_EQ(find(others, key, pointers_[key]).value(), value_of(key));
+}
+
+// What shows that a file was not looked for anew: it would not be in memory then.
+TEST_F(PointedValuesTest, FilesWithTheSamePlaceStayAtHandTogether) {
+  constexpr uint64_t kFar = 1 << 20;
+  const auto numbers = {kFar + 100, 2 * kFar + 100, 3 * kFar + 100};
+  for (const uint64_t number : numbers) add_file(number, true);
+  PointedValues values(version_);
+  std::map<std::string, const char*> places;
+  for (const uint64_t number : numbers) {
+    const std::string key = key_of(number, 0);
+    places[key] = find(values, key, pointers_[key]).value().data();
+    version_.value_files.at(number)->reader->image().release();
+  }
+  for (const auto& [key, place] : places) {
+    EXPECT_TRUE(find(values, key, pointers_[key]).value().data() == place) << key;
+  }
+}
+
+TEST_F(PointedValuesTest, AreFoundInMoreFilesOfOnePlaceThanStayAtHand) {
+  constexpr uint64_t kFar = 1 << 20;
+  constexpr uint64_t kLast = 10 * kFar;
+  for (uint64_t number = kFar; number <= kLast; number += kFar) add_file(number, true);
+  PointedValues values(version_);
+  for (std::size_t i = 0; i < kValuesEach; ++i) {
+    for (uint64_t number = kFar; number <= kLast; number += kFar) {
+      const std::string key = key_of(number, i);
+      EXPECT_EQ(find(values, key, pointers_[key]).value(), value_of(key));
+    }
+  }
 }
 
 TEST_F(PointedValuesTest, AWrongPointerIsToldAndHarmlessToAskFor) {
@@ -83,8 +124,8 @@ TEST_F(PointedValuesTest, AWrongPointerIsToldAndHarmlessToAskFor) {
   for (const std::string& wrong :
        {std::string("short"), elsewhere.encode(), missing.encode(), of_no_file.encode(),
         beyond_memory.encode(), pointers_[key_of(4, 0)]}) {
-    values.prefetch(wrong);
-    EXPECT_TRUE(values.find(key, wrong).status().is(StatusCode::kCorruption));
+    prefetch(values, wrong);
+    EXPECT_TRUE(find(values, key, wrong).status().is(StatusCode::kCorruption));
   }
 }
 

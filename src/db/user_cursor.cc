@@ -7,7 +7,6 @@
 
 #include "base/key_prefix.h"
 #include "base/limits.h"
-#include "base/value_pointer.h"
 
 namespace ashlar {
 namespace {
@@ -136,8 +135,15 @@ void UserCursor::next() {
   }
 }
 
+[[gnu::flatten]] void UserCursor::show_next_live() {
+  ++current_;
+  show_key(current_->key);
+  show_value();
+}
+
 void UserCursor::find_next() {
   try {
+    if (current_ < live_last_) return show_next_live();
     if (reverse_) {
       find_backward();
     } else {
@@ -188,18 +194,25 @@ void UserCursor::look() {
   }
   current_ = &entries_.entry();
   stretch_end_ = entries_.stretch_end();
-  stretch_is_live_ = entries_.stretch_is_plain(visible_) && in_bounds(stretch_end_[-1].key) &&
-                     deleted_.spare(current_->key, stretch_end_[-1].key);
-  plain_last_ = stretch_is_live_ && entries_.stretch_is_distinct() ? stretch_end_ - 1 : nullptr;
-  if (current_->value_is_pointer) prefetch_values(0, kValuesAhead);
+  const bool is_live = entries_.stretch_is_lasting(visible_) && in_bounds(stretch_end_[-1].key) &&
+                       deleted_.spare(current_->key, stretch_end_[-1].key);
+  const bool all_are_shown = is_live && entries_.stretch_is_distinct();
+  stretch_is_live_ = enter_stretch(all_are_shown ? stretch_end_ - 1 : nullptr) && is_live;
 }
 
-void UserCursor::prefetch_values(std::ptrdiff_t from, std::ptrdiff_t to) {
-  const auto left = static_cast<std::ptrdiff_t>(
-      std::min<uint64_t>(left_, static_cast<uint64_t>(stretch_end_ - current_)));
-  for (std::ptrdiff_t i = from; i < std::min(to, left); ++i) {
-    if (current_[i].value_is_pointer) values_.prefetch(current_[i].value);
-  }
+bool UserCursor::enter_stretch(const EntryView* last) {
+  // Memtables have large values themselves; the first entry's tells whether to expect any.
+  const bool is_plain = entries_.stretch_is_plain() && current_->value.size() < kLargeValueBytes;
+  plain_last_ = is_plain ? last : nullptr;
+  live_last_ = last;
+  asked_ = is_plain ? stretch_end_ : current_;
+  return is_plain;
+}
+
+void UserCursor::prefetch_values() {
+  const auto ahead = static_cast<std::ptrdiff_t>(std::min(left_, kValuesAhead));
+  const EntryView* const end = current_ + std::min(ahead, stretch_end_ - current_);
+  for (asked_ = std::max(asked_, current_); asked_ < end; ++asked_) values_.prefetch(*asked_);
 }
 
 void UserCursor::skip_key() {
@@ -295,12 +308,12 @@ bool UserCursor::is_range_deleted(const EntryView& entry) const {
 // From current_ on, which may be any version of a key not shown yet.
 void UserCursor::find_forward() {
   while (current_ != nullptr) {
-    if (stretch_is_live_) return show(*current_);
+    if (stretch_is_live_) return show();
     if (!in_bounds(current_->key)) return finish({});
     if (current_->sequence > visible_) {
       step();
     } else if (is_live(*current_)) {
-      return show(*current_);
+      return show();
     } else {
       pass_dead_key();
     }
@@ -314,12 +327,13 @@ bool UserCursor::enter_stretch_backward() {
   const EntryView* const first = &entries_.entry();
   const EntryView* const end = entries_.stretch_end();
   const bool all_are_shown = end - first > 1 && entries_.stretch_is_distinct() &&
-                             entries_.stretch_is_plain(visible_) && in_bounds(end[-1].key) &&
+                             entries_.stretch_is_lasting(visible_) && in_bounds(end[-1].key) &&
                              deleted_.spare(end[-1].key, first->key);
   if (!all_are_shown) return false;
   current_ = first;
-  plain_last_ = end - 2;
-  show(*first);
+  stretch_end_ = end;
+  enter_stretch(end - 2);
+  show();
   return true;
 }
 
@@ -350,7 +364,7 @@ bool UserCursor::keep(const EntryView& entry) {
 void UserCursor::find_backward() {
   if (current_ != nullptr) {
     entries_.skip_within_stretch(std::exchange(current_, nullptr));
-    plain_last_ = nullptr;
+    plain_last_ = live_last_ = nullptr;
     entries_.previous();
   }
   while (entries_.valid()) {
@@ -366,9 +380,8 @@ void UserCursor::find_backward() {
     dead_in_a_row_ = 0;
     entry_.value = value_buffer_;
     if (backward_is_pointer_) {
-      const Result<std::string_view> value = values_.find(key_, value_buffer_);
-      if (!value.ok()) return finish(value.status());
-      entry_.value = *value;
+      Status pointed = values_.find(key_, value_buffer_, &entry_.value);
+      if (!pointed.ok()) return finish(std::move(pointed));
     }
     entry_.key = std::string_view(key_).substr(escape_bytes_);
     valid_ = true;
@@ -377,20 +390,23 @@ void UserCursor::find_backward() {
   finish(entries_.status());
 }
 
-void UserCursor::show(const EntryView& entry) {
+void UserCursor::show() {
   if (dead_in_a_row_ >= patience_) patience_ *= 2;  // asking would have spared little
   dead_in_a_row_ = 0;
   looked_at_ = kFirstLookedAt;
-  show_key(entry.key);
-  expires_at_ms_ = entry.expires_at_ms;
-  entry_.value = entry.value;
-  if (entry.value_is_pointer) {
-    prefetch_values(kValuesAhead, kValuesAhead + 1);
-    const Result<std::string_view> value = values_.find(entry.key, entry.value);
-    if (!value.ok()) return finish(value.status());
-    entry_.value = *value;
-  }
+  show_key(current_->key);
+  expires_at_ms_ = current_->expires_at_ms;
   valid_ = true;
+  show_value();
+}
+
+void UserCursor::show_value() {
+  const EntryView& entry = *current_;
+  entry_.value = entry.value;
+  if (asked_ < stretch_end_) prefetch_values();
+  if (!entry.value_is_pointer) return;
+  Status found = values_.find(entry.key, entry.value, &entry_.value);
+  if (!found.ok()) finish(std::move(found));
 }
 
 void UserCursor::finish(Status status) {

@@ -82,8 +82,9 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   static constexpr uint64_t kLeastEmpty = 8;
   static constexpr uint64_t kFirstLookedAt = 1024;
   static constexpr uint64_t kMostLookedAt = 1 << 20;
-  // Entries ahead of the one that is shown whose large values are asked for.
-  static constexpr std::ptrdiff_t kValuesAhead = 3;
+  // Entries whose large values have been asked for when one is shown, that one among them. With
+  // more the requests hold up each other.
+  static constexpr uint64_t kValuesAhead = 3;
 
   // Starts in those stored keys of a range of users' keys that come first, and sets aside what lies
   // on the other side of the system keys.
@@ -100,8 +101,11 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   void step();
   // Makes the entry under entries_ the current one.
   void look();
+  // Of the stretch from current_ to stretch_end_, all of which up to `last`, if that is not null,
+  // is to be shown. False if it may have large values.
+  bool enter_stretch(const EntryView* last);
   // To what next() shows, from any place.
-  void find_next();
+  [[gnu::noinline]] void find_next();
   void find_forward();
   void find_backward();
   bool enter_stretch_backward();
@@ -154,9 +158,14 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   void skip_key();
   // From the second entry of `key` on to that of another key.
   void skip_older(std::string_view key);
-  void show(const EntryView& entry);
-  // Asks for the large values of the entries ahead of the current one, up to so many.
-  void prefetch_values(std::ptrdiff_t from, std::ptrdiff_t to);
+  // The current entry.
+  void show();
+  // Of the current entry, wherever it lies; an error ends the range.
+  void show_value();
+  // The entry behind the current one, up to live_last_.
+  void show_next_live();
+  // Asks for the large values from the current entry on that nobody has asked for.
+  void prefetch_values();
   // The view is copied as a whole where it can be: whoever reads entry(), mostly at once, loads it
   // as a whole, and would wait for two halves to reach the cache.
   void show_key(const std::string_view& key) {
@@ -164,7 +173,7 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
     if (escape_bytes_ != 0) [[unlikely]]
       entry_.key.remove_prefix(escape_bytes_);
   }
-  void finish(Status status);
+  [[gnu::noinline]] void finish(Status status);
 
   SourcePool& pool_;
   std::unique_ptr<RangeSources> sources_;
@@ -186,10 +195,14 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   // ends. Backward: the entry that is shown, if entries_ has not passed it.
   const EntryView* current_ = nullptr;
   const EntryView* stretch_end_ = nullptr;
-  // Whether every entry of the stretch is to be shown, but for older versions of a key.
+  // Whether every entry of the stretch is to be shown as it is, but for older versions of a key.
   bool stretch_is_live_ = false;
   // The last entry of the stretch that next() may go to without a look at others, or null.
   const EntryView* plain_last_ = nullptr;
+  // The same, where there may be large values on the way.
+  const EntryView* live_last_ = nullptr;
+  // The first entry of the stretch whose value may still have to be asked for.
+  const EntryView* asked_ = nullptr;
 
   std::string key_;  // a copy, where the inner iterator moves on
   std::string value_buffer_;

@@ -34,7 +34,7 @@ bool AscendingIterator::seek_step(int step, std::string_view key, SequenceNumber
 
 std::size_t AscendingIterator::take_batch(EntryBatch* batch, std::size_t most) {
   most = std::min(most, EntryBatch::kCapacity);
-  batch->plain = true;
+  batch->begin();
   batch->distinct = true;
   std::size_t taken = 0;
   for (RecordNumber record = record_; record != 0;
@@ -42,12 +42,11 @@ std::size_t AscendingIterator::take_batch(EntryBatch* batch, std::size_t most) {
     if (memtable_->sequence_at(record) > visible_) break;
     EntryView* const entry = std::construct_at(&batch->entries[taken]);
     memtable_->read_entry_at(record, entry);
-    batch->plain = batch->plain && entry->is_plain();
+    batch->note(*entry);
     record_ = record;
     if (++taken == most) break;
   }
   entry_ = batch->entries[taken - 1];
-  batch->newest = entry_.sequence;
   return taken;
 }
 

@@ -179,15 +179,13 @@ std::size_t VisibleIterator::take_batch(EntryBatch* batch, std::size_t most) {
     }
     memtable_->prefetch_record(front_->at->record);
   }
-  batch->newest = 0;
-  batch->plain = true;
+  batch->begin();
   batch->distinct = true;
   std::size_t taken = 0;
   for (std::size_t i = 0; i < count; ++i) {
     EntryView* const entry = std::construct_at(&batch->entries[taken]);
     if (!memtable_->visible_entry_at(records[i], visible_, entry)) continue;
-    batch->newest = std::max(batch->newest, entry->sequence);
-    batch->plain = batch->plain && entry->is_plain();
+    batch->note(*entry);
     ++taken;
   }
   if (taken > 0) entry_ = batch->entries[taken - 1];

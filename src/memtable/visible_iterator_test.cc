@@ -39,6 +39,7 @@ void expect_rest(EntryIterator& it, const std::vector<TestRecord>& wanted, std::
         newest = std::max(newest, wanted[at].sequence);
       }
       ASSERT_EQ(batch.plain, plain);
+      ASSERT_EQ(batch.lasting, plain);  // none is a pointer
       ASSERT_TRUE(batch.distinct);
       ASSERT_EQ(batch.newest, newest);
       --at;

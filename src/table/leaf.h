@@ -117,12 +117,10 @@ inline const char* decode_record(const char* from, const char* end, Record* reco
 }
 
 // Whether the record, of a page that find_page_problem() had no objection to, is a set without
-// expiry and pointer, and its key's suffix shorter than 128 bytes, as most are; then its sequence,
-// 0 if it has none, that suffix and its value.
-inline bool decode_simple_record(const char* from, SequenceNumber* sequence,
-                                 std::string_view* suffix, std::string_view* value) {
+// expiry, and its key's suffix shorter than 128 bytes, as most are; then *record is it.
+inline bool decode_simple_record(const char* from, Record* record) {
   constexpr unsigned kSuffixLengthGoesOn = 0x8000;
-  constexpr unsigned kOtherFlags = 0xff & ~record_flags::kSequence;
+  constexpr unsigned kOtherFlags = 0xff & ~(record_flags::kSequence | record_flags::kPointer);
   const auto front = load<uint32_t>(from);
   if ((front & (kSuffixLengthGoesOn | kOtherFlags)) != static_cast<uint32_t>(EntryKind::kSet))
     return false;
@@ -134,20 +132,19 @@ inline bool decode_simple_record(const char* from, SequenceNumber* sequence,
     if (rest >= 0x80) return false;  // in a page only of a length with zeros behind it
     value_bytes += (rest << 7) - 0x80;
   }
-  *sequence = 0;
-  if ((front & record_flags::kSequence) != 0) body = load_trusted_varint(body, sequence);
-  *suffix = {body, suffix_bytes};
-  *value = {body + suffix_bytes, value_bytes};
+  SequenceNumber sequence = 0;
+  if ((front & record_flags::kSequence) != 0) body = load_trusted_varint(body, &sequence);
+  *record = {.value_is_pointer = (front & record_flags::kPointer) != 0,
+             .sequence = sequence,
+             .suffix = {body, suffix_bytes},
+             .value = {body + suffix_bytes, value_bytes}};
   return true;
 }
 
 // Decodes a record of a page that find_page_problem() had no objection to.
 inline void decode_trusted_record(const char* from, Record* record) {
-  Record simple;
-  if (decode_simple_record(from, &simple.sequence, &simple.suffix, &simple.value)) [[likely]] {
-    *record = simple;
+  if (decode_simple_record(from, record)) [[likely]]
     return;
-  }
   const auto flags = static_cast<unsigned char>(*from++);
   uint64_t suffix_bytes;
   uint64_t value_bytes;

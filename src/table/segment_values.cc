@@ -103,35 +103,31 @@ std::size_t most_operation_bytes(std::string_view key, uint64_t value_bytes) {
          value_bytes;
 }
 
+const char* find_in_operation(std::string_view bytes, const ValuePointer& pointer,
+                              std::string_view key) {
+  ByteReader in(bytes);
+  in.fixed<uint64_t>();
+  const unsigned code = in.fixed<uint8_t>();
+  const std::string_view found_key = in.prefixed();
+  if ((code & operation_code::kHasExpiry) != 0) in.fixed<uint64_t>();
+  const std::string_view value = in.prefixed();
+  const bool is_it =
+      (code & ~operation_code::kHasExpiry) == static_cast<unsigned>(EntryKind::kSet) && in.ok() &&
+      found_key == key && value.size() == pointer.length;
+  return is_it ? value.data() : nullptr;
+}
+
 Result<std::string_view> value_of_operation(std::string_view bytes, const ValuePointer& pointer,
-                                            std::string_view key, bool verify,
-                                            const std::string& path) {
-  std::string_view found_key;
-  std::string_view value;
-  bool is_set = false;
-  if (verify && !ASHLAR_MUTANT("value-checksums-not-checked")) {
+                                            std::string_view key, const std::string& path) {
+  const char* found = find_in_operation(bytes, pointer, key);
+  if (!ASHLAR_MUTANT("value-checksums-not-checked")) {
     std::size_t consumed = 0;
     const Result<Operation> operation = decode_operation(bytes, &consumed);
     if (!operation.ok()) return damaged(path, pointer.offset, operation.status().message());
-    is_set = operation->kind == EntryKind::kSet && !operation->value_is_pointer &&
-             operation->checksum == pointer.checksum;
-    found_key = operation->key;
-    value = operation->value;
-  } else {
-    // The checksum is behind the value, too far away to be looked at by those who need not.
-    ByteReader in(bytes);
-    in.fixed<uint64_t>();
-    const unsigned code = in.fixed<uint8_t>();
-    is_set = (code & ~operation_code::kHasExpiry) == static_cast<unsigned>(EntryKind::kSet);
-    found_key = in.prefixed();
-    if ((code & operation_code::kHasExpiry) != 0) in.fixed<uint64_t>();
-    value = in.prefixed();
-    is_set = is_set && in.ok();
+    if (operation->checksum != pointer.checksum) found = nullptr;
   }
-  if (!is_set || found_key != key || value.size() != pointer.length) {
-    return damaged(path, pointer.offset, "the record is not the one that was pointed to");
-  }
-  return value;
+  if (found == nullptr) return another_record(path, pointer);
+  return std::string_view(found, pointer.length);
 }
 
 Status walk_segment(std::string_view file, const SegmentInfo& info, const std::string& path,

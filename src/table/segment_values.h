@@ -32,12 +32,15 @@ Result<SegmentInfo> check_segment_header(const char* block, const ValueFileSumma
 // The most bytes that the operation which set a value of `value_bytes` to this key can take.
 std::size_t most_operation_bytes(std::string_view key, uint64_t value_bytes);
 
-// The value that `pointer`, which was stored for `key`, leads to. `bytes` begin at its offset and
-// end most_operation_bytes() behind it, or with the file. Without `verify` only key and length are
-// compared, and not the checksums. kCorruption with `path` and offset.
+// Where the value begins that `pointer`, which was stored for `key`, leads to. `bytes` begin at its
+// offset and end most_operation_bytes() behind it, or with the file. Null if the operation has
+// another key or length; its checksum is behind the value, too far away to be looked at.
+const char* find_in_operation(std::string_view bytes, const ValuePointer& pointer,
+                              std::string_view key);
+
+// That value, if the checksums match, too. kCorruption with `path` and offset.
 Result<std::string_view> value_of_operation(std::string_view bytes, const ValuePointer& pointer,
-                                            std::string_view key, bool verify,
-                                            const std::string& path);
+                                            std::string_view key, const std::string& path);
 
 using SegmentVisit = std::function<void(uint64_t offset, const Operation&)>;
 

@@ -27,10 +27,7 @@ constexpr std::size_t kAnyLength = 0;
   if (key_bytes > room) return false;
   copy_key_bytes(key, prefix.data(), prefix.size());
   copy_key_bytes(key + prefix.size(), record.suffix.data(), record.suffix.size());
-  const EntryView* const entry =
-      std::construct_at(&batch->entries[to], record.entry({key, key_bytes}));
-  batch->newest = std::max(batch->newest, record.sequence);
-  batch->plain = batch->plain && entry->is_plain();
+  batch->note(*std::construct_at(&batch->entries[to], record.entry({key, key_bytes})));
   return true;
 }
 
@@ -51,15 +48,15 @@ std::size_t take_records(const char* page, const char* offsets, std::ptrdiff_t s
   if constexpr (!kAreLong) std::memcpy(front.data(), prefix.data(), front.size());
   char* key = batch->keys.data();
   SequenceNumber newest = 0;
+  bool points = false;
   std::size_t taken = 0;
   for (; taken < most; ++taken, offsets += step) {
     const std::size_t offset = load<uint16_t>(offsets);
     const std::size_t room =
         kAreLong ? static_cast<std::size_t>(batch->keys.end() - key) : kPlaceBytes;
-    std::string_view suffix;
-    std::string_view value;
-    SequenceNumber sequence;
-    if (offset > kLastSimple || !decode_simple_record(page + offset, &sequence, &suffix, &value) ||
+    Record record;
+    const std::string_view& suffix = record.suffix;
+    if (offset > kLastSimple || !decode_simple_record(page + offset, &record) ||
         (kAreLong ? prefix.size() + suffix.size() > room : suffix.size() > kSuffixRoom))
         [[unlikely]] {
       if (!take_any_record(page + offset, prefix, key, room, taken, batch)) break;
@@ -71,15 +68,14 @@ std::size_t take_records(const char* page, const char* offsets, std::ptrdiff_t s
         std::memcpy(key, front.data(), front.size());
         std::memcpy(key + prefix.size(), suffix.data(), kSuffixRoom);
       }
-      newest = std::max(newest, sequence);
-      std::construct_at(
-          &batch->entries[taken],
-          EntryView{
-              {key, prefix.size() + suffix.size()}, sequence, EntryKind::kSet, false, 0, value});
+      newest = std::max(newest, record.sequence);
+      points |= record.value_is_pointer;
+      std::construct_at(&batch->entries[taken], record.entry({key, prefix.size() + suffix.size()}));
     }
     key += kAreLong ? batch->entries[taken].key.size() : kPlaceBytes;
   }
   batch->newest = std::max(batch->newest, newest);
+  batch->plain = batch->plain && !points;
   return taken;
 }
 
@@ -110,8 +106,7 @@ std::size_t TableIterator::copy_records(EntryBatch* batch, std::size_t most, int
   if (cursor_.wide()) return 0;
   const char* const page = cursor_.leaf().page();
   const char* const offsets = cursor_.leaf().offsets() + 2 * cursor_.slot();
-  batch->newest = 0;
-  batch->plain = true;
+  batch->begin();
   // Behind its flags a record has its suffix's length; from 128 on that is the length's end.
   const bool is_long =
       static_cast<unsigned char>(page[load<uint16_t>(offsets) + 1]) > kSuffixRoom ||

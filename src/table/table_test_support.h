@@ -192,7 +192,8 @@ inline void expect_batch(EntryIterator& it, const std::vector<TestEntry>& entrie
   ASSERT_LE(taken, std::min(most, EntryBatch::kCapacity));
   if (taken == 0) return;
   SequenceNumber newest = 0;
-  bool plain = true;
+  bool lasting = true;
+  bool points = false;
   for (std::size_t i = 0; i < taken; ++i) {
     const std::size_t place = backward ? *at - i : *at + i;
     ASSERT_LT(place, entries.size());
@@ -200,11 +201,12 @@ inline void expect_batch(EntryIterator& it, const std::vector<TestEntry>& entrie
     ASSERT_TRUE(same_entry(entry, entries[place])) << "entry " << place << " of a batch";
     ASSERT_FALSE(batch.distinct && i > 0 && entry.key == batch.entries[i - 1].key) << entry.key;
     newest = std::max(newest, entry.sequence);
-    plain = plain && entry.kind == EntryKind::kSet && !entry.value_is_pointer &&
-            entry.expires_at_ms == 0;
+    lasting = lasting && entry.kind == EntryKind::kSet && entry.expires_at_ms == 0;
+    points = points || entry.value_is_pointer;
   }
   ASSERT_EQ(batch.newest, newest);
-  ASSERT_EQ(batch.plain, plain);
+  ASSERT_EQ(batch.lasting, lasting);
+  ASSERT_EQ(batch.plain, lasting && !points);
   *at = backward ? *at - (taken - 1) : *at + (taken - 1);
 }
 

@@ -183,15 +183,17 @@ Result<std::shared_ptr<ValueFile>> ValueFile::open(Env& env, const std::string& 
   return values;
 }
 
-Status ValueFile::check_place(const ValuePointer& pointer, std::string_view key) const {
+bool ValueFile::has_place(const ValuePointer& pointer, std::string_view key) const {
   const uint64_t bytes = kValueRecordHeaderBytes + key.size() + pointer.length;
   const bool aligned = is_segment() || pointer.offset % kValueRecordAlignment == 0;
-  if (pointer.file_number != summary_.file_number || pointer.offset < kPageBytes || !aligned ||
-      pointer.length > kMaximumValueBytes || bytes > image_bytes() ||
-      pointer.offset > image_bytes() - bytes) {
-    return damaged(path(), pointer.offset, "a value pointer does not point to a record");
-  }
-  return {};
+  return pointer.file_number == summary_.file_number && pointer.offset >= kPageBytes && aligned &&
+         pointer.length <= kMaximumValueBytes && bytes <= image_bytes() &&
+         pointer.offset <= image_bytes() - bytes;
+}
+
+Status ValueFile::check_place(const ValuePointer& pointer, std::string_view key) const {
+  if (has_place(pointer, key)) return {};
+  return damaged(path(), pointer.offset, "a value pointer does not point to a record");
 }
 
 std::size_t ValueFile::record_bytes(const ValuePointer& pointer, std::string_view key) const {
@@ -201,9 +203,9 @@ std::size_t ValueFile::record_bytes(const ValuePointer& pointer, std::string_vie
 }
 
 Result<std::string_view> ValueFile::value_in(std::string_view record, const ValuePointer& pointer,
-                                             std::string_view key, bool verify) const {
-  return is_segment() ? value_of_operation(record, pointer, key, verify, path())
-                      : value_of_record(record, pointer, key, verify, path());
+                                             std::string_view key) const {
+  return is_segment() ? value_of_operation(record, pointer, key, path())
+                      : value_of_record(record, pointer, key, path());
 }
 
 Status ValueFile::read(const ValuePointer& pointer, std::string_view key,
@@ -233,7 +235,7 @@ std::optional<std::string_view> ValueFile::find_cached(const ValuePointer& point
 Result<std::string_view> ValueFile::value_of_read(std::string_view record,
                                                   const ValuePointer& pointer,
                                                   std::string_view key) const {
-  ASHLAR_TRY_ASSIGN(const std::string_view value, value_in(record, pointer, key, true));
+  ASHLAR_TRY_ASSIGN(const std::string_view value, value_in(record, pointer, key));
   if (cache_ != nullptr) offer_value(*cache_, ValueCache::Occasion::kMissed, pointer, key, value);
   return value;
 }
@@ -253,7 +255,7 @@ Result<std::string_view> ValueFile::read_in_order(const ValuePointer& pointer, s
   if (bytes > ValueWindows::kMostBytes) return read_record(pointer, key, copy);
   if (const char* record = windows->find(summary_.file_number, pointer.offset, bytes)) {
     // What came along with another, as it is stored, is not worth a place in the cache.
-    if (!stored_->header().compressed()) return value_in({record, bytes}, pointer, key, true);
+    if (!stored_->header().compressed()) return value_in({record, bytes}, pointer, key);
     return value_of_read({record, bytes}, pointer, key);
   }
   if (const auto cached = find_cached(pointer, key, copy)) return *cached;
@@ -264,10 +266,7 @@ Result<std::string_view> ValueFile::read_in_order(const ValuePointer& pointer, s
 
 void prefetch_value_record(const char* image, const ValuePointer& pointer) {
   constexpr std::size_t kFrontBytes = 64;  // about, with a key
-  // From there on the processor goes on by itself.
-  constexpr std::size_t kMostBytes = 1024 + kFrontBytes;
-  prefetch_lines(reinterpret_cast<uintptr_t>(image) + pointer.offset,
-                 std::min<std::size_t>(kFrontBytes + pointer.length, kMostBytes));
+  prefetch_value(reinterpret_cast<uintptr_t>(image) + pointer.offset, kFrontBytes + pointer.length);
 }
 
 Result<std::string_view> ValueFile::view(const ValuePointer& pointer, std::string_view key) const {
@@ -277,10 +276,20 @@ Result<std::string_view> ValueFile::view(const ValuePointer& pointer, std::strin
   return view_in(image, pointer, key);
 }
 
+[[gnu::flatten]] const char* ValueFile::find_in(const char* image, const ValuePointer& pointer,
+                                                std::string_view key) const {
+  if (!has_place(pointer, key)) return nullptr;
+  const std::string_view record(image + pointer.offset, record_bytes(pointer, key));
+  return is_segment() ? find_in_operation(record, pointer, key)
+                      : find_in_record(record, pointer, key);
+}
+
 Result<std::string_view> ValueFile::view_in(const char* image, const ValuePointer& pointer,
                                             std::string_view key) const {
+  if (const char* const found = find_in(image, pointer, key))
+    return std::string_view(found, pointer.length);
   ASHLAR_TRY(check_place(pointer, key));
-  return value_in({image + pointer.offset, record_bytes(pointer, key)}, pointer, key, false);
+  return another_record(path(), pointer);
 }
 
 std::unique_ptr<ValueRecordIterator> ValueFile::new_iterator() const {

@@ -111,6 +111,8 @@ class ValueFile {
   // As view(), in an image that the caller has pinned, as long as that is.
   Result<std::string_view> view_in(const char* image, const ValuePointer& pointer,
                                    std::string_view key) const;
+  // Where that value begins, of pointer.length bytes; null where view_in() fails.
+  const char* find_in(const char* image, const ValuePointer& pointer, std::string_view key) const;
   // Of a file of records, compressed or not; not of a segment.
   std::unique_ptr<ValueRecordIterator> new_iterator() const;
 
@@ -136,13 +138,14 @@ class ValueFile {
       : stored_(std::move(stored)), summary_(summary), budget_(budget), cache_(cache) {}
 
   bool is_segment() const { return summary_.kind == ValueFileKind::kSegment; }
+  // Whether a record of that key can lie there; and the same as a kCorruption.
+  bool has_place(const ValuePointer& pointer, std::string_view key) const;
   Status check_place(const ValuePointer& pointer, std::string_view key) const;
   // How much from the pointer's offset on is needed, at most, for the record there.
   std::size_t record_bytes(const ValuePointer& pointer, std::string_view key) const;
-  // The value in `record`, which is that much; it is what is pointed to, and, if asked for, the
-  // checksum matches.
+  // The value in `record`, which is that much; it is what is pointed to, and the checksum matches.
   Result<std::string_view> value_in(std::string_view record, const ValuePointer& pointer,
-                                    std::string_view key, bool verify) const;
+                                    std::string_view key) const;
   // The value, in *memory, if it is cached.
   std::optional<std::string_view> find_cached(const ValuePointer& pointer, std::string_view key,
                                               std::string* memory) const;

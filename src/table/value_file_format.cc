@@ -79,22 +79,19 @@ uint32_t value_record_checksum(uint64_t file_number, uint64_t offset, std::strin
 }
 
 Result<std::string_view> value_of_record(std::string_view record, const ValuePointer& pointer,
-                                         std::string_view key, bool verify,
-                                         const std::string& path) {
-  const std::size_t front = kValueRecordHeaderBytes + key.size();
-  if (record.size() < front + pointer.length || load<uint32_t>(record.data()) != pointer.checksum ||
-      load<uint32_t>(record.data() + 4) != key.size() ||
-      load<uint32_t>(record.data() + 8) != pointer.length ||
-      record.substr(kValueRecordHeaderBytes, key.size()) != key) {
-    return damaged(path, pointer.offset, "the record is not the one that was pointed to");
-  }
-  const std::string_view value = record.substr(front, pointer.length);
-  if (verify &&
-      value_record_checksum(pointer.file_number, pointer.offset, key, value) != pointer.checksum &&
+                                         std::string_view key, const std::string& path) {
+  const char* const found = find_in_record(record, pointer, key);
+  if (found == nullptr) return another_record(path, pointer);
+  const std::string_view value(found, pointer.length);
+  if (value_record_checksum(pointer.file_number, pointer.offset, key, value) != pointer.checksum &&
       !ASHLAR_MUTANT("value-checksums-not-checked")) {
     return damaged(path, pointer.offset, "record checksum does not match");
   }
   return value;
+}
+
+Status another_record(const std::string& path, const ValuePointer& pointer) {
+  return damaged(path, pointer.offset, "the record is not the one that was pointed to");
 }
 
 }  // namespace ashlar

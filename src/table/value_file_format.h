@@ -75,12 +75,26 @@ Result<ValueFileHeader> decode_value_file_header(const char* page, const std::st
 uint32_t value_record_checksum(uint64_t file_number, uint64_t offset, std::string_view key,
                                std::string_view value);
 
-// The value that `pointer`, which was stored for `key`, leads to; `record` begins at its offset and
-// is as long as it says, or longer. Without `verify` the record's checksum is compared with the
-// pointer's, and its bytes are not. kCorruption with `path` and offset.
+// Where the value begins that `pointer`, which was stored for `key`, leads to; `record` begins at
+// its offset and is as long as it says, or longer. Null if the record's front, its checksum among
+// it, is not that value's.
+inline const char* find_in_record(std::string_view record, const ValuePointer& pointer,
+                                  std::string_view key) {
+  const std::size_t front = kValueRecordHeaderBytes + key.size();
+  const char* const at = record.data();
+  const bool is_it =
+      record.size() >= front + pointer.length && load<uint32_t>(at) == pointer.checksum &&
+      load<uint32_t>(at + 4) == key.size() && load<uint32_t>(at + 8) == pointer.length &&
+      std::string_view(at + kValueRecordHeaderBytes, key.size()) == key;
+  return is_it ? at + front : nullptr;
+}
+
+// That value, if its bytes match the checksum, too. kCorruption with `path` and offset.
 Result<std::string_view> value_of_record(std::string_view record, const ValuePointer& pointer,
-                                         std::string_view key, bool verify,
-                                         const std::string& path);
+                                         std::string_view key, const std::string& path);
+
+// The kCorruption of a pointer at whose offset lies something else.
+Status another_record(const std::string& path, const ValuePointer& pointer);
 
 // Where the record behind this one begins.
 inline constexpr uint64_t next_value_record(uint64_t offset, uint64_t key_bytes,
