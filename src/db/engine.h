@@ -422,6 +422,8 @@ class Engine {
   uint64_t system_cache_bytes() const;
   bool fits_system_cache() const;
   void load_images();
+  template <typename Stored>
+  void load_images_of(const std::vector<std::shared_ptr<Stored>>& files, bool uncaches);
   void load_images_into_freed_room();
   void load_outlines(const Version& version, bool uncaches);
   void release_excess_images();

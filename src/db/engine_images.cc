@@ -1,16 +1,19 @@
 // Which tables and value files are in memory as a whole, and in what pages.
 #include <algorithm>
 #include <functional>
+#include <mutex>
 #include <utility>
 #include <vector>
 
 #include "db/engine.h"
+#include "env/thread_pool.h"
 
 namespace ashlar {
 namespace {
 
 // Of the memory for images, for the outlines of tables that are not in memory.
 constexpr std::size_t kOutlineShare = 4;
+constexpr unsigned kLoadsAtOnce = 2;
 
 std::size_t used_by_tables_and_memtables(const MemoryBudget& budget) {
   return budget.used(MemoryUse::kTable) + budget.used(MemoryUse::kMemtable);
@@ -86,6 +89,46 @@ bool Engine::fits_system_cache() const {
   return 2 * bytes < system_cache_bytes();
 }
 
+// Of those that have room, in this order. Where nobody writes, two at a time: one thread gets fresh
+// memory while the other waits for the disk.
+template <typename Stored>
+void Engine::load_images_of(const std::vector<std::shared_ptr<Stored>>& files, bool uncaches) {
+  std::vector<const Stored*> chosen;
+  std::size_t chosen_bytes = 0;
+  for (const auto& file : files) {
+    if (file->reader->resident() || file->is_damaged()) continue;
+    if (!may_keep_image(chosen_bytes + file->reader->image_bytes())) continue;
+    chosen.push_back(file.get());
+    chosen_bytes += file->reader->image_bytes();
+  }
+  std::vector<Status> results(chosen.size());
+  std::mutex caches_mutex;
+  std::size_t taken_from_caches = 0;  // since they were last told
+  ThreadPool loaders(nobody_writes() ? std::min(kLoadsAtOnce, env_.reads_at_once()) : 1);
+  loaders.run(chosen.size(), [&](std::size_t i) {
+    const Stored& file = *chosen[i];
+    const std::size_t bytes = file.reader->image_bytes();
+    if (!may_keep_image(bytes) || stopping_.load()) return;
+    results[i] = file.reader->make_resident();
+    if (results[i].is(StatusCode::kCorruption)) file.note_damage(true);
+    if (uncaches) file.reader->file().advise(0, file.summary.file_bytes, File::Advice::kNotNeeded);
+    const std::lock_guard lock(caches_mutex);
+    taken_from_caches += bytes;
+    if (taken_from_caches >= plan_.table_bytes / 2) {
+      update_cache_capacity();
+      taken_from_caches = 0;
+    }
+  });
+  for (const Status& loaded : results) {
+    if (loaded.is(StatusCode::kCorruption)) {
+      tell_of_given_up("loading a table", loaded);
+      watch_damage();
+    } else if (!loaded.ok()) {
+      note_result(&merge_results_, "loading a table", loaded);
+    }
+  }
+}
+
 // Brings tables into memory as long as there is room, the youngest first; then the value files, but
 // only all of them: some of them would do less than a cache of the values asked for.
 void Engine::load_images() {
@@ -96,31 +139,11 @@ void Engine::load_images() {
   // once; but a process that writes there may be reading it.
   const bool uncaches = !options_.read_only && !fits_system_cache();
   load_outlines(*version, uncaches);
-  std::size_t taken_from_caches = 0;  // since they were last told
-  const auto load = [&](const auto& file) {
-    const std::size_t bytes = file->reader->image_bytes();
-    if (file->reader->resident() || !may_keep_image(bytes) || stopping_.load()) return;
-    if (file->is_damaged()) return;
-    const Status loaded = file->reader->make_resident();
-    taken_from_caches += bytes;
-    if (taken_from_caches >= plan_.table_bytes / 2) {
-      update_cache_capacity();
-      taken_from_caches = 0;
-    }
-    if (uncaches) {
-      file->reader->file().advise(0, file->summary.file_bytes, File::Advice::kNotNeeded);
-    }
-    if (loaded.is(StatusCode::kCorruption)) {
-      file->note_damage(true);
-      tell_of_given_up("loading a table", loaded);
-      watch_damage();
-    } else if (!loaded.ok()) {
-      note_result(&merge_results_, "loading a table", loaded);
-    }
-  };
-  for (const auto& table : version->all_tables()) load(table);
+  load_images_of(version->all_tables(), uncaches);
   if (may_keep_image(version->missing_images().of_values)) {
-    for (const auto& [number, file] : version->value_files) load(file);
+    std::vector<std::shared_ptr<StoredValueFile>> value_files;
+    for (const auto& [number, file] : version->value_files) value_files.push_back(file);
+    load_images_of(value_files, uncaches);
   }
   awaits_images_.store(false);
   memory_at_loading_ = used_by_tables_and_memtables(budget_);

@@ -12,8 +12,8 @@ namespace {
 
 // Of what both caches have, for pages at least, though all tables are resident.
 constexpr std::size_t kLeastPageCacheShare = 16;
-// Of pages, where every file is in memory or about to be: any more would be there twice.
-constexpr std::size_t kPassingPageCacheBytes = std::size_t{16} << 20;
+// Of each cache, where every file is in memory or about to be: any more would be there twice.
+constexpr std::size_t kPassingCacheBytes = std::size_t{16} << 20;
 
 }  // namespace
 
@@ -45,10 +45,11 @@ void Engine::share_among_caches(std::size_t bytes) {
   const std::size_t values = std::min<uint64_t>(
       of_values + of_entries, of_tables == 0 ? bytes - bytes / kLeastPageCacheShare : bytes / 2);
   source_pool_.enable(of_tables == 0 && of_values == 0);
-  value_cache_.set_capacity(values);
   const uint64_t of_all = of_tables + of_values;
   const bool is_passing = of_all == 0 || (awaits_images_.load() && may_keep_image(of_all));
-  page_cache_.set_capacity(std::min(bytes - values, is_passing ? kPassingPageCacheBytes : bytes));
+  const std::size_t most = is_passing ? kPassingCacheBytes : bytes;
+  value_cache_.set_capacity(std::min(values, most));
+  page_cache_.set_capacity(std::min(bytes - values, most));
 }
 
 // Memory that a writer touches first is slow: on a virtual machine whose host takes free memory

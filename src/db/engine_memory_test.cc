@@ -72,6 +72,31 @@ TEST_F(MoreThanTheBudget, TablesStayInMemoryWhereTheSystemHasRoomForMostOthers) 
   EXPECT_GT(engine->statistics().resident_table_bytes, 20'000'000u);
 }
 
+TEST_F(MoreThanTheBudget, TablesThatAreLoadedSideBySideEndAsIfOneByOne) {
+  constexpr int kCount = 200'000;
+  EnvWithSpareMemory env(uint64_t{1} << 40);
+  options_.env = &env;
+  options_.compression = Compression::kNone;
+  add(*open(), env, 0, kCount);
+  std::size_t tables = 0;
+  for (const std::string& file : env.files_below("db")) {
+    if (!file.ends_with(".table") || ++tables % 4 != 0) continue;
+    ASSERT_TRUE(env.flip_bit(file, (kPageBytes + 1000) * 8).ok());
+  }
+  const auto load = [&](unsigned at_once) {
+    env.set_reads({}, at_once);
+    told_.clear();
+    const auto reader = open_for_reading();
+    env.run_background();
+    return std::pair(reader->statistics().resident_table_bytes, told_);
+  };
+  const auto one_by_one = load(1);
+  ASSERT_GT(one_by_one.first, kCount * 100u);
+  ASSERT_LT(one_by_one.first, kCount * 300u) << "not all have room";
+  ASSERT_FALSE(one_by_one.second.empty());
+  EXPECT_EQ(load(16), one_by_one);
+}
+
 // Files of a little more than what is theirs while writers have all memtables.
 class NearTheBudget : public EngineUpkeep, public testing::WithParamInterface<std::size_t> {
  protected:
@@ -225,6 +250,24 @@ TEST_F(EngineUpkeep, WhatIsReadBeforeItsTableIsInMemoryIsNotKeptTwice) {
   const uint64_t resident = engine->statistics().resident_table_bytes;
   ASSERT_GT(resident, kCount * 900u);
   EXPECT_LT(engine->memory_budget().used(MemoryUse::kPageCache), resident / 2);
+}
+
+TEST_F(EngineUpkeep, LargeValuesThatAreReadBeforeTheirFilesAreInMemoryAreNotKeptTwice) {
+  constexpr int kCount = 3000;
+  constexpr std::size_t kBytes = 16'000;
+  options_.memory_budget = std::size_t{1} << 30;
+  auto engine = open();
+  for (int i = 0; i < kCount; ++i) set(*engine, std::to_string(i), std::string(kBytes, 'v'));
+  ASSERT_TRUE(engine->flush().ok());
+  engine.reset();
+  engine = open();
+  for (int i = 0; i < 2 * kCount; ++i) {
+    const EpochGuard guard;
+    FoundEntry found;
+    ASSERT_TRUE(engine->find(std::to_string(i / 2), nullptr, &found).ok());
+  }
+  ASSERT_GT(engine->statistics().value_cache_misses, uint64_t{kCount});
+  EXPECT_LT(engine->statistics().value_cache_bytes, kCount * kBytes / 2);
 }
 
 TEST_F(EngineUpkeep, WhatARangeLeftNoRoomForComesIntoMemoryWhenItEnds) {

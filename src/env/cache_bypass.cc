@@ -110,6 +110,9 @@ bool CacheBypass::read_to_keep(uint64_t offset, char* to, std::size_t bytes) con
   for (std::size_t done = 0; done < bytes; done += kKeptPiece) {
     const std::size_t piece = std::min(kKeptPiece, bytes - done);
     const uint64_t from = offset + done;
+    // A fresh huge page can take milliseconds. Where the system meets it on our behalf, it keeps
+    // all other threads from mapping memory for so long; a fault of our own does not (Linux 6.4).
+    static_cast<volatile char*>(to)[done] = 0;
     const int descriptor = cached_.lack_any(from, piece) ? direct->get() : cached_.descriptor();
     const ssize_t got = pread(descriptor, to + done, piece, static_cast<off_t>(from));
     if (got != static_cast<ssize_t>(piece)) return false;
