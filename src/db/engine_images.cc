@@ -110,7 +110,6 @@ void Engine::load_images_of(const std::vector<std::shared_ptr<Stored>>& files, b
     const std::size_t bytes = file.reader->image_bytes();
     if (!may_keep_image(bytes) || stopping_.load()) return;
     results[i] = file.reader->make_resident();
-    if (results[i].is(StatusCode::kCorruption)) file.note_damage(true);
     if (uncaches) file.reader->file().advise(0, file.summary.file_bytes, File::Advice::kNotNeeded);
     const std::lock_guard lock(caches_mutex);
     taken_from_caches += bytes;
@@ -119,8 +118,10 @@ void Engine::load_images_of(const std::vector<std::shared_ptr<Stored>>& files, b
       taken_from_caches = 0;
     }
   });
-  for (const Status& loaded : results) {
+  for (std::size_t i = 0; i < chosen.size(); ++i) {
+    const Status& loaded = results[i];
     if (loaded.is(StatusCode::kCorruption)) {
+      chosen[i]->note_damage(true);
       tell_of_given_up("loading a table", loaded);
       watch_damage();
     } else if (!loaded.ok()) {
