@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "ashlar/database.h"
@@ -43,15 +44,17 @@ class ValuesInLog : public testing::Test {
   void open(Durability durability = Durability::kDisk) {
     Options options = roomy_options(sim_);
     options.durability = durability;
+    if (budget_) options.memory_budget = budget_;
     auto opened = Database::open("/db", options);
     ASSERT_OK(opened);
     database_ = std::move(*opened);
   }
-  // Sets keys in no order to values of up to 128 KiB, some of them more than once.
+  // Sets keys in no order, some of them more than once.
   void write(std::size_t bytes) {
     for (std::size_t written = 0; written < bytes;) {
-      const std::string key = "key" + std::to_string(random_.below(100'000));
-      const Recipe recipe{random_.next(), static_cast<uint32_t>(20'000 + random_.below(110'000))};
+      const std::string key = "key" + std::to_string(random_.below(key_count_));
+      const Recipe recipe{random_.next(),
+                          static_cast<uint32_t>(least_bytes_ + random_.below(more_bytes_))};
       const std::string value = recipe.make();
       ASSERT_OK(database_->set(key, value));
       expected_[key] = value;
@@ -78,6 +81,10 @@ class ValuesInLog : public testing::Test {
 
   SimEnv sim_;
   Random random_;
+  std::optional<std::size_t> budget_;  // unless that of roomy_options()
+  uint64_t key_count_ = 100'000;
+  uint64_t least_bytes_ = 20'000;  // of a value
+  uint64_t more_bytes_ = 110'000;
   std::unique_ptr<Database> database_;
   Contents expected_;
 };
@@ -223,6 +230,61 @@ TEST_F(ValuesInLog, EndTheirMemtableWithASegmentWhateverCutsThatShort) {
   expect_all_of(expected_, *sim_.after_kill(1));
   at_power_losses(sim_, environment_number("ASHLAR_IMAGES", 8), test_seed(),
                   [&](SimEnv& after) { expect_all_of(synced, after); });
+}
+
+// --- Values that are large only beside long memtables ---
+
+class MediumValues : public ValuesInLog {
+ protected:
+  static constexpr std::size_t kLongMemtables = std::size_t{1} << 30;  // a budget
+  static constexpr std::size_t kWritten = std::size_t{20} << 20;
+
+  MediumValues() {
+    key_count_ = 1'000'000;
+    least_bytes_ = 620;  // a few are too short in any case
+    more_bytes_ = 1024 - least_bytes_;
+  }
+  void reopen(std::optional<std::size_t> budget) {
+    database_.reset();
+    budget_ = budget;
+    open(Durability::kProcess);
+  }
+};
+
+TEST_F(MediumValues, StayInTheLogAndAreSoundWithAnyBudget) {
+  reopen({});
+  write(kWritten);
+  ASSERT_OK(database_->flush());
+  EXPECT_TRUE(segments_kept(sim_).empty());
+  reopen(kLongMemtables);
+  write(kWritten);
+  ASSERT_OK(database_->flush());
+  EXPECT_FALSE(segments_kept(sim_).empty());
+  EXPECT_LT(database_->statistics().flush_bytes_written, kWritten / 4 * 3);
+  ASSERT_OK(database_->compact());  // moves those that tables had
+  expect_sound();
+  reopen(Options::kMinimumMemoryBudget);
+  expect_sound();
+  ASSERT_OK(database_->wait_for_background());  // brings those of the log into tables
+  EXPECT_TRUE(segments_kept(sim_).empty());
+  expect_sound();
+}
+
+TEST_F(MediumValues, APowerCutLosesNoneOfThem) {
+  reopen(kLongMemtables);
+  write(kWritten);
+  ASSERT_OK(database_->sync());
+  sim_.record_history(true);
+  ASSERT_OK(database_->flush());
+  database_.reset();
+  std::size_t with_segments = 0;
+  at_power_losses(sim_, environment_number("ASHLAR_IMAGES", 6), test_seed(), [&](SimEnv& after) {
+    database_ = Database::open("/db", roomy_options(after)).value();
+    expect_sound();
+    database_.reset();
+    with_segments += segments_kept(after).empty() ? 0 : 1;
+  });
+  EXPECT_GT(with_segments, 0u);
 }
 
 // --- A full disk, and values that are gone ---

@@ -15,6 +15,8 @@ inline constexpr std::size_t kMaximumValueBytes = std::size_t{1} << 30;
 inline constexpr std::size_t kMaximumCommitBytes = std::size_t{96} << 20;
 // Values of at least this many bytes lie in value files; tables hold a pointer to them.
 inline constexpr std::size_t kLargeValueBytes = 1024;
+// Beside long memtables, of at least this many (large_value_bytes()).
+inline constexpr std::size_t kLeastLargeValueBytes = 640;
 // Values of at least this many bytes go to a value file before their commit, and only a pointer
 // goes through the log and the memtable.
 inline constexpr std::size_t kHugeValueBytes = std::size_t{1} << 20;
@@ -43,6 +45,13 @@ inline constexpr int64_t kLogFlushMilliseconds = 50;
 inline constexpr std::size_t kMaximumMemtableBytes = std::size_t{128} << 20;
 inline constexpr std::size_t kMinimumMemtableBytes = std::size_t{1} << 20;
 inline constexpr int kMaximumImmutableMemtables = 3;
+
+// From how many bytes on values go to value files. Shorter ones gain by it where they can stay in
+// the log, of which a memtable must have several segments for that
+// (docs/decisions/0037-large-values-from-640-bytes.md).
+constexpr std::size_t large_value_bytes(std::size_t memtable_bytes) {
+  return memtable_bytes >= 4 * kMaximumLogSegmentBytes ? kLeastLargeValueBytes : kLargeValueBytes;
+}
 
 // --- Tree ------------------------------------------------------------------------------------
 // Between these, by memory, is the number of runs that gather before they are distributed.

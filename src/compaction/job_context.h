@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "ashlar/options.h"
+#include "base/limits.h"
 #include "version/version_set.h"
 
 namespace ashlar {
@@ -40,6 +41,8 @@ struct JobContext {
   const std::atomic<bool>& stopping;
   // Is offered the large values that are flushed; may be null.
   ValueCache* value_cache = nullptr;
+  // Values of so many bytes or more go to value files.
+  std::size_t large_value_bytes = kLargeValueBytes;
 };
 
 // What a job did, for statistics and events.

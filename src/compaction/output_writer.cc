@@ -56,7 +56,7 @@ bool OutputWriter::wants_cut() const {
 
 Status OutputWriter::add(const EntryView& entry) {
   if (entry.kind != EntryKind::kSet || entry.value_is_pointer ||
-      entry.value.size() < kLargeValueBytes) {
+      entry.value.size() < context_.large_value_bytes) {
     return builder_->add(entry);
   }
   ASHLAR_TRY_ASSIGN(const ValuePointer pointer, write_value(entry.key, entry.value));

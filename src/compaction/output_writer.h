@@ -49,7 +49,7 @@ class OutputWriter {
   // every entry.
   std::string_view last_key() const { return builder_->last_key(); }
 
-  // A value of kLargeValueBytes or more moves to a value file.
+  // A value that is large by the context moves to a value file.
   Status add(const EntryView& entry);
   // As add(), for a value that lies where `pointer` says already.
   Status add_pointed(const EntryView& entry, const ValuePointer& pointer);

@@ -104,7 +104,7 @@ Status ValuesInLog::share(const SegmentInfo& segment, ValueFileSummary* summary,
 
 std::optional<ValuePointer> ValuesInLog::find(const EntryView& entry) const {
   if (shared_.empty() || entry.kind != EntryKind::kSet || entry.value_is_pointer ||
-      entry.value.size() < kLargeValueBytes) {
+      entry.value.size() < memtable_.large_value_bytes()) {
     return std::nullopt;
   }
   const LoggedOperation operation = memtable_.operation_of(entry);

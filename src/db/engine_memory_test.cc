@@ -10,6 +10,9 @@
 namespace ashlar {
 namespace {
 
+// A budget with which the values of fill() still lie in tables.
+constexpr std::size_t kRoomForAllTables = std::size_t{1000} << 20;
+
 class MoreThanTheBudget : public EngineUpkeep {
  protected:
   MoreThanTheBudget() { options_.memory_budget = std::size_t{64} << 20; }
@@ -237,7 +240,7 @@ TEST_F(EngineUpkeep, CachesHaveTheMemoryOfMemtablesUntilWritersNeedIt) {
 
 TEST_F(EngineUpkeep, WhatIsReadBeforeItsTableIsInMemoryIsNotKeptTwice) {
   constexpr int kCount = 50'000;
-  options_.memory_budget = std::size_t{1} << 30;
+  options_.memory_budget = kRoomForAllTables;
   fill(*open(), "key", kCount);
   const auto engine = open();
   int count = 0;
@@ -300,7 +303,7 @@ TEST_F(EngineUpkeep, WhatARangeLeftNoRoomForComesIntoMemoryWhenItEnds) {
 
 TEST_F(EngineUpkeep, TablesThatHaveRoomButCouldNotBeLoadedHaveTheCache) {
   constexpr int kCount = 50'000;
-  options_.memory_budget = std::size_t{1} << 30;
+  options_.memory_budget = kRoomForAllTables;
   options_.compression = Compression::kNone;
   fill(*open(), "key", kCount);
   for (const std::string& file : env_.files_below("db")) {

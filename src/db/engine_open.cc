@@ -100,6 +100,7 @@ Engine::Engine(std::string path, const Options& options, Env& env)
           },
       .stopping = stopping_,
       .value_cache = &value_cache_,
+      .large_value_bytes = large_value_bytes(plan_.memtable_bytes),
   });
   spare_memory_error_ = Status::out_of_memory("background work of " + path_ +
                                               " found no memory; it will be tried again");

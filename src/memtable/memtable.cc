@@ -128,9 +128,9 @@ bool Memtable::fits(std::size_t bytes, std::size_t count) const {
   store<uint32_t>(to + 12, static_cast<uint32_t>(operation.size()));
   std::memcpy(to + kRecordHeaderBytes, operation.data(), operation.size());
   prefetch_behind(to, next - at);
-  if (operation.size() >= kLargeValueBytes) [[unlikely]] {
+  if (operation.size() >= kLeastLargeValueBytes) [[unlikely]] {
     store<uint64_t>(arena_.data() + next - kPositionBytes, log_position);
-    if (log_position != 0) {
+    if (log_position != 0 && decoded.value.size() >= large_value_bytes()) {
       logged_bytes_.store(logged_bytes() + operation.size(), std::memory_order_relaxed);
     }
   }
@@ -385,10 +385,11 @@ std::vector<LoggedValue> Memtable::logged_values() const {
     if (older != numbers.end() && *older == load<uint32_t>(bytes + 8)) {
       values[static_cast<std::size_t>(older - numbers.begin())].superseded = true;
     }
-    if (size < kLargeValueBytes) continue;
+    if (size < large_value_bytes()) continue;
     const auto position = load<uint64_t>(arena_.data() + next - kPositionBytes);
     const EntryView entry = entry_of(bytes);
-    if (position == 0 || entry.kind != EntryKind::kSet || entry.value.size() < kLargeValueBytes) {
+    if (position == 0 || entry.kind != EntryKind::kSet ||
+        entry.value.size() < large_value_bytes()) {
       continue;
     }
     numbers.push_back(static_cast<RecordNumber>(at / 8));
@@ -408,7 +409,7 @@ LoggedOperation Memtable::operation_of(const EntryView& entry) const {
   ASHLAR_CHECK(bytes >= arena_.data() && bytes < arena_.data() + used_bytes());
   const std::size_t size = load<uint32_t>(bytes + 12);
   LoggedOperation operation{0, {bytes + kRecordHeaderBytes, size}};
-  if (size >= kLargeValueBytes) {
+  if (size >= kLeastLargeValueBytes) {
     const std::size_t end = record_end(static_cast<std::size_t>(bytes - arena_.data()), size);
     operation.log_position = load<uint64_t>(arena_.data() + end - kPositionBytes);
   }

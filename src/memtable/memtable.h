@@ -9,8 +9,8 @@
 //   | 8        | 4        | bytes 4     |           |   (RecordNumber); records start at multiples
 //   +----------+----------+-------------+-----------+   of 8
 //
-// Behind an operation of kLargeValueBytes or more, at the next multiple of 8, are 8 bytes more:
-// where in the log it begins, or 0.
+// Behind an operation of kLeastLargeValueBytes or more, at the next multiple of 8, are 8 bytes
+// more: where in the log it begins, or 0.
 //
 // Points are found by hash. Order is made only when somebody asks for it: see memtable_order.h.
 // While keys ascend it is the other way round: their order is there, and points are found by it
@@ -82,7 +82,8 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
 
   // What `count` operations of `bytes` bytes in all take, at most, of used_bytes().
   static constexpr std::size_t record_bytes(std::size_t bytes, std::size_t count) {
-    return bytes + count * (kRecordHeaderBytes + 7) + bytes / kLargeValueBytes * kPositionBytes;
+    return bytes + count * (kRecordHeaderBytes + 7) +
+           bytes / kLeastLargeValueBytes * kPositionBytes;
   }
   // Whether `count` operations of `bytes` bytes in all fit. Writer only.
   bool fits(std::size_t bytes, std::size_t count) const;
@@ -166,7 +167,9 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
     return *range_tombstones_.load(std::memory_order_acquire);
   }
 
-  // The sets of values of kLargeValueBytes or more whose place in the log is known, in its order.
+  // From how many bytes on its values are to go to value files.
+  std::size_t large_value_bytes() const { return ashlar::large_value_bytes(capacity_); }
+  // The sets of such values whose place in the log is known, in its order.
   // Once writing has ended.
   std::vector<LoggedValue> logged_values() const;
   // The operation that `entry`, which this memtable handed out, comes from. Its place is known of
@@ -342,7 +345,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // Where the record behind this one begins.
   static std::size_t record_end(std::size_t at, std::size_t operation_bytes) {
     const std::size_t end = (at + kRecordHeaderBytes + operation_bytes + 7) & ~std::size_t{7};
-    return operation_bytes >= kLargeValueBytes ? end + kPositionBytes : end;
+    return operation_bytes >= kLeastLargeValueBytes ? end + kPositionBytes : end;
   }
   static SequenceNumber sequence_of(const char* record) { return load<uint64_t>(record); }
   static EntryKind kind_of(const char* record) {

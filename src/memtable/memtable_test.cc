@@ -275,7 +275,7 @@ TEST_F(LoggedValues, AnEntryLeadsToItsOperationAndItsPlace) {
       position += 10'000;
       const std::string name = key + std::to_string(bytes);
       const std::string operation = add(name, bytes, position);
-      const bool large = operation.size() >= kLargeValueBytes;
+      const bool large = operation.size() >= kLeastLargeValueBytes;
       wanted[name] = {operation, large ? position : 0};
     }
   }

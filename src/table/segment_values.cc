@@ -1,5 +1,7 @@
 #include "table/segment_values.h"
 
+#include <array>
+
 #include "base/coding.h"
 #include "base/limits.h"
 #include "base/mutants.h"
@@ -53,7 +55,7 @@ Status walk(FrameSource& source, const SegmentInfo& info, const std::string& pat
       std::size_t consumed = 0;
       ASHLAR_TRY_ASSIGN(const Operation operation, decode_operation(left, &consumed, false));
       if (operation.kind == EntryKind::kSet && !operation.value_is_pointer &&
-          operation.value.size() >= kLargeValueBytes) {
+          operation.value.size() >= kLeastLargeValueBytes) {
         visit(end - left.size(), operation);
       }
       left.remove_prefix(consumed);
@@ -65,13 +67,24 @@ Status walk(FrameSource& source, const SegmentInfo& info, const std::string& pat
 
 Status check(FrameSource& source, const SegmentInfo& info, const ValueFileSummary& summary,
              const std::string& path) {
-  uint64_t records = 0;
-  uint64_t value_bytes = 0;
+  struct Count {
+    std::size_t from_bytes;
+    uint64_t records = 0;
+    uint64_t value_bytes = 0;
+  };
+  // Which values were large depended on the memtable of whoever wrote it.
+  std::array counts{Count{kLargeValueBytes}, Count{kLeastLargeValueBytes}};
   ASHLAR_TRY(walk(source, info, path, [&](uint64_t, const Operation& operation) {
-    ++records;
-    value_bytes += operation.value.size();
+    for (Count& count : counts) {
+      if (operation.value.size() < count.from_bytes) continue;
+      ++count.records;
+      count.value_bytes += operation.value.size();
+    }
   }));
-  if (records == summary.record_count && value_bytes == summary.value_bytes) return {};
+  for (const Count& count : counts) {
+    if (count.records == summary.record_count && count.value_bytes == summary.value_bytes)
+      return {};
+  }
   return damaged(path, 0, "the values are not those that were given");
 }
 

@@ -45,7 +45,8 @@ Result<std::string_view> value_of_operation(std::string_view bytes, const ValueP
 using SegmentVisit = std::function<void(uint64_t offset, const Operation&)>;
 
 // Walks a whole segment in memory, whose header `info` is, checking every frame and operation;
-// `visit` gets each set of a large value and its offset. kCorruption with `path` and offset.
+// `visit` gets each set of a value of kLeastLargeValueBytes or more, and its offset. kCorruption
+// with `path` and offset.
 Status walk_segment(std::string_view file, const SegmentInfo& info, const std::string& path,
                     const SegmentVisit& visit);
 // The same of a file, of which little more than a frame is in memory. Errors of File::read.

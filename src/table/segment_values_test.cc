@@ -497,6 +497,14 @@ TEST_F(SegmentValuesTest, ASegmentIsFullOfFrames) {
   EXPECT_TRUE(check_segment(segment.bytes(), segment.summary(), kPath).ok());
 }
 
+TEST_F(SegmentValuesTest, CountsMayBeOfShorterValuesToo) {
+  const TestSegment segment = small_segment();
+  ValueFileSummary summary = segment.summary();
+  ++summary.record_count;
+  summary.value_bytes += kLargeValueBytes - 1;
+  EXPECT_TRUE(check_segment(segment.bytes(), summary, kPath).ok());
+}
+
 TEST_F(SegmentValuesTest, OtherCountsThanWereGivenAreNoticed) {
   const TestSegment segment = small_segment();
   segment.write_to(env, kPath);
@@ -589,13 +597,15 @@ TEST_F(SegmentValuesTest, DescriptionNamesTheLargeValuesUpToTheDamage) {
            "\", value of " + std::to_string(value.value.size()) + " bytes";
   };
   ASSERT_TRUE(describe().ok());
-  EXPECT_THAT(lines, ElementsAre(header, record(segment.values()[0]), record(segment.values()[1])));
+  const std::string nearly = "record offset 5186, key \"nearly\", value of 1023 bytes";
+  EXPECT_THAT(
+      lines, ElementsAre(header, record(segment.values()[0]), nearly, record(segment.values()[1])));
 
   ASSERT_TRUE(env.flip_bit(kPath, (segment.values()[1].pointer.offset + 40) * 8).ok());
   const Status status = describe();
   EXPECT_TRUE(status.is(StatusCode::kCorruption));
   EXPECT_THAT(status.to_string(), HasSubstr("000012.values: offset 8192: a frame does not verify"));
-  EXPECT_THAT(lines, ElementsAre(header, record(segment.values()[0])));
+  EXPECT_THAT(lines, ElementsAre(header, record(segment.values()[0]), nearly));
 
   ASSERT_TRUE(env.set_length(kPath, 2 * kLogBlockBytes).ok());
   EXPECT_THAT(describe().to_string(),
