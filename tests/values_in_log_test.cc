@@ -261,12 +261,21 @@ TEST_F(MediumValues, StayInTheLogAndAreSoundWithAnyBudget) {
   ASSERT_OK(database_->flush());
   EXPECT_FALSE(segments_kept(sim_).empty());
   EXPECT_LT(database_->statistics().flush_bytes_written, kWritten / 4 * 3);
-  ASSERT_OK(database_->compact());  // moves those that tables had
-  expect_sound();
   reopen(Options::kMinimumMemoryBudget);
   expect_sound();
-  ASSERT_OK(database_->wait_for_background());  // brings those of the log into tables
+  ASSERT_FALSE(segments_kept(sim_).empty());
+  ASSERT_OK(database_->compact());  // brings those of the log into tables
   EXPECT_TRUE(segments_kept(sim_).empty());
+  expect_sound();
+  reopen(kLongMemtables);
+  write(kWritten / 20);
+  ASSERT_OK(database_->compact());  // and takes all out of them again
+  std::size_t in_tables = 0;
+  for (const std::string& path : sim_.files_below("/db")) {
+    if (path.ends_with(".table")) in_tables += sim_.contents(path).value().size();
+  }
+  EXPECT_GT(in_tables, 0u);
+  EXPECT_LT(in_tables, kWritten / 4);
   expect_sound();
 }
 
