@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/coding.h"
-#include "base/limits.h"
 #include "base/mutants.h"
 #include "base/try.h"
 #include "compaction/segment_images.h"
