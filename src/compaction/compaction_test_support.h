@@ -309,9 +309,10 @@ class TestTree {
   std::set<std::string> keys_;
 };
 
-// Writes of all kinds to a few hundred keys.
-inline void write_randomly(TestTree& tree, std::mt19937_64& random, int count) {
-  const auto key = [&] { return "key" + std::to_string(random() % 300 + 100); };
+// Writes of all kinds to a few hundred keys, whose numbers begin with `first`.
+inline void write_randomly(TestTree& tree, std::mt19937_64& random, int count,
+                           uint64_t first = 100) {
+  const auto key = [&] { return "key" + std::to_string(random() % 300 + first); };
   for (int i = 0; i < count; ++i) {
     const uint64_t kind = random() % 100;
     if (kind < 20) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "base/limits.h"
@@ -9,6 +10,7 @@
 #include "compaction/output_writer.h"
 #include "compaction/retention.h"
 #include "compaction/run_borders.h"
+#include "compaction/settlement.h"
 #include "compaction/value_references.h"
 #include "compaction/values_in_log.h"
 
@@ -20,72 +22,39 @@ constexpr std::size_t kRangeTombstoneTag = SIZE_MAX;
 // Entries take a fifth less than in a memtable: this makes four tables.
 constexpr std::size_t kTableShare = 5;
 
-// Where in the tree a memtable can settle without a merge.
-struct Settlement {
-  std::optional<uint64_t> into_partition;  // an existing one, without tables or behind whose end
-  std::string upper;                       // keys must stay below; empty: no end
-  bool new_partition = false;              // one that starts at the memtable's first key
-  std::optional<PartitionStart> split_behind;  // the partition's table moves here
-  std::shared_ptr<StoredTable> moved;
-};
+// Of the memtable, for the keys behind all others to settle by themselves.
+constexpr std::size_t kSettledShare = 8;
 
-bool overlaps(const StoredTable& table, std::string_view smallest, std::string_view largest) {
-  return table.summary.unbounded ||
-         (smallest <= table.summary.largest_key && largest >= table.summary.smallest_key);
+std::optional<Settlement> find_settlement(const JobContext& context, const FlushRequest& request,
+                                          const Version& version, EntryIterator* entries) {
+  const Memtable& memtable = *request.memtable;
+  if (request.may_settle) {
+    if (auto all = settle_between(version, memtable, entries)) return all;
+  }
+  return settle_behind(version, memtable, entries,
+                       std::max(memtable.used_bytes(), context.least_table_bytes) / kSettledShare);
 }
 
-// The memtable's first and last key; nothing if it has range tombstones or no entries.
-std::optional<std::pair<std::string, std::string>> key_bounds(const Memtable& memtable,
-                                                              EntryIterator* entries) {
-  if (memtable.entry_count() == 0 || !memtable.range_tombstones().empty()) return std::nullopt;
-  entries->seek_last();
-  std::string largest(entries->entry().key);
-  entries->seek_first();
-  return std::make_pair(std::string(entries->entry().key), std::move(largest));
-}
-
-std::optional<Settlement> find_settlement(const Version& version, std::string_view smallest,
-                                          std::string_view largest) {
-  for (const auto& run : version.runs) {
-    for (const auto& table : run->tables) {
-      if (overlaps(*table, smallest, largest)) return std::nullopt;
-    }
-  }
-  Settlement settlement;
-  if (version.partitions.empty()) {
-    settlement.new_partition = true;
-    return settlement;
-  }
-  const std::size_t index = version.partition_of(smallest);
-  if (index != version.partition_of(largest)) return std::nullopt;
-  const Partition& partition = *version.partitions[index];
-  if (!partition.fragments.empty()) return std::nullopt;
-  if (!partition.bottom) {
-    settlement.into_partition = partition.number;
-    return settlement;
-  }
-  if (overlaps(*partition.bottom, smallest, largest)) return std::nullopt;
-  if (largest > partition.bottom->summary.largest_key) {
-    settlement.new_partition = true;
-    return settlement;
-  }
-  settlement.into_partition = partition.number;
-  settlement.split_behind = PartitionStart{0, partition.bottom->summary.smallest_key};
-  settlement.moved = partition.bottom;
-  return settlement;
+bool settles(const std::optional<Settlement>& settlement, std::string_view key) {
+  return settlement && key >= settlement->from;
 }
 
 // `borders`: null if tables may be as long as any.
-Status write_entries(const JobContext& context, EntryIterator* entries, bool settle,
-                     RunBorders* borders, Retention* retention, const ValuesInLog& values,
-                     OutputWriter* writer, std::vector<std::string>* first_keys,
-                     JobReport* report) {
-  const Compression compression = settle ? context.compression : Compression::kNone;
-  for (; entries->valid(); entries->next()) {
+Status write_entries(const JobContext& context, EntryIterator* entries,
+                     const std::optional<Settlement>& settlement, RunBorders* borders,
+                     Retention* retention, const ValuesInLog& values, OutputWriter* writer,
+                     std::vector<std::string>* first_keys, JobReport* report) {
+  bool settle = false;
+  for (entries->seek_first(); entries->valid(); entries->next()) {
     if (++report->entries_read % kEntriesBetweenStopChecks == 0 && context.stopping.load()) {
       return Status::aborted("flush stopped: the database is closing");
     }
     EntryView entry = entries->entry();
+    if (!settle && settles(settlement, entry.key)) {
+      settle = true;
+      ASHLAR_TRY(writer->end_table());
+      if (!settlement->from.empty()) borders = nullptr;  // they were for the run
+    }
     if (!retention->keep(&entry, settle)) continue;
     const bool at_border =
         borders != nullptr && borders->cuts_before(entry.key, writer->table_bytes());
@@ -93,7 +62,8 @@ Status write_entries(const JobContext& context, EntryIterator* entries, bool set
     if (!writer->table_open() ||
         ((at_border || writer->wants_cut()) && entry.key != writer->last_key())) {
       ASHLAR_TRY(writer->end_table());
-      ASHLAR_TRY(writer->begin_table(first_keys->size(), compression));
+      ASHLAR_TRY(writer->begin_table(first_keys->size(),
+                                     settle ? context.compression : Compression::kNone));
       first_keys->emplace_back(entry.key);
     }
     const std::optional<ValuePointer> pointer = values.find(entry);
@@ -114,20 +84,20 @@ Status write_range_tombstones(const Retention& retention, OutputWriter* writer) 
   return {};
 }
 
-void place_runs(const JobContext& context, const OutputWriter& writer, VersionEdit* edit) {
-  const uint64_t entries = context.versions.new_file_number();
-  const uint64_t tombstones = context.versions.new_file_number();
-  for (const OutputWriter::Output& output : writer.outputs()) {
-    const uint64_t run = output.tag == kRangeTombstoneTag ? tombstones : entries;
+using Outputs = std::span<const OutputWriter::Output>;
+
+void place_in_run(const JobContext& context, Outputs outputs, VersionEdit* edit) {
+  if (outputs.empty()) return;
+  const uint64_t run = context.versions.new_file_number();
+  for (const OutputWriter::Output& output : outputs) {
     edit->added_tables.push_back({Tier::kRun, run, output.summary});
   }
 }
 
-void place_settled(const JobContext& context, const OutputWriter& writer,
-                   const Settlement& settlement, const Version& version,
-                   const std::vector<std::string>& first_keys, VersionEdit* edit) {
-  for (std::size_t i = 0; i < writer.outputs().size(); ++i) {
-    const OutputWriter::Output& output = writer.outputs()[i];
+void place_settled(const JobContext& context, Outputs outputs, const Settlement& settlement,
+                   const Version& version, const std::vector<std::string>& first_keys,
+                   VersionEdit* edit) {
+  for (std::size_t i = 0; i < outputs.size(); ++i) {
     uint64_t partition = 0;
     if (i == 0 && settlement.into_partition) {
       partition = *settlement.into_partition;
@@ -135,16 +105,33 @@ void place_settled(const JobContext& context, const OutputWriter& writer,
       partition = context.versions.new_file_number();
       // [VER-3]
       const bool first_of_all = version.partitions.empty() && i == 0;
-      edit->added_partitions.push_back({partition, first_of_all ? "" : first_keys[output.tag]});
+      edit->added_partitions.push_back({partition, first_of_all ? "" : first_keys[outputs[i].tag]});
     }
-    edit->added_tables.push_back({Tier::kBottom, partition, output.summary});
+    edit->added_tables.push_back({Tier::kBottom, partition, outputs[i].summary});
   }
-  if (settlement.split_behind) {
+  if (settlement.moved) {
     const uint64_t behind = context.versions.new_file_number();
-    edit->added_partitions.push_back({behind, settlement.split_behind->lower});
+    edit->added_partitions.push_back({behind, settlement.moved->summary.smallest_key});
     edit->removed_tables.push_back(settlement.moved->summary.file_number);
     edit->added_tables.push_back({Tier::kBottom, behind, settlement.moved->summary});
   }
+}
+
+// They were written in this order: a run of entries, what settles, range tombstones.
+void place_outputs(const JobContext& context, Outputs outputs,
+                   const std::optional<Settlement>& settlement, const Version& version,
+                   const std::vector<std::string>& first_keys, VersionEdit* edit) {
+  const auto tombstones = std::find_if(outputs.begin(), outputs.end(), [](const auto& output) {
+    return output.tag == kRangeTombstoneTag;
+  });
+  const auto settled = std::find_if(outputs.begin(), tombstones, [&](const auto& output) {
+    return settles(settlement, first_keys[output.tag]);
+  });
+  place_in_run(context, {outputs.begin(), settled}, edit);
+  if (settlement) {
+    place_settled(context, {settled, tombstones}, *settlement, version, first_keys, edit);
+  }
+  place_in_run(context, {tombstones, outputs.end()}, edit);
 }
 
 }  // namespace
@@ -155,16 +142,12 @@ Status flush_memtable(const JobContext& context, const FlushRequest& request, Jo
   const std::vector<SequenceNumber> snapshots = context.snapshots();
   const auto entries = request.memtable->new_flush_iterator(snapshots.empty() ? kMaximumSequence
                                                                               : snapshots.front());
-  entries->seek_first();
-
-  std::optional<Settlement> settlement;
-  if (request.may_settle) {
-    const auto bounds = key_bounds(*request.memtable, entries.get());
-    if (bounds) settlement = find_settlement(*version, bounds->first, bounds->second);
-  }
+  const std::optional<Settlement> settlement =
+      find_settlement(context, request, *version, entries.get());
+  const bool all_settle = settlement && settlement->from.empty();
   const RangeTombstones tombstones = request.memtable->range_tombstones().merged();
   Retention retention(snapshots, context.now_ms(), tombstones);
-  const bool scattered_values = !settlement && !request.memtable->ascends();
+  const bool scattered_values = !all_settle && !request.memtable->ascends();
   // Who loads keys in their order mostly reads none of them before an idle database has seen to it.
   const PageSize pages =
       request.memtable->ascends() ? for_use_in_order(request.image_pages) : request.image_pages;
@@ -174,14 +157,13 @@ Status flush_memtable(const JobContext& context, const FlushRequest& request, Jo
   ValuesInLog values(context, request.log, *request.memtable, request.log_start, &writer);
   std::optional<RunBorders> borders;
   // Of keys in no order, the first tables of all are where the borders of later runs will lie.
-  if (!settlement || (version->partitions.empty() && !request.memtable->ascends())) {
+  if (!all_settle || (version->partitions.empty() && !request.memtable->ascends())) {
     borders.emplace(
         version, std::max(request.memtable->used_bytes() / kTableShare, context.least_table_bytes));
   }
   std::vector<std::string> first_keys;
-  ASHLAR_TRY(write_entries(context, entries.get(), settlement.has_value(),
-                           borders ? &*borders : nullptr, &retention, values, &writer, &first_keys,
-                           report));
+  ASHLAR_TRY(write_entries(context, entries.get(), settlement, borders ? &*borders : nullptr,
+                           &retention, values, &writer, &first_keys, report));
   if (!tombstones.empty()) {
     ASHLAR_TRY(write_range_tombstones(retention, &writer));
   }
@@ -194,11 +176,7 @@ Status flush_memtable(const JobContext& context, const FlushRequest& request, Jo
   edit.log_start = request.log_start;
   edit.log_synced = request.log_synced;
   edit.last_sequence = request.last_sequence;
-  if (settlement) {
-    place_settled(context, writer, *settlement, *version, first_keys, &edit);
-  } else {
-    place_runs(context, writer, &edit);
-  }
+  place_outputs(context, writer.outputs(), settlement, *version, first_keys, &edit);
   // All of a segment's values may have expired, or lie below a range tombstone.
   writer.drop_unused_value_files();
   edit.added_value_files = writer.value_files();

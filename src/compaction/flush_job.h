@@ -18,7 +18,8 @@ struct FlushRequest {
   // The log that it came from, whose segments may keep large values; null if they are not to.
   LogWriter* log = nullptr;
   // True if no merge can change the tree meanwhile. A memtable that shares no key range with the
-  // tree then goes straight to the bottom, so that sequential loads are never merged.
+  // tree then goes straight to the bottom. Its keys behind all others do either way, if they are
+  // many, so that loads whose keys ascend, or nearly, are never merged.
   bool may_settle = false;
   PageSize image_pages = PageSize::kHuge;  // of tables that are kept in memory
 };

@@ -52,7 +52,7 @@ struct JobReport {
   uint64_t entries_read = 0;
   uint64_t entries_written = 0;
   uint64_t shared_segments = 0;  // of the log, that are value files now
-  bool settled = false;          // of a flush: its tables need no merge
+  bool settled = false;          // of a flush: its tables, or its last ones, need no merge
   bool met_damage = false;       // in an input, which has been told of it
 };
 

@@ -11,7 +11,7 @@
 namespace ashlar {
 
 // What to merge. Made by the picker from the current version; stays valid while no other merge
-// runs, as flushes only add runs in front.
+// runs, as flushes only add runs in front, and partitions behind all its keys [SETTLE-1].
 struct MergePlan {
   std::shared_ptr<const Version> base;
   // All runs of `base`, or none, but that a part of the keys may be left out: see `end`. (Those of

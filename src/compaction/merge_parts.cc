@@ -79,6 +79,10 @@ MergePlan MergeParts::begin(MergePlan plan) {
 
   const auto base = std::move(plan.base);
   newest_run_ = plan.runs.empty() ? 0 : plan.runs.front()->number;
+  newest_table_ = 0;
+  for (const auto& table : base->all_tables()) {
+    newest_table_ = std::max(newest_table_, table->summary.file_number);
+  }
   others_settle_ = plan.targets.size() == base->partitions.size();
   settles_.clear();
   for (const MergePlan::Target& target : plan.targets) {
@@ -122,7 +126,9 @@ std::optional<MergePlan> MergeParts::next(const std::shared_ptr<const Version>& 
       if (known != settles_.end()) {
         plan.targets.push_back({i, known->second});
       } else if (others_settle_) {
-        plan.targets.push_back({i, true});
+        const bool is_new =
+            partition.bottom && partition.bottom->summary.file_number > newest_table_;
+        plan.targets.push_back({i, !is_new});
       }
     }
     if (!plan.runs.empty() || !plan.targets.empty()) return plan;

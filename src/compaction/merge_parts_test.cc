@@ -132,6 +132,21 @@ TEST(MergeParts, LeaveNoRunThatWasThereWhenTheyBegan) {
   for (const auto& run : tree.versions.current()->runs) EXPECT_GT(run->number, newest);
 }
 
+TEST(MergeParts, LeaveWhatAFlushHasSettledMeanwhile) {
+  BegunMerge begun;
+  Tree& tree = begun.tree;
+  for (int i = 100; i < 200; ++i) tree.set("later" + std::to_string(i), std::string(60, 'v'));
+  ASSERT_TRUE(tree.flush().ok());
+  const auto settled = tree.versions.current()->partitions.back()->bottom;
+  ASSERT_NE(settled, nullptr);
+  while (const auto part = begun.parts.next(tree.versions.current())) {
+    ASSERT_TRUE(tree.merge(*part).ok());
+  }
+  EXPECT_TRUE(tree.versions.current()->runs.empty());
+  EXPECT_EQ(tree.versions.current()->partitions.back()->bottom, settled);
+  tree.expect_reads_as_written();
+}
+
 TEST(MergeParts, OfWhichOneLeavesNothing) {
   std::mt19937_64 random(1);
   Tree tree;

@@ -10,6 +10,7 @@
 
 #include "base/limits.h"
 #include "compaction/garbage.h"
+#include "compaction/incoming.h"
 #include "compaction/value_references.h"
 
 namespace ashlar {
@@ -259,30 +260,11 @@ std::set<uint64_t> value_files_to_take_along(const MergePlan& plan, const Picker
   return files;
 }
 
-bool reaches_into(const Run& run, std::string_view lower, std::string_view upper) {
-  return std::any_of(run.tables.begin(), run.tables.end(), [&](const auto& table) {
-    return before_end(table->summary.smallest_key, upper) &&
-           (table->summary.unbounded || table->summary.largest_key >= lower);
-  });
-}
-
 MergePlan plan_distribution(std::shared_ptr<const Version> version, const PickerState& state) {
   MergePlan plan;
   plan.runs = version->runs;
   plan.reason = "distribute " + std::to_string(plan.runs.size()) + " runs";
-  std::vector<std::size_t> reached;
-  for (std::size_t i = 0; i < version->partitions.size(); ++i) {
-    const std::string_view lower = version->partitions[i]->lower;
-    const std::string_view upper = version->upper_bound(i);
-    if (std::any_of(plan.runs.begin(), plan.runs.end(),
-                    [&](const auto& run) { return reaches_into(*run, lower, upper); })) {
-      reached.push_back(i);
-    }
-  }
-  const double incoming = reached.empty() ? 0
-                                          : static_cast<double>(run_bytes(*version)) /
-                                                static_cast<double>(reached.size());
-  for (const std::size_t i : reached) {
+  for (const auto& [i, incoming] : incoming_bytes(*version)) {
     plan.targets.push_back({i, wants_settling(*version->partitions[i], incoming, state)});
   }
   plan.base = std::move(version);
@@ -290,15 +272,15 @@ MergePlan plan_distribution(std::shared_ptr<const Version> version, const Picker
   return plan;
 }
 
+// Of the partitions that are wanted, the one with the most in fragments.
+template <typename IsWanted>
 std::optional<MergePlan> plan_settling(const std::shared_ptr<const Version>& version,
-                                       const PickerState& state) {
+                                       const PickerState& state, const IsWanted& is_wanted) {
   std::size_t chosen = SIZE_MAX;
   uint64_t most = 0;
   for (std::size_t i = 0; i < version->partitions.size(); ++i) {
     const Partition& partition = *version->partitions[i];
-    if (!has_something_to_settle(partition, state) || !wants_settling(partition, 0, state)) {
-      continue;
-    }
+    if (!has_something_to_settle(partition, state) || !is_wanted(partition)) continue;
     const uint64_t bytes = partition.fragment_bytes() + 1;
     if (bytes > most) {
       most = bytes;
@@ -311,6 +293,16 @@ std::optional<MergePlan> plan_settling(const std::shared_ptr<const Version>& ver
   plan.targets.push_back({chosen, true});
   plan.relocated_value_files = value_files_to_take_along(plan, state);
   plan.reason = "settle partition " + std::to_string(version->partitions[chosen]->number);
+  return plan;
+}
+
+// However little a fragment has, ranges have one more place to seek in.
+std::optional<MergePlan> plan_settling_with_savings(const std::shared_ptr<const Version>& version,
+                                                    const PickerState& state) {
+  auto plan = plan_settling(version, state, [&](const Partition& partition) {
+    return !partition.fragments.empty() && bytes_of(partition.bottom) < state.saved_bytes;
+  });
+  if (plan) plan->optional = true;
   return plan;
 }
 
@@ -531,6 +523,7 @@ bool idle_distribution_pays(const Version& version, const PickerState& state) {
   const double share = state.ranges_pay ? kRunShareWhenRangesPay : kRunShareWhenIdle;
   const uint64_t below = partition_bytes(version);
   if (version.runs.size() > 1 || runs > share * static_cast<double>(below)) return true;
+  if (state.may_order_values && state.saved_bytes > below / 2) return true;
   const uint64_t newer = value_bytes_of_runs(version);
   const uint64_t older = value_bytes_of(version.all_tables()) - newer;
   return run_is_garbage(*version.runs.front(), state) || has_deleted_values(version, state) ||
@@ -546,20 +539,27 @@ bool has_damaged_run(const Version& version) {
   });
 }
 
+bool distribution_is_due(const Version& version, const PickerState& state) {
+  const bool is_wanted =
+      std::ssize(version.runs) >= state.runs_before_distribution ||
+      (state.scanned && version.runs.size() > 1) || values_outweigh_tables(version) ||
+      (state.idle && !state.runs_can_wait && idle_distribution_pays(version, state));
+  return is_wanted && !has_damaged_run(version);
+}
+
 std::optional<MergePlan> pick_merge(std::shared_ptr<const Version> version,
                                     const PickerState& state) {
-  const bool distributes =
-      std::ssize(version->runs) >= state.runs_before_distribution ||
-      (state.scanned && version->runs.size() > 1) || values_outweigh_tables(*version) ||
-      (state.idle && !state.runs_can_wait && idle_distribution_pays(*version, state));
-  if (distributes && !has_damaged_run(*version)) {
-    return plan_distribution(std::move(version), state);
-  }
-  if (auto plan = plan_settling(version, state)) return plan;
+  if (distribution_is_due(*version, state)) return plan_distribution(std::move(version), state);
+  const auto is_due = [&](const Partition& partition) {
+    return wants_settling(partition, 0, state);
+  };
+  if (auto plan = plan_settling(version, state, is_due)) return plan;
   if (auto plan = plan_joining_fragments(version, state)) return plan;
   if (auto plan = plan_joining_neighbours(version, state)) return plan;
   if (auto plan = plan_value_collection(version, state)) return plan;
-  return state.may_order_values ? plan_value_order(version, state) : std::nullopt;
+  if (!state.may_order_values) return std::nullopt;
+  if (auto plan = plan_value_order(version, state)) return plan;
+  return plan_settling_with_savings(version, state);
 }
 
 uint64_t next_expiry_ms(const Version& version) {

@@ -40,12 +40,20 @@ struct PickerState {
   // first, if that is much less work than settling partitions with them, and even small fragments
   // are settled then, a partition at a time.
   bool ranges_pay = false;
+  // By how much merges have written less than flushes since the database last came to rest. Where
+  // there is time and room, so much may be written for the sake of a run or fragments that are too
+  // small otherwise.
+  uint64_t saved_bytes = 0;
 };
 
 // Runs are distributed together or not at all: not, if one of them is damaged.
 bool has_damaged_run(const Version& version);
 
-// The most urgent merge of `version`, or nothing if none is due.
+// Whether the next merge is one of the runs.
+bool distribution_is_due(const Version& version, const PickerState& state);
+
+// The most urgent merge of `version`, or nothing if none is due. To plan a distribution it seeks in
+// the runs, which may wait for the disk.
 std::optional<MergePlan> pick_merge(std::shared_ptr<const Version> version,
                                     const PickerState& state);
 

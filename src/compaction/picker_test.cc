@@ -215,6 +215,24 @@ TEST(Picker, SettlesFragmentsThatAreLargeOrMany) {
             "settle partition 1: 1 settle");
 }
 
+TEST(Picker, SettlesSmallFragmentsWithWhatWasSavedWhereThereIsTime) {
+  const std::string tree =
+      "partition - bottom 1000\nfragment 1\npartition m bottom 2000\nfragment 2";
+  const auto saved = [](PickerState state, uint64_t bytes) {
+    state.saved_bytes = bytes;
+    return state;
+  };
+  EXPECT_EQ(pick(tree, saved(with_time(), 1000)), "nothing");
+  EXPECT_EQ(pick(tree, saved(with_time(), 2000)), "settle partition 1: 1 settle");
+  EXPECT_EQ(pick(tree, saved(with_time(), 3000)), "settle partition 2: 2 settle");
+  EXPECT_EQ(pick(tree, saved(idle(), 3000)), "nothing");
+  EXPECT_EQ(pick("partition - bottom 1000 dead=1", saved(with_time(), 3000)), "nothing");
+  const std::string run = "partition - bottom 1000\nrun a-z 1";
+  EXPECT_EQ(pick(run, saved(with_time(), 500)), "nothing");
+  EXPECT_EQ(pick(run, saved(with_time(), 501)), "distribute 1 runs: 1 fragment");
+  EXPECT_TRUE(pick_merge(TestVersion(tree).get(), saved(with_time(), 3000))->optional);
+}
+
 TEST(Picker, JoinsManyFragmentsThatAreTinyAgainstTheBottom) {
   std::string tree = "partition - bottom 1000\n";
   for (int i = 0; i < 8; ++i) tree += "fragment 1\n";

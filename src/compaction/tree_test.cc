@@ -35,12 +35,14 @@ std::optional<MergePlan> random_plan(const TestTree& tree, std::mt19937_64& rand
   return plan;
 }
 
-TEST(Tree, ReadsAsWrittenAfterEveryFlushAndMerge) {  // [KEEP-1] [KEEP-2] [VER-1] [VER-2] [VER-3]
+// The numbers of keys begin with `first`, and move on by `step` from flush to flush.
+void expect_reads_as_written_after_every_job(uint64_t first, uint64_t step) {
   for (uint64_t seed = 1; seed <= environment_number("ASHLAR_SEEDS", 6); ++seed) {
     std::mt19937_64 random(seed);
     TestTree tree(seed);
+    uint64_t number = first;
     for (int round = 0; round < 25; ++round) {
-      write_randomly(tree, random, static_cast<int>(random() % 300));
+      write_randomly(tree, random, static_cast<int>(random() % 300), number += step);
       const Status flushed = tree.flush(random() % 2 == 0);
       ASSERT_TRUE(flushed.ok()) << flushed.to_string();
       tree.now_ms += random() % 60;
@@ -51,7 +53,7 @@ TEST(Tree, ReadsAsWrittenAfterEveryFlushAndMerge) {  // [KEEP-1] [KEEP-2] [VER-1
       if (const auto plan = random_plan(tree, random)) {
         if (random() % 3 == 0) {
           // A flush overtakes the merge.
-          write_randomly(tree, random, 50);
+          write_randomly(tree, random, 50, number += step);
           tree.before_apply = [&] {
             tree.before_apply = nullptr;
             ASSERT_TRUE(tree.flush().ok());
@@ -64,10 +66,18 @@ TEST(Tree, ReadsAsWrittenAfterEveryFlushAndMerge) {  // [KEEP-1] [KEEP-2] [VER-1
       ASSERT_TRUE(tree.flush().ok());
       tree.expect_reads_as_written();
       tree.expect_tree_is_sound();
-      if (HasFatalFailure()) FAIL() << "seed " << seed << ", round " << round;
+      if (testing::Test::HasFatalFailure()) FAIL() << "seed " << seed << ", round " << round;
     }
     tree.expect_files_match_version();
   }
+}
+
+TEST(Tree, ReadsAsWrittenAfterEveryFlushAndMerge) {  // [KEEP-1] [KEEP-2] [VER-1] [VER-2] [VER-3]
+  expect_reads_as_written_after_every_job(100, 0);
+}
+
+TEST(Tree, ReadsAsWrittenWhileKeysMoveOn) {  // [SETTLE-1]
+  expect_reads_as_written_after_every_job(1000, 100);
 }
 
 TEST(Tree, AFullMergeLeavesOneVersionOfEachLiveKeyAndNothingElse) {  // [KEEP-2]

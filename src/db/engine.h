@@ -381,6 +381,7 @@ class Engine {
   Status wait_for_jobs(std::unique_lock<std::mutex>* lock, const JobResults& results,
                        uint64_t failures, const std::function<bool()>& done);
   std::optional<MergePlan> next_merge();
+  int64_t flushed_beyond_merged() const;  // bytes written since the opening
   std::optional<MergePlan> pick_next_merge();
   PickerState picker_state() const;  // but for what is asked of the background
   void update_debt();
@@ -544,7 +545,8 @@ class Engine {
   Tidying tidying_;                        // without the mutex, as the next
   std::atomic<bool> tidy_flushed_{false};  // begin with that once the memtables are flushed
   bool merges_lack_room_ = false;          // since all that was due was merged
-  bool order_values_ = false;  // nothing else is to be done, and there was room for it so far
+  bool order_values_ = false;    // nothing else is to be done, and there was room for it so far
+  int64_t saved_when_idle_ = 0;  // flushed_beyond_merged() when that last ended
   // Full merges that were asked for so far, how many of these have begun, and how many have ended:
   // one merge may do for several.
   uint64_t full_merges_wanted_ = 0;
@@ -591,7 +593,7 @@ class Engine {
   mutable int log_holds_ = 0;            // checkpoints that read the log
   mutable uint64_t releasable_log_ = 0;  // position before which nothing else needs it
 
-  // A merge holds it while it runs; a flush that changes partitions takes it if it is free.
+  // A merge holds it while it runs; a flush takes it if it is free, to settle between partitions.
   std::mutex tree_mutex_;
   MergeParts merge_parts_;  // guarded by tree_mutex_
 

@@ -307,8 +307,8 @@ Status Engine::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64_t 
   // what only the ring holds would be lost to the archive by a crash [ARCHIVE-1]: once it is in
   // tables, nobody reads it there.
   if (archive_ || visible_.load() < memtable->largest_sequence()) ASHLAR_TRY(sync());
-  // A merge would work on partitions that this flush changes: it settles only while none runs, and,
-  // so that merges get their turn, not while runs wait for one.
+  // A merge would work on partitions that this flush changes: it settles between them only while
+  // none runs, and, so that merges get their turn, not while runs wait for one.
   std::unique_lock tree(tree_mutex_, std::defer_lock);
   // Who only looks whether there is something to merge is done with the tree in a moment.
   const bool may_settle = versions_.current()->runs.empty();
@@ -415,6 +415,10 @@ PickerState Engine::picker_state() const {
   return state;
 }
 
+int64_t Engine::flushed_beyond_merged() const {
+  return static_cast<int64_t>(flush_bytes_.load() - merge_bytes_written_.load());
+}
+
 std::optional<MergePlan> Engine::pick_next_merge() {
   PickerState state = picker_state();
   bool full = false;
@@ -427,6 +431,7 @@ std::optional<MergePlan> Engine::pick_next_merge() {
     const bool has_time = settle_eagerly_ || settle_while_idle_;
     state.idle = has_time || out_of_space_.load();  // merges make room
     state.may_order_values = has_time && order_values_ && !out_of_space_.load();
+    state.saved_bytes = std::max<int64_t>(flushed_beyond_merged() - saved_when_idle_, 0);
     state.ranges_pay = has_time && tidying_.is_for_ranges();
     state.lacks_room = merges_lack_room_ || out_of_space_.load();
     state.scanned = std::exchange(runs_are_scanned_, false);
@@ -586,7 +591,7 @@ bool Engine::more_merges_asked_for() {
   merge_scheduled_ = false;
   merges_lack_room_ = false;
   settle_eagerly_ = settle_while_idle_ = false;
-  order_values_ = false;
+  if (std::exchange(order_values_, false)) saved_when_idle_ = flushed_beyond_merged();
   full_merges_ended_ = full_merges_begun_;
   merge_results_.error = {};  // what failed is not due any more
   return false;

@@ -96,8 +96,7 @@ void Engine::mark_last_deletions() {
 bool Engine::merges_runs_when_idle() const {
   PickerState state = picker_state();
   state.idle = true;
-  const auto plan = pick_merge(versions_.current(), state);
-  return plan && !plan->runs.empty();
+  return distribution_is_due(*versions_.current(), state);
 }
 
 // Whether the memtable deletes or replaces a good part of what tables have, whose room would not be

@@ -272,6 +272,7 @@ TEST_F(EarlyFlushes, WhatDescendsIsNot) {
 TEST_F(EarlyFlushes, EndBehindOneThatLeftARun) {
   const auto engine = open();
   set(*engine, "2", "in between");
+  set(*engine, "9", "behind");
   ASSERT_TRUE(engine->flush().ok());
   set_many(*engine, 160'000, 65'000);
   EXPECT_EQ(engine->statistics().flushes, 2u);

@@ -439,6 +439,16 @@ std::unique_ptr<EntryIterator> Table::new_scanner(std::size_t buffer_bytes) cons
       std::make_unique<CachedPageReader>(*file_, *cache_));
 }
 
+Result<double> Table::share_before(std::string_view key) const {
+  const auto reader = new_reader();
+  TableCursor cursor(*file_, *reader, *reader);
+  cursor.expect(1);
+  ASHLAR_TRY(cursor.seek(key, kMaximumSequence));
+  if (!cursor.valid()) return 1.0;
+  const double in_leaf = static_cast<double>(cursor.slot()) / cursor.count();
+  return (cursor.page() - 1 + in_leaf) / data_page_count_;
+}
+
 Result<uint64_t> Table::estimate_entries(std::string_view from, std::string_view to) const {
   struct Place {
     uint32_t page;

@@ -113,6 +113,9 @@ class Table {
   // About how many entries there are in [from, to) (empty `to`: no end): exact within a few pages,
   // else by some of the pages between. Errors of reading those.
   Result<uint64_t> estimate_entries(std::string_view from, std::string_view to) const;
+  // About how much of the data pages, from 0 to 1, has entries before the key. One seek, with its
+  // errors.
+  Result<double> share_before(std::string_view key) const;
 
   bool resident() const { return image_.data() != nullptr; }
   // What the whole table takes in memory, whether it is there or not.
