@@ -138,11 +138,16 @@ class TestLog {
   std::string segment(uint64_t number) const { return segment_path(folder_, number); }
 
   bool remove_leftovers = true;
+  std::function<void()> while_making_a_file;  // called once
 
  private:
+  uint64_t new_file_number() {
+    if (while_making_a_file) std::exchange(while_making_a_file, nullptr)();
+    return ++number_;
+  }
   Status open(const LogStart& start, std::vector<SegmentInfo> existing) {
     Result<std::unique_ptr<LogWriter>> writer = LogWriter::create(
-        *env_, folder_, options_, start, [this] { return ++number_; }, std::move(existing),
+        *env_, folder_, options_, start, [this] { return new_file_number(); }, std::move(existing),
         nullptr);
     if (!writer.ok()) return std::move(writer).status();
     writer_ = std::move(writer).value();

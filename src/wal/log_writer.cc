@@ -384,10 +384,12 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
 
 // Writers that are faster than the disk would keep the ring full, and whoever comes when the disk
 // does not answer would wait all that time, 100 to 200 ms. Many short waits before that are better.
+// So they are near the end of a segment, as long as the next one is being made.
 [[gnu::always_inline]] inline void LogWriter::pause_if_nearly_full(uint64_t bytes) {
   const uint64_t tail = end();
   const auto nearly_full = [&] { return tail - written() > ring_bytes() / 4 * 3; };
-  if (!nearly_full()) [[likely]] {
+  const auto segment_is_late = [&] { return tail > late_from_.load(std::memory_order_relaxed); };
+  if (!nearly_full() && !segment_is_late()) [[likely]] {
     next_pause_ = 0;
     return;
   }
@@ -397,7 +399,8 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
   next_pause_ = tail + step;
   pauses_.fetch_add(1, std::memory_order_relaxed);
   std::unique_lock lock(io_mutex_);
-  io_done_.wait_for(lock, steps * kPause, [&] { return !io_busy_ || !nearly_full(); });
+  io_done_.wait_for(lock, steps * kPause,
+                    [&] { return !(io_busy_ && nearly_full()) && !segment_is_late(); });
 }
 
 // That a frame of `bytes` does not fit may be for want of the next segment, which another thread is

@@ -54,7 +54,7 @@ struct LogStatistics {
   uint64_t segment_bytes = 0;  // their length
   uint64_t bytes_written = 0;  // to segments, padding included, since the log was created
   uint64_t syncs = 0;          // rounds of synced writing
-  uint64_t pauses = 0;         // appends that waited before the ring was full
+  uint64_t pauses = 0;         // appends that waited before ring or segment were full
 };
 
 // The log of one open database.
@@ -111,9 +111,9 @@ class LogWriter {
 
   // Adds one commit: `operations`, encoded, whose checksums have the crc32c `digest`. On return it
   // survives the end of the process. *end gets the position behind its frame. Mostly it waits for
-  // nothing. It waits for up to 20 ms now and then if the ring is more than three quarters full,
-  // and for the disk if the ring is full, a segment has to be made, or the frame does not fit into
-  // the ring.
+  // nothing. It waits for up to 20 ms now and then if the ring is more than three quarters full
+  // or the next segment is late, and for the disk if the ring is full, a segment has to be made, or
+  // the frame does not fit into the ring.
   //   kTooLarge  the operations take more than kMaximumCommitBytes.
   // `may_use_reserve`: for commits that only delete, which go on for a while on a full disk.
   //   kNoSpace   there is no room for a new segment; nothing was added, a later call tries again.
@@ -225,6 +225,7 @@ class LogWriter {
   };
   class IoTurn;
   class Exclusive;
+  class SegmentAwaited;
 
   LogWriter(Env& env, std::string folder, const LogOptions& options,
             std::function<uint64_t()> new_file_number, MemoryBudget* budget);
@@ -356,6 +357,7 @@ class LogWriter {
 
   std::atomic<uint64_t> written_{0};  // this and the next change by the holder of the IoTurn
   std::atomic<uint64_t> durable_{0};
+  std::atomic<uint64_t> late_from_{UINT64_MAX};  // a position; see SegmentAwaited
   WriteCopies copies_;
   uint64_t full_and_durable_ = 0;  // where the last segment ends that was synced when it was full
   std::atomic<uint64_t> bytes_written_{0};

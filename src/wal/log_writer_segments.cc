@@ -13,6 +13,24 @@
 
 namespace ashlar {
 
+// While the next segment is being made: appends pause from `position` on.
+class LogWriter::SegmentAwaited {
+ public:
+  SegmentAwaited(LogWriter& log, uint64_t position) : log_(log) { log_.late_from_ = position; }
+  ~SegmentAwaited() {
+    {
+      const std::lock_guard lock(log_.io_mutex_);
+      log_.late_from_ = UINT64_MAX;
+    }
+    log_.io_done_.notify_all();
+  }
+  SegmentAwaited(const SegmentAwaited&) = delete;
+  SegmentAwaited& operator=(const SegmentAwaited&) = delete;
+
+ private:
+  LogWriter& log_;
+};
+
 const LogWriter::Segment* LogWriter::segment_at(uint64_t position) const {
   const std::lock_guard lock(segments_mutex_);
   for (auto segment = segments_.rbegin(); segment != segments_.rend(); ++segment) {
@@ -90,8 +108,10 @@ Status LogWriter::prepare_next_segment(uint64_t frame_bytes, IfTooSmall if_too_s
   const uint64_t least = padded_log_end(frame_bytes);
   SegmentInfo info{0, generation_, 0, 0, 0};
   bool replaces = false;
+  uint64_t current_bytes = 0;
   {
     const std::lock_guard lock(append_mutex_);
+    current_bytes = segment_end_ - segment_start_;
     info.start = segment_end_;
     info.first_sequence = last_sequence_ + 1;
     info.capacity = std::max(least, next_segment_bytes());
@@ -99,6 +119,8 @@ Status LogWriter::prepare_next_segment(uint64_t frame_bytes, IfTooSmall if_too_s
     const bool is_large_enough = next_segment_end_ >= info.start + least;
     if (replaces && (is_large_enough || if_too_small == IfTooSmall::kKeep)) return {};
   }
+  const SegmentAwaited awaited(*this,
+                               info.start - std::min<uint64_t>(current_bytes, ring_bytes()) / 4);
   info.number = new_file_number_();
   if (const uint64_t spare = next_spare_bytes(); spare != 0 && least <= spare) {
     info.capacity = spare;

@@ -184,6 +184,27 @@ TEST_F(LogWriterTest, AppendsPauseAgainAndAgainWhileTheRingIsNearlyFull) {
   EXPECT_LE(in_the_last_quarter, 128u);
 }
 
+// Else the one that comes to its end would wait for as long as the disk does not answer.
+TEST_F(LogWriterTest, AppendsPauseNearTheEndOfASegmentWhileTheNextIsBeingMade) {
+  constexpr std::size_t kSegment = 256 << 10;
+  TestLog log(real_env(), folder_.path(), {.segment_bytes = kSegment, .ring_bytes = 8 * kSegment});
+  ASSERT_TRUE(log.create().ok());
+  ASSERT_TRUE(log.writer().make_files().ok());  // the reserve
+  const auto pauses_up_to = [&](uint64_t position) {
+    while (log.writer().end() < position) EXPECT_TRUE(log.append(1).ok());
+    return log.writer().statistics().pauses;
+  };
+  pauses_up_to(kSegment / 2);
+  uint64_t pauses = 0;
+  log.while_making_a_file = [&] {
+    EXPECT_EQ(pauses_up_to(kSegment / 4 * 3 - 1000), 0u);
+    pauses = pauses_up_to(kSegment / 8 * 7);
+  };
+  ASSERT_TRUE(log.writer().make_files().ok());
+  EXPECT_EQ(pauses, 8u);
+  EXPECT_EQ(pauses_up_to(kSegment + kSegment / 2), pauses);
+}
+
 // Whoever comes to the end of a segment before the next one is there waits for that, not until all
 // of the ring is written.
 TEST_F(LogWriterTest, ASegmentIsLeftWithoutWritingOutTheRing) {
