@@ -27,8 +27,8 @@ struct PickerState {
   int runs_before_distribution = kMinimumRunsBeforeDistribution;
   // At which tables are cut; 0 if small partitions are to stay as they are.
   uint64_t table_bytes = 0;
-  // There is time and room to bring large values into the order of their keys, and to compress
-  // them.
+  // There is time and room to bring large values into the order of their keys, to compress them,
+  // and to spend `saved_bytes`.
   bool may_order_values = false;
   // A merge has failed for want of room: smaller ones may succeed.
   bool lacks_room = false;
