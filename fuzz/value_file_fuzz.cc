@@ -15,6 +15,7 @@
 #include "fuzz.h"
 #include "fuzz_disk.h"
 #include "fuzz_table.h"
+#include "table/packed_records.h"
 #include "table/segment_test_support.h"
 #include "table/segment_values.h"
 #include "table/table_description.h"
@@ -396,6 +397,12 @@ void check_described_segment(std::string_view input) {
   read_segment(file);
 }
 
+// Any bytes, as a packed stretch.
+void check_packed_records(std::string_view input) {
+  std::vector<char> stretch(kPageBytes);
+  ASHLAR_CHECK(unpack_records(input, stretch.data(), stretch.size()) <= stretch.size());
+}
+
 }  // namespace
 }  // namespace ashlar
 
@@ -417,6 +424,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     read_segment(file);
     return 0;
   }
+  check_packed_records(fuzz_input(data, size));
   std::string file(fuzz_input(data, size));
   read(file);
   seal(&file);

@@ -182,12 +182,56 @@ def unpack_pages(data):
             pages += data[at + 1:at + 1 + PAGE]
             at += 1 + PAGE
         else:
-            page, at = unpack_leaf(data, at + 1)
+            page, at = unpack_leaf(data, at + 1, pointers_apart=data[at] == 2)
             pages += page
     return pages
 
 
-def unpack_leaf(data, at):
+def unpack_pointers(data, at, count):
+    steps_length, at = varint(data, at)
+    checksums = at + steps_length
+    pointers, number, offset, length = [], 0, 0, 0
+    for i in range(count):
+        number_step, at = varint(data, at)
+        offset_step, at = varint(data, at)
+        number += number_step >> 1 ^ -(number_step & 1)
+        offset += length + (offset_step >> 1 ^ -(offset_step & 1))
+        length, at = varint(data, at)
+        pointers.append(struct.pack("<QQI", number, offset, length) + data[checksums + 4 * i:][:4])
+    return pointers, checksums + 4 * count
+
+
+def unpack_values(data, at, lengths, apart):
+    values = []
+    for length, is_apart in zip(lengths, apart):
+        values.append(None if is_apart else data[at:at + length])
+        at += 0 if is_apart else length
+    if not any(apart):
+        return values, at
+    pointers, at = unpack_pointers(data, at, sum(apart))
+    return [pointers.pop(0) if value is None else value for value in values], at
+
+
+def unpack_records(data):
+    lead, at = varint(data, 1)
+    count, at = varint(data, at)
+    fronts, key = [], b""
+    for _ in range(count):
+        length, at = varint(data, at)
+        shared, at = varint(data, at)
+        own, at = varint(data, at)
+        key, at = key[:shared] + data[at:at + own], at + own
+        fronts.append((key, length))
+    rest = data[at + 4 * count:]
+    pages, rest = rest[:lead], rest[lead:]
+    for i, (key, length) in enumerate(fronts):
+        pages += data[at + 4 * i:][:4] + struct.pack("<II", len(key), length) + key + rest[:length]
+        pages += bytes(-len(pages) % 8)
+        rest = rest[length:]
+    return pages + rest
+
+
+def unpack_leaf(data, at, pointers_apart):
     count, prefix_length = struct.unpack_from("<HH", data, at)
     at += 4
     prefix = data[at:at + prefix_length]
@@ -219,12 +263,13 @@ def unpack_leaf(data, at):
     page += bytes(-len(page) % 4)
     records, offsets, heads = b"", [], []
     first = len(page) + 4 * count
-    for front, suffix, length in zip(fronts, suffixes, value_lengths):
+    apart = [pointers_apart and front[0] & 0x20 != 0 for front in fronts]
+    values, at = unpack_values(data, at, value_lengths, apart)
+    for front, suffix, value in zip(fronts, suffixes, values):
         records += bytes(-len(records) % 4)
         offsets.append(first + len(records))
         heads.append(int.from_bytes((suffix + b"\0\0")[:2], "big"))
-        records += front + suffix + data[at:at + length]
-        at += length
+        records += front + suffix + value
     page += struct.pack(f"<{count}H", *offsets) + struct.pack(f"<{count}H", *heads) + records
     return page + bytes(CONTENT - len(page)) + data[at:at + 4], at + 4
 
@@ -247,7 +292,7 @@ def read_groups(data, path, number, pages, directory):
         packed = int.from_bytes(stored[1:4], "little")
         if packed != 0:
             require(len(part) == packed, path, at, "packed length")
-            part = unpack_pages(part)
+            part = unpack_records(part) if part[0] == 3 else unpack_pages(part)
         require(len(part) == min(4, pages + 1 - first) * PAGE, path, at, "group's length")
         image += part
     return image

@@ -76,7 +76,8 @@ TEST_P(FormatCorpus, TakesWritesAndMergesThemIn) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Version1, FormatCorpus,
-                         testing::Values("v1/none", "v1/lz4", "v1/snappy", "v1/zstd"));
+                         testing::Values("v1/none", "v1/lz4", "v1/lz4_packed", "v1/snappy",
+                                         "v1/zstd"));
 
 }  // namespace
 }  // namespace ashlar

@@ -31,6 +31,9 @@ void write_shapes(Database& database, const std::string& prefix) {
   require(database.set(prefix + std::string(60'000, 'k'), "a record wider than a page"));
   require(database.set(prefix + "inline", Recipe{1, 1023}.make()));
   require(database.set(prefix + "large", Recipe{2, 1024}.make()));
+  for (uint32_t i = 0; i < 40; ++i) {
+    require(database.set(prefix + "large" + std::to_string(i), Recipe{i, 1024 + i}.make()));
+  }
   require(database.set(prefix + "huge", Recipe{3, 1'100'000}.make()));
   require(database.set(prefix + std::string("\x00\xff\x80", 3), "bytes"));
   require(database.set(prefix + "deleted", "x"));

@@ -22,12 +22,16 @@ struct ValuePointer {
 
   static constexpr std::size_t kEncodedBytes = 24;
 
+  // Writes kEncodedBytes.
+  void encode_to(char* to) const {
+    store(to, file_number);
+    store(to + 8, offset);
+    store(to + 16, length);
+    store(to + 20, checksum);
+  }
   std::string encode() const {
-    std::string out;
-    append_fixed(&out, file_number);
-    append_fixed(&out, offset);
-    append_fixed(&out, length);
-    append_fixed(&out, checksum);
+    std::string out(kEncodedBytes, '\0');
+    encode_to(out.data());
     return out;
   }
 

@@ -3,16 +3,18 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <vector>
 
 #include "base/coding.h"
 #include "base/key_prefix.h"
 #include "table/leaf.h"
+#include "table/packed_pointers.h"
 #include "table/table_format.h"
 
 namespace ashlar {
 namespace {
 
-enum class Form : unsigned char { kAsItIs = 0, kPacked = 1 };
+enum class Form : unsigned char { kAsItIs = 0, kPacked = 1, kPointersApart = 2 };
 
 constexpr std::size_t kHeaderBytes = 5;
 constexpr std::size_t kChecksumBytes = kPageBytes - kPageContentBytes;
@@ -28,6 +30,10 @@ using LengthsOfAll = std::array<Lengths, kMaximumLeafRecords>;
 bool have_one_length(const Lengths* records, uint32_t count) {
   return std::all_of(records, records + count,
                      [&](const Lengths& record) { return record.suffix == records->suffix; });
+}
+
+bool has_pointer(const char* front) {
+  return (*front & record_flags::kPointer) != 0;
 }
 
 // False if [from, from + left) does not begin with the front of a record that a page has room for.
@@ -60,6 +66,7 @@ bool append_packed(const char* page, std::string* out) {
   const LeafView leaf(page);
   if (!leaf.is_leaf() || leaf.wide() || leaf.count() == 0) return false;
   LengthsOfAll records{};
+  const std::size_t form_at = out->size();
   out->push_back(static_cast<char>(Form::kPacked));
   out->append(page + 2, 4);
   out->append(leaf.prefix());
@@ -69,9 +76,18 @@ bool append_packed(const char* page, std::string* out) {
     out->append(record, records[slot].front);
   }
   append_suffixes(leaf, records.data(), out);
+  std::vector<ValuePointer> pointers;
   for (uint32_t slot = 0; slot < leaf.count(); ++slot) {
-    const Lengths& lengths = records[slot];
-    out->append(page + leaf.record_offset(slot) + lengths.front + lengths.suffix, lengths.value);
+    const Record record = leaf.record(slot);
+    if (!record.value_is_pointer) {
+      out->append(record.value);
+    } else if (!ValuePointer::decode(record.value, &pointers.emplace_back())) {
+      return false;
+    }
+  }
+  if (!pointers.empty()) {
+    (*out)[form_at] = static_cast<char>(Form::kPointersApart);
+    pack_pointers(pointers, out);
   }
   out->append(leaf.content_end(), kChecksumBytes);
   return true;
@@ -91,6 +107,8 @@ struct Parts {
   std::string_view fronts;
   std::string_view suffixes;
   std::string_view values;
+  bool are_pointers_apart = false;  // and not among the values
+  PackedPointers pointers;
   std::string_view checksum;
 };
 
@@ -109,21 +127,28 @@ bool take_parts(std::string_view* packed, Parts* parts) {
   std::size_t suffixes = 0;
   std::size_t values = 0;
   std::size_t records = 0;
+  uint32_t pointers = 0;
   for (uint32_t slot = 0; slot < parts->count; ++slot) {
     Lengths& lengths = parts->records[slot];
     if (!measure(packed->substr(fronts), &lengths)) return false;
+    if (parts->are_pointers_apart && has_pointer(packed->data() + fronts)) {
+      if (lengths.value != ValuePointer::kEncodedBytes) return false;
+      ++pointers;
+    } else {
+      values += lengths.value;
+    }
     fronts += lengths.front;
     suffixes += lengths.suffix;
-    values += lengths.value;
     records = round_up4(records) + lengths.front + lengths.suffix + lengths.value;
   }
   if (leaf_bytes(prefix_bytes, parts->count, records) > kPageContentBytes) return false;
-  if (packed->size() < fronts + suffixes + values + kChecksumBytes) return false;
+  if (packed->size() < fronts + suffixes + values) return false;
   parts->fronts = take(packed, fronts);
   parts->suffixes = take(packed, suffixes);
   parts->values = take(packed, values);
+  if (parts->are_pointers_apart && !parts->pointers.take(packed, pointers)) return false;
   parts->checksum = take(packed, kChecksumBytes);
-  return true;
+  return parts->checksum.size() == kChecksumBytes;
 }
 
 void lay_out(Parts& parts, char* page) {
@@ -150,7 +175,11 @@ void lay_out(Parts& parts, char* page) {
       std::memcpy(suffix, take(&parts.suffixes, lengths.suffix).data(), lengths.suffix);
     }
     char* const value = suffix + lengths.suffix;
-    std::memcpy(value, take(&parts.values, lengths.value).data(), lengths.value);
+    if (parts.are_pointers_apart && has_pointer(page + at)) {
+      parts.pointers.unpack_next(value);
+    } else {
+      std::memcpy(value, take(&parts.values, lengths.value).data(), lengths.value);
+    }
     store(offsets + 2 * slot, static_cast<uint16_t>(at));
     store(heads + 2 * slot, order_prefix16({suffix, lengths.suffix}));
     at = round_up4(static_cast<std::size_t>(value - page) + lengths.value);
@@ -163,7 +192,7 @@ void lay_out(Parts& parts, char* page) {
 void pack_page(const char* page, std::string* out) {
   const std::size_t before = out->size();
   std::array<char, kPageBytes> again;
-  if (append_packed(page, out)) {
+  if (append_packed(page, out) && out->size() - before <= kPageBytes + 1) {
     std::string_view packed = std::string_view(*out).substr(before);
     if (unpack_page(&packed, again.data()) && std::memcmp(page, again.data(), kPageBytes) == 0) {
       return;
@@ -184,7 +213,8 @@ bool unpack_page(std::string_view* packed, char* page) {
     return true;
   }
   Parts parts;
-  if (form != Form::kPacked || !take_parts(packed, &parts)) return false;
+  parts.are_pointers_apart = form == Form::kPointersApart;
+  if (form > Form::kPointersApart || !take_parts(packed, &parts)) return false;
   if (page != nullptr) lay_out(parts, page);
   return true;
 }

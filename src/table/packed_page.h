@@ -4,6 +4,7 @@
 //   as it is   0 | page, 4096 bytes
 //   packed     1 | count | prefix length | prefix | fronts | suffixes | values | page's checksum
 //              1   2       2                                                     4
+//              2 | the same, but value pointers lie behind the values (table/packed_pointers.h)
 //
 //   fronts     of all records: what lies before a record's key suffix
 //   suffixes   of all keys; if all have the same length, their first bytes, then their second, …

@@ -6,6 +6,7 @@
 #include <random>
 #include <vector>
 
+#include "base/value_pointer.h"
 #include "table/leaf.h"
 #include "table/table_format.h"
 
@@ -90,6 +91,18 @@ TEST(PackedPage, LeavesOfAllShapesComeBack) {
     const auto pages = leaves_of(entries);
     EXPECT_LT(packed_bytes(pages), pages.size() * kPageBytes);
   }
+}
+
+TEST(PackedPage, PointersAmongValuesComeBackAndTakeLessThanTheirBytes) {
+  std::vector<std::pair<std::string, std::string>> pointers;
+  for (uint32_t i = 1000; i < 1500; ++i) {
+    pointers.emplace_back(std::to_string(i), ValuePointer{7, 1056 * i, 1024, i * i}.encode());
+  }
+  std::vector<EntryView> entries;
+  for (const auto& [key, pointer] : pointers) {
+    entries.push_back({.key = key, .value_is_pointer = key.back() != '3', .value = pointer});
+  }
+  EXPECT_LT(packed_bytes(leaves_of(entries)), entries.size() * ValuePointer::kEncodedBytes);
 }
 
 TEST(PackedPage, WideLeavesAreStoredAsTheyAre) {

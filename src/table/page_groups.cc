@@ -4,12 +4,14 @@
 #include <array>
 #include <cstring>
 #include <memory>
+#include <utility>
 
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/coding.h"
 #include "base/try.h"
 #include "table/packed_page.h"
+#include "table/packed_records.h"
 
 namespace ashlar {
 namespace {
@@ -60,6 +62,21 @@ bool decompress_pages(std::string_view stored, std::size_t bytes, uint32_t skipp
   return true;
 }
 
+// Fills the first `wanted` of the `bytes` at `to`, or more, from a stored group of a value file.
+// False if that takes all of it, or can't be.
+bool decompress_records(std::string_view stored, std::size_t bytes, std::size_t wanted, char* to) {
+  // Of all the records in a group, unless their keys are long and unlike.
+  constexpr std::size_t kUsualFrontsBytes = 512;
+  const std::size_t packed_size = packed_bytes(stored);
+  const std::string_view payload = stored.substr(kGroupHeaderBytes);
+  if (stored[0] != static_cast<char>(Compression::kLz4) || packed_size > bytes) return false;
+  if (packed_size == 0) return false;  // which no checksum vouches for
+  std::array<char, kCompressedGroupBytes> packed;
+  const std::size_t front = std::min(packed_size, wanted + kUsualFrontsBytes);
+  return decompress_front(Compression::kLz4, payload, packed.data(), packed_size, front) &&
+         unpack_records({packed.data(), front}, to, bytes) >= wanted;
+}
+
 }  // namespace
 
 bool decompress_group(std::string_view stored, char* to, std::size_t bytes) {
@@ -81,6 +98,7 @@ bool decompress_group(std::string_view stored, char* to, std::size_t bytes) {
     (void)decompress_payload();
   }
   std::string_view packed(buffer.data(), packed_size);
+  if (are_packed_records(packed)) return unpack_records(packed, to, bytes) == bytes && whole;
   for (std::size_t at = 0; at < bytes; at += kPageBytes) {
     if (!unpack_page(&packed, to + at)) return false;
   }
@@ -110,11 +128,14 @@ Status PageGroupWriter::write_group(FileAppender* file) {
     for (std::size_t at = 0; at < group_.size(); at += kPageBytes) {
       pack_page(group_.data() + at, &packed_);
     }
+  } else if (first_record_ < group_.size()) {
+    pack_records(group_, std::exchange(first_record_, SIZE_MAX), &packed_);
   }
-  const bool is_packed = !packed_.empty() && packed_.size() < group_.size();
-  const std::string& content = is_packed ? packed_ : group_;
-  const bool pays = compressor_.append(content, group_.size(), &stored);
-  if (!pays) stored.append(content);
+  bool is_packed = !packed_.empty() && packed_.size() < group_.size();
+  const bool pays = compressor_.append(is_packed ? packed_ : group_, group_.size(), &stored);
+  // Of records that lie as they are, a damaged one takes no others with it.
+  if (!pays && what_ == Holds::kRecords) is_packed = false;
+  if (!pays) stored.append(is_packed ? packed_ : group_);
   store(stored.data(), static_cast<uint32_t>(pays ? compression_ : Compression::kNone) |
                            static_cast<uint32_t>(is_packed ? packed_.size() << 8 : 0));
   const auto number = static_cast<uint32_t>(groups_.size());
@@ -197,23 +218,46 @@ Status PageGroups::read(const File& file, uint32_t first, uint32_t count, char* 
   return {};
 }
 
+Status PageGroups::read_part(const File& file, uint32_t group, std::size_t skipped,
+                             std::size_t bytes, char* to) const {
+  const GroupPlace& place = places_[group];
+  const std::size_t all = group_bytes(group);
+  ASHLAR_CHECK(skipped + bytes <= all);
+  const auto memory = std::make_unique_for_overwrite<char[]>(all + place.stored_bytes);
+  const std::string_view stored(memory.get() + all, place.stored_bytes);
+  ASHLAR_TRY(file.read(place.offset, memory.get() + all, stored.size()));
+  ASHLAR_TRY(check(file, group, stored));
+  if (!decompress_records(stored, all, skipped + bytes, memory.get()) &&
+      !decompress_group(stored, memory.get(), all)) {
+    return damaged_group(file, group, " does not decompress");
+  }
+  std::memcpy(to, memory.get() + skipped, bytes);
+  return {};
+}
+
+std::size_t PageGroups::group_bytes(uint32_t group) const {
+  return std::min(kPagesPerGroup, page_count_ - first_page_of_group(group) + 1) * kPageBytes;
+}
+
+Status PageGroups::check(const File& file, uint32_t group, std::string_view stored) const {
+  const bool agrees =
+      ashlar::load<uint32_t>(stored.data() + 4) == group_checksum(stored, file_number_, group);
+  return agrees ? Status() : damaged_group(file, group, ": checksum does not match");
+}
+
+Status PageGroups::damaged_group(const File& file, uint32_t group, const char* how) const {
+  return damaged(file.path(), places_[group].offset, "group " + std::to_string(group) + how);
+}
+
 Status PageGroups::decompress(const File& file, uint32_t group, std::string_view stored,
                               uint32_t first, uint32_t count, char* to) const {
   const uint32_t skipped = first - first_page_of_group(group);
-  const uint32_t pages = std::min(kPagesPerGroup, page_count_ - first_page_of_group(group) + 1);
-  const std::size_t bytes = std::size_t{pages} * kPageBytes;
-  const bool whole = count == pages;
-  if (whole &&
-      ashlar::load<uint32_t>(stored.data() + 4) != group_checksum(stored, file_number_, group)) {
-    return damaged(file.path(), places_[group].offset,
-                   "group " + std::to_string(group) + ": checksum does not match");
-  }
-  if (!(whole ? decompress_group(stored, to, bytes)
-              : decompress_pages(stored, bytes, skipped, count, to))) {
-    return damaged(file.path(), places_[group].offset,
-                   "group " + std::to_string(group) + " does not decompress");
-  }
-  return {};
+  const std::size_t bytes = group_bytes(group);
+  const bool whole = count * kPageBytes == bytes;
+  if (whole) ASHLAR_TRY(check(file, group, stored));
+  const bool is_done = whole ? decompress_group(stored, to, bytes)
+                             : decompress_pages(stored, bytes, skipped, count, to);
+  return is_done ? Status() : damaged_group(file, group, " does not decompress");
 }
 
 }  // namespace ashlar

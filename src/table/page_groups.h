@@ -10,9 +10,11 @@
 //              +------------+---+--------+- - -
 //              | compressor | n | crc32c | payload
 //              +------------+---+--------+- - -
-//   n          0; or their bytes, if the payload is leaves that were packed (table/packed_page.h)
+//   n          0; or its bytes, if the payload was packed (table/packed_page.h,
+//              table/packed_records.h)
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -52,7 +54,7 @@ bool decompress_group(std::string_view stored, char* to, std::size_t bytes);
 // Threads: one at a time.
 class PageGroupWriter {
  public:
-  enum class Holds : unsigned char { kLeaves, kBytes };  // leaves come sealed
+  enum class Holds : unsigned char { kLeaves, kRecords };  // leaves come sealed
 
   PageGroupWriter(Compression compression, uint64_t file_number, Holds what)
       : compression_(compression),
@@ -62,6 +64,8 @@ class PageGroupWriter {
 
   // `bytes` go on where the last ones ended. Errors of FileAppender::append.
   Status append(std::string_view bytes, FileAppender* file);
+  // Of a value file: the next bytes are the first of a record.
+  void begin_record() { first_record_ = std::min(first_record_, group_.size()); }
   // Behind the last page, which must be whole: writes what is left, and zeros up to where the
   // directory begins. Errors as for append().
   Status finish(FileAppender* file);
@@ -77,8 +81,9 @@ class PageGroupWriter {
   const Holds what_;
   Compressor compressor_;
   std::vector<GroupPlace> groups_;
-  std::string group_;   // waits to be compressed
-  std::string packed_;  // scratch
+  std::string group_;                    // waits to be compressed
+  std::string packed_;                   // scratch
+  std::size_t first_record_ = SIZE_MAX;  // where one begins in group_, if any does
 };
 
 // Reads groups by their directory.
@@ -101,8 +106,16 @@ class PageGroups {
   // only the pages' own checksums, which the caller has to look at, tell whether they are right.
   // Errors as for load().
   Status read(const File& file, uint32_t first, uint32_t count, char* to) const;
+  // Of a value file: fills [to, to + bytes) with what a group has behind its first `skipped` bytes,
+  // and decompresses little of what is behind that. The group's checksum agrees then. The same
+  // errors.
+  Status read_part(const File& file, uint32_t group, std::size_t skipped, std::size_t bytes,
+                   char* to) const;
 
  private:
+  std::size_t group_bytes(uint32_t group) const;
+  Status check(const File& file, uint32_t group, std::string_view stored) const;
+  Status damaged_group(const File& file, uint32_t group, const char* how) const;
   // Pages [first, first + count), of this group.
   Status decompress(const File& file, uint32_t group, std::string_view stored, uint32_t first,
                     uint32_t count, char* to) const;

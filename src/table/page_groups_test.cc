@@ -100,7 +100,8 @@ TEST(PageGroups, PackingMakesNoTableLonger) {
         EXPECT_TRUE(writer.finish(file.get()).ok());
         return file->offset();
       };
-      EXPECT_LE(bytes_as(PageGroupWriter::Holds::kLeaves), bytes_as(PageGroupWriter::Holds::kBytes))
+      EXPECT_LE(bytes_as(PageGroupWriter::Holds::kLeaves),
+                bytes_as(PageGroupWriter::Holds::kRecords))
           << value_bytes;
     }
   }

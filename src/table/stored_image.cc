@@ -1,7 +1,6 @@
 #include "table/stored_image.h"
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include "base/check.h"
@@ -41,7 +40,6 @@ Status StoredImage::read_all(char* to) const {
 }
 
 Status StoredImage::read_groups(uint64_t offset, char* to, std::size_t bytes) const {
-  std::string group;
   while (bytes > 0) {
     const uint32_t first =
         first_page_of_group(group_of_page(static_cast<uint32_t>(offset / kPageBytes)));
@@ -53,11 +51,8 @@ Status StoredImage::read_groups(uint64_t offset, char* to, std::size_t bytes) co
       ASHLAR_TRY(groups_.read(*file_, first, whole * kPagesPerGroup, to));
       part = whole * kCompressedGroupBytes;
     } else {
-      const uint32_t pages = std::min(kPagesPerGroup, header_.page_count() - first + 1);
-      group.resize(std::size_t{pages} * kPageBytes);
-      ASHLAR_TRY(groups_.read(*file_, first, pages, group.data()));
-      part = std::min(bytes, group.size() - skipped);
-      std::memcpy(to, group.data() + skipped, part);
+      part = std::min(bytes, kCompressedGroupBytes - skipped);
+      ASHLAR_TRY(groups_.read_part(*file_, group_of_page(first), skipped, part, to));
     }
     offset += part;
     to += part;

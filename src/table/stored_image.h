@@ -30,7 +30,7 @@ class StoredImage {
   Status check_directory() const;
 
   // Fills [to, to + bytes) from `offset` on; the range must end by size(). Of a compressed file,
-  // decompresses each group that it touches, whole. kCorruption with file and offset; errors of
+  // reads and checks each group that it touches, whole. kCorruption with file and offset; errors of
   // File::read.
   Status read(uint64_t offset, char* to, std::size_t bytes) const;
   // The same of all size() bytes, for whoever keeps them.

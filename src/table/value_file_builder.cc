@@ -41,7 +41,8 @@ Result<std::unique_ptr<ValueFileBuilder>> ValueFileBuilder::create(
 }
 
 ValueFileBuilder::ValueFileBuilder(uint64_t file_number, Compression compression)
-    : compression_(compression), groups_(compression, file_number, PageGroupWriter::Holds::kBytes) {
+    : compression_(compression),
+      groups_(compression, file_number, PageGroupWriter::Holds::kRecords) {
   summary_.file_number = file_number;
   if (compression != Compression::kNone) summary_.kind = ValueFileKind::kCompressed;
 }
@@ -87,6 +88,7 @@ Result<ValuePointer> ValueFileBuilder::add(std::string_view key, std::string_vie
   store(header.data(), pointer.checksum);
   store(header.data() + 4, static_cast<uint32_t>(key.size()));
   store(header.data() + 8, pointer.length);
+  groups_.begin_record();
   ASHLAR_TRY(append({header.data(), header.size()}));
   ASHLAR_TRY(append(key));
   ASHLAR_TRY(append(value));
