@@ -19,6 +19,7 @@
 #include "fuzz_table.h"
 #include "table/compression.h"
 #include "table/packed_page.h"
+#include "table/settled_reader.h"
 #include "table/table.h"
 #include "table/table_description.h"
 #include "table/table_format.h"
@@ -97,6 +98,26 @@ void look_up(const Table& table, std::string_view key, SequenceNumber visible,
   ASHLAR_CHECK(lookup.entry.kind == wanted->kind && lookup.entry.value == wanted->value);
 }
 
+// As far as it comes, a reader of settled records shows all `entries`; any search does no harm.
+void read_settled(const Table& table, const std::vector<FuzzEntry>& entries) {
+  SettledReader reader;
+  if (entries.empty() || !reader.open(table, entries.size())) return;
+  Entry shown;
+  for (const FuzzEntry& entry : entries) {
+    if (!reader.take(&shown)) {
+      if (!reader.look(&shown)) break;
+      reader.pass();
+      reader.allow_before({});
+    }
+    ASHLAR_CHECK(shown.key == entry.key && shown.value == entry.value);
+  }
+  ASHLAR_CHECK(reader.open(table, 1));
+  for (int step = 0; step <= TableCursor::kLastSeekStep; ++step) {
+    if (!reader.seek_step(step, entries[entries.size() / 2].key)) return;
+  }
+  (void)reader.look(&shown);
+}
+
 // Reads forwards and backwards, looks entries up and seeks them; returns them, *whole as above.
 std::vector<FuzzEntry> walk(const Table& table, bool* whole) {
   const std::unique_ptr<EntryIterator> iterator = table.new_iterator();
@@ -130,6 +151,7 @@ void use(Table& table, const std::vector<FuzzEntry>* wanted) {
     bool whole = false;
     const auto entries = walk(table, &whole);
     if (whole && wanted != nullptr) ASHLAR_CHECK(entries == *wanted);
+    read_settled(table, entries);
     if (!table.make_resident().ok()) break;
   }
   (void)table.image().release();

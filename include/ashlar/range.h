@@ -108,11 +108,13 @@ class BasicRange : public std::ranges::view_interface<BasicRange<Element, Projec
   Status failure_;
 };
 
-inline Entry whole_entry(const Entry& entry) {
-  return entry;
-}
+// Word by word, as a cursor has just stored them: a wider load would wait for them to reach the
+// cache.
 inline std::string_view key_of(const Entry& entry) {
-  return entry.key;
+  return {entry.key.data(), entry.key.size()};
+}
+inline Entry whole_entry(const Entry& entry) {
+  return {key_of(entry), {entry.value.data(), entry.value.size()}};
 }
 
 using EntryRange = BasicRange<Entry, whole_entry>;

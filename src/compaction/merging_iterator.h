@@ -45,6 +45,10 @@ class MergingIterator final : public EntryIterator {
   void renew(SequenceNumber visible) override;
   const Status& status() const override { return status_; }
 
+  // For whoever moves them by himself; this must be sought afterwards.
+  std::size_t child_count() const { return sources_.size(); }
+  EntryIterator& child(std::size_t index) const { return *sources_[index].child; }
+
   // From now on a version may be left out, forward, where a newer one of its key comes before it
   // that a reader at `visible` sees.
   void hide_older(SequenceNumber visible) { reader_ = visible; }

@@ -30,7 +30,8 @@ RangeSources::RangeSources(std::shared_ptr<const ReadView> view, SequenceNumber 
       lacks_active_(view_->active->entry_count() == 0),
       active_ascends_(view_->active->ascends()),
       values_(*view_->version),
-      entries_(iterators_of(*view_, visible, reverse)) {
+      entries_(iterators_of(*view_, visible, reverse)),
+      walk_(*view_->version, entries_) {
   entries_.hide_older(visible);
 }
 

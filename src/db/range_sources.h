@@ -10,6 +10,7 @@
 #include "compaction/merging_iterator.h"
 #include "db/pointed_values.h"
 #include "db/read_view.h"
+#include "db/settled_walk.h"
 
 namespace ashlar {
 
@@ -24,8 +25,9 @@ class RangeSources final : public Recycled<RangeSources> {
   const ReadView& view() const { return *view_; }
   PointedValues& values() { return values_; }
   MergingIterator& entries() { return entries_; }
+  SettledWalk& walk() { return walk_; }
 
-  bool reusable() const { return reusable_ && entries_.status().ok(); }
+  bool reusable() const { return reusable_ && entries_.status().ok() && walk_.status().ok(); }
   void give_up() { reusable_ = false; }
   // For another range, forward as the last one. False if the active memtable can't be shown
   // any more as it was: then they are of no more use.
@@ -38,6 +40,7 @@ class RangeSources final : public Recycled<RangeSources> {
   const bool active_ascends_;  // and is shown as what does
   PointedValues values_;
   MergingIterator entries_;
+  SettledWalk walk_;
 };
 
 // Each thread leaves the sources of its last range for its next one, as making them takes a sixth

@@ -26,11 +26,13 @@ UserCursor::UserCursor(const ReadView& view, SequenceNumber visible, uint64_t no
       view_(sources_->view()),
       values_(sources_->values()),
       entries_(sources_->entries()),
+      walk_(sources_->walk()),
       visible_(visible),
       now_ms_(now_ms),
       reverse_(bounds.reverse),
       limit_(bounds.limit),
       user_keys_(bounds.user_keys),
+      keys_only_(bounds.keys_only),
       deleted_(view_),
       listener_(listener),
       empty_(empty),
@@ -59,7 +61,8 @@ void UserCursor::start_in_user_keys(std::string_view from, std::string_view to) 
 UserCursor::~UserCursor() {
   const std::size_t runs = view_.version->runs.size();
   if (current_ != nullptr) entries_.skip_within_stretch(current_);
-  const uint64_t switches = entries_.switches();
+  if (walks_) end_walk();
+  const uint64_t switches = entries_.switches() + walk_switches_;
   if (listener_ && (dead_ > 0 || runs > 1 || switches > 0)) {
     listener_({dead_, passed_, limit_ - left_, runs, switches});
   }
@@ -79,12 +82,42 @@ void UserCursor::start(std::string_view from, std::string_view to) {
     from = behind;
     if (!to.empty() && from >= to) return finish({});
   }
+  if (start_walk(from)) return;
+  const uint64_t dead = dead_;
+  merge_from(from);
+  if (dead_ - dead >= kLeastEmpty) end_first_run(from, to);
+}
+
+// Only sources that are kept learn when walks don't pay; and a walk asks for all values ahead.
+bool UserCursor::start_walk(std::string_view from) {
+  if (keys_only_ || !sources_->reusable() || !deleted_.empty() || escape_bytes_ != 0) return false;
+  walks_ = true;
+  return follow_walk(walk_.begin({from, far_bound_, left_, visible_, now_ms_}, &entry_));
+}
+
+inline bool UserCursor::follow_walk(SettledWalk::Outcome outcome) {
+  if (outcome == SettledWalk::Outcome::kShown) [[likely]] {
+    expires_at_ms_ = walk_.expires_at_ms();
+    valid_ = true;
+    return true;
+  }
+  end_walk();
+  if (outcome == SettledWalk::Outcome::kGivenUp) return false;
+  finish(walk_.status());
+  return true;
+}
+
+void UserCursor::end_walk() {
+  walks_ = false;
+  dead_ += walk_.dead();
+  walk_switches_ += walk_.switches();
+}
+
+void UserCursor::merge_from(std::string_view from) {
   entries_.expect(left_);
   entries_.seek(from, kMaximumSequence);
   look();
-  const uint64_t dead = dead_;
   find_forward();
-  if (dead_ - dead >= kLeastEmpty) end_first_run(from, to);
 }
 
 void UserCursor::start_backward(std::string_view from, std::string_view to) {
@@ -124,6 +157,8 @@ void UserCursor::note_empty(std::string_view from, std::string_view to) {
 void UserCursor::next() {
   if (--left_ == 0) [[unlikely]] {
     valid_ = false;
+  } else if (walks_) {
+    if (!walk_.step(&entry_)) find_next();
   } else if (current_ < plain_last_ || (stretch_is_live_ && current_ + 1 != stretch_end_ &&
                                         plainly_differ(current_->key, current_[1].key)))
       [[likely]] {
@@ -144,7 +179,9 @@ void UserCursor::next() {
 void UserCursor::find_next() {
   try {
     if (current_ < live_last_) return show_next_live();
-    if (reverse_) {
+    if (walks_) {
+      if (!follow_walk(walk_.find_next(&entry_))) merge_from(walk_.rest());
+    } else if (reverse_) {
       find_backward();
     } else {
       skip_key();

@@ -90,6 +90,12 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   // on the other side of the system keys.
   void start_in_user_keys(std::string_view from, std::string_view to);
   void start(std::string_view from, std::string_view to);
+  // False if the range has to be merged.
+  bool start_walk(std::string_view from);
+  // Takes over what the walk has come to; false if it has given up.
+  bool follow_walk(SettledWalk::Outcome outcome);
+  void end_walk();
+  void merge_from(std::string_view from);
   void start_backward(std::string_view from, std::string_view to);
   bool may_know_stretches() const { return empty_ != nullptr && empty_->has_any(); }
   // Tells of the dead keys, kLeastEmpty or more, that [from, to) begins with.
@@ -166,8 +172,8 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   void show_next_live();
   // Asks for the large values from the current entry on that nobody has asked for.
   void prefetch_values();
-  // The view is copied as a whole where it can be: whoever reads entry(), mostly at once, loads it
-  // as a whole, and would wait for two halves to reach the cache.
+  // The view is copied as a whole where it can be: whoever reads entry(), mostly at once, may load
+  // it as a whole, and would wait for two halves to reach the cache.
   void show_key(const std::string_view& key) {
     entry_.key = key;
     if (escape_bytes_ != 0) [[unlikely]]
@@ -180,6 +186,8 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   const ReadView& view_;
   PointedValues& values_;
   MergingIterator& entries_;
+  SettledWalk& walk_;
+  bool walks_ = false;  // and entries_ is not used
   const SequenceNumber visible_;
   const uint64_t now_ms_;
   const bool reverse_;
@@ -188,6 +196,7 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   uint64_t far_prefix_ = 0;          // the bound's order_prefix64(); UINT64_MAX if there is no end
   std::optional<StoredRange> rest_;  // of a range of users' keys: to be walked when this one ends
   const bool user_keys_;
+  const bool keys_only_;
   std::size_t escape_bytes_ = 0;  // that the keys shown have in front, as they are stored
   DeletedRanges deleted_;
 
@@ -212,6 +221,7 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   EmptyStretches* const empty_;
   uint64_t dead_ = 0;
   uint64_t passed_ = 0;
+  uint64_t walk_switches_ = 0;
   // Keys passed since one was shown, or since it was asked what is live; how many of them it takes
   // to ask, more if that was in vain; and how much is looked at then.
   uint64_t dead_in_a_row_ = 0;

@@ -16,6 +16,8 @@ namespace {
 // The records of so many keys are asked for ahead in each run but the oldest, which is by far the
 // longest.
 constexpr uint64_t kKeysAheadInShortRuns = 1;
+// And in any run, for whoever goes key by key.
+constexpr std::ptrdiff_t kKeysAheadOfNext = 3;
 
 // Those that a search begins with; the range is short unless many keys have the same head.
 void prefetch_items(const ItemRange& range) {
@@ -111,6 +113,9 @@ void VisibleIterator::arrive() {
 }
 
 void VisibleIterator::next() {
+  if (front_->end - front_->at > kKeysAheadOfNext) {
+    memtable_->prefetch_record(front_->at[kKeysAheadOfNext].record);
+  }
   pass_key();
   find_visible();
 }

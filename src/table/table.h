@@ -142,6 +142,8 @@ class Table {
   void uncache_maplet() const;
   // To release it, which makes the table paged, or to replace it.
   FileImage& image() { return image_; }
+  const FileImage& image() const { return image_; }
+  const TableFile& pages() const { return *file_; }
 
   // Reads every byte of the file, whether resident or not, and checks every checksum and rule.
   // Calls `problem`, if not empty, for each finding with file and offset. Returns the first finding

@@ -65,13 +65,19 @@ class TableCursor {
   Status seek(std::string_view key, SequenceNumber sequence);
   // seek() in steps, each of which asks for the memory that the next one looks at; see
   // EntryIterator::seek_step(). A step that fails is the last one.
-  void seek_fences(std::string_view key);
-  Status seek_leaf(std::string_view key, SequenceNumber sequence);
-  // Does nothing but ask, as it takes a processor longest to find out where a page lies: it does so
-  // for several pages at once only if no search comes between.
-  void fetch_leaf() const;
-  Status seek_slots(std::string_view key, SequenceNumber sequence);
-  Status seek_record(std::string_view key, SequenceNumber sequence);
+  static constexpr int kLastSeekStep = 4;
+  Status seek_step(int step, std::string_view key, SequenceNumber sequence) {
+    if (step == 0) seek_fences(key);
+    if (step == 1) return seek_leaf(key, sequence);
+    if (step == 2) fetch_leaf();
+    if (step == 3) return seek_slots(key, sequence);
+    return step == kLastSeekStep ? seek_record(key, sequence) : Status();
+  }
+  // Before the last step, if the cursor is valid: the sought record lies here, or soon behind.
+  const char* near_sought() const {
+    return leaf_.page() +
+           (sought_slots_.from < count_ ? leaf_.record_offset(sought_slots_.from) : kPageBytes);
+  }
   Status next();
   Status previous();
   // Of a leaf that is not wide.
@@ -103,6 +109,14 @@ class TableCursor {
  private:
   // Records ahead of a scan that are fetched, so that it need not wait for memory.
   static constexpr uint32_t kPrefetchDistance = 8;
+
+  void seek_fences(std::string_view key);
+  Status seek_leaf(std::string_view key, SequenceNumber sequence);
+  // Does nothing but ask, as it takes a processor longest to find out where a page lies: it does so
+  // for several pages at once only if no search comes between.
+  void fetch_leaf() const;
+  Status seek_slots(std::string_view key, SequenceNumber sequence);
+  Status seek_record(std::string_view key, SequenceNumber sequence);
 
   Status find_page(uint32_t page, const char** bytes) {
     if (image_ == nullptr) return read_page(page, bytes);

@@ -82,23 +82,8 @@ std::size_t take_records(const char* page, const char* offsets, std::ptrdiff_t s
 }  // namespace
 
 bool TableIterator::seek_step(int step, std::string_view key, SequenceNumber sequence) {
-  switch (step) {
-    case 0:
-      cursor_.seek_fences(key);
-      return false;
-    case 1:
-      status_ = cursor_.seek_leaf(key, sequence);
-      return !status_.ok();
-    case 2:
-      cursor_.fetch_leaf();
-      return false;
-    case 3:
-      status_ = cursor_.seek_slots(key, sequence);
-      return !status_.ok();
-    default:
-      arrive(cursor_.seek_record(key, sequence));
-      return true;
-  }
+  arrive(cursor_.seek_step(step, key, sequence));
+  return step == TableCursor::kLastSeekStep || !status_.ok();
 }
 
 std::size_t TableIterator::copy_records(EntryBatch* batch, std::size_t most, int step) const {

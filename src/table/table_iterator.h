@@ -41,7 +41,6 @@ class TableIterator final : public EntryIterator, public Recycled<TableIterator>
   void seek(std::string_view key, SequenceNumber sequence) override {
     arrive(cursor_.seek(key, sequence));
   }
-  static constexpr int kLastSeekStep = 4;  // of seek_step(), but behind an error
   bool seek_step(int step, std::string_view key, SequenceNumber sequence) override;
   void next() override {
     has_entry_ = false;

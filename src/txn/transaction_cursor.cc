@@ -63,7 +63,7 @@ inline bool TransactionCursor::step() {
   base_is_passed_ = base_->valid() && (!own || base_->entry().key == write->key);
   own_ = own ? write : nullptr;
   // The next write may change what is there of this one; the base stays until it is passed.
-  last_ = own ? std::string_view(own_key_.assign(write->key)) : base_->entry().key;
+  last_ = own ? std::string_view(own_key_.assign(write->key)) : key_of(base_->entry());
   last_is_passed_ = true;
   note_passed();
   return true;
@@ -72,7 +72,7 @@ inline bool TransactionCursor::step() {
 inline bool TransactionCursor::show() {
   if (own_ == nullptr) {
     if (writes_.deletes(last_)) return false;
-    entry_ = {last_, base_->entry().value};
+    entry_ = whole_entry(base_->entry());
   } else {
     const bool live = own_->kind == EntryKind::kSet &&
                       (own_->expires_at_ms == 0 || now_ms_ < own_->expires_at_ms);

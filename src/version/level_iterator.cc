@@ -53,7 +53,7 @@ void LevelIterator::seek(std::string_view key, SequenceNumber sequence) {
 }
 
 bool LevelIterator::seek_step(int step, std::string_view key, SequenceNumber sequence) {
-  const bool in_between = step > 0 && step < TableIterator::kLastSeekStep;
+  const bool in_between = step > 0 && step < TableCursor::kLastSeekStep;
   if (in_between) return inner_->seek_step(step, key, sequence);
   if (step == 0 && !open_for(key)) return true;
   if (!inner_->seek_step(step, key, sequence)) return false;

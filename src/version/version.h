@@ -71,8 +71,10 @@ class Version {
   ImageBytes missing_images() const;
 
   std::size_t level_count() const { return levels_.size(); }
-  // Appends level_count() iterators at most that together yield every entry; the version must
-  // outlive them.
+  // The bottoms, if there are any. There must be a level.
+  const Level& oldest_level() const { return levels_.back(); }
+  // Appends an iterator for each level, the newest first, that together yield every entry; the
+  // version must outlive them.
   void append_iterators(EntryIterators* iterators) const;
 
   // Calls `visit(table, is_bottom)` for each table between whose first and last key this one may
