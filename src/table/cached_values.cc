@@ -28,9 +28,9 @@ std::optional<std::string_view> find_cached_value(ValueCache& cache, const Value
   return record.substr(front.size() + key.size());
 }
 
-void offer_value(ValueCache& cache, ValueCache::Occasion occasion, const ValuePointer& pointer,
+bool offer_value(ValueCache& cache, ValueCache::Occasion occasion, const ValuePointer& pointer,
                  std::string_view key, std::string_view value) {
-  cache.offer(name_of(pointer, key), occasion, {front_of(pointer), key, value});
+  return cache.offer(name_of(pointer, key), occasion, {front_of(pointer), key, value});
 }
 
 }  // namespace ashlar

@@ -18,7 +18,7 @@ std::optional<std::string_view> find_cached_value(ValueCache& cache, const Value
                                                   std::string_view key, std::string* memory);
 
 // ValueCache::offer() of a value, which has been verified.
-void offer_value(ValueCache& cache, ValueCache::Occasion occasion, const ValuePointer& pointer,
+bool offer_value(ValueCache& cache, ValueCache::Occasion occasion, const ValuePointer& pointer,
                  std::string_view key, std::string_view value);
 
 }  // namespace ashlar

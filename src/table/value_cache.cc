@@ -75,17 +75,19 @@ class alignas(64) ValueCache::Shard {
     return true;
   }
 
-  void offer(const Name& name, Occasion occasion, Pieces pieces) {
+  bool offer(const Name& name, Occasion occasion, Pieces pieces) {
     std::size_t bytes = 0;
     for (const std::string_view piece : pieces) bytes += piece.size();
-    if (bytes > kLargestRecord) return;
+    if (bytes > kLargestRecord) return false;
     const std::lock_guard lock(mutex_);
-    if (most_chunks_ == 0 || place_of(name) != kNowhere) return;
+    if (most_chunks_ == 0) return false;
+    if (place_of(name) != kNowhere) return true;
     if (!make_way_for_version(name.subject) && !was_missed(name.subject)) {
       if (occasion == Occasion::kMissed) note_missed(name.subject, bytes);
-      return;
+      return false;
     }
     append({.name = name, .bytes = static_cast<uint32_t>(bytes)}, pieces);
+    return true;
   }
 
   void add_to(Statistics* statistics) const {
@@ -314,8 +316,8 @@ bool ValueCache::find(const Name& name, std::string* record) {
   return shard_of(name.subject).find(name, record);
 }
 
-void ValueCache::offer(const Name& name, Occasion occasion, Pieces pieces) {
-  shard_of(name.subject).offer(name, occasion, pieces);
+bool ValueCache::offer(const Name& name, Occasion occasion, Pieces pieces) {
+  return shard_of(name.subject).offer(name, occasion, pieces);
 }
 
 ValueCache::Statistics ValueCache::statistics() const {

@@ -232,12 +232,10 @@ std::optional<std::string_view> ValueFile::find_cached(const ValuePointer& point
   return cache_ != nullptr ? find_cached_value(*cache_, pointer, key, memory) : std::nullopt;
 }
 
-Result<std::string_view> ValueFile::value_of_read(std::string_view record,
-                                                  const ValuePointer& pointer,
-                                                  std::string_view key) const {
-  ASHLAR_TRY_ASSIGN(const std::string_view value, value_in(record, pointer, key));
-  if (cache_ != nullptr) offer_value(*cache_, ValueCache::Occasion::kMissed, pointer, key, value);
-  return value;
+bool ValueFile::offer_missed(const ValuePointer& pointer, std::string_view key,
+                             std::string_view value) const {
+  return cache_ != nullptr &&
+         offer_value(*cache_, ValueCache::Occasion::kMissed, pointer, key, value);
 }
 
 Result<std::string_view> ValueFile::read_record(const ValuePointer& pointer, std::string_view key,
@@ -245,7 +243,9 @@ Result<std::string_view> ValueFile::read_record(const ValuePointer& pointer, std
   if (const auto cached = find_cached(pointer, key, record)) return *cached;
   record->resize(record_bytes(pointer, key));
   ASHLAR_TRY(stored_->read(pointer.offset, record->data(), record->size()));
-  return value_of_read(*record, pointer, key);
+  ASHLAR_TRY_ASSIGN(const std::string_view value, value_in(*record, pointer, key));
+  offer_missed(pointer, key, value);
+  return value;
 }
 
 Result<std::string_view> ValueFile::read_in_order(const ValuePointer& pointer, std::string_view key,
@@ -254,14 +254,18 @@ Result<std::string_view> ValueFile::read_in_order(const ValuePointer& pointer, s
   const std::size_t bytes = record_bytes(pointer, key);
   if (bytes > ValueWindows::kMostBytes) return read_record(pointer, key, copy);
   if (const char* record = windows->find(summary_.file_number, pointer.offset, bytes)) {
-    // What came along with another, as it is stored, is not worth a place in the cache.
-    if (!stored_->header().compressed()) return value_in({record, bytes}, pointer, key);
-    return value_of_read({record, bytes}, pointer, key);
+    ASHLAR_TRY_ASSIGN(const std::string_view value, value_in({record, bytes}, pointer, key));
+    // What came along with another, as it is stored, is not worth a place in the cache; and to ask
+    // for one takes as long as decompressing it.
+    if (stored_->header().compressed() && windows->is_popular()) offer_missed(pointer, key, value);
+    return value;
   }
   if (const auto cached = find_cached(pointer, key, copy)) return *cached;
   ASHLAR_TRY_ASSIGN(const char* record,
                     windows->read(*stored_, summary_, pointer.offset, bytes, budget_));
-  return value_of_read({record, bytes}, pointer, key);
+  ASHLAR_TRY_ASSIGN(const std::string_view value, value_in({record, bytes}, pointer, key));
+  windows->set_popular(offer_missed(pointer, key, value));
+  return value;
 }
 
 void prefetch_value_record(const char* image, const ValuePointer& pointer) {

@@ -149,9 +149,9 @@ class ValueFile {
   // The value, in *memory, if it is cached.
   std::optional<std::string_view> find_cached(const ValuePointer& pointer, std::string_view key,
                                               std::string* memory) const;
-  // The value in a record that was read from the file, which is offered to the cache.
-  Result<std::string_view> value_of_read(std::string_view record, const ValuePointer& pointer,
-                                         std::string_view key) const;
+  // Offers the cache a value that was read from the file; whether it is worth keeping.
+  bool offer_missed(const ValuePointer& pointer, std::string_view key,
+                    std::string_view value) const;
   // Fills *record from the cache or the file, and returns the value in it.
   Result<std::string_view> read_record(const ValuePointer& pointer, std::string_view key,
                                        std::string* record) const;

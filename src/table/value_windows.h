@@ -38,6 +38,9 @@ class ValueWindows {
   // windows. Errors of StoredImage::read.
   Result<const char*> read(const StoredImage& image, const ValueFileSummary& file, uint64_t offset,
                            std::size_t bytes, MemoryBudget* budget);
+  // Of the window that was used last: whether what lies in it is likely to be read again.
+  bool is_popular() const { return windows_.front().is_popular; }
+  void set_popular(bool is_popular) { windows_.front().is_popular = is_popular; }
 
  private:
   static constexpr std::size_t kMostWindows = 16;
@@ -49,6 +52,7 @@ class ValueWindows {
     std::size_t ahead = 0;    // how much was read at once last
     uint64_t asked_from = 0;  // the last that was asked for
     uint64_t asked_end = 0;
+    bool is_popular = false;
     std::unique_ptr<char[]> bytes;
     std::size_t room = 0;
   };

@@ -93,17 +93,20 @@ TEST_P(ValueWindowsTest, LittleIsReadBehindARangeOfKnownLength) {
   }
 }
 
-TEST_P(ValueWindowsTest, NeighboursAreCachedOnlyIfTheyHadToBeDecompressed) {
+TEST_P(ValueWindowsTest, NeighboursAreCachedOnlyIfTheyAreDecompressedAgainAndAgain) {
   ValueCache cache(nullptr);
   cache.set_capacity(std::size_t{16} << 20);
   files_[0] = ValueFile::open(env_, path(1), files_[0]->summary(), nullptr, {}, &cache).value();
-  for (int round = 0; round < 2; ++round) {
+  const auto kept_behind_a_range = [&] {
     windows_.emplace();
     for (std::size_t i = 0; i < 100; ++i) expect_value(0, i);
-  }
-  const uint64_t kept = cache.statistics().records;
-  EXPECT_GT(kept, 0u) << "the one that a read begins with";
-  EXPECT_TRUE(GetParam() == Compression::kNone ? kept < 10 : kept == 100) << kept;
+    return cache.statistics().records;
+  };
+  EXPECT_EQ(kept_behind_a_range(), 0u);
+  const uint64_t second = kept_behind_a_range();
+  EXPECT_TRUE(second > 0 && second < 10) << second << ": those that a read begins with";
+  const uint64_t third = kept_behind_a_range();
+  EXPECT_TRUE(GetParam() == Compression::kNone ? third < 10 : third == 100) << third;
   files_[0].reset();
 }
 
