@@ -4,8 +4,8 @@
 //   length of the steps | steps | checksums
 //   varint                        4 each
 //
-//   step   varints: file number, less the one before; offset, less offset and length before;
-//   length.
+//   step   three varints: the file number, less the one before; the offset, less offset and
+//          length before; the length.
 //          A difference d is stored as 2d, or as -2d - 1 if it is negative ("ZigZag").
 //
 // Example, two values of 1,024 bytes in file 7, at offsets 4096 and 5136:

@@ -69,9 +69,9 @@ class SettledReader {
     const char* const bytes = page_ + load<uint16_t>(slot_);
     return *bytes == static_cast<char>(EntryKind::kSet) && decode_simple_record(bytes, record);
   }
-  // Prefix and suffix meet in a register: a
-  // load that spans two stores would wait until both have reached the cache. What is loaded around
-  // the suffix is of the image, whose data pages are neither its first nor its last.
+  // Prefix and suffix meet in a register: a load that spans two stores would wait until both have
+  // reached the cache. What is loaded around the suffix is of the image, whose data pages are
+  // neither its first nor its last.
   void show(const Record& record, Entry* entry) {
     const std::size_t prefix_bytes = prefix_bytes_;
     const char* const from = record.suffix.data() - prefix_bytes % sizeof(Piece);
