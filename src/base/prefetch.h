@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 namespace ashlar {
 
@@ -39,6 +40,13 @@ inline void prefetch_value(uintptr_t address, std::size_t bytes) {
   constexpr std::size_t kWholeBytes = 4096 + 512;
   constexpr std::size_t kFirstBytes = 1024;
   prefetch_lines(address, bytes <= kWholeBytes ? address % kLineBytes + bytes : kFirstBytes);
+}
+
+// The same for the value of a record whose front was read; a short one has come along with that.
+inline void prefetch_if_long(std::string_view value) {
+  if (value.size() > 2 * kLineBytes) {
+    prefetch_value(reinterpret_cast<uintptr_t>(value.data()), value.size());
+  }
 }
 
 // For whoever copies piece behind piece, and has just been at so many `bytes` from `piece` on: asks

@@ -5,6 +5,7 @@
 #include "ashlar/snapshot.h"
 #include "base/hash.h"
 #include "base/limits.h"
+#include "base/prefetch.h"
 #include "base/recycled.h"
 #include "base/try.h"
 #include "db/engine.h"
@@ -65,6 +66,7 @@ Status Engine::find_in(const ReadView& view, std::string_view key, SequenceNumbe
   bool present = false;
   if (view.active->has_entries() || !view.immutables.empty()) {
     ASHLAR_TRY_ASSIGN(present, get_from_memtables_or_tables(view, key, hash, visible, lookup));
+    if (present && found->wants_value) prefetch_if_long(lookup->entry.value);
   } else {
     ASHLAR_TRY_ASSIGN(present, view.version->get(key, hash, visible, lookup));
   }

@@ -4,6 +4,7 @@
 
 #include "base/key_prefix.h"
 #include "base/limits.h"
+#include "base/prefetch.h"
 
 namespace ashlar {
 namespace {
@@ -71,6 +72,7 @@ bool SettledWalk::seek(std::string_view key) {
 inline bool SettledWalk::note_entry(Newer* newer) {
   if (newer->iterator->valid()) [[likely]] {
     newer->entry = &newer->iterator->entry();
+    prefetch_if_long(newer->entry->value);
     return true;
   }
   newer->entry = nullptr;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "base/prefetch.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
@@ -23,8 +24,16 @@ enum class Match : unsigned char {
   kDamaged,  // no record
 };
 
-// What is asked for of a record before its length is known.
-constexpr std::size_t kUsualRecordBytes = 192;
+constexpr std::size_t kShortRecordBytes = 3 * kLineBytes;
+
+// What is asked for of a record before its length is known: as many lines as the mean one may
+// touch.
+uint32_t usual_record_bytes(const TableHeader& header) {
+  const uint64_t mean =
+      uint64_t{header.data_page_count} * kPageBytes / std::max<uint64_t>(header.entry_count, 1);
+  return static_cast<uint32_t>(
+      std::clamp<uint64_t>(mean + kLineBytes, kShortRecordBytes, kLargeValueBytes));
+}
 
 // A table's score of lookups: one point for a key that it had, so many less for one that it lacked.
 constexpr int kPointsOfAbsentKey = 2;
@@ -87,7 +96,8 @@ Table::Table(std::unique_ptr<TableFile> file, const TableSummary& summary, PageC
       filter_(file_->header().bucket_count, budget),
       maplet_offset_(std::size_t{file_->header().maplet_page} * kPageBytes),
       bucket_count_(file_->header().bucket_count),
-      data_page_count_(file_->header().data_page_count) {}
+      data_page_count_(file_->header().data_page_count),
+      usual_record_bytes_(usual_record_bytes(file_->header())) {}
 
 Result<std::shared_ptr<Table>> Table::open(Env& env, const std::string& path,
                                            const TableSummary& summary, PageCache* cache,
@@ -167,7 +177,7 @@ void Table::visit_likely(uint64_t hash, const Visit& visit) const {
 void Table::prefetch_records(uint64_t hash) const {
   visit_likely(hash, [](const char* image, std::size_t offset) {
     prefetch_line(image + offset / kPageBytes * kPageBytes);
-    prefetch_lines(image + offset, kUsualRecordBytes);
+    prefetch_lines(image + offset, kShortRecordBytes);
   });
 }
 
@@ -197,17 +207,14 @@ Result<bool> Table::get_resident(const char* image, std::string_view key, uint64
       const std::size_t offset =
           bucket_record_offset(bucket, static_cast<unsigned>(__builtin_ctz(left)));
       if (!is_data_offset(offset)) return wrong_position(number);
-      prefetch_lines(image + offset, kUsualRecordBytes);
+      prefetch_lines(image + offset, usual_record_bytes_);
       Record record;
       switch (match_record(image + offset / kPageBytes * kPageBytes, offset % kPageBytes, key,
                            visible, &record)) {
         case Match::kOther:
           break;
         case Match::kFound:
-          if (record.value.size() > kUsualRecordBytes) {
-            prefetch_lines(record.value.data() + kUsualRecordBytes,
-                           record.value.size() - kUsualRecordBytes);
-          }
+          if (record.value.size() > usual_record_bytes_) prefetch_if_long(record.value);
           lookup->entry = record.entry(key);
           lookup->value_in_image = true;
           return true;

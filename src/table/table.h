@@ -204,6 +204,7 @@ class Table {
   const std::size_t maplet_offset_;
   const uint32_t bucket_count_;
   const uint32_t data_page_count_;
+  const uint32_t usual_record_bytes_;
 };
 
 }  // namespace ashlar
