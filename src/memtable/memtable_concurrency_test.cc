@@ -132,7 +132,7 @@ TEST_F(BesideAWriter, ReadersAndIteratorsSeeWhatIsVisible) {  // [MEM-1] [HASH-2
 // As in replay: two threads want the index, while a third still takes pages and sorts.
 TEST(MemtableConcurrency, WhoeverEndsAppendingFindsEverything) {
   constexpr SequenceNumber kRecords = 30'000;
-  constexpr SequenceNumber kKeys = 10'000;
+  constexpr SequenceNumber kManyKeys = 10'000;
   TestMemtable memtable(std::size_t{16} << 20);
   std::atomic<bool> done{false};
   std::thread ahead([&] {
@@ -143,13 +143,13 @@ TEST(MemtableConcurrency, WhoeverEndsAppendingFindsEverything) {
     }
   });
   for (SequenceNumber sequence = 1; sequence <= kRecords; ++sequence) {
-    EXPECT_TRUE(memtable.add({std::to_string(sequence % kKeys), sequence, "v"},
+    EXPECT_TRUE(memtable.add({std::to_string(sequence % kManyKeys), sequence, "v"},
                              TestMemtable::Way::kAppend));
   }
   const auto end_and_read = [&] {
     memtable->end_appending();
     for (SequenceNumber sequence = kRecords; sequence > 0; --sequence) {
-      ASSERT_EQ(memtable.get(std::to_string(sequence % kKeys), sequence),
+      ASSERT_EQ(memtable.get(std::to_string(sequence % kManyKeys), sequence),
                 "v@" + std::to_string(sequence));
     }
   };
