@@ -6,6 +6,8 @@
 #include <random>
 #include <string>
 
+#include "base/limits.h"
+
 namespace ashlar {
 namespace {
 
