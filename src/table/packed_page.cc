@@ -8,13 +8,12 @@
 #include "base/coding.h"
 #include "base/key_prefix.h"
 #include "table/leaf.h"
+#include "table/packed_form.h"
 #include "table/packed_pointers.h"
 #include "table/table_format.h"
 
 namespace ashlar {
 namespace {
-
-enum class Form : unsigned char { kAsItIs = 0, kPacked = 1, kPointersApart = 2 };
 
 constexpr std::size_t kHeaderBytes = 5;
 constexpr std::size_t kChecksumBytes = kPageBytes - kPageContentBytes;
@@ -36,7 +35,7 @@ bool has_pointer(const char* front) {
   return (*front & record_flags::kPointer) != 0;
 }
 
-// False if [from, from + left) does not begin with the front of a record that a page has room for.
+// False if `bytes` do not begin with the front of a record that a page has room for.
 bool measure(std::string_view bytes, Lengths* lengths) {
   RecordFront front;
   if (!decode_record_front(bytes.data(), bytes.data() + bytes.size(), &front)) return false;
@@ -67,7 +66,7 @@ bool append_packed(const char* page, std::string* out) {
   if (!leaf.is_leaf() || leaf.wide() || leaf.count() == 0) return false;
   LengthsOfAll records{};
   const std::size_t form_at = out->size();
-  out->push_back(static_cast<char>(Form::kPacked));
+  out->push_back(static_cast<char>(PackedForm::kLeaf));
   out->append(page + 2, 4);
   out->append(leaf.prefix());
   for (uint32_t slot = 0; slot < leaf.count(); ++slot) {
@@ -86,7 +85,7 @@ bool append_packed(const char* page, std::string* out) {
     }
   }
   if (!pointers.empty()) {
-    (*out)[form_at] = static_cast<char>(Form::kPointersApart);
+    (*out)[form_at] = static_cast<char>(PackedForm::kLeafWithPointersApart);
     pack_pointers(pointers, out);
   }
   out->append(leaf.content_end(), kChecksumBytes);
@@ -192,29 +191,30 @@ void lay_out(Parts& parts, char* page) {
 void pack_page(const char* page, std::string* out) {
   const std::size_t before = out->size();
   std::array<char, kPageBytes> again;
-  if (append_packed(page, out) && out->size() - before <= kPageBytes + 1) {
+  if (append_packed(page, out) && out->size() - before <= kMostPackedPageBytes) {
     std::string_view packed = std::string_view(*out).substr(before);
     if (unpack_page(&packed, again.data()) && std::memcmp(page, again.data(), kPageBytes) == 0) {
       return;
     }
   }
   out->resize(before);
-  out->push_back(static_cast<char>(Form::kAsItIs));
+  out->push_back(static_cast<char>(PackedForm::kPageAsItIs));
   out->append(page, kPageBytes);
 }
 
 bool unpack_page(std::string_view* packed, char* page) {
   if (packed->empty()) return false;
-  const auto form = static_cast<Form>(take(packed, 1).front());
-  if (form == Form::kAsItIs) {
+  const auto form = static_cast<PackedForm>(take(packed, 1).front());
+  if (form == PackedForm::kPageAsItIs) {
     if (packed->size() < kPageBytes) return false;
     const std::string_view taken = take(packed, kPageBytes);
     if (page != nullptr) std::memcpy(page, taken.data(), kPageBytes);
     return true;
   }
   Parts parts;
-  parts.are_pointers_apart = form == Form::kPointersApart;
-  if (form > Form::kPointersApart || !take_parts(packed, &parts)) return false;
+  parts.are_pointers_apart = form == PackedForm::kLeafWithPointersApart;
+  if (form != PackedForm::kLeaf && !parts.are_pointers_apart) return false;
+  if (!take_parts(packed, &parts)) return false;
   if (page != nullptr) lay_out(parts, page);
   return true;
 }

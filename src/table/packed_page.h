@@ -13,10 +13,16 @@
 //   01 03 00 03 00 | 6b 65 79 | 41 01 01 07  02 01 00  01 01 01 | 31 32 33 | 61 62 | checksum
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
+#include "base/limits.h"
+
 namespace ashlar {
+
+// A page that does not become shorter by packing is stored as it is, with a byte in front.
+inline constexpr std::size_t kMostPackedPageBytes = kPageBytes + 1;
 
 // Appends a sealed data page: packed, if unpack_page() makes the same page of that again, as it
 // does of any that LeafWriter wrote and that is not wide; else as it is.

@@ -5,12 +5,11 @@
 
 #include "base/coding.h"
 #include "base/key_prefix.h"
+#include "table/packed_form.h"
 #include "table/value_file_format.h"
 
 namespace ashlar {
 namespace {
-
-constexpr char kRecordsForm = 3;
 
 struct PackedFront {
   uint64_t value_bytes;
@@ -30,11 +29,9 @@ void pack_records(std::string_view stretch, std::size_t lead, std::string* packe
   std::string rest(stretch.substr(0, lead));
   std::string_view last_key;
   std::size_t at = rest.size();
-  while (at < stretch.size()) {
-    ByteReader record(stretch.substr(at));
-    const auto checksum = record.fixed<uint32_t>();
-    const auto key_bytes = record.fixed<uint32_t>();
-    const auto value_bytes = record.fixed<uint32_t>();
+  while (at + kValueRecordHeaderBytes < stretch.size()) {
+    const auto [checksum, key_bytes, value_bytes] = ValueRecordHeader::decode(stretch.data() + at);
+    ByteReader record(stretch.substr(at + kValueRecordHeaderBytes));
     const std::string_view key = record.bytes(key_bytes);
     if (key.empty()) break;  // it goes on in the next stretch, or these are the file's last zeros
     const std::size_t shared = common_prefix_bytes(last_key, key, key.size());
@@ -46,7 +43,7 @@ void pack_records(std::string_view stretch, std::size_t lead, std::string* packe
     last_key = key;
     at = std::min<uint64_t>(next_value_record(at, key_bytes, value_bytes), stretch.size());
   }
-  packed->assign(1, kRecordsForm);
+  packed->assign(1, static_cast<char>(PackedForm::kValueRecords));
   append_varint(packed, lead);
   append_varint(packed, checksums.size() / sizeof(uint32_t));
   packed->append(fronts).append(checksums).append(rest).append(stretch.substr(at));
@@ -57,7 +54,7 @@ void pack_records(std::string_view stretch, std::size_t lead, std::string* packe
 }
 
 bool are_packed_records(std::string_view packed) {
-  return packed.starts_with(kRecordsForm);
+  return packed.starts_with(static_cast<char>(PackedForm::kValueRecords));
 }
 
 std::size_t unpack_records(std::string_view packed, char* to, std::size_t bytes) {
@@ -82,9 +79,9 @@ std::size_t unpack_records(std::string_view packed, char* to, std::size_t bytes)
     const auto [value_bytes, shared, key_end] = take_packed_front(&fronts);
     const uint64_t key_bytes = shared + key_end.size();
     if (shared > last_key.size() || kValueRecordHeaderBytes + key_bytes > bytes - at) return at;
-    store(to + at, checksums.fixed<uint32_t>());
-    store(to + at + 4, static_cast<uint32_t>(key_bytes));
-    store(to + at + 8, static_cast<uint32_t>(value_bytes));
+    const ValueRecordHeader header{checksums.fixed<uint32_t>(), static_cast<uint32_t>(key_bytes),
+                                   static_cast<uint32_t>(value_bytes)};
+    header.encode(to + at);
     char* const key = to + at + kValueRecordHeaderBytes;
     key_end.copy(key + last_key.copy(key, shared), key_end.size());
     last_key = {key, key_bytes};

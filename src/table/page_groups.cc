@@ -18,8 +18,6 @@ namespace {
 
 // Compressed bytes that are read in one piece, at least a group.
 constexpr std::size_t kReadBytes = std::size_t{256} << 10;
-// A page that does not become shorter by it is stored as it is, with a byte in front.
-constexpr std::size_t kMostPackedPageBytes = kPageBytes + 1;
 constexpr std::size_t kMostPackedBytes = kPagesPerGroup * kMostPackedPageBytes;
 
 uint32_t group_checksum(std::string_view stored, uint64_t file_number, uint32_t group) {

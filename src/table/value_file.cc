@@ -50,13 +50,11 @@ Result<ValueFileHeader> check_header(const char* page, const ValueFileSummary& s
   return header;
 }
 
-// The lengths at a record's front. False if the record would reach beyond the image.
-bool decode_lengths(const char* front, uint64_t offset, uint64_t image_bytes, uint32_t* key_bytes,
-                    uint32_t* value_bytes) {
-  *key_bytes = load<uint32_t>(front + 4);
-  *value_bytes = load<uint32_t>(front + 8);
-  return *key_bytes <= kMaximumStoredKeyBytes && *value_bytes <= kMaximumValueBytes &&
-         uint64_t{*key_bytes} + *value_bytes <= image_bytes - offset - kValueRecordHeaderBytes;
+// Of the record at `offset`, whose header lies within the image.
+bool ends_within(const ValueRecordHeader& record, uint64_t offset, uint64_t image_bytes) {
+  return record.key_bytes <= kMaximumStoredKeyBytes && record.value_bytes <= kMaximumValueBytes &&
+         uint64_t{record.key_bytes} + record.value_bytes <=
+             image_bytes - offset - kValueRecordHeaderBytes;
 }
 
 // Checks every record of a whole file in memory.
@@ -64,17 +62,16 @@ Status check_image(std::string_view image, const ValueFileSummary& summary,
                    const std::string& path) {
   uint64_t offset = kPageBytes;
   for (uint64_t i = 0; i < summary.record_count; ++i) {
-    uint32_t key_bytes = 0;
-    uint32_t value_bytes = 0;
     if (offset + kValueRecordHeaderBytes > image.size() ||
-        !decode_lengths(image.data() + offset, offset, image.size(), &key_bytes, &value_bytes)) {
+        !ends_within(ValueRecordHeader::decode(image.data() + offset), offset, image.size())) {
       return damaged(path, offset, "a record reaches beyond the file");
     }
+    const auto [expected, key_bytes, value_bytes] =
+        ValueRecordHeader::decode(image.data() + offset);
     const char* key = image.data() + offset + kValueRecordHeaderBytes;
     const uint32_t checksum = value_record_checksum(summary.file_number, offset, {key, key_bytes},
                                                     {key + key_bytes, value_bytes});
-    if (load<uint32_t>(image.data() + offset) != checksum &&
-        !ASHLAR_MUTANT("value-checksums-not-checked")) {
+    if (checksum != expected && !ASHLAR_MUTANT("value-checksums-not-checked")) {
       return damaged(path, offset, "record checksum does not match");
     }
     offset = next_value_record(offset, key_bytes, value_bytes);
@@ -118,20 +115,19 @@ Result<std::string_view> ValueRecordIterator::bytes_at(uint64_t offset, std::siz
 }
 
 Status ValueRecordIterator::check(uint64_t offset) {
-  uint32_t key_bytes = 0;
-  uint32_t value_bytes = 0;
   if (offset + kValueRecordHeaderBytes > header_.image_bytes) {
     return damaged(image_.path(), offset, "the file ends before its last record");
   }
   ASHLAR_TRY_ASSIGN(const std::string_view front, bytes_at(offset, kValueRecordHeaderBytes));
-  if (!decode_lengths(front.data(), offset, header_.image_bytes, &key_bytes, &value_bytes)) {
+  const auto record = ValueRecordHeader::decode(front.data());
+  if (!ends_within(record, offset, header_.image_bytes)) {
     return damaged(image_.path(), offset, "a record reaches beyond the file");
   }
-  key_bytes_ = key_bytes;
-  pointer_ = {header_.file_number, offset, value_bytes, ashlar::load<uint32_t>(front.data())};
+  key_bytes_ = record.key_bytes;
+  pointer_ = {header_.file_number, offset, record.value_bytes, record.checksum};
   // It covers all that is behind it in the record, as value_record_checksum() has it.
   uint32_t checksum = checksum_seed(header_.file_number, offset);
-  const uint64_t end = offset + kValueRecordHeaderBytes + key_bytes + value_bytes;
+  const uint64_t end = offset + kValueRecordHeaderBytes + record.key_bytes + record.value_bytes;
   for (uint64_t at = offset + sizeof(checksum); at < end;) {
     ASHLAR_TRY_ASSIGN(const std::string_view piece,
                       bytes_at(at, std::min<uint64_t>(kReadAheadBytes, end - at)));

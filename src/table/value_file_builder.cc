@@ -85,9 +85,8 @@ Result<ValuePointer> ValueFileBuilder::add(std::string_view key, std::string_vie
   const ValuePointer pointer{summary_.file_number, offset, static_cast<uint32_t>(value.size()),
                              value_record_checksum(summary_.file_number, offset, key, value)};
   std::array<char, kValueRecordHeaderBytes> header;
-  store(header.data(), pointer.checksum);
-  store(header.data() + 4, static_cast<uint32_t>(key.size()));
-  store(header.data() + 8, pointer.length);
+  ValueRecordHeader{pointer.checksum, static_cast<uint32_t>(key.size()), pointer.length}.encode(
+      header.data());
   groups_.begin_record();
   ASHLAR_TRY(append({header.data(), header.size()}));
   ASHLAR_TRY(append(key));

@@ -10,8 +10,7 @@
 //   ed 25 9b 3f | 01 00 00 00 | 04 00 00 00 | 6b | 76 76 76 76
 //
 // [VALUE-1] crc32c covers everything behind it and is seeded by (file number, offset of the
-// record),
-//           so that bytes verify only where they were written.
+//           record), so that bytes verify only where they were written.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +20,7 @@
 
 #include "ashlar/options.h"
 #include "ashlar/result.h"
+#include "base/coding.h"
 #include "base/limits.h"
 #include "base/value_pointer.h"
 
@@ -71,6 +71,22 @@ void encode_value_file_header(const ValueFileHeader& header, char* page);
 // kCorruption with `path`; kUnsupported if written by a newer version.
 Result<ValueFileHeader> decode_value_file_header(const char* page, const std::string& path);
 
+// The kValueRecordHeaderBytes in front of a record's key.
+struct ValueRecordHeader {
+  uint32_t checksum;
+  uint32_t key_bytes;
+  uint32_t value_bytes;
+
+  static ValueRecordHeader decode(const char* from) {
+    return {load<uint32_t>(from), load<uint32_t>(from + 4), load<uint32_t>(from + 8)};
+  }
+  void encode(char* to) const {
+    store(to, checksum);
+    store(to + 4, key_bytes);
+    store(to + 8, value_bytes);
+  }
+};
+
 // Checksum of the record at `offset`, from its lengths on.
 uint32_t value_record_checksum(uint64_t file_number, uint64_t offset, std::string_view key,
                                std::string_view value);
@@ -81,11 +97,12 @@ uint32_t value_record_checksum(uint64_t file_number, uint64_t offset, std::strin
 inline const char* find_in_record(std::string_view record, const ValuePointer& pointer,
                                   std::string_view key) {
   const std::size_t front = kValueRecordHeaderBytes + key.size();
+  if (record.size() < front + pointer.length) return nullptr;
   const char* const at = record.data();
-  const bool is_it =
-      record.size() >= front + pointer.length && load<uint32_t>(at) == pointer.checksum &&
-      load<uint32_t>(at + 4) == key.size() && load<uint32_t>(at + 8) == pointer.length &&
-      std::string_view(at + kValueRecordHeaderBytes, key.size()) == key;
+  const auto header = ValueRecordHeader::decode(at);
+  const bool is_it = header.checksum == pointer.checksum && header.key_bytes == key.size() &&
+                     header.value_bytes == pointer.length &&
+                     std::string_view(at + kValueRecordHeaderBytes, key.size()) == key;
   return is_it ? at + front : nullptr;
 }
 
