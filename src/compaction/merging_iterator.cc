@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/key_prefix.h"
 #include "base/limits.h"
+#include "compaction/joint_seek.h"
 
 namespace ashlar {
 namespace {
@@ -289,14 +290,8 @@ void MergingIterator::seek_children(std::string_view key, SequenceNumber sequenc
     source.child->expect(expected_of(source));
   }
   if (sources_.size() == 1) return sources_.front().child->seek(key, sequence);
-  std::size_t left = sources_.size();
-  for (int step = 0; left > 0; ++step) {
-    for (Source& source : sources_) {
-      if (source.arrived) continue;
-      source.arrived = source.child->seek_step(step, key, sequence);
-      if (source.arrived) --left;
-    }
-  }
+  int step = 0;
+  while (!seek_step_in_all(sources_, step, key, sequence)) ++step;
 }
 
 // The oldest child first: bottoms pass what is marked page by page, and what they find spares the

@@ -5,6 +5,7 @@
 #include "base/key_prefix.h"
 #include "base/limits.h"
 #include "base/prefetch.h"
+#include "compaction/joint_seek.h"
 
 namespace ashlar {
 namespace {
@@ -54,29 +55,24 @@ bool SettledWalk::open_settled(std::string_view key) {
 bool SettledWalk::seek(std::string_view key) {
   newer_ = std::span(places_).first(merged_.child_count() - 1);
   for (std::size_t i = 0; i < newer_.size(); ++i) {
-    newer_[i] = {.iterator = &merged_.child(i)};
-    newer_[i].iterator->expect(kExpectedNewer);
+    newer_[i] = {.child = &merged_.child(i)};
+    newer_[i].child->expect(kExpectedNewer);
   }
-  std::size_t left = newer_.size();
-  for (int step = 0; step <= TableCursor::kLastSeekStep || left > 0; ++step) {
+  for (int step = 0;; ++step) {
     if (step <= TableCursor::kLastSeekStep && !settled_.seek_step(step, key)) return false;
-    for (Newer& newer : newer_) {
-      if (newer.arrived) continue;
-      newer.arrived = newer.iterator->seek_step(step, key, kMaximumSequence);
-      if (newer.arrived) --left;
-    }
+    const bool have_arrived = seek_step_in_all(newer_, step, key, kMaximumSequence);
+    if (have_arrived && step >= TableCursor::kLastSeekStep) return true;
   }
-  return true;
 }
 
 inline bool SettledWalk::note_entry(Newer* newer) {
-  if (newer->iterator->valid()) [[likely]] {
-    newer->entry = &newer->iterator->entry();
+  if (newer->child->valid()) [[likely]] {
+    newer->entry = &newer->child->entry();
     prefetch_if_long(newer->entry->value);
     return true;
   }
   newer->entry = nullptr;
-  status_ = newer->iterator->status();
+  status_ = newer->child->status();
   return status_.ok();
 }
 
@@ -94,7 +90,7 @@ inline bool SettledWalk::pass_key(Newer* newer) {
   ++switches_;
   while (true) {
     const std::string_view key = newer->entry->key;
-    newer->iterator->next();
+    newer->child->next();
     if (!note_entry(newer)) return false;
     if (newer->entry == nullptr || !same_key(newer->entry->key, key)) return true;
   }

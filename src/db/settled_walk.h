@@ -62,7 +62,7 @@ class SettledWalk {
 
   // A memtable, or a level other than the oldest.
   struct Newer {
-    EntryIterator* iterator = nullptr;
+    EntryIterator* child = nullptr;
     const EntryView* entry = nullptr;  // null at its end
     bool arrived = false;              // within seek()
   };
