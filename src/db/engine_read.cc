@@ -30,14 +30,17 @@ SequenceNumber covering_tombstone(const ReadView& view, std::string_view key,
 // As of Version::get(). Tables are asked for what they look at first before it is known that no
 // memtable has the key, so that all of them wait for memory together.
 Result<bool> get_from_memtables_or_tables(const ReadView& view, std::string_view key, uint64_t hash,
-                                          SequenceNumber visible, TableLookup* lookup) {
+                                          SequenceNumber visible, FoundEntry* found) {
   view.active->prefetch(hash);
   for (const auto& memtable : view.immutables) memtable->prefetch(hash);
   KeySearch in_tables;
   in_tables.begin(*view.version, key, hash);
-  if (view.find_in_memtables(key, hash, visible, &lookup->entry)) return true;
+  if (view.find_in_memtables(key, hash, visible, &found->lookup.entry)) {
+    if (found->wants_value) prefetch_if_long(found->lookup.entry.value);
+    return true;
+  }
   in_tables.go_on(1);
-  return in_tables.finish(visible, lookup);
+  return in_tables.finish(visible, &found->lookup);
 }
 
 }  // namespace
@@ -65,8 +68,7 @@ Status Engine::find_in(const ReadView& view, std::string_view key, SequenceNumbe
   TableLookup* const lookup = &found->lookup;
   bool present = false;
   if (view.active->has_entries() || !view.immutables.empty()) {
-    ASHLAR_TRY_ASSIGN(present, get_from_memtables_or_tables(view, key, hash, visible, lookup));
-    if (present && found->wants_value) prefetch_if_long(lookup->entry.value);
+    ASHLAR_TRY_ASSIGN(present, get_from_memtables_or_tables(view, key, hash, visible, found));
   } else {
     ASHLAR_TRY_ASSIGN(present, view.version->get(key, hash, visible, lookup));
   }
