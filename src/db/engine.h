@@ -351,6 +351,7 @@ class Engine {
   void publish_version(std::shared_ptr<const Version> version);
   // Frees old views: unmaps memory and removes files, so not with a lock that writers need.
   void collect_retired();
+  void free_flushed_memtables();
   void schedule_collection(std::chrono::milliseconds delay);
   void retry_later(std::atomic<bool>* scheduled, Lane lane, std::chrono::milliseconds delay,
                    std::function<void()> retry);

@@ -86,7 +86,7 @@ class FlushRunning {
 // --- What readers see ------------------------------------------------------------------------
 
 std::shared_ptr<ReadView> Engine::new_view(const ReadView& like) {
-  return {new ReadView(like), [this](const ReadView* view) {
+  return {new ReadView(like), [this](ReadView* view) {
             if (old_views_.add(view) && !stopping_.load()) schedule_collection(kNow);
           }};
 }
@@ -125,6 +125,13 @@ void Engine::collect_retired() {
   old_views_.free();
   update_cache_capacity();
   if (readers_are_left) schedule_collection(kCollectionDelay);
+}
+
+// Not left to collect_retired(): its lane may be busy for as long as writers take to fill a dozen.
+void Engine::free_flushed_memtables() {
+  source_pool_.free(view_.load(std::memory_order_seq_cst));
+  retired_.collect();
+  old_views_.free_memtables();
 }
 
 void Engine::schedule_collection(std::chrono::milliseconds delay) {
@@ -271,6 +278,8 @@ void Engine::run_flushes() {
                                         : view_owner_->active->log_position();
     }
     status = run_with_ballast([&] { return flush_oldest(oldest, log_start); });
+    oldest.reset();
+    free_flushed_memtables();
     note_result(&flush_results_, "flush", status);
     update_debt();
     // Under full load there is no last one.

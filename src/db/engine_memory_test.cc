@@ -238,6 +238,21 @@ TEST_F(EngineUpkeep, CachesHaveTheMemoryOfMemtablesUntilWritersNeedIt) {
   EXPECT_LE(budget.used(), kBudget + kBudget / 10);
 }
 
+TEST_F(EngineUpkeep, FlushedMemtablesAreFreedWhileMaintenanceIsBusy) {
+  const auto engine = open();
+  const MemoryPlan plan(*options_.memory_budget);
+  std::size_t most = 0;
+  engine->submit_maintenance([&] {
+    for (int i = 0; i < 5; ++i) {
+      fill(*engine, "key", 100);
+      most = std::max(most, engine->memory_budget().used(MemoryUse::kMemtable));
+    }
+  });
+  env_.run_background();
+  EXPECT_GT(most, 0u);
+  EXPECT_LT(most, 3 * plan.memtable_bytes);
+}
+
 TEST_F(EngineUpkeep, WhatIsReadBeforeItsTableIsInMemoryIsNotKeptTwice) {
   constexpr int kCount = 50'000;
   options_.memory_budget = kRoomForAllTables;

@@ -1,5 +1,6 @@
 #include "db/old_views.h"
 
+#include <algorithm>
 #include <new>
 #include <utility>
 
@@ -16,8 +17,8 @@ OldViews::FreedHere::~FreedHere() {
   frees_at_once = outer_;
 }
 
-bool OldViews::add(const ReadView* view) noexcept {
-  std::unique_ptr<const ReadView> owned(view);
+bool OldViews::add(ReadView* view) noexcept {
+  std::unique_ptr<ReadView> owned(view);
   if (frees_at_once) return false;
   try {
     const std::lock_guard lock(mutex_);
@@ -29,8 +30,21 @@ bool OldViews::add(const ReadView* view) noexcept {
   }
 }
 
+void OldViews::free_memtables() noexcept {
+  while (true) {
+    ReadView taken;  // is freed without the lock
+    const std::lock_guard lock(mutex_);
+    const auto view = std::find_if(views_.begin(), views_.end(),
+                                   [](const auto& one) { return one->active != nullptr; });
+    if (view == views_.end()) return;
+    taken.active.swap((*view)->active);
+    taken.immutables.swap((*view)->immutables);
+  }
+}
+
 void OldViews::free() noexcept {
-  std::vector<std::unique_ptr<const ReadView>> views;
+  free_memtables();
+  std::vector<std::unique_ptr<ReadView>> views;
   {
     const std::lock_guard lock(mutex_);
     views.swap(views_);

@@ -35,12 +35,14 @@ class OldViews {
 
   // True if the view waits for free(). It is freed at once beside a FreedHere, and if there is no
   // memory to keep it.
-  bool add(const ReadView* view) noexcept;
+  bool add(ReadView* view) noexcept;
+  // Of the views that wait; their files, whose removal waits for the disk, are left to free().
+  void free_memtables() noexcept;
   void free() noexcept;
 
  private:
   std::mutex mutex_;
-  std::vector<std::unique_ptr<const ReadView>> views_;
+  std::vector<std::unique_ptr<ReadView>> views_;
 };
 
 }  // namespace ashlar

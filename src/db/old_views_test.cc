@@ -6,7 +6,7 @@ namespace ashlar {
 namespace {
 
 // A view that keeps the end of its own life in view.
-const ReadView* make_view(const std::shared_ptr<int>& token) {
+ReadView* make_view(const std::shared_ptr<int>& token) {
   auto* const view = new ReadView;
   view->version = std::shared_ptr<const Version>(new Version, [token](const Version* version) {
     ++*token;
