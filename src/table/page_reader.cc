@@ -97,7 +97,7 @@ Result<PagePin> CachedPageReader::read_data_page(uint32_t number) {
 
 PageRange CachedPageReader::choose_pages(uint32_t number) {
   const bool goes_back = number + 1 == last_data_;
-  at_once_ = is_beside_last(number) ? 2 * at_once_ : expected_;
+  at_once_ = is_beside_last(number) ? std::max(2 * at_once_, expected_) : expected_;
   at_once_ = std::clamp<uint32_t>(at_once_, 1, std::min(kMostAtOnce, cache_.most_at_once()));
   PageRange pages{number, number + at_once_};
   if (goes_back) pages = {number - std::min(number, at_once_) + 1, number + 1};

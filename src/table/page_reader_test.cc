@@ -61,6 +61,35 @@ TEST_P(ReadAhead, ARangeOfKnownLengthIsReadAtOnce) {
   EXPECT_GT(reads_of(5000, 100, kExpectedNone), fences + 1);
 }
 
+TEST_P(ReadAhead, ARangeIsReadAtOnceWhereverInALeafItBegins) {
+  ASSERT_TRUE(table_->load_outline().ok());
+  for (const std::size_t count : {10u, 100u}) {
+    for (std::size_t from = 5000; from < 5200; ++from) {
+      ASSERT_EQ(reads_of(from, count - 1, count), 1u) << count << " from " << from;
+    }
+  }
+}
+
+TEST_P(ReadAhead, ARangeOfLongRecordsIsReadAtOnce) {
+  entries_.resize(400);
+  for (TestEntry& entry : entries_) entry.value.resize(900, 'v');
+  table_ = open(build(entries_, {}, GetParam()));
+  ASSERT_TRUE(table_->load_outline().ok());
+  for (std::size_t from = 100; from < 120; ++from) EXPECT_EQ(reads_of(from, 47, 48), 1u) << from;
+}
+
+TEST_P(ReadAhead, ARangeWhoseFirstLeafIsCachedReadsTheOthersAtOnce) {
+  ASSERT_TRUE(table_->load_outline().ok());
+  reads_of(5000, 1, 1);
+  const uint64_t before = env.calls(SimCall::kRead);
+  const auto it = table_->new_iterator();
+  it->expect(400);
+  it->seek(entries_[5000].key, kMaximumSequence);
+  for (int i = 1; i < 400; ++i) it->next();
+  EXPECT_TRUE(same_entry(it->entry(), entries_[5399]));
+  EXPECT_EQ(env.calls(SimCall::kRead) - before, 1u);
+}
+
 TEST_P(ReadAhead, WhatIsCachedIsNotReadAgain) {
   reads_of(2000, 500, 500);
   const uint64_t before = env.calls(SimCall::kRead);

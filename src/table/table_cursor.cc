@@ -28,9 +28,18 @@ Status TableCursor::read_page(uint32_t page, const char** bytes) {
 uint32_t TableCursor::expected_pages() const {
   if (expected_ == UINT64_MAX) return 0;
   if (expected_ <= 1) return 1;
-  const uint64_t records_a_page = file_.header().entry_count / file_.header().data_page_count + 1;
+  const uint64_t records = std::max<uint64_t>(file_.header().entry_count, 1);
+  const uint64_t filled = std::min(expected_, records) * file_.header().data_page_count / records;
   // The first record may be the last of its page.
-  return static_cast<uint32_t>(std::min<uint64_t>(expected_ / records_a_page + 2, UINT32_MAX));
+  return static_cast<uint32_t>(filled + 2);
+}
+
+void TableCursor::read_together(uint32_t low, uint32_t high) {
+  constexpr uint32_t kMostAlike = 4;
+  if (high - low > kMostAlike) return;
+  const uint32_t first = std::max(low - 1, uint32_t{1});
+  data_.expect(high - first + std::max(expected_pages(), uint32_t{2}) - 2);
+  (void)data_.page(first);  // what is wrong with it shows if it is needed
 }
 
 Status TableCursor::enter_leaf(uint32_t page) {
@@ -134,6 +143,7 @@ Result<uint32_t> TableCursor::search_leaves(std::string_view key, SequenceNumber
       }
       high = behind + 1;
     }
+    if (image_ == nullptr && low < high) read_together(low, high);
   }
   // Both are where leaves begin, as a continued page repeats its leaf's fence.
   while (low < high) {

@@ -126,6 +126,9 @@ class TableCursor {
   Status read_page(uint32_t page, const char** bytes);
   // How many pages the expected records lie on, about; 0 if that is not known.
   uint32_t expected_pages() const;
+  // Where the fences don't tell a few pages [low, high) from the sought key, as whenever that is a
+  // leaf's first: reads them at once, with the one before them and the expected ones behind.
+  void read_together(uint32_t low, uint32_t high);
   // Of those slots that this leaf has.
   void prefetch_records(uint32_t from, uint32_t to) const {
     if (span_ > 1) return;
