@@ -231,6 +231,7 @@ class Merge {
       return Status::corruption("table: value pointer of a wrong length");
     }
     if (!plan_.relocated_value_files.contains(pointer.file_number)) return {};
+    if (plan_.optional && context_.is_in_the_way()) return {};
     // A few thousand entries would be much to wait for here.
     if (context_.stopping.load()) return stopped();
     const auto file = plan_.base->value_files.find(pointer.file_number);

@@ -614,6 +614,8 @@ Status Engine::run_one_merge(const MergePlan& plan, bool* met_damage) {
     const MergeRunning running(&merge_running_);
     JobContext context = *jobs_;
     context.may_keep_image = [this](std::size_t bytes) { return may_keep_merged(bytes); };
+    const uint64_t due = flushes_.load() + static_cast<uint64_t>(plan_.runs_before_distribution);
+    context.is_in_the_way = [this, due] { return flushes_.load() >= due; };
     status = run_merge(context, plan, &report);
   }
   *met_damage = report.met_damage;

@@ -1061,5 +1061,49 @@ TEST_F(EngineUpkeep, AFewEntriesThatExpireDoNotKeepWritersBusyWithMerges) {
   EXPECT_EQ(engine->statistics().compaction_bytes_written, merged);
 }
 
+// Lets a thread run to its end when the next value file is made.
+class EnvWithLateWriter : public SimEnv {
+ public:
+  EnvWithLateWriter() : SimEnv(1) { record_history(false); }
+  Result<std::unique_ptr<File>> open_file(const std::string& path,
+                                          const FileOptions& options) override {
+    if (writer && options.mode == OpenMode::kCreate && path.ends_with(".values")) {
+      std::thread(std::exchange(writer, nullptr)).join();
+    }
+    return SimEnv::open_file(path, options);
+  }
+
+  std::function<void()> writer;
+};
+
+TEST_F(EngineUpkeep, ValuesAreOrderedLaterIfWritersComeBackMeanwhile) {
+  constexpr uint64_t kCount = 4000;
+  constexpr std::size_t kBytes = 2000;
+  const auto key_of = [](uint64_t i) { return std::to_string(i * 7919 % kCount); };
+  EnvWithLateWriter env;
+  options_.env = &env;
+  std::vector<uint64_t> ordered;
+  options_.listener = [&](const Event& event) {
+    if (event.message == "order values") ordered.push_back(event.bytes_read);
+  };
+  const auto engine = open();
+  for (uint64_t i = 0; i < kCount; ++i) set(*engine, key_of(i), noise(kBytes, i));
+  ASSERT_TRUE(engine->flush().ok());
+  env.writer = [&] {
+    const int runs = MemoryPlan(*options_.memory_budget).runs_before_distribution;
+    for (int run = 0; run < runs; ++run) fill(*engine, "1x", 1);
+  };
+  ASSERT_TRUE(engine->wait_for_background().ok());
+  ASSERT_EQ(ordered.size(), 2u);
+  EXPECT_LT(ordered[0], kCount * kBytes / 10);
+  EXPECT_GT(ordered[1], kCount * kBytes / 10 * 9);
+  for (uint64_t i = 0; i < kCount; ++i) {
+    const EpochGuard guard;
+    FoundEntry found;
+    ASSERT_TRUE(engine->find(key_of(i), nullptr, &found).ok());
+    ASSERT_EQ(found.value, noise(kBytes, i));
+  }
+}
+
 }  // namespace
 }  // namespace ashlar
