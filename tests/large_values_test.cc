@@ -266,6 +266,26 @@ TEST_F(LargeValues, LieInFewFilesHoweverOftenTheyCome) {
   }
 }
 
+TEST_F(LargeValues, AreWrittenOnceAlsoBesideSmallMemtables) {
+  constexpr uint64_t kCount = 15'000;
+  constexpr uint32_t kBytes = 4000;
+  durability_ = Durability::kProcess;
+  for (const std::size_t budget_mib : {128u, 256u}) {
+    database_.reset();
+    ASSERT_OK(sim_.remove_tree("/db"));
+    open(Compression::kNone, budget_mib << 20);
+    for (uint64_t i = 0; i < kCount; ++i) {
+      ASSERT_OK(database_->set(key(i * 7919 % kCount), Recipe{i, kBytes}.make()));
+      if (i % 100 == 0) sim_.run_background();
+    }
+    EXPECT_LT(database_->statistics().flush_bytes_written, kCount * kBytes / 10) << budget_mib;
+    ASSERT_OK(database_->flush());
+    for (uint64_t i = 0; i < kCount; i += 7) {
+      ASSERT_EQ(database_->get(key(i * 7919 % kCount)).value(), (Recipe{i, kBytes}.make()));
+    }
+  }
+}
+
 TEST_F(LargeValues, StayWhereThereIsNoRoomToWriteThemAnew) {
   open(Compression::kLz4, std::size_t{512} << 20);
   set_values(6000, 16'000);

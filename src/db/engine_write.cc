@@ -353,12 +353,14 @@ Status Engine::end_in_order(std::size_t bytes, std::size_t count) {
   return end_early(log_->end(), bytes, count);
 }
 
-// Unless writers would be slowed down for it, or flushes have to write the values all the same.
+// Unless writers would be slowed down for it, or flushes have to write the values all the same. One
+// of a single segment is nearly full anyway, and has no values stay in the log unless it ends here.
 Status Engine::end_with_segment(std::size_t bytes, std::size_t count) {
-  if (!flushes_share_.load(std::memory_order_relaxed) ||
-      immutable_count_.load(std::memory_order_acquire) + 1 >= kMaximumImmutableMemtables) {
-    return {};
-  }
+  const std::size_t waiting = immutable_count_.load(std::memory_order_acquire);
+  const bool pays =
+      Memtable::wants_single_segment(plan_.memtable_bytes) ||
+      (flushes_share_.load(std::memory_order_relaxed) && waiting + 1 < kMaximumImmutableMemtables);
+  if (!pays || waiting >= kMaximumImmutableMemtables) return {};
   const std::optional<uint64_t> start = log_->begin_segment_for(bytes);
   return start ? end_early(*start, bytes, count) : Status();
 }

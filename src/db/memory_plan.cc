@@ -6,6 +6,7 @@
 
 #include "ashlar/options.h"
 #include "base/limits.h"
+#include "memtable/memtable.h"
 
 namespace ashlar {
 namespace {
@@ -38,8 +39,11 @@ std::size_t at_most(std::size_t bytes, uint64_t volume_bytes) {
 }
 
 // Half of the longest, but for the largest budgets: the fastest writers would otherwise fill one
-// before the next is made.
-std::size_t log_segment_bytes(std::size_t budget) {
+// before the next is made. A single one leaves its memtable a quarter, for its index and order.
+std::size_t log_segment_bytes(std::size_t budget, std::size_t memtable_bytes) {
+  if (Memtable::wants_single_segment(memtable_bytes)) {
+    return std::min(memtable_bytes / 4 / kPage * 3 * kPage, kMaximumLogSegmentBytes);
+  }
   constexpr std::size_t kLargeDivisor = 128;
   constexpr std::size_t kLeast = 2 * kMinimumLogRingBytes;
   return std::max(share(budget, 16, kLeast, kMaximumLogSegmentBytes / 2),
@@ -71,7 +75,7 @@ MemoryPlan::MemoryPlan(std::size_t budget, uint64_t volume_bytes)
           at_most(share(budget, 16, kMinimumMemtableBytes, kMaximumMemtableBytes), volume_bytes)),
       ring_bytes(std::bit_floor(at_most(
           share(budget, 32, kMinimumLogRingBytes, kMaximumLogRingBytes), volume_bytes / 2))),
-      segment_bytes(at_most(log_segment_bytes(budget), volume_bytes)),
+      segment_bytes(at_most(log_segment_bytes(budget, memtable_bytes), volume_bytes)),
       memtable_log_bytes(kLogOfMemtable * std::max(memtable_bytes, segment_bytes)),
       huge_value_bytes(at_most(kHugeValuesOfMemtable, volume_bytes)),
       ballast_bytes(

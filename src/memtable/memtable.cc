@@ -68,6 +68,7 @@ Memtable::Memtable(std::size_t capacity, MemtableMemory::Piece piece, HugeBuffer
                    AscendingSamples::Memory samples, std::size_t expected, uint64_t log_position,
                    MemtableMemory* memory)
     : capacity_(capacity),
+      enough_logged_bytes_(wants_single_segment(capacity) ? capacity / 2 : kLargeValuesBytes),
       memory_(memory),
       arena_(std::move(piece.arena)),
       index_(expected, {std::move(piece.index), piece.index_is_touched, std::move(small_index)}),

@@ -67,7 +67,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // Pieces in which a memtable is sorted while it is filled: each is merged with those before it.
   static constexpr std::size_t kSortedPieces = 48;
   static constexpr std::size_t kAscendingBytes = std::size_t{32} << 20;
-  // Of one that ends with a segment of the log, at least: more than the longest has.
+  // Of one that ends behind several segments of the log, at least: more than the longest has.
   static constexpr std::size_t kLargeValuesBytes = kMaximumLogSegmentBytes / 4 * 5;
   static constexpr std::size_t kBytesBetweenMoments = std::size_t{32} << 10;
   // So many can be indexed in the time that a get takes more without an index.
@@ -105,7 +105,12 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   // there, so that its table is small however long it goes on, and none of them is written again
   // for a segment that two memtables have a part of.
   bool ends_with_segment() const {
-    return logged_bytes() > kLargeValuesBytes && is_of_lasting_values();
+    return logged_bytes() > enough_logged_bytes_ && is_of_lasting_values();
+  }
+  // Whether one of this capacity is too short to end with the third segment of the usual length, so
+  // that segments are better as long as its log. Of still shorter ones there would be too many.
+  static constexpr bool wants_single_segment(std::size_t capacity) {
+    return capacity >= kMaximumLogSegmentBytes / 2 && capacity < kMaximumLogSegmentBytes / 4 * 7;
   }
   // Adds one encoded operation, for which fits() said yes. `log_position`: where the log has it; 0
   // if that is not known. Writer only.
@@ -398,6 +403,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   void note_order(const char* record, std::string_view key);
 
   const std::size_t capacity_;
+  const std::size_t enough_logged_bytes_;  // to end with a segment
   MemtableMemory* const memory_;
   HugeBuffer arena_;
   GrowingIndex index_;
