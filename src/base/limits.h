@@ -53,6 +53,14 @@ constexpr std::size_t large_value_bytes(std::size_t memtable_bytes) {
   return memtable_bytes >= 4 * kMaximumLogSegmentBytes ? kLeastLargeValueBytes : kLargeValueBytes;
 }
 
+// Whether a memtable has no room for three usual segments of the log, and is better off with one
+// that nearly fills it. Not the shortest, whose value files would be too many
+// (docs/decisions/0032-memtables-end-with-segments.md).
+constexpr bool wants_single_segment(std::size_t memtable_bytes) {
+  return memtable_bytes >= kMaximumLogSegmentBytes / 2 &&
+         memtable_bytes < kMaximumLogSegmentBytes / 4 * 7;
+}
+
 // --- Tree ------------------------------------------------------------------------------------
 // Between these, by memory, is the number of runs that gather before they are distributed.
 inline constexpr int kMinimumRunsBeforeDistribution = 8;

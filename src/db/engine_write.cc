@@ -358,7 +358,7 @@ Status Engine::end_in_order(std::size_t bytes, std::size_t count) {
 Status Engine::end_with_segment(std::size_t bytes, std::size_t count) {
   const std::size_t waiting = immutable_count_.load(std::memory_order_acquire);
   const bool pays =
-      Memtable::wants_single_segment(plan_.memtable_bytes) ||
+      wants_single_segment(plan_.memtable_bytes) ||
       (flushes_share_.load(std::memory_order_relaxed) && waiting + 1 < kMaximumImmutableMemtables);
   if (!pays || waiting >= kMaximumImmutableMemtables) return {};
   const std::optional<uint64_t> start = log_->begin_segment_for(bytes);

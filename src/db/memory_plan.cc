@@ -6,7 +6,6 @@
 
 #include "ashlar/options.h"
 #include "base/limits.h"
-#include "memtable/memtable.h"
 
 namespace ashlar {
 namespace {
@@ -41,7 +40,7 @@ std::size_t at_most(std::size_t bytes, uint64_t volume_bytes) {
 // Half of the longest, but for the largest budgets: the fastest writers would otherwise fill one
 // before the next is made. A single one leaves its memtable a quarter, for its index and order.
 std::size_t log_segment_bytes(std::size_t budget, std::size_t memtable_bytes) {
-  if (Memtable::wants_single_segment(memtable_bytes)) {
+  if (wants_single_segment(memtable_bytes)) {
     return std::min(memtable_bytes / 4 / kPage * 3 * kPage, kMaximumLogSegmentBytes);
   }
   constexpr std::size_t kLargeDivisor = 128;

@@ -107,11 +107,6 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   bool ends_with_segment() const {
     return logged_bytes() > enough_logged_bytes_ && is_of_lasting_values();
   }
-  // Whether one of this capacity is too short to end with the third segment of the usual length, so
-  // that segments are better as long as its log. Of still shorter ones there would be too many.
-  static constexpr bool wants_single_segment(std::size_t capacity) {
-    return capacity >= kMaximumLogSegmentBytes / 2 && capacity < kMaximumLogSegmentBytes / 4 * 7;
-  }
   // Adds one encoded operation, for which fits() said yes. `log_position`: where the log has it; 0
   // if that is not known. Writer only.
   void add(SequenceNumber sequence, std::string_view operation, const Operation& decoded,
