@@ -222,8 +222,9 @@ Result<std::unique_ptr<MappedFile>> LogWriter::make_ring(const std::string& path
   return made;
 }
 
-// Goes on with another ring, if there is room for it: the old one is emptied first. A power cut may
-// leave both, and then nobody needs either.
+// Goes on with another ring, if there is room for it. A larger one takes over what is not written
+// yet, so that appends don't wait for the disk; for a smaller one that is written first. A power
+// cut may leave both, and then nobody needs either.
 Status LogWriter::replace_ring(std::size_t bytes) {
   const std::lock_guard ring_lock(ring_mutex_);
   if (ring_bytes() == bytes) return {};
@@ -232,8 +233,17 @@ Status LogWriter::replace_ring(std::size_t bytes) {
   if (!ring.ok()) return {};
   const IoTurn turn(*this);
   const Exclusive exclusive(*this);
-  ASHLAR_TRY(or_fail_for_memory([&] { return empty_ring_until([] { return false; }); }));
-  ASHLAR_CHECK(written() == end());
+  if (failed_.load(std::memory_order_acquire)) return failure();
+  if (bytes < ring_bytes()) {
+    ASHLAR_TRY(or_fail_for_memory([&] { return empty_ring_until([] { return false; }); }));
+    ASHLAR_CHECK(written() == end());
+  }
+  for (uint64_t at = written(); at < end();) {
+    const uint64_t offset = at & (ring_bytes() - 1);
+    const uint64_t piece = std::min(end() - at, ring_bytes() - offset);
+    (*ring)->write(at & (bytes - 1), {ring_->data() + offset, piece});
+    at += piece;
+  }
   if (!env_.rename(path, join_path(folder_, kLogRingName)).ok()) {
     (void)env_.remove(path);
     return {};
@@ -394,7 +404,9 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
     return;
   }
   if (tail < next_pause_) return;
-  const uint64_t step = ring_bytes() / kPausesPerRing;
+  uint64_t span = ring_bytes();
+  if (tail > late_from_) span = std::min(span, late_span_.load());
+  const uint64_t step = span / kPausesPerRing;
   const auto steps = static_cast<int>(std::clamp<uint64_t>(bytes / step, 1, kMostPausesAtOnce));
   next_pause_ = tail + step;
   pauses_.fetch_add(1, std::memory_order_relaxed);

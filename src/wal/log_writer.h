@@ -353,11 +353,12 @@ class LogWriter {
   bool first_noted_ = false;       // somebody was told, and will make all durable
   bool urgent_noted_ = false;
   SequenceNumber sealed_sequence_ = 0;  // the last one when seal() was called
-  bool files_noted_ = false;            // for this segment
+  bool files_noted_ = false;            // for this segment, since the last rest()
 
   std::atomic<uint64_t> written_{0};  // this and the next change by the holder of the IoTurn
   std::atomic<uint64_t> durable_{0};
   std::atomic<uint64_t> late_from_{UINT64_MAX};  // a position; see SegmentAwaited
+  std::atomic<uint64_t> late_span_{0};           // bytes, of which the last quarter lies behind it
   WriteCopies copies_;
   uint64_t full_and_durable_ = 0;  // where the last segment ends that was synced when it was full
   std::atomic<uint64_t> bytes_written_{0};

@@ -13,10 +13,17 @@
 
 namespace ashlar {
 
-// While the next segment is being made: appends pause from `position` on.
+// While files are being made: unless the next segment is there, appends pause near the end of the
+// current one. Of several at once, the first that ends lets them go on.
 class LogWriter::SegmentAwaited {
  public:
-  SegmentAwaited(LogWriter& log, uint64_t position) : log_(log) { log_.late_from_ = position; }
+  explicit SegmentAwaited(LogWriter& log) : log_(log) {
+    const std::lock_guard lock(log_.append_mutex_);
+    if (log_.next_segment_end_ != 0) return;
+    log_.late_span_ =
+        std::min<uint64_t>(log_.segment_end_ - log_.segment_start_, log_.options_.ring_bytes);
+    log_.late_from_ = log_.segment_end_ - log_.late_span_ / 4;
+  }
   ~SegmentAwaited() {
     {
       const std::lock_guard lock(log_.io_mutex_);
@@ -86,6 +93,7 @@ bool LogWriter::wants_files() {
 
 Status LogWriter::make_files() {
   if (failed_.load(std::memory_order_acquire)) return failure();
+  const SegmentAwaited awaited(*this);
   keep_reserve();
   if (wants_larger_ring()) ASHLAR_TRY(replace_ring(options_.ring_bytes));
   if (!wants_next_segment()) return {};
@@ -108,10 +116,8 @@ Status LogWriter::prepare_next_segment(uint64_t frame_bytes, IfTooSmall if_too_s
   const uint64_t least = padded_log_end(frame_bytes);
   SegmentInfo info{0, generation_, 0, 0, 0};
   bool replaces = false;
-  uint64_t current_bytes = 0;
   {
     const std::lock_guard lock(append_mutex_);
-    current_bytes = segment_end_ - segment_start_;
     info.start = segment_end_;
     info.first_sequence = last_sequence_ + 1;
     info.capacity = std::max(least, next_segment_bytes());
@@ -119,8 +125,7 @@ Status LogWriter::prepare_next_segment(uint64_t frame_bytes, IfTooSmall if_too_s
     const bool is_large_enough = next_segment_end_ >= info.start + least;
     if (replaces && (is_large_enough || if_too_small == IfTooSmall::kKeep)) return {};
   }
-  const SegmentAwaited awaited(*this,
-                               info.start - std::min<uint64_t>(current_bytes, ring_bytes()) / 4);
+  const SegmentAwaited awaited(*this);
   info.number = new_file_number_();
   if (const uint64_t spare = next_spare_bytes(); spare != 0 && least <= spare) {
     info.capacity = spare;
@@ -256,6 +261,8 @@ void LogWriter::rest() {
   if (is_long) drop_next_segment();
   // A failure is met by whoever writes next [LOG-7].
   if (ring_bytes() > options_.small_ring_bytes) (void)replace_ring(options_.small_ring_bytes);
+  const std::lock_guard lock(append_mutex_);
+  files_noted_ = false;
 }
 
 void LogWriter::drop_next_segment() {

@@ -201,8 +201,18 @@ TEST_F(LogWriterTest, AppendsPauseNearTheEndOfASegmentWhileTheNextIsBeingMade) {
     pauses = pauses_up_to(kSegment / 8 * 7);
   };
   ASSERT_TRUE(log.writer().make_files().ok());
-  EXPECT_EQ(pauses, 8u);
+  EXPECT_NEAR(pauses, 60, 4);  // however short it is
   EXPECT_EQ(pauses_up_to(kSegment + kSegment / 2), pauses);
+}
+
+TEST_F(LogWriterTest, AppendsPauseNearTheEndOfASegmentWhileOtherFilesAreMadeFirst) {
+  TestLog log(real_env(), folder_.path(), {.segment_bytes = 64 << 10, .ring_bytes = 1 << 20});
+  ASSERT_TRUE(log.create().ok());
+  log.while_making_a_file = [&] {  // the reserve
+    while (log.writer().end() < 56 << 10) EXPECT_TRUE(log.append(1000).ok());
+  };
+  ASSERT_TRUE(log.writer().make_files().ok());
+  EXPECT_GE(log.writer().statistics().pauses, 7u);
 }
 
 // Whoever comes to the end of a segment before the next one is there waits for that, not until all
@@ -653,6 +663,38 @@ TEST_F(LogWriterTest, TheRingIsSmallAtRestAndGrowsWithWhatIsWritten) {
   log.drop();
   ASSERT_TRUE(log.replay().ok());
   EXPECT_EQ(log.replayed(), sequences(log.last_sequence()));
+}
+
+TEST_F(LogWriterTest, TheFirstAppendBehindARestAsksForTheSegmentThatWasDropped) {
+  TestLog log(real_env(), folder_.path(), kWithShort);
+  ASSERT_TRUE(log.create().ok());
+  int asked = 0;
+  log.writer().set_listener([&](Need need) { asked += need == Need::kFiles ? 1 : 0; });
+  ASSERT_TRUE(log.append(16'000).ok());
+  ASSERT_TRUE(log.writer().make_files().ok());
+  log.writer().rest();
+  ASSERT_TRUE(log.append(1).ok());
+  EXPECT_EQ(asked, 2);
+}
+
+TEST_F(LogWriterTest, ARingThatGrowsTakesOverWhatIsNotWrittenWhereverThatLies) {
+  for (int before = 0; before < 70; before += 3) {
+    SimEnv sim(1);
+    ASSERT_TRUE(sim.create_folder("/log").ok());
+    TestLog log(&sim, "/log", kWithSmallRing);
+    ASSERT_TRUE(log.create().ok());
+    for (int i = 0; i < before; ++i) ASSERT_TRUE(log.append(1000).ok());
+    log.writer().rest();
+    const uint64_t written = log.writer().written();
+    for (int i = 0; i < 10; ++i) ASSERT_TRUE(log.append(1000).ok());
+    ASSERT_TRUE(log.writer().make_files().ok());
+    EXPECT_EQ(sim.contents("/log/log.ring").value().size(), kWithSmallRing.ring_bytes);
+    EXPECT_EQ(log.writer().written(), written);
+    ASSERT_TRUE(log.append(1000).ok());
+    log.drop();
+    ASSERT_TRUE(log.replay().ok());
+    EXPECT_EQ(log.replayed(), sequences(log.last_sequence()));
+  }
 }
 
 TEST_F(LogWriterTest, ARingThatHasNoRoomToGrowStaysSmall) {
