@@ -334,9 +334,13 @@ Status Engine::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64_t 
   const FlushRunning running(&flushing_bytes_, memtable->used_bytes());
   request.image_pages = in_a_hurry ? PageSize::kQuick : PageSize::kHuge;
   JobReport report;
+  // Without it the flush would be the last to hold the files that a merge gives up meanwhile, and
+  // writers would wait while it removes them. A view leaves that to another lane.
+  std::shared_ptr<const ReadView> view;
   {
     const std::lock_guard lock(view_mutex_);
     flushed_memtable_.reset();
+    view = view_owner_;
   }
   JobContext context = *jobs_;
   context.publish = [this, &memtable](std::shared_ptr<const Version> version) {
@@ -352,6 +356,7 @@ Status Engine::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64_t 
     schedule_collection(kNow);
   };
   ASHLAR_TRY(flush_memtable(context, request, &report));
+  view.reset();
   if (tree.owns_lock()) tree.unlock();
   flushes_settle_.store(report.settled, std::memory_order_relaxed);
   flushes_share_.store(report.shared_segments > 0, std::memory_order_relaxed);

@@ -2,7 +2,10 @@
 // beside what lives long.
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <optional>
+#include <thread>
+#include <utility>
 
 #include "ashlar/snapshot.h"
 #include "base/limits.h"
@@ -153,6 +156,51 @@ TEST_F(EngineUpkeep, WhatHasExpiredGoesAlthoughAFewBesideItLiveLong) {
   uint64_t entries = 0;
   for (const TierStatistics& tier : engine->statistics().tiers) entries += tier.entries;
   EXPECT_EQ(entries, 50u);
+}
+
+// Lets all other lanes do what is due when the next table is made.
+class EnvWithSlowTable : public SimEnv {
+ public:
+  EnvWithSlowTable() : SimEnv(1) { record_history(false); }
+  Result<std::unique_ptr<File>> open_file(const std::string& path,
+                                          const FileOptions& options) override {
+    if (is_slow && options.mode == OpenMode::kCreate && path.ends_with(".table") &&
+        std::exchange(is_slow, nullptr)()) {
+      std::thread([this] { run_background(); }).join();
+      removed_since = 0;
+    }
+    return SimEnv::open_file(path, options);
+  }
+  Status remove(const std::string& path) override {
+    if (removed_since && path.ends_with(".table")) ++*removed_since;
+    return SimEnv::remove(path);
+  }
+
+  std::function<bool()> is_slow;     // is asked once
+  std::optional<int> removed_since;  // tables
+};
+
+// Writers would wait for that, a third of a second behind a merge of large values.
+TEST_F(EngineUpkeep, AFlushDoesNotRemoveWhatAMergeGaveUpMeanwhile) {
+  EnvWithSlowTable env;
+  options_.env = &env;
+  bool has_merged = false;
+  int overtaken = 0;
+  options_.listener = [&](const Event& event) {
+    if (event.kind == Event::Kind::kCompactionFinished) has_merged = true;
+    if (event.kind != Event::Kind::kFlushFinished || !env.removed_since) return;
+    EXPECT_EQ(*env.removed_since, 0);
+    if (has_merged) ++overtaken;
+  };
+  const auto engine = open();
+  for (int round = 0; round < 100; ++round) {
+    has_merged = false;
+    // Without runs a flush keeps merges waiting.
+    env.is_slow = [&] { return engine->statistics().tiers.front().tables > 0; };
+    env.removed_since.reset();
+    fill(*engine, "key", 3);
+  }
+  EXPECT_GT(overtaken, 0);
 }
 
 }  // namespace
