@@ -286,6 +286,39 @@ TEST_F(LargeValues, AreWrittenOnceAlsoBesideSmallMemtables) {
   }
 }
 
+TEST_F(LargeValues, InTheOrderOfTheirCommitsAreAskedForAheadAsFarAsARangeGoes) {
+  constexpr uint64_t kCount = 6000;
+  constexpr uint32_t kBytes = 4000;
+  const auto value_of = [](uint64_t number) { return Recipe{number, kBytes}.make(); };
+  durability_ = Durability::kProcess;
+  open(Compression::kNone, std::size_t{128} << 20);
+  for (uint64_t i = 0; i < kCount; ++i) {
+    ASSERT_OK(database_->set(key(i * 7919 % kCount), value_of(i * 7919 % kCount)));
+    if (i % 100 == 0) sim_.run_background();
+  }
+  ASSERT_OK(database_->flush());
+  open(Compression::kNone, Options::kMinimumMemoryBudget);
+  const auto read_aheads = [&](uint64_t from, uint64_t to, RangeOptions options, uint64_t wanted) {
+    const uint64_t before = sim_.read_aheads();
+    uint64_t shown = 0;
+    for (const Entry entry : database_->range(key(from), key(to), options)) {
+      EXPECT_EQ(entry.value, value_of(options.reverse ? to - 1 - shown : from + shown));
+      if (++shown == wanted) break;
+    }
+    EXPECT_EQ(shown, wanted);
+    return sim_.read_aheads() - before;
+  };
+  EXPECT_EQ(read_aheads(0, 100, {}, 100), 0u);  // the system has them
+  for (const std::string& path : sim_.files_below("/db")) {
+    sim_.open_file(path, {}).value()->advise(0, 0, File::Advice::kNotNeeded);
+  }
+  EXPECT_GT(read_aheads(100, 200, {}, 100), 60u);
+  EXPECT_GT(read_aheads(200, 300, {.reverse = true}, 100), 60u);
+  EXPECT_LE(read_aheads(300, 400, {.limit = 5}, 5), 5u);
+  EXPECT_LE(read_aheads(400, 405, {.limit = 100}, 5), 5u);
+  EXPECT_LE(read_aheads(500, 600, {}, 1), 3u);
+}
+
 TEST_F(LargeValues, StayWhereThereIsNoRoomToWriteThemAnew) {
   open(Compression::kLz4, std::size_t{512} << 20);
   set_values(6000, 16'000);

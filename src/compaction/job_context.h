@@ -46,6 +46,8 @@ struct JobContext {
   // Whether writers have left so much since a merge began that the next one is due: an optional one
   // then leaves the rest of its values where they are. Asked for each value.
   std::function<bool()> is_in_the_way = [] { return false; };
+  // Whether there were gets or ranges since it was last asked, or the merge began.
+  std::function<bool()> others_have_read = [] { return false; };
 };
 
 // What a job did, for statistics and events.
@@ -57,6 +59,14 @@ struct JobReport {
   uint64_t shared_segments = 0;  // of the log, that are value files now
   bool settled = false;          // of a flush: its tables, or its last ones, need no merge
   bool met_damage = false;       // in an input, which has been told of it
+
+  // Tells the input, a StoredFile, if what came of reading it is a sign of damage.
+  template <typename Input>
+  void note_damage_of(const Input& input, const Status& read) {
+    if (!read.is(StatusCode::kCorruption) && !read.is(StatusCode::kIoError)) return;
+    input.note_damage(true);
+    met_damage = true;
+  }
 };
 
 }  // namespace ashlar

@@ -10,6 +10,7 @@
 #include "compaction/output_writer.h"
 #include "compaction/retention.h"
 #include "compaction/run_scanner.h"
+#include "compaction/value_mover.h"
 #include "compaction/value_references.h"
 
 namespace ashlar {
@@ -160,16 +161,7 @@ class Merge {
       partition_taken_ = false;
     }
     upper_ = range.upper;
-
-    const auto merged = entries_of(range);
-    for (; merged->valid(); merged->next()) {
-      if (++report_.entries_read % kEntriesBetweenStopChecks == 0 && context_.stopping.load()) {
-        return stopped();
-      }
-      EntryView entry = merged->entry();
-      if (retention_.keep(&entry, range.settle)) ASHLAR_TRY(write(range, entry));
-    }
-    if (!merged->status().ok()) return note_damage(merged->status());
+    ASHLAR_TRY(merge_entries(range));
 
     // Range tombstones that have to stay need a table even where no entry does.
     if (!writer_.table_open() &&
@@ -180,11 +172,27 @@ class Merge {
     return {};
   }
 
+  Status merge_entries(const Range& range) {
+    const bool moves_values = range.settle && !plan_.relocated_value_files.empty();
+    ValueMover mover(context_, plan_, &report_,
+                     [&](const EntryView& entry) { return write(range, entry); });
+    const auto merged = entries_of(range);
+    for (; merged->valid(); merged->next()) {
+      if (++report_.entries_read % kEntriesBetweenStopChecks == 0 && context_.stopping.load()) {
+        return merge_stopped();
+      }
+      EntryView entry = merged->entry();
+      if (!retention_.keep(&entry, range.settle)) continue;
+      ASHLAR_TRY(moves_values ? mover.add(entry) : write(range, entry));
+    }
+    return merged->status().ok() ? mover.drain() : note_damage(merged->status());
+  }
+
   // What kept one of the inputs from being read.
   Status note_damage(const Status& status) {
-    for (const auto& [table, entries] : scanned_) note_damage_of(*table, entries->status());
+    for (const auto& [table, entries] : scanned_) report_.note_damage_of(*table, entries->status());
     for (const RunScanner& scanner : scanners_) {
-      if (!scanner.status().ok()) note_damage_of(scanner.table(), scanner.status());
+      if (!scanner.status().ok()) report_.note_damage_of(scanner.table(), scanner.status());
     }
     return status;
   }
@@ -192,7 +200,7 @@ class Merge {
   // Pages that are sound one by one may be out of order, or not what is known of their table.
   void find_damage() {
     const auto look = [&](const StoredTable& table) {
-      if (!context_.stopping.load()) note_damage_of(table, table.reader->verify({}));
+      if (!context_.stopping.load()) report_.note_damage_of(table, table.reader->verify({}));
     };
     for (const auto& run : plan_.runs) {
       for (const auto& table : run->tables) look(*table);
@@ -202,50 +210,17 @@ class Merge {
     }
   }
 
-  template <typename File>
-  void note_damage_of(const File& file, const Status& status) {
-    if (!status.is(StatusCode::kCorruption) && !status.is(StatusCode::kIoError)) return;
-    file.note_damage(true);
-    report_.met_damage = true;
-  }
-
   // A partition in which nothing is left goes to the one before it.
   void give_up_if_empty(const Range& range) {
     const bool empty = range.settle && range.partition != 0 && !partition_taken_;
     if (empty && !range.lower.empty()) edit_.removed_partitions.push_back(range.partition);
   }
 
-  Status write(const Range& range, EntryView entry) {
+  Status write(const Range& range, const EntryView& entry) {
     if (writer_.wants_cut() && entry.key != writer_.last_key()) ASHLAR_TRY(end_output(entry.key));
     if (!writer_.table_open()) ASHLAR_TRY(begin_output(range, entry.key));
-    if (entry.value_is_pointer && range.settle) ASHLAR_TRY(relocate_if_planned(&entry));
     ++report_.entries_written;
     return writer_.add(entry);
-  }
-
-  static Status stopped() { return Status::aborted("merge stopped: the database is closing"); }
-
-  Status relocate_if_planned(EntryView* entry) {
-    ValuePointer pointer;
-    if (!ValuePointer::decode(entry->value, &pointer)) {
-      return Status::corruption("table: value pointer of a wrong length");
-    }
-    if (!plan_.relocated_value_files.contains(pointer.file_number)) return {};
-    if (plan_.optional && context_.is_in_the_way()) return {};
-    // A few thousand entries would be much to wait for here.
-    if (context_.stopping.load()) return stopped();
-    const auto file = plan_.base->value_files.find(pointer.file_number);
-    if (file == plan_.base->value_files.end()) {
-      return Status::corruption("table points to value file " +
-                                std::to_string(pointer.file_number) + ", which is not there");
-    }
-    const Status read = file->second->reader->read(pointer, entry->key, &value_);
-    note_damage_of(*file->second, read);
-    ASHLAR_TRY(read);
-    report_.bytes_read += value_.size();
-    entry->value = value_;
-    entry->value_is_pointer = false;
-    return {};
   }
 
   // The first bottom of a range takes over its partition; each further one starts a new partition.
@@ -310,7 +285,6 @@ class Merge {
   std::string output_lower_;           // the open table covers keys from here on
   std::string upper_;                  // where the current range ends
   bool partition_taken_ = false;       // the current range's partition has its first output
-  std::string value_;
 };
 
 }  // namespace

@@ -43,6 +43,11 @@ struct MergePlan {
   std::string reason;  // for the log
 };
 
+// What a merge ends in once JobContext::stopping is set.
+inline Status merge_stopped() {
+  return Status::aborted("merge stopped: the database is closing");
+}
+
 // Runs the plan, makes the edit durable and publishes the new version.
 Status run_merge(const JobContext& context, const MergePlan& plan, JobReport* report);
 

@@ -621,6 +621,11 @@ Status Engine::run_one_merge(const MergePlan& plan, bool* met_damage) {
     context.may_keep_image = [this](std::size_t bytes) { return may_keep_merged(bytes); };
     const uint64_t due = flushes_.load() + static_cast<uint64_t>(plan_.runs_before_distribution);
     context.is_in_the_way = [this, due] { return flushes_.load() >= due; };
+    const auto reads = [this] { return gets_.total() + ranges_.total(); };
+    context.others_have_read = [reads, seen = reads()]() mutable {
+      const uint64_t now = reads();
+      return std::exchange(seen, now) != now;
+    };
     status = run_merge(context, plan, &report);
   }
   *met_damage = report.met_damage;

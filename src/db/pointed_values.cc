@@ -12,6 +12,9 @@ namespace {
 constexpr std::size_t kMostPlaces = 1024;
 // Two files with one place would take it from each other at each value.
 constexpr std::size_t kPlacesOfFile = 4;
+// Where so many more values are cached than not, the rest is not asked about: that takes half as
+// long as reading them.
+constexpr int kCachedBeforeGivingUp = 2;
 
 }  // namespace
 
@@ -30,6 +33,18 @@ const PointedValues::Place* PointedValues::find_place(uint64_t number) {
   ValueFile& file = *found->second->reader;
   *place = {number, &file, file.image().pin()};
   return place;
+}
+
+void PointedValues::read_ahead(std::span<const EntryView> entries) {
+  int cached = 0;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    const EntryView& entry = entries[i];
+    if (prefetch(entry) || cached == kCachedBeforeGivingUp) continue;
+    if (i > 0 && entry.key == entries[i - 1].key) continue;  // seldom the version that is shown
+    ValuePointer pointer;
+    const ValueFile& file = *place_of(entry.value, &pointer)->file;
+    cached += file.read_ahead_if_uncached(pointer, entry.key) ? -1 : 1;
+  }
 }
 
 Status PointedValues::read(std::string_view key, std::string_view encoded_pointer,

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,22 +46,35 @@ class PointedValues {
   void expect(uint64_t values, bool backwards) { windows_.expect(values, backwards); }
   // Whether all of them are taken for empty from now on, and none is looked for.
   void leave_out(bool all) { left_out_ = all; }
-  // Brings the entry's value closer, if it is large and in memory, pointed to or not.
-  void prefetch(const EntryView& entry) {
+  // Brings the entry's value closer, if it is large and in memory, pointed to or not. False for one
+  // that is read_ahead()'s to bring.
+  bool prefetch(const EntryView& entry) {
     if (entry.value_is_pointer) {
       ValuePointer pointer;
-      const Place* const place = place_in_memory(entry.value, &pointer);
-      if (place != nullptr) prefetch_value_record(place->image->data(), pointer);
+      const Place* const place = place_of(entry.value, &pointer);
+      if (place == nullptr) return true;
+      if (place->image == nullptr) return !place->is_read_one_by_one();
+      prefetch_value_record(place->image->data(), pointer);
     } else if (entry.value.size() >= kLargeValueBytes && !left_out_) {
       prefetch_value(reinterpret_cast<uintptr_t>(entry.value.data()), entry.value.size());
     }
+    return true;
   }
+  // Asks the disk at once for those of their values that would each take a read of their own, and
+  // does not wait.
+  void read_ahead(std::span<const EntryView> entries);
 
  private:
   struct Place {
     uint64_t number = 0;                      // of the file
     const ValueFile* file = nullptr;          // null: empty
     std::shared_ptr<const HugeBuffer> image;  // null if it was not in memory
+
+    // Any other file has its values in the order of their keys, where a window finds them.
+    bool is_read_one_by_one() const {
+      const ValueFileSummary& summary = file->summary();
+      return image == nullptr && summary.kind == ValueFileKind::kSegment && !summary.in_key_order;
+    }
   };
 
   // Null if the version has no such file.
@@ -73,10 +87,14 @@ class PointedValues {
   }
   // The same, behind the file's first place.
   const Place* find_place(uint64_t number);
-  // Decodes the pointer; null unless it leads into an image, and values are wanted.
-  const Place* place_in_memory(std::string_view encoded_pointer, ValuePointer* pointer) {
+  // Decodes the pointer; null unless it leads into a file, and values are wanted.
+  const Place* place_of(std::string_view encoded_pointer, ValuePointer* pointer) {
     if (left_out_ || !ValuePointer::decode(encoded_pointer, pointer)) return nullptr;
-    const Place* const place = place_of(pointer->file_number);
+    return place_of(pointer->file_number);
+  }
+  // The same; null unless it leads into an image.
+  const Place* place_in_memory(std::string_view encoded_pointer, ValuePointer* pointer) {
+    const Place* const place = place_of(encoded_pointer, pointer);
     return place != nullptr && place->image != nullptr ? place : nullptr;
   }
   // find() in all other cases.

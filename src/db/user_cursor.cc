@@ -249,7 +249,19 @@ bool UserCursor::enter_stretch(const EntryView* last) {
 void UserCursor::prefetch_values() {
   const auto ahead = static_cast<std::ptrdiff_t>(std::min(left_, kValuesAhead));
   const EntryView* const end = current_ + std::min(ahead, stretch_end_ - current_);
-  for (asked_ = std::max(asked_, current_); asked_ < end; ++asked_) values_.prefetch(*asked_);
+  for (asked_ = std::max(asked_, current_); asked_ < end; ++asked_) {
+    if (!values_.prefetch(*asked_)) [[unlikely]]
+      return read_values_ahead();
+  }
+}
+
+[[gnu::noinline]] void UserCursor::read_values_ahead() {
+  // Who has set no limit may end at any entry: he is taken to want as many again as he had.
+  const uint64_t likely = limit_ == UINT64_MAX ? std::max(limit_ - left_, kValuesAhead) : left_;
+  const EntryView* end = current_ + std::min<uint64_t>(likely, stretch_end_ - current_);
+  const EntryView* const first = std::exchange(asked_, end);
+  while (end > first && !in_bounds(end[-1].key)) --end;
+  if (end > current_ + 1) values_.read_ahead({first, end});
 }
 
 void UserCursor::skip_key() {

@@ -172,6 +172,8 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   void show_next_live();
   // Asks for the large values from the current entry on that nobody has asked for.
   void prefetch_values();
+  // The same from asked_ on, whose value is not in memory, for all that are likely to be shown.
+  void read_values_ahead();
   // The view is copied as a whole where it can be: whoever reads entry(), mostly at once, may load
   // it as a whole, and would wait for two halves to reach the cache.
   void show_key(const std::string_view& key) {

@@ -40,6 +40,11 @@ constinit std::atomic<std::chrono::steady_clock::time_point> next_look{};
 constinit thread_local unsigned reads_of_thread = 0;
 constinit thread_local unsigned cached_in_a_row = 0;
 
+// Of the pages that these bytes lie in.
+std::size_t bytes_of_pages(uint64_t offset, std::size_t bytes) {
+  return (offset % kPageBytes + bytes + kPageBytes - 1) / kPageBytes * kPageBytes;
+}
+
 // The same file once more, whatever has become of its name.
 std::optional<Descriptor> open_direct(const CachedPages& pages) {
   rlimit allowed{};
@@ -78,13 +83,17 @@ int CacheBypass::direct() {
   return opened ? opened->release() : kNone;
 }
 
+bool CacheBypass::is_uncached(uint64_t offset, std::size_t bytes) const {
+  return cached_.lack_any(offset - offset % kPageBytes, bytes_of_pages(offset, bytes));
+}
+
 bool CacheBypass::read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission) {
   if (bytes > kLargestPiece) return false;
   const bool trusts = ++cached_in_a_row > kCachedBeforeTrusting;
   if (trusts && cached_in_a_row % kReadsPerQuestion != 0) return false;
   const std::size_t in_front = offset % kPageBytes;
   const uint64_t from = offset - in_front;
-  const std::size_t whole = (in_front + bytes + kPageBytes - 1) / kPageBytes * kPageBytes;
+  const std::size_t whole = bytes_of_pages(offset, bytes);
   if (!cached_.lack_any(from, whole)) return false;
   cached_in_a_row = 0;
   if (admission->admits_all()) read_around(cached_, offset, admission);

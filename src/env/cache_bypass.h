@@ -38,6 +38,8 @@ class CacheBypass {
   // Fills it with what the cache has from there, and with the rest from the device. False if it is
   // less than 4 MiB, or not of whole pages in file and memory; and if it can't be done, as above.
   bool read_to_keep(uint64_t offset, char* to, std::size_t bytes) const;
+  // As File's.
+  bool is_uncached(uint64_t offset, std::size_t bytes) const;
 
  private:
   static constexpr int kNotOpened = -1;

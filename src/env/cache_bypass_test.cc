@@ -109,6 +109,13 @@ class CacheBypassTest : public testing::Test {
   std::unique_ptr<CacheBypass> bypass_;
 };
 
+TEST_F(CacheBypassTest, TellsWhetherAnyPageOfAPieceIsUncached) {
+  cache(kStep);
+  EXPECT_FALSE(bypass_->is_uncached(kStep + 1, kPageBytes - 1));
+  EXPECT_EQ(bypass_->is_uncached(kStep + 1, kPageBytes), can_pass_);
+  EXPECT_EQ(bypass_->is_uncached(kStep - 1, 2), can_pass_);
+}
+
 TEST_F(CacheBypassTest, ReadsPiecesWhereverTheyLieAndLeavesThemUncached) {
   EXPECT_TRUE(passes_if_it_can(kStep, kPageBytes));
   EXPECT_TRUE(passes_if_it_can(2 * kStep + 1, 1));

@@ -72,6 +72,9 @@ class File {
   // soon, so that the system's cache begins to fetch it; advice only.
   enum class Advice : unsigned char { kSequential, kRandom, kNotNeeded, kNeededSoon };
   virtual void advise(uint64_t offset, uint64_t bytes, Advice advice) const = 0;
+  // Whether it is known that the system's cache lacks some of a part, and is not fetching it: of
+  // files that are `one_of_many` at most. Takes a microsecond.
+  virtual bool is_uncached(uint64_t /*offset*/, std::size_t /*bytes*/) const { return false; }
   virtual const std::string& path() const = 0;
 
  private:

@@ -59,6 +59,10 @@ class OneOfManyFile final : public File, private DescriptorPlace {
     if (use.file() != nullptr) return use.file()->advise(offset, bytes, advice);
     if (const auto file = open(); file.ok()) (*file)->advise(offset, bytes, advice);
   }
+  bool is_uncached(uint64_t offset, std::size_t bytes) const override {
+    const Use use(*this);
+    return use.file() != nullptr && bypass_->is_uncached(offset, bytes);
+  }
   const std::string& path() const override { return path_; }
 
  private:

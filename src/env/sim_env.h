@@ -112,6 +112,8 @@ class SimEnv : public Env {
   uint64_t calls(SimCall call) { return volume_.calls(call); }
   // The paths of files of which somebody has said that the system's cache need not keep them.
   std::set<std::string> uncached() { return volume_.uncached(); }
+  // How often somebody has said that a part of a file will be read soon.
+  uint64_t read_aheads() { return volume_.read_aheads(); }
   // Beyond it, what takes space meets kNoSpace. UINT64_MAX, as at first: no limit.
   void set_capacity(uint64_t bytes) { volume_.set_capacity(bytes); }
   // In whole pages; what allocate() set aside counts.

@@ -38,7 +38,9 @@ class SimFile final : public File {
   uint64_t end_of_data() const override { return volume_->end_of_data(handle_); }
   void advise(uint64_t, uint64_t, Advice advice) const override {
     if (advice == Advice::kNotNeeded) volume_->note_uncached(handle_);
+    if (advice == Advice::kNeededSoon) volume_->note_read_ahead();
   }
+  bool is_uncached(uint64_t, std::size_t) const override { return volume_->is_uncached(handle_); }
   const std::string& path() const override { return *handle_.path; }
 
  private:

@@ -524,6 +524,21 @@ void SimVolume::note_uncached(const SimHandle& handle) {
   uncached_.insert(*handle.path);
 }
 
+bool SimVolume::is_uncached(const SimHandle& handle) {
+  const std::lock_guard lock(mutex_);
+  return uncached_.contains(*handle.path);
+}
+
+void SimVolume::note_read_ahead() {
+  const std::lock_guard lock(mutex_);
+  ++read_aheads_;
+}
+
+uint64_t SimVolume::read_aheads() {
+  const std::lock_guard lock(mutex_);
+  return read_aheads_;
+}
+
 std::set<std::string> SimVolume::uncached() {
   const std::lock_guard lock(mutex_);
   return uncached_;

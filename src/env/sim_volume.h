@@ -43,6 +43,8 @@ class SimVolume {
   Result<uint64_t> size(const SimHandle& handle);
   uint64_t end_of_data(const SimHandle& handle);
   void note_uncached(const SimHandle& handle);
+  bool is_uncached(const SimHandle& handle);
+  void note_read_ahead();
 
   // Until unmap(), keeps the memory at `data` the same as the front of the file.
   Result<SimHandle> map(const std::string& path, std::size_t bytes, char** data);
@@ -72,6 +74,7 @@ class SimVolume {
   bool fault_waits();
   uint64_t calls(SimCall call);
   std::set<std::string> uncached();
+  uint64_t read_aheads();
   void set_capacity(uint64_t bytes);
   uint64_t capacity();
   uint64_t used_bytes();
@@ -114,6 +117,7 @@ class SimVolume {
   std::map<SimFileId, int> users_;  // open files, mappings and locks
   std::set<SimFileId> locked_;
   std::set<std::string> uncached_;
+  uint64_t read_aheads_ = 0;
   std::map<char*, Mapping> mappings_;
 };
 

@@ -28,6 +28,10 @@ std::optional<std::string_view> find_cached_value(ValueCache& cache, const Value
   return record.substr(front.size() + key.size());
 }
 
+bool has_cached_value(const ValueCache& cache, const ValuePointer& pointer, std::string_view key) {
+  return cache.has(name_of(pointer, key));
+}
+
 bool offer_value(ValueCache& cache, ValueCache::Occasion occasion, const ValuePointer& pointer,
                  std::string_view key, std::string_view value) {
   return cache.offer(name_of(pointer, key), occasion, {front_of(pointer), key, value});

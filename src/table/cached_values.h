@@ -17,6 +17,9 @@ namespace ashlar {
 std::optional<std::string_view> find_cached_value(ValueCache& cache, const ValuePointer& pointer,
                                                   std::string_view key, std::string* memory);
 
+// ValueCache::has() of that value.
+bool has_cached_value(const ValueCache& cache, const ValuePointer& pointer, std::string_view key);
+
 // ValueCache::offer() of a value, which has been verified.
 bool offer_value(ValueCache& cache, ValueCache::Occasion occasion, const ValuePointer& pointer,
                  std::string_view key, std::string_view value);

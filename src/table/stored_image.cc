@@ -39,6 +39,15 @@ Status StoredImage::read_all(char* to) const {
   return header_.compressed() ? read(0, to, size()) : file_->read_to_keep(0, to, size());
 }
 
+FilePart StoredImage::stored_part(uint64_t offset, std::size_t bytes) const {
+  if (!header_.compressed()) return {offset, offset + bytes};
+  const auto place_of = [&](uint64_t byte) {
+    return groups_.places()[group_of_page(static_cast<uint32_t>(byte / kPageBytes))];
+  };
+  const GroupPlace last = place_of(offset + bytes - 1);
+  return {place_of(offset).offset, uint64_t{last.offset} + last.stored_bytes};
+}
+
 Status StoredImage::read_groups(uint64_t offset, char* to, std::size_t bytes) const {
   while (bytes > 0) {
     const uint32_t first =

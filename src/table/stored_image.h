@@ -12,6 +12,12 @@
 
 namespace ashlar {
 
+// Bytes [from, end) of a file.
+struct FilePart {
+  uint64_t from = 0;
+  uint64_t end = 0;
+};
+
 // Threads: any.
 class StoredImage {
  public:
@@ -35,6 +41,8 @@ class StoredImage {
   Status read(uint64_t offset, char* to, std::size_t bytes) const;
   // The same of all size() bytes, for whoever keeps them.
   Status read_all(char* to) const;
+  // What read() reads of the file for these bytes: one at least, and none of the header's page.
+  FilePart stored_part(uint64_t offset, std::size_t bytes) const;
 
  private:
   StoredImage(std::unique_ptr<File> file, const ValueFileHeader& header, MemoryBudget* budget)

@@ -75,6 +75,11 @@ class alignas(64) ValueCache::Shard {
     return true;
   }
 
+  bool has(const Name& name) {
+    const std::lock_guard lock(mutex_);
+    return most_chunks_ > 0 && place_of(name) != kNowhere;
+  }
+
   bool offer(const Name& name, Occasion occasion, Pieces pieces) {
     std::size_t bytes = 0;
     for (const std::string_view piece : pieces) bytes += piece.size();
@@ -314,6 +319,10 @@ ValueCache::Shard& ValueCache::shard_of(uint64_t hash) const {
 
 bool ValueCache::find(const Name& name, std::string* record) {
   return shard_of(name.subject).find(name, record);
+}
+
+bool ValueCache::has(const Name& name) const {
+  return shard_of(name.subject).has(name);
 }
 
 bool ValueCache::offer(const Name& name, Occasion occasion, Pieces pieces) {

@@ -56,6 +56,8 @@ class ValueCache {
 
   // Replaces *record by what was offered under this name. False if it is not here.
   bool find(const Name& name, std::string* record);
+  // Whether it is here; counts as no use of it.
+  bool has(const Name& name) const;
   // The record is that of all pieces behind one another, and has been verified. Of a subject's
   // records two are kept at most. Returns whether it was found worth keeping, now or before.
   bool offer(const Name& name, Occasion occasion, std::initializer_list<std::string_view> pieces);

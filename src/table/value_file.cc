@@ -198,6 +198,20 @@ std::size_t ValueFile::record_bytes(const ValuePointer& pointer, std::string_vie
                             image_bytes() - pointer.offset);
 }
 
+FilePart ValueFile::stored_part(const ValuePointer& pointer, std::string_view key) const {
+  if (!has_place(pointer, key)) return {};
+  return stored_->stored_part(pointer.offset, record_bytes(pointer, key));
+}
+
+bool ValueFile::read_ahead_if_uncached(const ValuePointer& pointer, std::string_view key) const {
+  if (cache_ != nullptr && has_cached_value(*cache_, pointer, key)) return false;
+  const FilePart part = stored_part(pointer, key);
+  const bool is_uncached =
+      part.from < part.end && file().is_uncached(part.from, part.end - part.from);
+  if (is_uncached) read_ahead(part);
+  return is_uncached;
+}
+
 Result<std::string_view> ValueFile::value_in(std::string_view record, const ValuePointer& pointer,
                                              std::string_view key) const {
   return is_segment() ? value_of_operation(record, pointer, key, path())

@@ -113,6 +113,14 @@ class ValueFile {
                                    std::string_view key) const;
   // Where that value begins, of pointer.length bytes; null where view_in() fails.
   const char* find_in(const char* image, const ValuePointer& pointer, std::string_view key) const;
+  // What read() reads of the file for that value; nothing where no record can lie.
+  FilePart stored_part(const ValuePointer& pointer, std::string_view key) const;
+  // Has the system's cache begin to fetch it, and does not wait for that.
+  void read_ahead(FilePart part) const {
+    file().advise(part.from, part.end - part.from, File::Advice::kNeededSoon);
+  }
+  // The same for a value that neither that cache nor the one of values has; false for any other.
+  bool read_ahead_if_uncached(const ValuePointer& pointer, std::string_view key) const;
   // Of a file of records, compressed or not; not of a segment.
   std::unique_ptr<ValueRecordIterator> new_iterator() const;
 
@@ -120,9 +128,7 @@ class ValueFile {
   std::size_t image_bytes() const { return stored_->size(); }
   // As of Table.
   Status make_resident();
-  void read_ahead() const {
-    stored_->file().advise(0, summary_.file_bytes, File::Advice::kNeededSoon);
-  }
+  void read_ahead() const { read_ahead({0, summary_.file_bytes}); }
   FileImage& image() { return image_; }
 
   // The checksum of the whole file as far as `offset`, once `bytes`, which lie there, are added to

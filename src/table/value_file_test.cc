@@ -192,6 +192,9 @@ TEST_F(ValueFileTest, ACachedRecordNeedsNoFileAndIsGivenToItsKeyOnly) {
   const TestValue& wanted = values[1];
   std::string got;
   for (int i = 0; i < 2; ++i) ASSERT_TRUE(file->read(wanted.pointer, wanted.key, &got).ok());
+  file->file().advise(0, summary.file_bytes, File::Advice::kNotNeeded);
+  EXPECT_FALSE(file->read_ahead_if_uncached(wanted.pointer, wanted.key));
+  EXPECT_TRUE(file->read_ahead_if_uncached(values[0].pointer, values[0].key));
 
   SimFault fault;
   fault.call = SimCall::kRead;
@@ -211,6 +214,26 @@ TEST_F(ValueFileTest, ACachedRecordNeedsNoFileAndIsGivenToItsKeyOnly) {
   EXPECT_FALSE(file->read(of_other_bytes, wanted.key, &got).ok());
   env.clear_faults();  // the cache leaves it to the file to say what is wrong
   EXPECT_TRUE(file->read(wanted.pointer, other, &got).is(StatusCode::kCorruption));
+}
+
+TEST_F(ValueFileTest, AValueNeedsNoMoreOfItsFileThanItsStoredPart) {
+  for (const Compression way : {Compression::kNone, Compression::kLz4}) {
+    compression = way;
+    std::vector<TestValue> values = random_values(40, 20'000);
+    const auto file = open(build(&values));
+    const std::string whole = env.contents(path).value();
+    for (TestValue& value : values) {
+      const auto [from, end] = file->stored_part(value.pointer, value.key);
+      EXPECT_LT(end - from, value.value.size() + 2 * kCompressedGroupBytes);
+      ASSERT_TRUE(env.overwrite(path, 0, std::string(whole.size(), 'x')).ok());
+      ASSERT_TRUE(env.overwrite(path, from, whole.substr(from, end - from)).ok());
+      std::string got;
+      EXPECT_TRUE(file->read(value.pointer, value.key, &got).ok());
+      value.pointer.offset += image_bytes;
+      EXPECT_EQ(file->stored_part(value.pointer, value.key).end, 0u);
+    }
+    ASSERT_TRUE(env.remove(path).ok());
+  }
 }
 
 TEST_F(ValueFileTest, PointersThatAreNotItsOwnAreCorruption) {
