@@ -386,7 +386,7 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
   if (listener_) {
     if (notice.first) listener_(Need::kDurability);
     if (notice.urgent) listener_(Need::kRoom);
-    if (notice.files) listener_(Need::kFiles);
+    if (notice.files) ask_for_files();
   }
   pause_if_nearly_full(operations.size());
   return {};
@@ -618,12 +618,15 @@ void LogWriter::note_durable(uint64_t border) {
 Status LogWriter::append_slowly(SequenceNumber sequence, std::string_view operations,
                                 uint32_t digest, bool may_use_reserve) {
   const Exclusive exclusive(*this);
+  if (failed_.load(std::memory_order_acquire)) return failure();
   bool appended = false;
-  ASHLAR_TRY(empty_ring_until([&] {
+  const auto append_now = [&] {
     const std::lock_guard lock(append_mutex_);
     appended = try_append(sequence, operations, digest, may_use_reserve);
     return appended;
-  }));
+  };
+  // Nothing but another Exclusive may have been in its way.
+  if (!append_now()) ASHLAR_TRY(empty_ring_until(append_now));
   if (appended) return {};
   const uint64_t bytes = kFrameHeaderBytes + operations.size();
   // [LOG-9] Whoever may not use the reserve waits until there is a segment behind it.
@@ -632,10 +635,7 @@ Status LogWriter::append_slowly(SequenceNumber sequence, std::string_view operat
   }
   if (!frame_fits(end(), bytes, segment_end_))
     ASHLAR_TRY(leave_segment_for(bytes, may_use_reserve));
-  {
-    const std::lock_guard lock(append_mutex_);
-    if (try_append(sequence, operations, digest, may_use_reserve)) return {};
-  }
+  if (append_now()) return {};
   return put_through(FrameKind::kCommit, sequence, operations, bytes, digest);
 }
 

@@ -282,6 +282,7 @@ class LogWriter {
 
   Status wait_for_segment(uint64_t bytes);
   void wait_for_room(uint64_t bytes);
+  void ask_for_files();
   void pause_if_nearly_full(uint64_t bytes);
   void write_ring(uint64_t position, std::string_view bytes);
   void zero_ring(uint64_t position, uint64_t bytes);
@@ -357,8 +358,9 @@ class LogWriter {
 
   std::atomic<uint64_t> written_{0};  // this and the next change by the holder of the IoTurn
   std::atomic<uint64_t> durable_{0};
-  std::atomic<uint64_t> late_from_{UINT64_MAX};  // a position; see SegmentAwaited
-  std::atomic<uint64_t> late_span_{0};           // bytes, of which the last quarter lies behind it
+  std::atomic<uint64_t> late_from_{UINT64_MAX};   // a position; see SegmentAwaited
+  std::atomic<uint64_t> late_span_{0};            // bytes, of which the last quarter lies behind it
+  std::atomic<bool> files_are_asked_for_{false};  // and make_files() has not begun since
   WriteCopies copies_;
   uint64_t full_and_durable_ = 0;  // where the last segment ends that was synced when it was full
   std::atomic<uint64_t> bytes_written_{0};

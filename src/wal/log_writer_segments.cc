@@ -91,9 +91,24 @@ bool LogWriter::wants_files() {
   return reserve_ == 0 || (options_.ballast_bytes > 0 && ballast_ == 0);
 }
 
+// The thread that is woken for them may be waiting for this one's processor, for longer than it
+// takes to fill a short segment.
+void LogWriter::ask_for_files() {
+  constexpr std::chrono::microseconds kStep{100};
+  constexpr int kMostSteps = 20;
+  files_are_asked_for_ = true;
+  listener_(Need::kFiles);
+  const auto end_is_near = [this] {
+    const std::lock_guard lock(append_mutex_);
+    return next_segment_end_ == 0 && segment_end_ - end() <= options_.short_segment_bytes;
+  };
+  for (int i = 0; i < kMostSteps && files_are_asked_for_ && end_is_near(); ++i) env_.sleep(kStep);
+}
+
 Status LogWriter::make_files() {
   if (failed_.load(std::memory_order_acquire)) return failure();
   const SegmentAwaited awaited(*this);
+  files_are_asked_for_ = false;
   keep_reserve();
   if (wants_larger_ring()) ASHLAR_TRY(replace_ring(options_.ring_bytes));
   if (!wants_next_segment()) return {};

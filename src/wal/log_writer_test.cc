@@ -697,6 +697,43 @@ TEST_F(LogWriterTest, ARingThatGrowsTakesOverWhatIsNotWrittenWhereverThatLies) {
   }
 }
 
+TEST_F(LogWriterTest, OnlyNearASegmentsEndAnAppendGivesWayToWhoeverMakesTheNext) {
+  for (const bool is_near : {false, true}) {
+    SimEnv sim(1);
+    ASSERT_TRUE(sim.create_folder("/log").ok());
+    TestLog log(&sim, "/log", kWithShort);
+    ASSERT_TRUE(log.create().ok());
+    uint64_t asked_ns = 0;
+    log.writer().set_listener([&](Need) { asked_ns = sim.monotonic_ns(); });
+    ASSERT_TRUE(log.append(is_near ? 40'000 : 10'000).ok());
+    EXPECT_EQ(sim.monotonic_ns() - asked_ns >= 1'000'000, is_near);
+  }
+}
+
+TEST_F(LogWriterTest, AnAppendThatMeetsAGrowingRingWritesNothingOut) {
+  struct EnvWithSlowRename : SimEnv {
+    EnvWithSlowRename() : SimEnv(1) {}
+    Status rename(const std::string& from, const std::string& to) override {
+      if (meanwhile) std::exchange(meanwhile, nullptr)();
+      return SimEnv::rename(from, to);
+    }
+    std::function<void()> meanwhile;
+  } sim;
+  ASSERT_TRUE(sim.create_folder("/log").ok());
+  TestLog log(&sim, "/log", kWithSmallRing);
+  ASSERT_TRUE(log.create().ok());
+  log.writer().rest();
+  ASSERT_TRUE(log.append(3000).ok());
+  std::thread other;
+  sim.meanwhile = [&] {
+    other = std::thread([&] { EXPECT_TRUE(log.append(10).ok()); });
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  };
+  EXPECT_TRUE(log.writer().make_files().ok());
+  other.join();
+  EXPECT_EQ(log.writer().written(), 0u);
+}
+
 TEST_F(LogWriterTest, ARingThatHasNoRoomToGrowStaysSmall) {
   SimEnv sim(1);
   ASSERT_TRUE(sim.create_folder("/log").ok());
