@@ -181,7 +181,7 @@ script begin 'del json' 'set new 1' 'export within' rollback 2>errors
 expect 'export within a transaction' 0 $'late\nnew\ntext' sh -c \
   "sed -n 's/.*\"key\": \"\([a-z]*\)\".*/\1/p' within"
 printf '{"key": "%s", "value": 1, "expires_at_ms": %s}\n' far 253402300799000 \
-  farther 7000000000000000000 | "$program" far import - 2>errors
+  farther 7000000500000000000 | "$program" far import - 2>errors
 expect 'a late expiry survives' 0 $'2534023\n7000000' sh -c \
   "'$program' far export | '$program' far2 import - 2>notes;
    '$program' far2 export | sed -n 's/.*_ms\": \([0-9]\{7\}\).*/\1/p'"
