@@ -357,10 +357,10 @@ TEST_F(EngineUpkeep, ValuesThatAMergeMovesDoNotFillTheCache) {
   options_.memory_budget = std::size_t{64} << 20;
   const auto engine = open();
   const auto key_of = [](uint64_t i) { return "cold" + std::to_string(i); };
-  for (uint64_t i = 0; i < 6000; ++i) set(*engine, key_of(i), noise(10'000, i));
-  for (uint64_t i = 0; i < 6000; i += 2) set(*engine, key_of(i), "small");
+  for (uint64_t i = 0; i < 9000; ++i) set(*engine, key_of(i), noise(10'000, i));
+  for (uint64_t i = 0; i < 9000; i += 2) set(*engine, key_of(i), "small");
   ASSERT_TRUE(engine->compact().ok());
-  ASSERT_GT(engine->statistics().value_cache_misses, 500u) << "it has asked for 5 MB of them";
+  ASSERT_GT(engine->statistics().value_cache_misses, 1000u) << "it has read them";
   EXPECT_LT(engine->statistics().value_cache_bytes, 4'000'000u);
 }
 
