@@ -14,15 +14,12 @@
 #include <optional>
 
 #include "env/forks.h"
+#include "env/late_answers.h"
 
 namespace ashlar {
 namespace {
 
 constexpr std::chrono::microseconds kLongestAwake{200};
-// Answers that came too late, less those that came in time, from which on a thread sleeps, but for
-// one of so many reads.
-constexpr int kLateBeforeSleeping = 8;
-constexpr unsigned kReadsPerTrial = 64;
 // Behind a moment with more readers than processors, so many reads sleep: threads that are awake
 // keep the others from beginning theirs, and so from being counted.
 constexpr int kReadsBehindCrowd = 256;
@@ -42,8 +39,7 @@ constinit std::atomic<bool> has_no_queues{false};
 
 struct Habit {
   int processors = 0;  // that the thread may run on; 0: not asked yet
-  int late = 0;
-  unsigned reads = 0;
+  LateAnswers late_answers;
 };
 constinit thread_local Habit habit;
 
@@ -103,7 +99,7 @@ int64_t await_answer(Queue* queue) {
     is_late = std::chrono::steady_clock::now() >= deadline;
     sleeps = is_late || reads_to_sleep.load(std::memory_order_relaxed) > 0;
   }
-  habit.late = std::clamp(habit.late + (is_late ? 1 : -1), 0, kLateBeforeSleeping);
+  habit.late_answers.note_answer(is_late);
   return std::max<int64_t>(event.res, -1);
 }
 
@@ -130,7 +126,7 @@ std::optional<int64_t> read_by_queue(int descriptor, uint64_t offset, char* to, 
 
 int64_t read_awake(int descriptor, uint64_t offset, char* to, std::size_t bytes) noexcept {
   const bool crowded = is_crowded(readers.fetch_add(1, std::memory_order_relaxed) + 1);
-  const bool is_quick = habit.late < kLateBeforeSleeping || ++habit.reads % kReadsPerTrial == 0;
+  const bool is_quick = habit.late_answers.may_stay_awake();
   std::optional<int64_t> got;
   if (is_quick && !crowded && !has_no_queues.load(std::memory_order_relaxed)) {
     got = read_by_queue(descriptor, offset, to, bytes);

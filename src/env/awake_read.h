@@ -12,8 +12,8 @@ namespace ashlar {
 // As pread(2) on a descriptor with O_DIRECT: the number of bytes read, or -1. Blocks.
 //
 // Asks for the answer again and again (io_submit(2), io_getevents(2)), for 200 us at most. It
-// sleeps instead while more threads read than there are processors, where the device has mostly
-// taken longer than that, and where the system has no such calls or forbids them.
+// sleeps instead while more threads read than there are processors, for a while behind an answer
+// that took longer than that, and where the system has no such calls or forbids them.
 //
 // Threads: any.
 int64_t read_awake(int descriptor, uint64_t offset, char* to, std::size_t bytes) noexcept;

@@ -10,7 +10,8 @@ namespace ashlar {
 
 // While memory is unused, all are. Once it is full, each page that comes displaces one that was as
 // likely to be asked for; so a piece comes in only if it, or one near it, was missed not long ago.
-// That is true of what is asked for often, and of what is read in order.
+// That is true of what is asked for often, and of what is read in order. A page or less, as a get
+// reads it, has other caches for the former: it takes two such misses, or the thread's last one.
 //
 // Threads: any; of marks that are set at the same moment one may get lost.
 class CacheAdmission {
@@ -20,7 +21,7 @@ class CacheAdmission {
   // Tells what process_memory() and unused_memory() are now (env/system_memory.h).
   void note_memory(uint64_t process_bytes, uint64_t unused_bytes);
   // For a piece that the cache lacks, which is remembered. `file`: any number that tells it apart.
-  bool admits(uint64_t file, uint64_t offset);
+  bool admits(uint64_t file, uint64_t offset, std::size_t bytes);
   // For bytes that nobody has asked for: whether memory is known to be unused for them, besides all
   // for which it was since note_memory().
   bool take_room(std::size_t bytes);
@@ -30,7 +31,8 @@ class CacheAdmission {
 
   std::atomic<std::size_t> mark_count_{0};  // of marks_, so many are used
   std::atomic<int64_t> room_{0};            // bytes; less than 0: so many were refused
-  // Of the neighbourhoods that were missed: some bits of their hashes, at places that others name.
+  // Of the neighbourhoods that were missed: some bits of their hashes and how often, at places that
+  // others name.
   std::array<std::atomic<uint16_t>, kMostMarks> marks_{};
 };
 

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -39,10 +40,29 @@ constinit std::atomic<std::chrono::steady_clock::time_point> next_look{};
 
 constinit thread_local unsigned reads_of_thread = 0;
 constinit thread_local unsigned cached_in_a_row = 0;
+constinit thread_local uint64_t bypassing_reads_of_thread = 0;
 
-// Of the pages that these bytes lie in.
-std::size_t bytes_of_pages(uint64_t offset, std::size_t bytes) {
-  return (offset % kPageBytes + bytes + kPageBytes - 1) / kPageBytes * kPageBytes;
+struct Blocks {
+  uint64_t from;
+  std::size_t bytes;
+};
+
+// Those that these bytes lie in.
+Blocks blocks_around(uint64_t offset, std::size_t bytes, std::size_t block_bytes) {
+  const std::size_t in_front = offset % block_bytes;
+  return {offset - in_front, (in_front + bytes + block_bytes - 1) / block_bytes * block_bytes};
+}
+
+// The least that can be read of the file past the cache (statx(2), Linux 6.1); a page if the system
+// does not tell.
+std::size_t sector_bytes_of([[maybe_unused]] int descriptor) {
+#ifdef STATX_DIOALIGN
+  struct statx about {};
+  const bool is_told = statx(descriptor, "", AT_EMPTY_PATH, STATX_DIOALIGN, &about) == 0 &&
+                       (about.stx_mask & STATX_DIOALIGN) != 0 && about.stx_dio_offset_align > 0;
+  if (is_told) return about.stx_dio_offset_align;
+#endif
+  return kPageBytes;
 }
 
 // The same file once more, whatever has become of its name.
@@ -71,6 +91,10 @@ CacheAdmission& process_cache_admission() {
   return process_admission;
 }
 
+uint64_t bypassing_reads() {
+  return bypassing_reads_of_thread;
+}
+
 CacheBypass::~CacheBypass() {
   if (const int descriptor = direct_.load(); descriptor >= 0) close(descriptor);
 }
@@ -79,34 +103,38 @@ int CacheBypass::direct() {
   int known = direct_.load(std::memory_order_acquire);
   if (known != kNotOpened) return known;
   std::optional<Descriptor> opened = open_direct(cached_);
+  if (opened) sector_bytes_.store(sector_bytes_of(opened->get()), std::memory_order_relaxed);
   if (!direct_.compare_exchange_strong(known, opened ? opened->get() : kNone)) return known;
   return opened ? opened->release() : kNone;
 }
 
 bool CacheBypass::is_uncached(uint64_t offset, std::size_t bytes) const {
-  return cached_.lack_any(offset - offset % kPageBytes, bytes_of_pages(offset, bytes));
+  const Blocks pages = blocks_around(offset, bytes, kPageBytes);
+  return cached_.lack_any(pages.from, pages.bytes);
 }
 
 bool CacheBypass::read(uint64_t offset, char* to, std::size_t bytes, CacheAdmission* admission) {
   if (bytes > kLargestPiece) return false;
   const bool trusts = ++cached_in_a_row > kCachedBeforeTrusting;
   if (trusts && cached_in_a_row % kReadsPerQuestion != 0) return false;
-  const std::size_t in_front = offset % kPageBytes;
-  const uint64_t from = offset - in_front;
-  const std::size_t whole = bytes_of_pages(offset, bytes);
-  if (!cached_.lack_any(from, whole)) return false;
+  if (!is_uncached(offset, bytes)) return false;
   cached_in_a_row = 0;
   if (admission->admits_all()) read_around(cached_, offset, admission);
-  if (admission->admits(reinterpret_cast<uintptr_t>(this), offset)) return false;
+  if (admission->admits(reinterpret_cast<uintptr_t>(this), offset, bytes)) return false;
   const int descriptor = direct();
   if (descriptor == kNone) return false;
+  const Blocks sectors =
+      blocks_around(offset, bytes, sector_bytes_.load(std::memory_order_relaxed));
+  const std::size_t room = blocks_around(0, sectors.bytes, kPageBytes).bytes;
   const std::unique_ptr<char, void (*)(void*)> pages(
-      static_cast<char*>(std::aligned_alloc(kPageBytes, whole)), std::free);
+      static_cast<char*>(std::aligned_alloc(kPageBytes, room)), std::free);
   if (pages == nullptr) return false;
-  // The file may end within the last page.
-  const int64_t got = read_awake(descriptor, from, pages.get(), whole);
+  // The file may end within the last sector.
+  const int64_t got = read_awake(descriptor, sectors.from, pages.get(), sectors.bytes);
+  const std::size_t in_front = offset - sectors.from;
   if (got < static_cast<int64_t>(in_front + bytes)) return false;
   std::memcpy(to, pages.get() + in_front, bytes);
+  ++bypassing_reads_of_thread;
   return true;
 }
 

@@ -19,6 +19,9 @@ namespace ashlar {
 // Threads: any.
 CacheAdmission& process_cache_admission();
 
+// How many pieces the calling thread has got from CacheBypass::read(), of whatever files.
+uint64_t bypassing_reads();
+
 // Ownership: of a second descriptor, once it is needed, and only while the process uses less than a
 //            quarter of those that it may have.
 // Threads:   any.
@@ -50,6 +53,7 @@ class CacheBypass {
 
   const CachedPages cached_;
   std::atomic<int> direct_{kNotOpened};
+  std::atomic<std::size_t> sector_bytes_{0};  // known before there is a second descriptor
 };
 
 }  // namespace ashlar

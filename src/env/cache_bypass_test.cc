@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -48,6 +49,17 @@ long blocks_from_device() {
   rusage usage{};
   getrusage(RUSAGE_THREAD, &usage);
   return usage.ru_inblock;
+}
+
+// Whether the system says that 512 bytes of the file can be read past its cache.
+bool has_small_sectors([[maybe_unused]] int descriptor) {
+#ifdef STATX_DIOALIGN
+  struct statx about {};
+  return statx(descriptor, "", AT_EMPTY_PATH, STATX_DIOALIGN, &about) == 0 &&
+         about.stx_dio_offset_align == 512;
+#else
+  return false;
+#endif
 }
 
 // A file without a name, of which nothing is cached, on a system whose memory is full. Where the
@@ -123,6 +135,23 @@ TEST_F(CacheBypassTest, ReadsPiecesWhereverTheyLieAndLeavesThemUncached) {
   EXPECT_TRUE(passes_if_it_can(4 * kStep + 77, 50'000));
   EXPECT_TRUE(passes_if_it_can(kSteps * kStep, 100)) << "the file's end";
   for (std::size_t step = 1; step <= 4; ++step) EXPECT_FALSE(can_pass_ && is_cached(step * kStep));
+}
+
+TEST_F(CacheBypassTest, ReadsNoMoreSectorsThanAPieceLiesIn) {
+  ASSERT_TRUE(passes_if_it_can(kStep));
+  const long before = blocks_from_device();
+  ASSERT_TRUE(passes_if_it_can(2 * kStep - 1, 2));
+  const long blocks = blocks_from_device() - before;
+  if (can_pass_ && has_small_sectors(descriptor_)) {
+    EXPECT_EQ(blocks, 2);
+  }
+}
+
+TEST_F(CacheBypassTest, ReadsPagesWhereTheSystemDoesNotTellOfSectors) {
+  expect_in_child([&] {
+    forbid(SYS_statx);
+    return passes_if_it_can(kStep + 777);
+  });
 }
 
 TEST_F(CacheBypassTest, LeavesToTheCacheWhatItHasOrShouldGet) {

@@ -10,6 +10,7 @@
 #include "base/prefetch.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
+#include "table/cache_miss.h"
 #include "table/paged_fences.h"
 #include "table/table_cursor.h"
 #include "table/table_verifier.h"
@@ -246,6 +247,7 @@ Result<bool> Table::get_paged(std::string_view key, uint64_t hash, SequenceNumbe
 
 Result<bool> Table::get_from_page(uint32_t number, std::string_view key, uint64_t hash,
                                   SequenceNumber visible, TableLookup* lookup) const {
+  const CacheMiss miss;
   Result<PagePin> page = pin_page(*file_, *cache_, number);
   // A key that is not there need not fail for the damage of others.
   if (!page.ok()) return get_by_maplet(key, hash, visible, lookup);
@@ -261,12 +263,13 @@ Result<bool> Table::get_from_page(uint32_t number, std::string_view key, uint64_
     page->reset();
     return search_paged(key, visible, lookup);
   }
-  hand_out(record.entry(key), hash, std::move(page).value(), lookup);
+  hand_out(record.entry(key), hash, miss.occasion(), std::move(page).value(), lookup);
   return true;
 }
 
 Result<bool> Table::get_by_maplet(std::string_view key, uint64_t hash, SequenceNumber visible,
                                   TableLookup* lookup) const {
+  const CacheMiss miss;
   const uint16_t fingerprint = maplet_fingerprint(hash);
   uint32_t number = maplet_home(hash, bucket_count_);
   for (uint32_t visited = 0; visited < bucket_count_; ++visited) {
@@ -289,7 +292,7 @@ Result<bool> Table::get_by_maplet(std::string_view key, uint64_t hash, SequenceN
         case Match::kOther:
           break;
         case Match::kFound:
-          hand_out(record.entry(key), hash, std::move(page), lookup);
+          hand_out(record.entry(key), hash, miss.occasion(), std::move(page), lookup);
           return true;
         case Match::kSearch:
           page.reset();
@@ -322,8 +325,8 @@ bool Table::find_kept(std::string_view key, uint64_t hash, SequenceNumber visibl
   return true;
 }
 
-void Table::hand_out(const EntryView& entry, uint64_t hash, PagePin page,
-                     TableLookup* lookup) const {
+void Table::hand_out(const EntryView& entry, uint64_t hash, ValueCache::Occasion occasion,
+                     PagePin page, TableLookup* lookup) const {
   lookup->entry = entry;
   lookup->value_in_image = false;
   lookup->pin = std::move(page);
@@ -332,8 +335,7 @@ void Table::hand_out(const EntryView& entry, uint64_t hash, PagePin page,
                         static_cast<uint32_t>(entry.key.size()), entry.kind,
                         entry.value_is_pointer};
   const std::string_view front(reinterpret_cast<const char*>(&kept), sizeof(kept));
-  records_->offer({hash, summary_.file_number, 0}, ValueCache::Occasion::kMissed,
-                  {front, entry.key, entry.value});
+  records_->offer({hash, summary_.file_number, 0}, occasion, {front, entry.key, entry.value});
 }
 
 Result<bool> Table::search_resident(const char* image, std::string_view key, SequenceNumber visible,

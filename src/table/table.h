@@ -178,7 +178,8 @@ class Table {
   bool find_kept(std::string_view key, uint64_t hash, SequenceNumber visible,
                  TableLookup* lookup) const;
   // The newest version of its key in the table, which lies in `page`; offers it to that cache.
-  void hand_out(const EntryView& entry, uint64_t hash, PagePin page, TableLookup* lookup) const;
+  void hand_out(const EntryView& entry, uint64_t hash, ValueCache::Occasion occasion, PagePin page,
+                TableLookup* lookup) const;
   // Like get(), by the order of keys.
   Result<bool> search_resident(const char* image, std::string_view key, SequenceNumber visible,
                                TableLookup* lookup) const;

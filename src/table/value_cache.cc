@@ -21,6 +21,8 @@ constexpr std::size_t kChunkBytes = std::size_t{128} << 10;
 constexpr std::size_t kLargestRecord = kChunkBytes / 4;
 // With fewer in a shard, nothing would stay long enough to be found.
 constexpr std::size_t kFewestChunks = 4;
+// Of the chunks, for records on probation however many others there are.
+constexpr std::size_t kProbationShare = 16;
 // Of entries of tables, about; those of value files are larger.
 constexpr std::size_t kUsualRecord = 256;
 // Two heads of chains for a record, and four marks of what was missed.
@@ -51,8 +53,11 @@ class alignas(64) ValueCache::Shard {
     std::vector<uint64_t> missed(same ? 0 : heads / 2, 0);
     chunks_.reserve(chunks);
     log_.reserve(chunks);
-    while (log_.size() > chunks) forget_oldest();
+    probation_.reserve(chunks);
     most_chunks_ = chunks;
+    while (chunk_count() > chunks) {
+      chunks_[forget_oldest(probation_.size() > probation_share() ? probation_ : log_)] = {};
+    }
     if (!same) use_index(std::move(chains), std::move(missed));
   }
 
@@ -68,7 +73,10 @@ class alignas(64) ValueCache::Shard {
     ++hits_;
     Header header = header_at(at);
     record->assign(bytes_at(at) + sizeof(Header), header.bytes);
-    if (!header.found) {
+    if (header.on_probation) {
+      outdate(at, header);
+      append({.name = name, .bytes = header.bytes}, {*record});
+    } else if (!header.found) {
       header.found = true;
       store(bytes_at(at), header);
     }
@@ -87,11 +95,14 @@ class alignas(64) ValueCache::Shard {
     const std::lock_guard lock(mutex_);
     if (most_chunks_ == 0) return false;
     if (place_of(name) != kNowhere) return true;
+    Header header{.name = name, .bytes = static_cast<uint32_t>(bytes)};
     if (!make_way_for_version(name.subject) && !was_missed(name.subject)) {
-      if (occasion == Occasion::kMissed) note_missed(name.subject, bytes);
+      if (occasion != Occasion::kWritten) note_missed(name.subject, bytes);
+      header.on_probation = occasion == Occasion::kBypassed;
+      if (header.on_probation) append(header, pieces);
       return false;
     }
-    append({.name = name, .bytes = static_cast<uint32_t>(bytes)}, pieces);
+    append(header, pieces);
     return true;
   }
 
@@ -100,7 +111,7 @@ class alignas(64) ValueCache::Shard {
     statistics->hits += hits_;
     statistics->misses += misses_;
     statistics->records += records_;
-    statistics->bytes += log_.size() * kChunkBytes + bookkeeping_.bytes();
+    statistics->bytes += chunk_count() * kChunkBytes + bookkeeping_.bytes();
   }
 
  private:
@@ -112,12 +123,15 @@ class alignas(64) ValueCache::Shard {
     uint32_t bytes = 0;
     bool found = false;     // since it was appended
     bool outdated = false;  // and in no chain any more
+    bool on_probation = false;
   };
   struct Chunk {
     HugeBuffer memory;
     std::size_t used = 0;
   };
+  using Log = std::vector<uint32_t>;  // numbers of chunks, the oldest first
 
+  std::size_t chunk_count() const { return log_.size() + probation_.size(); }
   char* bytes_at(uint32_t at) {
     const std::size_t place = std::size_t{at} * 8;
     return chunks_[place / kChunkBytes].memory.data() + place % kChunkBytes;
@@ -149,16 +163,19 @@ class alignas(64) ValueCache::Shard {
       Header header = header_at(at);
       if (header.name.subject == subject) {
         header.found = false;
-        header.outdated = std::exchange(is_here, true);
         store(bytes_at(at), header);
-        if (header.outdated) {
-          unlink(at, header);
-          --records_;
-        }
+        if (std::exchange(is_here, true)) outdate(at, header);
       }
       at = header.next;
     }
     return is_here;
+  }
+
+  void outdate(uint32_t at, Header header) {
+    header.outdated = true;
+    store(bytes_at(at), header);
+    unlink(at, header);
+    --records_;
   }
 
   void link(uint32_t at, Header* header) {
@@ -188,7 +205,7 @@ class alignas(64) ValueCache::Shard {
   // There are marks for a few times as many usual records as fit in. Once all chunks are in use,
   // a larger one makes more of them go: else nearly all would have been missed before.
   void note_missed(uint64_t hash, std::size_t bytes) {
-    const std::size_t marks = log_.size() == most_chunks_ ? bytes / kUsualRecord : 1;
+    const std::size_t marks = chunk_count() == most_chunks_ ? bytes / kUsualRecord : 1;
     for (std::size_t i = 1; i < marks; ++i) {
       missed_[forgetting_++ & (missed_.size() - 1)] <<= 16;
     }
@@ -217,27 +234,47 @@ class alignas(64) ValueCache::Shard {
     chains_ = std::move(chains);
     missed_ = std::move(missed);
     bookkeeping_.set(chains_.size() * sizeof(uint32_t) + missed_.size() * sizeof(uint64_t));
-    for (const uint32_t chunk : log_) {
-      for_each_record(chunk, [this](uint32_t at, Header header) { link(at, &header); });
+    for (const Log* log : {&probation_, &log_}) {
+      for (const uint32_t chunk : *log) {
+        for_each_record(chunk, [this](uint32_t at, Header header) { link(at, &header); });
+      }
     }
   }
 
   void append(Header header, Pieces pieces) {
     const std::size_t room = room_for(header.bytes);
-    if (log_.empty() || chunks_[log_.back()].used + room > kChunkBytes) {
-      if (log_.size() == most_chunks_) {
-        empty_oldest();
-      } else if (!add_chunk()) {
-        return;
-      }
-    }
-    Chunk& chunk = chunks_[log_.back()];
-    const uint32_t at = place_in(log_.back(), chunk.used);
+    Log& log = header.on_probation ? probation_ : log_;
+    const bool is_full = log.empty() || chunks_[log.back()].used + room > kChunkBytes;
+    if (is_full && !(header.on_probation ? make_room_on_probation() : make_room())) return;
+    Chunk& chunk = chunks_[log.back()];
+    const uint32_t at = place_in(log.back(), chunk.used);
     chunk.used += room;
     char* to = bytes_at(at) + sizeof(Header);
     for (const std::string_view piece : pieces) to = std::copy(piece.begin(), piece.end(), to);
     link(at, &header);
     ++records_;
+  }
+
+  std::size_t probation_share() const { return most_chunks_ / kProbationShare; }
+
+  // For any record, at the end of log_. False if there is no memory.
+  bool make_room() {
+    if (chunk_count() < most_chunks_) return add_chunk(log_);
+    if (probation_.size() > probation_share()) {
+      log_.push_back(forget_oldest(probation_));
+    } else {
+      empty_oldest();
+    }
+    return true;
+  }
+
+  // The same at the end of probation_, which the smallest caches do without.
+  bool make_room_on_probation() {
+    if (probation_share() == 0) return false;
+    if (chunk_count() < most_chunks_) return add_chunk(probation_);
+    const bool lacks_share = probation_.size() < probation_share();
+    probation_.push_back(forget_oldest(lacks_share ? log_ : probation_));
+    return true;
   }
 
   // Makes the oldest chunk the youngest, with what of it was found. At most half of it stays, so
@@ -263,32 +300,35 @@ class alignas(64) ValueCache::Shard {
   }
 
   // False if there is no memory.
-  bool add_chunk() {
+  bool add_chunk(Log& log) {
     Result<HugeBuffer> memory = HugeBuffer::allocate(kChunkBytes, MemoryUse::kValueCache, budget_);
     if (!memory.ok()) return false;
     uint32_t number = 0;
     while (number < chunks_.size() && chunks_[number].memory) ++number;
     if (number == chunks_.size()) chunks_.emplace_back();
     chunks_[number] = {std::move(memory).value(), 0};
-    log_.push_back(number);
+    log.push_back(number);
     return true;
   }
 
-  void forget_oldest() {
-    const uint32_t oldest = log_.front();
-    log_.erase(log_.begin());
+  // Returns that chunk, which is empty then, and in no log.
+  uint32_t forget_oldest(Log& log) {
+    const uint32_t oldest = log.front();
+    log.erase(log.begin());
     for_each_record(oldest, [&](uint32_t at, const Header& header) {
       unlink(at, header);
       --records_;
     });
-    chunks_[oldest] = {};
+    chunks_[oldest].used = 0;
+    return oldest;
   }
 
   MemoryBudget* const budget_;
   mutable SpinMutex mutex_;
   std::size_t most_chunks_ = 0;
-  std::vector<Chunk> chunks_;  // those in the log, and empty places
-  std::vector<uint32_t> log_;  // numbers of chunks, the oldest first
+  std::vector<Chunk> chunks_;  // those in the logs, and empty places
+  Log log_;
+  Log probation_;
   std::vector<uint32_t> chains_;
   std::vector<uint64_t> missed_;
   std::size_t forgetting_ = 0;  // counts the places of missed_ that had to give up a mark

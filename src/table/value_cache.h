@@ -24,6 +24,10 @@ namespace ashlar {
 // Friedman, Manes, "TinyLFU", 2017), or when another version of it is here: what is read often is
 // often what is written often, and then lies in a new file behind each flush.
 //
+// What was read past the system's cache would come from the device a second time. It is on
+// probation in another log, from which it moves to the first if it is found. That has a sixteenth
+// of the chunks, and all that the first does not need (Johnson and Shasha, "2Q", VLDB 1994).
+//
 // Threads: any; calls block each other for the copy of a record, or of a chunk's at the worst.
 class ValueCache {
  public:
@@ -50,8 +54,9 @@ class ValueCache {
     bool operator==(const Name&) const = default;
   };
   enum class Occasion : unsigned char {
-    kMissed,   // by a find(), and the file had it
-    kWritten,  // which is no sign that anybody will ask for it
+    kMissed,    // by a find(), and the file had it
+    kBypassed,  // the same, and the system's cache has no copy
+    kWritten,   // which is no sign that anybody will ask for it
   };
 
   // Replaces *record by what was offered under this name. False if it is not here.
@@ -59,7 +64,8 @@ class ValueCache {
   // Whether it is here; counts as no use of it.
   bool has(const Name& name) const;
   // The record is that of all pieces behind one another, and has been verified. Of a subject's
-  // records two are kept at most. Returns whether it was found worth keeping, now or before.
+  // records two are kept at most. Returns whether it was here before, or is kept now other than on
+  // probation.
   bool offer(const Name& name, Occasion occasion, std::initializer_list<std::string_view> pieces);
 
   struct Statistics {

@@ -13,6 +13,10 @@ namespace ashlar {
 namespace {
 
 constexpr std::size_t kCapacity = std::size_t{16} << 20;
+// Of a cache that has room for probation.
+constexpr std::size_t kLargeCapacity = 3 * kCapacity;
+constexpr auto kMissed = ValueCache::Occasion::kMissed;
+constexpr auto kBypassed = ValueCache::Occasion::kBypassed;
 
 // The record of a place: another one for each.
 std::string record_of(uint64_t file, uint64_t offset) {
@@ -28,14 +32,20 @@ ValueCache::Name name_of(uint64_t file, uint64_t offset) {
 class ValueCacheTest : public testing::Test {
  protected:
   // What a reader does; whether it was found.
-  bool read(uint64_t file, uint64_t offset) {
+  bool read(uint64_t file, uint64_t offset, ValueCache::Occasion miss = kMissed) {
     std::string record;
     if (cache_.find(name_of(file, offset), &record)) {
       EXPECT_EQ(record, record_of(file, offset));
       return true;
     }
-    cache_.offer(name_of(file, offset), ValueCache::Occasion::kMissed, {record_of(file, offset)});
+    cache_.offer(name_of(file, offset), miss, {record_of(file, offset)});
     return false;
+  }
+  // How many of these were found by a reader whose misses pass the system's cache.
+  int found_bypassing(uint64_t from, uint64_t to) {
+    int found = 0;
+    for (uint64_t offset = from; offset < to; ++offset) found += read(1, offset, kBypassed);
+    return found;
   }
   void write(uint64_t file, uint64_t offset) {
     cache_.offer(name_of(file, offset), ValueCache::Occasion::kWritten, {record_of(file, offset)});
@@ -158,6 +168,39 @@ TEST_F(ValueCacheTest, WhatIsWrittenAgainAndAgainStaysInTwoVersions) {
   EXPECT_EQ(cache_.statistics().records, 0u);
 }
 
+TEST_F(ValueCacheTest, ProbationHasAllUnusedRoomAndDisplacesNothingThatWasFound) {
+  cache_.set_capacity(kLargeCapacity);
+  EXPECT_EQ(found_bypassing(0, 20'000), 0);
+  EXPECT_EQ(found_bypassing(0, 20'000), 20'000);
+  EXPECT_EQ(cache_.statistics().records, 20'000u);
+  EXPECT_EQ(found_bypassing(20'000, 120'000), 0);
+  EXPECT_EQ(found_bypassing(0, 20'000), 20'000);
+  EXPECT_LE(budget_.used(), kLargeCapacity);
+}
+
+TEST_F(ValueCacheTest, ProbationGetsItsShareOfAFullCacheAndNoMore) {
+  cache_.set_capacity(kLargeCapacity);
+  for (uint64_t i = 0; i < 100'000; ++i) read(1, i / 2);
+  found_bypassing(100'000, 150'000);
+  EXPECT_EQ(found_bypassing(149'500, 150'000), 500);
+  EXPECT_EQ(found_bypassing(15'000, 50'000), 35'000);
+}
+
+TEST_F(ValueCacheTest, ProbationGivesWayToOthersAndToASmallerCapacity) {
+  cache_.set_capacity(kLargeCapacity);
+  found_bypassing(100'000, 150'000);
+  for (uint64_t i = 0; i < 30'000; ++i) read(1, i / 2);
+  cache_.set_capacity(kLargeCapacity / 2);
+  EXPECT_LE(budget_.used(), kLargeCapacity / 2);
+  EXPECT_EQ(found_bypassing(0, 15'000), 15'000);
+  EXPECT_EQ(found_bypassing(149'500, 150'000), 500);
+  cache_.set_capacity(ValueCache::least_capacity());
+  for (int time = 0; time < 3; ++time) EXPECT_EQ(read(1, 200'000, kBypassed), time == 2);
+  cache_.set_capacity(0);
+  EXPECT_EQ(budget_.used(), 0u);
+  EXPECT_EQ(cache_.statistics().records, 0u);
+}
+
 TEST_F(ValueCacheTest, ALargeRecordIsNotKept) {
   cache_.set_capacity(kCapacity);
   const std::string large(64 << 10, 'x');
@@ -177,7 +220,7 @@ TEST_F(ValueCacheTest, ManyThreadsGetWhatIsTheirs) {
       for (int i = 0; i < 20'000; ++i) {
         state = state * 6364136223846793005u + 1442695040888963407u;
         const uint64_t place = (state >> 40) % 3000;
-        read((state >> 30) % 5, place * 8);
+        read((state >> 30) % 5, place * 8, i % 2 == 0 ? kMissed : kBypassed);
       }
     });
   }

@@ -13,6 +13,7 @@
 #include "base/mutants.h"
 #include "base/prefetch.h"
 #include "base/try.h"
+#include "table/cache_miss.h"
 #include "table/cached_values.h"
 #include "table/segment_values.h"
 #include "table/table_format.h"
@@ -252,9 +253,10 @@ Result<std::string_view> ValueFile::read_record(const ValuePointer& pointer, std
                                                 std::string* record) const {
   if (const auto cached = find_cached(pointer, key, record)) return *cached;
   record->resize(record_bytes(pointer, key));
+  const CacheMiss miss;
   ASHLAR_TRY(stored_->read(pointer.offset, record->data(), record->size()));
   ASHLAR_TRY_ASSIGN(const std::string_view value, value_in(*record, pointer, key));
-  offer_missed(pointer, key, value);
+  if (cache_ != nullptr) offer_value(*cache_, miss.occasion(), pointer, key, value);
   return value;
 }
 
