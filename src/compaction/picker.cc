@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <functional>
 #include <iterator>
 #include <map>
 #include <span>
@@ -16,8 +17,8 @@
 namespace ashlar {
 namespace {
 
-// Fragments of this share of the bottom are merged with it: the upper limit of what overwriting can
-// cost in space. An idle database is tidier.
+// Fragments of this share of the bottom are merged with it: about what overwriting can cost in
+// space. An idle database is tidier.
 constexpr double kFragmentShareBeforeMerge = 0.5;
 constexpr double kFragmentShareWhenIdle = 0.08;
 // Where ranges pay: of fragments that are there, and with what runs would add to them.
@@ -29,6 +30,10 @@ constexpr double kFragmentShareJoined = 0.05;
 // So is a partition in which this share of the entries or bytes is known to be garbage.
 constexpr double kGarbageShareBeforeMerge = 0.2;
 constexpr double kGarbageShareWhenIdle = 0.04;
+// Beside writers, a partition waits for its turn until it has so many times the fragments that make
+// it due. Those of so many tables never have to.
+constexpr double kRipenessThatCannotWait = 2;
+constexpr uint64_t kTablesSettledAtOnce = 4;
 // An idle database distributes runs once they are this share of the partitions.
 constexpr double kRunShareWhenIdle = 0.05;
 constexpr double kRunShareWhenRangesPay = 0.02;
@@ -155,15 +160,18 @@ double fragment_share(double incoming, const PickerState& state) {
   return incoming > 0 ? kIncomingShareWhenRangesPay : kFragmentShareWhenRangesPay;
 }
 
-bool wants_settling(const Partition& partition, double incoming, const PickerState& state) {
-  if (is_damaged(partition)) return false;
-  const double share = fragment_share(incoming, state);
+// How far its fragments are, with the bytes that come, on their way to a merge with the bottom: due
+// from 1 on, by their size or by their number.
+double ripeness(const Partition& partition, double incoming, const PickerState& state) {
   const double fragments = static_cast<double>(partition.fragment_bytes()) + incoming;
-  if (fragments > share * static_cast<double>(bytes_of(partition.bottom))) return true;
-  if (partition.fragments.size() >= kFragmentsBeforeMerge &&
-      fragments >= kFragmentShareJoined * static_cast<double>(bytes_of(partition.bottom))) {
-    return true;
-  }
+  const auto bottom = static_cast<double>(bytes_of(partition.bottom));
+  const double by_size = fragments / (fragment_share(incoming, state) * bottom + 1);
+  if (fragments < kFragmentShareJoined * bottom) return by_size;
+  return std::max(by_size, static_cast<double>(partition.fragments.size()) / kFragmentsBeforeMerge);
+}
+
+bool has_much_garbage(const Partition& partition, double incoming, const PickerState& state) {
+  const double share = fragment_share(incoming, state);
   const Garbage garbage = garbage_of(partition, state);
   // Deletions that are still in a memtable free nothing, and would mark the new bottom again.
   const bool has_deletions =
@@ -184,6 +192,11 @@ bool wants_settling(const Partition& partition, double incoming, const PickerSta
       });
   const double garbage_share = state.idle ? kGarbageShareWhenIdle : kGarbageShareBeforeMerge;
   return range_deleted || garbage.exceeds(garbage_share);
+}
+
+bool wants_settling(const Partition& partition, double incoming, const PickerState& state) {
+  return !is_damaged(partition) && (ripeness(partition, incoming, state) >= 1 ||
+                                    has_much_garbage(partition, incoming, state));
 }
 
 bool has_something_to_settle(const Partition& partition, const PickerState& state) {
@@ -260,13 +273,43 @@ std::set<uint64_t> value_files_to_take_along(const MergePlan& plan, const Picker
   return files;
 }
 
+// Keys in no order make all partitions due at once, and writers would have to wait until all of the
+// database is written anew. So a distribution settles, the ripest first, as much as one of its size
+// makes due in the long run (docs/decisions/0043-partitions-take-turns.md).
+std::vector<MergePlan::Target> distribution_targets(const Version& version,
+                                                    const PickerState& state) {
+  std::vector<MergePlan::Target> targets;
+  std::multimap<double, std::size_t, std::greater<>> waiting;  // places in `targets`, by ripeness
+  double quota = 0;                                            // bytes of bottoms
+  double settled = 0;
+  for (const auto& [i, incoming] : incoming_bytes(version)) {
+    const Partition& partition = *version.partitions[i];
+    const auto bottom = static_cast<double>(bytes_of(partition.bottom));
+    quota +=
+        std::clamp(incoming / kFragmentShareBeforeMerge, bottom / kFragmentsBeforeMerge, bottom);
+    targets.push_back({i, wants_settling(partition, incoming, state)});
+    if (!targets.back().settle || state.idle || state.lacks_room) continue;
+    const double ripe = ripeness(partition, incoming, state);
+    if (ripe >= kRipenessThatCannotWait || has_much_garbage(partition, incoming, state)) {
+      settled += bottom;
+    } else {
+      waiting.emplace(ripe, targets.size() - 1);
+    }
+  }
+  quota = std::max(quota, static_cast<double>(kTablesSettledAtOnce * state.table_bytes));
+  for (const auto& [ripe, place] : waiting) {
+    MergePlan::Target& target = targets[place];
+    target.settle = settled < quota;
+    settled += static_cast<double>(bytes_of(version.partitions[target.partition]->bottom));
+  }
+  return targets;
+}
+
 MergePlan plan_distribution(std::shared_ptr<const Version> version, const PickerState& state) {
   MergePlan plan;
   plan.runs = version->runs;
   plan.reason = "distribute " + std::to_string(plan.runs.size()) + " runs";
-  for (const auto& [i, incoming] : incoming_bytes(*version)) {
-    plan.targets.push_back({i, wants_settling(*version->partitions[i], incoming, state)});
-  }
+  plan.targets = distribution_targets(*version, state);
   plan.base = std::move(version);
   plan.relocated_value_files = value_files_to_take_along(plan, state);
   return plan;

@@ -3,7 +3,7 @@
 // Runs gather until there are so many as memory allows for; one merge then distributes them over
 // the partitions. A partition's share becomes one more fragment, so that little is rewritten, until
 // fragments are many, or large against the bottom, or full of garbage: then they are merged with
-// it. Many tiny ones become one, and so do small partitions side by side.
+// it, in turns if many are due. Many tiny ones become one, and so do small partitions side by side.
 // What is damaged stays as it is, with all runs if it is in one of them; the rest goes on.
 // A byte is thus written about once for its run, once for its fragment and a small number of times
 // for its bottom, however large the database is (Dayan and Idreos, "Dostoevsky", SIGMOD 2018).

@@ -202,6 +202,47 @@ TEST(Picker, SettlesAtOnceWhereTheShareOfARunIsLargeAgainstTheBottom) {
   EXPECT_EQ(pick("partition - none 0\nrun a-z 1 *8", busy()), "distribute 8 runs: 1 settle");
 }
 
+// Of twelve partitions that are all due, the later the riper, those that a distribution settles.
+// `first` is said of the first one besides.
+std::string settled_of_twelve(int run_bytes, const PickerState& state,
+                              const std::string& first = "") {
+  std::string text = "partition - bottom 1000\nfragment 510 " + first + "\n";
+  for (char lower = 'b'; lower <= 'l'; ++lower) {
+    text += std::string("partition ") + lower + " bottom 1000\n";
+    text += "fragment " + std::to_string(500 + lower) + "\n";
+  }
+  const TestVersion version(text + "run a-z " + std::to_string(run_bytes) + " *8");
+  const MergePlan plan = pick_merge(version.get(), state).value();
+  std::string settled;
+  for (const MergePlan::Target& target : plan.targets) settled += target.settle ? 'x' : '.';
+  return settled;
+}
+
+TEST(Picker, PartitionsThatAreAllDueTakeTurnsAsFastAsRunsMakeThemSo) {
+  EXPECT_EQ(settled_of_twelve(1, busy()), "..........xx");
+  EXPECT_EQ(settled_of_twelve(300, busy()), ".......xxxxx");
+  EXPECT_EQ(settled_of_twelve(750, busy()), "xxxxxxxxxxxx");
+  PickerState state = busy();
+  state.table_bytes = 1000;
+  EXPECT_EQ(settled_of_twelve(1, state), "........xxxx");
+}
+
+TEST(Picker, GarbageDoesNotWaitForItsTurnNorDoesAnIdleDatabaseOrAFullDisk) {
+  EXPECT_EQ(settled_of_twelve(1, busy(), "dead=90"), "x..........x");
+  EXPECT_EQ(settled_of_twelve(1, busy(), "range"), "x..........x");
+  EXPECT_EQ(settled_of_twelve(1, idle()), "xxxxxxxxxxxx");
+  PickerState state = busy();
+  state.lacks_room = true;
+  EXPECT_EQ(settled_of_twelve(1, state), "xxxxxxxxxxxx");
+}
+
+TEST(Picker, NoPartitionWaitsWithTwiceTheFragmentsThatMakeItDue) {
+  const std::string others =
+      "run a-z 1 *8\npartition - bottom 1000\nfragment 2000\npartition m bottom 1000\n";
+  EXPECT_EQ(pick(others + "fragment 990", busy()), "distribute 8 runs: 1 settle, 2 fragment");
+  EXPECT_EQ(pick(others + "fragment 1010", busy()), "distribute 8 runs: 1 settle, 2 settle");
+}
+
 TEST(Picker, SettlesFragmentsThatAreLargeOrMany) {
   EXPECT_EQ(pick("partition - bottom 1000\nfragment 500", busy()), "nothing");
   EXPECT_EQ(pick("partition - bottom 1000\nfragment 501", busy()), "settle partition 1: 1 settle");

@@ -45,6 +45,16 @@ class ReadAhead : public testing::TestWithParam<Compression>, protected TableTes
 INSTANTIATE_TEST_SUITE_P(Compressions, ReadAhead,
                          testing::Values(Compression::kNone, Compression::kLz4));
 
+TEST_P(ReadAhead, TheShareBeforeAKeyIsMostlyKnownWithoutItsLeaf) {
+  const uint64_t before = env.calls(SimCall::kRead);
+  for (std::size_t i = 0; i < 50; ++i) {
+    EXPECT_NEAR(table_->share_before(entries_[200 * i + 7].key).value(), 0.02 * i, 0.01);
+  }
+  EXPECT_LT(env.calls(SimCall::kRead) - before, 10u);
+  EXPECT_EQ(table_->share_before("a").value(), 0);
+  EXPECT_EQ(table_->share_before("z").value(), 1);
+}
+
 TEST_P(ReadAhead, ScansInEitherDirectionReadManyPagesAtOnce) {
   const auto it = table_->new_iterator();
   for (const bool forward : {true, false}) {

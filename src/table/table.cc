@@ -449,6 +449,11 @@ std::unique_ptr<EntryIterator> Table::new_scanner(std::size_t buffer_bytes) cons
 }
 
 Result<double> Table::share_before(std::string_view key) const {
+  constexpr uint32_t kManyPages = 64;  // beside which the place within one is not worth a read
+  if (!resident() && data_page_count_ >= kManyPages) {
+    const uint32_t page = find_page_by_fences(*file_, *cache_, key);
+    if (page != 0) return (page - 0.5) / data_page_count_;
+  }
   const auto reader = new_reader();
   TableCursor cursor(*file_, *reader, *reader);
   cursor.expect(1);

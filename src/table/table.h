@@ -114,7 +114,7 @@ class Table {
   // else by some of the pages between. Errors of reading those.
   Result<uint64_t> estimate_entries(std::string_view from, std::string_view to) const;
   // About how much of the data pages, from 0 to 1, has entries before the key. One seek, with its
-  // errors.
+  // errors; of a large table on disk its fences mostly do, to within half a page.
   Result<double> share_before(std::string_view key) const;
 
   bool resident() const { return image_.data() != nullptr; }
