@@ -31,8 +31,9 @@ constexpr double kFragmentShareJoined = 0.05;
 constexpr double kGarbageShareBeforeMerge = 0.2;
 constexpr double kGarbageShareWhenIdle = 0.04;
 // Beside writers, a partition waits for its turn until it has so many times the fragments that make
-// it due. Those of so many tables never have to.
+// it due.
 constexpr double kRipenessThatCannotWait = 2;
+// However small a distribution is, it may settle bottoms of the size of so many full tables.
 constexpr uint64_t kTablesSettledAtOnce = 4;
 // An idle database distributes runs once they are this share of the partitions.
 constexpr double kRunShareWhenIdle = 0.05;

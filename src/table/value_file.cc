@@ -244,9 +244,8 @@ std::optional<std::string_view> ValueFile::find_cached(const ValuePointer& point
 }
 
 bool ValueFile::offer_missed(const ValuePointer& pointer, std::string_view key,
-                             std::string_view value) const {
-  return cache_ != nullptr &&
-         offer_value(*cache_, ValueCache::Occasion::kMissed, pointer, key, value);
+                             std::string_view value, ValueCache::Occasion occasion) const {
+  return cache_ != nullptr && offer_value(*cache_, occasion, pointer, key, value);
 }
 
 Result<std::string_view> ValueFile::read_record(const ValuePointer& pointer, std::string_view key,
@@ -256,7 +255,7 @@ Result<std::string_view> ValueFile::read_record(const ValuePointer& pointer, std
   const CacheMiss miss;
   ASHLAR_TRY(stored_->read(pointer.offset, record->data(), record->size()));
   ASHLAR_TRY_ASSIGN(const std::string_view value, value_in(*record, pointer, key));
-  if (cache_ != nullptr) offer_value(*cache_, miss.occasion(), pointer, key, value);
+  offer_missed(pointer, key, value, miss.occasion());
   return value;
 }
 

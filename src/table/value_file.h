@@ -155,10 +155,10 @@ class ValueFile {
   // The value, in *memory, if it is cached.
   std::optional<std::string_view> find_cached(const ValuePointer& pointer, std::string_view key,
                                               std::string* memory) const;
-  // Offers the cache a value that a range has read; whether it is worth keeping. Not for
-  // probation: without its neighbours it would save no read.
-  bool offer_missed(const ValuePointer& pointer, std::string_view key,
-                    std::string_view value) const;
+  // Offers the cache a value that was read from the file; whether it is worth keeping. A range's is
+  // never kBypassed: on probation without its neighbours it would save no read.
+  bool offer_missed(const ValuePointer& pointer, std::string_view key, std::string_view value,
+                    ValueCache::Occasion occasion = ValueCache::Occasion::kMissed) const;
   // Fills *record from the cache or the file, and returns the value in it.
   Result<std::string_view> read_record(const ValuePointer& pointer, std::string_view key,
                                        std::string* record) const;
