@@ -215,6 +215,7 @@ void Engine::forget_out_of_memory() {
 
 void Engine::schedule_log_write(bool urgent) {
   const auto write = [this](LogWriter::Reach reach) {
+    work_ahead_of_writers();  // who go on while this thread waits for the disk
     if (const Status written = log_->write_out(reach); !written.ok()) note_write_failure(written);
     schedule_log_files();  // the reserve, or what there was no room for before
     update_debt();

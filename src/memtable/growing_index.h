@@ -49,7 +49,8 @@ class GrowingIndex {
   }
   // For the writer of an empty index, beside whoever takes its pages: so many keys are coming.
   void expect(std::size_t keys) {
-    if (!uses_small() || keys <= small_keys_) return;
+    if (!uses_small()) return;
+    if (keys <= small_keys_) return small_->write_to_pages();
     warm_whole();
     use_whole();
   }

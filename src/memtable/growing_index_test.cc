@@ -1,6 +1,7 @@
 #include "memtable/growing_index.h"
 
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 
 #include <atomic>
 #include <memory>
@@ -45,6 +46,18 @@ void put(GrowingIndex* index, RecordNumber record) {
 
 RecordNumber find(const GrowingIndex& index, RecordNumber record) {
   return index.find(hash_of(record), [&](RecordNumber other) { return other == record; });
+}
+
+TEST(GrowingIndex, ThatExpectsFewKeysTakesThePagesOfTheSmallOneAlone) {
+  HugeBuffer small = zeros(GrowingIndex::small_bytes(kExpected));
+  char* const page = small.data() + 4096;
+  GrowingIndex index(kExpected,
+                     {zeros(GrowingIndex::whole_bytes(kExpected)), false, std::move(small)});
+  index.expect(index.small_keys());
+  unsigned char is_there = 0;
+  ASSERT_EQ(mincore(page, 4096, &is_there), 0);
+  EXPECT_TRUE(is_there & 1);
+  EXPECT_FALSE(index.pages_are_taken());
 }
 
 TEST(GrowingIndex, FindsTheSameBehindGrowing) {

@@ -101,11 +101,20 @@ bool Memtable::touch_ahead(bool in_order) {
 }
 
 void Memtable::prepare_to_follow(const Memtable& before, bool writer_waits) {
-  const bool needs_index = before.is_indexed() || !before.ascends();
+  if (!writer_waits) touch_front(before.ascends() || before.is_of_lasting_values());
+  if (!before.is_indexed() && before.ascends()) return;
   const std::size_t keys = before.entry_count();
-  if (!needs_index || keys <= index_.small_keys()) return;
-  if (!writer_waits && !index_.pages_are_taken()) index_.take_pages();
+  if (keys > index_.small_keys() && !writer_waits && !index_.pages_are_taken()) index_.take_pages();
   index_.expect(keys);
+}
+
+// What the writer fills before anybody has had the time to call touch_ahead().
+void Memtable::touch_front(bool in_order) {
+  const std::size_t front = std::min(arena_.size(), 2 * kTouchBytes);
+  for (std::size_t at = touched_.load(std::memory_order_relaxed); at < front; at += kTouchBytes) {
+    arena_.take_piece_ahead([at] { return at; }, in_order);
+    touched_.store(at + kTouchBytes, std::memory_order_relaxed);
+  }
 }
 
 bool Memtable::fits(std::size_t bytes, std::size_t count) const {

@@ -190,8 +190,9 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   }
 
   // Gets ready for as many keys as that one has, so that no write has to wait for the index to
-  // grow. Takes some milliseconds; before anybody else knows of this memtable. `writer_waits`: in
-  // small pages, as there is no telling how long a huge one takes.
+  // grow or for its pages, and for the first records. Takes some milliseconds; before anybody else
+  // knows of this memtable. `writer_waits`: the index alone, in small pages, as there is no telling
+  // how long a huge one takes.
   void prepare_to_follow(const Memtable& before, bool writer_waits);
 
   // Sorts what has been added, so that the next who wants order has little to wait for. Any thread.
@@ -300,6 +301,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
            AscendingSamples::Memory samples, std::size_t expected, uint64_t log_position,
            MemtableMemory* memory);
   const char* record(RecordNumber number) const { return arena_.data() + std::size_t{number} * 8; }
+  void touch_front(bool in_order);
   // Where the first step begins that the writer will not reach while its pages are taken: he takes
   // those before it himself.
   std::size_t behind_writer() const {

@@ -703,7 +703,9 @@ TEST(AppendedMemtable, WithManyKeysHasASuccessorWhoseIndexIsWhole) {
     Memtable::create(kCapacity, 0, &memory)
         .value()
         ->prepare_to_follow(*memtable.shared(), writer_waits);
-    EXPECT_TRUE(memory.take(kCapacity, 0, 0).value().index_is_touched) << writer_waits;
+    const MemtableMemory::Piece piece = memory.take(kCapacity, 0, 0).value();
+    EXPECT_TRUE(piece.index_is_touched) << writer_waits;
+    EXPECT_EQ(piece.touched >> 20, writer_waits ? 2u : 4u);  // the first step counts anyway
   }
 }
 
