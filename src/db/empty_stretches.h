@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/entry.h"
+#include "base/fair_mutex.h"
 #include "base/spin_mutex.h"
 
 namespace ashlar {
@@ -38,7 +39,7 @@ class EmptyStretches {
 
   // `last_sequence` is what the last commit got, and changes under `commit_mutex`; both must
   // outlive this. `newest` tells the moment of a range that begins now.
-  EmptyStretches(SpinMutex* commit_mutex, const SequenceNumber* last_sequence,
+  EmptyStretches(FairMutex* commit_mutex, const SequenceNumber* last_sequence,
                  std::function<Moment()> newest)
       : commit_mutex_(*commit_mutex), last_sequence_(*last_sequence), newest_(std::move(newest)) {}
 
@@ -100,7 +101,7 @@ class EmptyStretches {
   Stretch* find_free();
   void count_use_of_nobody();  // under mutex_
 
-  SpinMutex& commit_mutex_;
+  FairMutex& commit_mutex_;
   const SequenceNumber& last_sequence_;
   const std::function<Moment()> newest_;
   // Becomes true under commit_mutex_, so that a commit need look at it once.

@@ -31,7 +31,7 @@ class EmptyStretchesTest : public testing::Test {
   }
   EmptyStretches::Moment now() const { return {last_sequence_, now_ms_}; }
 
-  SpinMutex commit_mutex_;
+  FairMutex commit_mutex_;
   SequenceNumber last_sequence_ = 100;
   uint64_t now_ms_ = 1000;
   EmptyStretches stretches_{&commit_mutex_, &last_sequence_, [this] { return now(); }};

@@ -24,11 +24,11 @@
 #include "ashlar/statistics.h"
 #include "ashlar/value.h"
 #include "base/epoch.h"
+#include "base/fair_mutex.h"
 #include "base/latency_histogram.h"
 #include "base/limits.h"
 #include "base/memory_budget.h"
 #include "base/sharded_counter.h"
-#include "base/spin_mutex.h"
 #include "compaction/job_context.h"
 #include "compaction/merge_parts.h"
 #include "compaction/picker.h"
@@ -319,8 +319,8 @@ class Engine {
   Status finish_commit(Durability durability, uint64_t log_end, SequenceNumber sequence);
   Status sync_and_show(uint64_t log_end, SequenceNumber sequence);
   Status show(uint64_t log_end, SequenceNumber sequence);
-  Status make_room(std::unique_lock<SpinMutex>* lock, const Commit& commit);
-  Status replace_full(std::unique_lock<SpinMutex>* lock, const Commit& commit);
+  Status make_room(std::unique_lock<FairMutex>* lock, const Commit& commit);
+  Status replace_full(std::unique_lock<FairMutex>* lock, const Commit& commit);
   Status replace_active(uint64_t log_position, std::size_t bytes, std::size_t count, bool keep_old);
   Status end_in_order(std::size_t bytes, std::size_t count);
   Status end_with_segment(std::size_t bytes, std::size_t count);
@@ -332,7 +332,7 @@ class Engine {
     int attempts = 0;
     int waits = 0;  // for the ballast
   };
-  bool find_space(std::unique_lock<SpinMutex>* lock, const Commit& commit, SpaceSearch* search);
+  bool find_space(std::unique_lock<FairMutex>* lock, const Commit& commit, SpaceSearch* search);
   void make_visible(SequenceNumber sequence);
   void note_write_failure(const Status& status);
   void note_space_returned();
@@ -506,7 +506,7 @@ class Engine {
   std::atomic<std::size_t> memtable_bytes_beside_caches_{0};
 
   // What each commit looks at, apart from what others change meanwhile.
-  alignas(64) mutable SpinMutex commit_mutex_;
+  alignas(64) mutable FairMutex commit_mutex_;
   std::shared_ptr<Memtable> active_;  // the view's; under commit_mutex_
   UnmarkedCommits unmarked_;          // of active_
   BucketHint active_buckets_;         // of active_; for anybody

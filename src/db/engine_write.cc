@@ -139,6 +139,7 @@ Status Engine::write_through(CommitGate* gate, Commit* commit,
 [[gnu::always_inline]] inline void Engine::pace(const Commit& commit) {
   pacer_.pace(Memtable::record_bytes(commit.bytes().size(), commit.count()), commit.count(),
               busy_readers_.lack_processors());
+  log_->pause_if_nearly_full(commit.bytes().size());
 }
 
 Status Engine::commit_through(CommitGate* gate, Commit* commit, Durability durability,
@@ -307,7 +308,7 @@ void Engine::make_visible(SequenceNumber sequence) {
          bytes > std::max(kPaddedLogBytes, table_bytes_.load(std::memory_order_relaxed));
 }
 
-[[gnu::always_inline]] inline Status Engine::make_room(std::unique_lock<SpinMutex>* lock,
+[[gnu::always_inline]] inline Status Engine::make_room(std::unique_lock<FairMutex>* lock,
                                                        const Commit& commit) {
   const std::size_t bytes = commit.bytes().size();
   const std::size_t count = commit.count();
@@ -319,7 +320,7 @@ void Engine::make_visible(SequenceNumber sequence) {
   return active_->fits(bytes, count) ? Status() : replace_full(lock, commit);
 }
 
-Status Engine::replace_full(std::unique_lock<SpinMutex>* lock, const Commit& commit) {
+Status Engine::replace_full(std::unique_lock<FairMutex>* lock, const Commit& commit) {
   const std::size_t bytes = commit.bytes().size();
   const std::size_t count = commit.count();
   while (!active_->fits(bytes, count)) {
@@ -387,7 +388,7 @@ Status Engine::end_for_its_files() {
 // What can be done for a commit that finds the disk full: the end of a job that has borrowed the
 // log's room to make more; a flush, as the log need not keep what lies in tables; for deletions
 // also the end of merges, which take room for a while. False if there is nothing left to try.
-bool Engine::find_space(std::unique_lock<SpinMutex>* lock, const Commit& commit,
+bool Engine::find_space(std::unique_lock<FairMutex>* lock, const Commit& commit,
                         SpaceSearch* search) {
   const bool deletes = commit.only_deletes();
   const bool flushed = active_->empty() && immutable_count_.load(std::memory_order_acquire) == 0;

@@ -71,7 +71,7 @@ class UserCursorTest : public testing::Test {
   std::shared_ptr<const ReadView> view_;
   std::atomic<const ReadView*> current_{nullptr};
   SourcePool pool_{current_};
-  SpinMutex commit_mutex_;
+  FairMutex commit_mutex_;
   SequenceNumber last_sequence_ = 0;
   EmptyStretches empty_{&commit_mutex_, &last_sequence_, [this]() -> EmptyStretches::Moment {
                           return {last_sequence_, 1000};

@@ -112,6 +112,7 @@ class TestLog {
       ++next_sequence_;
       sizes_.resize(next_sequence_);
       sizes_[next_sequence_ - 1] = value_bytes;
+      writer_->pause_if_nearly_full(commit.operations.size());
     }
     return status;
   }

@@ -20,12 +20,8 @@ constexpr uint64_t kInlinePaddingBytes = 1 << 20;
 // The part of the time of a write that the writer of a group waits for others before it writes.
 constexpr uint64_t kPatience = 2;
 constexpr uint64_t kLongestWaitAwake = 500'000;  // ns
-// The last quarter of the ring is for times when the disk does not answer. It is filled in steps,
-// of which the whole ring would have so many, with a wait of at most so long at each: half a second
-// in all. A frame that takes several steps waits for as many, up to a few.
-constexpr uint64_t kPausesPerRing = 512;
-constexpr std::chrono::milliseconds kPause{4};
-constexpr uint64_t kMostPausesAtOnce = 5;
+// Before a pause, to a thread that is to write and may be waiting for this processor.
+constexpr std::chrono::microseconds kWayGiven{100};
 // Waking the thread that writes makes a commit slow: fewer than one in a thousand is to do it, as
 // far as a quarter of the ring holds so many.
 constexpr SequenceNumber kCommitsBetweenWrites = 2048;
@@ -388,31 +384,30 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
     if (notice.urgent) listener_(Need::kRoom);
     if (notice.files) ask_for_files();
   }
-  pause_if_nearly_full(operations.size());
   return {};
 }
 
-// Writers that are faster than the disk would keep the ring full, and whoever comes when the disk
-// does not answer would wait all that time, 100 to 200 ms. Many short waits before that are better.
-// So they are near the end of a segment, as long as the next one is being made.
-[[gnu::always_inline]] inline void LogWriter::pause_if_nearly_full(uint64_t bytes) {
-  const uint64_t tail = end();
-  const auto nearly_full = [&] { return tail - written() > ring_bytes() / 4 * 3; };
-  const auto segment_is_late = [&] { return tail > late_from_.load(std::memory_order_relaxed); };
-  if (!nearly_full() && !segment_is_late()) [[likely]] {
-    next_pause_ = 0;
-    return;
+void LogWriter::pause(uint64_t commit_bytes) {
+  LogPauses::Situation now{.span_bytes = ring_bytes(), .commit_bytes = commit_bytes};
+  if (segment_is_late()) now.span_bytes = std::min(now.span_bytes, late_span_.load());
+  std::unique_lock appending(append_mutex_);
+  now.position = end();
+  now.sequence = last_sequence_;
+  const std::chrono::milliseconds longest = pauses_.begin(now);
+  if (longest.count() == 0) return;
+  const bool room_is_asked_for = listener_ && urgent_noted_;
+  appending.unlock();
+  pause_count_.fetch_add(1, std::memory_order_relaxed);
+  // Else writers would fill the rest first, and one would have to write and sync it by himself.
+  if (room_is_asked_for && !io_busy_) env_.sleep(kWayGiven);
+  {
+    std::unique_lock lock(io_mutex_);
+    io_done_.wait_for(lock, longest, [this] {
+      return !(io_busy_ && ring_is_nearly_full()) && !segment_is_late();
+    });
   }
-  if (tail < next_pause_) return;
-  uint64_t span = ring_bytes();
-  if (tail > late_from_) span = std::min(span, late_span_.load());
-  const uint64_t step = span / kPausesPerRing;
-  const auto steps = static_cast<int>(std::clamp<uint64_t>(bytes / step, 1, kMostPausesAtOnce));
-  next_pause_ = tail + step;
-  pauses_.fetch_add(1, std::memory_order_relaxed);
-  std::unique_lock lock(io_mutex_);
-  io_done_.wait_for(lock, steps * kPause,
-                    [&] { return !(io_busy_ && nearly_full()) && !segment_is_late(); });
+  appending.lock();
+  pauses_.end();
 }
 
 // That a frame of `bytes` does not fit may be for want of the next segment, which another thread is

@@ -23,6 +23,7 @@
 #include "base/spin_mutex.h"
 #include "env/env.h"
 #include "wal/log_format.h"
+#include "wal/log_pauses.h"
 #include "wal/synced_writes.h"
 #include "wal/write_copies.h"
 
@@ -54,7 +55,7 @@ struct LogStatistics {
   uint64_t segment_bytes = 0;  // their length
   uint64_t bytes_written = 0;  // to segments, padding included, since the log was created
   uint64_t syncs = 0;          // rounds of synced writing
-  uint64_t pauses = 0;         // appends that waited before ring or segment were full
+  uint64_t pauses = 0;         // of writers, before ring or segment were full
 };
 
 // The log of one open database.
@@ -111,9 +112,8 @@ class LogWriter {
 
   // Adds one commit: `operations`, encoded, whose checksums have the crc32c `digest`. On return it
   // survives the end of the process. *end gets the position behind its frame. Mostly it waits for
-  // nothing. It waits for up to 20 ms now and then if the ring is more than three quarters full
-  // or the next segment is late, and for the disk if the ring is full, a segment has to be made, or
-  // the frame does not fit into the ring.
+  // nothing. It waits for the disk if the ring is full, a segment has to be made, or the frame
+  // does not fit into the ring.
   //   kTooLarge  the operations take more than kMaximumCommitBytes.
   // `may_use_reserve`: for commits that only delete, which go on for a while on a full disk.
   //   kNoSpace   there is no room for a new segment; nothing was added, a later call tries again.
@@ -121,6 +121,14 @@ class LogWriter {
   //   kIoError   a write failed during this very call; kReadOnly: one failed earlier.
   Status append(SequenceNumber sequence, std::string_view operations, uint32_t digest,
                 uint64_t* end, bool may_use_reserve = false);
+
+  // So that append() rarely has to: waits for up to 20 ms now and then if the ring is more than
+  // three quarters full or the next segment is late. To be called once for each commit, without a
+  // lock that other writers need.
+  void pause_if_nearly_full(uint64_t commit_bytes) {
+    if (ring_is_nearly_full() || segment_is_late()) [[unlikely]]
+      pause(commit_bytes);
+  }
 
   // Goes on in the next segment now, as the append() of `operation_bytes` that is to follow would,
   // and returns its first position. None, and nothing happens, if the commit fits into the current
@@ -283,7 +291,9 @@ class LogWriter {
   Status wait_for_segment(uint64_t bytes);
   void wait_for_room(uint64_t bytes);
   void ask_for_files();
-  void pause_if_nearly_full(uint64_t bytes);
+  bool ring_is_nearly_full() const { return end() > written() + ring_bytes() / 4 * 3; }
+  bool segment_is_late() const { return end() > late_from_.load(std::memory_order_relaxed); }
+  void pause(uint64_t commit_bytes);
   void write_ring(uint64_t position, std::string_view bytes);
   void zero_ring(uint64_t position, uint64_t bytes);
 
@@ -341,7 +351,7 @@ class LogWriter {
   std::atomic<uint64_t> tail_{0};
   SequenceNumber last_sequence_ = 0;
   uint64_t last_operations_ = 0;
-  uint64_t next_pause_ = 0;        // a position; append() only
+  LogPauses pauses_;
   uint64_t segment_start_ = 0;     // of the segment that tail_ is in
   uint64_t segment_end_ = 0;       // the same
   uint64_t next_segment_end_ = 0;  // of the one prepared behind it; 0: none is
@@ -365,7 +375,7 @@ class LogWriter {
   uint64_t full_and_durable_ = 0;  // where the last segment ends that was synced when it was full
   std::atomic<uint64_t> bytes_written_{0};
   std::atomic<uint64_t> syncs_{0};
-  std::atomic<uint64_t> pauses_{0};
+  std::atomic<uint64_t> pause_count_{0};
 
   // Who writes to segments: one at a time.
   mutable std::mutex io_mutex_;

@@ -512,7 +512,7 @@ LogStatistics LogWriter::statistics() const {
   LogStatistics statistics;
   statistics.bytes_written = bytes_written_.load(std::memory_order_relaxed);
   statistics.syncs = syncs_.load(std::memory_order_relaxed);
-  statistics.pauses = pauses_.load(std::memory_order_relaxed);
+  statistics.pauses = pause_count_.load(std::memory_order_relaxed);
   const std::lock_guard lock(segments_mutex_);
   statistics.segments =
       segments_.size() + spares_.size() + (reserve_ != 0 ? 1 : 0) + (ballast_ != 0 ? 1 : 0);

@@ -184,6 +184,20 @@ TEST_F(LogWriterTest, AppendsPauseAgainAndAgainWhileTheRingIsNearlyFull) {
   EXPECT_LE(in_the_last_quarter, 128u);
 }
 
+// Else they would fill the ring before that thread has a processor, and wait for the disk.
+TEST_F(LogWriterTest, WritersGiveWayToWhoeverWasAskedToMakeRoom) {
+  constexpr std::size_t kRing = 2 << 20;
+  for (const bool somebody_listens : {false, true}) {
+    SimEnv sim(1);
+    TestLog log(&sim, "/", {.segment_bytes = 16 * kRing, .ring_bytes = kRing});
+    ASSERT_TRUE(log.create().ok());
+    if (somebody_listens) log.writer().set_listener([](LogWriter::Need) {});
+    const uint64_t start_ns = sim.monotonic_ns();
+    while (log.writer().end() < kRing - 10'000) ASSERT_TRUE(log.append(100).ok());
+    EXPECT_EQ(sim.monotonic_ns() - start_ns > 10'000'000, somebody_listens);
+  }
+}
+
 // Else the one that comes to its end would wait for as long as the disk does not answer.
 TEST_F(LogWriterTest, AppendsPauseNearTheEndOfASegmentWhileTheNextIsBeingMade) {
   constexpr std::size_t kSegment = 256 << 10;
