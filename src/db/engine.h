@@ -327,7 +327,7 @@ class Engine {
   Status end_early(uint64_t log_position, std::size_t bytes, std::size_t count);
   bool has_long_log() const;
   Status end_for_its_files();
-  Status wait_for_flush();
+  Status wait_for_flush(std::unique_lock<FairMutex>* commit_lock);
   struct SpaceSearch {
     int attempts = 0;
     int waits = 0;  // for the ballast
@@ -518,8 +518,9 @@ class Engine {
         return {visible_.load(std::memory_order_acquire), clock_.now_ms()};
       }};
   std::atomic<SequenceNumber> visible_{0};
-  std::atomic<uint64_t> write_rules_{0};  // changes under commit_mutex_
-  std::atomic<bool> failed_{false};       // the log, or the creation: read-only from now on
+  std::atomic<uint64_t> write_rules_{0};      // changes under commit_mutex_
+  std::atomic<uint64_t> memtables_begun_{0};  // the same
+  std::atomic<bool> failed_{false};           // the log, or the creation: read-only from now on
   std::atomic<bool> out_of_space_{false};
   bool is_archived_ = false;  // there is an archive_
   WriteTurn write_turn_{env_};

@@ -658,9 +658,7 @@ Status Engine::flush() {
         ASHLAR_TRY(replace_active(log_->end(), 0, 0, true));
         break;
       }
-      lock.unlock();
-      ASHLAR_TRY(wait_for_flush());
-      lock.lock();
+      ASHLAR_TRY(wait_for_flush(&lock));
     }
   }
   const uint64_t failures = failures_of(flush_results_);
@@ -798,11 +796,17 @@ void Engine::update_debt() {
     const uint64_t so_far = bytes * 1'000'000'000 / std::max<uint64_t>(elapsed, 1);
     speed = speed == 0 ? so_far : std::min(speed, so_far);
   }
-  const auto waiting = static_cast<int>(immutable_count_.load());
+  int waiting = 0;
+  double free_share = 0;
+  {
+    const std::lock_guard lock(view_mutex_);
+    waiting = std::ssize(view_owner_->immutables);
+    free_share = view_owner_->active->free_share();
+  }
   const auto version = versions_.current();
   const int excess_runs = std::ssize(version->runs) - 2 * plan_.runs_before_distribution;
   // Waiting does not help against runs that can't be merged.
-  pacer_.set_debt(waiting, has_damaged_run(*version) ? 0 : excess_runs, speed);
+  pacer_.set_debt(waiting, has_damaged_run(*version) ? 0 : excess_runs, speed, free_share);
 }
 
 // --- For the layers above --------------------------------------------------------------------

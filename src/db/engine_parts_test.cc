@@ -181,6 +181,34 @@ TEST(WritePacer, SleepsInShortSlices) {
   EXPECT_LE(pacer.pace(std::size_t{96} << 20, 1, false), 5000u);
 }
 
+TEST(WritePacer, SleepsLongerWhereThatMakesSleepsRare) {
+  SimEnv env(1);
+  WritePacer pacer(env);
+  pacer.set_debt(kMaximumImmutableMemtables, 0, kFlushSpeed);
+  for (uint64_t bytes = 50; bytes < 2000; bytes += 50) {
+    int writes = 0;
+    uint64_t slept = 0;
+    for (; slept == 0; ++writes) slept = pacer.pace(bytes, 1, false);
+    EXPECT_EQ(writes >= 1500, bytes <= 700) << bytes;
+    EXPECT_LE(slept, writes >= 1500 ? 12'000u : 2100u) << bytes;
+  }
+}
+
+TEST(WritePacer, SlowsMoreTheLessIsLeftOfTheLastMemtable) {
+  SimEnv env(1);
+  WritePacer pacer(env);
+  const auto slept_ms = [&](int waiting_memtables, double free_share) {
+    pacer.set_debt(waiting_memtables, 0, kFlushSpeed, free_share);
+    uint64_t slept = 0;
+    for (int i = 0; i < 10'000; ++i) slept += pacer.pace(1000, 1, false);
+    return slept / 1000;
+  };
+  EXPECT_EQ(slept_ms(kMaximumImmutableMemtables - 1, 0), 0u);
+  EXPECT_NEAR(slept_ms(kMaximumImmutableMemtables, 0.5), 110, 5);
+  EXPECT_NEAR(slept_ms(kMaximumImmutableMemtables, 0.1), 4 * 110, 5);
+  EXPECT_NEAR(slept_ms(kMaximumImmutableMemtables, 0), 32 * 110, 5);
+}
+
 TEST(WritePacer, SlowsMoreTheMoreRunsWait) {
   SimEnv env(1);
   WritePacer pacer(env);

@@ -329,9 +329,7 @@ Status Engine::replace_full(std::unique_lock<FairMutex>* lock, const Commit& com
       schedule_flush();
       continue;
     }
-    lock->unlock();
-    const Status waited = wait_for_flush();
-    lock->lock();
+    const Status waited = wait_for_flush(lock);
     ASHLAR_TRY(writable());
     // [ENG-5] On a full disk deletions may fill one memtable more than others.
     const bool may_use_reserve =
@@ -406,19 +404,26 @@ bool Engine::find_space(std::unique_lock<FairMutex>* lock, const Commit& commit,
   return may_help;
 }
 
-// Only where pacing could not keep writers slow enough, or flushing fails.
-Status Engine::wait_for_flush() {
+// Only where pacing could not keep writers slow enough, or flushing fails. Gives up the commit
+// lock meanwhile.
+Status Engine::wait_for_flush(std::unique_lock<FairMutex>* commit_lock) {
+  const uint64_t begun = memtables_begun_.load();
+  commit_lock->unlock();
   const uint64_t start = env_.monotonic_ns();
   const uint64_t failures = failures_of(flush_results_);
   schedule_flush();  // again, if memory ran out where it was last scheduled
   std::unique_lock lock(background_mutex_);
-  const auto has_room = [this] {
-    return immutable_count_.load(std::memory_order_acquire) < kMaximumImmutableMemtables;
+  // The first writer who wakes takes the place that a flush has left, for all of them.
+  const auto has_room = [&] {
+    return immutable_count_.load(std::memory_order_acquire) < kMaximumImmutableMemtables ||
+           memtables_begun_.load() != begun;
   };
   const Status waited = wait_for_jobs(&lock, flush_results_, failures, [&] {
     return has_room() || failed_.load() || stopping_.load();
   });
   pacer_.add_wait_us((env_.monotonic_ns() - start) / 1000);
+  lock.unlock();
+  commit_lock->lock();
   return has_room() ? Status() : waited;
 }
 
@@ -444,6 +449,7 @@ Status Engine::replace_active(uint64_t log_position, std::size_t bytes, std::siz
   auto next = new_view(*view_owner_);
   if (keep_old) next->immutables.insert(next->immutables.begin(), next->active);
   next->active = fresh;
+  memtables_begun_.fetch_add(1);
   publish_view(std::move(next));
   active_ = std::move(fresh);
   huge_value_bytes_ = 0;

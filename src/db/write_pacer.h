@@ -23,13 +23,14 @@ class WritePacer {
 
   // Tells how far behind the background is: memtables waiting to be flushed, and how many more runs
   // than two distributions take wait to be distributed; and how fast the last flush was, in bytes a
-  // second.
-  void set_debt(int waiting_memtables, int excess_runs, uint64_t flush_bytes_per_second);
+  // second. `free_share`: of the memtable that is written to.
+  void set_debt(int waiting_memtables, int excess_runs, uint64_t flush_bytes_per_second,
+                double free_share = 1);
 
   // Sleeps if what is about to be written makes it due. `readers_wait`: for a processor, because of
   // writers; these pay then for what the background does for them, too
   // (docs/decisions/0023-writers-leave-readers-their-processor.md). Not to be called with a lock
-  // held. Returns the microseconds slept.
+  // held. Returns the microseconds slept, 12,000 at most.
   uint64_t pace(uint64_t bytes, uint64_t records, bool readers_wait);
 
   // Counts a wait that pacing could not prevent.
@@ -46,6 +47,7 @@ class WritePacer {
   const std::function<void(uint64_t)> tell_;
   std::atomic<uint64_t> picoseconds_per_byte_{0};
   std::atomic<uint64_t> owed_ns_{0};
+  std::atomic<uint64_t> sleepers_{0};
   std::atomic<uint64_t> last_slice_ns_{0};  // when it was due
   std::atomic<uint64_t> slept_us_{0};
   std::atomic<uint64_t> told_us_{0};       // of those

@@ -117,6 +117,11 @@ void Memtable::touch_front(bool in_order) {
   }
 }
 
+double Memtable::free_share() const {
+  const std::size_t taken = used_bytes() + entry_count() * kOrderBytesPerRecord;
+  return std::max(1 - static_cast<double>(taken) / static_cast<double>(arena_.size()), 0.0);
+}
+
 bool Memtable::fits(std::size_t bytes, std::size_t count) const {
   const std::size_t order = (entry_count() + count) * kOrderBytesPerRecord;
   return end_.load(std::memory_order_relaxed) + record_bytes(bytes, count) + order <=

@@ -87,6 +87,8 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   }
   // Whether `count` operations of `bytes` bytes in all fit. Writer only.
   bool fits(std::size_t bytes, std::size_t count) const;
+  // Of its room for records, from 1 to 0. Very small ones fill its index sooner. Any thread.
+  double free_share() const;
   // Whether it is time to make the one that will follow: not much earlier than that is needed, as
   // one that is flushed meanwhile leaves memory that is at hand. Any thread.
   bool wants_successor() const {

@@ -690,6 +690,16 @@ TEST(AppendedMemtable, IsNotIndexedTwice) {
   EXPECT_TRUE(memtable->may_show_keys(2));
 }
 
+TEST(AppendedMemtable, HasNoFreeShareOnceNothingFits) {
+  TestMemtable memtable;
+  EXPECT_NEAR(memtable->free_share(), 1, 0.01);
+  const std::string value(100, 'v');
+  for (SequenceNumber sequence = 1; memtable->fits(200, 1); ++sequence) {
+    ASSERT_TRUE(memtable.add({"key", sequence, value}, TestMemtable::Way::kAppend));
+  }
+  EXPECT_NEAR(memtable->free_share(), 0, 0.01);
+}
+
 // So that no writer has to wait for the index of that one to grow.
 TEST(AppendedMemtable, WithManyKeysHasASuccessorWhoseIndexIsWhole) {
   constexpr std::size_t kCapacity = std::size_t{16} << 20;
