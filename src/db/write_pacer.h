@@ -11,7 +11,7 @@
 namespace ashlar {
 
 // Each byte written costs a delay that grows with what the background has still to do. Delays are
-// saved up and slept in slices, long enough for the timer and short enough to go unnoticed.
+// saved up and slept in slices of a few milliseconds.
 //
 // Threads: any.
 class WritePacer {

@@ -13,7 +13,7 @@
 namespace ashlar {
 
 // Has the last quarter of a span, the ring or the end of a segment, filled in steps, so that it
-// lasts for half a second or more.
+// lasts for half a second unless commits are large.
 //
 // Threads: one at a time. Nothing blocks.
 class LogPauses {
