@@ -13,7 +13,7 @@
 
 namespace ashlar {
 
-// While files are being made: unless the next segment is there, appends pause near the end of the
+// While files are being made: unless the next segment is there, writers pause near the end of the
 // current one. Of several at once, the first that ends lets them go on.
 class LogWriter::SegmentAwaited {
  public:

@@ -169,7 +169,7 @@ TEST_F(LogWriterTest, AnAppendWaitsForRoomBesideAThreadThatWritesPieces) {
   EXPECT_EQ(log.replayed(), sequences(kCommits));
 }
 
-TEST_F(LogWriterTest, AppendsPauseAgainAndAgainWhileTheRingIsNearlyFull) {
+TEST_F(LogWriterTest, WritersPauseAgainAndAgainWhileTheRingIsNearlyFull) {
   constexpr std::size_t kRing = 2 << 20;
   TestLog log(real_env(), folder_.path(), {.segment_bytes = 16 * kRing, .ring_bytes = kRing});
   ASSERT_TRUE(log.create().ok());
@@ -199,7 +199,7 @@ TEST_F(LogWriterTest, WritersGiveWayToWhoeverWasAskedToMakeRoom) {
 }
 
 // Else the one that comes to its end would wait for as long as the disk does not answer.
-TEST_F(LogWriterTest, AppendsPauseNearTheEndOfASegmentWhileTheNextIsBeingMade) {
+TEST_F(LogWriterTest, WritersPauseNearTheEndOfASegmentWhileTheNextIsBeingMade) {
   constexpr std::size_t kSegment = 256 << 10;
   TestLog log(real_env(), folder_.path(), {.segment_bytes = kSegment, .ring_bytes = 8 * kSegment});
   ASSERT_TRUE(log.create().ok());
@@ -219,7 +219,7 @@ TEST_F(LogWriterTest, AppendsPauseNearTheEndOfASegmentWhileTheNextIsBeingMade) {
   EXPECT_EQ(pauses_up_to(kSegment + kSegment / 2), pauses);
 }
 
-TEST_F(LogWriterTest, AppendsPauseNearTheEndOfASegmentWhileOtherFilesAreMadeFirst) {
+TEST_F(LogWriterTest, WritersPauseNearTheEndOfASegmentWhileOtherFilesAreMadeFirst) {
   TestLog log(real_env(), folder_.path(), {.segment_bytes = 64 << 10, .ring_bytes = 1 << 20});
   ASSERT_TRUE(log.create().ok());
   log.while_making_a_file = [&] {  // the reserve
