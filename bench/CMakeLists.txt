@@ -1,11 +1,39 @@
+# All of kvbench that knows of no engine. The suite tests it, also where no benchmark is built.
+ashlar_dependency(nlohmann_json nlohmann_json)
+ashlar_dependency(fmt fmt)
+file(GLOB sources CONFIGURE_DEPENDS harness/*.cc workloads/*.cc)
+set(tests ${sources})
+list(FILTER tests INCLUDE REGEX "_test\\.cc$")
+list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
+add_library(kvbench_workloads STATIC ${sources})
+target_include_directories(kvbench_workloads PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(kvbench_workloads PRIVATE ashlar_flags ashlar_dep_nlohmann_json
+  PUBLIC ashlar_dep_fmt Threads::Threads)
+
+if(ASHLAR_TESTS)
+  add_executable(kvbench_test ${tests})
+  target_link_libraries(kvbench_test PRIVATE kvbench_workloads ashlar_test_support ashlar_test_flags
+    GTest::gtest_main)
+  ashlar_precompile(kvbench_test)
+  add_test(NAME kvbench COMMAND kvbench_test)
+  add_test(NAME goals COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/goals_test)
+  add_test(NAME stalls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stalls_test)
+endif()
+if(NOT ASHLAR_BENCH)
+  return()
+endif()
+
 # kvbench: Ashlar and its peers on identical work. An engine whose library is not installed is left
 # out; `kvbench engines` shows what was built in.
 set(CMAKE_UNITY_BUILD OFF)  # the engines' adapters name alike what they do alike
-add_executable(kvbench main.cc workloads.cc table.cc limits.cc engine.cc engines/null.cc
+ashlar_dependency(cli11 CLI11)
+add_executable(kvbench main.cc limits/disk.cc limits/memory.cc limits/processor.cc engines/null.cc
   engines/ashlar.cc)
-target_include_directories(kvbench PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_compile_options(kvbench PRIVATE -Wall -Wextra)
-target_link_libraries(kvbench PRIVATE ashlar Threads::Threads)
+# Not ashlar_flags, which the peers' headers need not satisfy; cmake/Compiler.cmake says why these two
+# warnings are off.
+target_compile_options(kvbench PRIVATE -Wall -Wextra
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict>)
+target_link_libraries(kvbench PRIVATE kvbench_workloads ashlar ashlar_dep_cli11)
 
 # kv_peer(NAME header library): engines/NAME.cc. KV_NAME_INC, KV_NAME_LIB may point at another build
 # of the library, a release build of RocksDB, say, and KV_NAME_EXTRA at what a static one needs.

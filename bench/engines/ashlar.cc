@@ -4,12 +4,12 @@
 #include <optional>
 #include <vector>
 
-#include "engine.h"
+#include "harness/engine.h"
 
 namespace kvb {
 namespace {
 
-void ok(const ashlar::Status& status, const char* what) {
+void check(const ashlar::Status& status, const char* what) {
   if (!status.ok()) die(std::string("ashlar ") + what + ": " + status.to_string());
 }
 
@@ -19,52 +19,41 @@ class AshlarSession : public Session {
  public:
   AshlarSession(ashlar::Database* db, Gets gets) : db_(db), gets_(gets) {}
   void put(std::string_view key, std::string_view value) override {
-    ok(db_->set(key, value), "set");
+    check(db_->set(key, value), "set");
   }
   bool get(std::string_view key, std::string_view& value) override {
     if (gets_ == Gets::kPinned) return get_pinned(key, value);
     const ashlar::Status status = db_->get(key, &buffer_);
     if (status.is(ashlar::StatusCode::kNotFound)) return false;
-    ok(status, "get");
+    check(status, "get");
     value = buffer_;
     return true;
   }
-  void get_many(const std::string_view* keys, std::size_t n, VisitValue visit, void* ctx) override {
-    keys_.assign(keys, keys + n);
-    ok(db_->get_many(keys_, &values_), "get_many");
-    for (std::size_t i = 0; i < n; ++i) {
+  void get_many(std::span<const std::string_view> keys, VisitValue visit, void* context) override {
+    keys_.assign(keys.begin(), keys.end());
+    check(db_->get_many(keys_, &values_), "get_many");
+    for (std::size_t i = 0; i < keys.size(); ++i) {
       const std::string_view value = values_[i] ? *values_[i] : std::string_view();
-      visit(ctx, i, values_[i] ? &value : nullptr);
+      visit(context, i, values_[i] ? &value : nullptr);
     }
   }
-  void del(std::string_view key) override { ok(db_->del(key), "del"); }
-  void write_batch(const BatchOp* ops, std::size_t n) override {
+  void del(std::string_view key) override { check(db_->del(key), "del"); }
+  void put_batch(std::span<const Entry> entries) override {
     batch_.clear();
-    for (std::size_t i = 0; i < n; ++i) {
-      if (ops[i].erase) {
-        batch_.del(ops[i].key);
-      } else {
-        batch_.set(ops[i].key, ops[i].value);
-      }
-    }
-    ok(db_->write(batch_), "write");
+    for (const auto& [key, value] : entries) batch_.set(key, value);
+    check(db_->write(batch_), "write");
   }
-  std::size_t scan(std::string_view from, std::size_t n, Visit visit, void* ctx) override {
-    const auto range = db_->range(from, {}, {.limit = n});
-    std::size_t visited = 0;
-    for (const auto& [key, value] : range) {
-      ++visited;
-      if (!visit(ctx, key, value)) break;
-    }
-    ok(range.status(), "range");
-    return visited;
+  void scan(std::string_view from, std::size_t limit, Visit visit, void* context) override {
+    const auto range = db_->range(from, {}, {.limit = limit});
+    for (const auto& [key, value] : range) visit(context, key, value);
+    check(range.status(), "range");
   }
 
  private:
   bool get_pinned(std::string_view key, std::string_view& value) {
     auto pinned = db_->get_pinned(key);
     if (pinned.status().is(ashlar::StatusCode::kNotFound)) return false;
-    ok(pinned.status(), "get_pinned");
+    check(pinned.status(), "get_pinned");
     value = pinned_ = std::move(pinned).value();
     return true;
   }
@@ -82,14 +71,14 @@ class AshlarEngine : public Engine {
  public:
   explicit AshlarEngine(ashlar::Compression compression, Gets gets = Gets::kCopied)
       : compression_(compression), gets_(gets) {}
-  void open(const OpenOptions& o) override {
+  void open(const OpenOptions& wanted) override {
     ashlar::Options options;
-    options.memory_budget = o.cache_bytes;
+    options.memory_budget = wanted.cache_bytes;
     options.compression = compression_;
-    options.durability = o.durability == Durability::power ? ashlar::Durability::kDisk
-                                                           : ashlar::Durability::kProcess;
-    auto opened = ashlar::Database::open(o.dir, options);
-    ok(opened.status(), "open");
+    options.durability = wanted.durability == Durability::kDisk ? ashlar::Durability::kDisk
+                                                                : ashlar::Durability::kProcess;
+    auto opened = ashlar::Database::open(wanted.folder, options);
+    check(opened.status(), "open");
     db_ = std::move(opened).value();
   }
   void close() override { db_.reset(); }
@@ -98,10 +87,10 @@ class AshlarEngine : public Engine {
   }
   void settle(bool compact) override {
     if (compact) {
-      ok(db_->compact(), "compact");
+      check(db_->compact(), "compact");
     } else {
-      ok(db_->flush(), "flush");
-      ok(db_->wait_for_background(), "wait");
+      check(db_->flush(), "flush");
+      check(db_->wait_for_background(), "wait");
     }
   }
   std::string stats() override { return db_->statistics().to_json(); }
@@ -112,10 +101,10 @@ class AshlarEngine : public Engine {
   std::unique_ptr<ashlar::Database> db_;
 };
 
-KVB_ENGINE("ashlar", std::make_unique<AshlarEngine>(ashlar::Compression::kNone));
-KVB_ENGINE("ashlar-lz4", std::make_unique<AshlarEngine>(ashlar::Compression::kLz4));
-KVB_ENGINE("ashlar-pinned",
-           std::make_unique<AshlarEngine>(ashlar::Compression::kNone, Gets::kPinned));
+const Registered<AshlarEngine> kAshlar("ashlar", ashlar::Compression::kNone);
+const Registered<AshlarEngine> kAshlarLz4("ashlar-lz4", ashlar::Compression::kLz4);
+const Registered<AshlarEngine> kAshlarPinned("ashlar-pinned", ashlar::Compression::kNone,
+                                             Gets::kPinned);
 
 }  // namespace
 }  // namespace kvb

@@ -1,0 +1,12 @@
+// Workloads by their names, one after the other.
+#pragma once
+
+#include "harness/config.h"
+
+namespace kvb {
+
+// Blocks; returns whether every answer was right. Calls die(), before the folder is touched, if a
+// workload is not known or can't have so many threads.
+bool run_workloads(const Config& config);
+
+}  // namespace kvb
