@@ -20,6 +20,7 @@ if(ASHLAR_TESTS)
   add_test(NAME stalls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stalls_test)
 endif()
 if(NOT ASHLAR_BENCH)
+  target_link_libraries(kvbench_workloads PRIVATE ashlar_test_flags)
   return()
 endif()
 

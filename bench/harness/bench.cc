@@ -91,7 +91,10 @@ Measurement Bench::measure_writes(int threads, double limit_s, const Work& work)
 void Bench::report(const std::string& workload, const Measurement& measured,
                    const Figures& figures) {
   write_result(config_, workload, ++reports_[{workload, measured.threads}], measured, figures);
-  const Tally& tally = measured.tally;
+  judge(workload, measured.tally);
+}
+
+void Bench::judge(const std::string& workload, const Tally& tally) {
   if (tally.wrong == 0) return;
   has_failed_ = true;
   fmt::print(stderr,

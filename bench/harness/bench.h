@@ -53,9 +53,11 @@ class Bench {
   // The same for work that only writes, from which write amplification is counted.
   Measurement measure_writes(int threads, double limit_s, const Work& work);
 
-  // Writes the result's line; wrong answers fail the run.
+  // Writes the result's line, and judges it.
   void report(const std::string& workload, const Measurement& measured,
               const Figures& figures = {});
+  // Wrong answers fail the run.
+  void judge(const std::string& workload, const Tally& tally);
   bool has_failed() const { return has_failed_; }
 
  private:

@@ -34,7 +34,7 @@ Caller::Caller(const Config& config, Engine& engine)
       values_(config.value_bytes, config.mixes_value_sizes),
       session_(engine.session()),
       slow_ticks_(ticks_of(config.slow_ms / 1e3)),
-      value_bytes_(config.value_bytes, 0) {}
+      value_buffer_(config.value_bytes, 0) {}
 
 void Caller::make_keys(std::span<const Record> records) {
   numbers_.resize(records.size());
@@ -48,11 +48,11 @@ void Caller::make_keys(std::span<const Record> records) {
 
 void Caller::put_batch(std::span<const Record> records) {
   make_keys(records);
-  value_bytes_.resize(std::max(value_bytes_.size(), records.size() * values_.most_bytes()));
+  value_buffer_.resize(std::max(value_buffer_.size(), records.size() * values_.most_bytes()));
   batch_.resize(records.size());
   for (std::size_t i = 0; i < records.size(); ++i) {
     batch_[i] = {many_keys_[i],
-                 values_.make(numbers_[i], 0, &value_bytes_[i * values_.most_bytes()])};
+                 values_.make(numbers_[i], 0, &value_buffer_[i * values_.most_bytes()])};
     tally_.user_bytes += keys_.bytes() + batch_[i].value.size();
   }
   session_->put_batch(batch_);
@@ -69,7 +69,9 @@ void Caller::get_many(std::span<const Record> records) {
     caller.check(caller.numbers_[index], value, false);
   };
   make_keys(records);
+  const uint64_t answers = tally_.found + tally_.missed + records.size();
   session_->get_many(many_keys_, visit, this);
+  if (tally_.found + tally_.missed != answers) ++tally_.wrong;
 }
 
 Caller::Scan Caller::scan_from(std::string_view key, std::size_t limit) {

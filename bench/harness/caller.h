@@ -23,7 +23,7 @@ class Caller {
 
   void put(Record record, Generation generation) {
     const uint64_t number = keys_.number_of(record);
-    const std::string_view value = values_.make(number, generation, value_bytes_.data());
+    const std::string_view value = values_.make(number, generation, value_buffer_.data());
     session_->put(key_of(number), value);
     tally_.user_bytes += keys_.bytes() + value.size();
   }
@@ -95,7 +95,7 @@ class Caller {
 
   // Of the current call.
   Keys::Buffer key_;
-  std::string value_bytes_;
+  std::string value_buffer_;
   std::vector<uint64_t> numbers_;
   std::vector<Keys::Buffer> key_buffers_;
   std::vector<std::string_view> many_keys_;

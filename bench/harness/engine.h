@@ -63,8 +63,8 @@ class Session {
       visit(context, i, found ? &value : nullptr);
     }
   }
-  // Up to `limit` entries, which is not 0, of the newest state in key order, from the first key that is not below
-  // `from`.
+  // Up to `limit` entries, which is not 0, of the newest state in key order, from the first key
+  // that is not below `from`.
   virtual void scan(std::string_view from, std::size_t limit, Visit visit, void* context) = 0;
 };
 

@@ -84,7 +84,8 @@ void wait_until_others_are_quiet(double timeout_s) {
 void wait_until_process_is_idle() {
   constexpr int kIdleLooks = 6;
   constexpr double kIdleCpuS = 0.003;
-  const double end_s = now_s() + 600;
+  constexpr double kLongestWaitS = 600;
+  const double end_s = now_s() + kLongestWaitS;
   for (int idle = 0; idle < kIdleLooks && now_s() < end_s;) {
     idle = used_while_sleeping(std::chrono::milliseconds(50)).cpu_s < kIdleCpuS ? idle + 1 : 0;
   }

@@ -3,9 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <mutex>
 
 #include "support/temporary_folder.h"
+#include "workloads/overload.h"
 
 namespace kvb {
 namespace {
@@ -18,6 +20,7 @@ enum class Flaw {
   kMissesKeys,
   kGetsNeighbours,
   kDamagesValues,
+  kSkipsOneOfMany,
   kScansTooFew,
   kScansFromTheNext,
 };
@@ -52,6 +55,9 @@ class MapSession : public Session {
     if (at == store_.entries.end() || has(Flaw::kMissesKeys)) return false;
     value = copy_of(at->second);
     return true;
+  }
+  void get_many(std::span<const std::string_view> keys, VisitValue visit, void* context) override {
+    Session::get_many(keys.first(keys.size() - has(Flaw::kSkipsOneOfMany)), visit, context);
   }
   void scan(std::string_view from, std::size_t limit, Visit visit, void* context) override {
     const std::lock_guard lock(store_.mutex);
@@ -131,7 +137,8 @@ TEST_F(Workloads, FailForEachKindOfWrongAnswer) {
       {Flaw::kIgnoresDeletions, {"deleteall"}},
       {Flaw::kMissesKeys, {"readrandom:2", "ycsb-d:2", "readmany", "readwhilewriting", "reopen"}},
       {Flaw::kGetsNeighbours, {"readrandom", "readmissing:2"}},
-      {Flaw::kDamagesValues, {"readzipf", "ycsb-f", "readmany", "seek10", "readseq"}},
+      {Flaw::kDamagesValues, {"readzipf", "ycsb-f", "readmany", "seek10", "readseq", "warm"}},
+      {Flaw::kSkipsOneOfMany, {"readmany"}},
       {Flaw::kScansTooFew, {"seek10", "ycsb-e"}},
       {Flaw::kScansFromTheNext, {"seek100", "readseq"}}};
   for (const auto& [flaw, workloads] : cases) {
@@ -155,6 +162,16 @@ TEST_F(Workloads, ThatComeAgainAreCounted) {
   const std::string results = ashlar::file_bytes(config_.results_path);
   EXPECT_NE(results.find(R"("threads":2,"nth":1)"), std::string::npos);
   EXPECT_NE(results.find(R"("threads":1,"nth":2)"), std::string::npos);
+}
+
+TEST_F(Workloads, WriteAmplificationBehindOverloadIsCountedFromItsBeginning) {
+  config_.open.settings["overload_s"] = 1;
+  Bench bench(config_);
+  const double before_s = now_s();
+  overload(bench, {"overload"});
+  EXPECT_GE(bench.history().before_writes.seconds, before_s);
+  EXPECT_EQ(
+      std::ranges::count(ashlar::file_bytes(config_.results_path + ".map.overload.tsv"), '\n'), 2);
 }
 
 TEST_F(Workloads, ThatMakeNoSenseAreRefusedBeforeAnyBegins) {

@@ -51,8 +51,10 @@ void reopen(Bench& bench, const Step& step) {
                {{"close_ms", closing.used.seconds * 1e3}, {"open_ms", opening.used.seconds * 1e3}});
 }
 
-void warm(Bench& bench, const Step& /*step*/) {
-  bench.new_caller().scan_all(bench.record_count());
+void warm(Bench& bench, const Step& step) {
+  Caller caller = bench.new_caller();
+  caller.scan_all(bench.record_count());
+  bench.judge(step.name, caller.tally());
 }
 
 void drop_cache(Bench& bench, const Step& /*step*/) {
