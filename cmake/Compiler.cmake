@@ -1,9 +1,16 @@
-# Warnings, sanitizers and the compiler cache, the same for every target of the project.
+# Warnings, sanitizers, compiler cache and linker, the same for every target of the project.
 find_program(ASHLAR_CCACHE ccache)
 if(ASHLAR_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # The settings that it needs for files with precompiled headers (ccache's manual says why).
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
     CCACHE_SLOPPINESS=pch_defines,time_macros ${ASHLAR_CCACHE})
+endif()
+
+# The suite links the whole library into some seventy programs.
+if(ASHLAR_TESTS AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=mold ASHLAR_HAS_MOLD)
+  add_link_options($<$<BOOL:${ASHLAR_HAS_MOLD}>:-fuse-ld=mold>)
 endif()
 
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")

@@ -5,16 +5,16 @@ set(CMAKE_UNITY_BUILD OFF)  # each file for itself, as a reader takes them
 
 add_library(debian_index STATIC debian_index.cc debian_index.h)
 target_include_directories(debian_index PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(debian_index PRIVATE ashlar_flags nlohmann_json::nlohmann_json)
+target_link_libraries(debian_index PRIVATE ashlar_test_flags nlohmann_json::nlohmann_json)
 
 add_executable(quickstart quickstart.cc console.cc crash_demo.cc package_loader.cc
   query_demo.cc)
-target_link_libraries(quickstart PRIVATE Ashlar::ashlar ashlar_flags debian_index
+target_link_libraries(quickstart PRIVATE Ashlar::ashlar ashlar_test_flags debian_index
   nlohmann_json::nlohmann_json)
 
 if(ASHLAR_TESTS)
   add_executable(debian_index_test debian_index_test.cc)
-  target_link_libraries(debian_index_test PRIVATE debian_index ashlar_flags
+  target_link_libraries(debian_index_test PRIVATE debian_index ashlar_test_flags
     nlohmann_json::nlohmann_json GTest::gtest_main)
   add_test(NAME debian_index COMMAND debian_index_test)
 

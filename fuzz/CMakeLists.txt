@@ -6,7 +6,7 @@ function(ashlar_fuzz name)
   add_executable(fuzz_${name}_replay ${name}_fuzz.cc replay.cc)
   target_include_directories(fuzz_${name}_replay PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}
     ${PROJECT_SOURCE_DIR}/tests)
-  target_link_libraries(fuzz_${name}_replay PRIVATE ${ARGN} ashlar_flags)
+  target_link_libraries(fuzz_${name}_replay PRIVATE ${ARGN} ashlar_test_flags)
   if(ASHLAR_TESTS)
     add_test(NAME fuzz-${name} COMMAND fuzz_${name}_replay ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
     set_tests_properties(fuzz-${name} PROPERTIES TIMEOUT 300)

@@ -15,7 +15,7 @@ ashlar_long_test(index_model ASHLAR_OPS=100000)
 # What only the program and this writer show, computed again by Python and SQLite.
 if(ASHLAR_TOOLS)
   add_executable(documents_writer documents_writer.cc)
-  target_link_libraries(documents_writer PRIVATE ashlar_test_support ashlar_flags)
+  target_link_libraries(documents_writer PRIVATE ashlar_test_support ashlar_test_flags)
   set(documents_check ${CMAKE_CURRENT_SOURCE_DIR}/documents_check.py $<TARGET_FILE:ashlar_program>
     $<TARGET_FILE:documents_writer>)
   add_test(NAME documents_check COMMAND python3 ${documents_check})
