@@ -8,6 +8,9 @@
 namespace kvb {
 
 struct Caller::Scan {
+  bool is_whole(std::size_t limit, uint64_t last_of_all) const {
+    return entries == limit || (entries < limit && last_number >= last_of_all);
+  }
   static void visit(void* context, std::string_view key, std::string_view value) {
     Scan& scan = *static_cast<Scan*>(context);
     Caller& caller = *scan.caller;
@@ -84,9 +87,16 @@ Caller::Scan Caller::scan_from(std::string_view key, std::size_t limit) {
 void Caller::scan(Record first, std::size_t limit, uint64_t last_number) {
   const uint64_t number = keys_.number_of(first);
   const Scan seen = scan_from(key_of(number), limit);
-  const bool is_whole =
-      seen.entries == limit || (seen.entries < limit && seen.last_number >= last_number);
-  if (seen.first_number != number || !is_whole) ++tally_.wrong;
+  if (seen.first_number != number || !seen.is_whole(limit, last_number)) ++tally_.wrong;
+}
+
+void Caller::scan_missing(Record record, std::size_t limit, uint64_t last_number) {
+  const uint64_t number = keys_.number_of(record);
+  const Scan seen = scan_from(key_of(number + 1), limit);
+  const bool is_right = seen.entries == 0
+                            ? number >= last_number
+                            : seen.first_number > number && seen.is_whole(limit, last_number);
+  if (!is_right) ++tally_.wrong;
 }
 
 void Caller::scan_all(uint64_t record_count) {

@@ -51,6 +51,8 @@ class Caller {
 
   // Must begin with that record and ascend, and may end early only from `last_number` on.
   void scan(Record first, std::size_t limit, uint64_t last_number);
+  // The same from the key of get_missing(); must begin behind that record.
+  void scan_missing(Record record, std::size_t limit, uint64_t last_number);
   void scan_all(uint64_t record_count);
 
   // The first call begins now.

@@ -21,6 +21,8 @@ struct Requester {
         return caller.get_missing(request.record);
       case Request::kScan:
         return caller.scan(request.record, request.entries, last_number);
+      case Request::kScanMissing:
+        return caller.scan_missing(request.record, request.entries, last_number);
       case Request::kGetAndUpdate:
         caller.get(request.record);
         [[fallthrough]];

@@ -61,7 +61,8 @@ Record draw_record(Popularity popularity, uint64_t loaded, uint64_t newest, Rand
 std::vector<std::vector<Request>> draw_requests(const Bench& bench, const Step& step,
                                                 const Mix& mix) {
   const Config& config = bench.config();
-  const uint64_t seed = config.seed * 31 + std::hash<std::string>()(step.name) % 1'000'003;
+  const uint64_t seed =
+      config.seed * 31 + std::hash<std::string>()(step.name) % 1'000'003 + (step.turn << 32);
   std::vector<Random> randoms;
   for (int thread = 0; thread < step.threads; ++thread) randoms.emplace_back(seed + 7919 * thread);
   const uint64_t each =
@@ -78,7 +79,7 @@ std::vector<std::vector<Request>> draw_requests(const Bench& bench, const Step& 
                          ? ++newest
                          : draw_record(mix.popularity, config.record_count,
                                        newest - std::min(left_out, newest), random);
-    if (request.kind == Request::kScan) {
+    if (request.kind == Request::kScan || request.kind == Request::kScanMissing) {
       request.entries = mix.scan_entries > 0 ? mix.scan_entries : 1 + random.below(100);
     }
   }

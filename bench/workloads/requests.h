@@ -16,7 +16,7 @@ enum class Popularity {
 };
 
 struct Request {
-  enum Kind : uint8_t { kGet, kGetMissing, kScan, kUpdate, kInsert, kGetAndUpdate };
+  enum Kind : uint8_t { kGet, kGetMissing, kScan, kScanMissing, kUpdate, kInsert, kGetAndUpdate };
   bool writes() const { return kind >= kUpdate; }
 
   Record record = 0;
@@ -35,8 +35,8 @@ struct Mix {
   bool is_for_each_thread = false;
 };
 
-// Those of each thread, which depend on the seed and the step's name. Calls die() if there are not
-// enough keys to insert.
+// Those of each thread, which depend on the seed and the step's name and turn. Calls die() if there
+// are not enough keys to insert.
 std::vector<std::vector<Request>> draw_requests(const Bench& bench, const Step& step,
                                                 const Mix& mix);
 

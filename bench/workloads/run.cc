@@ -51,6 +51,7 @@ const std::map<std::string, Workload>& workloads() {
       {"readmany", {read_many}},
       {"readseq", {read_all}},
       {"seek10", requesting({.first = kScan, .scan_entries = 10, .divisor = 4})},
+      {"seekmissing", requesting({.first = kScanMissing, .scan_entries = 10, .divisor = 4})},
       {"seek100", requesting({.first = kScan, .scan_entries = 100, .divisor = 16})},
 
       {"ycsb-a", requesting({kGet, 50, kUpdate, kSkewed})},
@@ -95,14 +96,24 @@ Step parse_step(const std::string& text) {
   return step;
 }
 
+void take_turns(Bench& bench, const Turns& turns) {
+  uint64_t turn = 0;
+  for (std::string text; turns.ready << std::endl && std::getline(turns.names, text);) {
+    Step step = parse_step(text);
+    step.turn = ++turn;
+    workloads().at(step.name).run(bench, step);
+  }
+}
+
 }  // namespace
 
-bool run_workloads(const Config& config) {
+bool run_workloads(const Config& config, const Turns* turns) {
   std::vector<Step> steps;
   for (const std::string& text : config.workloads) steps.push_back(parse_step(text));
   Bench bench(config);
   if (!config.reuses_folder) bench.empty_folder();
   for (const Step& step : steps) workloads().at(step.name).run(bench, step);
+  if (turns != nullptr) take_turns(bench, *turns);
   bench.close();
   if (!config.keeps_folder) std::filesystem::remove_all(bench.folder());
   return !bench.has_failed();

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <sstream>
 
 #include "support/temporary_folder.h"
 #include "workloads/overload.h"
@@ -23,6 +24,7 @@ enum class Flaw {
   kSkipsOneOfMany,
   kScansTooFew,
   kScansFromTheNext,
+  kScansFromTheOneBefore,
 };
 
 // Outlasts the engines, as their files would.
@@ -62,6 +64,7 @@ class MapSession : public Session {
   void scan(std::string_view from, std::size_t limit, Visit visit, void* context) override {
     const std::lock_guard lock(store_.mutex);
     auto at = std::next(store_.entries.lower_bound(from), has(Flaw::kScansFromTheNext));
+    if (has(Flaw::kScansFromTheOneBefore)) --at;
     for (limit -= has(Flaw::kScansTooFew); at != store_.entries.end() && limit > 0; ++at, --limit) {
       visit(context, at->first, copy_of(at->second));
     }
@@ -118,7 +121,7 @@ TEST_F(Workloads, PassWithAnEngineThatIsRight) {
     config_.mixes_value_sizes = !config_.mixes_value_sizes;
     EXPECT_TRUE(pass({"fillrandom", "settle", "reopen", "readrandom:2", "readzipf", "readmissing",
                       "readmany", "seek10", "seek100", "ycsb-a:2", "ycsb-d:3", "ycsb-e:2", "ycsb-f",
-                      "readwhilewriting", "overwrite:3", "readseq", "deleteall"}));
+                      "readwhilewriting", "seekmissing", "overwrite:3", "readseq", "deleteall"}));
   }
 }
 
@@ -139,7 +142,8 @@ TEST_F(Workloads, FailForEachKindOfWrongAnswer) {
       {Flaw::kGetsNeighbours, {"readrandom", "readmissing:2"}},
       {Flaw::kDamagesValues, {"readzipf", "ycsb-f", "readmany", "seek10", "readseq", "warm"}},
       {Flaw::kSkipsOneOfMany, {"readmany"}},
-      {Flaw::kScansTooFew, {"seek10", "ycsb-e"}},
+      {Flaw::kScansTooFew, {"seek10", "seekmissing", "ycsb-e"}},
+      {Flaw::kScansFromTheOneBefore, {"seekmissing"}},
       {Flaw::kScansFromTheNext, {"seek100", "readseq"}}};
   for (const auto& [flaw, workloads] : cases) {
     for (const char* workload : workloads) {
@@ -162,6 +166,20 @@ TEST_F(Workloads, ThatComeAgainAreCounted) {
   const std::string results = ashlar::file_bytes(config_.results_path);
   EXPECT_NE(results.find(R"("threads":2,"nth":1)"), std::string::npos);
   EXPECT_NE(results.find(R"("threads":1,"nth":2)"), std::string::npos);
+}
+
+TEST_F(Workloads, ThatTakeTurnsAskForOtherKeysEachTime) {
+  config_.workloads = {"fillrandom"};
+  config_.operation_count = 10;
+  std::istringstream names("ycsb-f\nycsb-f\n");
+  std::ostringstream ready;
+  const Turns turns{names, ready};
+  ASSERT_TRUE(run_workloads(config_, &turns));
+  EXPECT_EQ(ready.str(), "\n\n\n");
+  const auto is_of_first_turn = [](const auto& entry) {
+    return Values::generation_of(entry.second) == 1;
+  };
+  EXPECT_TRUE(std::ranges::any_of(store_.entries, is_of_first_turn));
 }
 
 TEST_F(Workloads, WriteAmplificationBehindOverloadIsCountedFromItsBeginning) {

@@ -1,6 +1,7 @@
 // One workload of a run.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace kvb {
@@ -10,6 +11,7 @@ namespace kvb {
 struct Step {
   std::string name;
   int threads = 1;
+  uint64_t turn = 0;  // each has other requests
 };
 
 }  // namespace kvb
