@@ -47,9 +47,11 @@ SettledWalk::Outcome SettledWalk::begin(const Wanted& wanted, Entry* entry) {
 
 bool SettledWalk::open_settled(std::string_view key) {
   const Level& oldest = version_.oldest_level();
-  if (compare_keys(key, oldest.tables().back()->summary.largest_key) > 0) return false;
   table_ = oldest.table_of(key);
-  return settled_.open(*oldest.tables()[table_]->reader, wanted_.limit);
+  const StoredTable& table = *oldest.tables()[table_];
+  const bool is_last = table_ + 1 == oldest.tables().size();
+  if (is_last && compare_keys(key, table.summary.largest_key) > 0) return false;
+  return settled_.open(*table.reader, wanted_.limit);
 }
 
 bool SettledWalk::seek(std::string_view key) {

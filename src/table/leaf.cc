@@ -70,14 +70,14 @@ uint32_t sum_lanes(Lanes lanes) {
   return static_cast<uint32_t>((halves[0] * kOnes >> 48) + (halves[1] * kOnes >> 48));
 }
 
-// How many of the heads are below the wanted one, and how many are not above it. Counting takes
-// fewer cycles than a search, whose branches no processor can foresee.
-LeafView::SlotRange equal_heads(const char* heads, uint32_t count, uint16_t wanted) {
+// How many of a leaf's heads, or offsets, are below the wanted one, and how many are not above it.
+// Counting takes fewer cycles than a search, whose branches no processor can foresee.
+LeafView::SlotRange equal_slots(const char* column, uint32_t count, uint16_t wanted) {
   uint32_t below = 0;
   uint32_t not_above = 0;
   if (count < kLanes) {
     for (uint32_t at = 0; at < count; ++at) {
-      const auto found = load<uint16_t>(heads + 2 * at);
+      const auto found = load<uint16_t>(column + 2 * at);
       below += found < wanted ? 1 : 0;
       not_above += found <= wanted ? 1 : 0;
     }
@@ -92,11 +92,12 @@ LeafView::SlotRange equal_heads(const char* heads, uint32_t count, uint16_t want
     above_lanes -= static_cast<Lanes>(found > wanted_lanes) & counted;
   };
   const uint32_t rest = count % kLanes;
-  for (uint32_t at = 0; at < count - rest; at += kLanes) add(load<Lanes>(heads + 2 * at), ~Lanes{});
+  for (uint32_t at = 0; at < count - rest; at += kLanes)
+    add(load<Lanes>(column + 2 * at), ~Lanes{});
   // The last ones, of which some were counted already.
   constexpr Lanes kFromTheEnd{8, 7, 6, 5, 4, 3, 2, 1};
   const Lanes rest_lanes = static_cast<uint16_t>(rest) - Lanes{};
-  add(load<Lanes>(heads + 2 * (count - kLanes)), static_cast<Lanes>(kFromTheEnd <= rest_lanes));
+  add(load<Lanes>(column + 2 * (count - kLanes)), static_cast<Lanes>(kFromTheEnd <= rest_lanes));
   return {sum_lanes(below_lanes), count - sum_lanes(above_lanes)};
 }
 
@@ -108,7 +109,7 @@ LeafView::SlotRange LeafView::slots_like(std::string_view key) const {
     const uint32_t slot = key.substr(0, common) < prefix() ? 0 : count();
     return {slot, slot};
   }
-  return equal_heads(offsets() + 2 * count(), count(), order_prefix16(key.substr(common)));
+  return equal_slots(offsets() + 2 * count(), count(), order_prefix16(key.substr(common)));
 }
 
 uint32_t LeafView::lower_bound_in(SlotRange range, std::string_view key,
@@ -127,6 +128,13 @@ uint32_t LeafView::lower_bound_in(SlotRange range, std::string_view key,
     }
   }
   return low;
+}
+
+uint32_t LeafView::slot_of(std::string_view key, std::size_t offset) const {
+  const auto [slot, behind] = equal_slots(offsets(), count(), static_cast<uint16_t>(offset));
+  const bool has_key = slot != behind && starts_with_prefix(key) &&
+                       same_key(record(slot).suffix, key.substr(prefix_bytes()));
+  return has_key ? slot : count();
 }
 
 const char* find_page_problem(const char* page) {

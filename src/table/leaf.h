@@ -201,6 +201,9 @@ class LeafView {
   };
   SlotRange slots_like(std::string_view key) const;
   uint32_t lower_bound_in(SlotRange range, std::string_view key, SequenceNumber sequence) const;
+  // The slot of the record at `offset`, which may be any within the page, if it has this key; else
+  // count(). Not of a wide leaf.
+  uint32_t slot_of(std::string_view key, std::size_t offset) const;
 
  private:
   // Mostly a few bytes, whose comparison takes less than a call.

@@ -12,23 +12,52 @@ bool SettledReader::open(const Table& table, uint64_t expected) {
       summary.expiring_count != 0 || !summary.value_references.empty()) {
     return false;
   }
-  const std::size_t data_bytes = table.pages().header().data_page_count * kPageBytes;
+  table_ = &table;
   image_ = ImagePageReader(image);
-  search_.emplace(table.pages(), image_, image_);
-  search_->expect(0);
   page_ = image;
-  last_page_ = image + data_bytes;
+  last_page_ = image + table.data_bytes();
   slot_ = slots_end_ = nullptr;
-  expected_bytes_ = std::min(expected, summary.entry_count) * data_bytes / summary.entry_count;
+  expected_bytes_ = std::min(expected, summary.entry_count) * table.mean_record_bytes();
   expected_end_ = reinterpret_cast<uintptr_t>(image) + kPageBytes + expected_bytes_;
   return true;
 }
 
 bool SettledReader::seek_step(int step, std::string_view key) {
+  if (step == 0) seeks_by_maplet_ = maplet_.is_worth_trying();
+  return seeks_by_maplet_ ? step_by_maplet(step, key) : step_by_fences(step, key);
+}
+
+// Its steps lie apart, so that those of memtables and other tables come between.
+[[gnu::noinline]] bool SettledReader::step_by_maplet(int step, std::string_view key) {
+  if (step == 0) maplet_.begin(*table_, image_.image(), key);
+  if (step == TableCursor::kLastSeekStep / 2) {
+    const char* const record = maplet_.find_record();
+    if (record == nullptr) return catch_up_by_fences(step, key);
+    begin_prefetching(record, kLineBytes);
+  }
+  if (step == TableCursor::kLastSeekStep) {
+    const std::optional<MapletSeek::Place> place = maplet_.confirm(key);
+    if (!place) return catch_up_by_fences(step, key);
+    enter_leaf(place->leaf, place->slot);
+  }
+  return true;
+}
+
+bool SettledReader::catch_up_by_fences(int last_step, std::string_view key) {
+  seeks_by_maplet_ = false;
+  for (int step = 0; step <= last_step; ++step) {
+    if (!step_by_fences(step, key)) return false;
+  }
+  return true;
+}
+
+[[gnu::noinline]] bool SettledReader::step_by_fences(int step, std::string_view key) {
+  constexpr std::size_t kSlackBytes = 384;  // of records with the head of the sought one, before it
+  if (step == 0) search_.emplace(table_->pages(), image_, image_).expect(0);
   TableCursor& search = *search_;
   if (!search.seek_step(step, key, kMaximumSequence).ok()) return false;
   if (step == TableCursor::kLastSeekStep - 1 && search.valid()) {
-    begin_prefetching(search.near_sought());
+    begin_prefetching(search.near_sought(), kSlackBytes);
   }
   if (step < TableCursor::kLastSeekStep) return true;
   if (!search.valid()) {
@@ -41,10 +70,9 @@ bool SettledReader::seek_step(int step, std::string_view key) {
   return true;
 }
 
-void SettledReader::begin_prefetching(const char* from) {
-  constexpr std::size_t kSlackBytes = 384;  // of records with the head of the sought one, before it
-  expected_end_ = reinterpret_cast<uintptr_t>(from) + expected_bytes_ + kSlackBytes;
-  prefetch_lines(from, std::min(expected_bytes_, kAheadBytes) + kSlackBytes);
+void SettledReader::begin_prefetching(const char* from, std::size_t slack_bytes) {
+  expected_end_ = reinterpret_cast<uintptr_t>(from) + expected_bytes_ + slack_bytes;
+  prefetch_lines(from, std::min(expected_bytes_, kAheadBytes) + slack_bytes);
 }
 
 inline void SettledReader::enter_leaf(LeafView leaf, uint32_t slot) {

@@ -11,6 +11,7 @@
 #include "ashlar/range.h"
 #include "base/coding.h"
 #include "base/prefetch.h"
+#include "table/maplet_seek.h"
 #include "table/table.h"
 #include "table/table_cursor.h"
 
@@ -93,8 +94,13 @@ class SettledReader {
     if (value.size() > 2 * kLineBytes) [[unlikely]]
       prefetch_lines(from + 2 * kLineBytes, value.size() - 2 * kLineBytes);
   }
-  // Asks for what is expected from there on, as far as show() will not.
-  void begin_prefetching(const char* from);
+  // As seek_step().
+  bool step_by_maplet(int step, std::string_view key);
+  bool step_by_fences(int step, std::string_view key);
+  // All steps up to that one, in which the maplet has failed.
+  bool catch_up_by_fences(int last_step, std::string_view key);
+  // Asks for what is expected from there on, and so much more, as far as show() will not.
+  void begin_prefetching(const char* from, std::size_t slack_bytes);
   void enter_leaf(LeafView leaf, uint32_t slot);
   void copy_prefix();
 
@@ -110,10 +116,13 @@ class SettledReader {
   Piece behind_prefix_{};
   bool has_prefix_ = false;
 
+  const Table* table_ = nullptr;
   const char* last_page_ = nullptr;
   uint64_t expected_bytes_ = 0;
   ImagePageReader image_{nullptr};
-  std::optional<TableCursor> search_;
+  bool seeks_by_maplet_ = false;
+  MapletSeek maplet_;
+  std::optional<TableCursor> search_;  // by fences
   alignas(Piece) std::array<char, kPageBytes + 2 * sizeof(Piece)> key_;
 };
 

@@ -29,11 +29,9 @@ constexpr std::size_t kShortRecordBytes = 3 * kLineBytes;
 
 // What is asked for of a record before its length is known: as many lines as the mean one may
 // touch.
-uint32_t usual_record_bytes(const TableHeader& header) {
-  const uint64_t mean =
-      uint64_t{header.data_page_count} * kPageBytes / std::max<uint64_t>(header.entry_count, 1);
+uint32_t usual_record_bytes(uint32_t mean_bytes) {
   return static_cast<uint32_t>(
-      std::clamp<uint64_t>(mean + kLineBytes, kShortRecordBytes, kLargeValueBytes));
+      std::clamp<std::size_t>(mean_bytes + kLineBytes, kShortRecordBytes, kLargeValueBytes));
 }
 
 // A table's score of lookups: one point for a key that it had, so many less for one that it lacked.
@@ -98,7 +96,9 @@ Table::Table(std::unique_ptr<TableFile> file, const TableSummary& summary, PageC
       maplet_offset_(std::size_t{file_->header().maplet_page} * kPageBytes),
       bucket_count_(file_->header().bucket_count),
       data_page_count_(file_->header().data_page_count),
-      usual_record_bytes_(usual_record_bytes(file_->header())) {}
+      mean_record_bytes_(
+          static_cast<uint32_t>(data_bytes() / std::max<uint64_t>(summary.entry_count, 1))),
+      usual_record_bytes_(usual_record_bytes(mean_record_bytes_)) {}
 
 Result<std::shared_ptr<Table>> Table::open(Env& env, const std::string& path,
                                            const TableSummary& summary, PageCache* cache,
@@ -180,6 +180,12 @@ void Table::prefetch_records(uint64_t hash) const {
     prefetch_line(image + offset / kPageBytes * kPageBytes);
     prefetch_lines(image + offset, kShortRecordBytes);
   });
+}
+
+std::size_t Table::likely_offset(uint64_t hash) const {
+  std::size_t likely = 0;
+  visit_likely(hash, [&](const char*, std::size_t offset) { likely = offset; });
+  return is_data_offset(likely) ? likely : 0;
 }
 
 void Table::prefetch_to_mark(uint64_t hash) const {

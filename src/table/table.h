@@ -57,6 +57,9 @@ class Table {
 
   const std::string& path() const { return file_->path(); }
   const TableSummary& summary() const { return summary_; }
+  // Of the data pages in the image, and of those for each entry.
+  std::size_t data_bytes() const { return std::size_t{data_page_count_} * kPageBytes; }
+  uint32_t mean_record_bytes() const { return mean_record_bytes_; }
   const RangeTombstones& range_tombstones() const { return range_tombstones_; }
 
   // False if the key, with this hash, is not in the table: cheap, but also true of some that are
@@ -66,7 +69,8 @@ class Table {
            (filter_.prepared() || (key >= summary_.smallest_key && key <= summary_.largest_key));
   }
   void prefetch_filter(uint64_t hash) const { filter_.prefetch(hash); }
-  // Fetches what get() will look at next, if the table is resident. Under an EpochGuard.
+  // Fetches what get() will look at next, if the table is resident. Under an EpochGuard, or by
+  // whoever keeps its images as a view does [VIEW-2].
   void prefetch(uint64_t hash) const {
     const char* image = image_.data();
     if (image == nullptr || bucket_count_ == 0) return;
@@ -74,6 +78,9 @@ class Table {
   }
   // Fetches the records that get() will look at, once what prefetch() asked for is there. The same.
   void prefetch_records(uint64_t hash) const;
+  // Where in the image the newest version of a key with this hash mostly lies, if there is one: an
+  // offset in a data page, or 0. The same.
+  std::size_t likely_offset(uint64_t hash) const;
   // Newest version of the key with a sequence not above `visible`, dead or alive, range tombstones
   // aside; `hash` is hash_key(key). False if there is none. Under an EpochGuard, and *lookup is to
   // be used under it too. Reads the file if the table is paged.
@@ -205,6 +212,7 @@ class Table {
   const std::size_t maplet_offset_;
   const uint32_t bucket_count_;
   const uint32_t data_page_count_;
+  const uint32_t mean_record_bytes_;
   const uint32_t usual_record_bytes_;
 };
 
