@@ -62,7 +62,7 @@ std::vector<std::vector<Request>> draw_requests(const Bench& bench, const Step& 
                                                 const Mix& mix) {
   const Config& config = bench.config();
   const uint64_t seed =
-      config.seed * 31 + std::hash<std::string>()(step.name) % 1'000'003 + (step.turn << 32);
+      step.seed_from(config.seed * 31 + std::hash<std::string>()(step.name) % 1'000'003);
   std::vector<Random> randoms;
   for (int thread = 0; thread < step.threads; ++thread) randoms.emplace_back(seed + 7919 * thread);
   const uint64_t each =
