@@ -14,7 +14,7 @@ namespace ashlar {
 
 // Waits for memory twice, where a search by fences does so three or four times. It tells nothing of
 // a key that is absent, and misses a few that are not, so that such a search has to follow then.
-// One object serves many ranges, and stands aside while most of them begin between keys.
+// One object serves many ranges, and stands aside while half of them or more begin between keys.
 //
 // Ownership: the table and its image must outlive each seek.
 // Threads:   one at a time. Nothing blocks.
@@ -43,7 +43,7 @@ class MapletSeek {
   // A seek that fails costs about what one that succeeds saves. Where all fail, one in so many
   // ranges makes one.
   static constexpr uint32_t kRangesPerFailure = 64;
-  static constexpr uint32_t kMostDebt = 4 * kRangesPerFailure;
+  static constexpr uint32_t kMostDebt = 16 * kRangesPerFailure;
 
   void note_failure() { debt_ += kRangesPerFailure; }
 

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
 #include <string>
 #include <vector>
 
@@ -16,10 +17,10 @@ class MapletSeekTest : public testing::Test, public TableTestBase {
   static std::string key(int number) { return "key" + std::to_string(1'000'000 + number); }
 
   // Of the even numbers below `end`; each entry's value begins with its key.
-  void build_table(int end, std::size_t key_padding = 0) {
+  void build_table(int end, std::size_t padding = 0) {
     std::vector<TestEntry> entries;
     for (int i = 0; i < end; i += 2) {
-      entries.push_back({key(i).append(key_padding, '.'), 0, key(i).append(i % 90, 'v')});
+      entries.push_back({key(i), 0, key(i).append(i % 90 + padding, 'v')});
     }
     table_ = open(build(entries));
     ASSERT_TRUE(table_->make_resident().ok());
@@ -31,15 +32,16 @@ class MapletSeekTest : public testing::Test, public TableTestBase {
     const auto place = seek_.confirm(from);
     return place ? place->leaf.record(place->slot).value : std::string_view();
   }
-  // How many seeks begin, of so many from every other key.
-  int seek_many(int first, int count) {
-    int begun = 0;
-    for (int i = 0; i < count; ++i) {
+  // How many of a thousand ranges make a seek.
+  int seeks_where_absent(unsigned percent) {
+    std::mt19937 random(percent);
+    int seeks = 0;
+    for (int i = 0; i < 1000; ++i) {
       if (!seek_.is_worth_trying()) continue;
-      ++begun;
-      value_at(key(first + 2 * i));
+      ++seeks;
+      value_at(key(2 * i + (random() % 100 < percent ? 1 : 0)));
     }
-    return begun;
+    return seeks;
   }
   // An absent key, with this beginning, for which the maplet names a record.
   std::string mistaken_key(const std::string& beginning) const {
@@ -74,16 +76,32 @@ TEST_F(MapletSeekTest, TakesNoOtherKeyWithTheSameFingerprint) {
 
 TEST_F(MapletSeekTest, LeavesWideLeavesToOthers) {
   build_table(2, 2 * kPageBytes);
-  const std::string from = key(0).append(2 * kPageBytes, '.');
-  EXPECT_EQ(value_at(from), "");
+  ASSERT_NE(table_->likely_offset(hash_key(key(0))), 0u);
+  EXPECT_EQ(value_at(key(0)), "");
 }
 
-TEST_F(MapletSeekTest, StandsAsideOnlyWhileMostKeysAreAbsent) {
+TEST_F(MapletSeekTest, FindsNothingWhereAForgedMapletLeadsAstray) {
+  constexpr std::size_t kPositions = 2 * kSlotsPerBucket;  // in a bucket, behind the fingerprints
+  constexpr uint32_t kLastPosition = 0xffffff;
+  build_table(6);
+  const std::size_t right = table_->likely_offset(hash_key(key(0)));
+  char* const bucket = const_cast<char*>(table_->image().data()) +
+                       std::size_t{table_->pages().header().maplet_page} * kPageBytes;
+  for (uint32_t position = 0; position < table_->image_bytes() / kPositionUnit; ++position) {
+    store(bucket + kPositions, position);
+    ASSERT_EQ(value_at(key(0)), position * kPositionUnit == right ? key(0) : "") << position;
+  }
+  store(bucket + kPositions, kLastPosition);
+  EXPECT_EQ(value_at(key(0)), "");
+}
+
+TEST_F(MapletSeekTest, StandsAsideWhileKeysAreAbsentButNotForSomeOfThem) {
   build_table(10'000);
-  const int of_absent = seek_many(1, 1000);
+  EXPECT_EQ(seeks_where_absent(30), 1000);
+  const int of_absent = seeks_where_absent(100);
   EXPECT_GT(of_absent, 0);
   EXPECT_LT(of_absent, 50);
-  EXPECT_GT(seek_many(0, 1000), 900);
+  EXPECT_GT(seeks_where_absent(0), 900);
 }
 
 TEST_F(MapletSeekTest, AReaderGoesOnByFencesWhereverItFails) {

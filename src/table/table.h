@@ -57,8 +57,9 @@ class Table {
 
   const std::string& path() const { return file_->path(); }
   const TableSummary& summary() const { return summary_; }
-  // Of the data pages in the image, and of those for each entry.
+  // Of the data pages, uncompressed.
   std::size_t data_bytes() const { return std::size_t{data_page_count_} * kPageBytes; }
+  // data_bytes() for each entry, rounded down.
   uint32_t mean_record_bytes() const { return mean_record_bytes_; }
   const RangeTombstones& range_tombstones() const { return range_tombstones_; }
 
