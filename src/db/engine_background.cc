@@ -449,7 +449,9 @@ std::optional<MergePlan> Engine::pick_next_merge() {
     state.saved_bytes = std::max<int64_t>(flushed_beyond_merged() - saved_when_idle_, 0);
     state.ranges_pay = has_time && tidying_.is_for_ranges();
     state.lacks_room = merges_lack_room_ || out_of_space_.load();
-    state.scanned = std::exchange(runs_are_scanned_, false);
+    // Unless writers leave more and more, what waits to be flushed belongs to those runs.
+    const bool awaits_flush = scan_checks_beside_writers_ == 0 && immutable_count_.load() > 0;
+    state.scanned = !awaits_flush && std::exchange(runs_are_scanned_, false);
     // The one before, if there was one, is done with all its parts.
     full_merges_ended_ = full_merges_begun_;
     full = std::exchange(full_merges_begun_, full_merges_wanted_) != full_merges_wanted_;

@@ -378,6 +378,18 @@ TEST_F(EngineTest, RunsThatRangesLookIntoAllTheTimeAreDistributed) {
   EXPECT_EQ(engine_->statistics().flushes, flushes + 1);
 }
 
+TEST_F(EngineTest, RunsThatRangesLookIntoWaitForTheLastMemtableThoughAMergeIsAskedFor) {
+  for (int run = 0; run < 3; ++run) {
+    for (const char* key : {"a", "m", "z"}) set(key, "v");
+    ASSERT_TRUE(engine_->flush().ok());  // the last one's look for merges is still to come
+  }
+  set("q", "in the memtable");
+  for (int i = 0; i < 21'000; ++i) ASSERT_EQ(scan({.from = "b", .to = "", .limit = 1}).size(), 1u);
+  env_.run_background();
+  EXPECT_EQ(engine_->statistics().tiers[0].tables, 0u);
+  EXPECT_EQ(engine_->statistics().compactions, 1u);
+}
+
 TEST_F(EngineTest, APinnedValueOutlivesWhatItWasReadFrom) {
   for (const std::size_t bytes : {std::size_t{0}, std::size_t{5}, kLargeValueBytes}) {
     const std::string value(bytes, 'v');

@@ -214,11 +214,17 @@ void Engine::note_runs_scanned(uint64_t count) {
     written = std::exchange(commits_at_scan_check_, commits) != commits;
     scan_checks_beside_writers_ = written ? scan_checks_beside_writers_ + 1 : 0;
     if ((written || immutable_count_.load() > 0) && scan_checks_beside_writers_ < 2) return;
-    runs_are_scanned_ = true;
+    if (written) runs_are_scanned_ = true;
   }
   if (written) return schedule_merge();
   submit(Lane::kMaintenance, std::chrono::milliseconds::zero(), [this] {
-    if (rotate_memtable(1)) {
+    const bool flush_first = rotate_memtable(1);
+    {
+      // Only now: merges may be looked for at any time.
+      const std::lock_guard lock(background_mutex_);
+      runs_are_scanned_ = true;
+    }
+    if (flush_first) {
       schedule_flush();
     } else {
       schedule_merge();
