@@ -1,10 +1,8 @@
 #include "table/leaf.h"
 
-#include <algorithm>
+#include <bit>
 #include <cstring>
-#include <utility>
 
-#include "base/check.h"
 #include "base/key_prefix.h"
 #include "base/value_pointer.h"
 
@@ -39,21 +37,45 @@ const char* find_wide_problem(const LeafView& leaf) {
   return find_front_problem(front.flags, front.value_bytes, front.sequence);
 }
 
+// How long a plain set with short lengths is, with which nothing else can be wrong; 0 of any other
+// record. Looks at no more than kMaximumRecordFrontBytes.
+std::size_t short_set_bytes(const char* record) {
+  constexpr uint64_t kGoesOn = 0x8080808080808080;
+  RecordFront front;
+  if (!decode_short_lengths(record, record_flags::kSequence, &front)) return 0;
+  const std::size_t bytes =
+      static_cast<std::size_t>(front.body - record) + front.suffix_bytes + front.value_bytes;
+  if ((front.flags & record_flags::kSequence) == 0) return bytes;
+  static_assert(kMaximumSequence >= (uint64_t{1} << 7 * sizeof(uint64_t)) - 1);
+  const uint64_t ends = ~load<uint64_t>(front.body) & kGoesOn;
+  return ends == 0 ? 0 : bytes + static_cast<std::size_t>(std::countr_zero(ends)) / 8 + 1;
+}
+
 const char* find_narrow_problem(const LeafView& leaf) {
   if (leaf.count() == 0 || leaf.count() > kMaximumLeafRecords) return "wrong number of records";
   if (leaf_bytes(leaf.prefix_bytes(), leaf.count(), 0) > kPageContentBytes) {
     return "records are out of place";
   }
-  std::size_t offset = leaf_bytes(leaf.prefix_bytes(), leaf.count(), 0);
+  std::size_t last_end = leaf_bytes(leaf.prefix_bytes(), leaf.count(), 0);
   for (uint32_t slot = 0; slot < leaf.count(); ++slot) {
-    if (leaf.record_offset(slot) != offset) return "records are out of place";
+    // Not found by the lengths before it, for which each record would wait.
+    const std::size_t offset = leaf.record_offset(slot);
+    if (offset - last_end >= 4 || offset % 4 != 0) return "records are out of place";
+    static_assert(kPageContentBytes % 4 == 0, "or the offset might lie behind the content");
+    const std::size_t left = kPageContentBytes - offset;
+    const std::size_t bytes =
+        left >= kMaximumRecordFrontBytes ? short_set_bytes(leaf.page() + offset) : 0;
+    if (bytes != 0 && bytes <= left) [[likely]] {
+      last_end = offset + bytes;
+      continue;
+    }
     Record record;
     const char* end = decode_record(leaf.page() + offset, leaf.content_end(), &record);
     if (end == nullptr) return "a record is not whole";
     const auto flags = static_cast<unsigned char>(leaf.page()[offset]);
     const char* problem = find_front_problem(flags, record.value.size(), record.sequence);
     if (problem != nullptr) return problem;
-    offset = round_up4(static_cast<std::size_t>(end - leaf.page()));
+    last_end = static_cast<std::size_t>(end - leaf.page());
   }
   return nullptr;
 }
@@ -187,149 +209,6 @@ bool WideRecord::append(const char* page, uint32_t index) {
 
 bool WideRecord::decode(Record* record) const {
   return decode_record(bytes_.data(), bytes_.data() + bytes_.size(), record) != nullptr;
-}
-
-inline LeafWriter::Staged::Staged(const EntryView& entry, std::size_t place, uint64_t its_tag,
-                                  bool is_tagged)
-    : at(place),
-      key_bytes(entry.key.size()),
-      value_bytes(entry.value.size()),
-      other_bytes(1 + varint_bytes(value_bytes) + value_bytes),
-      flags(static_cast<unsigned>(entry.kind)),
-      sequence(entry.sequence),
-      expires_at_ms(entry.expires_at_ms),
-      tag(its_tag),
-      tagged(is_tagged) {
-  if (entry.value_is_pointer) flags |= record_flags::kPointer;
-  if (sequence != 0) {
-    flags |= record_flags::kSequence;
-    other_bytes += varint_bytes(sequence);
-  }
-  if (expires_at_ms != 0) {
-    flags |= record_flags::kExpires;
-    other_bytes += sizeof(expires_at_ms);
-  }
-}
-
-std::size_t LeafWriter::record_bytes(const Staged& staged, std::size_t prefix_bytes) {
-  const std::size_t suffix_bytes = staged.key_bytes - prefix_bytes;
-  return varint_bytes(suffix_bytes) + suffix_bytes + staged.other_bytes;
-}
-
-inline char* LeafWriter::store_record(char* to, const Staged& staged,
-                                      std::size_t prefix_bytes) const {
-  *to++ = static_cast<char>(staged.flags);
-  to = store_varint(to, staged.key_bytes - prefix_bytes);
-  to = store_varint(to, staged.value_bytes);
-  if ((staged.flags & record_flags::kSequence) != 0) to = store_varint(to, staged.sequence);
-  if ((staged.flags & record_flags::kExpires) != 0) {
-    store(to, staged.expires_at_ms);
-    to += 8;
-  }
-  const std::size_t bytes = staged.key_bytes - prefix_bytes + staged.value_bytes;
-  std::copy_n(bytes_.data() + staged.at + prefix_bytes, bytes, to);
-  return to + bytes;
-}
-
-std::size_t LeafWriter::records_bytes(std::size_t prefix_bytes) const {
-  std::size_t bytes = 0;
-  for (const Staged& staged : staged_) bytes += round_up4(record_bytes(staged, prefix_bytes));
-  return bytes;
-}
-
-inline bool LeafWriter::make_room_for_last(std::string_view key) {
-  const Staged& last = staged_.back();
-  if (staged_.size() == 1) {
-    prefix_bytes_ = key.size();
-    records_bytes_ = records_bytes(prefix_bytes_);
-    return wide_span(record_bytes(last, 0)) <= kMaximumLeafSpan;
-  }
-  // A page has no room for more records than a leaf may have, as each takes four bytes at least.
-  static_assert(leaf_bytes(0, kMaximumLeafRecords + 1, 4 * (kMaximumLeafRecords + 1)) >
-                kPageContentBytes);
-  const std::size_t prefix = common_prefix_bytes(first_key(), key, prefix_bytes_);
-  const std::size_t records = prefix == prefix_bytes_
-                                  ? records_bytes_ + round_up4(record_bytes(last, prefix))
-                                  : records_bytes(prefix);
-  if (leaf_bytes(prefix, staged_.size(), records) > kPageContentBytes) return false;
-  prefix_bytes_ = prefix;
-  records_bytes_ = records;
-  return true;
-}
-
-bool LeafWriter::try_add(const EntryView& entry, uint64_t tag, bool tagged) {
-  staged_.emplace_back(entry, bytes_.size(), tag, tagged);
-  if (!make_room_for_last(entry.key)) {
-    staged_.pop_back();
-    return false;
-  }
-  char* const to = bytes_.extend(entry.key.size() + entry.value.size());
-  copy_key_bytes(to, entry.key.data(), entry.key.size());
-  entry.value.copy(to + entry.key.size(), entry.value.size());
-  return true;
-}
-
-uint32_t LeafWriter::wide_leaf_span() const {
-  return static_cast<uint32_t>(wide_span(record_bytes(staged_.front(), 0)));
-}
-
-void LeafWriter::write(std::string* pages, std::vector<Placed>* placed) {
-  ASHLAR_CHECK(!empty());
-  const uint32_t pages_needed = span();
-  pages->assign(pages_needed * kPageBytes, '\0');
-  placed->clear();
-  if (is_narrow()) {
-    write_narrow(pages->data(), placed);
-  } else {
-    write_wide(pages->data(), pages_needed, placed);
-  }
-  bytes_.clear();
-  staged_.clear();
-}
-
-void LeafWriter::write_narrow(char* page, std::vector<Placed>* placed) const {
-  page[0] = static_cast<char>(PageKind::kLeaf);
-  page[1] = 1;
-  store(page + 2, static_cast<uint16_t>(staged_.size()));
-  store(page + 4, static_cast<uint16_t>(prefix_bytes_));
-  first_key().copy(page + kLeafHeaderBytes, prefix_bytes_);
-  char* offsets = page + leaf_bytes(prefix_bytes_, 0, 0);
-  char* heads = offsets + 2 * staged_.size();
-  std::size_t at = leaf_bytes(prefix_bytes_, staged_.size(), 0);
-  for (const Staged& staged : staged_) {
-    store(offsets, static_cast<uint16_t>(at));
-    store(heads, order_prefix16(key(staged).substr(prefix_bytes_)));
-    offsets += 2;
-    heads += 2;
-    if (staged.tagged) placed->push_back({at, staged.tag});
-    const char* end = store_record(page + at, staged, prefix_bytes_);
-    at = round_up4(static_cast<std::size_t>(end - page));
-  }
-  ASHLAR_CHECK(at <= round_up4(kPageContentBytes));
-}
-
-void LeafWriter::write_wide(char* pages, uint32_t span, std::vector<Placed>* placed) const {
-  const Staged& staged = staged_.front();
-  pages[0] = static_cast<char>(PageKind::kLeaf);
-  pages[1] = static_cast<char>(span);
-  store(pages + 2, uint16_t{1});
-  store(pages + kLeafHeaderBytes, static_cast<uint16_t>(kWideRecordOffset));
-  store(pages + kLeafHeaderBytes + 2, order_prefix16(key(staged)));
-  if (staged.tagged) placed->push_back({kWideRecordOffset, staged.tag});
-
-  std::string record(record_bytes(staged, 0), '\0');
-  store_record(record.data(), staged, 0);
-  std::size_t done = std::min(record.size(), kPageContentBytes - kWideRecordOffset);
-  std::memcpy(pages + kWideRecordOffset, record.data(), done);
-  for (uint32_t index = 1; index < span; ++index) {
-    char* page = pages + index * kPageBytes;
-    page[0] = static_cast<char>(PageKind::kContinued);
-    page[1] = static_cast<char>(index);
-    const std::size_t bytes = std::min(record.size() - done, kContinuedContentBytes);
-    std::memcpy(page + kContinuedHeaderBytes, record.data() + done, bytes);
-    done += bytes;
-  }
-  ASHLAR_CHECK(done == record.size());
 }
 
 }  // namespace ashlar

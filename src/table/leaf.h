@@ -27,9 +27,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "base/byte_buffer.h"
 #include "base/coding.h"
 #include "base/entry.h"
 #include "table/table_format.h"
@@ -116,28 +114,40 @@ inline const char* decode_record(const char* from, const char* end, Record* reco
   return record->value.data() + record->value.size();
 }
 
+// Whether the four bytes at `from`, which may be any, have the lengths of a set with no other flags
+// than `allowed`, and a suffix of less than 128 bytes. Then *front has flags and lengths, and its
+// body is what follows those.
+[[gnu::always_inline]] inline bool decode_short_lengths(const char* from, unsigned allowed,
+                                                        RecordFront* front) {
+  constexpr unsigned kSuffixLengthGoesOn = 0x8000;
+  const auto word = load<uint32_t>(from);
+  if ((word & (kSuffixLengthGoesOn | (0xff & ~allowed))) != static_cast<uint32_t>(EntryKind::kSet))
+    return false;
+  front->flags = word & 0xff;
+  front->suffix_bytes = word >> 8 & 0x7f;
+  front->value_bytes = word >> 16 & 0xff;
+  front->body = from + 3;
+  if (front->value_bytes >= 0x80) {
+    const std::size_t rest = static_cast<unsigned char>(*front->body++);
+    if (rest >= 0x80) return false;  // in a page only of a length with zeros behind it
+    front->value_bytes += (rest << 7) - 0x80;
+  }
+  return true;
+}
+
 // Whether the record, of a page that find_page_problem() had no objection to, is a set without
 // expiry, and its key's suffix shorter than 128 bytes, as most are; then *record is it.
 inline bool decode_simple_record(const char* from, Record* record) {
-  constexpr unsigned kSuffixLengthGoesOn = 0x8000;
-  constexpr unsigned kOtherFlags = 0xff & ~(record_flags::kSequence | record_flags::kPointer);
-  const auto front = load<uint32_t>(from);
-  if ((front & (kSuffixLengthGoesOn | kOtherFlags)) != static_cast<uint32_t>(EntryKind::kSet))
+  RecordFront front;
+  if (!decode_short_lengths(from, record_flags::kSequence | record_flags::kPointer, &front))
     return false;
-  const std::size_t suffix_bytes = front >> 8 & 0x7f;
-  const char* body = from + 3;
-  std::size_t value_bytes = front >> 16 & 0xff;
-  if (value_bytes >= 0x80) {
-    const std::size_t rest = static_cast<unsigned char>(*body++);
-    if (rest >= 0x80) return false;  // in a page only of a length with zeros behind it
-    value_bytes += (rest << 7) - 0x80;
-  }
+  const char* body = front.body;
   SequenceNumber sequence = 0;
-  if ((front & record_flags::kSequence) != 0) body = load_trusted_varint(body, &sequence);
-  *record = {.value_is_pointer = (front & record_flags::kPointer) != 0,
+  if ((front.flags & record_flags::kSequence) != 0) body = load_trusted_varint(body, &sequence);
+  *record = {.value_is_pointer = (front.flags & record_flags::kPointer) != 0,
              .sequence = sequence,
-             .suffix = {body, suffix_bytes},
-             .value = {body + suffix_bytes, value_bytes}};
+             .suffix = {body, front.suffix_bytes},
+             .value = {body + front.suffix_bytes, front.value_bytes}};
   return true;
 }
 
@@ -243,62 +253,6 @@ class WideRecord {
   std::string bytes_;
 };
 
-// Collects entries until a leaf is full, then lays it out.
-//
-// Threads: one at a time.
-class LeafWriter {
- public:
-  // Takes the entry, which must be behind the last one, if it fits; the first always does unless it
-  // needs more than kMaximumLeafSpan pages. `tag` is handed back by write().
-  bool try_add(const EntryView& entry, uint64_t tag, bool tagged);
-  bool empty() const { return staged_.empty(); }
-  std::size_t record_count() const { return staged_.size(); }
-  // Of the leaf as it would be written now.
-  uint32_t span() const { return is_narrow() ? 1 : wide_leaf_span(); }
-  std::string_view first_key() const { return key(staged_.front()); }
-
-  struct Placed {
-    std::size_t offset;  // of the record, in the leaf
-    uint64_t tag;
-  };
-  // Replaces *pages by the leaf's pages, not sealed, and *placed by its tagged records, then starts
-  // anew.
-  void write(std::string* pages, std::vector<Placed>* placed);
-
- private:
-  struct Staged {
-    Staged(const EntryView& entry, std::size_t place, uint64_t its_tag, bool is_tagged);
-
-    std::size_t at;  // of the key in bytes_; the value follows it
-    std::size_t key_bytes;
-    std::size_t value_bytes;
-    std::size_t other_bytes;  // of the record: all but the key's suffix and its length
-    unsigned flags;
-    SequenceNumber sequence;
-    uint64_t expires_at_ms;
-    uint64_t tag;
-    bool tagged;
-  };
-
-  std::string_view key(const Staged& staged) const {
-    return {bytes_.data() + staged.at, staged.key_bytes};
-  }
-  // Counts in the last one that is staged, which has this key; false if it does not fit.
-  bool make_room_for_last(std::string_view key);
-  bool is_narrow() const;
-  uint32_t wide_leaf_span() const;
-  static std::size_t record_bytes(const Staged& staged, std::size_t prefix_bytes);
-  char* store_record(char* to, const Staged& staged, std::size_t prefix_bytes) const;
-  std::size_t records_bytes(std::size_t prefix_bytes) const;
-  void write_narrow(char* page, std::vector<Placed>* placed) const;
-  void write_wide(char* pages, uint32_t span, std::vector<Placed>* placed) const;
-
-  ByteBuffer bytes_;
-  std::vector<Staged> staged_;
-  std::size_t prefix_bytes_ = 0;   // common to all staged keys
-  std::size_t records_bytes_ = 0;  // of all staged records, each rounded up to 4
-};
-
 // To where the next record may begin.
 inline constexpr std::size_t round_up4(std::size_t bytes) {
   return (bytes + 3) & ~std::size_t{3};
@@ -315,10 +269,6 @@ inline constexpr uint64_t wide_span(uint64_t record_bytes) {
   const std::size_t first = kPageContentBytes - kWideRecordOffset;
   if (record_bytes <= first) return 1;
   return 1 + (record_bytes - first + kContinuedContentBytes - 1) / kContinuedContentBytes;
-}
-
-inline bool LeafWriter::is_narrow() const {
-  return leaf_bytes(prefix_bytes_, staged_.size(), records_bytes_) <= kPageContentBytes;
 }
 
 }  // namespace ashlar

@@ -5,6 +5,7 @@
 
 #include "base/value_pointer.h"
 #include "table/leaf.h"
+#include "table/leaf_writer.h"
 
 namespace ashlar {
 namespace {
@@ -76,6 +77,28 @@ TEST(LeafRules, RecordThatDoesNotEndInItsPageIsFound) {
   // Suffix, then value, longer than the page.
   EXPECT_EQ(problem_of(with(leaf, kSecondRecord, {2, 0xff, 0xff, 1})), "a record is not whole");
   EXPECT_EQ(problem_of(with(leaf, kSecondRecord, {1, 1, 0xff, 0xff, 1})), "a record is not whole");
+}
+
+TEST(LeafRules, RecordBeginsAtTheFirstMultipleOfFourAndNowhereNearIt) {
+  const std::string leaf = example_leaf();
+  for (int offset = kFirstRecord; offset < 40; ++offset) {
+    EXPECT_EQ(problem_of(with(leaf, kOffsets + 2, {offset})),
+              offset == kSecondRecord ? "" : "records are out of place");
+  }
+}
+
+TEST(LeafRules, SetMayEndWithItsPageButNotAByteLater) {
+  for (int sequence_bytes = 0; sequence_bytes <= 8; ++sequence_bytes) {
+    std::string leaf = example_leaf();
+    store_varint(&leaf[kSecondRecord + 4], (uint64_t{1} << 7 * sequence_bytes) - 1);
+    const auto problem_with_value = [&](int bytes) {
+      const int flags = sequence_bytes == 0 ? 0x01 : 0x41;
+      return problem_of(with(leaf, kSecondRecord, {flags, 1, bytes | 0x80, bytes >> 7}));
+    };
+    const int room = int{kPageContentBytes - kSecondRecord} - 4 - sequence_bytes - 1;
+    EXPECT_EQ(problem_with_value(room), "") << sequence_bytes;
+    EXPECT_EQ(problem_with_value(room + 1), "a record is not whole") << sequence_bytes;
+  }
 }
 
 TEST(LeafRules, RecordCutOffInItsFrontIsFound) {

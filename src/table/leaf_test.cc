@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "table/leaf_writer.h"
+
 namespace ashlar {
 namespace {
 

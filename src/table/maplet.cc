@@ -1,10 +1,10 @@
 #include "table/maplet.h"
 
 #include <algorithm>
+#include <array>
+#include <span>
 
-#include "base/check.h"
 #include "base/prefetch.h"
-#include "table/table_format.h"
 
 namespace ashlar {
 namespace {
@@ -25,20 +25,28 @@ constexpr std::size_t kHugePageBytes = std::size_t{2} << 20;
 MapletBuilder::MapletBuilder(MemoryBudget* budget)
     : budget_(budget), memory_(MemoryUse::kCompaction, budget) {}
 
-void MapletBuilder::add(uint64_t hash, std::size_t record_offset) {
-  ASHLAR_CHECK(record_offset % kPositionUnit == 0);
-  const std::size_t position = record_offset / kPositionUnit;
-  ASHLAR_CHECK(position < (std::size_t{1} << 24));
-  if (items_.empty() || items_.back().size() == items_.back().capacity()) {
-    const std::size_t room = count_ < kItemsBeforeHugePages ? std::max(kLeastItems, 4 * count_)
-                                                            : kHugePageBytes / sizeof(Item);
-    items_.emplace_back().reserve(room);
-    memory_.set(memory_.bytes() + room * sizeof(Item));
+void MapletBuilder::make_room() {
+  const std::size_t room = count_ < kItemsBeforeHugePages ? std::max(kLeastItems, 4 * count_)
+                                                          : kHugePageBytes / sizeof(Item);
+  items_.emplace_back().reserve(room);
+  memory_.set(memory_.bytes() + room * sizeof(Item));
+}
+
+inline void MapletBuilder::place(char* pages, uint32_t bucket_count, const Item& item, char* home) {
+  const uint64_t hash = item.hash();
+  char* bucket = home;
+  unsigned free = bucket_matches(bucket, 0) & kAllSlots;
+  for (uint32_t number = maplet_home(hash, bucket_count); free == 0;) {
+    store(bucket + 60, load<uint32_t>(bucket + 60) | 1u | 1u << (8 + maplet_kind(hash)));
+    number = next_bucket(number, bucket_count);
+    bucket = pages + bucket_offset(number);
+    free = bucket_matches(bucket, 0) & kAllSlots;
   }
-  items_.back().push_back({static_cast<uint32_t>(hash >> 32), static_cast<uint32_t>(position),
-                           maplet_fingerprint(hash),
-                           static_cast<unsigned char>(maplet_kind(hash))});
-  ++count_;
+  const auto slot = static_cast<unsigned>(__builtin_ctz(free));
+  store(bucket + 2 * slot, maplet_fingerprint(hash));
+  char* position = bucket + 24 + 3 * slot;
+  store(position, static_cast<uint16_t>(item.position));
+  position[2] = static_cast<char>(item.position >> 16);
 }
 
 uint32_t MapletBuilder::bucket_count() const {
@@ -53,34 +61,18 @@ Result<HugeBuffer> MapletBuilder::build() const {
       HugeBuffer::allocate(bytes, MemoryUse::kCompaction, budget_, PageSize::kQuick);
   if (!pages.ok()) return pages;
   pages->take_pages(0, bytes);
-  for (const Items& items : items_) {
-    for (std::size_t i = 0; i < items.size(); ++i) {
-      if (i + kPrefetchDistance < items.size()) {
-        const uint64_t hash = uint64_t{items[i + kPrefetchDistance].hash_high} << 32;
-        prefetch_line_to_write(pages->data() + bucket_offset(maplet_home(hash, buckets)));
-      }
-      place(pages->data(), buckets, items[i]);
+  char* const first = pages->data();
+  std::array<char*, kPrefetchDistance> homes{};  // on their way
+  for (const std::span<const Item> items : items_) {
+    for (std::size_t i = 0; i < items.size() + homes.size(); ++i) {
+      char*& home = homes[i % homes.size()];
+      if (i >= homes.size()) place(first, buckets, items[i - homes.size()], home);
+      if (i >= items.size()) continue;
+      home = first + bucket_offset(maplet_home(items[i].hash(), buckets));
+      prefetch_line_to_write(home);
     }
   }
   return pages;
-}
-
-void MapletBuilder::place(char* pages, uint32_t bucket_count, const Item& item) {
-  uint32_t number = maplet_home(uint64_t{item.hash_high} << 32, bucket_count);
-  while (true) {
-    char* bucket = pages + bucket_offset(number);
-    const unsigned free = bucket_matches(bucket, 0) & kAllSlots;
-    if (free != 0) {
-      const auto slot = static_cast<unsigned>(__builtin_ctz(free));
-      store(bucket + 2 * slot, item.fingerprint);
-      char* position = bucket + 24 + 3 * slot;
-      store(position, static_cast<uint16_t>(item.position));
-      position[2] = static_cast<char>(item.position >> 16);
-      return;
-    }
-    store(bucket + 60, load<uint32_t>(bucket + 60) | 1u | 1u << (8 + item.kind));
-    number = next_bucket(number, bucket_count);
-  }
 }
 
 }  // namespace ashlar

@@ -15,12 +15,14 @@
 #include <vector>
 
 #include "ashlar/result.h"
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/huge_buffer.h"
 #include "base/limits.h"
 #include "base/memory_budget.h"
 #include "base/page_allocator.h"
 #include "table/memory_reservation.h"
+#include "table/table_format.h"
 
 #if defined(__SSE2__)
 #include <emmintrin.h>
@@ -106,7 +108,16 @@ class MapletBuilder {
  public:
   explicit MapletBuilder(MemoryBudget* budget);
 
-  void add(uint64_t hash, std::size_t record_offset);
+  void add(uint64_t hash, std::size_t record_offset) {
+    ASHLAR_CHECK(record_offset % kPositionUnit == 0 && record_offset < kPositionUnit << 24);
+    if (items_.empty() || items_.back().size() == items_.back().capacity()) [[unlikely]]
+      make_room();
+    // Field by field, where it stays: a copy of the whole would wait for these stores.
+    Item& item = items_.back().emplace_back();
+    store(item.hash_bytes, hash);
+    item.position = static_cast<uint32_t>(record_offset / kPositionUnit);
+    ++count_;
+  }
   // Depends on the number of keys alone.
   uint32_t bucket_count() const;
   // All pages, not sealed. Empty if there is no key. kOutOfMemory.
@@ -114,15 +125,17 @@ class MapletBuilder {
 
  private:
   struct Item {
-    uint32_t hash_high;
+    uint64_t hash() const { return load<uint64_t>(hash_bytes); }
+
+    char hash_bytes[sizeof(uint64_t)];  // a number would be padded
     uint32_t position;
-    uint16_t fingerprint;
-    unsigned char kind;
   };
 
   using Items = std::vector<Item, PageAllocator<Item>>;
 
-  static void place(char* pages, uint32_t bucket_count, const Item& item);
+  void make_room();
+  // `home`: the item's bucket among `pages`.
+  static void place(char* pages, uint32_t bucket_count, const Item& item, char* home);
 
   MemoryBudget* const budget_;
   MemoryReservation memory_;

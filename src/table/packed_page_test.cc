@@ -8,6 +8,7 @@
 
 #include "base/value_pointer.h"
 #include "table/leaf.h"
+#include "table/leaf_writer.h"
 #include "table/table_format.h"
 
 namespace ashlar {
@@ -90,6 +91,11 @@ TEST(PackedPage, LeavesOfAllShapesComeBack) {
     }
     const auto pages = leaves_of(entries);
     EXPECT_LT(packed_bytes(pages), pages.size() * kPageBytes);
+    // One that is packed wrongly comes back, too: it is stored as it is.
+    for (const std::string& page : pages) {
+      const LeafView leaf(page.data());
+      ASSERT_EQ(packed_bytes({page}) < kPageBytes, leaf.is_leaf() && !leaf.wide()) << round;
+    }
   }
 }
 

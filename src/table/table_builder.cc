@@ -35,7 +35,7 @@ const char* find_problem(const EntryView& entry) {
   return nullptr;
 }
 
-Status refused(const char* problem) {
+[[gnu::cold, gnu::noinline]] Status refused(const char* problem) {
   return Status::corruption(std::string("an entry ") + problem + " can't be written to a table");
 }
 
@@ -72,17 +72,16 @@ Status TableBuilder::add(const EntryView& entry) {
   const bool first = summarizer_.entry_count() == 0;
   const int order = first ? -1 : compare_keys(last_key(), entry.key);
   if (!entry_before(order, last_sequence_, entry.sequence)) return refused("out of order");
-  ASHLAR_TRY(stage(entry, order != 0));
-  if (first) first_key_ = entry.key;
-  if (leaf_.record_count() == 1) leaf_shared_bytes_ = shared_with_first(entry.key);
+  const bool newest = order != 0;
+  const uint64_t hash = newest ? hash_key(entry.key) : 0;
+  if (!leaf_.try_add(entry, hash, newest)) ASHLAR_TRY(begin_next_leaf(entry, hash, newest));
   last_sequence_ = entry.sequence;
   summarizer_.add(entry);
   return {};
 }
 
-[[gnu::always_inline]] inline Status TableBuilder::stage(const EntryView& entry, bool newest) {
-  const uint64_t hash = newest ? hash_key(entry.key) : 0;
-  if (leaf_.try_add(entry, hash, newest)) return {};
+[[gnu::noinline]] Status TableBuilder::begin_next_leaf(const EntryView& entry, uint64_t hash,
+                                                       bool newest) {
   const std::size_t bytes = entry.key.size() + entry.value.size();
   const uint64_t span = wide_span(bytes + kMaximumRecordFrontBytes);
   if (span > kMaximumLeafSpan || data_bytes() / kPageBytes + span > kMaximumDataPages) {
@@ -108,8 +107,9 @@ uint32_t TableBuilder::shared_with_first(std::string_view key) const {
 
 Status TableBuilder::write_leaf() {
   const std::string_view first_key = leaf_.first_key();
-  const FenceSource source{order_prefix64(first_key.substr(leaf_shared_bytes_)),
-                           leaf_shared_bytes_};
+  if (fences_.empty()) first_key_ = first_key;
+  const uint32_t shared = shared_with_first(first_key);
+  const FenceSource source{order_prefix64(first_key.substr(shared)), shared};
   const std::size_t start = std::size_t{next_page_} * kPageBytes;
   leaf_.write(&pages_, &placed_);
   for (const LeafWriter::Placed& placed : placed_) maplet_.add(placed.tag, start + placed.offset);

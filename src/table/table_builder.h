@@ -15,7 +15,7 @@
 #include "base/range_tombstones.h"
 #include "env/env.h"
 #include "table/file_appender.h"
-#include "table/leaf.h"
+#include "table/leaf_writer.h"
 #include "table/maplet.h"
 #include "table/memory_reservation.h"
 #include "table/page_groups.h"
@@ -84,11 +84,11 @@ class TableBuilder {
 
   explicit TableBuilder(const TableBuilderOptions& options);
 
-  uint32_t data_pages() const { return next_page_ - 1 + (leaf_.empty() ? 0 : leaf_.span()); }
+  uint32_t data_pages() const { return next_page_ - 1 + leaf_.span(); }
   // How many bytes the table's first key and this one begin with, kMaximumTablePrefixBytes at most.
   uint32_t shared_with_first(std::string_view key) const;
-  // Takes the entry into leaf_, writing that first if it is full.
-  Status stage(const EntryView& entry, bool newest);
+  // Writes leaf_, which has refused the entry, and begins the next one with that.
+  Status begin_next_leaf(const EntryView& entry, uint64_t hash, bool newest);
   Status write_leaf();
   Status write_data_page(char* page);
   // Seals an index page, writes it as it is, and counts it.
@@ -113,9 +113,8 @@ class TableBuilder {
   TableHeader header_;
   std::vector<RangeTombstone> range_tombstones_;
   std::vector<FenceSource> fences_;
-  std::string first_key_;
+  std::string first_key_;  // once a leaf is written
   SequenceNumber last_sequence_ = 0;
-  uint32_t leaf_shared_bytes_ = 0;  // by the first key of leaf_ and first_key_
   uint32_t next_page_ = 1;
   std::string pages_;                       // scratch
   std::vector<LeafWriter::Placed> placed_;  // scratch

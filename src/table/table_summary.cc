@@ -8,9 +8,12 @@ namespace ashlar {
 namespace {
 
 void add_reference(std::vector<ValueReference>* references, const ValuePointer& pointer) {
-  const auto at = std::lower_bound(
-      references->begin(), references->end(), pointer.file_number,
-      [](const ValueReference& reference, uint64_t n) { return reference.file_number < n; });
+  // Neighbours in key order point into any file: no branch on what is found could be foreseen.
+  auto at = references->begin();
+  for (std::size_t left = references->size(); left > 0; left /= 2) {
+    const std::size_t is_lower = at[left / 2].file_number < pointer.file_number;
+    at += (left - left / 2) & (0 - is_lower);
+  }
   if (at != references->end() && at->file_number == pointer.file_number) {
     at->bytes += pointer.length;
   } else {
@@ -20,17 +23,7 @@ void add_reference(std::vector<ValueReference>* references, const ValuePointer& 
 
 }  // namespace
 
-void TableSummarizer::cover_sequence(SequenceNumber sequence) {
-  const SequenceNumber smallest = empty() ? sequence : summary_.smallest_sequence;
-  summary_.smallest_sequence = std::min(smallest, sequence);
-  summary_.largest_sequence = std::max(summary_.largest_sequence, sequence);
-}
-
-void TableSummarizer::add(const EntryView& entry) {
-  cover_sequence(entry.sequence);
-  if (summary_.entry_count == 0) first_key_ = entry.key;
-  last_key_.assign(entry.key);
-  ++summary_.entry_count;
+void TableSummarizer::count_not_plain(const EntryView& entry) {
   if (entry.expires_at_ms != 0) {
     summary_.earliest_expiry_ms = summary_.expiring_count++ == 0
                                       ? entry.expires_at_ms

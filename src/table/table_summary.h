@@ -54,7 +54,15 @@ struct TableSummary {
 class TableSummarizer {
  public:
   // In [ORDER-1] order.
-  void add(const EntryView& entry);
+  void add(const EntryView& entry) {
+    cover_sequence(entry.sequence);
+    if (summary_.entry_count == 0) [[unlikely]]
+      first_key_ = entry.key;
+    last_key_.assign(entry.key);
+    ++summary_.entry_count;
+    if (!entry.is_plain()) return count_not_plain(entry);
+    summary_.user_bytes += entry.key.size() + entry.value.size();
+  }
   // In any order, also between entries.
   void add(const RangeTombstone& tombstone);
 
@@ -65,7 +73,11 @@ class TableSummarizer {
   TableSummary summary() const;
 
  private:
-  void cover_sequence(SequenceNumber sequence);
+  void cover_sequence(SequenceNumber sequence) {
+    if (sequence < summary_.smallest_sequence || empty()) summary_.smallest_sequence = sequence;
+    if (sequence > summary_.largest_sequence) summary_.largest_sequence = sequence;
+  }
+  void count_not_plain(const EntryView& entry);
 
   TableSummary summary_;  // the keys: of range tombstones only
   std::string first_key_;
