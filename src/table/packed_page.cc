@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <span>
 #include <vector>
 
 #include "base/coding.h"
@@ -18,76 +19,127 @@ namespace {
 constexpr std::size_t kHeaderBytes = 5;
 constexpr std::size_t kChecksumBytes = kPageBytes - kPageContentBytes;
 
-// Of the records of one leaf.
-struct Lengths {
+// Where the parts of a record lie in its page; each begins where the one before ends.
+struct Place {
+  uint32_t front_bytes() const { return suffix - front; }
+  uint32_t suffix_bytes() const { return value - suffix; }
+  uint32_t value_bytes() const { return end - value; }
+
   uint32_t front;
   uint32_t suffix;
   uint32_t value;
+  uint32_t end;
 };
-using LengthsOfAll = std::array<Lengths, kMaximumLeafRecords>;
+using PlacesOfAll = std::array<Place, kMaximumLeafRecords>;
+using Places = std::span<const Place>;
 
-bool have_one_length(const Lengths* records, uint32_t count) {
-  return std::all_of(records, records + count,
-                     [&](const Lengths& record) { return record.suffix == records->suffix; });
+// Of a record that is not whole, or too long for any page.
+constexpr Place kNowhere{0, 0, 0, UINT32_MAX};
+
+bool have_one_length(Places records) {
+  return std::ranges::all_of(records, [&](const Place& record) {
+    return record.suffix_bytes() == records.front().suffix_bytes();
+  });
 }
 
 bool has_pointer(const char* front) {
   return (*front & record_flags::kPointer) != 0;
 }
 
-// False if `bytes` do not begin with the front of a record that a page has room for.
-bool measure(std::string_view bytes, Lengths* lengths) {
-  RecordFront front;
-  if (!decode_record_front(bytes.data(), bytes.data() + bytes.size(), &front)) return false;
-  if (front.suffix_bytes > kPageBytes || front.value_bytes > kPageBytes) return false;
-  *lengths = {static_cast<uint32_t>(front.body - bytes.data()),
-              static_cast<uint32_t>(front.suffix_bytes), static_cast<uint32_t>(front.value_bytes)};
-  return true;
+// `front`: as it was decoded at `from`.
+Place place_at(uint32_t at, const char* from, const RecordFront& front) {
+  const auto suffix = static_cast<uint32_t>(at + (front.body - from));
+  const auto value = static_cast<uint32_t>(suffix + front.suffix_bytes);
+  return {at, suffix, value, static_cast<uint32_t>(value + front.value_bytes)};
 }
 
-void append_suffixes(const LeafView& leaf, const Lengths* records, std::string* out) {
-  const auto suffix = [&](uint32_t slot) {
-    return leaf.page() + leaf.record_offset(slot) + records[slot].front;
-  };
-  if (!have_one_length(records, leaf.count())) {
-    for (uint32_t slot = 0; slot < leaf.count(); ++slot) {
-      out->append(suffix(slot), records[slot].suffix);
+[[gnu::noinline]] Place place_any(uint32_t at, const char* from, const char* end) {
+  RecordFront front;
+  const bool may_fit = decode_record_front(from, end, &front) && front.suffix_bytes <= kPageBytes &&
+                       front.value_bytes <= kPageBytes;
+  return may_fit ? place_at(at, from, front) : kNowhere;
+}
+
+// Of the record at `at`, with whose front [from, end) begins; it may reach beyond the page.
+inline Place place_record(uint32_t at, const char* from, const char* end) {
+  RecordFront front;
+  if (end - from < 4 || !decode_short_lengths(from, record_flags::kPointer, &front)) [[unlikely]]
+    return place_any(at, from, end);
+  return place_at(at, from, front);
+}
+
+// Most take three bytes or four, and nobody can foresee which.
+inline void copy_front(char* to, const char* from, std::size_t bytes) {
+  if (bytes > 4) [[unlikely]]
+    return copy_key_bytes(to, from, bytes);
+  std::memcpy(to, from, 2);
+  std::memcpy(to + bytes - 2, from + bytes - 2, 2);
+}
+
+// Returns their end.
+char* pack_suffixes(const char* page, Places records, char* to) {
+  if (!have_one_length(records)) {
+    for (const Place record : records)
+      to = std::copy(page + record.suffix, page + record.value, to);
+    return to;
+  }
+  for (const char* end = page + records.front().suffix_bytes(); page != end; ++page) {
+    for (const Place& record : records) *to++ = page[record.suffix];
+  }
+  return to;
+}
+
+void unpack_suffixes(const char* from, Places records, char* page) {
+  if (!have_one_length(records)) {
+    for (const Place record : records) {
+      copy_key_bytes(page + record.suffix, from, record.suffix_bytes());
+      from += record.suffix_bytes();
     }
     return;
   }
-  for (uint32_t at = 0; at < records->suffix; ++at) {
-    for (uint32_t slot = 0; slot < leaf.count(); ++slot) out->push_back(suffix(slot)[at]);
+  for (const char* end = page + records.front().suffix_bytes(); page != end; ++page) {
+    for (const Place& record : records) page[record.suffix] = *from++;
   }
+}
+
+// Writes fronts, suffixes and values at `to`, which has room for a page; returns their end, or null
+// if a record is not whole. Adds what is no value but points to one to *pointers.
+char* store_columns(const LeafView leaf, char* to, std::vector<ValuePointer>* pointers) {
+  const char* const page = leaf.page();
+  const char* const offsets = leaf.offsets();
+  PlacesOfAll all;
+  const std::span records = std::span(all).first(leaf.count());
+  for (std::size_t slot = 0; slot < records.size(); ++slot) {
+    const auto at = load<uint16_t>(offsets + 2 * slot);
+    const Place record = records[slot] = place_record(at, page + at, leaf.content_end());
+    if (record.end > kPageContentBytes) return nullptr;
+    copy_front(to, page + at, record.front_bytes());
+    to += record.front_bytes();
+  }
+  to = pack_suffixes(page, records, to);
+  for (const Place record : records) {
+    const std::string_view value(page + record.value, record.value_bytes());
+    if (!has_pointer(page + record.front)) {
+      to += value.copy(to, value.size());
+    } else if (!ValuePointer::decode(value, &pointers->emplace_back())) {
+      return nullptr;
+    }
+  }
+  return to;
 }
 
 // False if the page is not a leaf of whole records, whose ends lie within it.
 bool append_packed(const char* page, std::string* out) {
   const LeafView leaf(page);
   if (!leaf.is_leaf() || leaf.wide() || leaf.count() == 0) return false;
-  LengthsOfAll records{};
-  const std::size_t form_at = out->size();
-  out->push_back(static_cast<char>(PackedForm::kLeaf));
-  out->append(page + 2, 4);
-  out->append(leaf.prefix());
-  for (uint32_t slot = 0; slot < leaf.count(); ++slot) {
-    const char* const record = page + leaf.record_offset(slot);
-    if (!measure({record, leaf.content_end()}, &records[slot])) return false;
-    out->append(record, records[slot].front);
-  }
-  append_suffixes(leaf, records.data(), out);
+  std::array<char, kPageBytes> columns;
   std::vector<ValuePointer> pointers;
-  for (uint32_t slot = 0; slot < leaf.count(); ++slot) {
-    const Record record = leaf.record(slot);
-    if (!record.value_is_pointer) {
-      out->append(record.value);
-    } else if (!ValuePointer::decode(record.value, &pointers.emplace_back())) {
-      return false;
-    }
-  }
-  if (!pointers.empty()) {
-    (*out)[form_at] = static_cast<char>(PackedForm::kLeafWithPointersApart);
-    pack_pointers(pointers, out);
-  }
+  const char* const end = store_columns(leaf, columns.data(), &pointers);
+  if (end == nullptr) return false;
+  out->push_back(
+      static_cast<char>(pointers.empty() ? PackedForm::kLeaf : PackedForm::kLeafWithPointersApart));
+  out->append(page + 2, 4).append(leaf.prefix()).append(std::string_view(columns.data(), end));
+  if (!pointers.empty()) pack_pointers(pointers, out);
   out->append(leaf.content_end(), kChecksumBytes);
   return true;
 }
@@ -101,7 +153,7 @@ std::string_view take(std::string_view* bytes, std::size_t count) {
 // The records of a packed page, and where their parts lie.
 struct Parts {
   uint32_t count = 0;
-  LengthsOfAll records;
+  PlacesOfAll records;
   std::string_view prefix;
   std::string_view fronts;
   std::string_view suffixes;
@@ -122,25 +174,27 @@ bool take_parts(std::string_view* packed, Parts* parts) {
   if (packed->size() < prefix_bytes) return false;
   parts->prefix = take(packed, prefix_bytes);
 
-  std::size_t fronts = 0;
+  const bool are_pointers_apart = parts->are_pointers_apart;
+  const char* front = packed->data();
+  const char* const end = front + packed->size();
+  std::size_t at = leaf_bytes(prefix_bytes, parts->count, 0);
   std::size_t suffixes = 0;
   std::size_t values = 0;
-  std::size_t records = 0;
   uint32_t pointers = 0;
-  for (uint32_t slot = 0; slot < parts->count; ++slot) {
-    Lengths& lengths = parts->records[slot];
-    if (!measure(packed->substr(fronts), &lengths)) return false;
-    if (parts->are_pointers_apart && has_pointer(packed->data() + fronts)) {
-      if (lengths.value != ValuePointer::kEncodedBytes) return false;
+  for (Place& kept : std::span(parts->records).first(parts->count)) {
+    const Place record = kept = place_record(static_cast<uint32_t>(at), front, end);
+    if (record.end > kPageContentBytes) return false;
+    if (are_pointers_apart && has_pointer(front)) {
+      if (record.value_bytes() != ValuePointer::kEncodedBytes) return false;
       ++pointers;
     } else {
-      values += lengths.value;
+      values += record.value_bytes();
     }
-    fronts += lengths.front;
-    suffixes += lengths.suffix;
-    records = round_up4(records) + lengths.front + lengths.suffix + lengths.value;
+    front += record.front_bytes();
+    suffixes += record.suffix_bytes();
+    at = round_up4(record.end);
   }
-  if (leaf_bytes(prefix_bytes, parts->count, records) > kPageContentBytes) return false;
+  const auto fronts = static_cast<std::size_t>(front - packed->data());
   if (packed->size() < fronts + suffixes + values) return false;
   parts->fronts = take(packed, fronts);
   parts->suffixes = take(packed, suffixes);
@@ -158,30 +212,25 @@ void lay_out(Parts& parts, char* page) {
   store(page + 4, static_cast<uint16_t>(parts.prefix.size()));
   std::memcpy(page + kLeafHeaderBytes, parts.prefix.data(), parts.prefix.size());
 
-  const bool one_length = have_one_length(parts.records.data(), parts.count);
-  char* offsets = page + leaf_bytes(parts.prefix.size(), 0, 0);
-  char* heads = offsets + 2 * parts.count;
-  std::size_t at = leaf_bytes(parts.prefix.size(), parts.count, 0);
-  for (uint32_t slot = 0; slot < parts.count; ++slot) {
-    const Lengths& lengths = parts.records[slot];
-    char* const suffix = page + at + lengths.front;
-    std::memcpy(page + at, take(&parts.fronts, lengths.front).data(), lengths.front);
-    if (one_length) {
-      for (uint32_t i = 0; i < lengths.suffix; ++i) {
-        suffix[i] = parts.suffixes[std::size_t{i} * parts.count + slot];
-      }
+  const Places records = std::span(parts.records).first(parts.count);
+  // First: a head that was loaded from bytes just stored one by one would wait for them.
+  unpack_suffixes(parts.suffixes.data(), records, page);
+  const char* front = parts.fronts.data();
+  const char* value = parts.values.data();
+  char* slot = page + leaf_bytes(parts.prefix.size(), 0, 0);
+  for (const Place record : records) {
+    store(slot, static_cast<uint16_t>(record.front));
+    store(slot + 2 * records.size(), order_prefix16({page + record.suffix, record.suffix_bytes()}));
+    slot += 2;
+    copy_front(page + record.front, front, record.front_bytes());
+    const bool is_apart = parts.are_pointers_apart && has_pointer(front);
+    front += record.front_bytes();
+    if (is_apart) {
+      parts.pointers.unpack_next(page + record.value);
     } else {
-      std::memcpy(suffix, take(&parts.suffixes, lengths.suffix).data(), lengths.suffix);
+      std::memcpy(page + record.value, value, record.value_bytes());
+      value += record.value_bytes();
     }
-    char* const value = suffix + lengths.suffix;
-    if (parts.are_pointers_apart && has_pointer(page + at)) {
-      parts.pointers.unpack_next(value);
-    } else {
-      std::memcpy(value, take(&parts.values, lengths.value).data(), lengths.value);
-    }
-    store(offsets + 2 * slot, static_cast<uint16_t>(at));
-    store(heads + 2 * slot, order_prefix16({suffix, lengths.suffix}));
-    at = round_up4(static_cast<std::size_t>(value - page) + lengths.value);
   }
   std::memcpy(page + kPageContentBytes, parts.checksum.data(), kChecksumBytes);
 }

@@ -24,8 +24,9 @@ namespace ashlar {
 // A page that does not become shorter by packing is stored as it is, with a byte in front.
 inline constexpr std::size_t kMostPackedPageBytes = kPageBytes + 1;
 
-// Appends a sealed data page: packed, if unpack_page() makes the same page of that again, as it
-// does of any that LeafWriter wrote and that is not wide; else as it is.
+// Appends a sealed data page that find_page_problem() has no objection to: packed, if unpack_page()
+// makes the same page of that again, as it does of any that LeafWriter wrote and that is not wide;
+// else as it is.
 void pack_page(const char* page, std::string* out);
 
 // Takes a page from the front of *packed, which may be anything, and writes it to `page`. False if

@@ -14,15 +14,16 @@ constexpr uint64_t from_zigzag(uint64_t stored) {
 }  // namespace
 
 void pack_pointers(std::span<const ValuePointer> pointers, std::string* out) {
-  std::string steps;
+  std::string steps(pointers.size() * 3 * kMaximumVarint64Bytes, '\0');
+  char* to = steps.data();
   ValuePointer last;
   for (const ValuePointer& pointer : pointers) {
-    append_varint(&steps, to_zigzag(pointer.file_number - last.file_number));
-    append_varint(&steps, to_zigzag(pointer.offset - last.offset - last.length));
-    append_varint(&steps, pointer.length);
+    to = store_varint(to, to_zigzag(pointer.file_number - last.file_number));
+    to = store_varint(to, to_zigzag(pointer.offset - last.offset - last.length));
+    to = store_varint(to, pointer.length);
     last = pointer;
   }
-  append_prefixed(out, steps);
+  append_prefixed(out, {steps.data(), to});
   for (const ValuePointer& pointer : pointers) append_fixed(out, pointer.checksum);
 }
 

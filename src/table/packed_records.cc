@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "base/coding.h"
 #include "base/key_prefix.h"
@@ -26,7 +27,9 @@ PackedFront take_packed_front(ByteReader* fronts) {
 void pack_records(std::string_view stretch, std::size_t lead, std::string* packed) {
   std::string fronts;
   std::string checksums;
-  std::string rest(stretch.substr(0, lead));
+  std::string rest;
+  rest.reserve(stretch.size());
+  rest.append(stretch.substr(0, lead));
   std::string_view last_key;
   std::size_t at = rest.size();
   while (at + kValueRecordHeaderBytes < stretch.size()) {
@@ -48,7 +51,8 @@ void pack_records(std::string_view stretch, std::size_t lead, std::string* packe
   append_varint(packed, checksums.size() / sizeof(uint32_t));
   packed->append(fronts).append(checksums).append(rest).append(stretch.substr(at));
 
-  std::string again(stretch.size(), '\0');
+  std::string again = std::move(rest);
+  again.resize(stretch.size());
   again.resize(unpack_records(*packed, again.data(), again.size()));
   if (again != stretch) packed->clear();
 }

@@ -54,7 +54,7 @@ bool decompress_group(std::string_view stored, char* to, std::size_t bytes);
 // Threads: one at a time.
 class PageGroupWriter {
  public:
-  enum class Holds : unsigned char { kLeaves, kRecords };  // leaves come sealed
+  enum class Holds : unsigned char { kLeaves, kRecords };  // leaves come sound and sealed
 
   PageGroupWriter(Compression compression, uint64_t file_number, Holds what)
       : compression_(compression),
