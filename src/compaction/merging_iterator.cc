@@ -133,10 +133,12 @@ void MergingIterator::choose_front() {
   std::size_t first = 0;
   for (std::size_t i = 1; i < fronts_.size(); ++i) {
     const uint64_t head = fronts_[i].head;
-    const bool is_lower = head < lowest;
-    second = is_lower ? lowest : std::min(second, head);
-    first = is_lower ? i : first;
-    lowest = is_lower ? head : lowest;
+    // By a mask, as gcc makes a branch of a condition here, which no processor can foresee.
+    const uint64_t if_lower = 0 - uint64_t{head < lowest};
+    const uint64_t exchange = (head ^ lowest) & if_lower;
+    first ^= (first ^ i) & if_lower;
+    lowest ^= exchange;
+    second = std::min(second, head ^ exchange);
   }
   if (second == lowest) {
     for (std::size_t i = first + 1; i < fronts_.size(); ++i) {

@@ -50,15 +50,7 @@ Status OutputWriter::begin_table(std::size_t tag, Compression compression) {
   return {};
 }
 
-bool OutputWriter::wants_cut() const {
-  return builder_ && (builder_->is_full() || builder_->data_bytes() >= context_.table_bytes);
-}
-
-Status OutputWriter::add(const EntryView& entry) {
-  if (entry.kind != EntryKind::kSet || entry.value_is_pointer ||
-      entry.value.size() < context_.large_value_bytes) {
-    return builder_->add(entry);
-  }
+Status OutputWriter::add_large(const EntryView& entry) {
   ASHLAR_TRY_ASSIGN(const ValuePointer pointer, write_value(entry.key, entry.value));
   return add_pointed(entry, pointer);
 }
@@ -72,9 +64,10 @@ Status OutputWriter::add_pointed(const EntryView& entry, const ValuePointer& poi
   if (value_cache_ != nullptr && value_cache_->has_capacity()) {
     offer_value(*value_cache_, ValueCache::Occasion::kWritten, pointer, entry.key, entry.value);
   }
-  const std::string encoded = pointer.encode();
+  char encoded[ValuePointer::kEncodedBytes];
+  pointer.encode_to(encoded);
   EntryView separated = entry;
-  separated.value = encoded;
+  separated.value = {encoded, sizeof(encoded)};
   separated.value_is_pointer = true;
   return builder_->add(separated);
 }

@@ -44,13 +44,19 @@ class OutputWriter {
   bool table_open() const { return builder_ != nullptr; }
   uint64_t table_bytes() const { return builder_ ? builder_->data_bytes() : 0; }
   // Whether the open table is to be cut before the next key.
-  bool wants_cut() const;
+  bool wants_cut() const {
+    return builder_ && (builder_->is_full() || builder_->data_bytes() >= context_.table_bytes);
+  }
   // Of the entries in the open table, which there must be; empty if it has none. Changes with
   // every entry.
   std::string_view last_key() const { return builder_->last_key(); }
 
   // A value that is large by the context moves to a value file.
-  Status add(const EntryView& entry);
+  Status add(const EntryView& entry) {
+    const bool is_large = entry.value.size() >= context_.large_value_bytes &&
+                          entry.kind == EntryKind::kSet && !entry.value_is_pointer;
+    return is_large ? add_large(entry) : builder_->add(entry);
+  }
   // As add(), for a value that lies where `pointer` says already.
   Status add_pointed(const EntryView& entry, const ValuePointer& pointer);
   // A value file that exists already becomes one of the outputs, in memory as `image` if that is
@@ -74,6 +80,7 @@ class OutputWriter {
 
  private:
   void remove_outputs() const;
+  Status add_large(const EntryView& entry);
   Result<ValuePointer> write_value(std::string_view key, std::string_view value);
   Status end_value_file();
   // Waits until the file that was written before `next` is on stable storage; null: behind the

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 
-#include "base/key_prefix.h"
 #include "base/limits.h"
-#include "base/mutants.h"
 
 namespace ashlar {
 
@@ -17,29 +15,8 @@ SequenceNumber Retention::end_of(std::size_t stripe) const {
   return stripe < snapshots_.size() ? snapshots_[stripe] : kMaximumSequence;
 }
 
-bool Retention::keep(EntryView* entry, bool bottom) {
-  const std::size_t stripe = stripe_of(entry->sequence);
-  if (!any_ || !same_key(entry->key, key_.view())) {
-    key_.assign(entry->key);
-  } else if (stripe == stripe_) {
-    return false;  // [KEEP-1]
-  }
-  any_ = true;
-  stripe_ = stripe;
-
-  if (!tombstones_.empty() && tombstones_.covering(entry->key, end_of(stripe)) > entry->sequence) {
-    return false;  // [KEEP-1]
-  }
-  if (!entry->is_live(now_ms_)) {
-    if (bottom && stripe == 0) return false;  // [KEEP-2]
-    if (ASHLAR_MUTANT("tombstones-dropped-early")) return false;
-    entry->kind = EntryKind::kDelete;
-    entry->value = {};
-    entry->value_is_pointer = false;
-    entry->expires_at_ms = 0;
-  }
-  if (bottom && stripe == 0) entry->sequence = 0;
-  return true;
+bool Retention::is_deleted_in_stripe(const EntryView& entry) const {
+  return tombstones_.covering(entry.key, end_of(stripe_)) > entry.sequence;
 }
 
 std::vector<RangeTombstone> Retention::tombstones_within(std::string_view from, std::string_view to,

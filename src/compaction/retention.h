@@ -6,6 +6,8 @@
 
 #include "base/byte_buffer.h"
 #include "base/entry.h"
+#include "base/key_prefix.h"
+#include "base/mutants.h"
 #include "base/range_tombstones.h"
 
 namespace ashlar {
@@ -29,7 +31,24 @@ class Retention {
 
   // Decides on the next entry, and rewrites it: an expired entry becomes a tombstone; at the bottom
   // a sequence that everybody sees becomes 0. Returns whether to keep it.
-  bool keep(EntryView* entry, bool bottom);
+  bool keep(EntryView* entry, bool bottom) {
+    const std::size_t stripe = snapshots_.empty() ? 0 : stripe_of(entry->sequence);
+    if (!same_key(entry->key, key_.view())) {
+      key_.assign(entry->key);
+    } else if (stripe == stripe_) {
+      return false;  // [KEEP-1]
+    }
+    stripe_ = stripe;
+    const bool is_oldest = bottom && stripe == 0;
+    if (!tombstones_.empty() && is_deleted_in_stripe(*entry)) return false;  // [KEEP-1]
+    if (!entry->is_live(now_ms_)) {
+      if (is_oldest || ASHLAR_MUTANT("tombstones-dropped-early")) return false;  // [KEEP-2]
+      *entry = {
+          .key = entry->key, .sequence = entry->sequence, .kind = EntryKind::kDelete, .value = {}};
+    }
+    if (is_oldest) entry->sequence = 0;
+    return true;
+  }
 
   // The range tombstones to keep of those that reach into [from, to), clipped to it; `to` empty:
   // no end.
@@ -37,6 +56,7 @@ class Retention {
                                                 bool bottom) const;
 
  private:
+  bool is_deleted_in_stripe(const EntryView& entry) const;
   std::size_t stripe_of(SequenceNumber sequence) const;
   SequenceNumber end_of(std::size_t stripe) const;
 
@@ -46,7 +66,6 @@ class Retention {
 
   ByteBuffer key_;  // of the last entry, and its stripe
   std::size_t stripe_ = SIZE_MAX;
-  bool any_ = false;
 };
 
 }  // namespace ashlar

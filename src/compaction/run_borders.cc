@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/coding.h"
+
 namespace ashlar {
 namespace {
 
@@ -52,7 +54,7 @@ RunBorders::RunBorders(std::shared_ptr<const Version> version, uint64_t wanted_b
 bool RunBorders::cuts_before(std::string_view key, uint64_t table_bytes) {
   if (!borders_.empty()) {
     const std::size_t before = next_;
-    while (next_ < borders_.size() && key >= borders_[next_]) ++next_;
+    while (next_ < borders_.size() && compare_keys(key, borders_[next_]) >= 0) ++next_;
     return next_ > before && table_bytes >= wanted_bytes_ / kLeastShareOfTable;
   }
   if (version_->partitions.empty()) return table_bytes >= wanted_bytes_;
