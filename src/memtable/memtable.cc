@@ -374,6 +374,7 @@ Status Memtable::verify_checksums() const {
     const std::size_t size = load<uint32_t>(bytes + 12);
     const bool possible = size > 4 && size <= end - at - kRecordHeaderBytes;
     const std::string_view operation(bytes + kRecordHeaderBytes, possible ? size : 0);
+    prefetch_behind(bytes, kRecordHeaderBytes + operation.size());
     if (!possible ||
         crc32c(operation.substr(0, size - 4)) != load<uint32_t>(operation.data() + size - 4)) {
       return Status::corruption("memtable: record at offset " + std::to_string(at) +

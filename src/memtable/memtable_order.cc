@@ -86,7 +86,12 @@ std::size_t count_first(std::span<const Element> sorted, const Before& before) {
 // The first item behind `at`, which has a lower head, that hasn't. Looks nearby first.
 const SortedRuns::Item* pass_lower(const SortedRuns::Item* at, const SortedRuns::Item* end,
                                    uint64_t head) {
-  std::ptrdiff_t step = 1;
+  // One by one as far as it mostly is: that takes one wrong guess at a branch, halving several.
+  const SortedRuns::Item* const near = at + std::min<std::ptrdiff_t>(end - at - 1, 2 * kRunRatio);
+  for (; at != near; ++at) {
+    if (at[1].head >= head) return at + 1;
+  }
+  std::ptrdiff_t step = 2 * kRunRatio;
   while (step < end - at && at[step].head < head) {
     at += step;
     step *= 2;
