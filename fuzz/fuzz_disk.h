@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 
 namespace ashlar {
 

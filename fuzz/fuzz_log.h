@@ -10,7 +10,7 @@
 #include "base/coding.h"
 #include "base/operation.h"
 #include "base/try.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "wal/log_format.h"
 #include "wal/log_segment.h"
 

@@ -15,9 +15,9 @@
 #include "base/memory_budget.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
+#include "table/format/table_format.h"
 #include "table/table_builder.h"
-#include "table/table_format.h"
 
 namespace ashlar {
 

@@ -17,12 +17,12 @@
 #include "fuzz.h"
 #include "fuzz_disk.h"
 #include "fuzz_table.h"
-#include "table/compression.h"
-#include "table/packed_page.h"
+#include "table/format/compression.h"
+#include "table/format/packed_page.h"
+#include "table/format/table_format.h"
 #include "table/settled_reader.h"
 #include "table/table.h"
 #include "table/table_description.h"
-#include "table/table_format.h"
 
 namespace ashlar {
 namespace {

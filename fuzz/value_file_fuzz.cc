@@ -15,13 +15,13 @@
 #include "fuzz.h"
 #include "fuzz_disk.h"
 #include "fuzz_table.h"
-#include "table/packed_records.h"
-#include "table/segment_test_support.h"
-#include "table/segment_values.h"
+#include "table/format/packed_records.h"
+#include "table/format/table_format.h"
 #include "table/table_description.h"
-#include "table/table_format.h"
-#include "table/value_file.h"
-#include "table/value_file_builder.h"
+#include "table/values/segment_test_support.h"
+#include "table/values/segment_values.h"
+#include "table/values/value_file.h"
+#include "table/values/value_file_builder.h"
 
 namespace ashlar {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "ashlar/database.h"
 #include "care/backup_index.h"
-#include "env/posix_env.h"
+#include "env/posix/posix_env.h"
 #include "support/expect.h"
 #include "support/layered_database.h"
 #include "support/power_loss.h"

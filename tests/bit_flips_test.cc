@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "ashlar/database.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "support/random.h"
 #include "support/recipe.h"
 

@@ -10,7 +10,7 @@
 #include <set>
 
 #include "ashlar/database.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "support/expect.h"
 #include "support/random.h"
 #include "support/recipe.h"

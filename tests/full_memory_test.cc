@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "ashlar/database.h"
-#include "env/cache_bypass.h"
+#include "env/posix/cache_bypass.h"
 #include "support/expect.h"
 #include "support/recipe.h"
 #include "support/temporary_folder.h"

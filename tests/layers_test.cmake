@@ -26,7 +26,7 @@ file(GLOB_RECURSE files ${SOURCES}/src/*.h ${SOURCES}/src/*.cc ${SOURCES}/includ
   ${SOURCES}/fuzz/*.h ${SOURCES}/fuzz/*.cc ${SOURCES}/bench/*.h ${SOURCES}/bench/*.cc)
 forbid("^[ \t]*#[ \t]*include[ \t]*[\"<]\\.\\./" "goes around the layers" ${files})
 
-file(GLOB engine_files ${SOURCES}/src/db/*.cc)
+file(GLOB_RECURSE engine_files ${SOURCES}/src/db/*.cc)
 forbid("for \\(.* : .*current\\(\\)->" "loops over a version that may be gone" ${engine_files})
 
 # "name: dep, dep" for each layer, in the build's order.

@@ -13,7 +13,7 @@
 
 #include "ashlar/database.h"
 #include "base/hash.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "support/random.h"
 #include "support/recipe.h"
 

@@ -8,8 +8,8 @@
 #include <functional>
 #include <memory>
 
-#include "env/posix_env.h"
-#include "env/sim_env.h"
+#include "env/posix/posix_env.h"
+#include "env/sim/sim_env.h"
 #include "support/model_run.h"
 #include "support/random.h"
 #include "support/temporary_folder.h"

@@ -20,11 +20,11 @@
 #include "ashlar/database.h"
 #include "base/byte_arena.h"
 #include "base/limits.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "memtable/memtable.h"
 #include "support/random.h"
 #include "support/replaced_new.h"
-#include "table/page_cache.h"
+#include "table/cache/page_cache.h"
 #include "txn/key_ranges.h"
 
 namespace {

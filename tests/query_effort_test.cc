@@ -6,7 +6,7 @@
 #include <string>
 
 #include "ashlar/database.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "support/expect.h"
 #include "support/replaced_new.h"
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "ashlar/database.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "support/expect.h"
 #include "support/random.h"
 

@@ -9,7 +9,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "env/posix_env.h"
+#include "env/posix/posix_env.h"
 #include "support/acknowledged_writers.h"
 #include "support/expect.h"
 #include "support/loop_disk.h"

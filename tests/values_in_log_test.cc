@@ -11,7 +11,7 @@
 #include "ashlar/database.h"
 #include "ashlar/repair.h"
 #include "base/coding.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "support/expect.h"
 #include "support/layered_database.h"
 #include "support/power_loss.h"

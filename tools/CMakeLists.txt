@@ -12,7 +12,7 @@ set(root ${PROJECT_BINARY_DIR}/include-roots/tools)
 file(MAKE_DIRECTORY ${root})
 file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${root}/tools SYMBOLIC)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc commands/*.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 set(tests ${sources})
 list(FILTER tests INCLUDE REGEX "_test\\.cc$")
 list(FILTER sources EXCLUDE REGEX "(_test|main)\\.cc$")

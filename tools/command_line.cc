@@ -5,9 +5,9 @@
 #include <CLI/CLI.hpp>
 #include <map>
 
-#include "tools/command.h"
-#include "tools/exit_code.h"
-#include "tools/units.h"
+#include "tools/commands/command.h"
+#include "tools/io/exit_code.h"
+#include "tools/io/units.h"
 
 namespace ashlar::tools {
 

@@ -6,9 +6,9 @@
 #include <exception>
 
 #include "tools/command_line.h"
-#include "tools/exit_code.h"
-#include "tools/session.h"
-#include "tools/shell.h"
+#include "tools/commands/session.h"
+#include "tools/io/exit_code.h"
+#include "tools/shell/shell.h"
 
 namespace ashlar::tools {
 

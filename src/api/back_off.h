@@ -18,7 +18,7 @@ class BackOff {
   BackOff& operator=(const BackOff&) = delete;
 
   // To be called behind each that met another transaction. Waits, at most 20 ms at a time, and from
-  // the fifth time on has others wait for this thread's next commit (db/write_turn.h).
+  // the fifth time on has others wait for this thread's next commit (db/write/write_turn.h).
   void pause();
   int conflicts() const { return conflicts_; }
 

@@ -11,7 +11,7 @@
 #include "care/backup_index.h"
 #include "env/file_copy.h"
 #include "env/new_folder.h"
-#include "env/posix_env.h"
+#include "env/posix/posix_env.h"
 #include "version/file_names.h"
 
 namespace ashlar {

@@ -6,7 +6,7 @@
 
 #include "base/entry.h"
 #include "care/table_layout.h"
-#include "table/leaf.h"
+#include "table/format/leaf.h"
 
 namespace ashlar {
 

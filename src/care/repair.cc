@@ -8,9 +8,9 @@
 #include "care/folder_survey.h"
 #include "care/repair_sources.h"
 #include "care/repair_writer.h"
-#include "db/memory_plan.h"
+#include "db/memory/memory_plan.h"
 #include "env/new_folder.h"
-#include "env/posix_env.h"
+#include "env/posix/posix_env.h"
 #include "version/file_names.h"
 
 namespace ashlar {

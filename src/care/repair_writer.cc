@@ -11,7 +11,7 @@
 #include "base/try.h"
 #include "compaction/output_writer.h"
 #include "compaction/retention.h"
-#include "db/memory_plan.h"
+#include "db/memory/memory_plan.h"
 #include "wal/log_writer.h"
 
 namespace ashlar {

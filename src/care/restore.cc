@@ -9,9 +9,9 @@
 #include "care/value_salvage.h"
 #include "db/begun_commit.h"
 #include "db/engine.h"
-#include "db/log_archive.h"
+#include "db/log/log_archive.h"
 #include "env/new_folder.h"
-#include "env/posix_env.h"
+#include "env/posix/posix_env.h"
 #include "wal/log_reader.h"
 #include "wal/log_segment.h"
 

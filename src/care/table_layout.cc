@@ -5,9 +5,9 @@
 #include "base/checksum.h"
 #include "base/coding.h"
 #include "base/try.h"
-#include "table/leaf.h"
-#include "table/page_groups.h"
-#include "table/value_file_format.h"
+#include "table/format/leaf.h"
+#include "table/format/value_file_format.h"
+#include "table/storage/page_groups.h"
 
 namespace ashlar {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "ashlar/result.h"
 #include "env/env.h"
-#include "table/table_format.h"
+#include "table/format/table_format.h"
 
 namespace ashlar {
 

@@ -12,7 +12,7 @@
 #include "base/range_tombstones.h"
 #include "care/table_layout.h"
 #include "env/env.h"
-#include "table/table_summary.h"
+#include "table/format/table_summary.h"
 
 namespace ashlar {
 

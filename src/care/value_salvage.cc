@@ -7,8 +7,8 @@
 #include "base/limits.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
-#include "table/segment_values.h"
-#include "table/value_file_format.h"
+#include "table/format/value_file_format.h"
+#include "table/values/segment_values.h"
 #include "version/file_names.h"
 
 namespace ashlar {

@@ -4,10 +4,10 @@
 #include <gtest/gtest.h>
 
 #include "base/memory_budget.h"
-#include "env/sim_env.h"
-#include "table/segment_test_support.h"
-#include "table/value_file.h"
-#include "table/value_file_builder.h"
+#include "env/sim/sim_env.h"
+#include "table/values/segment_test_support.h"
+#include "table/values/value_file.h"
+#include "table/values/value_file_builder.h"
 
 namespace ashlar {
 namespace {

@@ -21,7 +21,7 @@
 #include "compaction/merge_job.h"
 #include "compaction/merging_iterator.h"
 #include "compaction/picker.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 
 namespace ashlar {
 

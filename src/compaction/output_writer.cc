@@ -8,7 +8,7 @@
 #include "base/limits.h"
 #include "base/mutants.h"
 #include "base/try.h"
-#include "table/cached_values.h"
+#include "table/cache/cached_values.h"
 #include "version/file_names.h"
 
 namespace ashlar {

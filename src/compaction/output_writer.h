@@ -6,7 +6,7 @@
 
 #include "compaction/job_context.h"
 #include "table/table_builder.h"
-#include "table/value_file.h"
+#include "table/values/value_file.h"
 
 namespace ashlar {
 

@@ -6,7 +6,7 @@
 
 #include "base/limits.h"
 #include "compaction/tidying.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 
 namespace ashlar {
 namespace {

@@ -9,8 +9,8 @@
 #include "base/entry.h"
 #include "base/value_pointer.h"
 #include "compaction/merge_job.h"
-#include "table/memory_reservation.h"
-#include "table/value_windows.h"
+#include "table/format/memory_reservation.h"
+#include "table/values/value_windows.h"
 
 namespace ashlar {
 

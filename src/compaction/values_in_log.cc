@@ -9,7 +9,7 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "compaction/segment_images.h"
-#include "table/segment_values.h"
+#include "table/values/segment_values.h"
 #include "version/file_names.h"
 
 namespace ashlar {

@@ -1,8 +1,8 @@
 // A commit from its first operation to the engine's answer.
 #pragma once
 
-#include "db/commit.h"
 #include "db/engine.h"
+#include "db/write/commit.h"
 
 namespace ashlar {
 

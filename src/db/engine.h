@@ -33,29 +33,29 @@
 #include "compaction/merge_parts.h"
 #include "compaction/picker.h"
 #include "compaction/tidying.h"
-#include "db/busy_readers.h"
-#include "db/commit.h"
-#include "db/dead_marker.h"
-#include "db/empty_stretches.h"
-#include "db/expiry_clock.h"
-#include "db/latest_state.h"
-#include "db/log_archive.h"
-#include "db/many_values.h"
-#include "db/memory_plan.h"
-#include "db/old_views.h"
-#include "db/range_costs.h"
-#include "db/range_sources.h"
-#include "db/read_view.h"
-#include "db/scrubber.h"
-#include "db/snapshot_registry.h"
-#include "db/user_cursor.h"
-#include "db/write_pacer.h"
-#include "db/write_turn.h"
+#include "db/background/range_costs.h"
+#include "db/background/scrubber.h"
+#include "db/log/log_archive.h"
+#include "db/memory/memory_plan.h"
+#include "db/write/busy_readers.h"
+#include "db/write/commit.h"
+#include "db/write/latest_state.h"
+#include "db/write/write_pacer.h"
+#include "db/write/write_turn.h"
 #include "env/env.h"
 #include "env/forks.h"
 #include "env/thread_pool.h"
-#include "table/page_cache.h"
-#include "table/value_cache.h"
+#include "read/dead_marker.h"
+#include "read/empty_stretches.h"
+#include "read/expiry_clock.h"
+#include "read/many_values.h"
+#include "read/old_views.h"
+#include "read/range_sources.h"
+#include "read/read_view.h"
+#include "read/snapshot_registry.h"
+#include "read/user_cursor.h"
+#include "table/cache/page_cache.h"
+#include "table/cache/value_cache.h"
 #include "version/version_set.h"
 #include "wal/log_reader.h"
 #include "wal/log_writer.h"
@@ -187,8 +187,8 @@ class Engine {
   void count_conflict() { conflicts_.fetch_add(1, std::memory_order_relaxed); }
   // For who has met others again and again: no other thread commits until the calling thread has,
   // through write_through(), or calls end_turn(), or this time is over. Does not keep them out if
-  // another thread has the turn, or had it in vain a moment ago (db/write_turn.h). Returns when all
-  // commits before are visible.
+  // another thread has the turn, or had it in vain a moment ago (db/write/write_turn.h). Returns
+  // when all commits before are visible.
   void go_first(std::chrono::milliseconds time);
   // That ends now, if the calling thread is the one who goes first.
   void end_turn() noexcept { write_turn_.end(); }

@@ -7,7 +7,7 @@
 #include "base/try.h"
 #include "compaction/flush_job.h"
 #include "db/engine.h"
-#include "db/late_marks.h"
+#include "read/late_marks.h"
 
 namespace ashlar {
 namespace {

@@ -9,7 +9,7 @@
 #include "base/limits.h"
 #include "base/try.h"
 #include "db/engine.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 
 namespace ashlar {
 namespace {

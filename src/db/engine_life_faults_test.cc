@@ -10,7 +10,7 @@
 #include "base/base_test_support.h"
 #include "base/limits.h"
 #include "db/engine.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 
 namespace ashlar {
 namespace {

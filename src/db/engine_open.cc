@@ -13,7 +13,7 @@
 #include "compaction/flush_job.h"
 #include "db/engine.h"
 #include "db/free_folder.h"
-#include "env/posix_env.h"
+#include "env/posix/posix_env.h"
 #include "version/file_names.h"
 #include "wal/log_segment.h"
 

@@ -6,8 +6,8 @@
 
 #include "base/limits.h"
 #include "db/engine.h"
-#include "env/sim_crash.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_crash.h"
+#include "env/sim/sim_env.h"
 
 namespace ashlar {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "base/limits.h"
 #include "db/upkeep_test_support.h"
-#include "db/write_pacer.h"
+#include "db/write/write_pacer.h"
 
 namespace ashlar {
 namespace {

@@ -10,12 +10,12 @@
 #include "ashlar/options.h"
 #include "base/limits.h"
 #include "base/sharded_counter.h"
-#include "db/busy_readers.h"
-#include "db/expiry_clock.h"
-#include "db/memory_plan.h"
-#include "db/snapshot_registry.h"
-#include "db/write_pacer.h"
-#include "env/sim_env.h"
+#include "db/memory/memory_plan.h"
+#include "db/write/busy_readers.h"
+#include "db/write/write_pacer.h"
+#include "env/sim/sim_env.h"
+#include "read/expiry_clock.h"
+#include "read/snapshot_registry.h"
 
 namespace ashlar {
 namespace {

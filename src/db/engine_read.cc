@@ -9,7 +9,7 @@
 #include "base/recycled.h"
 #include "base/try.h"
 #include "db/engine.h"
-#include "db/value_reader.h"
+#include "read/value_reader.h"
 #include "version/key_search.h"
 
 namespace ashlar {

@@ -10,7 +10,7 @@
 #include "base/limits.h"
 #include "base/try.h"
 #include "db/engine.h"
-#include "db/value_reader.h"
+#include "read/value_reader.h"
 #include "version/key_search.h"
 
 namespace ashlar {

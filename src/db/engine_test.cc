@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "base/limits.h"
-#include "env/eventful_env.h"
+#include "env/sim/eventful_env.h"
 
 namespace ashlar {
 namespace {

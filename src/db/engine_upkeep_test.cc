@@ -14,7 +14,7 @@
 #include "db/begun_commit.h"
 #include "db/engine.h"
 #include "db/upkeep_test_support.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 
 namespace ashlar {
 namespace {

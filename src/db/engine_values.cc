@@ -7,7 +7,7 @@
 #include "base/try.h"
 #include "compaction/value_references.h"
 #include "db/engine.h"
-#include "table/value_file.h"
+#include "table/values/value_file.h"
 #include "version/file_names.h"
 
 namespace ashlar {

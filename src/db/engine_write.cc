@@ -10,8 +10,8 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "db/begun_commit.h"
-#include "db/commit_size.h"
 #include "db/engine.h"
+#include "db/write/commit_size.h"
 
 namespace ashlar {
 namespace {

@@ -9,7 +9,7 @@
 #include "base/key_prefix.h"
 #include "base/key_space.h"
 #include "base/try.h"
-#include "db/commit_size.h"
+#include "db/write/commit_size.h"
 #include "index/index_catalogue.h"
 #include "index/index_upkeep.h"
 #include "index/unchanged_gate.h"

@@ -16,7 +16,7 @@
 #include "base/key_prefix.h"
 #include "db/engine.h"
 #include "document/json_text.h"
-#include "env/eventful_env.h"
+#include "env/sim/eventful_env.h"
 #include "index/index_catalogue.h"
 #include "index/index_check.h"
 #include "index/index_reader.h"

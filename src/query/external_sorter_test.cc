@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 
 namespace ashlar {
 namespace {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "simulation/workload.h"
 
 namespace ashlar {

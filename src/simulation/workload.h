@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "ashlar/database.h"
-#include "env/sim_random.h"
+#include "env/sim/sim_random.h"
 
 namespace ashlar {
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "table/leaf.h"
+#include "table/format/leaf.h"
 #include "table/table.h"
 
 namespace ashlar {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/huge_buffer.h"
-#include "table/memory_reservation.h"
-#include "table/page_cache.h"
-#include "table/table_file.h"
+#include "table/cache/page_cache.h"
+#include "table/format/memory_reservation.h"
+#include "table/storage/table_file.h"
 
 namespace ashlar {
 

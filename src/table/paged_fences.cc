@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/coding.h"
-#include "table/fences.h"
+#include "table/format/fences.h"
 #include "table/page_reader.h"
 
 namespace ashlar {

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "table/page_cache.h"
-#include "table/table_file.h"
+#include "table/cache/page_cache.h"
+#include "table/storage/table_file.h"
 
 namespace ashlar {
 

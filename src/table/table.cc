@@ -10,7 +10,7 @@
 #include "base/prefetch.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
-#include "table/cache_miss.h"
+#include "table/cache/cache_miss.h"
 #include "table/paged_fences.h"
 #include "table/table_cursor.h"
 #include "table/table_verifier.h"

@@ -14,12 +14,12 @@
 #include "base/huge_buffer.h"
 #include "base/range_tombstones.h"
 #include "env/env.h"
-#include "table/file_appender.h"
-#include "table/leaf_writer.h"
-#include "table/maplet.h"
-#include "table/memory_reservation.h"
-#include "table/page_groups.h"
-#include "table/table_summary.h"
+#include "table/format/leaf_writer.h"
+#include "table/format/maplet.h"
+#include "table/format/memory_reservation.h"
+#include "table/format/table_summary.h"
+#include "table/storage/file_appender.h"
+#include "table/storage/page_groups.h"
 
 namespace ashlar {
 

@@ -10,10 +10,10 @@
 #include "ashlar/status.h"
 #include "base/entry.h"
 #include "base/prefetch.h"
-#include "table/fences.h"
-#include "table/leaf.h"
+#include "table/format/fences.h"
+#include "table/format/leaf.h"
 #include "table/page_reader.h"
-#include "table/table_file.h"
+#include "table/storage/table_file.h"
 
 namespace ashlar {
 

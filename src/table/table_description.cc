@@ -7,12 +7,12 @@
 #include "base/coding.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
-#include "table/compression.h"
-#include "table/leaf.h"
-#include "table/maplet.h"
-#include "table/segment_values.h"
-#include "table/table_file.h"
-#include "table/value_file.h"
+#include "table/format/compression.h"
+#include "table/format/leaf.h"
+#include "table/format/maplet.h"
+#include "table/storage/table_file.h"
+#include "table/values/segment_values.h"
+#include "table/values/value_file.h"
 
 namespace ashlar {
 namespace {

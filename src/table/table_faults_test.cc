@@ -8,7 +8,7 @@
 #include "base/try.h"
 #include "table/table_description.h"
 #include "table/table_test_support.h"
-#include "table/value_file.h"
+#include "table/values/value_file.h"
 
 namespace ashlar {
 namespace {

@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "base/coding.h"
-#include "env/posix_env.h"
+#include "env/posix/posix_env.h"
 #include "table/table_description.h"
 #include "table/table_test_support.h"
 

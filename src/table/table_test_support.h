@@ -14,7 +14,7 @@
 #include "base/epoch.h"
 #include "base/hash.h"
 #include "base/value_pointer.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "table/table.h"
 #include "table/table_builder.h"
 

@@ -9,8 +9,8 @@
 #include "base/hash.h"
 #include "base/huge_buffer.h"
 #include "base/try.h"
-#include "table/leaf.h"
-#include "table/maplet.h"
+#include "table/format/leaf.h"
+#include "table/format/maplet.h"
 #include "table/page_reader.h"
 
 namespace ashlar {

@@ -6,8 +6,8 @@
 
 #include "ashlar/status.h"
 #include "base/memory_budget.h"
-#include "table/table_file.h"
-#include "table/table_summary.h"
+#include "table/format/table_summary.h"
+#include "table/storage/table_file.h"
 
 namespace ashlar {
 

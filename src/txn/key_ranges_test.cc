@@ -5,7 +5,7 @@
 #include <array>
 #include <string>
 
-#include "env/sim_random.h"
+#include "env/sim/sim_random.h"
 
 namespace ashlar {
 namespace {

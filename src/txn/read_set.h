@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/byte_arena.h"
-#include "db/latest_state.h"
+#include "db/write/latest_state.h"
 #include "txn/key_ranges.h"
 
 namespace ashlar {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "ashlar/range.h"
-#include "db/user_cursor.h"
+#include "read/user_cursor.h"
 #include "txn/read_set.h"
 #include "txn/write_set.h"
 

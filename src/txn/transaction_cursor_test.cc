@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "env/sim_random.h"
+#include "env/sim/sim_random.h"
 #include "txn/txn_test_support.h"
 
 namespace ashlar {

@@ -9,8 +9,8 @@
 
 #include "ashlar/snapshot.h"
 #include "ashlar/transaction.h"
-#include "db/commit_size.h"
 #include "db/engine.h"
+#include "db/write/commit_size.h"
 #include "txn/read_set.h"
 #include "txn/write_companion.h"
 #include "txn/write_set.h"

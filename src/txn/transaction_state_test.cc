@@ -9,7 +9,7 @@
 
 #include "ashlar/batch.h"
 #include "base/limits.h"
-#include "env/sim_random.h"
+#include "env/sim/sim_random.h"
 #include "txn/txn_test_support.h"
 
 namespace ashlar {

@@ -12,7 +12,7 @@
 
 #include "ashlar/transaction.h"
 #include "db/engine.h"
-#include "env/eventful_env.h"
+#include "env/sim/eventful_env.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar {

@@ -8,7 +8,7 @@
 
 #include "base/range_tombstones.h"
 #include "base/try.h"
-#include "db/commit_size.h"
+#include "db/write/commit_size.h"
 
 namespace ashlar {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "db/commit_size.h"
-#include "env/sim_random.h"
+#include "db/write/commit_size.h"
+#include "env/sim/sim_random.h"
 
 namespace ashlar {
 namespace {

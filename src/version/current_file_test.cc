@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "version/file_names.h"
 
 namespace ashlar {

@@ -7,7 +7,7 @@
 
 #include "env/env.h"
 #include "table/table.h"
-#include "table/value_file.h"
+#include "table/values/value_file.h"
 
 namespace ashlar {
 

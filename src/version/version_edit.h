@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "table/table_summary.h"
-#include "table/value_file_builder.h"
+#include "table/format/table_summary.h"
+#include "table/values/value_file_builder.h"
 
 namespace ashlar {
 

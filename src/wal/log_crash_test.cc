@@ -1,7 +1,7 @@
 // Logs that are cut off anywhere, again and again, on the simulated disk.
 #include <gtest/gtest.h>
 
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "wal/log_test_support.h"
 
 namespace ashlar {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "wal/log_dump.h"
 #include "wal/log_test_support.h"
 

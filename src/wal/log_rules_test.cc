@@ -8,7 +8,7 @@
 #include "base/checksum.h"
 #include "base/coding.h"
 #include "base/limits.h"
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "wal/frame_source.h"
 #include "wal/log_dump.h"
 #include "wal/log_test_support.h"

@@ -16,7 +16,7 @@
 #include "base/checksum.h"
 #include "base/coding.h"
 #include "base/operation.h"
-#include "env/posix_env.h"
+#include "env/posix/posix_env.h"
 #include "wal/log_reader.h"
 #include "wal/log_segment.h"
 #include "wal/log_writer.h"

@@ -9,7 +9,7 @@
 #include <random>
 #include <thread>
 
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "wal/log_test_support.h"
 
 namespace ashlar {

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "support/random.h"
 
 namespace ashlar {

@@ -7,7 +7,7 @@
 #include <initializer_list>
 #include <string>
 
-#include "env/sim_env.h"
+#include "env/sim/sim_env.h"
 #include "support/random.h"
 
 namespace ashlar {

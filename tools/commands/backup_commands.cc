@@ -10,11 +10,11 @@
 #include "ashlar/repair.h"
 #include "base/json_object.h"
 #include "base/try.h"
-#include "tools/command.h"
-#include "tools/interrupt.h"
-#include "tools/progress_bar.h"
-#include "tools/session.h"
-#include "tools/units.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/io/interrupt.h"
+#include "tools/io/progress_bar.h"
+#include "tools/io/units.h"
 
 namespace ashlar::tools {
 

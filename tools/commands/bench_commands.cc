@@ -7,11 +7,11 @@
 #include <system_error>
 
 #include "base/try.h"
-#include "tools/benchmark.h"
-#include "tools/command.h"
-#include "tools/interrupt.h"
-#include "tools/session.h"
-#include "tools/units.h"
+#include "tools/commands/benchmark.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/io/interrupt.h"
+#include "tools/io/units.h"
 
 namespace ashlar::tools {
 

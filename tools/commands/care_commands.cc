@@ -2,13 +2,13 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "tools/command.h"
-#include "tools/interrupt.h"
-#include "tools/json_text.h"
-#include "tools/progress_bar.h"
-#include "tools/session.h"
-#include "tools/statistics_table.h"
-#include "tools/units.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/io/interrupt.h"
+#include "tools/io/json_text.h"
+#include "tools/io/progress_bar.h"
+#include "tools/io/statistics_table.h"
+#include "tools/io/units.h"
 
 namespace ashlar::tools {
 

@@ -2,11 +2,11 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "tools/command.h"
-#include "tools/interrupt.h"
-#include "tools/query_grammar.h"
-#include "tools/query_watch.h"
-#include "tools/session.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/io/interrupt.h"
+#include "tools/query/query_grammar.h"
+#include "tools/query/query_watch.h"
 
 namespace ashlar::tools {
 

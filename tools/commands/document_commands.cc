@@ -1,10 +1,10 @@
 // getpath, setpath, delpath: parts of one document.
 #include "ashlar/update.h"
 #include "base/try.h"
-#include "tools/command.h"
-#include "tools/json_text.h"
-#include "tools/session.h"
-#include "tools/value_argument.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/commands/value_argument.h"
+#include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 

@@ -6,16 +6,16 @@
 #include <future>
 
 #include "base/try.h"
-#include "tools/command.h"
-#include "tools/interrupt.h"
-#include "tools/json_lines.h"
-#include "tools/json_text.h"
-#include "tools/progress_bar.h"
-#include "tools/query_grammar.h"
-#include "tools/row_printer.h"
-#include "tools/session.h"
-#include "tools/text.h"
-#include "tools/units.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/io/interrupt.h"
+#include "tools/io/json_lines.h"
+#include "tools/io/json_text.h"
+#include "tools/io/progress_bar.h"
+#include "tools/io/row_printer.h"
+#include "tools/io/text.h"
+#include "tools/io/units.h"
+#include "tools/query/query_grammar.h"
 
 namespace ashlar::tools {
 

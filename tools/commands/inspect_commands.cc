@@ -2,11 +2,11 @@
 #include <filesystem>
 
 #include "base/try.h"
-#include "env/posix_env.h"
-#include "tools/command.h"
-#include "tools/inspection.h"
-#include "tools/json_text.h"
-#include "tools/session.h"
+#include "env/posix/posix_env.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/inspect/inspection.h"
+#include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 

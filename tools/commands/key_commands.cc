@@ -7,13 +7,13 @@
 
 #include "base/try.h"
 #include "document/json_text.h"
-#include "tools/command.h"
-#include "tools/json_lines.h"
-#include "tools/json_text.h"
-#include "tools/session.h"
-#include "tools/text.h"
-#include "tools/units.h"
-#include "tools/value_argument.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/commands/value_argument.h"
+#include "tools/io/json_lines.h"
+#include "tools/io/json_text.h"
+#include "tools/io/text.h"
+#include "tools/io/units.h"
 
 namespace ashlar::tools {
 

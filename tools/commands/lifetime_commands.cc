@@ -4,10 +4,10 @@
 #include <chrono>
 
 #include "base/try.h"
-#include "tools/command.h"
-#include "tools/session.h"
-#include "tools/text.h"
-#include "tools/units.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/io/text.h"
+#include "tools/io/units.h"
 
 namespace ashlar::tools {
 

@@ -1,9 +1,9 @@
 // help, exit, quit: the shell itself.
 #include <fmt/format.h>
 
-#include "tools/command.h"
-#include "tools/query_completion.h"
-#include "tools/session.h"
+#include "tools/commands/command.h"
+#include "tools/commands/query_completion.h"
+#include "tools/commands/session.h"
 
 namespace ashlar::tools {
 

@@ -4,8 +4,8 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "simulation/simulation.h"
-#include "tools/command.h"
-#include "tools/session.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
 
 namespace ashlar::tools {
 

@@ -1,7 +1,7 @@
 // begin, savepoint, rollback, commit: several commands as one step.
 #include "base/try.h"
-#include "tools/command.h"
-#include "tools/session.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
 
 namespace ashlar::tools {
 

@@ -7,14 +7,14 @@
 #include <optional>
 
 #include "base/try.h"
-#include "tools/command.h"
-#include "tools/importer.h"
-#include "tools/interrupt.h"
-#include "tools/json_lines.h"
-#include "tools/output_file.h"
-#include "tools/progress_bar.h"
-#include "tools/session.h"
-#include "tools/units.h"
+#include "tools/commands/command.h"
+#include "tools/commands/session.h"
+#include "tools/io/importer.h"
+#include "tools/io/interrupt.h"
+#include "tools/io/json_lines.h"
+#include "tools/io/output_file.h"
+#include "tools/io/progress_bar.h"
+#include "tools/io/units.h"
 
 namespace ashlar::tools {
 

@@ -1,0 +1,137 @@
+#include "env/posix/one_of_many_file.h"
+
+#include <fcntl.h>
+
+#include <atomic>
+#include <cerrno>
+#include <climits>
+#include <optional>
+#include <utility>
+
+#include "base/try.h"
+#include "env/posix/cache_bypass.h"
+#include "env/posix/descriptor_place.h"
+#include "env/posix/posix_error.h"
+#include "env/posix/posix_file.h"
+#include "env/posix/posix_lock.h"
+
+namespace ashlar {
+namespace {
+
+class OneOfManyFile final : public File, private DescriptorPlace {
+ public:
+  OneOfManyFile(std::string path, std::unique_ptr<File> file, int descriptor)
+      : path_(std::move(path)),
+        is_ours_(holds_lock_in(parent_folder(path_))),
+        file_(std::move(file)),
+        bypass_(descriptor) {
+    if (!take(descriptor)) close();
+  }
+  ~OneOfManyFile() override { leave(); }
+
+  Status read(uint64_t offset, char* to, std::size_t bytes) const override {
+    const Use use(*this);
+    if (use.file() != nullptr) {
+      if (bypass_->read(offset, to, bytes, &process_cache_admission())) return {};
+      return use.file()->read(offset, to, bytes);
+    }
+    ASHLAR_TRY_ASSIGN(const auto file, open());
+    return file->read(offset, to, bytes);
+  }
+  Status read_to_keep(uint64_t offset, char* to, std::size_t bytes) const override {
+    const Use use(*this);
+    if (use.file() != nullptr && bypass_->read_to_keep(offset, to, bytes)) return {};
+    return read(offset, to, bytes);
+  }
+  Status write(uint64_t, std::string_view) override { return only_read(); }
+  Status write_synced(uint64_t, std::string_view) override { return only_read(); }
+  Status sync() override { return only_read(); }
+  Status allocate(uint64_t) override { return only_read(); }
+  Status truncate(uint64_t) override { return only_read(); }
+  Result<uint64_t> size() const override {
+    const Use use(*this);
+    if (use.file() != nullptr) return use.file()->size();
+    ASHLAR_TRY_ASSIGN(const auto file, open());
+    return file->size();
+  }
+  void advise(uint64_t offset, uint64_t bytes, Advice advice) const override {
+    const Use use(*this);
+    if (use.file() != nullptr) return use.file()->advise(offset, bytes, advice);
+    if (const auto file = open(); file.ok()) (*file)->advise(offset, bytes, advice);
+  }
+  bool is_uncached(uint64_t offset, std::size_t bytes) const override {
+    const Use use(*this);
+    return use.file() != nullptr && bypass_->is_uncached(offset, bytes);
+  }
+  const std::string& path() const override { return path_; }
+
+ private:
+  // Of users_ when the file has been closed; those who look meanwhile don't make it positive.
+  static constexpr int kClosed = INT_MIN / 2;
+
+  // Keeps the file from being closed.
+  class Use {
+   public:
+    explicit Use(const OneOfManyFile& of)
+        : of_(of),
+          is_open_(of.users_.load(std::memory_order_relaxed) >= 0 &&
+                   of.users_.fetch_add(1, std::memory_order_acquire) >= 0) {}
+    ~Use() {
+      if (is_open_) of_.users_.fetch_sub(1, std::memory_order_release);
+    }
+    Use(const Use&) = delete;
+    Use& operator=(const Use&) = delete;
+
+    const File* file() const { return is_open_ ? of_.file_.get() : nullptr; }
+
+   private:
+    const OneOfManyFile& of_;
+    const bool is_open_;
+  };
+
+  bool close_if_unused() override;
+  bool close();
+  Status only_read() const { return posix_error("write", path_, EBADF); }
+  Result<std::unique_ptr<File>> open() const;
+
+  const std::string path_;
+  const bool is_ours_;  // nobody else removes it
+  mutable std::atomic<int> users_{0};
+  std::unique_ptr<File> file_;
+  mutable std::optional<CacheBypass> bypass_;  // while there is a file_
+};
+
+bool OneOfManyFile::close_if_unused() {
+  return is_ours_ && close();
+}
+
+bool OneOfManyFile::close() {
+  int nobody = 0;
+  if (!users_.compare_exchange_strong(nobody, kClosed, std::memory_order_acquire)) return false;
+  bypass_.reset();
+  file_.reset();
+  return true;
+}
+
+Result<std::unique_ptr<File>> OneOfManyFile::open() const {
+  Result<std::unique_ptr<File>> opened = open_posix_file(path_, {});
+  // A file of the same name in what has taken the folder's place may pass for this one.
+  if (is_ours_) ASHLAR_TRY(check_place(path_));
+  // It was there: this must not look like a key that isn't.
+  if (!opened.status().is(StatusCode::kNotFound)) return opened;
+  if (is_ours_) return Status::io_error(path_ + ": was removed while it was in use");
+  return Status::busy(path_ +
+                      ": was removed by the process that writes there, and this one had too few "
+                      "file descriptors to keep it open (see ulimit -n): open the database anew");
+}
+
+}  // namespace
+
+std::unique_ptr<File> make_one_of_many(std::string path, std::unique_ptr<File> file,
+                                       int descriptor) {
+  // Saves each read a twentieth of its time; only the file's owner may.
+  (void)fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NOATIME);
+  return std::make_unique<OneOfManyFile>(std::move(path), std::move(file), descriptor);
+}
+
+}  // namespace ashlar

@@ -1,0 +1,57 @@
+#include "env/posix/posix_open.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+
+#include "env/posix/descriptor_place.h"
+#include "env/posix/posix_error.h"
+
+namespace ashlar {
+namespace {
+
+int open_uninterrupted(const std::string& path, int flags) {
+  int descriptor = -1;
+  do {
+    descriptor = open(path.c_str(), flags | O_CLOEXEC, 0644);
+  } while (descriptor < 0 && errno == EINTR);
+  return descriptor;
+}
+
+}  // namespace
+
+Descriptor::~Descriptor() {
+  if (number_ >= 0) close(number_);
+}
+
+Result<Descriptor> open_descriptor(const std::string& path, int flags) {
+  int opened = open_uninterrupted(path, flags);
+  while (opened < 0 && (errno == EMFILE || errno == ENFILE)) {
+    const int error = errno;
+    if (!DescriptorPlace::free_some()) return posix_error("open", path, error);
+    opened = open_uninterrupted(path, flags);
+  }
+  if (opened < 0 && errno == ELOOP && (flags & O_NOFOLLOW) != 0) {
+    return Status::io_error("open " + path + ": a symbolic link, which is not written through");
+  }
+  if (opened < 0) return posix_error("open", path, errno);
+  if (opened > STDERR_FILENO) return Descriptor(opened);
+  const int moved = fcntl(opened, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+  const int error = errno;
+  close(opened);
+  if (moved < 0) return posix_error("open", path, error);
+  return Descriptor(moved);
+}
+
+// O_NONBLOCK would do without a look before, but fails for files that others have a lease on.
+Result<Descriptor> open_file_descriptor(const std::string& path, int flags) {
+  struct stat state {};
+  if (stat(path.c_str(), &state) == 0 && S_ISFIFO(state.st_mode)) {
+    return Status::io_error("open " + path + ": a pipe, not a file");
+  }
+  return open_descriptor(path, (flags & O_ACCMODE) == O_RDONLY ? flags : flags | O_NOFOLLOW);
+}
+
+}  // namespace ashlar

@@ -1,0 +1,61 @@
+#include "tools/io/interrupt.h"
+
+#include <atomic>
+#include <csignal>
+
+namespace ashlar::tools {
+
+namespace {
+
+static_assert(std::atomic<bool>::is_always_lock_free, "a signal handler may wait for no lock");
+std::atomic<bool> interrupt_seen = false;
+std::atomic<bool> termination_seen = false;
+std::atomic<bool> caught = false;
+
+void remember_signal(int signal) {
+  (signal == SIGTERM ? termination_seen : interrupt_seen) = true;
+}
+
+void handle(int signal, void (*handler)(int), int flags) {
+  struct sigaction action = {};
+  action.sa_handler = handler;
+  // No SA_RESTART, so that a read from the terminal returns.
+  action.sa_flags = flags;
+  sigemptyset(&action.sa_mask);
+  sigaction(signal, &action, nullptr);
+}
+
+constexpr int kOnce = static_cast<int>(SA_RESETHAND);
+
+}  // namespace
+
+bool interrupted() {
+  if (!caught) {
+    caught = true;
+    handle(SIGINT, remember_signal, kOnce);
+    handle(SIGTERM, remember_signal, kOnce);
+  }
+  return interrupt_seen || termination_seen;
+}
+
+void release_interrupts() {
+  handle(SIGINT, SIG_DFL, 0);
+  handle(SIGTERM, SIG_DFL, 0);
+  caught = false;
+}
+
+void catch_interrupts() {
+  caught = true;
+  handle(SIGINT, remember_signal, 0);
+  handle(SIGTERM, remember_signal, kOnce);
+}
+
+void forget_interrupt() {
+  interrupt_seen = false;
+}
+
+bool terminated() {
+  return termination_seen;
+}
+
+}  // namespace ashlar::tools
