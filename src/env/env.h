@@ -90,6 +90,18 @@ class MappedFile {
   virtual std::size_t size() const = 0;
   // Copies `bytes` to `offset`. Threads: one writer for a part at a time.
   virtual void write(std::size_t offset, std::string_view bytes) = 0;
+
+  // False for a stand-in whose data() is private memory: write() reaches its file only by store().
+  virtual bool is_mapped() const { return true; }
+  // Makes a range of data() survive the end of the process. Errors of File::write.
+  virtual Status store(std::size_t /*offset*/, std::size_t /*bytes*/) { return {}; }
+};
+
+// Identifies the OS page cache through which a folder's files are read and written. While both
+// hashes stay the same, a read returns every earlier write, synced or not. 0: unknown.
+struct CacheIdentity {
+  uint64_t boot = 0;    // changes when the machine restarts
+  uint64_t folder = 0;  // differs for a copy of the folder, and after a remount
 };
 
 // A held lock; ends with the object, and with the process.
@@ -152,6 +164,8 @@ class Env {
   virtual Result<std::unique_ptr<File>> open_file(const std::string& path,
                                                   const FileOptions& options) = 0;
   // Maps the first `bytes` of an existing file that is at least that long; kCorruption if shorter.
+  //   kNoSpace      the file has holes, and no disk space is left to fill them.
+  //   kUnsupported  the file system cannot map it, or a store could raise SIGBUS on a full disk.
   virtual Result<std::unique_ptr<MappedFile>> map_file(const std::string& path,
                                                        std::size_t bytes) = 0;
   // The path from the root, which stays right when the process goes to another folder (chdir).
@@ -178,6 +192,8 @@ class Env {
   // The size in bytes, whatever is free of it, of the file system that `folder` lies on or, if it
   // is not there yet, its parent; UINT64_MAX if that can't be known.
   virtual uint64_t volume_bytes(const std::string& folder) = 0;
+
+  virtual CacheIdentity cache_identity(const std::string& /*folder*/) { return {}; }
 
   // Bytes of memory that the process may use, the system's or as many as it is limited to; 0 if
   // that can't be known. Takes tens of microseconds.
