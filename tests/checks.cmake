@@ -12,3 +12,8 @@ if(NOT ASHLAR_SANITIZE AND NOT ASHLAR_FUZZ)
     ${PROJECT_BINARY_DIR}/subproject-test)
   set_tests_properties(subproject PROPERTIES TIMEOUT 300)
 endif()
+
+if(ASHLAR_TOOLS AND NOT ASHLAR_SANITIZE)
+  add_test(NAME tour COMMAND ${CMAKE_CURRENT_LIST_DIR}/tour_test $<TARGET_FILE:ashlar_program>
+    ${PROJECT_SOURCE_DIR}/docs/TOUR.md)
+endif()
