@@ -14,7 +14,7 @@ void ok(const ashlar::Status& status) {
   if (!status.ok()) fail("ashlar: " + status.to_string());
 }
 
-std::string quoted(const std::string& text) {
+std::string in_quotes(const std::string& text) {
   return '"' + text + '"';
 }
 
@@ -56,12 +56,12 @@ class AshlarStore : public Store {
   Answer ask(Question question, const Parameters& p) override {
     switch (question) {
       case Question::kByName:
-        return find("name = " + quoted(p.text));
+        return find("name = " + in_quotes(p.text));
       case Question::kScoreRange:
         return find("score >= " + number(p.low) + " and score < " + number(p.high),
                     {.sort = {"score"}, .limit = 100});
       case Question::kCityAndAge:
-        return find("city = " + quoted(p.text) + " and age = " + number(p.low));
+        return find("city = " + in_quotes(p.text) + " and age = " + number(p.low));
       case Question::kBestScores:
         return find("", {.sort = {ashlar::descending("score")}, .limit = 100});
       case Question::kTopRanks:
@@ -69,24 +69,24 @@ class AshlarStore : public Store {
       case Question::kCountRanks:
         return count("rank < " + number(p.low));
       case Question::kCountCountry:
-        return count("address.country = " + quoted(p.text) + " and age >= " + number(p.low));
+        return count("address.country = " + in_quotes(p.text) + " and age >= " + number(p.low));
       case Question::kTagged:
-        return count("tags contains " + quoted(p.text));
+        return count("tags contains " + in_quotes(p.text));
       case Question::kGroupCountry:
         return group();
       case Question::kDistinctCountry:
         return distinct("address.country");
       case Question::kCountCity:
-        return count("city = " + quoted(p.text));
+        return count("city = " + in_quotes(p.text));
       case Question::kDistinctCity:
         return distinct("city");
       case Question::kUpdateCity:
-        return update("city = " + quoted(p.text), R"({"rank": )" + number(p.low) + "}");
+        return update("city = " + in_quotes(p.text), R"({"rank": )" + number(p.low) + "}");
       case Question::kUpdateAges:
-        return update("city = " + quoted(p.text), R"({"age": )" + number(p.low) + "}");
+        return update("city = " + in_quotes(p.text), R"({"age": )" + number(p.low) + "}");
       case Question::kDeleteCity: {
-        auto deleted =
-            db_->delete_where(kPrefix, "city = " + quoted(p.text) + " and age < " + number(p.low));
+        auto deleted = db_->delete_where(
+            kPrefix, "city = " + in_quotes(p.text) + " and age < " + number(p.low));
         ok(deleted.status());
         return {*deleted, 0};
       }

@@ -32,23 +32,23 @@ std::string format(const char* pattern, unsigned long long number) {
   return text;
 }
 
-std::string quoted(const std::string& text) {
+std::string in_quotes(const std::string& text) {
   return '"' + text + '"';
 }
 
 std::string tags(std::mt19937_64* random) {
   std::string text = "[";
   for (uint64_t left = 1 + (*random)() % 4; left > 0; --left) {
-    text += quoted(one_of(kTags, random));
+    text += in_quotes(one_of(kTags, random));
     if (left > 1) text += ',';
   }
   return text + ']';
 }
 
 std::string address(std::mt19937_64* random) {
-  return "{\"street\":" + quoted(format("%llu High Street", 1 + (*random)() % 400)) +
-         ",\"zip\":" + quoted(format("%05llu", (*random)() % 100000)) +
-         ",\"country\":" + quoted(format("country%02llu", (*random)() % kCountries)) + '}';
+  return "{\"street\":" + in_quotes(format("%llu High Street", 1 + (*random)() % 400)) +
+         ",\"zip\":" + in_quotes(format("%05llu", (*random)() % 100000)) +
+         ",\"country\":" + in_quotes(format("country%02llu", (*random)() % kCountries)) + '}';
 }
 
 std::string about(std::mt19937_64* random) {
@@ -57,7 +57,7 @@ std::string about(std::mt19937_64* random) {
     if (word > 0) text += ' ';
     text += one_of(kWords, random);
   }
-  return quoted(text);
+  return in_quotes(text);
 }
 
 std::string score(uint64_t step) {
@@ -85,9 +85,9 @@ std::vector<Document> make_documents(uint64_t count) {
   std::vector<Document> documents;
   documents.reserve(count);
   for (uint64_t number = 0; number < count; ++number) {
-    std::string json = "{\"name\":" + quoted(name_of(number));
+    std::string json = "{\"name\":" + in_quotes(name_of(number));
     json += ",\"age\":" + std::to_string(kLeastAge + random() % kAges);
-    json += ",\"city\":" + quoted(city_of(random()));
+    json += ",\"city\":" + in_quotes(city_of(random()));
     json += ",\"tags\":" + tags(&random);
     json += ",\"address\":" + address(&random);
     json += ",\"score\":" + score(scores[number]);

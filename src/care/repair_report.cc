@@ -33,13 +33,14 @@ std::string_view name_of(RepairReport::Manifest manifest) {
   return "";
 }
 
-std::string quoted(std::string_view key) {
+std::string quoted_key(std::string_view key) {
   return "\"" + printable(key) + "\"";
 }
 
 std::string keys_of(const LostRange& lost) {
-  const std::string from = lost.from.empty() ? "from the first key" : "from " + quoted(lost.from);
-  return from + (lost.to_last_key ? " to the last key" : " to " + quoted(lost.to));
+  const std::string from =
+      lost.from.empty() ? "from the first key" : "from " + quoted_key(lost.from);
+  return from + (lost.to_last_key ? " to the last key" : " to " + quoted_key(lost.to));
 }
 
 std::string commits_of(const LostRange& lost) {
@@ -56,7 +57,7 @@ std::string subject_of(const LostRange& lost) {
     case LostRange::Kind::kDeletions:
       return "deletions of ranges of keys " + keys_of(lost);
     case LostRange::Kind::kValue:
-      return "the value of " + quoted(lost.from);
+      return "the value of " + quoted_key(lost.from);
     case LostRange::Kind::kCommits:
       return commits_of(lost) + ", of any keys";
   }

@@ -197,11 +197,11 @@ PathPattern::PathPattern(std::unique_ptr<const re2::RE2> expression)
 PathPattern::~PathPattern() = default;
 
 bool PathPattern::matches(std::string_view text) const {
-  return re2::RE2::FullMatch(text, *expression_);
+  return re2::RE2::FullMatch(re2::StringPiece(text.data(), text.size()), *expression_);
 }
 
 bool PathPattern::is_in(std::string_view text) const {
-  return re2::RE2::PartialMatch(text, *expression_);
+  return re2::RE2::PartialMatch(re2::StringPiece(text.data(), text.size()), *expression_);
 }
 
 }  // namespace ashlar

@@ -22,12 +22,12 @@ constexpr std::size_t kMaximumValuesBytes = 60 << 10;
 static_assert(kEntriesBeginBytes + kMaximumValuesBytes + kMaximumKeyBytes + 1 <=
               kMaximumStoredKeyBytes);
 
-std::string quoted(const std::string& name) {
+std::string index_label(const std::string& name) {
   return "index '" + name + "'";
 }
 
 Status with_name(const std::string& name, const Status& status) {
-  return Status(status.code(), quoted(name) + ": " + std::string(status.message()));
+  return Status(status.code(), index_label(name) + ": " + std::string(status.message()));
 }
 
 // Bit of a trait's key in Index::stored_traits_.
@@ -158,7 +158,7 @@ Status Index::collect(std::size_t field, const JsonValue& document, FieldValues*
     return add(value != nullptr ? *value : null);
   });
   if (too_many) {
-    return Status::too_large(quoted(name()) + ": more than " +
+    return Status::too_large(index_label(name()) + ": more than " +
                              std::to_string(kMaximumEntriesPerDocument) + " values at " +
                              options().fields[field].path);
   }
@@ -177,7 +177,7 @@ Status Index::collect(std::size_t field, const JsonValue& document, FieldValues*
 
 Status Index::check_values_size(std::size_t bytes) const {
   if (bytes <= kMaximumValuesBytes) return {};
-  return Status::too_large(quoted(name()) + ": values take " + std::to_string(bytes) +
+  return Status::too_large(index_label(name()) + ": values take " + std::to_string(bytes) +
                            " bytes; the limit is " + std::to_string(kMaximumValuesBytes));
 }
 
@@ -234,7 +234,7 @@ Status Index::append_entries(std::string_view document_key, const JsonValue& doc
     present = present || fields[field].present;
     combinations *= fields[field].values.size();
     if (combinations > kMaximumEntriesPerDocument) {
-      return Status::too_large(quoted(name()) + ": more than " +
+      return Status::too_large(index_label(name()) + ": more than " +
                                std::to_string(kMaximumEntriesPerDocument) +
                                " combinations of the fields' values");
     }
@@ -249,7 +249,7 @@ Status Index::append_entries(std::string_view document_key, const JsonValue& doc
     }
   }
   if (bytes > kMaximumCommitBytes) {
-    return Status::too_large(quoted(name()) + ": the document's entries take " +
+    return Status::too_large(index_label(name()) + ": the document's entries take " +
                              std::to_string(bytes) + " bytes, more than any commit");
   }
 
