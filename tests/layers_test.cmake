@@ -7,6 +7,7 @@
 #    that the build uses. Its rows: | `layer` | anything | layers it may include, by commas |
 # 3. No loop of the engine goes over a part of a version that nothing holds: the temporary ends
 #    before the first round, and only a race would show it.
+# 4. Inside a layer, a file that is not a test includes only its own folder and the folders below.
 cmake_minimum_required(VERSION 3.25)
 set(problems "")
 
@@ -28,6 +29,62 @@ forbid("^[ \t]*#[ \t]*include[ \t]*[\"<]\\.\\./" "goes around the layers" ${file
 
 file(GLOB_RECURSE engine_files ${SOURCES}/src/db/*.cc)
 forbid("for \\(.* : .*current\\(\\)->" "loops over a version that may be gone" ${engine_files})
+
+# folder_order(PATH LEVEL…): the levels of the folders in PATH, lowest first. A level lists folders
+# that may not include each other, separated by commas; "." is PATH itself.
+function(folder_order path)
+  set(level 0)
+  foreach(folders IN LISTS ARGN)
+    string(REPLACE "," ";" folders ${folders})
+    foreach(folder IN LISTS folders)
+      set(level_of_${folder} ${level})
+    endforeach()
+    math(EXPR level "${level} + 1")
+  endforeach()
+
+  get_filename_component(layer ${path} NAME)
+  set(root ${SOURCES}/${path})
+  file(GLOB_RECURSE files RELATIVE ${root} ${root}/*.h ${root}/*.cc)
+  list(FILTER files EXCLUDE REGEX "_test(_support)?\\.(cc|h)$")
+  foreach(file IN LISTS files)
+    top_folder(${file} own)
+    if(NOT DEFINED level_of_${own})
+      string(APPEND problems "  ${path}/${file} is in a folder that tests/layers_test.cmake does not place\n")
+      continue()
+    endif()
+    file(STRINGS ${root}/${file} lines REGEX "^[ \t]*#[ \t]*include")
+    foreach(line IN LISTS lines)
+      # A file in PATH itself also finds "folder/x.h" without the name of the layer.
+      if(line MATCHES "[\"<]${layer}/([^\">]+)")
+        set(header ${CMAKE_MATCH_1})
+      elseif(own STREQUAL "." AND line MATCHES "\"([^\"]+)\"")
+        set(header ${CMAKE_MATCH_1})
+        if(NOT EXISTS ${root}/${header})
+          continue()
+        endif()
+      else()
+        continue()
+      endif()
+      top_folder(${header} used)
+      if(NOT used STREQUAL own AND NOT level_of_${used} LESS level_of_${own})
+        string(APPEND problems "  ${path}/${file} includes ${layer}/${header}, which is not below it\n")
+      endif()
+    endforeach()
+  endforeach()
+  set(problems "${problems}" PARENT_SCOPE)
+endfunction()
+
+# top_folder(FILE OUTPUT): the first folder of a relative path, or "." if it has none.
+function(top_folder file output)
+  set(${output} . PARENT_SCOPE)
+  if(file MATCHES "^([^/]+)/")
+    set(${output} ${CMAKE_MATCH_1} PARENT_SCOPE)
+  endif()
+endfunction()
+
+folder_order(src/env . posix,sim)
+folder_order(src/table format storage,cache values .)
+folder_order(tools io query,inspect commands shell .)
 
 # "name: dep, dep" for each layer, in the build's order.
 file(STRINGS ${BUILD}/layers.txt built)
