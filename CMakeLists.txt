@@ -17,12 +17,14 @@ option(ASHLAR_TOOLS "build the ashlar program" ${PROJECT_IS_TOP_LEVEL})
 option(ASHLAR_EXAMPLES "build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(ASHLAR_INSTALL "install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(ASHLAR_MUTANTS "plant bugs that the variable ASHLAR_MUTANT switches on" OFF)
+option(ASHLAR_WERROR "treat warnings as errors in a Release build too" OFF)
 set(ASHLAR_SANITIZE "" CACHE STRING "address (with undefined behaviour) or thread")
 
 include(GNUInstallDirs)
 include(cmake/Dependencies.cmake)
 include(cmake/Compiler.cmake)
 include(cmake/Precompile.cmake)
+include(cmake/Tests.cmake)
 include(cmake/Layers.cmake)
 add_compile_definitions($<$<BOOL:${ASHLAR_MUTANTS}>:ASHLAR_MUTANTS=1>)
 
@@ -49,6 +51,16 @@ ashlar_layer(api DEPS query care)
 ashlar_layer(simulation DEPS api)
 
 ashlar_library()
+
+# What `./test --all` builds under a sanitizer: the whole library, and for ThreadSanitizer the unit
+# tests of the lock-free structures. tests/ and fuzz/ add their own.
+if(ASHLAR_SANITIZE)
+  ashlar_sanitize(ci)
+  add_dependencies(sanitize-ci ashlar)
+endif()
+if(ASHLAR_TESTS AND ASHLAR_SANITIZE STREQUAL "thread")
+  ashlar_sanitize(ci base memtable)
+endif()
 
 if(ASHLAR_TOOLS)
   add_subdirectory(tools)

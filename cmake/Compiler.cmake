@@ -6,8 +6,8 @@ if(ASHLAR_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     CCACHE_SLOPPINESS=pch_defines,time_macros ${ASHLAR_CCACHE})
 endif()
 
-# The suite links the whole library into some seventy programs.
-if(ASHLAR_TESTS AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+# The suite links the whole library into some thirty programs.
+if(ASHLAR_TESTS)
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=mold ASHLAR_HAS_MOLD)
   add_link_options($<$<BOOL:${ASHLAR_HAS_MOLD}>:-fuse-ld=mold>)
@@ -30,13 +30,19 @@ add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # into his own. Of -O3 gcc 12 has warnings about std::string and std::optional where there is
 # nothing (gcc.gnu.org/bugzilla, 105329).
 set(ships $<CONFIG:Release>)
-set(develops $<AND:$<BOOL:${PROJECT_IS_TOP_LEVEL}>,$<NOT:${ships}>>)
+set(develops $<AND:$<BOOL:${PROJECT_IS_TOP_LEVEL}>,$<OR:$<BOOL:${ASHLAR_WERROR}>,$<NOT:${ships}>>>)
 add_library(ashlar_flags INTERFACE)
 target_compile_options(ashlar_flags INTERFACE
   -Wall -Wextra $<${develops}:-Werror> -Wshadow -Wnon-virtual-dtor
   -Woverloaded-virtual -Wcast-qual -Wimplicit-fallthrough
   $<$<NOT:${ships}>:-fno-omit-frame-pointer>
   $<$<AND:${ships},$<CXX_COMPILER_ID:GNU>>:-Wno-maybe-uninitialized;-Wno-restrict>)
+# Clang checks the GUARDED_BY annotations. Naming the warning keeps it an error in the sanitizer
+# builds, whose -Wno-error would otherwise cover it.
+target_compile_options(ashlar_flags INTERFACE
+  $<$<AND:${develops},$<CXX_COMPILER_ID:Clang>>:-Wthread-safety;-Werror=thread-safety>)
+# Clang 19 reports a deprecated call inside std::stable_sort of libstdc++ 12. g++ keeps the warning.
+target_compile_options(ashlar_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # It takes a file that is compiled with others for a header, and the others' names for its own.
   target_compile_options(ashlar_flags INTERFACE -Wno-subobject-linkage -Wno-shadow)
@@ -45,7 +51,7 @@ endif()
 # clang in a third of the time.
 add_library(ashlar_test_flags INTERFACE)
 target_link_libraries(ashlar_test_flags INTERFACE ashlar_flags)
-if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" OR (CMAKE_BUILD_TYPE STREQUAL "Release" AND ASHLAR_TESTS))
   target_compile_options(ashlar_test_flags INTERFACE
     $<IF:$<STREQUAL:${ASHLAR_SANITIZE},address>,-O0,-O1>)
 endif()

@@ -2,13 +2,14 @@
 # installs the packages.
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
+include(${CMAKE_CURRENT_LIST_DIR}/AshlarPkgConfig.cmake)
 
 # ashlar_dependency(NAME pkg-config-module): an imported target ashlar_dep_NAME.
 function(ashlar_dependency name module)
   if(TARGET ashlar_dep_${name})
     return()
   endif()
-  pkg_check_modules(ashlar_pc_${name} REQUIRED IMPORTED_TARGET ${module})
+  ashlar_pkg_check_modules(ashlar_pc_${name} REQUIRED IMPORTED_TARGET ${module})
   add_library(ashlar_dep_${name} INTERFACE)
   target_link_libraries(ashlar_dep_${name} INTERFACE PkgConfig::ashlar_pc_${name})
 endfunction()

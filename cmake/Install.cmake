@@ -21,7 +21,7 @@ configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/AshlarConfig.cmake.in
 # Before 1.0, a minor version may change the interface.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/AshlarConfigVersion.cmake
   COMPATIBILITY SameMinorVersion)
-install(FILES ${PROJECT_BINARY_DIR}/AshlarConfig.cmake
+install(FILES ${PROJECT_BINARY_DIR}/AshlarConfig.cmake ${CMAKE_CURRENT_LIST_DIR}/AshlarPkgConfig.cmake
   ${PROJECT_BINARY_DIR}/AshlarConfigVersion.cmake DESTINATION ${ASHLAR_CMAKE_DIR})
 
 # The .pc file finds its prefix from where it lies, so that the installed tree can be moved.

@@ -52,7 +52,7 @@ function(ashlar_layer name)
     target_link_libraries(${name}_test PRIVATE ashlar_${name} ashlar_test_flags GTest::gmock
       GTest::gtest_main)
     ashlar_precompile(${name}_test)
-    add_test(NAME ${name} COMMAND ${name}_test)
+    ashlar_add_test(${name} ${name}_test)
     set_tests_properties(${name} PROPERTIES TIMEOUT 900)
     if(ASHLAR_SANITIZE STREQUAL "address")
       # Of the four compressions of the table that has everything, two are enough there.

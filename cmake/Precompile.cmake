@@ -1,6 +1,5 @@
-# Precompiled headers, for builds that are made again and again (presets dev, asan and tsan): a third
-# of a file's time goes into the standard library's headers. The preset clang does without, so that
-# a file that forgets an include is found.
+# Precompiled headers: a third of a file's compile time goes into the standard library's headers.
+# The preset clang does without, so that a missing include is found.
 option(ASHLAR_PRECOMPILE "compile the standard library's headers once" OFF)
 
 set(ASHLAR_PRECOMPILED_HEADERS <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint>

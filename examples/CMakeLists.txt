@@ -1,7 +1,6 @@
 # Programs to learn from. examples/consumer/ is a project of its own, which finds an installed
 # Ashlar; tests/install_test builds it.
 find_package(nlohmann_json 3.11 REQUIRED)
-set(CMAKE_UNITY_BUILD OFF)  # each file for itself, as a reader takes them
 
 add_library(debian_index STATIC debian_index.cc debian_index.h)
 target_include_directories(debian_index PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

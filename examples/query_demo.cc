@@ -12,7 +12,7 @@
 namespace ashlar::examples {
 namespace {
 
-constexpr const char* kPrefix = "pkg:";
+constexpr const char* kQueryPrefix = "pkg:";
 constexpr std::size_t kShownKeys = 3;
 constexpr int kRuns = 3;  // of each query; the fastest counts
 
@@ -32,14 +32,14 @@ void make_index(Database& db, const std::string& name, const IndexField& field) 
     if (info.name == name) require(db.drop_index(name), "dropping an index");
   }
   const auto start = std::chrono::steady_clock::now();
-  require(db.create_index(name, {.prefix = kPrefix, .fields = {field}}), "making an index");
-  std::printf("  index create %s on %s fields %s%s: %.0f ms\n", name.c_str(), kPrefix,
+  require(db.create_index(name, {.prefix = kQueryPrefix, .fields = {field}}), "making an index");
+  std::printf("  index create %s on %s fields %s%s: %.0f ms\n", name.c_str(), kQueryPrefix,
               field.path.c_str(), field.descending ? " desc" : "", milliseconds_since(start));
 }
 
 std::vector<std::string> keys_found(const Database& db, const Question& question,
                                     const QueryOptions& options) {
-  const DocumentRange found = db.find(kPrefix, question.filter, options);
+  const DocumentRange found = db.find(kQueryPrefix, question.filter, options);
   std::vector<std::string> keys;
   for (const auto& [key, json] : found) keys.emplace_back(key);
   require(found.status(), "running a query");
@@ -66,7 +66,7 @@ std::string first_of(const std::vector<std::string>& keys) {
 
 void ask(const Database& db, const Question& question) {
   const auto explained =
-      require(db.explain(kPrefix, question.filter, question.options), "explaining a query");
+      require(db.explain(kQueryPrefix, question.filter, question.options), "explaining a query");
   const Json plan = require(parse_json_text(explained.json), "reading an explanation");
   QueryOptions by_scan = question.options;
   by_scan.plan = "scan";
@@ -74,7 +74,7 @@ void ask(const Database& db, const Question& question) {
   // Of packages that are equal in the order asked for, each may choose others; not so their number.
   if (keys.size() != keys_found(db, question, by_scan).size())
     give_up("comparing an index with a scan", "they find other packages");
-  std::printf("\n  find %s where %s%s\n", kPrefix, question.filter.c_str(),
+  std::printf("\n  find %s where %s%s\n", kQueryPrefix, question.filter.c_str(),
               question.clauses.c_str());
   std::printf("    %s found%s\n", with_commas(keys.size()).c_str(), first_of(keys).c_str());
   std::printf("    plan: %s, %s documents read, %.2f ms; a scan takes %.2f ms\n",

@@ -1,20 +1,30 @@
-# Fuzz targets: one for each reader of bytes. Each is built twice: as NAME_replay, which runs over
-# files and with any compiler, and, with ASHLAR_FUZZ, as NAME with libFuzzer. scripts/fuzz runs them.
+# Fuzz targets, one for each parser. The program fuzz_replay holds all of them and runs a corpus
+# with any compiler. With ASHLAR_FUZZ, each is also built with libFuzzer, which scripts/fuzz runs.
+# The files are compiled as one, so each keeps its names in a namespace, ashlar::NAME_fuzz.
+include_directories(${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tests)
+add_executable(fuzz_replay replay.cc)
+target_link_libraries(fuzz_replay PRIVATE ashlar_test_flags)
 
-# ashlar_fuzz(NAME libraries...): fuzz_NAME from NAME_fuzz.cc.
+# ashlar_fuzz(NAME libraries...): the target in NAME_fuzz.cc, as the CTest entry fuzz-NAME and the
+# libFuzzer program fuzz_NAME. The program fuzz_NAME_replay has this target alone and is built on
+# request only.
 function(ashlar_fuzz name)
-  add_executable(fuzz_${name}_replay ${name}_fuzz.cc replay.cc)
-  target_include_directories(fuzz_${name}_replay PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}
-    ${PROJECT_SOURCE_DIR}/tests)
+  set(entry ${CMAKE_CURRENT_BINARY_DIR}/${name}_entry.cc)
+  configure_file(replay_entry.cc.in ${entry} @ONLY)
+  target_sources(fuzz_replay PRIVATE ${entry})
+  target_link_libraries(fuzz_replay PRIVATE ${ARGN})
+  add_executable(fuzz_${name}_replay EXCLUDE_FROM_ALL replay.cc ${entry})
   target_link_libraries(fuzz_${name}_replay PRIVATE ${ARGN} ashlar_test_flags)
   if(ASHLAR_TESTS)
-    add_test(NAME fuzz-${name} COMMAND fuzz_${name}_replay ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+    ashlar_add_test(fuzz-${name} fuzz_replay --target=${name}
+      ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
     set_tests_properties(fuzz-${name} PROPERTIES TIMEOUT 300)
+    string(REGEX REPLACE "^ashlar_([a-z]+).*" "\\1" layer ${ARGV1})
+    ashlar_sanitize(${layer} fuzz-${name})
+    ashlar_sanitize(ci fuzz-${name})
   endif()
   if(ASHLAR_FUZZ)
     add_executable(fuzz_${name} ${name}_fuzz.cc)
-    target_include_directories(fuzz_${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}
-      ${PROJECT_SOURCE_DIR}/tests)
     target_link_libraries(fuzz_${name} PRIVATE ${ARGN} ashlar_flags)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
   endif()
@@ -34,5 +44,5 @@ ashlar_fuzz(filter_json ashlar_filter)
 ashlar_fuzz(index ashlar_index)
 ashlar_fuzz(query ashlar_query)
 if(ASHLAR_TOOLS)
-  ashlar_fuzz(json_line ashlar_tools)
+  ashlar_fuzz(json_line ashlar_tools_io)
 endif()

@@ -9,7 +9,7 @@
 #include "version/current_file.h"
 #include "version/file_names.h"
 
-namespace ashlar {
+namespace ashlar::current_fuzz {
 namespace {
 
 void check_current(std::string_view bytes) {
@@ -26,10 +26,11 @@ void check_current(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::current_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::current_fuzz;
   const std::string_view bytes = fuzz_input(data, size);
   check_current(bytes);
   char checksum[16];

@@ -12,7 +12,7 @@
 #include "filter_check.h"
 #include "fuzz.h"
 
-namespace ashlar {
+namespace ashlar::filter_text_fuzz {
 namespace {
 
 void check_path(std::string_view text) {
@@ -39,10 +39,11 @@ void check_pattern(std::string_view text) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::filter_text_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::filter_text_fuzz;
   const std::string_view text = fuzz_input(data, size);
   check_path(text);
   check_pattern(text);

@@ -11,7 +11,7 @@
 #include "index/index_definition.h"
 #include "index/index_keys.h"
 
-namespace ashlar {
+namespace ashlar::index_fuzz {
 namespace {
 
 constexpr IndexId kId = 7;
@@ -140,10 +140,11 @@ void check_progress(std::string_view text) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::index_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::index_fuzz;
   if (size == 0) return 0;
   const std::string_view bytes = fuzz_input(data + 1, size - 1);
   if (data[0] == 'd') check_definition(bytes);

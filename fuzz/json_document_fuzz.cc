@@ -12,7 +12,7 @@
 #include "document/json_text.h"
 #include "fuzz.h"
 
-namespace ashlar {
+namespace ashlar::json_document_fuzz {
 namespace {
 
 std::string order_key(const JsonValue& value, bool descending) {
@@ -104,10 +104,11 @@ void check_key(std::string_view bytes, bool descending) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::json_document_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::json_document_fuzz;
   const std::string_view input = fuzz_input(data, size);
   check_key(input, false);
   check_key(input, true);

@@ -8,7 +8,7 @@
 #include "document/json_text.h"
 #include "fuzz.h"
 
-namespace ashlar {
+namespace ashlar::json_path_fuzz {
 namespace {
 
 // Longer paths may take very long: each filter runs its queries for every value that it sees.
@@ -56,10 +56,11 @@ void check_singular_path(std::string_view text, const JsonValue& document) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::json_path_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::json_path_fuzz;
   static const JsonValue document = parse_json(kDocument).value();
   check_path(fuzz_input(data, size), document);
   check_singular_path(fuzz_input(data, size), document);

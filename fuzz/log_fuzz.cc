@@ -13,7 +13,7 @@
 #include "wal/log_format.h"
 #include "wal/log_reader.h"
 
-namespace ashlar {
+namespace ashlar::log_fuzz {
 namespace {
 
 constexpr uint64_t kGeneration = 5;
@@ -128,10 +128,11 @@ void check_writing(std::string_view input) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::log_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::log_fuzz;
   const std::string_view bytes = fuzz_input(data, size);
   if (size >= kSegmentHeaderBytes)
     (void)decode_segment_header(bytes.substr(0, kSegmentHeaderBytes));

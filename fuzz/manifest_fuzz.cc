@@ -10,7 +10,7 @@
 #include "version/manifest.h"
 #include "version/version_edit.h"
 
-namespace ashlar {
+namespace ashlar::manifest_fuzz {
 namespace {
 
 constexpr uint64_t kNumber = 7;
@@ -76,10 +76,11 @@ void check_written(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::manifest_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::manifest_fuzz;
   const std::string_view bytes = fuzz_input(data, size);
   (void)read_manifest(bytes, kNumber, "MANIFEST-000007", no_more);
   (void)read_manifest(framed(bytes), kNumber, "MANIFEST-000007", no_more);

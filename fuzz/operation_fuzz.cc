@@ -10,7 +10,7 @@
 #include "base/value_pointer.h"
 #include "fuzz.h"
 
-namespace ashlar {
+namespace ashlar::operation_fuzz {
 namespace {
 
 bool same(const Operation& a, const Operation& b) {
@@ -61,10 +61,11 @@ void check_numbers(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::operation_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::operation_fuzz;
   const std::string_view bytes = fuzz_input(data, size);
   check_operation(bytes, true);
   check_operation(bytes, false);

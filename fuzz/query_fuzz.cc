@@ -16,7 +16,7 @@
 #include "query/update_text.h"
 #include "support/hexadecimal.h"
 
-namespace ashlar {
+namespace ashlar::query_fuzz {
 namespace {
 
 void check_token(std::string_view text) {
@@ -147,10 +147,11 @@ void check_update(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::query_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::query_fuzz;
   if (size == 0) return 0;
   const std::string_view bytes = fuzz_input(data + 1, size - 1);
   switch (data[0]) {

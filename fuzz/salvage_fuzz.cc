@@ -32,7 +32,7 @@
 #include "version/manifest.h"
 #include "wal/log_format.h"
 
-namespace ashlar {
+namespace ashlar::salvage_fuzz {
 namespace {
 
 constexpr uint64_t kNumber = 34;
@@ -291,10 +291,11 @@ void salvage_segment(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::salvage_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::salvage_fuzz;
   if (size == 0) return 0;
   const std::string_view bytes = fuzz_input(data + 1, size - 1);
   switch (data[0]) {

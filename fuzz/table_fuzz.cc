@@ -24,7 +24,7 @@
 #include "table/table.h"
 #include "table/table_description.h"
 
-namespace ashlar {
+namespace ashlar::table_fuzz {
 namespace {
 
 constexpr uint64_t kNumber = 34;
@@ -279,10 +279,11 @@ void check_described(std::string_view input) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::table_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::table_fuzz;
   if (size > kMaximumBytes) return 0;
   if (size > 0 && data[0] == 'c') {
     check_described(fuzz_input(data + 1, size - 1));

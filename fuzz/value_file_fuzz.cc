@@ -23,7 +23,7 @@
 #include "table/values/value_file.h"
 #include "table/values/value_file_builder.h"
 
-namespace ashlar {
+namespace ashlar::value_file_fuzz {
 namespace {
 
 constexpr uint64_t kNumber = 35;
@@ -404,10 +404,11 @@ void check_packed_records(std::string_view input) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::value_file_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar;
+  using namespace ashlar::value_file_fuzz;
   if (size > kMaximumBytes) return 0;
   if (size > 0 && data[0] == 'c') {
     check_described(fuzz_input(data + 1, size - 1));

@@ -19,76 +19,66 @@ target_include_directories(ashlar_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR
 target_link_libraries(ashlar_test_support PUBLIC ashlar_api GTest::gtest PRIVATE ashlar_test_flags)
 ashlar_precompile(ashlar_test_support)
 
-# ashlar_test(NAME): the program NAME_test from NAME_test.cc, as the test NAME.
-function(ashlar_test name)
-  add_executable(${name}_test ${name}_test.cc)
-  target_link_libraries(${name}_test PRIVATE ashlar_test_support ashlar_test_flags GTest::gtest_main)
-  ashlar_precompile(${name}_test)
-  add_test(NAME ${name} COMMAND ${name}_test)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600)
-endfunction()
-
-# ashlar_long_test(NAME settings...): the test NAME-long, with these environment variables.
-function(ashlar_long_test name)
-  add_test(NAME ${name}-long COMMAND ${name}_test)
-  # The longest begin first, so that none is left to run alone.
-  set_tests_properties(${name}-long PROPERTIES TIMEOUT 3000 LABELS long COST 100
-    ENVIRONMENT "${ARGN}")
-endfunction()
-
-ashlar_test(backup)
-ashlar_test(bit_flips)
+# cmake/Tests.cmake explains these functions. The files are joined into three programs:
+#
+#   threaded_tests  several threads or processes; CI runs them under both sanitizers
+#   fault_tests     models, crashes and injected faults; CI runs them under AddressSanitizer
+#   feature_tests   the rest; under the sanitizers in `./test --long` only
+#
+# A joined file keeps its names in a namespace of its own, ashlar::NAME_test.
+ashlar_test(backup IN feature_tests)
+ashlar_test(bit_flips IN fault_tests)
 ashlar_long_test(bit_flips ASHLAR_STRIDE=29)
-ashlar_test(checkpoint)
-ashlar_test(concurrency)
+ashlar_test(checkpoint IN threaded_tests)
+ashlar_test(concurrency IN threaded_tests)
 ashlar_long_test(concurrency ASHLAR_MS=5000)
-ashlar_test(crash)
+ashlar_test(crash IN fault_tests)
 ashlar_long_test(crash ASHLAR_IMAGES=20000)
-ashlar_test(deleted_ranges)
+ashlar_test(deleted_ranges IN threaded_tests)
 ashlar_long_test(deleted_ranges ASHLAR_CYCLES=60 ASHLAR_MS=5000)
-ashlar_test(disk_faults)
+ashlar_test(disk_faults IN fault_tests)
 ashlar_long_test(disk_faults ASHLAR_FAULTS=5000)
-ashlar_test(endings)
-ashlar_test(every_crash)
+ashlar_test(endings IN threaded_tests)
+ashlar_test(every_crash IN fault_tests)
 # It opens a small database some ten thousand times: what one has freed is kept for the next, as
 # memory from the system costs most of the time where a host keeps the page tables.
 set_tests_properties(every_crash PROPERTIES ENVIRONMENT
   "MALLOC_TRIM_THRESHOLD_=1000000000;MALLOC_MMAP_THRESHOLD_=30000000;MALLOC_TOP_PAD_=67108864")
 ashlar_long_test(every_crash ASHLAR_SEQUENCES=10)
 ashlar_test(fallbacks)
-ashlar_test(faults)
+ashlar_test(faults IN fault_tests)
 ashlar_long_test(faults ASHLAR_FLIPS=500)
-ashlar_test(format)
-ashlar_test(full_memory)
+ashlar_test(format IN feature_tests)
+ashlar_test(full_memory IN threaded_tests)
 target_compile_definitions(format_test PRIVATE
   ASHLAR_FORMAT_CORPUS="${CMAKE_CURRENT_SOURCE_DIR}/format")
-ashlar_test(kill)
+ashlar_test(kill IN threaded_tests)
 ashlar_long_test(kill ASHLAR_CYCLES=50)
-ashlar_test(metamorphic)
+ashlar_test(metamorphic IN fault_tests)
 # 1,000 sequences, in four pieces that can run beside each other. A piece plays each of them under
 # five of the settings, so that four neighbours have met all of them; scripts/metamorphic plays each
 # under all.
 foreach(seed 1 251 501 751)
-  add_test(NAME metamorphic-long-${seed} COMMAND metamorphic_test)
-  set_tests_properties(metamorphic-long-${seed} PROPERTIES TIMEOUT 3000 LABELS long COST 200
-    ENVIRONMENT "ASHLAR_SEED=${seed};ASHLAR_SEQUENCES=250;ASHLAR_SETTINGS=5")
+  ashlar_long_test(metamorphic AS metamorphic-long-${seed}
+    ASHLAR_SEED=${seed} ASHLAR_SEQUENCES=250 ASHLAR_SETTINGS=5)
+  set_tests_properties(metamorphic-long-${seed} PROPERTIES COST 200)
 endforeach()
-ashlar_test(model)
+ashlar_test(model IN fault_tests)
 ashlar_long_test(model ASHLAR_OPS=500000)
-ashlar_test(moving_keys)
+ashlar_test(moving_keys IN threaded_tests)
 ashlar_long_test(moving_keys ASHLAR_IMAGES=400)
 ashlar_test(out_of_memory)
 target_sources(out_of_memory_test PRIVATE support/replaced_new.cc)
 ashlar_long_test(out_of_memory ASHLAR_ALLOCATIONS=1)
-ashlar_test(real_disk)
+ashlar_test(real_disk IN fault_tests)
 ashlar_long_test(real_disk ASHLAR_CYCLES=60)
 # Not to be taken for passed where no file system can be mounted.
 set_tests_properties(real_disk real_disk-long PROPERTIES SKIP_REGULAR_EXPRESSION "lacking: ")
-ashlar_test(repair)
+ashlar_test(repair IN fault_tests)
 ashlar_long_test(repair ASHLAR_DAMAGES=1000)
-ashlar_test(upkeep)
-ashlar_test(large_values)
-ashlar_test(values_in_log)
+ashlar_test(upkeep IN feature_tests)
+ashlar_test(large_values IN feature_tests)
+ashlar_test(values_in_log IN fault_tests)
 ashlar_long_test(values_in_log ASHLAR_IMAGES=200)
 
 add_executable(make_format_corpus make_format_corpus.cc)
@@ -104,6 +94,22 @@ include(checks.cmake OPTIONAL)
 include(transactions.cmake OPTIONAL)
 include(indexes.cmake)
 include(queries.cmake)
+ashlar_finish_tests(EXCEPT ${tests_left_out})
+
+get_target_property(threaded_tests threaded_tests ASHLAR_TESTS)
+get_target_property(fault_tests fault_tests ASHLAR_TESTS)
+ashlar_sanitize(ci ${threaded_tests})
+if(ASHLAR_SANITIZE STREQUAL "address")
+  ashlar_sanitize(ci ${fault_tests} out_of_memory)
+endif()
+
+# What `./test --sanitize LAYER` runs besides the layer's unit tests and fuzz corpora. The group api
+# has every test of this folder.
+ashlar_sanitize(db concurrency crash model)
+ashlar_sanitize(care backup repair)
+ashlar_sanitize(txn isolation serializability transactions)
+ashlar_sanitize(index index_concurrency index_crash index_model)
+ashlar_sanitize(query queries query_limits query_model)
 
 # What takes longest does less under a sanitizer; `crash` opens the same kind of images as
 # `every_crash`.

@@ -18,7 +18,7 @@
 #include "support/recipe.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::backup_test {
 namespace {
 
 class Backup : public testing::Test {
@@ -819,4 +819,4 @@ TEST_F(ToAMoment, WithoutItsArchiveTheDatabaseKeepsItsLog) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::backup_test

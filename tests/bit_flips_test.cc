@@ -19,7 +19,7 @@
 #include "support/random.h"
 #include "support/recipe.h"
 
-namespace ashlar {
+namespace ashlar::bit_flips_test {
 namespace {
 
 constexpr char kFolder[] = "/db";
@@ -288,4 +288,4 @@ TEST(BitFlips, EveryOneIsReportedOrHarmless) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::bit_flips_test

@@ -13,7 +13,7 @@
 #include "support/recipe.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::checkpoint_test {
 namespace {
 
 class Checkpoint : public testing::Test {
@@ -195,4 +195,4 @@ TEST(CheckpointBesideWriters, IsAPrefixOfEveryWritersCommits) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::checkpoint_test

@@ -15,7 +15,7 @@
 #include "support/recipe.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::concurrency_test {
 namespace {
 
 using Clock = std::chrono::steady_clock;
@@ -462,4 +462,4 @@ TEST_F(Concurrency, OfManyOpensAtOnceOneSucceeds) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::concurrency_test

@@ -9,7 +9,7 @@
 #include "support/crash_sequence.h"
 #include "support/random.h"
 
-namespace ashlar {
+namespace ashlar::crash_test {
 namespace {
 
 // Looks at crash images of one sequence, at random moments, until `images` are done.
@@ -100,4 +100,4 @@ TEST(Crash, NothingPromisedIsLostAndTheRestIsAPrefix) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::crash_test

@@ -17,7 +17,7 @@
 #include "support/random.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::deleted_ranges_test {
 namespace {
 
 using Model = std::map<std::string, std::string>;
@@ -219,4 +219,4 @@ TEST_F(DeletedRanges, HaveNoHolesWhileOthersDeleteAndSet) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::deleted_ranges_test

@@ -15,7 +15,7 @@
 #include "support/random.h"
 #include "support/recipe.h"
 
-namespace ashlar {
+namespace ashlar::disk_faults_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -566,4 +566,4 @@ TEST_F(DiskFaults, ExpiryIsExactOnEveryReadPath) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::disk_faults_test

@@ -13,7 +13,7 @@
 #include "support/expect.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::endings_test {
 namespace {
 
 constexpr int kDocuments = 2000;
@@ -95,4 +95,4 @@ TEST(Endings, StaticObjectsUseTheDatabase) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::endings_test

@@ -11,7 +11,7 @@
 #include "support/crash_explorer.h"
 #include "support/random.h"
 
-namespace ashlar {
+namespace ashlar::every_crash_test {
 namespace {
 
 constexpr CrashShape kShort{.steps = 20, .commit_percent = 50, .keys = 8, .huge_per_mille = 1};
@@ -35,4 +35,4 @@ TEST(EveryCrash, NothingPromisedIsLostAndTheRestIsAPrefix) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::every_crash_test

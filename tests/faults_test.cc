@@ -20,7 +20,7 @@
 #include "support/sample_database.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::faults_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -628,4 +628,4 @@ INSTANTIATE_TEST_SUITE_P(Compressions, DamagedFile,
                          compression_name);
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::faults_test

@@ -13,7 +13,7 @@
 #include "support/hexadecimal.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::format_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -80,4 +80,4 @@ INSTANTIATE_TEST_SUITE_P(Version1, FormatCorpus,
                                          "v1/zstd"));
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::format_test

@@ -14,7 +14,7 @@
 #include "support/recipe.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::full_memory_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -91,4 +91,4 @@ TEST(FullMemory, ValuesComePastTheSystemsCacheWhereItAllowsThat) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::full_memory_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace ashlar {
+namespace ashlar::history_checker_test {
 namespace {
 
 using Kind = ObservedOperation::Kind;
@@ -153,4 +153,4 @@ TEST(HistoryChecker, SaysWhoMadeTheCycle) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::history_checker_test

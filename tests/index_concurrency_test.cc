@@ -18,7 +18,7 @@
 #include "support/random.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::index_concurrency_test {
 namespace {
 
 constexpr int kWriters = 4;
@@ -212,4 +212,4 @@ TEST(IndexState, ReadyOnceQueriesMayUseIt) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::index_concurrency_test

@@ -15,7 +15,7 @@
 #include "support/index_workload.h"
 #include "support/random.h"
 
-namespace ashlar {
+namespace ashlar::index_crash_test {
 namespace {
 
 constexpr uint64_t kSteps = 60;
@@ -161,4 +161,4 @@ TEST_F(IndexCrashTest, IndexesAgreeWithTheirDocumentsAfterEveryCrash) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::index_crash_test

@@ -20,7 +20,7 @@
 #include "support/random.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::index_kill_test {
 namespace {
 
 constexpr int kWriters = 2;
@@ -104,4 +104,4 @@ TEST(IndexKill, IndexesAgreeWithTheirDocumentsAfterEachKill) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::index_kill_test

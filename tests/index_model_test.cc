@@ -16,7 +16,7 @@
 #include "support/index_workload.h"
 #include "support/random.h"
 
-namespace ashlar {
+namespace ashlar::index_model_test {
 namespace {
 
 constexpr uint64_t kOperationsBetweenChecks = 40;
@@ -263,4 +263,4 @@ TEST(IndexModel, EveryIndexAgreesWithItsDocumentsAfterWhateverWasWritten) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::index_model_test

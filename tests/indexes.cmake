@@ -1,15 +1,15 @@
 # Indexes, and the key space that they share with the users' keys.
 target_sources(ashlar_test_support PRIVATE support/index_workload.cc)
 
-ashlar_test(key_space)
-ashlar_test(update)
-ashlar_test(index_concurrency)
+ashlar_test(key_space IN feature_tests)
+ashlar_test(update IN threaded_tests)
+ashlar_test(index_concurrency IN threaded_tests)
 ashlar_long_test(index_concurrency ASHLAR_MS=10000)
-ashlar_test(index_crash)
+ashlar_test(index_crash IN fault_tests)
 ashlar_long_test(index_crash ASHLAR_IMAGES=20000)
-ashlar_test(index_kill)
+ashlar_test(index_kill IN threaded_tests)
 ashlar_long_test(index_kill ASHLAR_CYCLES=100)
-ashlar_test(index_model)
+ashlar_test(index_model IN fault_tests)
 ashlar_long_test(index_model ASHLAR_OPS=100000)
 
 # What only the program and this writer show, computed again by Python and SQLite.

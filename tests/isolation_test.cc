@@ -16,7 +16,7 @@
 #include "env/sim/sim_env.h"
 #include "support/expect.h"
 
-namespace ashlar {
+namespace ashlar::isolation_test {
 namespace {
 
 using Entries = std::vector<std::pair<std::string, std::string>>;
@@ -356,4 +356,4 @@ INSTANTIATE_TEST_SUITE_P(
     name_of);
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::isolation_test

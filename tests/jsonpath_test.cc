@@ -1,10 +1,15 @@
-// JSONPath against cases that others have agreed on: what the paths, documents and values in
-// tests/data/jsonpath_cases.json are is the selection of the JSONPath Compliance Test Suite that
-// concerns names, indexes, slices, filters, search and what stands between them (RFC 9535).
+// JSONPath against a selection from the JSONPath Compliance Test Suite (RFC 9535): names, indexes,
+// slices, filters, search and the whitespace between them.
+//
+// The cases are not in this repository. They are read from the file that the environment variable
+// ASHLAR_JSONPATH_CASES names, or else from ../shared/jsonpath/cases.json relative to the source
+// tree. Without either, the tests are skipped.
 //
 // "found" has [path, document, values in their order]; "refused" has paths that are none.
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <string>
@@ -12,11 +17,26 @@
 #include "document/json_path.h"
 #include "document/json_text.h"
 
-namespace ashlar {
+namespace ashlar::jsonpath_test {
 namespace {
 
+const char* chosen_cases() {
+  return std::getenv("ASHLAR_JSONPATH_CASES");
+}
+
+class JsonPathCompliance : public testing::Test {
+ protected:
+  void SetUp() override {
+    if (chosen_cases() == nullptr && !std::filesystem::exists(ASHLAR_JSONPATH_CASES)) {
+      GTEST_SKIP() << "lacking: " ASHLAR_JSONPATH_CASES "; set ASHLAR_JSONPATH_CASES to its path";
+    }
+  }
+};
+
 JsonValue cases() {
-  std::ifstream file(ASHLAR_JSONPATH_CASES);
+  const char* const path = chosen_cases() != nullptr ? chosen_cases() : ASHLAR_JSONPATH_CASES;
+  std::ifstream file(path);
+  EXPECT_TRUE(file.is_open()) << "cannot read " << path;
   std::stringstream text;
   text << file.rdbuf();
   auto parsed = parse_json(text.str());
@@ -24,7 +44,7 @@ JsonValue cases() {
   return parsed.ok() ? std::move(parsed).value() : JsonValue();
 }
 
-TEST(JsonPathCompliance, PathsFindWhatTheyMean) {
+TEST_F(JsonPathCompliance, PathsFindWhatTheyMean) {
   const JsonValue all = cases();
   ASSERT_TRUE(all.is_object());
   for (const JsonValue& each : all.find("found")->as_array()) {
@@ -38,7 +58,7 @@ TEST(JsonPathCompliance, PathsFindWhatTheyMean) {
   EXPECT_GT(all.find("found")->as_array().size(), 150u);
 }
 
-TEST(JsonPathCompliance, WhatIsNoPathIsRefused) {
+TEST_F(JsonPathCompliance, WhatIsNoPathIsRefused) {
   const JsonValue all = cases();
   ASSERT_TRUE(all.is_object());
   for (const JsonValue& each : all.find("refused")->as_array()) {
@@ -51,7 +71,7 @@ TEST(JsonPathCompliance, WhatIsNoPathIsRefused) {
 
 // A singular path finds what the same path means as any path, or is refused because it may mean
 // more; the one that may leave out "$." too.
-TEST(JsonPathCompliance, SingularPathsAgree) {
+TEST_F(JsonPathCompliance, SingularPathsAgree) {
   const JsonValue all = cases();
   ASSERT_TRUE(all.is_object());
   int singular = 0;
@@ -72,4 +92,4 @@ TEST(JsonPathCompliance, SingularPathsAgree) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::jsonpath_test

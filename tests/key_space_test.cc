@@ -16,7 +16,7 @@
 #include "env/sim/sim_env.h"
 #include "support/expect.h"
 
-namespace ashlar {
+namespace ashlar::key_space_test {
 namespace {
 
 using Pairs = std::vector<std::pair<std::string, std::string>>;
@@ -236,4 +236,4 @@ TEST_F(KeySpaceTest, TheLongestKeyMayHaveToBeEscaped) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::key_space_test

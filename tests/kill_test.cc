@@ -10,7 +10,7 @@
 #include "support/random.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::kill_test {
 namespace {
 
 class KillTest : public testing::TestWithParam<Durability> {};
@@ -44,4 +44,4 @@ INSTANTIATE_TEST_SUITE_P(Both, KillTest, testing::Values(Durability::kDisk, Dura
                          durability_name);
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::kill_test

@@ -18,7 +18,7 @@
 #include "support/recipe.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::large_values_test {
 namespace {
 
 class LargeValues : public testing::Test {
@@ -426,4 +426,4 @@ TEST(IdleDatabase, AnErrorOfAFileThatIsNotNeededLeavesItWritable) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::large_values_test

@@ -17,7 +17,7 @@
 #include "support/random.h"
 #include "support/recipe.h"
 
-namespace ashlar {
+namespace ashlar::metamorphic_test {
 namespace {
 
 constexpr uint64_t kKeys = 700;
@@ -249,4 +249,4 @@ TEST(Metamorphic, OptionsDoNotChangeAnswers) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::metamorphic_test

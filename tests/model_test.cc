@@ -14,7 +14,7 @@
 #include "support/random.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::model_test {
 namespace {
 
 constexpr uint64_t kOperations = 100'000;
@@ -71,4 +71,4 @@ TEST(Model, AgreesWithTheEngineOnASimulatedDisk) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::model_test

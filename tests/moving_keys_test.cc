@@ -14,7 +14,7 @@
 #include "support/random.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::moving_keys_test {
 namespace {
 
 constexpr uint64_t kRowsOfAMemtable = 4000;  // about
@@ -168,4 +168,4 @@ TEST(MovingKeysOnDisk, SettleBesideMergesAndReaders) {  // [SETTLE-1]
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::moving_keys_test

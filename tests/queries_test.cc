@@ -12,7 +12,7 @@
 #include "env/sim/sim_env.h"
 #include "support/expect.h"
 
-namespace ashlar {
+namespace ashlar::queries_test {
 namespace {
 
 using Keys = std::vector<std::string>;
@@ -776,4 +776,4 @@ TEST_F(QueriesTest, ThreadsTransactionIsUsed) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::queries_test

@@ -12,7 +12,7 @@
 #include "support/expect.h"
 #include "support/random.h"
 
-namespace ashlar {
+namespace ashlar::query_limits_test {
 namespace {
 
 using Keys = std::vector<std::string>;
@@ -247,4 +247,4 @@ TEST_F(QueryLimits, ATransactionMayDeleteAgainWhatIsTooMuchForItsCommit) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::query_limits_test

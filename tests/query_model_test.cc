@@ -17,7 +17,7 @@
 #include "support/expect.h"
 #include "support/random.h"
 
-namespace ashlar {
+namespace ashlar::query_model_test {
 namespace {
 
 using Keys = std::vector<std::string>;
@@ -402,4 +402,4 @@ TEST(QueryModel, EveryPlanGivesTheAnswersOfTheModel) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::query_model_test

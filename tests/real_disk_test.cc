@@ -17,7 +17,7 @@
 #include "support/recipe.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::real_disk_test {
 namespace {
 
 class PowerCut : public testing::TestWithParam<Durability> {};
@@ -144,4 +144,4 @@ TEST(FullRealDisk, GivesALockThatHasNoRoomForItsHolder) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::real_disk_test

@@ -19,7 +19,7 @@
 #include "support/random_faults.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::repair_test {
 namespace {
 
 bool covers(const LostRange& lost, const std::string& key) {
@@ -653,4 +653,4 @@ TEST(RepairInterrupted, AnyFailingCallEndsInAnErrorAndNoHalfResult) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::repair_test

@@ -20,7 +20,7 @@
 #include "support/random.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::serializability_test {
 namespace {
 
 using Clock = std::chrono::steady_clock;
@@ -423,4 +423,4 @@ TEST_F(RangeSums, AreTheSameInEveryTransaction) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::serializability_test

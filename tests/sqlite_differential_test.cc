@@ -24,7 +24,7 @@
 #include "support/sqlite_documents.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::sqlite_differential_test {
 namespace {
 
 using Row = SqliteDocuments::Row;
@@ -398,4 +398,4 @@ TEST(SqliteDifferential, EqualAnswers) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::sqlite_differential_test

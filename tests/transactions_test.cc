@@ -13,7 +13,7 @@
 #include "support/expect.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::transactions_test {
 namespace {
 
 class Transactions : public testing::Test {
@@ -445,4 +445,4 @@ TEST_F(BesideWriters, AThreadThatEndsLeavesItsTransactionToNobody) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::transactions_test

@@ -11,7 +11,7 @@
 #include "support/expect.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::update_test {
 namespace {
 
 class UpdateTest : public testing::Test {
@@ -96,4 +96,4 @@ TEST_F(UpdateTest, ConcurrentUpdatesAreAllMade) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::update_test

@@ -13,7 +13,7 @@
 #include "support/recipe.h"
 #include "support/temporary_folder.h"
 
-namespace ashlar {
+namespace ashlar::upkeep_test {
 namespace {
 
 using std::chrono::hours;
@@ -543,4 +543,4 @@ TEST_F(FullDisk, DeletesAreRefusedWhenNothingHasRoomAndNothingIsLost) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::upkeep_test

@@ -19,7 +19,7 @@
 #include "support/recipe.h"
 #include "wal/log_format.h"
 
-namespace ashlar {
+namespace ashlar::values_in_log_test {
 namespace {
 
 // A memtable of 32 MiB, whose log has four segments.
@@ -367,4 +367,4 @@ TEST_F(ValuesInLog, ThatExpireBeforeTheyAreFlushedLeaveNothing) {
 }
 
 }  // namespace
-}  // namespace ashlar
+}  // namespace ashlar::values_in_log_test

@@ -16,12 +16,21 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 set(tests ${sources})
 list(FILTER tests INCLUDE REGEX "_test\\.cc$")
 list(FILTER sources EXCLUDE REGEX "(_test|main)\\.cc$")
+file(GLOB_RECURSE io_sources CONFIGURE_DEPENDS io/*.cc)
+list(FILTER io_sources EXCLUDE REGEX "_test\\.cc$")
+list(REMOVE_ITEM sources ${io_sources})
+
+# io/ is a library of its own, so that its fuzz target does not need the rest of the program.
+add_library(ashlar_tools_io STATIC ${io_sources})
+target_include_directories(ashlar_tools_io PUBLIC ${root})
+target_link_libraries(ashlar_tools_io PRIVATE ashlar_flags PUBLIC ashlar_api
+  ashlar_dep_nlohmann_json ashlar_dep_fmt ashlar_dep_icu)
+ashlar_precompile(ashlar_tools_io)
 
 add_library(ashlar_tools STATIC ${sources})
-target_include_directories(ashlar_tools PUBLIC ${root})
 target_compile_definitions(ashlar_tools PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
-target_link_libraries(ashlar_tools PRIVATE ashlar_flags PUBLIC ashlar_simulation
-  ashlar_dep_nlohmann_json ashlar_dep_libedit ashlar_dep_cli11 ashlar_dep_fmt ashlar_dep_icu)
+target_link_libraries(ashlar_tools PRIVATE ashlar_flags PUBLIC ashlar_tools_io ashlar_simulation
+  ashlar_dep_libedit ashlar_dep_cli11)
 ashlar_precompile(ashlar_tools)
 
 add_executable(ashlar_program main.cc)
@@ -39,9 +48,11 @@ if(ASHLAR_TESTS)
   add_executable(tools_test ${tests})
   target_link_libraries(tools_test PRIVATE ashlar_tools ashlar_test_flags GTest::gmock GTest::gtest_main)
   ashlar_precompile(tools_test)
-  add_test(NAME tools COMMAND tools_test)
+  ashlar_add_test(tools tools_test)
   add_test(NAME tools_program
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/program_test.sh $<TARGET_FILE:ashlar_program>
       ${PROJECT_SOURCE_DIR}/docs/man/ashlar.1)
   set_tests_properties(tools tools_program PROPERTIES TIMEOUT 300)
+  set_tests_properties(tools_program PROPERTIES ASHLAR_PROGRAM ashlar_program)
+  ashlar_sanitize(tools tools_program)
 endif()
