@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "base/spin_mutex.h"
+#include "base/thread_annotations.h"
 
 namespace ashlar {
 
@@ -14,15 +15,15 @@ namespace ashlar {
 // until he has had it.
 //
 // Threads: any. Satisfies Lockable; allocates nothing.
-class FairMutex {
+class ASHLAR_MUTEX_TYPE FairMutex {
  public:
-  void lock() {
+  void lock() ASHLAR_ACQUIRE() {
     if (!try_lock()) [[unlikely]]
       wait_and_lock();
   }
   // Also fails while it is free and claimed.
   bool try_lock() { return !is_claimed() && mutex_.try_lock(); }
-  void unlock() { mutex_.unlock(); }
+  void unlock() ASHLAR_RELEASE() { mutex_.unlock(); }
 
   // Whether somebody has waited for so long that he is to be next.
   bool is_claimed() const { return claimed_.load(std::memory_order_relaxed); }
