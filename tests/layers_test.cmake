@@ -84,6 +84,7 @@ endfunction()
 
 folder_order(src/env . posix,sim)
 folder_order(src/table format storage,cache values .)
+folder_order(src/db core memory log write background .)
 folder_order(tools io query,inspect commands shell .)
 
 # "name: dep, dep" for each layer, in the build's order.

@@ -27,7 +27,7 @@ struct ReadView : std::enable_shared_from_this<ReadView> {
   std::shared_ptr<const Version> version;  // first, to end last: memory does not wait for its files
   std::shared_ptr<Memtable> active;
   std::vector<std::shared_ptr<Memtable>> immutables;  // newest first
-  std::shared_ptr<ReplacedImages> replaced;           // changes under the engine's view_mutex_
+  std::shared_ptr<ReplacedImages> replaced;           // changes under ViewPublisher's mutex
 
   // As of Memtable::get(), in the newest memtable that has such a version.
   bool find_in_memtables(std::string_view key, uint64_t hash, SequenceNumber visible,

@@ -47,7 +47,7 @@ const LogWriter::Segment* LogWriter::segment_at(uint64_t position) const {
       return segment->get();
     }
   }
-  ASHLAR_CHECK(false);
+  check_failed("false", __FILE__, __LINE__);
 }
 
 // Early, as a busy file system may take as long to make one as writers to fill one. Under

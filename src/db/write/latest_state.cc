@@ -5,7 +5,6 @@
 #include "base/limits.h"
 #include "base/mutants.h"
 #include "base/try.h"
-#include "db/engine.h"
 
 namespace ashlar {
 namespace {
@@ -89,13 +88,13 @@ bool overlaps(const TableSummary& table, std::string_view from, std::string_view
 const ReadView& LatestState::view() const {
   if (view_ == nullptr) {
     guard_.emplace();
-    view_ = engine_.view_.load(std::memory_order_acquire);
+    view_ = views_.pointer().load(std::memory_order_acquire);
   }
   return *view_;
 }
 
 Status LatestState::find(std::string_view key, FoundEntry* found) const {
-  return engine_.find_in(view(), key, kMaximumSequence, found, 0);
+  return reader_.find_in(view(), key, kMaximumSequence, found, 0);
 }
 
 SequenceNumber LatestState::newest_tombstone_covering(std::string_view key) const {
@@ -105,10 +104,6 @@ SequenceNumber LatestState::newest_tombstone_covering(std::string_view key) cons
     newest = std::max(newest, memtable->range_tombstones().covering(key, kMaximumSequence));
   }
   return std::max(newest, view().version->range_tombstones().covering(key, kMaximumSequence));
-}
-
-bool LatestState::has_commits_since(SequenceNumber since) const {
-  return engine_.last_sequence_ > since;
 }
 
 Result<bool> LatestState::changed(std::string_view key, uint64_t hash, SequenceNumber since) const {

@@ -6,24 +6,23 @@
 #include <string_view>
 
 #include "base/epoch.h"
-#include "read/read_view.h"
+#include "read/point_reader.h"
+#include "read/view_publisher.h"
 
 namespace ashlar {
-
-class Engine;
-struct FoundEntry;
 
 // Includes commits that are not visible yet. Valid during the call that it is handed to, in which
 // no other commit can happen.
 class LatestState {
  public:
-  explicit LatestState(const Engine& engine) : engine_(engine) {}
+  LatestState(const ViewPublisher& views, const PointReader& reader, SequenceNumber last_sequence)
+      : views_(views), reader_(reader), last_sequence_(last_sequence) {}
 
   // kNotFound for no live entry.
   Status find(std::string_view key, FoundEntry* found) const;
 
   // Whether there is any commit later than `since`.
-  bool has_commits_since(SequenceNumber since) const;
+  bool has_commits_since(SequenceNumber since) const { return last_sequence_ > since; }
   // Whether a commit later than `since` set or deleted the key, in whatever way. `since` must be
   // held by a snapshot: merges then keep the traces.
   Result<bool> changed(std::string_view key, uint64_t hash, SequenceNumber since) const;
@@ -37,7 +36,9 @@ class LatestState {
   // Taken when something is first looked at: most commits have nothing to compare.
   const ReadView& view() const;
 
-  const Engine& engine_;
+  const ViewPublisher& views_;
+  const PointReader& reader_;
+  const SequenceNumber last_sequence_;
   mutable std::optional<EpochGuard> guard_;
   mutable const ReadView* view_ = nullptr;
 };

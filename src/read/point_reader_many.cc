@@ -9,7 +9,7 @@
 #include "base/hash.h"
 #include "base/limits.h"
 #include "base/try.h"
-#include "db/engine.h"
+#include "read/point_reader.h"
 #include "read/value_reader.h"
 #include "version/key_search.h"
 
@@ -35,15 +35,15 @@ class Ring {
 
 }  // namespace
 
-Status Engine::find_many(std::span<const std::string_view> keys, const Snapshot* snapshot,
-                         const VisitValue& visit, uint64_t now_ms) const {
+Status PointReader::find_many(std::span<const std::string_view> keys, const Snapshot* snapshot,
+                              const VisitValue& visit, uint64_t now_ms) const {
   if (now_ms == 0) now_ms = clock_.now_ms();
   ReadPoint point{};
   std::shared_ptr<const ReadView> kept;  // behind the first guard
   std::vector<std::size_t> on_disk;
   for (std::size_t first = 0; first < keys.size(); first += kKeysPerGuard) {
     const EpochGuard guard;
-    if (first == 0) point = read_point(snapshot);
+    if (first == 0) point = views_.read_point(snapshot);
     const auto some = keys.subspan(first, std::min(kKeysPerGuard, keys.size() - first));
     const std::size_t before = on_disk.size();
     ASHLAR_TRY(find_in_memory(
@@ -64,9 +64,9 @@ Status Engine::find_many(std::span<const std::string_view> keys, const Snapshot*
 
 // Of keys for which files may have to be read, only the numbers are added to *left.
 template <typename Visit>
-Status Engine::find_in_memory(const ReadPoint& point, std::span<const std::string_view> keys,
-                              uint64_t now_ms, const Visit& visit,
-                              std::vector<std::size_t>* left) const {
+Status PointReader::find_in_memory(const ReadPoint& point, std::span<const std::string_view> keys,
+                                   uint64_t now_ms, const Visit& visit,
+                                   std::vector<std::size_t>* left) const {
   struct Search {
     uint64_t hash;
     KeySearch in_tables;
@@ -150,8 +150,8 @@ Status Engine::find_in_memory(const ReadPoint& point, std::span<const std::strin
 // Whoever holds point.view. Much of what is not in memory may still be in a cache, where sharing
 // the work would take longer than doing it: that begins once a key had to wait. Huge values, which
 // take longer than a wait and much memory, are read one by one.
-Status Engine::find_on_disk(const ReadPoint& point, std::span<const std::string_view> keys,
-                            uint64_t now_ms, const VisitValue& visit) const {
+Status PointReader::find_on_disk(const ReadPoint& point, std::span<const std::string_view> keys,
+                                 uint64_t now_ms, const VisitValue& visit) const {
   struct Result {
     Status status;
     std::string value;

@@ -1,0 +1,96 @@
+#include "db/background/log_maintenance.h"
+
+#include <algorithm>
+#include <new>
+#include <optional>
+#include <utility>
+
+#include "base/limits.h"
+#include "base/try.h"
+
+namespace ashlar {
+
+LogMaintenance::LogMaintenance(const Parts& parts, std::function<void()> writes_arrive)
+    : context_(parts.context),
+      health_(parts.health),
+      tasks_(parts.tasks),
+      versions_(parts.versions),
+      memory_(parts.memory),
+      memtables_(parts.memtables),
+      log_(parts.log),
+      throttle_(parts.throttle),
+      commits_(parts.commits),
+      writes_arrive_(std::move(writes_arrive)) {}
+
+void LogMaintenance::attach() {
+  log_.writer()->set_listener([this](LogWriter::Need need) { note_need(need); });
+}
+
+void LogMaintenance::note_need(LogWriter::Need need) {
+  switch (need) {
+    case LogWriter::Need::kRoom:
+      tasks_.submit(Lane::kLog, {}, [this] { write_out(LogWriter::Reach::kSegments); });
+      break;
+    case LogWriter::Need::kDurability:
+      if (sync_.schedule(std::chrono::milliseconds(kLogFlushMilliseconds))) writes_arrive_();
+      break;
+    case LogWriter::Need::kFiles:
+      try {
+        schedule_log_files();
+      } catch (const std::bad_alloc&) {  // who comes to the end of the segment makes the next one
+      }
+      break;
+  }
+}
+
+void LogMaintenance::write_out(LogWriter::Reach reach) {
+  memtables_.work_ahead_of_writers();  // who go on while this thread waits for the disk
+  if (const Status written = log_.writer()->write_out(reach); !written.ok()) {
+    health_.note_write_failure(written);
+  }
+  schedule_log_files();  // the reserve, or what there was no room for before
+  throttle_.update_debt();
+  memtables_.work_ahead_of_writers();
+}
+
+// Each waits for the disk a few times, and while that is busy with merges, writers would have
+// filled the log's ring before the thread that empties it came back.
+void LogMaintenance::schedule_log_files() {
+  if (log_.writer()->wants_files()) files_.schedule();
+}
+
+void LogMaintenance::make_files() {
+  if (const Status made = log_.writer()->make_files(); !made.ok()) health_.note_write_failure(made);
+}
+
+// What the log keeps ready for writers who do not come.
+void LogMaintenance::drop_unused_segments() {
+  log_.writer()->use_long_segments(false);
+  log_.writer()->rest();
+  if (const Status shortened = shorten_log(); !shortened.ok()) {
+    context_.log(LogLevel::kWarning, "the log was not shortened: " + shortened.to_string());
+  }
+}
+
+// Where all of the log is in tables, most of its last segment is room for nothing. An archive gets
+// whole segments, and would get more of them.
+Status LogMaintenance::shorten_log() {
+  if (log_.is_archived() || !commits_.is_all_in_tables()) return {};
+  LogWriter& writer = *log_.writer();
+  const uint64_t before = writer.end();
+  if (const Status entered = writer.enter_short_segment(); !entered.ok()) {
+    health_.note_write_failure(entered);
+    return {};
+  }
+  ASHLAR_TRY_ASSIGN(std::optional<VersionEdit> edit, commits_.restart_at_log_end(before));
+  if (!edit) return {};
+  const uint64_t start = edit->log_start.value_or(0);
+  // Others may have committed and flushed since the segment was entered.
+  edit->log_synced = std::min(start, writer.durable());
+  Status status = versions_.apply(std::move(*edit), {}, memory_.publisher());
+  if (status.ok()) status = log_.release(start);
+  writer.drop_spares();
+  return status;
+}
+
+}  // namespace ashlar

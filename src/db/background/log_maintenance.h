@@ -1,0 +1,65 @@
+// Background work on the write-ahead log (WAL).
+#pragma once
+
+#include <functional>
+
+#include "db/core/engine_context.h"
+#include "db/core/health.h"
+#include "db/core/task.h"
+#include "db/log/log_retention.h"
+#include "db/memory/memory_manager.h"
+#include "db/memory/memtable_supply.h"
+#include "db/write/commit_pipeline.h"
+#include "db/write/write_throttle.h"
+
+namespace ashlar {
+
+// Moves commits from the ring to segments, syncs them, preallocates segments, and frees the disk
+// space of those that an idle database does not need.
+//
+// Threads: any.
+class LogMaintenance {
+ public:
+  struct Parts {
+    const EngineContext& context;
+    Health& health;
+    TaskRunner& tasks;
+    VersionSet& versions;
+    MemoryManager& memory;
+    MemtableSupply& memtables;
+    LogRetention& log;
+    WriteThrottle& throttle;
+    CommitPipeline& commits;
+  };
+
+  // `writes_arrive` is called once for each periodic sync that a commit schedules.
+  LogMaintenance(const Parts& parts, std::function<void()> writes_arrive);
+
+  // Starts listening to the LogWriter, before its first append.
+  void attach();
+  void drop_unused_segments();
+
+ private:
+  void note_need(LogWriter::Need need);
+  void write_out(LogWriter::Reach reach);
+  void schedule_log_files();
+  void make_files();
+  Status shorten_log();
+
+  const EngineContext& context_;
+  Health& health_;
+  TaskRunner& tasks_;
+  VersionSet& versions_;
+  MemoryManager& memory_;
+  MemtableSupply& memtables_;
+  LogRetention& log_;
+  WriteThrottle& throttle_;
+  CommitPipeline& commits_;
+  const std::function<void()> writes_arrive_;
+
+  Task sync_{tasks_, Lane::kLog, Task::Rearm::kAtStart,
+             [this] { write_out(LogWriter::Reach::kStableStorage); }};
+  Task files_{tasks_, Lane::kLogFiles, Task::Rearm::kAtStart, [this] { make_files(); }};
+};
+
+}  // namespace ashlar

@@ -1,0 +1,138 @@
+#include "db/engine.h"
+
+#include <string>
+
+#include "base/try.h"
+#include "db/begun_commit.h"
+#include "env/file_copy.h"
+#include "env/new_folder.h"
+#include "read/entry_estimate.h"
+
+namespace ashlar {
+namespace {
+
+// Every how many writes of a thread one is timed.
+constexpr unsigned kLatencySampling = 32;
+
+bool sample_this_call() {
+  thread_local unsigned calls = 0;
+  return calls++ % kLatencySampling == 0;
+}
+
+[[gnu::cold]] Status refuse_ttl(std::chrono::milliseconds ttl) {
+  return Status::invalid_argument("ttl is negative: " + std::to_string(ttl.count()) + " ms");
+}
+
+}  // namespace
+
+Status Engine::find(std::string_view key, const Snapshot* snapshot, FoundEntry* found,
+                    uint64_t now_ms) const {
+  const ReadPoint point = views_.read_point(snapshot);
+  return reader_.find_in(*point.view, key, point.visible, found, now_ms);
+}
+
+std::unique_ptr<UserCursor> Engine::new_cursor(const CursorBoundsView& bounds,
+                                               const Snapshot* snapshot, uint64_t now_ms) const {
+  counters_.ranges.add(1);
+  const EpochGuard guard;
+  const ReadPoint point = views_.read_point(snapshot);
+  return std::make_unique<UserCursor>(
+      *point.view, point.visible, now_ms != 0 ? now_ms : context_.clock.now_ms(), bounds,
+      &views_.source_pool(), triggers_.scan_listener(), &commits_.empty_stretches());
+}
+
+Result<uint64_t> Engine::estimate_entries(std::string_view from, std::string_view to) const {
+  std::shared_ptr<const ReadView> view;
+  {
+    const EpochGuard guard;
+    view = views_.read_point(nullptr).view->shared_from_this();
+  }
+  return estimate_entries_in(*view, from, to);
+}
+
+Status Engine::refuse_snapshot() const {
+  return Status::invalid_argument("the snapshot is not one of " + context_.path);
+}
+
+Status Engine::set(std::string_view key, std::string_view value, const WriteOptions& options,
+                   uint64_t rules) {
+  const bool timed = sample_this_call();
+  const uint64_t start = timed ? context_.env.monotonic_ns() : 0;
+  ASHLAR_TRY(check_stored_key(key));
+  ASHLAR_TRY(check_value(value));
+  ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, expiry_of(options.ttl));
+  BegunCommit begun(*this, rules);
+  Commit& commit = *begun;
+  ASHLAR_TRY(add_set(key, value, expires_at_ms, &commit));
+  ASHLAR_TRY(write(&commit, options.durability));
+  if (timed) counters_.set_latency.add(context_.env.monotonic_ns() - start);
+  return {};
+}
+
+Result<uint64_t> Engine::expiry_of(std::chrono::milliseconds ttl) const {
+  if (ttl.count() == 0) return uint64_t{0};
+  if (ttl.count() < 0) return refuse_ttl(ttl);
+  return context_.clock.now_ms() + static_cast<uint64_t>(ttl.count());
+}
+
+Status Engine::compact() {
+  ASHLAR_TRY(scheduler_.flush());
+  damage_.look_at_damage_again();
+  ASHLAR_TRY(scheduler_.merge_everything());
+  ASHLAR_TRY(health_.writable());
+  if (context_.options.compression != Compression::kNone &&
+      !versions_.current()->value_files.empty()) {
+    scheduler_.schedule_settling(true);  // large values, a partition at a time
+    ASHLAR_TRY(scheduler_.wait_for_merges(2 * versions_.current()->partitions.size() + 1));
+  }
+  jobs_.drop_unneeded_values();
+  log_maintenance_.drop_unused_segments();
+  ASHLAR_TRY(health_.writable());  // a log that failed ends the wait too
+  return damage_.damage_left();
+}
+
+Status Engine::wait_for_background() {
+  ASHLAR_TRY(health_.writable());
+  if (views_.immutable_count() > 0 || jobs_.merges_runs_when_idle()) commits_.rotate_memtable(1);
+  scheduler_.schedule_flush();
+  ASHLAR_TRY(scheduler_.wait_for_merges());
+  scheduler_.schedule_settling(true);
+  ASHLAR_TRY(scheduler_.wait_for_merges());
+  triggers_.forget_merges();  // whoever waited wanted them
+  log_maintenance_.drop_unused_segments();
+  return damage_.damage_left();
+}
+
+// Every commit is in the log, behind what was replayed, until a manifest has it in tables [RO-2].
+bool Engine::is_outdated() const {
+  if (!context_.options.read_only) return false;
+  const Result<bool> same_files = versions_.is_on_disk();
+  if (!same_files.ok() || !*same_files) return true;
+  const auto replayed =
+      replay_log(context_.env, context_.path, log_.replayed().end,
+                 [](const LogFrame&) { return Status::aborted("one commit is enough"); });
+  // Another database that was put into its place may be as long.
+  return !replayed.ok() || replayed->segments.back().generation != log_.replayed().generation;
+}
+
+Status Engine::checkpoint(const std::string& destination) const {
+  ASHLAR_TRY_ASSIGN(const auto folder, NewFolder::create(context_.env, destination));
+  const auto place = [&](const CheckpointFile& file) {
+    const std::string to = join_path(folder->path(), file.name);
+    return context_.env.link(file.source, to).ok()
+               ? Status()
+               : copy_file(context_.env, file.open, to).status();
+  };
+  CheckpointInfo info;
+  ASHLAR_TRY(write_checkpoint(folder->path(), place, &info));
+  return folder->publish();
+}
+
+Status Engine::write_checkpoint(const std::string& folder, const PlaceCheckpointFile& place,
+                                CheckpointInfo* info) const {
+  ASHLAR_TRY(check_process());
+  const auto log_end = [this] { return read_only() ? log_.replayed().end : commits_.log_end(); };
+  return copy_database({context_, pools_.plan, versions_, log_, log_end}, folder, place, info);
+}
+
+}  // namespace ashlar

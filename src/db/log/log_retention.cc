@@ -1,0 +1,159 @@
+#include "db/log/log_retention.h"
+
+#include <algorithm>
+#include <new>
+#include <utility>
+
+#include "base/check.h"
+#include "base/mutants.h"
+#include "base/try.h"
+#include "version/file_names.h"
+#include "wal/log_segment.h"
+
+namespace ashlar {
+namespace {
+
+// Beside a busy writer the log may have to be read again.
+constexpr int kLogAttempts = 100;
+
+}  // namespace
+
+LogRetention::Hold::Hold(LogRetention& retention) : retention_(retention) {
+  const Locked lock(retention_.mutex_);
+  ++retention_.holds_;
+}
+
+LogRetention::Hold::~Hold() {
+  {
+    const Locked lock(retention_.mutex_);
+    if (--retention_.holds_ > 0) return;
+  }
+  if (!retention_.log_) return;
+  try {
+    (void)retention_.release(0);
+    if (retention_.counters_.nobody_writes()) retention_.log_->drop_spares();
+  } catch (const std::bad_alloc&) {  // the next flush tries again, as it does after an error
+  }
+}
+
+Status LogRetention::release(uint64_t position) {
+  const Locked lock(mutex_);
+  releasable_ = std::max(releasable_, position);
+  const bool held = holds_ > 0 && !ASHLAR_MUTANT("log-hold-ignored");
+  return held ? Status() : log_->release(releasable_);
+}
+
+Status LogRetention::read(uint64_t from, uint64_t to,
+                          const std::function<Status(const LogFrame&)>& take) const {
+  if (from >= to) return {};
+  Status last;
+  for (int attempt = 0; attempt < kLogAttempts; ++attempt) {
+    bool reached = false;
+    Status taken;
+    const auto replayed =
+        replay_log(context_.env, context_.path, from, [&](const LogFrame& frame) -> Status {
+          reached = frame.position >= to;
+          if (!reached) taken = take(frame);
+          return reached ? Status::aborted("far enough") : taken;
+        });
+    if (!taken.ok()) return taken;
+    if (reached || replayed.ok()) return {};
+    // The writer beside a reader gives up segments that it no longer needs.
+    if (context_.options.read_only && replayed.status().is(StatusCode::kCorruption)) {
+      return Status::busy("the database changed while it was copied: " +
+                          std::string(replayed.status().message()));
+    }
+    last = replayed.status();
+    if (!last.is(StatusCode::kBusy)) return last;
+  }
+  return last;
+}
+
+Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence) {
+  LogOptions log_options;
+  log_options.segment_bytes = pools_.plan.segment_bytes;
+  log_options.ring_bytes = pools_.plan.ring_bytes;
+  log_options.ballast_bytes = pools_.plan.ballast_bytes;
+  log_options.prewrite = context_.options.durability == Durability::kDisk;
+  log_options.spare_segments = pools_.plan.spare_segments(log_options.prewrite);
+  LogStart first;
+  // Recovery refuses a log that ends earlier.
+  ASHLAR_CHECK(end.position >= versions_.log_bounds().synced);
+  first.position = end.position;
+  first.next_sequence = next_sequence;
+  // [ARCHIVE-1] A crash may have kept what is finished from the archive.
+  for (const uint64_t number : end.finished) {
+    ASHLAR_TRY(archive(versions_.path_of(FileType::kLog, number)));
+  }
+  for (const uint64_t number : end.leftovers) {
+    ASHLAR_TRY(context_.env.remove(versions_.path_of(FileType::kLog, number)));
+  }
+  ASHLAR_TRY_ASSIGN(
+      log_, LogWriter::create(
+                context_.env, context_.path, log_options, first,
+                [this] { return versions_.new_file_number(); }, end.segments, &pools_.budget));
+  if (!context_.options.log_archive.empty()) {
+    log_->set_archive([this](const std::string& segment) { return archive_->add(segment); });
+  }
+  archive_finished(end.segments);
+  return {};
+}
+
+// Nothing may go to a folder that is another database's, also when the log is closed again.
+Status LogRetention::open_archive() {
+  if (context_.options.log_archive.empty()) return {};
+  LogArchive opened = log_archive();
+  ASHLAR_TRY(opened.open(versions_.database_id()));
+  archive_.emplace(std::move(opened));
+  return {};
+}
+
+// A database that is about to be made has none yet: one that is there is another's.
+Status LogRetention::check_new_archive() const {
+  return context_.options.log_archive.empty() ? Status() : log_archive().check(std::nullopt);
+}
+
+LogArchive LogRetention::log_archive() const {
+  return {context_.env, context_.env.absolute_path(context_.options.log_archive)};
+}
+
+// Hands over segments that nobody writes to again, though they are not in tables yet: a backup can
+// be brought forward to where the log ended when the database was closed. In order, as a gap would
+// be in the way of all behind it; what fails is tried again when the log is released.
+void LogRetention::archive_finished(const std::vector<SegmentInfo>& segments) {
+  if (!archive_) return;
+  for (const SegmentInfo& info : segments) {
+    const Status added = archive_->add(versions_.path_of(FileType::kLog, info.number));
+    if (added.ok()) continue;
+    return context_.log(LogLevel::kWarning,
+                        "the archive lacks the end of the log: " + added.to_string());
+  }
+}
+
+void LogRetention::archive_rest() {
+  if (!archive_) return;
+  const auto left = list_segments(context_.env, context_.path);
+  if (left.ok()) archive_finished(left->segments);
+}
+
+LogStatistics LogRetention::statistics() const {
+  return log_ ? log_->statistics() : measure_log();
+}
+
+// The files of a log that another process may be writing: what it removes meanwhile is left out.
+LogStatistics LogRetention::measure_log() const {
+  LogStatistics log;
+  const auto entries = context_.env.list(context_.path);
+  if (!entries.ok()) return log;
+  for (const DirectoryEntry& entry : *entries) {
+    if (!parse_segment_name(entry.name)) continue;
+    const auto file = context_.env.open_file(join_path(context_.path, entry.name), {});
+    const Result<uint64_t> bytes = file.ok() ? (*file)->size() : file.status();
+    if (!bytes.ok()) continue;
+    ++log.segments;
+    log.segment_bytes += *bytes;
+  }
+  return log;
+}
+
+}  // namespace ashlar

@@ -1,0 +1,94 @@
+// Which part of the write-ahead log (WAL) is kept, and where the rest goes.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "db/core/counters.h"
+#include "db/core/engine_context.h"
+#include "db/log/log_archive.h"
+#include "db/memory/memory_pools.h"
+#include "version/version_set.h"
+#include "wal/log_reader.h"
+#include "wal/log_writer.h"
+
+namespace ashlar {
+
+// A segment is released once its commits are in SSTables and no Hold exists. With
+// Options::log_archive it goes to the archive first.
+//
+// Ownership: of the LogWriter and the archive.
+// Threads:   any, except for the calls that open and close the database.
+class LogRetention {
+ public:
+  // While it lives, no segment of the log is given up.
+  class Hold {
+   public:
+    explicit Hold(LogRetention& retention);
+    ~Hold();
+    Hold(const Hold&) = delete;
+    Hold& operator=(const Hold&) = delete;
+
+   private:
+    LogRetention& retention_;
+  };
+
+  // How far the WAL was replayed at opening. A read-only database shows nothing after that.
+  struct Replayed {
+    uint64_t end = 0;
+    uint64_t generation = 0;  // the newest in it
+  };
+
+  LogRetention(const EngineContext& context, const Counters& counters, MemoryPools& pools,
+               VersionSet& versions)
+      : context_(context), counters_(counters), pools_(pools), versions_(versions) {}
+
+  // Opening and closing.
+  Status check_new_archive() const;
+  Status open_archive();
+  void set_replayed(const Replayed& replayed) { replayed_ = replayed; }
+  // Starts a new generation of the WAL after `end`.
+  Status start(const LogEnd& end, SequenceNumber next_sequence);
+  // After the writer was closed: hands the remaining segments to the archive.
+  void archive_rest();
+
+  // Null before start(), and in a read-only database.
+  LogWriter* writer() const { return log_.get(); }
+  const Replayed& replayed() const { return replayed_; }
+  bool is_archived() const { return archive_.has_value(); }
+  // [ARCHIVE-1] Adds a file to the archive, if there is one.
+  Status archive(const std::string& path) { return archive_ ? archive_->add(path) : Status(); }
+
+  // Recovery no longer needs the WAL before `position`.
+  Status release(uint64_t position);
+  // Hands the commits in [from, to) to `take`, some of them perhaps more than once. The caller has
+  // a Hold.
+  Status read(uint64_t from, uint64_t to, const std::function<Status(const LogFrame&)>& take) const;
+  LogStatistics statistics() const;
+
+ private:
+  LogArchive log_archive() const;  // as it is named in the options
+  void archive_finished(const std::vector<SegmentInfo>& segments);
+  LogStatistics measure_log() const;
+
+  const EngineContext& context_;
+  const Counters& counters_;
+  MemoryPools& pools_;
+  VersionSet& versions_;
+
+  std::unique_ptr<LogWriter> log_;
+  std::optional<LogArchive> archive_;
+  Replayed replayed_;
+
+  Mutex mutex_;
+  int holds_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  // The position before which nothing but a Hold needs the WAL.
+  uint64_t releasable_ ASHLAR_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace ashlar

@@ -1,0 +1,31 @@
+// The memory budget of one database, and the caches and pools that draw on it.
+#pragma once
+
+#include "base/limits.h"
+#include "base/memory_budget.h"
+#include "db/core/engine_context.h"
+#include "db/memory/memory_plan.h"
+#include "memtable/memtable_memory.h"
+#include "table/cache/page_cache.h"
+#include "table/cache/value_cache.h"
+
+namespace ashlar {
+
+// Ownership: outlives every memtable, version and view.
+// Threads:   any.
+struct MemoryPools {
+  explicit MemoryPools(const EngineContext& context)
+      : budget(choose_memory_budget(context.options.memory_budget, context.env.process_memory())),
+        plan(budget.total(), context.env.volume_bytes(context.path)),
+        page_cache(&budget, plan.minimum_page_cache_bytes),
+        value_cache(&budget),
+        memtable_memory(plan.memtable_bytes, kMaximumImmutableMemtables + 1, &budget) {}
+
+  MemoryBudget budget;
+  const MemoryPlan plan;
+  PageCache page_cache;
+  ValueCache value_cache;
+  MemtableMemory memtable_memory;
+};
+
+}  // namespace ashlar

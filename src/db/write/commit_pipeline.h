@@ -1,0 +1,206 @@
+// The path of a commit: throttle, WAL, memtable, visibility.
+//
+// commit_pipeline.cc has that path. memtable_rotation.cc decides when the active memtable is
+// replaced, and replays the WAL into it at opening.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "base/fair_mutex.h"
+#include "base/mutex.h"
+#include "db/core/counters.h"
+#include "db/core/engine_context.h"
+#include "db/core/health.h"
+#include "db/log/log_retention.h"
+#include "db/memory/memory_plan.h"
+#include "db/memory/memtable_supply.h"
+#include "db/write/commit.h"
+#include "db/write/commit_gate.h"
+#include "db/write/huge_values.h"
+#include "db/write/write_throttle.h"
+#include "db/write/write_turn.h"
+#include "read/dead_marker.h"
+#include "read/empty_stretches.h"
+#include "read/point_reader.h"
+#include "read/view_publisher.h"
+#include "wal/log_reader.h"
+#include "wal/log_writer.h"
+
+namespace ashlar {
+
+// Ownership: of the commit lock, the sequence numbers and the active memtable.
+// Threads:   any, except for the calls that open the database. The commit lock is never held while
+//            its holder waits for a flush or a compaction.
+// Invariants:
+// [ENG-1] Sequences are assigned, logged and added to the memtable in one order, under
+//         mutex_.
+// [ENG-2] Commits become visible in that order, and none that asked for the disk before it is on
+//         it.
+// [ENG-4] A commit made under other rules (write_rules) than those of the moment at which it would
+//         take effect fails with kConflict; nothing is written.
+// [ENG-5] On a full disk, commits that only delete may fill one memtable more than others.
+// [ENG-6] If memory runs out when the log has a commit, but the memtable has not, no other is
+//         taken until the database is opened anew.
+// [ENG-8] What a commit is refused for is visible when its writer is told.
+class CommitPipeline {
+ public:
+  struct Parts {
+    const EngineContext& context;
+    Counters& counters;
+    Health& health;
+    const MemoryPools& pools;
+    ViewPublisher& views;
+    const PointReader& reader;
+    MemtableSupply& memtables;
+    HugeValues& huge_values;
+    WriteThrottle& throttle;
+  };
+  // What it needs from the background work above it. Only the first is called with the commit lock.
+  struct Hooks {
+    std::function<void()> schedule_flush;
+    // Runs flushes until `done()`, or returns the error of one that fails.
+    std::function<Status(const std::function<bool()>& done)> wait_for_flush;
+    // Waits until a job has returned the ballast file. False if none had it.
+    std::function<bool()> wait_for_ballast;
+    // Frees disk space by a flush, or else by waiting for compactions.
+    std::function<void(bool by_flush)> free_disk_space;
+  };
+
+  CommitPipeline(const Parts& parts, Hooks hooks);
+
+  // --- Committing ---
+  // The number of the rules that commits have to be made under [ENG-4]: what has to be written
+  // along with a key. 0 at first; odd if there are any.
+  uint64_t write_rules() const { return write_rules_.load(std::memory_order_acquire); }
+  // For CommitGate::committed(), and while nobody writes yet.
+  void set_write_rules(uint64_t rules) { write_rules_.store(rules, std::memory_order_release); }
+  // `commit` has been filled and not sealed.
+  Status write(Commit* commit, std::optional<Durability> durability);
+  // The same, if `gate` lets the commit pass. The gate runs under mutex_, with all other
+  // writers waiting, so it has to be quick. Its error is returned as it is.
+  Status write_through(CommitGate* gate, Commit* commit, std::optional<Durability> durability);
+  // For who has met others again and again: no other thread commits until the calling thread has,
+  // through write_through(), or calls end_turn(), or this time is over. Does not keep them out if
+  // another thread has the turn, or had it in vain a moment ago (db/write/write_turn.h). Returns
+  // when all commits before are visible.
+  void go_first(std::chrono::milliseconds time);
+  // That ends now, if the calling thread is the one who goes first.
+  void end_turn() noexcept { write_turn_.end(); }
+  // Makes every commit so far durable and visible.
+  Status sync();
+
+  // The WAL position after the newest commit.
+  uint64_t log_end() const;
+  EmptyStretches& empty_stretches() const { return empty_stretches_; }
+
+  // --- Replacing the active memtable ---
+  // Makes it immutable unless it is empty, waiting for a flush if too many are. Returns the newest
+  // sequence at the time of the call.
+  Result<SequenceNumber> seal_memtable();
+  // For merges that are to have what is in the memtable: so many entries at least, or a deleted
+  // range, behind which there may be any number.
+  bool rotate_memtable(uint64_t least_entries);
+  // Whether no memtable has a commit.
+  bool is_all_in_tables() const;
+  // If that holds and the WAL no longer ends at `old_end`: starts a new memtable at the WAL's end,
+  // and returns an edit that says so.
+  Result<std::optional<VersionEdit>> restart_at_log_end(uint64_t old_end);
+  void mark_last_deletions();
+  // Whether the flush wrote fully compacted tables, and whether it left values in WAL segments.
+  void note_flush(bool settled, bool shared_segments);
+
+  // --- Opening ---
+  // Publishes the first view, with an empty memtable.
+  Status begin(const VersionSet& versions);
+  // Appends a commit whose operations are verified. False, with nothing done, if it does not fit.
+  bool try_replay(const LogFrame& frame);
+  // The same into a new memtable. `keep_old`: the previous one has not been flushed.
+  Status replay_in_new_memtable(const LogFrame& frame, bool keep_old);
+  // Replaces the active memtable, which has been flushed.
+  Status drop_flushed_memtable(uint64_t log_position);
+  SequenceNumber last_sequence() const;
+  void raise_last_sequence(SequenceNumber sequence);
+  // From now on commits go to the retention's writer.
+  void attach_log(const LogRetention& log);
+
+ private:
+  // Where a commit ends, or, if nothing was written, the newest commit that a gate has seen.
+  struct Placement {
+    uint64_t log_end = 0;
+    SequenceNumber sequence = 0;
+    bool is_written = false;
+  };
+  struct SpaceSearch {
+    int attempts = 0;
+    int waits = 0;  // for the ballast
+  };
+
+  // --- commit_pipeline.cc ---
+  Status seal(Commit* commit) const;
+  void pace(const Commit& commit);
+  Status place(CommitGate* gate, Commit* commit, Durability durability, Placement* placement,
+               DeadMarker* hidden);
+  Status commit_locked(const Commit& commit, Placement* placement, DeadMarker* hidden)
+      ASHLAR_REQUIRES(mutex_);
+  Status add_to_log_and_memtable(const Commit& commit, SequenceNumber next, uint64_t* log_end)
+      ASHLAR_REQUIRES(mutex_);
+  void note_value_file(const Operation& operation) ASHLAR_REQUIRES(mutex_);
+  bool has_long_log() const ASHLAR_REQUIRES(mutex_);
+  Status make_room(const Commit& commit) ASHLAR_REQUIRES(mutex_);
+  bool find_space(const Commit& commit, SpaceSearch* search) ASHLAR_REQUIRES(mutex_);
+  Placement newest() const;
+  Status show(const Placement& placement);
+  Status finish_commit(Durability durability, const Placement& placement);
+  Status sync_and_show(uint64_t log_end, SequenceNumber sequence);
+
+  // --- memtable_rotation.cc ---
+  Status replace_full(const Commit& commit) ASHLAR_REQUIRES(mutex_);
+  Status replace_active(uint64_t log_position, std::size_t bytes, std::size_t count, bool keep_old)
+      ASHLAR_REQUIRES(mutex_);
+  Status end_in_order(std::size_t bytes, std::size_t count) ASHLAR_REQUIRES(mutex_);
+  Status end_with_segment(std::size_t bytes, std::size_t count) ASHLAR_REQUIRES(mutex_);
+  Status end_early(uint64_t log_position, std::size_t bytes, std::size_t count)
+      ASHLAR_REQUIRES(mutex_);
+  Status end_for_its_files() ASHLAR_REQUIRES(mutex_);
+  Status wait_for_flush() ASHLAR_REQUIRES(mutex_);
+  bool memtables_are_empty() const ASHLAR_REQUIRES(mutex_);
+  void append_replayed(const LogFrame& frame) ASHLAR_REQUIRES(mutex_);
+
+  const EngineContext& context_;
+  Counters& counters_;
+  Health& health_;
+  ViewPublisher& views_;
+  const PointReader& reader_;
+  MemtableSupply& memtables_;
+  HugeValues& huge_values_;
+  WriteThrottle& throttle_;
+  const MemoryPlan plan_;
+  const std::size_t commit_limit_;
+  const Hooks hooks_;
+  LogWriter* log_ = nullptr;  // null in a read-only database
+  bool is_archived_ = false;
+
+  // What each commit looks at, apart from what others change meanwhile.
+  alignas(64) mutable FairMutex mutex_;
+  std::shared_ptr<Memtable> active_ ASHLAR_GUARDED_BY(mutex_);  // the view's
+  UnmarkedCommits unmarked_ ASHLAR_GUARDED_BY(mutex_);          // of active_
+  BucketHint active_buckets_;                                   // of active_; for anybody
+  SequenceNumber last_sequence_ ASHLAR_GUARDED_BY(mutex_) = 0;  // assigned
+  uint64_t huge_value_bytes_ ASHLAR_GUARDED_BY(mutex_) = 0;     // that active_ points to
+  mutable EmptyStretches empty_stretches_;
+  std::atomic<uint64_t> write_rules_{0};      // changes under mutex_
+  std::atomic<uint64_t> memtables_begun_{0};  // the same
+  WriteTurn write_turn_;
+
+  // What the last flush did, which decides whether ending a memtable early pays.
+  std::atomic<bool> flushes_settle_{true};
+  std::atomic<bool> flushes_share_{true};
+};
+
+}  // namespace ashlar
