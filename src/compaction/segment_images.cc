@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/background_thread.h"
 #include "base/limits.h"
 #include "base/prefetch.h"
 
@@ -22,7 +23,7 @@ SegmentImages::SegmentImages(const JobContext& context, std::vector<SegmentInfo>
   }
   if (segments_.size() < 2) return;
   try {
-    other_ = std::thread([this] { fill_some(); });
+    other_ = start_background_thread([this] { fill_some(); });
   } catch (const std::system_error&) {  // finish() fills all of them
   } catch (const std::bad_alloc&) {
   }

@@ -6,6 +6,8 @@
 #include <new>
 #include <system_error>
 
+#include "base/background_thread.h"
+
 namespace ashlar {
 
 ThreadPool::~ThreadPool() {
@@ -34,7 +36,10 @@ void ThreadPool::run(std::size_t count, const std::function<void(std::size_t)>& 
 // As many as there can be will do.
 void ThreadPool::start_threads(std::size_t wanted) {
   try {
-    while (threads_.size() < wanted) threads_.emplace_back([this] { help(); });
+    while (threads_.size() < wanted) {
+      threads_.reserve(wanted);  // a running thread must not be dropped
+      threads_.push_back(start_background_thread([this] { help(); }));
+    }
   } catch (const std::system_error&) {
   } catch (const std::bad_alloc&) {
   }

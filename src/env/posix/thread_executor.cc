@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "base/background_thread.h"
 #include "base/check.h"
 
 namespace ashlar {
@@ -57,7 +58,7 @@ void ThreadExecutor::start_threads() {
   for (const bool giving_way : {false, true}) {
     for (Worker& worker : workers_) {
       if (gives_way(lane_of(&worker)) != giving_way || worker.thread.joinable()) continue;
-      worker.thread = std::thread([this, &worker] { run(&worker); });
+      worker.thread = start_background_thread([this, &worker] { run(&worker); });
     }
   }
   started_ = true;

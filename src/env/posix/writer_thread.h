@@ -10,13 +10,14 @@
 #include <thread>
 
 #include "ashlar/status.h"
+#include "base/background_thread.h"
 
 namespace ashlar {
 
 // Threads: one at a time calls begin() and end().
 class WriterThread {
  public:
-  WriterThread() : thread_([this] { run(); }) {}
+  WriterThread() : thread_(start_background_thread([this] { run(); })) {}
   ~WriterThread();  // waits for what was begun
   WriterThread(const WriterThread&) = delete;
   WriterThread& operator=(const WriterThread&) = delete;
