@@ -11,12 +11,15 @@
 
 #include "base/check.h"
 #include "base/huge_page_supply.h"
+#include "base/system_pages.h"
 #include "base/try.h"
 
 namespace ashlar {
 namespace {
 
-constexpr std::size_t kSmallPage = 4096;
+// Sizes are multiples of this on every system. A mapping extends to the end of its last system
+// page.
+constexpr std::size_t kSizeUnit = 4096;
 constexpr std::size_t kHugePage = std::size_t{2} << 20;
 // Of a buffer that is cut, what may stay behind its end for the sake of a huge page.
 constexpr std::size_t kLeastShareCut = 16;
@@ -29,7 +32,7 @@ std::size_t round_up(std::size_t bytes, std::size_t unit) {
 }
 
 std::size_t whole_pages(std::size_t bytes) {
-  return round_up(bytes == 0 ? 1 : bytes, kSmallPage);
+  return round_up(bytes == 0 ? 1 : bytes, kSizeUnit);
 }
 
 Status no_memory(std::size_t bytes) {
@@ -38,7 +41,8 @@ Status no_memory(std::size_t bytes) {
 }
 
 // Address space of whole pages, aligned to huge pages if there is one in it.
-Result<char*> map_pages(std::size_t size) {
+Result<char*> map_pages(std::size_t bytes) {
+  const std::size_t size = whole_system_pages(bytes);
   const bool huge = size >= kHugePage;
   const std::size_t spare = huge ? kHugePage : 0;
   void* mapped = mmap(nullptr, size + spare, PROT_READ | PROT_WRITE,
@@ -48,8 +52,8 @@ Result<char*> map_pages(std::size_t size) {
   if (huge) {
     const auto address = reinterpret_cast<uintptr_t>(data);
     const std::size_t before = round_up(address, kHugePage) - address;
-    if (before > 0) munmap(data, before);
-    if (spare > before) munmap(data + before + size, spare - before);
+    unmap_pages(data, before);
+    unmap_pages(data + before + size, spare - before);
     data += before;
   }
   return data;
@@ -58,7 +62,9 @@ Result<char*> map_pages(std::size_t size) {
 // Where huge pages are always on, small ones have to be asked for.
 void advise_pages(char* data, std::size_t size, PageSize pages) {
   if (size < kHugePage) return;
-  madvise(data, size, pages == PageSize::kHuge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+  // Fails on a kernel without transparent huge pages, where all pages are small anyway.
+  static_cast<void>(
+      madvise(data, size, pages == PageSize::kHuge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE));
 }
 
 // Takes the page as a write does, and changes nothing, whatever others write there meanwhile. A
@@ -82,12 +88,14 @@ HugePageSupply::Clock::duration time_small_pages() {
   if (!mapped.ok()) return {};
   char* const data = *mapped;
   advise_pages(data, kHugePage, PageSize::kSmall);
-  madvise(data, kHugePage, MADV_POPULATE_WRITE);
-  for (std::size_t at = 0; at < kHugePage; at += kSmallPage) {
+  // If this fails (Linux before 5.14), the loop faults the pages in.
+  static_cast<void>(madvise(data, kHugePage, MADV_POPULATE_WRITE));
+  const std::size_t page = system_page_bytes();
+  for (std::size_t at = 0; at < kHugePage; at += page) {
     static_cast<volatile char*>(data)[at] = 1;
   }
   const auto took = processor_time() - start;
-  munmap(data, kHugePage);
+  unmap_pages(data, kHugePage);
   return took;
 }
 
@@ -115,9 +123,11 @@ bool fetch_huge_page(HugePageSupply* supply) {
   const Result<char*> mapped = map_pages(kHugePage);
   if (!mapped.ok()) return false;
   unsigned char end = 0;
-  if (try_huge_page(*mapped, supply)) mincore(*mapped + kHugePage - kSmallPage, kSmallPage, &end);
-  munmap(*mapped, kHugePage);
-  return (end & 1) != 0;
+  const std::size_t page = system_page_bytes();
+  const bool is_known =
+      try_huge_page(*mapped, supply) && mincore(*mapped + kHugePage - page, page, &end) == 0;
+  unmap_pages(*mapped, kHugePage);
+  return is_known && (end & 1) != 0;
 }
 
 }  // namespace
@@ -172,7 +182,7 @@ Status HugeBuffer::grow(std::size_t bytes) {
   ASHLAR_TRY_ASSIGN(char* const data, map_pages(size));
   if (mremap(data_, size_, size, MREMAP_MAYMOVE | MREMAP_FIXED, data) == MAP_FAILED) {
     const Status failed = no_memory(size);
-    munmap(data, size);
+    unmap_pages(data, size);
     return failed;
   }
   advise_pages(data, size, pages_);
@@ -196,12 +206,12 @@ HugeBuffer::~HugeBuffer() {
     budget_->release(use_, size_);
     if (budget_->spare_memory().keep({data_, pages() == PageSize::kHuge}, size_)) return;
   }
-  munmap(data_, size_);
+  unmap_pages(data_, size_);
 }
 
 void HugeBuffer::take_pages(std::size_t offset, std::size_t bytes) {
-  const std::size_t from = offset / kSmallPage * kSmallPage;
-  const std::size_t to = std::min(size_, round_up(offset + bytes, kSmallPage));
+  const std::size_t from = offset - offset % system_page_bytes();
+  const std::size_t to = std::min(size_, whole_system_pages(offset + bytes));
   if (is_quick() && from % kHugePage == 0) {
     HugePageSupply& supply = HugePageSupply::of_system(pages_ == PageSize::kQuickInOrder);
     for (std::size_t at = from; at + kHugePage <= to && try_huge_page(data_ + at, &supply);
@@ -247,7 +257,9 @@ void HugeBuffer::shrink(std::size_t bytes) {
   const std::size_t whole = round_up(keep, kHugePage);
   if (whole - keep <= keep / kLeastShareCut && whole <= size_) keep = whole;
   if (data_ == nullptr || keep >= size_) return;
-  munmap(data_ + keep, size_ - keep);
+  const std::size_t mapped = whole_system_pages(keep);
+  unmap_pages(data_ + mapped, whole_system_pages(size_) - mapped);
+  std::memset(data_ + keep, 0, mapped - keep);  // grow() adds zeros
   if (budget_ != nullptr) budget_->release(use_, size_ - keep);
   size_ = keep;
   huge_bytes_ = std::min(huge_bytes_, keep);

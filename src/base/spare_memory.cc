@@ -1,10 +1,9 @@
 #include "base/spare_memory.h"
 
-#include <sys/mman.h>
-
 #include <mutex>
 
 #include "base/memory_budget.h"
+#include "base/system_pages.h"
 
 namespace ashlar {
 
@@ -58,7 +57,7 @@ void SpareMemory::drop() {
       bytes = size_;
     }
     budget_.release(MemoryUse::kCompaction, bytes);
-    munmap(piece.data, bytes);
+    unmap_pages(piece.data, bytes);
   }
 }
 
