@@ -52,7 +52,11 @@ class Registry {
     const std::lock_guard lock(mutex_);
     uint64_t oldest = kOutside;
     for (const auto& slot : slots_) {
-      oldest = std::min(oldest, slot->epoch.load(std::memory_order_seq_cst));
+      // [EPOCH-5] A read-modify-write, not a load. If a reader's announcement comes later, its
+      // exchange reads from this operation and synchronizes with it, so the reader sees everything
+      // that was unlinked before. After a load, the reader's acquire loads could still return an
+      // unlinked pointer under the C++ memory model.
+      oldest = std::min(oldest, slot->epoch.fetch_add(0, std::memory_order_seq_cst));
     }
     return oldest;
   }

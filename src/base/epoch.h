@@ -14,7 +14,8 @@
 namespace ashlar {
 
 // Holds everything that can be reached while it lives. Must be short: what is retired meanwhile
-// waits for it. May be nested; must end on the thread that made it.
+// waits for it. May be nested; must end on the thread that made it. Acquire loads of
+// the protected pointers are sufficient, and so are release stores to unlink them [EPOCH-5].
 class EpochGuard {
  public:
   EpochGuard();
