@@ -18,6 +18,7 @@
 
 #include "base/check.h"
 #include "base/try.h"
+#include "env/posix/folder_owner.h"
 #include "env/posix/posix_error.h"
 #include "env/posix/posix_file.h"
 #include "env/posix/posix_lock.h"
@@ -128,7 +129,11 @@ Result<std::vector<DirectoryEntry>> PosixEnv::list(const std::string& folder) {
 }
 
 Status PosixEnv::create_folder(const std::string& path) {
-  if (mkdir(path.c_str(), 0755) == 0) return {};
+  if (mkdir(path.c_str(), 0777) == 0) {
+    const auto created = open_descriptor(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
+    if (created.ok()) inherit_folder_owner(created->get(), path);
+    return {};
+  }
   const int error = errno;
   if (error == EEXIST && is_folder(AT_FDCWD, path.c_str())) return {};
   return posix_error("create folder", path, error);

@@ -7,6 +7,7 @@
 #include <cerrno>
 
 #include "env/posix/descriptor_place.h"
+#include "env/posix/folder_owner.h"
 #include "env/posix/posix_error.h"
 
 namespace ashlar {
@@ -15,7 +16,7 @@ namespace {
 int open_uninterrupted(const std::string& path, int flags) {
   int descriptor = -1;
   do {
-    descriptor = open(path.c_str(), flags | O_CLOEXEC, 0644);
+    descriptor = open(path.c_str(), flags | O_CLOEXEC, 0666);
   } while (descriptor < 0 && errno == EINTR);
   return descriptor;
 }
@@ -51,7 +52,19 @@ Result<Descriptor> open_file_descriptor(const std::string& path, int flags) {
   if (stat(path.c_str(), &state) == 0 && S_ISFIFO(state.st_mode)) {
     return Status::io_error("open " + path + ": a pipe, not a file");
   }
-  return open_descriptor(path, (flags & O_ACCMODE) == O_RDONLY ? flags : flags | O_NOFOLLOW);
+  if ((flags & O_ACCMODE) != O_RDONLY) flags |= O_NOFOLLOW;
+  if ((flags & O_CREAT) == 0) return open_descriptor(path, flags);
+  // Only a file that this call creates changes its owner, and only O_EXCL tells which it is.
+  const bool may_exist = (flags & O_EXCL) == 0;
+  while (true) {
+    if (may_exist) {
+      Result<Descriptor> existing = open_descriptor(path, flags & ~O_CREAT);
+      if (!existing.status().is(StatusCode::kNotFound)) return existing;
+    }
+    Result<Descriptor> created = open_descriptor(path, flags | O_EXCL);
+    if (created.ok()) inherit_folder_owner(created->get(), path);
+    if (!may_exist || !created.status().is(StatusCode::kInvalidArgument)) return created;
+  }
 }
 
 }  // namespace ashlar
