@@ -76,6 +76,9 @@ class File {
   // files that are `one_of_many` at most. Takes a microsecond.
   virtual bool is_uncached(uint64_t /*offset*/, std::size_t /*bytes*/) const { return false; }
   virtual const std::string& path() const = 0;
+  // kIoError if path() is known not to lead to this file any more, or if this process has lost its
+  // lock of the folder. Takes a few system calls.
+  virtual Status check_name() const { return {}; }
 
  private:
   Status begun_;  // how that ended which was to be begun and was done at once
@@ -171,6 +174,8 @@ class Env {
   // The path from the root, which stays right when the process goes to another folder (chdir).
   virtual std::string absolute_path(const std::string& path) { return path; }
   virtual Result<bool> exists(const std::string& path) = 0;
+  // The same for callers that can't fail: false if it is not known.
+  virtual bool is_name_taken(const std::string& path) { return exists(path).value_or(false); }
   // Names without "." and "..", in no particular order.
   virtual Result<std::vector<DirectoryEntry>> list(const std::string& folder) = 0;
   // Succeeds if the folder is there already; its parent must be.
@@ -232,6 +237,9 @@ void remove_if_possible(Env& env, const std::string& path) noexcept;
 // All of a small file.
 //   kCorruption  it has more than `most` bytes.
 Result<std::string> read_file(Env& env, const std::string& path, uint64_t most = UINT64_MAX);
+
+// The kIoError for a file that was taken away from an open database.
+Status removed_while_open(const std::string& path);
 
 // "folder/name".
 std::string join_path(std::string_view folder, std::string_view name);

@@ -63,6 +63,10 @@ Result<std::string> read_file(Env& env, const std::string& path, uint64_t most) 
   return bytes;
 }
 
+Status removed_while_open(const std::string& path) {
+  return Status::io_error(path + " was moved, removed or replaced while the database was open");
+}
+
 std::string join_path(std::string_view folder, std::string_view name) {
   std::string path(folder);
   if (!path.empty() && path.back() != '/') path.push_back('/');

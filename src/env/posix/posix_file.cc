@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "env/posix/one_of_many_file.h"
 #include "env/posix/posix_error.h"
+#include "env/posix/posix_lock.h"
 #include "env/posix/posix_open.h"
 #include "env/posix/writer_thread.h"
 
@@ -59,6 +60,7 @@ class PosixFile final : public File {
   uint64_t end_of_data() const override;
   void advise(uint64_t offset, uint64_t bytes, Advice advice) const override;
   const std::string& path() const override { return path_; }
+  Status check_name() const override { return check_name_of(descriptor_, path_); }
 
  private:
   Status error(std::string_view operation) const { return posix_error(operation, path_, errno); }

@@ -42,14 +42,30 @@ class HeldLocks {
     static HeldLocks* const locks = new HeldLocks;
     return *locks;
   }
-  void add(int descriptor, HeldLock held) {
+  uint64_t forks() {
     const std::lock_guard lock(mutex_);
-    locks_.emplace(descriptor, std::move(held));
+    return forks_;
+  }
+  // False, and nothing is added, if the process has forked since forks() returned `forks_before`:
+  // that child may have a copy of the descriptor which it did not know to close.
+  bool add(int descriptor, uint64_t forks_before) {
+    const std::lock_guard lock(mutex_);
+    if (forks_ != forks_before) return false;
+    locks_.emplace(descriptor, HeldLock());
+    return true;
+  }
+  // Names the file of an added descriptor, once it is locked.
+  void describe(int descriptor, HeldLock held) {
+    const std::lock_guard lock(mutex_);
+    locks_.at(descriptor) = std::move(held);
   }
   // Ends the lock, unless this is a child process, which does not have it.
   void release(int descriptor) {
     const std::lock_guard lock(mutex_);
-    if (locks_.erase(descriptor) > 0) close(descriptor);
+    if (locks_.erase(descriptor) == 0) return;
+    // Closing is not enough while a child shares the descriptor, as one does until its exec.
+    flock(descriptor, LOCK_UN);
+    close(descriptor);
   }
   bool has_one_in(std::string_view folder) {
     const std::lock_guard lock(mutex_);
@@ -79,8 +95,12 @@ class HeldLocks {
 
  private:
   HeldLocks() {
-    pthread_atfork([] { instance().mutex_.lock(); }, [] { instance().mutex_.unlock(); },
+    pthread_atfork([] { instance().mutex_.lock(); }, [] { instance().count_in_parent(); },
                    [] { instance().forget_in_child(); });
+  }
+  void count_in_parent() {
+    ++forks_;
+    mutex_.unlock();
   }
   void forget_in_child() {
     for (const auto& [descriptor, held] : locks_) close(descriptor);
@@ -90,17 +110,26 @@ class HeldLocks {
 
   std::mutex mutex_;
   std::map<int, HeldLock> locks_;  // by their descriptors
+  uint64_t forks_ = 0;
 };
 
 class PosixFileLock final : public FileLock {
  public:
-  PosixFileLock(int descriptor, HeldLock held) : descriptor_(descriptor) {
-    HeldLocks::instance().add(descriptor, std::move(held));
+  ~PosixFileLock() override {
+    // A child that skipped the fork handlers (clone, _Fork) must not unlock for its parent.
+    if (descriptor_ >= 0 && getpid() == process_) HeldLocks::instance().release(descriptor_);
   }
-  ~PosixFileLock() override { HeldLocks::instance().release(descriptor_); }
+
+  // Takes over the descriptor, unless HeldLocks::add() refuses it.
+  bool adopt(Descriptor* opened, uint64_t forks_before) {
+    if (!HeldLocks::instance().add(opened->get(), forks_before)) return false;
+    descriptor_ = opened->release();
+    return true;
+  }
 
  private:
-  const int descriptor_;
+  int descriptor_ = -1;
+  const pid_t process_ = getpid();
 };
 
 Status write_process_id(int descriptor, const std::string& path) {
@@ -136,16 +165,18 @@ Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path) {
   // A lock of what has taken the folder's place would vouch for the lost one, too.
   ASHLAR_TRY(check_place(path));
   while (true) {
+    auto lock = std::make_unique<PosixFileLock>();
+    const uint64_t forks = HeldLocks::instance().forks();
     ASHLAR_TRY_ASSIGN(Descriptor opened, open_file_descriptor(path, O_RDWR | O_CREAT));
     const int descriptor = opened.get();
+    // Registered before it is locked, so that every way out unlocks it.
+    if (!lock->adopt(&opened, forks)) continue;
     ASHLAR_TRY(lock_descriptor(descriptor, path));
     // Its last holder may have removed the file after it was opened here: then it excludes nobody.
     struct stat state {};
     if (fstat(descriptor, &state) != 0 || state.st_nlink == 0) continue;
-    std::unique_ptr<FileLock> lock =
-        std::make_unique<PosixFileLock>(descriptor, HeldLock{path, state.st_dev, state.st_ino});
-    opened.release();
-    return lock;
+    HeldLocks::instance().describe(descriptor, {path, state.st_dev, state.st_ino});
+    return std::unique_ptr<FileLock>(std::move(lock));
   }
 }
 
@@ -158,6 +189,19 @@ Status check_place(const std::string& path) {
   if (!HeldLocks::instance().have_lost(folder)) return {};
   return Status::io_error(path + ": nothing is changed in " + std::string(folder) +
                           ", which was moved, removed or replaced while this process had it open");
+}
+
+Status check_name_of(int descriptor, const std::string& path) {
+  struct stat named {};
+  struct stat opened {};
+  if (stat(path.c_str(), &named) != 0 || fstat(descriptor, &opened) != 0) {
+    // Other errors, such as EACCES after the process has dropped privileges, prove nothing.
+    const bool is_gone = errno == ENOENT || errno == ENOTDIR || errno == ESTALE;
+    return is_gone ? removed_while_open(path) : Status();
+  }
+  if (named.st_dev != opened.st_dev || named.st_ino != opened.st_ino)
+    return removed_while_open(path);
+  return check_place(path);
 }
 
 void note_removal(const std::string& path) {

@@ -20,6 +20,8 @@ bool holds_lock_in(std::string_view folder);
 // kIoError if this process has locked a file beside `path` that is not there any more: somebody
 // moved the folder, and may have put another database in its place, with files of the same names.
 Status check_place(const std::string& path);
+// File::check_name() of the file that was opened as `path`.
+Status check_name_of(int descriptor, const std::string& path);
 // This process is about to remove the file itself: if it has locked it, nothing is lost with it.
 void note_removal(const std::string& path);
 

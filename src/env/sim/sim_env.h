@@ -45,6 +45,7 @@ class SimEnv : public Env {
                                           const FileOptions& options) override;
   Result<std::unique_ptr<MappedFile>> map_file(const std::string& path, std::size_t bytes) override;
   Result<bool> exists(const std::string& path) override { return volume_.exists(path); }
+  bool is_name_taken(const std::string& path) override { return volume_.is_name_taken(path); }
   Result<std::vector<DirectoryEntry>> list(const std::string& folder) override {
     return volume_.list(folder);
   }

@@ -301,6 +301,11 @@ Result<bool> SimVolume::exists(const std::string& path) {
   return disk_.find(path) != kNoSimFile;
 }
 
+bool SimVolume::is_name_taken(const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  return disk_.find(path) != kNoSimFile;
+}
+
 Result<std::vector<DirectoryEntry>> SimVolume::list(const std::string& folder) {
   const std::lock_guard lock(mutex_);
   ASHLAR_TRY(begin(SimCall::kList, folder));

@@ -53,6 +53,7 @@ class SimVolume {
                     std::string_view bytes);
 
   Result<bool> exists(const std::string& path);
+  bool is_name_taken(const std::string& path);  // no fault is injected
   Result<std::vector<DirectoryEntry>> list(const std::string& folder);
   Status create_folder(const std::string& path);
   Status remove_folder(const std::string& path);
