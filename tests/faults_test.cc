@@ -599,7 +599,7 @@ TEST_P(DamagedFile, ANewerFormatIsRefusedAsSuch) {
 TEST_P(DamagedFile, LeftoversAndForeignFilesDoNotMatter) {
   fresh_copy();
   write_file_bytes(in_copy("CURRENT.temporary"), "half");
-  write_file_bytes(in_copy("999999.table"), "left by a crash");
+  write_file_bytes(in_copy("999999.table"), std::string("\x01\xdb\0\0left by a crash", 19));
   write_file_bytes(in_copy("notes.txt"), "mine");
   const Examination seen = look();
   EXPECT_OK(seen.status);

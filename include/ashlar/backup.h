@@ -79,7 +79,8 @@ struct RestoreReport {
 };
 
 // Makes a database of a backup in the folder `destination`, which must not exist and appears when
-// it is complete and has been verified.
+// it is complete and has been verified. An existing folder is accepted if it holds lost+found or
+// hidden files, and nothing else.
 //   kNotFound         no such backup, or none that is old enough.
 //   kInvalidArgument  `destination` exists; the archive is that of another database than the
 //                     backup, as after a restore: name an earlier backup, or the new archive.

@@ -6,6 +6,7 @@
 #include "version/current_file.h"
 #include "version/file_names.h"
 #include "version/manifest.h"
+#include "version/numbered_files.h"
 
 namespace ashlar {
 namespace {
@@ -76,17 +77,16 @@ std::vector<uint64_t> FolderSurvey::missing() const {
 }
 
 Result<FolderSurvey> survey_folder(Env& env, const std::string& folder) {
-  ASHLAR_TRY_ASSIGN(const auto entries, env.list(folder));
+  ASHLAR_TRY_ASSIGN(const auto files, list_numbered_files(env, folder, 0));
   FolderSurvey survey;
   std::vector<uint64_t> manifests;
   bool has_values = false;
-  for (const DirectoryEntry& entry : entries) {
-    const auto parsed = parse_file_name(entry.name);
-    if (!parsed || entry.is_directory) continue;
-    if (parsed->type == FileType::kManifest) manifests.push_back(parsed->number);
-    if (parsed->type == FileType::kTable) survey.tables.insert(parsed->number);
-    survey.has_log = survey.has_log || parsed->type == FileType::kLog;
-    has_values = has_values || parsed->type == FileType::kValues;
+  for (const NumberedFile& file : files) {
+    const auto [type, number] = file.name;
+    if (type == FileType::kManifest) manifests.push_back(number);
+    if (type == FileType::kTable) survey.tables.insert(number);
+    survey.has_log = survey.has_log || type == FileType::kLog;
+    has_values = has_values || type == FileType::kValues;
   }
   if (manifests.empty() && survey.tables.empty() && !survey.has_log && !has_values) {
     return Status::not_found("there is nothing of a database in " + folder);

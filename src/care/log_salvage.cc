@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "base/try.h"
+#include "version/numbered_files.h"
 #include "wal/frame_source.h"
 #include "wal/log_reader.h"
 #include "wal/log_segment.h"
@@ -130,22 +131,22 @@ class Salvage {
 };
 
 Status Salvage::list() {
-  ASHLAR_TRY_ASSIGN(const auto entries, env_.list(folder_));
-  for (const DirectoryEntry& entry : entries) {
-    const auto number = parse_segment_name(entry.name);
-    if (!number || entry.is_directory) continue;
-    const std::string path = join_path(folder_, entry.name);
+  ASHLAR_TRY_ASSIGN(const auto files, list_numbered_files(env_, folder_, 0));
+  for (const NumberedFile& listed : files) {
+    if (listed.name.type != FileType::kLog) continue;
+    const uint64_t number = listed.name.number;
+    const std::string path = join_path(folder_, segment_name(number));
     const auto file = env_.open_file(path, {});
     if (!file.ok()) {
       log_.holes.push_back({path, 0, 0, 0, std::string(file.status().message())});
       continue;
     }
     bool blank = false;
-    if (const auto info = read_info(**file, *number, &blank)) {
+    if (const auto info = read_info(**file, number, &blank)) {
       segments_.push_back(*info);
       continue;
     }
-    headless_.push_back({*number, (*file)->size().value_or(0)});
+    headless_.push_back({number, (*file)->size().value_or(0)});
     if (blank) continue;  // never used, as it seems
     log_.holes.push_back({path, 0, 0, 0, "the segment's header is damaged"});
   }

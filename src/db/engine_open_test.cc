@@ -48,7 +48,7 @@ TEST_F(EngineOpen, OptionsBeyondTheirLimitsAreRefused) {
 TEST_F(EngineOpen, FolderOfSomethingElseIsLeftAlone) {
   ASSERT_TRUE(env_.create_folder("db").ok());
   ASSERT_TRUE(env_.create_folder("db/000001.log").ok());
-  EXPECT_TRUE(open().is(StatusCode::kCorruption));
+  EXPECT_TRUE(open().is(StatusCode::kInvalidArgument));
   ASSERT_TRUE(env_.remove_folder("db/000001.log").ok());
   ASSERT_TRUE(env_.create_folder("db/holiday").ok());
   EXPECT_TRUE(open().is(StatusCode::kInvalidArgument));

@@ -2,12 +2,13 @@
 
 #include <algorithm>
 #include <string_view>
+#include <vector>
 
-#include "base/coding.h"
 #include "base/try.h"
+#include "env/incidental_entries.h"
 #include "version/current_file.h"
 #include "version/file_names.h"
-#include "version/manifest.h"
+#include "version/numbered_files.h"
 #include "wal/log_dump.h"
 #include "wal/log_format.h"
 #include "wal/log_reader.h"
@@ -23,6 +24,7 @@ constexpr std::string_view kNewCurrentFileName = "CURRENT.new";
 enum class Remains : unsigned char {
   kOfCreation,  // nothing that anybody misses
   kOfDatabase,
+  kIncidental,  // not the database's, and not in its way
   kForeign
 };
 
@@ -39,30 +41,9 @@ Result<bool> is_blank_from(const File& file, uint64_t offset) {
   return true;
 }
 
-// Of a database if the file has this number at the offset. If not, it may be what a crash left of
-// one that would have it: anything, but not text, which is somebody's.
-Result<Remains> look_at_beginning(const File& file, uint64_t offset, uint32_t mark) {
-  constexpr uint64_t kLookedAt = 4096;
-  ASHLAR_TRY_ASSIGN(const uint64_t size, file.size());
-  std::string bytes(std::min(size, kLookedAt), '\0');
-  ASHLAR_TRY(file.read(0, bytes.data(), bytes.size()));
-  if (bytes.size() >= offset + sizeof(mark) && load<uint32_t>(bytes.data() + offset) == mark) {
-    return Remains::kOfDatabase;
-  }
-  bytes.erase(0, bytes.find_first_not_of('\0'));  // as rotated logs begin
-  const bool is_text = !bytes.empty() && std::none_of(bytes.begin(), bytes.end(), [](char one) {
-    constexpr std::string_view kOfText = "\t\n\v\f\r\x1b";
-    return static_cast<unsigned char>(one) < ' ' && kOfText.find(one) == std::string_view::npos;
-  });
-  return is_text ? Remains::kForeign : Remains::kOfCreation;
-}
-
 // The first segment of a database has no commit before CURRENT is there, and was never used before.
 Result<Remains> look_at_segment(Env& env, const std::string& path) {
-  constexpr uint64_t kMarkOffset = 4;  // behind the checksum
   ASHLAR_TRY_ASSIGN(const auto file, env.open_file(path, {}));
-  ASHLAR_TRY_ASSIGN(const Remains remains, look_at_beginning(*file, kMarkOffset, kSegmentMagic));
-  if (remains != Remains::kOfDatabase) return remains;
   bool has_commit = false;
   const auto dumped = dump_segment(env, path, [&](const DumpedFrame& frame) {
     has_commit = has_commit || frame.header.kind == FrameKind::kCommit;
@@ -73,10 +54,16 @@ Result<Remains> look_at_segment(Env& env, const std::string& path) {
   return has_commit || !ends_there ? Remains::kOfDatabase : Remains::kOfCreation;
 }
 
-Result<Remains> look_at_manifest(Env& env, const std::string& path) {
-  ASHLAR_TRY_ASSIGN(const auto file, env.open_file(path, {}));
-  ASHLAR_TRY_ASSIGN(const Remains remains, look_at_beginning(*file, 0, kManifestMagic));
-  return remains == Remains::kForeign ? remains : Remains::kOfCreation;
+Result<Remains> look_at_numbered(Env& env, const std::string& path, const FileName& name) {
+  ASHLAR_TRY_ASSIGN(const FileSample sample, sample_file(env, path));
+  const bool is_signed = has_signature(sample, name);
+  if (!is_signed &&
+      (name.type == FileType::kSort || !is_unsigned_database_file(sample, name.number, 0))) {
+    return sample.bytes == 0 ? Remains::kIncidental : Remains::kForeign;
+  }
+  if (name.type == FileType::kLog && is_signed) return look_at_segment(env, path);
+  const bool is_made_first = name.type == FileType::kLog || name.type == FileType::kManifest;
+  return is_made_first ? Remains::kOfCreation : Remains::kOfDatabase;
 }
 
 // It holds no more than the number of a process; after a crash, any bytes in place of that.
@@ -90,16 +77,15 @@ Result<Remains> look_at_lock(Env& env, const std::string& path) {
 Result<Remains> look_at(Env& env, const std::string& folder, const DirectoryEntry& entry) {
   const std::string path = join_path(folder, entry.name);
   const auto parsed = parse_file_name(entry.name);
-  if (entry.is_directory) return parsed ? Remains::kOfDatabase : Remains::kForeign;
+  if (is_incidental_entry(entry.name)) return Remains::kIncidental;
+  if (entry.is_directory) return Remains::kForeign;
   if (entry.name == kLockFileName) return look_at_lock(env, path);
   if (!parsed) {
     const bool is_ours = entry.name == kLogRingName || entry.name == kNewCurrentFileName ||
                          entry.name == kNewLogRingName;
     return is_ours ? Remains::kOfCreation : Remains::kForeign;
   }
-  if (parsed->type == FileType::kLog) return look_at_segment(env, path);
-  if (parsed->type == FileType::kManifest) return look_at_manifest(env, path);
-  return Remains::kOfDatabase;
+  return look_at_numbered(env, path, *parsed);
 }
 
 // A commit may be in the ring alone.
@@ -114,20 +100,23 @@ bool ring_has_commits(Env& env, const std::string& path) {
   return found;
 }
 
-Status check_free_folder(Env& env, const std::string& path) {
+// Returns the names of what an unfinished creation has left.
+Result<std::vector<std::string>> check_free_folder(Env& env, const std::string& path) {
   const auto was_here = [&](const std::string& what) {
     return Status::corruption(join_path(path, kCurrentFileName) + ": missing, though " + what);
   };
   ASHLAR_TRY_ASSIGN(const auto entries, env.list(path));
+  std::vector<std::string> leftovers;
+  std::string foreign;
   for (const DirectoryEntry& entry : entries) {
     ASHLAR_TRY_ASSIGN(const Remains remains, look_at(env, path, entry));
     if (remains == Remains::kOfDatabase) return was_here(entry.name + " is there");
-    if (remains == Remains::kForeign) {
-      return Status::invalid_argument(path + " is no database and not empty: it holds " +
-                                      entry.name);
-    }
+    if (remains == Remains::kForeign) foreign = entry.name;
+    if (remains == Remains::kOfCreation) leftovers.push_back(entry.name);
   }
-  return ring_has_commits(env, path) ? was_here("the log holds commits") : Status();
+  if (ring_has_commits(env, path)) return was_here("the log holds commits");
+  if (foreign.empty()) return leftovers;
+  return Status::invalid_argument(path + " is no database and not empty: it holds " + foreign);
 }
 
 }  // namespace
@@ -136,7 +125,7 @@ Result<bool> find_database(Env& env, const std::string& path) {
   const std::string current = join_path(path, kCurrentFileName);
   ASHLAR_TRY_ASSIGN(bool exists, env.exists(current));
   if (!exists) {
-    const Status is_free = check_free_folder(env, path);
+    const Status is_free = check_free_folder(env, path).status();
     // What was looked at may be a database that another process has made meanwhile.
     ASHLAR_TRY_ASSIGN(exists, env.exists(current));
     if (!exists) ASHLAR_TRY(is_free);
@@ -148,10 +137,9 @@ Result<bool> find_database(Env& env, const std::string& path) {
 }
 
 Status clear_free_folder(Env& env, const std::string& path) {
-  ASHLAR_TRY(check_free_folder(env, path));
-  ASHLAR_TRY_ASSIGN(const auto entries, env.list(path));
-  for (const DirectoryEntry& entry : entries) {
-    if (entry.name != kLockFileName) ASHLAR_TRY(env.remove(join_path(path, entry.name)));
+  ASHLAR_TRY_ASSIGN(const auto leftovers, check_free_folder(env, path));
+  for (const std::string& name : leftovers) {
+    if (name != kLockFileName) ASHLAR_TRY(env.remove(join_path(path, name)));
   }
   return {};
 }

@@ -14,11 +14,17 @@ namespace ashlar {
 //            left of it under the other name is removed by the next attempt. Two attempts at once
 //            are not taken for each other's leftovers: a file beside the folder is locked.
 //
+// [FOLDER-2] An existing folder that holds only incidental entries (env/incidental_entries.h), such
+//            as the root of a fresh volume, can't be replaced. A database is built in a hidden
+//            subfolder of it and then moved up, CURRENT last. After a crash it opens whole or not
+//            at all, and the next attempt removes the files that were moved.
+//
 // Threads: one at a time.
 class NewFolder {
  public:
-  // kInvalidArgument if there is something called `path` already, or the name is empty; kBusy if
-  // somebody else is making it. `is_alone`: the caller sees to it that nobody does.
+  // kInvalidArgument if there is something called `path` already, except by [FOLDER-2], or the name
+  // is empty; kBusy if somebody else is making it. `is_alone`: the caller sees to it that nobody
+  // does.
   static Result<std::unique_ptr<NewFolder>> create(Env& env, const std::string& path,
                                                    bool is_alone = false);
   ~NewFolder();
@@ -31,14 +37,18 @@ class NewFolder {
   Status publish();
 
  private:
-  NewFolder(Env& env, std::string path, std::string partial, std::unique_ptr<FileLock> lock)
-      : env_(env), path_(std::move(path)), partial_(std::move(partial)), lock_(std::move(lock)) {}
+  NewFolder(Env& env, const std::string& path, bool in_place);
+  // Removes the partial folder, and the files that an unfinished publish() moved out of it.
+  Status discard();
+  Status move_files_up();
 
   Env& env_;
   const std::string path_;
   const std::string partial_;
-  const std::unique_ptr<FileLock> lock_;  // null if alone
-  bool published_ = false;
+  const std::string lock_path_;
+  const bool in_place_;             // [FOLDER-2]
+  std::unique_ptr<FileLock> lock_;  // null if alone
+  bool owns_partial_ = false;
 };
 
 }  // namespace ashlar

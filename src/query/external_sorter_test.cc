@@ -133,7 +133,7 @@ TEST_F(ExternalSorterTest, GivesItsMemoryBack) {
 
 TEST_F(ExternalSorterTest, LeftoverFilesGoWhenTheDatabaseIsOpened) {
   engine_.reset();
-  ASSERT_TRUE(env_.open_file("/db/123456.sort", {.mode = OpenMode::kCreate}).ok());
+  ASSERT_TRUE(env_.open_file("/db/9876543210987654321.sort", {.mode = OpenMode::kCreate}).ok());
   EXPECT_EQ(sort_files(), 1u);
   Options options;
   options.memory_budget = Options::kMinimumMemoryBudget;

@@ -1,6 +1,7 @@
 #include "version/version_set.h"
 
 #include <algorithm>
+#include <array>
 #include <new>
 #include <utility>
 
@@ -107,6 +108,16 @@ VersionSet::VersionSet(Env& env, std::string folder, PageCache* cache, MemoryBud
 
 std::string VersionSet::path_of(FileType type, uint64_t number) const {
   return join_path(folder_, file_name(type, number));
+}
+
+uint64_t VersionSet::new_file_number() {
+  constexpr std::array kTypes{FileType::kManifest, FileType::kLog, FileType::kTable,
+                              FileType::kValues};
+  while (true) {
+    const uint64_t number = next_file_number_.fetch_add(1);
+    const auto is_taken = [&](FileType type) { return env_.is_name_taken(path_of(type, number)); };
+    if (std::ranges::none_of(kTypes, is_taken)) return number;
+  }
 }
 
 std::shared_ptr<const Version> VersionSet::current() const {
@@ -279,14 +290,6 @@ Status VersionSet::recover(bool for_writing) {
   ASHLAR_TRY_ASSIGN(manifest_number_, read_current(env_, folder_));
   State state;
   ASHLAR_TRY(read_state(manifest_number_, &state, [this](const VersionEdit& edit) { note(edit); }));
-  // Files that a crash left behind may have higher numbers than the manifest knows of.
-  ASHLAR_TRY_ASSIGN(const auto names, env_.list(folder_));
-  for (const DirectoryEntry& entry : names) {
-    const auto parsed = parse_file_name(entry.name);
-    if (parsed && parsed->type != FileType::kSort && parsed->number >= next_file_number_.load()) {
-      next_file_number_ = parsed->number + 1;
-    }
-  }
   Opened opened;
   ASHLAR_TRY(open_all(state, &opened));
   ASHLAR_TRY_ASSIGN(auto version, build(state, opened));
@@ -296,7 +299,15 @@ Status VersionSet::recover(bool for_writing) {
   }
   state_ = std::move(state);
   if (!for_writing) return {};
-  ASHLAR_TRY(remove_leftovers());
+  ASHLAR_TRY(check_reserved_names());
+  ASHLAR_TRY_ASSIGN(auto unnamed, list_unnamed(state_));
+  // Files that a crash left behind may have higher numbers than the manifest knows of.
+  for (const NumberedFile& file : unnamed) {
+    if (file.name.type != FileType::kSort && file.name.number >= next_file_number_.load()) {
+      next_file_number_ = file.name.number + 1;
+    }
+  }
+  ASHLAR_TRY(remove_leftovers(std::move(unnamed)));
   // On a full disk the next edit starts it, once there is room; the old one is right until then.
   const Status started = start_manifest(state_);
   return started.is(StatusCode::kNoSpace) ? make_durable(manifest_number_) : started;
@@ -453,26 +464,46 @@ void VersionSet::set_current(std::shared_ptr<const Version> version) {
   current_ = std::move(version);
 }
 
-Status VersionSet::remove_leftovers() {
+Status VersionSet::check_reserved_names() const {
   ASHLAR_TRY_ASSIGN(const auto names, env_.list(folder_));
-  std::vector<std::string> leftovers;
   for (const DirectoryEntry& entry : names) {
-    if (entry.is_directory) {  // not ours, whatever it is called
-      if (!is_needed_for_file(entry.name)) continue;
-      return Status::invalid_argument(join_path(folder_, entry.name) +
-                                      " is a folder, and the database needs a file of this name");
-    }
-    const auto parsed = parse_file_name(entry.name);
-    if (!parsed) continue;
-    const bool needed =
-        parsed->type == FileType::kLog ||
-        (parsed->type == FileType::kManifest && parsed->number == manifest_number_) ||
-        (parsed->type == FileType::kTable && state_.tables.contains(parsed->number)) ||
-        (parsed->type == FileType::kValues && state_.value_files.contains(parsed->number));
-    if (!needed) leftovers.push_back(join_path(folder_, entry.name));
+    if (!entry.is_directory || !is_needed_for_file(entry.name)) continue;
+    return Status::invalid_argument(join_path(folder_, entry.name) +
+                                    " is a folder, and the database needs a file of this name");
   }
-  if (!leftovers.empty()) ASHLAR_TRY(make_durable(manifest_number_));
-  for (const std::string& path : leftovers) ASHLAR_TRY(env_.remove(path));
+  return {};
+}
+
+Result<std::vector<NumberedFile>> VersionSet::list_unnamed(const State& state) const {
+  return list_numbered_files(env_, folder_, next_file_number_.load(), [&](const FileName& name) {
+    return (name.type == FileType::kManifest && name.number == manifest_number_) ||
+           (name.type == FileType::kTable && state.tables.contains(name.number)) ||
+           (name.type == FileType::kValues && state.value_files.contains(name.number));
+  });
+}
+
+Status VersionSet::remove_leftovers(std::vector<NumberedFile> unnamed) {
+  std::erase_if(unnamed, [](const NumberedFile& file) {
+    return file.name.type == FileType::kLog || !file.is_readable;
+  });
+  if (!unnamed.empty()) ASHLAR_TRY(make_durable(manifest_number_));
+  for (const NumberedFile& file : unnamed) {
+    ASHLAR_TRY(env_.remove(path_of(file.name.type, file.name.number)));
+  }
+  return {};
+}
+
+Status VersionSet::check_files_exist() const {
+  const std::lock_guard apply_lock(apply_mutex_);
+  std::vector<std::string> paths{join_path(folder_, kCurrentFileName)};
+  // After a failed edit, CURRENT may name another manifest.
+  if (manifest_) paths.push_back(path_of(FileType::kManifest, manifest_number_));
+  for (const auto& table : state_.tables) paths.push_back(path_of(FileType::kTable, table.first));
+  for (const auto& file : state_.value_files)
+    paths.push_back(path_of(FileType::kValues, file.first));
+  for (const std::string& path : paths) {
+    if (!env_.is_name_taken(path)) return removed_while_open(path);
+  }
   return {};
 }
 

@@ -12,6 +12,7 @@
 #include "env/env.h"
 #include "version/file_names.h"
 #include "version/manifest.h"
+#include "version/numbered_files.h"
 #include "version/version.h"
 
 namespace ashlar {
@@ -42,7 +43,8 @@ class VersionSet {
   Status recover(bool for_writing);
 
   std::shared_ptr<const Version> current() const;
-  uint64_t new_file_number() { return next_file_number_.fetch_add(1); }
+  // Skips numbers that a user's file in the folder has in its name.
+  uint64_t new_file_number();
   SequenceNumber last_sequence() const { return last_sequence_.load(); }
   LogBounds log_bounds() const;
   uint64_t database_id() const { return database_id_; }
@@ -62,6 +64,8 @@ class VersionSet {
   Result<bool> is_on_disk() const;
   // The same for whoever writes them; kCorruption if not.
   Status verify() const;
+  // kIoError if CURRENT, the manifest or a file that it names is missing from the folder.
+  Status check_files_exist() const;
 
   // Tables and value files that the edit adds must have been opened: they are given along.
   struct Opened {
@@ -105,7 +109,10 @@ class VersionSet {
   VersionEdit describe(const State& state) const;
   Status open_all(const State& state, Opened* opened);
   static Result<std::shared_ptr<const Version>> build(const State& state, const Opened& opened);
-  Status remove_leftovers();
+  // The database's files that `state` does not name, WAL segments included.
+  Result<std::vector<NumberedFile>> list_unnamed(const State& state) const;
+  Status check_reserved_names() const;
+  Status remove_leftovers(std::vector<NumberedFile> unnamed);
   void note(const VersionEdit& edit);
   void set_current(std::shared_ptr<const Version> version);
 

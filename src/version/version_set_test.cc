@@ -76,9 +76,7 @@ TEST(VersionSet, NumbersAreNeverGivenTwice) {
   ASSERT_TRUE(folder.apply_run("a", 1).ok());
   const uint64_t highest = folder.versions->new_file_number();
   // A file that no edit names, as a crash leaves it behind.
-  ASSERT_TRUE(
-      folder.env->copy(folder.path(kCurrentFileName), folder.path(FileType::kLog, highest + 5))
-          .ok());
+  ASSERT_TRUE(replace_file(*folder.env, folder.path(FileType::kLog, highest + 5), "").ok());
   folder.last_published.reset();
   folder.reopen();
   ASSERT_TRUE(folder.versions->recover(true).ok());
@@ -297,12 +295,14 @@ TEST(VersionSet, RemovesLeftoversAndLeavesUnknownFilesAlone) {
   ASSERT_TRUE(folder.apply_run("a", 1).ok());
   const uint64_t table = folder.versions->current()->all_tables()[0]->summary.file_number;
   const std::vector<std::string> leftovers = {"000900.table", "000901.values", "MANIFEST-000902"};
-  const std::vector<std::string> foreign = {"notes.txt", "900.table", "000903.log", "LOCK",
-                                            "000034.table.bak"};
-  for (const auto& names : {leftovers, foreign}) {
-    for (const std::string& name : names) {
-      ASSERT_TRUE(folder.env->copy(folder.path(kCurrentFileName), folder.path(name)).ok());
-    }
+  const std::vector<std::string> foreign = {"notes.txt",      "900.table",        "000903.log",
+                                            "LOCK",           "000034.table.bak", "000904.table",
+                                            "MANIFEST-000905"};
+  for (const std::string& name : leftovers) {
+    ASSERT_TRUE(replace_file(*folder.env, folder.path(name), std::string(4096, '\0')).ok());
+  }
+  for (const std::string& name : foreign) {
+    ASSERT_TRUE(folder.env->copy(folder.path(kCurrentFileName), folder.path(name)).ok());
   }
   folder.last_published.reset();
   folder.reopen();
@@ -318,7 +318,7 @@ TEST(VersionSet, RemovesLeftoversAndLeavesUnknownFilesAlone) {
     const auto parsed = parse_file_name(entry.name);
     manifests += parsed && parsed->type == FileType::kManifest;
   }
-  EXPECT_EQ(manifests, 1);
+  EXPECT_EQ(manifests, 2);  // one of them is foreign
 }
 
 TEST(VersionSet, FoldersWithNamesOfFilesAreLeftAloneOrNamed) {
@@ -526,7 +526,7 @@ TEST(VersionSet, OpeningRemovesNothingForAnEditThatAPowerCutMayTakeBack) {  // [
 TEST(VersionSet, OpensWhereNoByteCanBeWrittenAndRemovesLeftovers) {
   VersionFolder folder;
   ASSERT_TRUE(folder.versions->create().ok());
-  ASSERT_TRUE(folder.env->copy(folder.path(kCurrentFileName), folder.path("000900.table")).ok());
+  ASSERT_TRUE(replace_file(*folder.env, folder.path("000900.table"), std::string(4096, '\0')).ok());
   folder.env->inject({.call = SimCall::kWrite, .lasting = true, .code = StatusCode::kNoSpace});
   folder.reopen();
   EXPECT_TRUE(folder.versions->recover(true).ok());

@@ -55,7 +55,49 @@ Status name_file(const File& file, const Status& status) {
   return {status.code(), file.path() + ": " + std::string(status.message())};
 }
 
+// A file with the name of a segment and no valid header.
+struct HeaderlessFile {
+  uint64_t number;
+  Status problem;  // ok: the header is blank
+};
+
+// `newest`: the highest number of a valid segment, if there is one.
+Result<bool> is_foreign(Env& env, const std::string& folder, uint64_t number,
+                        std::optional<uint64_t> newest) {
+  const Result<FileSample> sample = sample_file(env, segment_path(folder, number));
+  if (!sample.ok()) {
+    const bool is_lasting = !may_succeed_later(sample.status());
+    if (is_lasting && !is_reachable_number(number, newest.value_or(number))) return true;
+    if (sample.status().is(StatusCode::kNotFound)) return false;  // a live writer has reused it
+    return sample.status();
+  }
+  return !has_segment_signature(*sample, number) &&
+         !is_unsigned_database_file(*sample, number, newest.value_or(0));
+}
+
+// None if the header is blank.
+Result<std::optional<SegmentInfo>> read_listed(Env& env, const std::string& folder,
+                                               uint64_t number) {
+  Result<std::unique_ptr<File>> file = env.open_file(segment_path(folder, number), {});
+  if (file.status().is(StatusCode::kNotFound)) {
+    return Status::busy(segment_name(number) + " was removed while the log was read");
+  }
+  if (!file.ok()) return std::move(file).status();
+  ASHLAR_TRY_ASSIGN(const std::optional<SegmentHeader> header, read_segment_header(**file));
+  if (!header) return std::optional<SegmentInfo>();
+  if (header->info.number == number) return std::optional(header->info);
+  return name_file(**file, Status::corruption("offset 16: file is segment " +
+                                              std::to_string(header->info.number)));
+}
+
 }  // namespace
+
+bool has_segment_signature(const FileSample& sample, uint64_t number) {
+  constexpr std::size_t kMagicOffset = 4;
+  constexpr std::size_t kNumberOffset = 16;
+  return sample.has(kMagicOffset, kSegmentMagic) ||
+         (number != 0 && sample.has(kNumberOffset, number));
+}
 
 std::string segment_path(const std::string& folder, uint64_t number) {
   return join_path(folder, segment_name(number));
@@ -131,23 +173,24 @@ Result<std::optional<SegmentHeader>> read_segment_header(const File& file) {
 Result<SegmentListing> list_segments(Env& env, const std::string& folder) {
   ASHLAR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, env.list(folder));
   SegmentListing listing;
+  std::vector<HeaderlessFile> headerless;
+  std::optional<uint64_t> newest;
   for (const DirectoryEntry& entry : entries) {
     const std::optional<uint64_t> number = parse_segment_name(entry.name);
     if (!number || entry.is_directory) continue;
-    Result<std::unique_ptr<File>> file = env.open_file(join_path(folder, entry.name), {});
-    if (file.status().is(StatusCode::kNotFound)) {
-      return Status::busy(entry.name + " was removed while the log was read");
-    }
-    if (!file.ok()) return std::move(file).status();
-    ASHLAR_TRY_ASSIGN(const std::optional<SegmentHeader> header, read_segment_header(**file));
-    if (!header) {
-      listing.blank.push_back(*number);
-    } else if (header->info.number != *number) {
-      return name_file(**file, Status::corruption("offset 16: file is segment " +
-                                                  std::to_string(header->info.number)));
+    const Result<std::optional<SegmentInfo>> info = read_listed(env, folder, *number);
+    if (info.ok() && info->has_value()) {
+      listing.segments.push_back(**info);
+      newest = std::max(newest.value_or(0), *number);
     } else {
-      listing.segments.push_back(header->info);
+      headerless.push_back({*number, info.status()});
     }
+  }
+  for (const auto& [number, problem] : headerless) {
+    ASHLAR_TRY_ASSIGN(const bool is_users, is_foreign(env, folder, number, newest));
+    if (is_users) continue;
+    ASHLAR_TRY(problem);
+    listing.blank.push_back(number);
   }
   std::sort(listing.blank.begin(), listing.blank.end());
   std::sort(listing.segments.begin(), listing.segments.end(),

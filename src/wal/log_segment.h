@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "env/env.h"
+#include "env/file_sample.h"
 #include "wal/log_format.h"
 
 namespace ashlar {
@@ -46,6 +47,10 @@ struct SegmentListing {
   std::vector<uint64_t> blank;  // files whose header was never written or has been wiped
 };
 
+// Whether the file has the magic number of a segment, or `number` where a header has its own.
+bool has_segment_signature(const FileSample& sample, uint64_t number);
+
+// A user's files with the names of segments are left out (env/file_sample.h).
 // Reads the header of every segment file. kCorruption for a header that does not verify and for a
 // file with another's number in it; kBusy if a file vanished meanwhile.
 Result<SegmentListing> list_segments(Env& env, const std::string& folder);
