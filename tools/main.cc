@@ -29,9 +29,8 @@ int run(int argc, char** argv) {
   const auto line = parse_command_line(argc, argv, &exit_code);
   if (!line) return exit_code;
   Session session(line->path, line->options, line->json);
-  if (!line->words.empty()) return session.run(line->words);
-  if (isatty(STDIN_FILENO) != 0) return run_shell(session);
-  return run_script(session);
+  if (!line->words.empty()) return session.close(session.run(line->words));
+  return session.close(isatty(STDIN_FILENO) != 0 ? run_shell(session) : run_script(session));
 }
 
 }  // namespace

@@ -71,6 +71,7 @@ class Database {
   //   kNotFound         there is none, and create_if_missing is off.
   //   kBusy             another process has it open for writing; the message names its id.
   //   kInvalidArgument  the folder holds other files and no database, or an option is out of range.
+  //                     Hidden files, lost+found and the like do not count.
   //   kCorruption       a file is damaged or missing; the message says which, and where.
   //   kUnsupported      written by a newer version.
   static Result<std::unique_ptr<Database>> open(std::string_view path, const Options& options = {});
@@ -78,6 +79,12 @@ class Database {
   // Waits for background work to end and gives up the folder; everything acknowledged is on disk
   // then. Ranges, snapshots and pinned values must be gone.
   ~Database();
+  // Destroys the database and returns what the destructor can only report to Options::logger and
+  // Options::listener: that acknowledged writes may be lost. Ok for a null pointer.
+  //   kIoError   the last writes could not be synced; or the folder, or a file that the database
+  //              needs, was moved, removed or replaced while it was open.
+  //   kReadOnly  an earlier failure, which the message names, had already stopped all writes.
+  static Status close(std::unique_ptr<Database> database);
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
 
@@ -291,7 +298,8 @@ class Database {
   // appears when it is complete. It can be opened as it is, as a database of its own. Tables and
   // value files are linked where the file system can, so that it takes little time and room;
   // writers go on meanwhile.
-  //   kInvalidArgument  there is something called `destination`.
+  // An existing folder is accepted if it holds lost+found or hidden files, and nothing else.
+  //   kInvalidArgument  there is something else called `destination`.
   //   kBusy             opened read-only, and the writer took files away: open anew, try again.
   Status checkpoint(std::string_view destination) const;
 

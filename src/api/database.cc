@@ -54,6 +54,14 @@ Database::~Database() {
   if (engine_->is_inherited()) static_cast<void>(parts_.release());
 }
 
+Status Database::close(std::unique_ptr<Database> database) {
+  if (database == nullptr || database->engine_->is_inherited()) return {};
+  // Transactions and index builds end before the engine does.
+  const std::unique_ptr<Engine> engine = std::move(database->parts_->engine);
+  database.reset();
+  return engine->shut_down();
+}
+
 Result<std::unique_ptr<Database>> Database::open(std::string_view path, const Options& options) {
   ASHLAR_TRY_ASSIGN(auto engine, Engine::open(std::string(path), options));
   auto parts = std::make_unique<Parts>(std::move(engine));

@@ -58,6 +58,9 @@ class Engine {
  public:
   static Result<std::unique_ptr<Engine>> open(const std::string& path, const Options& options);
   ~Engine();
+  // Stops background work and closes the WAL; only the destructor may follow. An error means that
+  // acknowledged commits may be lost; see Database::close().
+  Status shut_down();
 
   bool is_inherited() const { return health_.is_inherited(); }
   Status check_process() const { return health_.check_process(); }
@@ -180,6 +183,7 @@ class Engine {
   Status open_folder(uint64_t log_limit);
   Result<bool> claim_folder();
   void start_background_work();
+  Status close_log();
   void close();
   void note_end_of_log();
 

@@ -203,16 +203,35 @@ Engine::~Engine() {
   close();
 }
 
-void Engine::close() {
-  context_.stopping.store(true);
+Status Engine::shut_down() {
+  if (context_.stopping.exchange(true)) return {};
   tasks_.stop();
-  // Everything acknowledged for the disk is there; this is for what only has to survive the
-  // process.
+  LogWriter* const writer = log_.writer();
+  if (writer == nullptr) return {};
+  if (health_.has_failed()) return health_.refuse_write();
+  ASHLAR_TRY(writer->check_open_segments());
+  ASHLAR_TRY(close_log());
+  ASHLAR_TRY(writer->check_segments_from(versions_.log_bounds().start));
+  return versions_.check_files_exist();
+}
+
+// Syncs the commits that only had to survive the process. A failure after that loses nothing.
+Status Engine::close_log() {
+  LogWriter& writer = *log_.writer();
+  const Status closed = writer.close();
+  if (!closed.ok()) return writer.durable() < writer.end() ? closed : Status();
+  note_end_of_log();
+  log_.archive_rest();
+  return {};
+}
+
+void Engine::close() {
   try {
-    LogWriter* const writer = log_.writer();
-    if (writer != nullptr && !health_.has_failed() && writer->close().ok()) {
-      note_end_of_log();
-      log_.archive_rest();
+    const bool was_reported = health_.has_failed();
+    const Status closed = shut_down();
+    if (!closed.ok() && !was_reported && counters_.commits.load() > 0) {
+      context_.log(LogLevel::kError, "commits may be lost: " + closed.to_string());
+      context_.tell({.kind = Event::Kind::kBecameReadOnly, .message = closed.message()});
     }
   } catch (const std::bad_alloc&) {  // the ring has it, for whoever opens the database next
   }

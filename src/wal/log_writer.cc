@@ -799,6 +799,7 @@ Status LogWriter::write_out(Reach reach) {
 // disk; otherwise plain ones and a sync behind them.
 Status LogWriter::make_durable() {
   if (failed_.load(std::memory_order_acquire)) return failure();
+  ASHLAR_TRY(check_open_segments_if_due());
   const uint64_t to = seal(Reach::kStableStorage);
   if (durable() < to) synced_writes_.note(to - durable());
   while (durable() < to && durable() == written()) {

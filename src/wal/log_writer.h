@@ -110,6 +110,12 @@ class LogWriter {
   // sync(); room that can't be given back is taken, or used, by the next generation.
   Status close();
 
+  // kIoError, and the log has failed [LOG-7], if a segment that is open for writing was unlinked or
+  // replaced, alone or with its folder. Syncs check this by themselves, at most every 10 ms.
+  Status check_open_segments();
+  // kIoError if a segment is missing that replay from `position` needs.
+  Status check_segments_from(uint64_t position) const;
+
   // Adds one commit: `operations`, encoded, whose checksums have the crc32c `digest`. On return it
   // survives the end of the process. *end gets the position behind its frame. Mostly it waits for
   // nothing. It waits for the disk if the ring is full, a segment has to be made, or the frame
@@ -278,6 +284,7 @@ class LogWriter {
   void wait_awake(uint64_t position) const;
   void forget_callers(uint64_t position);
   Status make_durable();
+  Status check_open_segments_if_due();
   template <typename Enough>
   Status empty_ring_until(Enough&& enough);
   void note_written(uint64_t border);
@@ -385,6 +392,7 @@ class LogWriter {
   std::atomic<std::size_t> callers_{0};  // their number
   std::size_t expected_callers_ = 0;     // at the end of the last write; under io_mutex_
   std::atomic<uint64_t> write_ns_{0};    // how long the last one took
+  uint64_t names_checked_ns_ = 0;        // under the IoTurn
   Status failure_;                       // the reason of [LOG-7]
   std::atomic<bool> failed_{false};
 

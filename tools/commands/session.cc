@@ -34,9 +34,23 @@ Session::Session(std::string path, Options options, bool json)
     : path_(std::move(path)), options_(std::move(options)), out_(json) {}
 
 Session::~Session() {
+  abandon_transaction();
+}
+
+void Session::abandon_transaction() {
   if (!in_transaction_) return;
-  (void)database_->rollback();
+  (void)rollback();
   out_.note("the open transaction is rolled back");
+}
+
+int Session::close(int code) {
+  abandon_transaction();
+  const Status closed = Database::close(std::move(database_));
+  if (closed.ok()) return code;
+  const bool has_failed = code > kExitNo;
+  // kReadOnly repeats an earlier failure.
+  if (!has_failed || !closed.is(StatusCode::kReadOnly)) out_.failure(closed, "closing");
+  return has_failed ? code : exit_code(closed);
 }
 
 Status Session::begin(TransactionOptions options) {

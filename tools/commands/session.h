@@ -33,6 +33,9 @@ class Session {
   // Whether what is open is a read-only view, which reopen() brings up to date.
   bool is_read_only_view() const { return read_only_view_; }
   Status reopen();
+  // Rolls back an open transaction and closes the database. Returns the program's exit code:
+  // `code`, unless that reports no failure and acknowledged writes may be lost.
+  int close(int code);
   // Must be open.
   Database& db() { return *database_; }
 
@@ -62,6 +65,7 @@ class Session {
   std::string prompt() const;
 
  private:
+  void abandon_transaction();
   int run_command(std::string_view name, const Result<Arguments>& arguments,
                   std::string_view where);
   Outcome dispatch(const Command& command, const Result<Arguments>& parsed);

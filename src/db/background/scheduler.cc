@@ -140,7 +140,7 @@ Status Scheduler::run_with_ballast(const std::function<Status()>& job) {
 // What was committed before the call: others may go on writing, so that there is always another
 // memtable.
 Status Scheduler::flush() {
-  ASHLAR_TRY(health_.writable());
+  ASHLAR_TRY(commits_.check_log_files());
   ASHLAR_TRY_ASSIGN(const SequenceNumber newest, commits_.seal_memtable());
   bool flushed = false;
   Status waited = wait_for_flush([&]() ASHLAR_REQUIRES(mutex_) {

@@ -298,8 +298,15 @@ void CommitPipeline::go_first(std::chrono::milliseconds time) {
   (void)show(newest());  // whoever writes next is told of an error
 }
 
-Status CommitPipeline::sync() {
+Status CommitPipeline::check_log_files() {
   ASHLAR_TRY(health_.writable());
+  Status named = log_->check_open_segments();
+  if (!named.ok()) health_.note_write_failure(named);
+  return named;
+}
+
+Status CommitPipeline::sync() {
+  ASHLAR_TRY(check_log_files());
   const Placement last = newest();
   return sync_and_show(last.log_end, last.sequence);
 }

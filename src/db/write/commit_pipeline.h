@@ -94,6 +94,8 @@ class CommitPipeline {
   void end_turn() noexcept { write_turn_.end(); }
   // Makes every commit so far durable and visible.
   Status sync();
+  // Like Health::writable(), and fails the database if the WAL has lost an open file.
+  Status check_log_files();
 
   // The WAL position after the newest commit.
   uint64_t log_end() const;
