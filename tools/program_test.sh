@@ -639,6 +639,40 @@ expect 'completion behind an option' 0 verify completed ashlar --durability = pr
 expect 'completion of its value' 0 process completed ashlar --durability = pr
 expect 'completion of any value' 0 $'disk\nprocess' completed ashlar --durability =
 
+"$program" guarded set k v
+"$program" guarded compact >/dev/null 2>&1
+"$program" guarded backup guarded_backups >/dev/null 2>&1
+"$program" neighbour set k v
+ln -s guarded/CURRENT current_link
+ln -s guarded guarded_link
+ln guarded/CURRENT current_hard_link
+sums=$(cksum guarded/* neighbour/*)
+for target in guarded/* guarded/log.ring guarded/000999.table ./guarded/../guarded/CURRENT \
+  current_link guarded_link/CURRENT current_hard_link neighbour/CURRENT guarded_backups/*/BACKUP \
+  guarded_backups/shared/*.table; do
+  expect "export refuses $target" 2 '' "$program" guarded export "$target"
+  complains 'is reserved'
+done
+expect 'export refuses a bare name' 2 '' sh -c "cd guarded && '$program' . export CURRENT"
+expect 'export refuses to append' 2 '' sh -c "'$program' guarded export >>guarded/CURRENT"
+expect 'refused exports change nothing' 0 "$sums" cksum guarded/* neighbour/*
+expect 'export beside the files of a database' 0 '' "$program" guarded export guarded/dump.jsonl
+expect 'export to such a name elsewhere' 0 '' "$program" guarded export CURRENT
+
+# Writes one key, and removes the folder once the key can be read.
+script_that_loses_its_folder() {
+  {
+    echo 'set k v'
+    for _ in {1..300}; do
+      "$program" vanishing get k >/dev/null 2>&1 && break
+      sleep 0.1
+    done
+    rm -r vanishing
+  } | "$program" vanishing
+}
+script_that_loses_its_folder >/dev/null 2>&1
+expect 'a script fails when its folder is removed' 0 '' test $? -gt 1
+
 if ((failures > 0)); then
   echo "$failures failed"
   exit 1

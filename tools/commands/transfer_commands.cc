@@ -110,7 +110,7 @@ Outcome export_to(Session& session, const Arguments& arguments) {
   const std::string path = arguments.size() > 0 ? arguments[0] : "-";
   // Asked before there is a file to remove.
   if (interrupted()) return interrupted_error();
-  ASHLAR_TRY_ASSIGN(const auto output, OutputFile::open(path));
+  ASHLAR_TRY_ASSIGN(const auto output, OutputFile::open(path, session.path()));
   uint64_t done = 0;
   milliseconds elapsed;
   {

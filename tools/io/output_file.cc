@@ -10,6 +10,9 @@
 #include <random>
 #include <system_error>
 
+#include "base/try.h"
+#include "tools/io/database_files.h"
+
 namespace ashlar::tools {
 
 namespace {
@@ -57,7 +60,9 @@ Status write_error(std::string_view name) {
   return reason == ENOSPC ? Status::no_space(message) : Status::io_error(message);
 }
 
-Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path) {
+Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path,
+                                                     const std::string& database) {
+  ASHLAR_TRY(check_not_database_file(behind_links(path == "-" ? "/dev/stdout" : path), database));
   if (path == "-") {
     return std::unique_ptr<OutputFile>(new OutputFile(stdout, "standard output", {}));
   }

@@ -18,8 +18,10 @@ Status write_error(std::string_view name);
 // file, and behind what is there of one that is open already (/dev/stdout). Threads: one.
 class OutputFile {
  public:
-  // "-" is standard output. kIoError with the system's reason.
-  static Result<std::unique_ptr<OutputFile>> open(const std::string& path);
+  // "-" is standard output. kIoError with the system's reason; kInvalidArgument if the path leads
+  // to a file of the database in the folder `database`, or of another (tools/io/database_files.h).
+  static Result<std::unique_ptr<OutputFile>> open(const std::string& path,
+                                                  const std::string& database);
   // Removes what was written unless finish() succeeded.
   ~OutputFile();
   OutputFile(const OutputFile&) = delete;
