@@ -21,8 +21,9 @@ using Line = std::function<void(std::string_view)>;
 
 constexpr std::size_t kShownBytes = 48;
 
-// Printable bytes as they are, others as \xNN, cut after kShownBytes.
-std::string quoted(std::string_view bytes) {
+// Printable bytes as they are, others as \xNN, cut after kShownBytes. It is an object, so that
+// argument-dependent lookup cannot choose std::quoted instead.
+constexpr auto quoted = [](std::string_view bytes) -> std::string {
   static constexpr char kDigits[] = "0123456789abcdef";
   std::string out = "\"";
   for (const char byte : bytes.substr(0, kShownBytes)) {
@@ -34,7 +35,7 @@ std::string quoted(std::string_view bytes) {
     }
   }
   return out.append(bytes.size() > kShownBytes ? "\"..." : "\"");
-}
+};
 
 std::string number(uint64_t value) {
   return std::to_string(value);

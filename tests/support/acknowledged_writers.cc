@@ -19,13 +19,13 @@ struct Acknowledgement {
   uint64_t number;  // of the write that is now acknowledged
 };
 
-std::string name_of(uint64_t writer) {
+std::string writer_name(uint64_t writer) {
   return "w" + std::to_string(writer);
 }
 
 // Holds how many writes of a writer are there; outside the writer's own part of the keys.
 std::string count_key(uint64_t writer) {
-  return "writes of " + name_of(writer);
+  return "writes of " + writer_name(writer);
 }
 
 }  // namespace
@@ -34,7 +34,8 @@ AcknowledgedWriters::AcknowledgedWriters(uint64_t seed, Durability durability, b
     : durability_(durability), cut_off_(cut_off) {
   for (uint64_t writer = 0; writer < kWriters; ++writer) {
     // One in a few hundred values of the last writer is so large that it goes past the log.
-    scripts_.emplace_back(seed + writer, name_of(writer) + ":", writer == 2 ? 2'000'000 : 30'000);
+    scripts_.emplace_back(seed + writer, writer_name(writer) + ":",
+                          writer == 2 ? 2'000'000 : 30'000);
   }
 }
 
@@ -102,7 +103,7 @@ void AcknowledgedWriters::check(const std::string& folder, Lost lost) {
   auto database = Database::open(folder, options());
   ASSERT_OK(database);
   for (uint64_t writer = 0; writer < kWriters; ++writer) {
-    SCOPED_TRACE("writer " + name_of(writer) + ", acknowledged " +
+    SCOPED_TRACE("writer " + writer_name(writer) + ", acknowledged " +
                  std::to_string(acknowledged_[writer]) + ", found before " +
                  std::to_string(done_[writer]));
     const auto text = (*database)->get(count_key(writer));

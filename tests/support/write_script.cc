@@ -5,7 +5,7 @@
 namespace ashlar {
 namespace {
 
-constexpr uint64_t kKeys = 400;
+constexpr uint64_t kScriptKeys = 400;
 
 }  // namespace
 
@@ -15,9 +15,9 @@ std::vector<WriteScript::Write> WriteScript::writes(uint64_t number) const {
   std::vector<Write> out;
   const uint64_t count = random.one_in(4) ? random.between(2, 12) : 1;
   for (uint64_t i = 0; i < count; ++i) {
-    const uint64_t first = random.below(kKeys);
+    const uint64_t first = random.below(kScriptKeys);
     if (random.one_in(60)) {
-      const uint64_t end = std::min(kKeys, first + random.below(30));
+      const uint64_t end = std::min(kScriptKeys, first + random.below(30));
       out.push_back({Batch::Operation::kDeleteRange, key(first), key(end), {}});
     } else if (random.one_in(6)) {
       out.push_back({Batch::Operation::kDelete, key(first), {}, {}});

@@ -59,19 +59,19 @@ Outcome verify(Session& session, const Arguments&) {
       human_count(report->problems.size(), "problem found", "problems found"));
 }
 
-Outcome done(Session& session) {
+Outcome maintenance_done(Session& session) {
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
 }
 
 Outcome compact(Session& session, const Arguments&) {
   ASHLAR_TRY(session.db().compact());
-  return done(session);
+  return maintenance_done(session);
 }
 
 Outcome flush(Session& session, const Arguments&) {
   ASHLAR_TRY(session.db().flush());
-  return done(session);
+  return maintenance_done(session);
 }
 
 }  // namespace

@@ -7,7 +7,7 @@ namespace ashlar::tools {
 
 namespace {
 
-Outcome done(const Session& session) {
+Outcome transaction_done(const Session& session) {
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
 }
@@ -18,12 +18,12 @@ Outcome begin(Session& session, const Arguments& arguments) {
   if (arguments.has("--snapshot")) options.isolation = Isolation::kSnapshot;
   ASHLAR_TRY(session.open(options.read_only ? Access::kRead : Access::kWrite));
   ASHLAR_TRY(session.begin(options));
-  return done(session);
+  return transaction_done(session);
 }
 
 Outcome commit(Session& session, const Arguments&) {
   ASHLAR_TRY(session.commit());
-  return done(session);
+  return transaction_done(session);
 }
 
 Outcome rollback(Session& session, const Arguments& arguments) {
@@ -32,12 +32,12 @@ Outcome rollback(Session& session, const Arguments& arguments) {
   } else {
     ASHLAR_TRY(session.rollback());
   }
-  return done(session);
+  return transaction_done(session);
 }
 
 Outcome savepoint(Session& session, const Arguments& arguments) {
   ASHLAR_TRY(session.db().savepoint(arguments[0]));
-  return done(session);
+  return transaction_done(session);
 }
 
 }  // namespace

@@ -17,12 +17,13 @@ namespace {
 constexpr std::size_t kSmallPieceBytes = std::size_t{256} << 10;
 constexpr std::size_t kLargePieceBytes = std::size_t{1} << 20;
 // With less, large pieces would take more than a fiftieth of it.
-constexpr std::size_t kRoomyBudget = std::size_t{256} << 20;
+constexpr std::size_t kLargePiecesBudget = std::size_t{256} << 20;
 
 }  // namespace
 
 std::size_t FileAppender::piece_bytes(const MemoryBudget* budget) {
-  return budget != nullptr && budget->total() >= kRoomyBudget ? kLargePieceBytes : kSmallPieceBytes;
+  return budget != nullptr && budget->total() >= kLargePiecesBudget ? kLargePieceBytes
+                                                                    : kSmallPieceBytes;
 }
 
 Result<std::unique_ptr<FileAppender>> FileAppender::create(Env& env, const std::string& path,
