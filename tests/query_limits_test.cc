@@ -1,5 +1,5 @@
-// Queries at their limits: sorts that spill onto a failing disk, or have none to spill to; changes
-// that do not fit into one commit.
+// Queries at their limits: sorts that spill onto a failing disk, or from a read-only database;
+// changes that do not fit into one commit.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -136,7 +136,7 @@ TEST_F(QueryLimits, AUnionShowsEachDocumentOnceHoweverManyKeysItSorts) {
             static_cast<uint64_t>(kDocuments));
 }
 
-TEST_F(QueryLimits, ADatabaseOpenedReadOnlySortsWhatFitsIntoMemory) {
+TEST_F(QueryLimits, ADatabaseOpenedReadOnlySpillsOutsideItsFolder) {
   open();
   fill();
   ASSERT_OK(database_->sync());
@@ -149,9 +149,9 @@ TEST_F(QueryLimits, ADatabaseOpenedReadOnlySortsWhatFitsIntoMemory) {
   EXPECT_EQ(found.size(), 10u);
 
   found.clear();
-  const Status status = find_sorted(&found);
-  EXPECT_TRUE(status.is(StatusCode::kReadOnly)) << status.to_string();
-  EXPECT_TRUE(found.empty());
+  ASSERT_OK(find_sorted(&found));
+  EXPECT_EQ(found, sorted_keys());
+  EXPECT_TRUE(sim_.list("/tmp").value().empty());
   EXPECT_EQ(sort_files(), 0u);
 }
 

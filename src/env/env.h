@@ -166,6 +166,9 @@ class Env {
   // kNotFound if it must exist and does not; kInvalidArgument if it must not and does.
   virtual Result<std::unique_ptr<File>> open_file(const std::string& path,
                                                   const FileOptions& options) = 0;
+  // Creates a private file without a name in the temporary folder ($TMPDIR, or /tmp). Its space is
+  // freed when it is closed or the process dies. path() is only for messages.
+  virtual Result<std::unique_ptr<File>> open_temporary_file();
   // Maps the first `bytes` of an existing file that is at least that long; kCorruption if shorter.
   //   kNoSpace      the file has holes, and no disk space is left to fill them.
   //   kUnsupported  the file system cannot map it, or a store could raise SIGBUS on a full disk.

@@ -74,11 +74,7 @@ Status ExternalSorter::spill() {
 }
 
 Result<SortRunWriter> ExternalSorter::new_run() const {
-  if (engine_.read_only()) {
-    return Status::read_only(
-        "the sort does not fit into memory, and a database opened read-only takes no temporary "
-        "files");
-  }
+  if (engine_.read_only()) return SortRunWriter::create_unnamed(engine_.env());
   return SortRunWriter::create(engine_.env(), engine_.path());
 }
 

@@ -25,7 +25,7 @@ SortRun& SortRun::operator=(SortRun&& other) noexcept {
 
 void SortRun::remove() {
   if (file_ == nullptr) return;
-  remove_if_possible(*env_, file_->path());
+  if (env_ != nullptr) remove_if_possible(*env_, file_->path());
   file_.reset();
 }
 
@@ -35,7 +35,13 @@ Result<SortRunWriter> SortRunWriter::create(Env& env, const std::string& folder)
   const std::string path = join_path(folder, file_name(FileType::kSort, env.random()));
   ASHLAR_TRY_ASSIGN(auto file, env.open_file(path, {.mode = OpenMode::kCreate}));
   File* const raw = file.get();
-  return SortRunWriter(SortRun(env, std::move(file), 0, 0), raw);
+  return SortRunWriter(SortRun(&env, std::move(file), 0, 0), raw);
+}
+
+Result<SortRunWriter> SortRunWriter::create_unnamed(Env& env) {
+  ASHLAR_TRY_ASSIGN(auto file, env.open_temporary_file());
+  File* const raw = file.get();
+  return SortRunWriter(SortRun(nullptr, std::move(file), 0, 0), raw);
 }
 
 Status SortRunWriter::add(const SortRecord& record) {

@@ -33,8 +33,9 @@ struct SortRecord {
 // A finished run. Ownership: the file is removed with it.
 class SortRun {
  public:
-  SortRun(Env& env, std::unique_ptr<File> file, uint64_t bytes, int level)
-      : env_(&env), file_(std::move(file)), bytes_(bytes), level_(level) {}
+  // `env` removes the file; null if the file has no name.
+  SortRun(Env* env, std::unique_ptr<File> file, uint64_t bytes, int level)
+      : env_(env), file_(std::move(file)), bytes_(bytes), level_(level) {}
   SortRun(SortRun&&) noexcept = default;
   SortRun& operator=(SortRun&&) noexcept;
   ~SortRun() { remove(); }
@@ -62,6 +63,8 @@ class SortRunWriter {
  public:
   // In the folder of the database.
   static Result<SortRunWriter> create(Env& env, const std::string& folder);
+  // In the temporary folder.
+  static Result<SortRunWriter> create_unnamed(Env& env);
 
   Status add(const SortRecord& record);
   Result<SortRun> finish(int level);

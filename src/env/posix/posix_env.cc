@@ -24,6 +24,7 @@
 #include "env/posix/posix_lock.h"
 #include "env/posix/posix_mapped_file.h"
 #include "env/posix/posix_open.h"
+#include "env/posix/posix_temporary_file.h"
 #include "env/posix/system_memory.h"
 #include "env/posix/thread_executor.h"
 
@@ -63,6 +64,9 @@ class PosixEnv final : public Env {
                                           const FileOptions& options) override {
     if (options.mode != OpenMode::kRead) ASHLAR_TRY(check_place(path));
     return open_posix_file(path, options);
+  }
+  Result<std::unique_ptr<File>> open_temporary_file() override {
+    return open_posix_temporary_file();
   }
   Result<std::unique_ptr<MappedFile>> map_file(const std::string& path,
                                                std::size_t bytes) override {

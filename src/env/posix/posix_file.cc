@@ -219,4 +219,10 @@ Result<std::unique_ptr<File>> open_posix_file(const std::string& path, const Fil
   return file;
 }
 
+std::unique_ptr<File> adopt_posix_file(std::string name, Descriptor opened) {
+  auto file = std::make_unique<PosixFile>(std::move(name), opened.get(), false);
+  opened.release();
+  return file;
+}
+
 }  // namespace ashlar
