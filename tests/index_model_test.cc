@@ -138,7 +138,8 @@ class IndexModelRun {
 
   void in_transaction() {
     Transaction tx = database_->begin(
-        {.isolation = random_.one_in(2) ? Isolation::kSnapshot : Isolation::kSerializable});
+        {.isolation = random_.one_in(2) ? Isolation::kSnapshot : Isolation::kSerializable,
+         .immediate_uniqueness = random_.one_in(2)});
     Contents after = contents_;
     Contents saved;
     bool marked = false;
@@ -166,8 +167,7 @@ class IndexModelRun {
       }
     }
     if (random_.one_in(4)) return;  // rolled back
-    ASSERT_OK(tx.commit());
-    contents_ = after;
+    note(tx.commit(), [&] { contents_ = after; });
   }
 
   void read_and_write() {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,9 @@ class Batch {
   // Copies key and value. `ttl` as in WriteOptions: zero means for ever.
   void set(std::string_view key, std::string_view value,
            std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
+  // The same with an exact expiry time, in milliseconds since 1970. A time that has passed deletes
+  // the key.
+  void set_until(std::string_view key, std::string_view value, uint64_t expires_at_ms);
   void del(std::string_view key);
   // Deletes every key in [from, to).
   void del_range(std::string_view from, std::string_view to);
@@ -33,27 +37,33 @@ class Batch {
   std::size_t size() const { return count_; }
 
   // Calls visitor(operation, key, value, ttl) for each write in order, where operation is one of
-  // the enumerators below and `value` is the end of a deleted range.
+  // the enumerators below and `value` is the end of a deleted range. The `ttl` of a set_until() is
+  // the time left by the system clock, at least 1 ms.
   enum class Operation : unsigned char { kSet = 1, kDelete = 2, kDeleteRange = 3 };
   template <typename Visitor>
   void for_each(Visitor&& visitor) const {
-    for (std::size_t at = 0; at < bytes_.size();) {
-      const Item item = item_at(at);
-      visitor(item.operation, item.key, item.value, item.ttl);
-      at = item.next;
-    }
+    for_each_write([&](const Write& write) {
+      visitor(write.operation, write.key, write.value,
+              write.expires_at_ms ? time_left(*write.expires_at_ms) : write.ttl);
+    });
+  }
+
+  // The same with exact expiry times: calls visitor(const Write&).
+  struct Write {
+    Operation operation = Operation::kSet;
+    std::string_view key, value;
+    std::chrono::milliseconds ttl{0};
+    std::optional<uint64_t> expires_at_ms;  // of a set_until()
+  };
+  template <typename Visitor>
+  void for_each_write(Visitor&& visitor) const {
+    for (std::size_t at = 0; at < bytes_.size();) visitor(take_write(&at));
   }
 
  private:
-  struct Item {
-    Operation operation;
-    std::string_view key, value;
-    std::chrono::milliseconds ttl;
-    std::size_t next;
-  };
-  void append(Operation operation, std::string_view key, std::string_view value,
-              std::chrono::milliseconds ttl);
-  Item item_at(std::size_t at) const;
+  void append(unsigned char tag, std::string_view key, std::string_view value, uint64_t time_ms);
+  Write take_write(std::size_t* at) const;
+  static std::chrono::milliseconds time_left(uint64_t expires_at_ms);
 
   std::string bytes_;
   std::size_t count_ = 0;

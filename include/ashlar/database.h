@@ -267,6 +267,9 @@ class Database {
   // Time left; nullopt for a key that never expires; kNotFound for none.
   Result<std::optional<std::chrono::milliseconds>> ttl(std::string_view key,
                                                        const ReadOptions& options = {}) const;
+  // The exact expiry time, in milliseconds since 1970; otherwise as ttl(). See Batch::set_until().
+  Result<std::optional<uint64_t>> expires_at_ms(std::string_view key,
+                                                const ReadOptions& options = {}) const;
   // Makes the key permanent; kNotFound for none.
   Status persist(std::string_view key, const WriteOptions& options = {});
   // Lets the key expire at `at`; a moment that has passed deletes it. kNotFound for none.

@@ -55,8 +55,8 @@ struct IndexOptions {
   std::vector<IndexField> fields{};
   // No two documents may have the same values: the write of the second fails with kDuplicate, whose
   // message names the index, the values and both keys. As in SQL, null and missing values differ
-  // from each other: a document one of whose fields is null or missing collides with none. Each
-  // document is compared as it is written, so that one commit can't exchange the values of two.
+  // from each other: a document one of whose fields is null or missing collides with none.
+  // The state that a commit leaves is checked, so one commit can exchange two documents' values.
   // Arrays of more than a kilobyte are not compared, only their elements.
   bool unique = false;
   // Leaves out documents in which all of the fields are missing.

@@ -59,6 +59,9 @@ struct TransactionOptions {
   std::chrono::milliseconds age_limit{0};
   // Shown in the statistics while the transaction is open.
   std::string owner{};
+  // Checks unique indexes after each call instead of at commit(). A call that leaves two documents
+  // with the same values then fails with kDuplicate and is undone, and the transaction stays open.
+  bool immediate_uniqueness = false;
 };
 
 // Movable; rolls back when it goes out of scope. Memory: in proportion to what it read and wrote.
@@ -67,6 +70,7 @@ struct TransactionOptions {
 // Functions that Database has, too, mean the same here and have the same errors, besides:
 //   kInvalidArgument  the transaction has ended, or is read-only and this is a write.
 //   kAborted          it is older than its age limit.
+// kDuplicate comes from commit(), unless TransactionOptions::immediate_uniqueness is set.
 // Expiry follows the clock as it was when the transaction began: persist(), expire() and update()
 // may bring back an entry that has expired since, and ttl() is the time that was left then. The
 // time to live of what it writes begins with the write.
@@ -95,7 +99,7 @@ class Transaction {
 
   // What was looked at counts as read, as far as the range was consumed. The range sees writes that
   // are made while it is open, if they lie ahead of it. It may be read on when the transaction has
-  // ended; where it then goes to or from keys that begin with FF FF, it may show newer values.
+  // ended, and then still shows what the transaction saw.
   EntryRange range(std::string_view from, std::string_view to, bool reverse = false,
                    uint64_t limit = UINT64_MAX);
   EntryRange prefix(std::string_view prefix, bool reverse = false, uint64_t limit = UINT64_MAX);
@@ -109,6 +113,7 @@ class Transaction {
                                std::optional<std::string_view> desired,
                                std::chrono::milliseconds ttl = std::chrono::milliseconds{0});
   Result<std::optional<std::chrono::milliseconds>> ttl(std::string_view key);
+  Result<std::optional<uint64_t>> expires_at_ms(std::string_view key);
   Status persist(std::string_view key);
   Status expire(std::string_view key, std::chrono::system_clock::time_point at);
 
@@ -140,9 +145,10 @@ class Transaction {
   Status rollback_to(std::string_view name);
 
   // Ends the transaction.
-  //   kConflict  another commit changed what this one read (or, under kSnapshot, wrote), at the
-  //              key that the message names. Nothing was written: run the transaction again.
-  //   kTooLarge  the writes do not fit into one commit; nothing was written.
+  //   kConflict   another commit changed what this one read (or, under kSnapshot, wrote), at the
+  //               key that the message names. Nothing was written: run the transaction again.
+  //   kDuplicate  two documents would have the same values in a unique index; nothing was written.
+  //   kTooLarge   the writes do not fit into one commit; nothing was written.
   Status commit();
   void rollback();
   bool is_open() const;

@@ -305,16 +305,23 @@ Result<bool> Database::compare_and_set(std::string_view key,
 Result<std::optional<std::chrono::milliseconds>> Database::ttl(std::string_view key,
                                                                const ReadOptions& options) const {
   if (auto* tx = reading_transaction(options.snapshot)) return tx->ttl(key);
+  ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> expiry, expires_at_ms(key, options));
+  if (!expiry) return std::optional<std::chrono::milliseconds>();
+  const uint64_t now = engine_->now_ms();
+  if (now >= *expiry) return Status::no_such_key();
+  return std::optional(std::chrono::milliseconds(*expiry - now));
+}
+
+Result<std::optional<uint64_t>> Database::expires_at_ms(std::string_view key,
+                                                        const ReadOptions& options) const {
+  if (auto* tx = reading_transaction(options.snapshot)) return tx->expires_at_ms(key);
   if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
   ASHLAR_TRY(check_key(key));
   const EpochGuard guard;
   FoundEntry found;
   found.wants_value = false;
   ASHLAR_TRY(engine_->find(StoredKey(key), options.snapshot, &found));
-  if (found.expires_at_ms == 0) return std::optional<std::chrono::milliseconds>();
-  const uint64_t now = engine_->now_ms();
-  if (now >= found.expires_at_ms) return Status::no_such_key();
-  return std::optional(std::chrono::milliseconds(found.expires_at_ms - now));
+  return found.expires_at_ms == 0 ? std::optional<uint64_t>() : found.expires_at_ms;
 }
 
 Status Database::persist(std::string_view key, const WriteOptions& options) {

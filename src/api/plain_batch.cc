@@ -25,10 +25,7 @@ class CommitFiller {
  public:
   CommitFiller(Engine& engine, Commit* commit) : engine_(engine), commit_(commit) {}
 
-  Status set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) {
-    ASHLAR_TRY(check_key(key));
-    ASHLAR_TRY(check_value(value));
-    ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_.expiry_of(ttl));
+  Status set_until(std::string_view key, std::string_view value, uint64_t expires_at_ms) {
     return engine_.add_set(stored(key), value, expires_at_ms, commit_);
   }
   Status del(std::string_view key) {
@@ -66,12 +63,9 @@ class CommitFiller {
 // The same with the entries of indexes.
 class IndexedFiller {
  public:
-  IndexedFiller(Engine& engine, IndexedBatch* batch) : engine_(engine), batch_(batch) {}
+  explicit IndexedFiller(IndexedBatch* batch) : batch_(batch) {}
 
-  Status set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) {
-    ASHLAR_TRY(check_key(key));
-    ASHLAR_TRY(check_value(value));
-    ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_.expiry_of(ttl));
+  Status set_until(std::string_view key, std::string_view value, uint64_t expires_at_ms) {
     const StoredValue after{value, expires_at_ms};
     return batch_->add(stored_key(key, &kept_), &after);
   }
@@ -84,7 +78,6 @@ class IndexedFiller {
   }
 
  private:
-  Engine& engine_;
   IndexedBatch* const batch_;
   std::deque<std::string> kept_;
 };
@@ -112,7 +105,7 @@ Status PlainBatch::write(Engine& engine, uint64_t rules,
   BegunCommit begun(engine, rules);
   Commit& commit = *begun;
   CommitFiller filler(engine, &commit);
-  ASHLAR_TRY(replay_batch(batch_, default_ttl_, &filler));
+  ASHLAR_TRY(replay_batch(batch_, default_ttl_, engine, &filler));
   return engine.write(&commit, durability);
 }
 
@@ -136,8 +129,8 @@ Result<bool> PlainBatch::write_with_entries(Engine& engine, const IndexSet& set,
                                             std::optional<Durability> durability) const {
   if (!has_distinct_points()) return false;
   IndexedBatch batch(engine, set);
-  IndexedFiller filler(engine, &batch);
-  ASHLAR_TRY(replay_batch(batch_, default_ttl_, &filler));
+  IndexedFiller filler(&batch);
+  ASHLAR_TRY(replay_batch(batch_, default_ttl_, engine, &filler));
   if (batch.changes_unique_entries()) return false;
   ASHLAR_TRY(batch.write(durability));
   return true;

@@ -25,15 +25,15 @@ std::string shortened(std::string_view text) {
   return shown;
 }
 
-Status duplicate(const Index& index, std::string_view values, std::string_view owner,
-                 std::string_view key) {
+}  // namespace
+
+Status duplicate_error(const Index& index, std::string_view values, std::string_view owner,
+                       std::string_view key) {
   return Status::duplicate("unique index '" + index.name() + "': the values " +
                            shortened(index.describe_values(values)) + " of key '" +
                            shortened(user_key(key)) + "' are those of key '" +
                            shortened(user_key(owner)) + "' already");
 }
-
-}  // namespace
 
 void EntryChanges::sort() {
   std::sort(changes_.begin(), changes_.end(),
@@ -52,7 +52,7 @@ Result<EntryTurn> judge_exclusive(const EntryChange& change, const std::string_v
   if (of_another && !ASHLAR_MUTANT("duplicates-allowed")) {
     ASHLAR_TRY_ASSIGN(const IndexEntry owner, split_entry(change.key, *found));
     ASHLAR_TRY_ASSIGN(const IndexEntry own, split_entry(change.key, change.value));
-    return duplicate(*change.index, owner.values, owner.key, own.key);
+    return duplicate_error(*change.index, owner.values, owner.key, own.key);
   }
   return EntryTurn::kMake;
 }

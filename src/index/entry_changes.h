@@ -65,6 +65,10 @@ class EntryChanges {
   std::vector<Trait> traits_;
 };
 
+// kDuplicate: the document at `key` has the values of the one at `owner`. Both are stored keys.
+Status duplicate_error(const Index& index, std::string_view values, std::string_view owner,
+                       std::string_view key);
+
 // What the value at a unique entry's key means for a change of it.
 enum class EntryTurn : unsigned char {
   kMake,     // make the change

@@ -191,7 +191,7 @@ TEST_F(IndexCatalogueTest, ARefusedWriteLeavesNothingBehindInItsTransaction) {
   must(catalogue_->create("by_n", {.fields = {"$.n"}}));
   must(set("a", R"({"m":1,"n":1})"));
   must(set("b", R"({"m":2,"n":2})"));
-  Transaction tx = begin();
+  Transaction tx = begin({.immediate_uniqueness = true});
   EXPECT_TRUE(tx.set("b", R"({"m":1,"n":3})").is(StatusCode::kDuplicate));
   must(tx.set("c", R"({"m":3,"n":3})"));
   must(tx.commit());

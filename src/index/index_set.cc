@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/key_prefix.h"
 #include "base/range_tombstones.h"
 #include "base/try.h"
 #include "index/index_upkeep.h"
+#include "index/unique_entries.h"
 #include "txn/change_limit.h"
 
 namespace ashlar {
@@ -129,6 +131,15 @@ Status IndexSet::before_del_range(TransactionState* transaction, std::string_vie
                    : remove_entries_within(listed.index, transaction, from, to));
   }
   return {};
+}
+
+Status IndexSet::settle(TransactionState* transaction, std::string_view key,
+                        std::string_view first_owner) const {
+  const auto listed = std::find_if(indexes_.begin(), indexes_.end(), [&](const ListedIndex& each) {
+    return key.starts_with(each.index->entries_begin());
+  });
+  ASHLAR_CHECK(listed != indexes_.end());
+  return settle_unique_entry(*listed->index, key, first_owner, transaction);
 }
 
 }  // namespace ashlar

@@ -56,6 +56,8 @@ class IndexSet : public WriteCompanion, public std::enable_shared_from_this<Inde
   Status before_del(TransactionState* transaction, std::string_view key) const override;
   Status before_del_range(TransactionState* transaction, std::string_view from,
                           std::string_view to) const override;
+  Status settle(TransactionState* transaction, std::string_view key,
+                std::string_view first_owner) const override;
 
  private:
   Status replace(TransactionState* transaction, std::string_view key,

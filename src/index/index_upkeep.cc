@@ -8,6 +8,7 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "document/json_text.h"
+#include "index/unique_entries.h"
 
 namespace ashlar {
 namespace {
@@ -38,20 +39,7 @@ void compare_entries(const Index& index, const DocumentEntries& before,
 }
 
 Status apply_change(const EntryChange& change, TransactionState* transaction) {
-  if (change.exclusive) {
-    std::string value;
-    uint64_t expires_at_ms = 0;
-    const Status status = transaction->get(change.key, &value, &expires_at_ms);
-    if (!status.ok() && !status.is(StatusCode::kNotFound)) return status;
-    const std::string_view found = value;
-    ASHLAR_TRY_ASSIGN(const EntryTurn turn,
-                      judge_exclusive(change, status.ok() ? &found : nullptr));
-    // Under snapshot isolation only writes are compared, and the builder may enter this document
-    // once the other one is gone.
-    if (turn == EntryTurn::kPassOver) {
-      return status.ok() ? transaction->set_until(change.key, value, expires_at_ms) : Status();
-    }
-  }
+  if (change.exclusive) return apply_unique_change(change, transaction);
   if (!change.added) return transaction->del(change.key);
   return transaction->set_until(change.key, change.value, change.expires_at_ms);
 }

@@ -65,8 +65,7 @@ class IndexUpkeep {
   WantedParts parts_;
 };
 
-// Makes the changes in the transaction.
-//   kDuplicate  another document has the values in a unique index; names index, values and keys.
+// Makes the changes in the transaction. Uniqueness is checked later (index/unique_entries.h).
 Status apply_changes(const EntryChanges& changes, TransactionState* transaction);
 
 }  // namespace ashlar

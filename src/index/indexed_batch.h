@@ -27,8 +27,8 @@ class IndexedBatch {
   //   kTooLarge  the limits of an index.
   Status add(std::string_view key, const StoredValue* after);
 
-  // Whether entries of a unique index change: which documents may have them depends on the order of
-  // writes, of which this knows nothing.
+  // Whether entries of a unique index change: such a batch has to be written by a transaction,
+  // which checks uniqueness.
   bool changes_unique_entries() const;
 
   // Once.

@@ -10,6 +10,23 @@
 #include "txn/transaction_state.h"
 
 namespace ashlar {
+namespace {
+
+// The receiver of replay_batch().
+struct BatchReceiver {
+  Status set_until(std::string_view key, std::string_view value, uint64_t expires_at_ms) {
+    return state.set_until(StoredKey(key), value, expires_at_ms);
+  }
+  Status del(std::string_view key) { return transaction.del(key); }
+  Status del_range(std::string_view from, std::string_view to) {
+    return transaction.del_range(from, to);
+  }
+
+  Transaction& transaction;
+  TransactionState& state;
+};
+
+}  // namespace
 
 Transaction::Transaction(std::shared_ptr<TransactionState> state) : state_(std::move(state)) {}
 Transaction::Transaction(Transaction&&) noexcept = default;
@@ -70,7 +87,9 @@ Result<bool> Transaction::exists(std::string_view key) {
 }
 
 Status Transaction::write(const Batch& batch, std::chrono::milliseconds ttl) {
-  return state_->all_or_nothing([&] { return replay_batch(batch, ttl, this); });
+  BatchReceiver receiver{*this, *state_};
+  return state_->all_or_nothing(
+      [&] { return replay_batch(batch, ttl, state_->engine(), &receiver); });
 }
 
 Status Transaction::del_range(std::string_view from, std::string_view to) {
@@ -145,6 +164,13 @@ Result<std::optional<std::chrono::milliseconds>> Transaction::ttl(std::string_vi
   ASHLAR_TRY(state_->get(StoredKey(key), nullptr, &expires_at_ms));
   if (expires_at_ms == 0) return std::optional<std::chrono::milliseconds>();
   return std::optional(std::chrono::milliseconds(expires_at_ms - state_->now_ms()));
+}
+
+Result<std::optional<uint64_t>> Transaction::expires_at_ms(std::string_view key) {
+  uint64_t expiry = 0;
+  ASHLAR_TRY(check_key(key));
+  ASHLAR_TRY(state_->get(StoredKey(key), nullptr, &expiry));
+  return expiry == 0 ? std::optional<uint64_t>() : expiry;
 }
 
 Status Transaction::persist(std::string_view key) {

@@ -136,6 +136,13 @@ const WriteCompanion* TransactionState::companion() {
   return companion_.get();
 }
 
+Status TransactionState::settle_contested() {
+  for (const auto& [key, first_owner] : contested_) {
+    ASHLAR_TRY(companion_->settle(this, key, first_owner));
+  }
+  return {};
+}
+
 bool TransactionState::has_written(std::string_view key, const WriteSet::Write** value) const {
   *value = writes_.find(key);
   if (*value == nullptr) return writes_.deletes(key);
@@ -201,29 +208,45 @@ std::unique_ptr<Cursor> TransactionState::new_cursor(CursorBounds bounds) {
   const bool maps = bounds.user_keys && (bounds.to.empty() || bounds.to > kSystemKeysBegin);
   if (!maps) {
     bounds.user_keys = false;
-    return new_stored_cursor(std::move(bounds));
+    auto base = open_whole_base(bounds);
+    return new_stored_cursor(std::move(base), std::move(bounds));
   }
-  StoredRanges cut = stored_ranges(bounds.from, bounds.to);
-  std::vector<StoredRange> ranges;
-  if (cut.has_below) ranges.push_back(std::move(cut.below));
-  ranges.push_back(std::move(cut.behind));
-  if (bounds.reverse) std::reverse(ranges.begin(), ranges.end());
-  const auto open = [this, kept = keep(), reverse = bounds.reverse, keys_only = bounds.keys_only](
-                        const StoredRange& range, uint64_t limit) {
-    return new_stored_cursor({.from = range.from,
-                              .to = range.to,
-                              .reverse = reverse,
-                              .limit = limit,
-                              .keys_only = keys_only});
+  // The snapshot is opened for both parts now. The cursor may reach the second one after the
+  // transaction has ended, when compaction is free to drop the versions that it has to show.
+  struct Part {
+    CursorBounds bounds;
+    std::unique_ptr<UserCursor> base;
   };
-  return std::make_unique<UserKeyCursor>(std::move(ranges), bounds.limit, open);
+  const auto parts = std::make_shared<std::vector<Part>>();
+  const auto add_part = [&](StoredRange range) {
+    parts->push_back({{.from = std::move(range.from),
+                       .to = std::move(range.to),
+                       .reverse = bounds.reverse,
+                       .keys_only = bounds.keys_only},
+                      nullptr});
+  };
+  StoredRanges cut = stored_ranges(bounds.from, bounds.to);
+  if (cut.has_below) add_part(std::move(cut.below));
+  add_part(std::move(cut.behind));
+  if (bounds.reverse) std::reverse(parts->begin(), parts->end());
+  for (Part& part : *parts) part.base = open_whole_base(part.bounds);
+  const auto open = [this, kept = keep(), parts](std::size_t number, uint64_t limit) {
+    Part& part = (*parts)[number];
+    part.bounds.limit = limit;
+    return new_stored_cursor(std::move(part.base), part.bounds);
+  };
+  return std::make_unique<UserKeyCursor>(parts->size(), bounds.limit, open);
 }
 
-std::unique_ptr<Cursor> TransactionState::new_stored_cursor(CursorBounds bounds) {
-  auto base = open_base({.from = bounds.from,
-                         .to = bounds.to,
-                         .reverse = bounds.reverse,
-                         .keys_only = bounds.keys_only});
+std::unique_ptr<UserCursor> TransactionState::open_whole_base(const CursorBounds& bounds) const {
+  return open_base({.from = bounds.from,
+                    .to = bounds.to,
+                    .reverse = bounds.reverse,
+                    .keys_only = bounds.keys_only});
+}
+
+std::unique_ptr<Cursor> TransactionState::new_stored_cursor(std::unique_ptr<UserCursor> base,
+                                                            CursorBounds bounds) {
   if (base == nullptr) return std::make_unique<FailedCursor>(young());
   auto open_rest = [this, kept = keep()](const CursorBoundsView& rest) {
     return is_open() ? open_base(rest) : nullptr;
@@ -234,9 +257,7 @@ std::unique_ptr<Cursor> TransactionState::new_stored_cursor(CursorBounds bounds)
 }
 
 std::unique_ptr<UserCursor> TransactionState::open_base(const CursorBoundsView& bounds) const {
-  // A range of users' keys may get to its second part when the transaction has ended.
-  const Snapshot snapshot(hold_.sequence, nullptr);
-  auto base = engine_.new_cursor(bounds, &snapshot, hold_.clock_ms);
+  auto base = engine_.new_cursor(bounds, &*snapshot_, hold_.clock_ms);
   // From here on the cursor holds what it reads by itself.
   return young().ok() ? std::move(base) : nullptr;
 }
@@ -255,6 +276,7 @@ Status TransactionState::rollback_to(std::string_view name) {
 
 Status TransactionState::commit() {
   Status status = usable();
+  if (status.ok()) status = settle_contested();
   // Reads alone are those of the snapshot: serialized where it was taken.
   if (status.ok() && !writes_.empty()) {
     BegunCommit begun(engine_, *rules_);

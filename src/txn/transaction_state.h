@@ -1,6 +1,8 @@
 // An open transaction.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -51,16 +53,28 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   template <typename Change>
   Status all_or_nothing(Change&& change) {
     const std::size_t before = writes_.size();
+    const bool settles = options_.immediate_uniqueness && open_changes_ == 0;
+    ++open_changes_;
     try {
       Status changed = change();
+      if (settles && changed.ok()) changed = settle_contested();
       if (!changed.ok()) writes_.truncate(before);
+      if (settles) contested_.clear();
+      --open_changes_;
       return changed;
     } catch (...) {
+      --open_changes_;
       writes_.truncate(before);
       throw;
     }
   }
   Status rollback_to(std::string_view name);
+  // Records that several documents claim one key of a unique index. The companion is asked to
+  // settle it before the commit. The record outlives a rollback to a savepoint.
+  void note_contested(std::string_view key, std::string_view first_owner) {
+    contested_.emplace(key, first_owner);
+  }
+  bool was_contested(std::string_view key) const { return contested_.contains(key); }
   // How many writes it has made or taken back.
   uint64_t changes() const { return writes_.changes(); }
   // What the keys written by now take in the commit, and how much it may take.
@@ -94,7 +108,12 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // Of a transaction that is about to write: learns under which rules. Null: nothing is written
   // along.
   const WriteCompanion* companion();
-  std::unique_ptr<Cursor> new_stored_cursor(CursorBounds bounds);
+  // `base` is from open_whole_base().
+  std::unique_ptr<Cursor> new_stored_cursor(std::unique_ptr<UserCursor> base, CursorBounds bounds);
+  // open_base() without the limit of `bounds`.
+  std::unique_ptr<UserCursor> open_whole_base(const CursorBounds& bounds) const;
+  // kDuplicate if a contested key still has several owners.
+  Status settle_contested();
   // Reads the snapshot; null if the transaction is too old.
   std::unique_ptr<UserCursor> open_base(const CursorBoundsView& bounds) const;
   bool records_reads() const;
@@ -111,6 +130,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::optional<Snapshot> snapshot_;  // of what hold_ holds; empty once the transaction has ended
   WriteSet writes_;
   ReadSet reads_;
+  std::map<std::string, std::string, std::less<>> contested_;  // key, its first owner
+  int open_changes_ = 0;                                       // nested calls of all_or_nothing()
 };
 
 }  // namespace ashlar

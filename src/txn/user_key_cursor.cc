@@ -4,14 +4,14 @@
 
 namespace ashlar {
 
-UserKeyCursor::UserKeyCursor(std::vector<StoredRange> ranges, uint64_t limit, Opener open)
-    : ranges_(std::move(ranges)), open_(std::move(open)), left_(limit) {
+UserKeyCursor::UserKeyCursor(std::size_t ranges, uint64_t limit, Opener open)
+    : ranges_(ranges), open_(std::move(open)), left_(limit) {
   open_next();
   find();
 }
 
 void UserKeyCursor::open_next() {
-  current_ = open_(ranges_[opened_++], left_);
+  current_ = open_(opened_++, left_);
 }
 
 void UserKeyCursor::next() {
@@ -22,7 +22,7 @@ void UserKeyCursor::next() {
 }
 
 void UserKeyCursor::find() {
-  while (!current_->valid() && current_->status().ok() && left_ > 0 && opened_ < ranges_.size()) {
+  while (!current_->valid() && current_->status().ok() && left_ > 0 && opened_ < ranges_) {
     open_next();
   }
   valid_ = current_->valid();

@@ -3,7 +3,6 @@
 
 #include <functional>
 #include <memory>
-#include <vector>
 
 #include "ashlar/range.h"
 #include "base/key_space.h"
@@ -16,11 +15,11 @@ namespace ashlar {
 // Threads: one at a time.
 class UserKeyCursor final : public Cursor {
  public:
-  // Opens a stored range, at most `limit` entries of it.
-  using Opener = std::function<std::unique_ptr<Cursor>(const StoredRange& range, uint64_t limit)>;
+  // Opens the stored range with this number, at most `limit` entries of it.
+  using Opener = std::function<std::unique_ptr<Cursor>(std::size_t range, uint64_t limit)>;
 
-  // `ranges` in the order in which they are walked; at least one.
-  UserKeyCursor(std::vector<StoredRange> ranges, uint64_t limit, Opener open);
+  // `ranges`: how many there are; at least one.
+  UserKeyCursor(std::size_t ranges, uint64_t limit, Opener open);
 
   void next() override;
   const Status& status() const override { return current_->status(); }
@@ -30,7 +29,7 @@ class UserKeyCursor final : public Cursor {
   // Shows the first entry from the current place on.
   void find();
 
-  const std::vector<StoredRange> ranges_;
+  const std::size_t ranges_;
   const Opener open_;
   std::size_t opened_ = 0;
   uint64_t left_;

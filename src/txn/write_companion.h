@@ -29,6 +29,10 @@ class WriteCompanion {
   virtual Status before_del(TransactionState* transaction, std::string_view key) const = 0;
   virtual Status before_del_range(TransactionState* transaction, std::string_view from,
                                   std::string_view to) const = 0;
+  // Called before the commit for each key given to TransactionState::note_contested().
+  //   kDuplicate  several documents still claim it.
+  virtual Status settle(TransactionState* transaction, std::string_view key,
+                        std::string_view first_owner) const = 0;
 };
 
 // Where transactions get the rules from.

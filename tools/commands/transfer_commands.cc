@@ -69,16 +69,6 @@ Outcome import(Session& session, const Arguments& arguments) {
   return importer.report().bad == 0;
 }
 
-// The moment at which an entry expires, if it does, to a millisecond or so; kNotFound when it has.
-Result<std::optional<uint64_t>> expiry_of(const Database& db, std::string_view key,
-                                          const ReadOptions& options) {
-  const auto now =
-      std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
-  ASHLAR_TRY_ASSIGN(const auto left, db.ttl(key, options));
-  if (!left) return std::optional<uint64_t>();
-  return std::optional(static_cast<uint64_t>(now.count()) + static_cast<uint64_t>(left->count()));
-}
-
 // Of one moment, or of the session's transaction.
 Result<uint64_t> export_entries(const Session& session, const Database& db, std::string_view prefix,
                                 OutputFile& output, ProgressBar& bar) {
@@ -93,7 +83,7 @@ Result<uint64_t> export_entries(const Session& session, const Database& db, std:
   const EntryRange entries = db.prefix(prefix, {.snapshot = snapshot});
   for (const auto& [key, value] : entries) {
     if (interrupted()) return interrupted_error();
-    const auto expires_at_ms = expiry_of(db, key, {.snapshot = snapshot});
+    const auto expires_at_ms = db.expires_at_ms(key, {.snapshot = snapshot});
     // Written without its expiry, what has expired since would come back for ever.
     if (expires_at_ms.status().is(StatusCode::kNotFound)) continue;
     ASHLAR_TRY(expires_at_ms.status());

@@ -31,6 +31,15 @@ uint64_t now_ms() {
   return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
 }
 
+void add_entry(std::string_view key, std::string_view value, std::optional<uint64_t> expires_at_ms,
+               Batch* batch) {
+  if (expires_at_ms) {
+    batch->set_until(key, value, *expires_at_ms);
+  } else {
+    batch->set(key, value);
+  }
+}
+
 bool is_blank(const std::string& line) {
   return line.find_first_not_of(" \t\r") == std::string::npos;
 }
@@ -97,19 +106,13 @@ Status Importer::refuse(uint64_t line, const Status& problem) {
 }
 
 Status Importer::add(const JsonLine& entry) {
-  std::chrono::milliseconds ttl{0};
-  if (entry.expires_at_ms) {
-    const uint64_t now = now_ms();
-    if (*entry.expires_at_ms <= now) {
-      ++report_.expired;
-      return {};
-    }
-    ttl = std::chrono::milliseconds(
-        std::min(*entry.expires_at_ms - now, static_cast<uint64_t>(ttl.max().count())));
+  if (entry.expires_at_ms && *entry.expires_at_ms <= now_ms()) {
+    ++report_.expired;
+    return {};
   }
   const uint64_t bytes = entry.key.size() + entry.value.size();
   if (batch_bytes_ + bytes > most_batch_bytes_) ASHLAR_TRY(write_batch());
-  batch_.set(entry.key, entry.value, ttl);
+  add_entry(entry.key, entry.value, entry.expires_at_ms, &batch_);
   batch_lines_.push_back(report_.lines);
   batch_bytes_ += bytes;
   return {};
@@ -122,9 +125,9 @@ Status Importer::write(const Batch& batch, const uint64_t* lines) {
   if (batch.size() == 1) return refuse(*lines, written);
   std::array<Batch, 2> halves;
   std::size_t number = 0;
-  batch.for_each([&](Batch::Operation, std::string_view key, std::string_view value,
-                     std::chrono::milliseconds ttl) {
-    halves[number++ < batch.size() / 2 ? 0 : 1].set(key, value, ttl);
+  batch.for_each_write([&](const Batch::Write& write) {
+    Batch& half = halves[number++ < batch.size() / 2 ? 0 : 1];
+    add_entry(write.key, write.value, write.expires_at_ms, &half);
   });
   ASHLAR_TRY(write(halves[0], lines));
   return write(halves[1], lines + halves[0].size());
