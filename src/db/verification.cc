@@ -27,7 +27,7 @@ Status Verification::verify(const std::function<bool(uint64_t, uint64_t)>& progr
 
   const auto check = [&](const auto& file) -> Status {
     const std::size_t before = findings->problems.size();
-    const Status status = file.reader->verify(
+    Status status = file.reader->verify(
         [&](std::string problem) { findings->problems.push_back(std::move(problem)); });
     if (status.is(StatusCode::kOutOfMemory)) return status;
     // What could not be read at all is a finding too, unless the file said so itself.

@@ -56,6 +56,7 @@ Status PointReader::find_many(std::span<const std::string_view> keys, const Snap
   }
   if (on_disk.empty()) return {};
   std::vector<std::string_view> left;
+  left.reserve(on_disk.size());
   for (std::size_t i : on_disk) left.push_back(keys[i]);
   return find_on_disk(point, left, now_ms, [&](std::size_t i, const std::string_view* value) {
     visit(on_disk[i], value);
@@ -126,9 +127,9 @@ Status PointReader::find_in_memory(const ReadPoint& point, std::span<const std::
       left->push_back(i);
       return {};
     }
-    const Status brought = what == Found::kEntry
-                               ? bring(view, keys[i], point.visible, entry, &found, now_ms)
-                               : Status::no_such_key();
+    Status brought = what == Found::kEntry
+                         ? bring(view, keys[i], point.visible, entry, &found, now_ms)
+                         : Status::no_such_key();
     if (!brought.ok() && !brought.is(StatusCode::kNotFound)) return brought;
     visit(i, brought.ok() ? &found.value : nullptr);
     return {};

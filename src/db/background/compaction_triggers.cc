@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <memory>
-#include <new>
 #include <utility>
 
+#include "base/best_effort.h"
 #include "read/entry_estimate.h"
 
 namespace ashlar {
@@ -53,10 +53,8 @@ CompactionTriggers::CompactionTriggers(const Parts& parts)
       scheduler_(parts.scheduler),
       log_maintenance_(parts.log_maintenance),
       scan_listener_([this](const UserCursor::Report& report) {
-        try {
-          note_scan(report);
-        } catch (const std::bad_alloc&) {  // cursors end in destructors; the next one asks again
-        }
+        // Cursors end in destructors; the next one asks again.
+        best_effort([&] { note_scan(report); });
       }) {}
 
 void CompactionTriggers::schedule_idle_check() {

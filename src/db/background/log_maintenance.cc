@@ -1,10 +1,10 @@
 #include "db/background/log_maintenance.h"
 
 #include <algorithm>
-#include <new>
 #include <optional>
 #include <utility>
 
+#include "base/best_effort.h"
 #include "base/limits.h"
 #include "base/try.h"
 
@@ -35,10 +35,8 @@ void LogMaintenance::note_need(LogWriter::Need need) {
       if (sync_.schedule(std::chrono::milliseconds(kLogFlushMilliseconds))) writes_arrive_();
       break;
     case LogWriter::Need::kFiles:
-      try {
-        schedule_log_files();
-      } catch (const std::bad_alloc&) {  // who comes to the end of the segment makes the next one
-      }
+      // Otherwise the writer that reaches the end of the segment creates the next one.
+      best_effort([&] { schedule_log_files(); });
       break;
   }
 }

@@ -197,7 +197,8 @@ Status Scheduler::wait_for_jobs(Job job, uint64_t failures, const std::function<
 
 // The lock keeps the notification from falling between a waiter's check and its wait.
 void Scheduler::wake() noexcept {
-  { const Locked lock(mutex_); }
+  mutex_.lock();
+  mutex_.unlock();
   changed_.notify_all();
 }
 

@@ -4,6 +4,8 @@
 #include <system_error>
 #include <utility>
 
+#include "base/best_effort.h"
+
 namespace ashlar {
 namespace {
 
@@ -54,10 +56,10 @@ void TaskRunner::run_guarded(const std::function<void()>& work) noexcept {
     work();
   } catch (const std::bad_alloc&) {
     hooks_.out_of_memory();
-    try {
+    // Otherwise the next write, or the next call that waits, schedules the work again.
+    best_effort([&] {
       executor_->submit_after(Lane::kFlush, kJobRetryDelay, [this] { run_guarded(hooks_.resume); });
-    } catch (const std::bad_alloc&) {  // the next write or call that waits begins again
-    }
+    });
   }
 }
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/check.h"
 #include "base/operation.h"
 #include "base/try.h"
 #include "version/current_file.h"
@@ -92,18 +93,23 @@ Status copy_database(const CheckpointSource& source, const std::string& folder,
   // What the copy says of the log must stay true when the power fails.
   if (LogWriter* const writer = source.log.writer()) ASHLAR_TRY(writer->sync(end));
   const VersionSet::Frozen frozen = source.versions.freeze();
+  // A frozen state has all of these.
+  ASHLAR_CHECK(frozen.state.log_start && frozen.state.next_file_number &&
+               frozen.state.last_sequence);
+  const uint64_t log_start = *frozen.state.log_start;
+  const SequenceNumber last_in_tables = *frozen.state.last_sequence;
+  uint64_t next_number = *frozen.state.next_file_number;
   info->taken_us = env.wall_clock_us();
   info->database_id = source.versions.database_id();
-  info->log_position = std::max(end, *frozen.state.log_start);
+  info->log_position = std::max(end, log_start);
 
   VersionEdit state = frozen.state;
-  uint64_t next_number = *state.next_file_number;
   const uint64_t manifest_number = next_number++;
   LogCopy copy(env, folder, source.plan.segment_bytes, &next_number);
-  ASHLAR_TRY(source.log.read(*frozen.state.log_start, end,
-                             [&](const LogFrame& frame) { return copy.add(frame); }));
+  ASHLAR_TRY(
+      source.log.read(log_start, end, [&](const LogFrame& frame) { return copy.add(frame); }));
   hold.reset();
-  if (!copy.begun()) ASHLAR_TRY(copy.begin(*state.last_sequence + 1));
+  if (!copy.begun()) ASHLAR_TRY(copy.begin(last_in_tables + 1));
   info->last_sequence = copy.last();
   uint64_t synced = 0;
   ASHLAR_TRY(copy.finish(&synced));

@@ -1,9 +1,9 @@
 #include "db/log/log_retention.h"
 
 #include <algorithm>
-#include <new>
 #include <utility>
 
+#include "base/best_effort.h"
 #include "base/check.h"
 #include "base/mutants.h"
 #include "base/try.h"
@@ -29,11 +29,11 @@ LogRetention::Hold::~Hold() {
     if (--retention_.holds_ > 0) return;
   }
   if (!retention_.log_) return;
-  try {
+  // The next flush tries again after any failure.
+  best_effort([&] {
     (void)retention_.release(0);
     if (retention_.counters_.nobody_writes()) retention_.log_->drop_spares();
-  } catch (const std::bad_alloc&) {  // the next flush tries again, as it does after an error
-  }
+  });
 }
 
 Status LogRetention::release(uint64_t position) {

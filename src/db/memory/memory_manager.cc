@@ -1,8 +1,9 @@
 #include "db/memory/memory_manager.h"
 
 #include <algorithm>
-#include <new>
 #include <utility>
+
+#include "base/best_effort.h"
 
 namespace ashlar {
 namespace {
@@ -53,12 +54,12 @@ void MemoryManager::schedule_collection(std::chrono::milliseconds delay) noexcep
 // The caches take what images and memtables leave. Images that have no room any more go soon.
 void MemoryManager::update_cache_capacity() {
   const std::size_t memtables = pools_.budget.used(MemoryUse::kMemtable);
-  try {
+  // Without memory the capacities stay as they are until the next call.
+  best_effort([&] {
     share_among_caches(
         pools_.plan.bytes_for_caches(pools_.budget.used(MemoryUse::kTable), memtables));
     memtable_bytes_beside_caches_.store(memtables, std::memory_order_relaxed);
-  } catch (const std::bad_alloc&) {  // the next time will do
-  }
+  });
   if (policy_.excess_image_bytes() > 0) schedule_collection();
 }
 

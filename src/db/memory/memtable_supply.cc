@@ -1,9 +1,9 @@
 #include "db/memory/memtable_supply.h"
 
 #include <algorithm>
-#include <new>
 #include <utility>
 
+#include "base/best_effort.h"
 #include "base/limits.h"
 #include "base/try.h"
 
@@ -37,7 +37,8 @@ void MemtableSupply::work_ahead_of_writers(bool replays) {
 void MemtableSupply::work_ahead() {
   const std::shared_ptr<Memtable> active = views_.active_memtable();
   const bool replays = replays_.load();
-  try {
+  // Otherwise writers and readers do this work when they need it.
+  best_effort([&] {
     do {
       make_next_memtable();
       if (memory_.caches_owe_memtables()) memory_.update_cache_capacity();
@@ -46,8 +47,7 @@ void MemtableSupply::work_ahead() {
       active->sort_ahead();
       views_.source_pool().free(nullptr);  // which hold the order that was
     }
-  } catch (const std::bad_alloc&) {  // writers and readers do this work when they need it
-  }
+  });
   work_ahead_.finish();
 }
 

@@ -1,9 +1,9 @@
 #include "db/write/huge_values.h"
 
-#include <new>
 #include <string>
 #include <utility>
 
+#include "base/best_effort.h"
 #include "base/try.h"
 #include "table/values/value_file.h"
 #include "version/file_names.h"
@@ -87,11 +87,11 @@ void HugeValues::abandon(Commit* commit) noexcept {
     return;
   }
   unstage(commit);
-  try {
+  // Otherwise the next compaction removes the files.
+  best_effort([&] {
     hooks_.drop_unneeded_values();
     hooks_.schedule_idle_check();
-  } catch (const std::bad_alloc&) {  // the next merge does it
-  }
+  });
 }
 
 void HugeValues::unstage(Commit* commit) noexcept {

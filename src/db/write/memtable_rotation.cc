@@ -204,8 +204,9 @@ Status CommitPipeline::replay_in_new_memtable(const LogFrame& frame, bool keep_o
 void CommitPipeline::append_replayed(const LogFrame& frame) {
   std::string_view operations = frame.operations;
   while (!operations.empty()) {
-    const Operation operation = decode_trusted_operation(operations.data());
-    const std::size_t bytes = trusted_operation_bytes(operations.data());
+    const char* const encoded = &operations.front();
+    const Operation operation = decode_trusted_operation(encoded);
+    const std::size_t bytes = trusted_operation_bytes(encoded);
     active_->append(frame.sequence, operations.substr(0, bytes), operation);
     if (operation.value_is_pointer) note_value_file(operation);
     operations.remove_prefix(bytes);
