@@ -75,7 +75,7 @@ Result<uint64_t> count_of(Session& session, const Arguments& arguments) {
   return session.db().count_where(query.prefix, query.filter, query.options);
 }
 
-Outcome count(Session& session, const Arguments& arguments) {
+Outcome count_keys(Session& session, const Arguments& arguments) {
   const auto counted = count_of(session, arguments);
   if (!counted.ok() && interrupted()) return interrupted_error();
   ASHLAR_TRY_ASSIGN(const uint64_t found, counted);
@@ -134,7 +134,7 @@ std::vector<Command> range_commands() {
        .takes_text = true,
        .maximum_words = 1,
        .completes_keys = true,
-       .run = count},
+       .run = count_keys},
       {.name = "delrange",
        .group = kGroup,
        .synopsis = "FROM TO",
