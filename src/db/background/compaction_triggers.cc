@@ -65,10 +65,12 @@ void CompactionTriggers::schedule_idle_check() {
 
 // Goes on only while commits come, so that an idle database does not wake up.
 void CompactionTriggers::check_idle() {
-  const bool is_idle = counters_.nobody_writes();
+  bool is_idle = counters_.nobody_writes();
   // What waits to be flushed belongs to what is merged: the last flush looks again.
   if (is_idle && scheduler_.run_after_flushes(&idle_check_)) return;
   idle_check_.finish();
+  // A commit in between found the check still scheduled.
+  is_idle = is_idle && counters_.nobody_writes();
   memory_.collect_retired();
   if (!is_idle) {
     memory_.lend_memtable_memory(1);
@@ -77,8 +79,11 @@ void CompactionTriggers::check_idle() {
   }
   commits_.mark_last_deletions();
   if ((jobs_.merges_runs_when_idle() || outdates_tables()) && commits_.rotate_memtable(1)) {
-    idle_check_.claim();  // if a writer was first, the check runs twice, which does no harm
-    scheduler_.flush_then(&idle_check_);
+    if (idle_check_.claim()) {
+      scheduler_.flush_then(&idle_check_);
+    } else {
+      scheduler_.schedule_flush();
+    }
     return;
   }
   range_costs_.forget_merges();

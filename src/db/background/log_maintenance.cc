@@ -80,7 +80,9 @@ Status LogMaintenance::shorten_log() {
     health_.note_write_failure(entered);
     return {};
   }
-  ASHLAR_TRY_ASSIGN(std::optional<VersionEdit> edit, commits_.restart_at_log_end(before));
+  Result<std::optional<VersionEdit>> restarted = commits_.restart_at_log_end(before);
+  if (!restarted.ok()) writer.drop_spares();
+  ASHLAR_TRY_ASSIGN(std::optional<VersionEdit> edit, std::move(restarted));
   if (!edit) return {};
   const uint64_t start = edit->log_start.value_or(0);
   // Others may have committed and flushed since the segment was entered.

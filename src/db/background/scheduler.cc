@@ -89,12 +89,14 @@ Status Scheduler::flush_next() {
   const uint64_t log_start =
       (waiting > 1 ? view->immutables[waiting - 2] : view->active)->log_position();
   view.reset();
-  // Writers wait until there is room for their memtable.
-  const auto published = [this] { wake(); };
-  ASHLAR_TRY(run_with_ballast([&] { return jobs_.flush_oldest(oldest, log_start, published); }));
-  const Locked lock(mutex_);
-  flushed_sequence_ = oldest->largest_sequence();
-  return {};
+  const auto published = [&] {
+    {
+      const Locked lock(mutex_);
+      flushed_sequence_ = oldest->largest_sequence();
+    }
+    changed_.notify_all();  // also for writers that wait until there is room for their memtable
+  };
+  return run_with_ballast([&] { return jobs_.flush_oldest(oldest, log_start, published); });
 }
 
 void Scheduler::end_flushes(const Status& status) {

@@ -18,7 +18,8 @@ namespace ashlar {
 // Threads: any.
 class Health {
  public:
-  // `wake` is called after a failure, without a lock, to wake waiting threads. It must not throw.
+  // `wake` is called after a failure, possibly under the commit lock, to wake waiting threads. It
+  // must not throw.
   Health(const EngineContext& context, std::function<void()> wake);
 
   // Whether a parent process opened it: it has the folder, the log and the threads; here there is
