@@ -12,6 +12,7 @@
 
 #include "base/limits.h"
 #include "base/try.h"
+#include "env/posix/disk_space.h"
 #include "env/posix/one_of_many_file.h"
 #include "env/posix/posix_error.h"
 #include "env/posix/posix_lock.h"
@@ -54,7 +55,7 @@ class PosixFile final : public File {
   }
   Status end_begun() override;
   Status sync() override;
-  Status allocate(uint64_t bytes) override;
+  Status allocate(uint64_t bytes) override { return reserve_disk_space(descriptor_, path_, bytes); }
   Status truncate(uint64_t bytes) override;
   Result<uint64_t> size() const override;
   uint64_t end_of_data() const override;
@@ -66,6 +67,15 @@ class PosixFile final : public File {
   Status error(std::string_view operation) const { return posix_error(operation, path_, errno); }
   Status check_alignment(uint64_t offset, const char* address, std::size_t bytes) const;
   Status write_flagged(uint64_t offset, std::string_view bytes, int flags);
+  // Calls a read or write. Some file systems accept O_DIRECT and then refuse transfers, for example
+  // those smaller than their block; the file is buffered from then on.
+  template <typename Call>
+  ssize_t transfer(const Call& call) const {
+    const ssize_t moved = uninterrupted(call);
+    if (moved >= 0 || !aligned_ || (errno != EINVAL && errno != EOPNOTSUPP)) return moved;
+    (void)fcntl(descriptor_, F_SETFL, fcntl(descriptor_, F_GETFL) & ~O_DIRECT);
+    return uninterrupted(call);
+  }
   // Has writer_ do it; false if there is no thread or no memory.
   template <typename Task>
   bool begin(const Task& task) {
@@ -95,7 +105,7 @@ Status PosixFile::read(uint64_t offset, char* to, std::size_t bytes) const {
   ASHLAR_TRY(check_alignment(offset, to, bytes));
   std::size_t done = 0;
   while (done < bytes) {
-    const ssize_t got = uninterrupted([&] {
+    const ssize_t got = transfer([&] {
       return pread(descriptor_, to + done, bytes - done, static_cast<off_t>(offset + done));
     });
     if (got < 0) return error("read");
@@ -113,7 +123,7 @@ Status PosixFile::read(uint64_t offset, char* to, std::size_t bytes) const {
 Status PosixFile::write_flagged(uint64_t offset, std::string_view bytes, int flags) {
   ASHLAR_TRY(check_alignment(offset, bytes.data(), bytes.size()));
   while (!bytes.empty()) {
-    const ssize_t written = uninterrupted([&] {
+    const ssize_t written = transfer([&] {
       const iovec piece{const_cast<char*>(bytes.data()), bytes.size()};  // only read
       return pwritev2(descriptor_, &piece, 1, static_cast<off_t>(offset), flags);
     });
@@ -144,17 +154,6 @@ Status PosixFile::end_begun() {
 Status PosixFile::sync() {
   if (uninterrupted([&] { return fdatasync(descriptor_); }) != 0) return error("sync");
   return {};
-}
-
-Status PosixFile::allocate(uint64_t bytes) {
-  if (bytes == 0) return {};
-  const int result =
-      uninterrupted([&] { return fallocate(descriptor_, 0, 0, static_cast<off_t>(bytes)); });
-  if (result == 0) return {};
-  if (errno != EOPNOTSUPP && errno != ENOSYS) return error("allocate");
-  // The file system sets nothing aside; at least the length can be had.
-  ASHLAR_TRY_ASSIGN(const uint64_t now, size());
-  return now >= bytes ? Status() : truncate(bytes);
 }
 
 Status PosixFile::truncate(uint64_t bytes) {
@@ -213,9 +212,7 @@ Result<std::unique_ptr<File>> open_posix_file(const std::string& path, const Fil
   if (options.one_of_many) return make_one_of_many(path, std::move(file), descriptor);
   // Set afterwards, because open() with O_CREAT and O_DIRECT leaves a file behind when it fails
   // with EINVAL, where the file system can't.
-  if (options.direct && fcntl(descriptor, F_SETFL, flags | O_DIRECT) != 0 && errno != EINVAL) {
-    return posix_error("open direct", path, errno);
-  }
+  if (options.direct) (void)fcntl(descriptor, F_SETFL, flags | O_DIRECT);
   return file;
 }
 
