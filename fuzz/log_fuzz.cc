@@ -5,13 +5,16 @@
 #include <string>
 #include <vector>
 
+#include "base/checksum.h"
 #include "base/coding.h"
+#include "base/operation.h"
 #include "fuzz.h"
 #include "fuzz_disk.h"
 #include "fuzz_log.h"
 #include "wal/log_dump.h"
 #include "wal/log_format.h"
 #include "wal/log_reader.h"
+#include "wal/log_writer.h"
 
 namespace ashlar::log_fuzz {
 namespace {
@@ -115,6 +118,44 @@ void check_described(std::string_view input) {
   dump_all(*failing);
 }
 
+// Commits that only the ring holds, with one bit flipped or the ring truncated: after a kill, in a
+// copy, and after a restart. None is dropped silently.
+void check_damaged_ring(std::string_view input) {
+  constexpr SequenceNumber kCommits = 4;
+  const std::unique_ptr<SimEnv> disk = fuzz_disk();
+  uint64_t number = 0;
+  const auto log = LogWriter::create(
+      *disk, "/db", {.segment_bytes = kRingBytes, .ring_bytes = kRingBytes}, {0, 1},
+      [&] { return ++number; }, {}, nullptr);
+  ASHLAR_CHECK(log.ok());
+  uint64_t end = 0;
+  for (SequenceNumber sequence = 1; sequence <= kCommits; ++sequence) {
+    Operation operation;
+    operation.kind = EntryKind::kSet;
+    operation.key = "key";
+    operation.value = input.substr(0, 16);
+    std::string bytes;
+    encode_operation(operation, &bytes);
+    ASHLAR_CHECK((*log)->append(sequence, bytes, *verify_operations(bytes), &end).ok());
+  }
+  const uint32_t choice = crc32c(input);
+  const Status damaged = choice % 16 == 0 ? disk->set_length("/db/log.ring", end)
+                                          : disk->flip_bit("/db/log.ring", choice / 16 % (8 * end));
+  ASHLAR_CHECK(damaged.ok());
+  const auto check = [](SimEnv& env) {
+    std::vector<std::string> commits;
+    const auto replayed = replay(env, 0, &commits);
+    ASHLAR_CHECK(commits.size() < kCommits);
+    ASHLAR_CHECK(replayed.ok() ? !replayed->dropped.value().warning().empty()
+                               : replayed.status().is(StatusCode::kCorruption));
+  };
+  check(*disk);
+  disk->remount();
+  check(*disk);
+  disk->record_history(true);
+  check(*disk->after_power_cut(1));
+}
+
 // Writing the segments, with a call that fails: all of them are there or an error is.
 void check_writing(std::string_view input) {
   const std::unique_ptr<SimEnv> disk = fuzz_disk();
@@ -143,6 +184,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string first_half = framed(bytes.substr(0, size / 2));
   replay(first_half, std::string_view(log).substr(std::min(first_half.size(), log.size())));
   check_described(bytes);
+  check_damaged_ring(bytes);
   check_writing(bytes);
   return 0;
 }

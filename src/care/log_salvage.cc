@@ -8,6 +8,7 @@
 #include "wal/frame_source.h"
 #include "wal/log_reader.h"
 #include "wal/log_segment.h"
+#include "wal/log_tail.h"
 
 namespace ashlar {
 namespace {
@@ -94,6 +95,11 @@ class Salvage {
     make_chain();
     if (auto ring = RingSource::open(env_, folder_); ring.ok()) ring_ = std::move(*ring);
     ASHLAR_TRY(walk());
+    const std::string ring = join_path(folder_, kLogRingName);
+    const bool is_open = !chain_.empty() && ended_ != chain_.back().info.generation;
+    if (!ring_ && is_open && env_.exists(ring).value_or(false)) {
+      log_.holes.push_back({ring, 0, known_ ? log_.last_sequence + 1 : 0, 0, "cannot be read"});
+    }
     return std::move(log_);
   }
 
@@ -106,6 +112,7 @@ class Salvage {
   Status walk_link(const Link& link, SegmentImage& image);
   bool read(SegmentImage& image, const Link& link, uint64_t position, VerifiedFrame* frame);
   bool find_behind(SegmentImage& image, const Link& link, VerifiedFrame* frame);
+  bool find_in_ring(const Link& link, uint64_t end, VerifiedFrame* frame);
   Status take(const VerifiedFrame& frame);
   void open_hole(const std::string& file, uint64_t offset, std::string reason,
                  std::optional<uint64_t> position = std::nullopt);
@@ -279,18 +286,34 @@ bool Salvage::read(SegmentImage& image, const Link& link, uint64_t position, Ver
   return true;
 }
 
-// The first frame that verifies behind position_, in the segment; moves position_ to it.
+// The first commit that the ring holds after position_ and before `end`; moves position_ to it.
+bool Salvage::find_in_ring(const Link& link, uint64_t end, VerifiedFrame* frame) {
+  if (!ring_ || link.info.generation != chain_.back().info.generation) return false;
+  const LogBreak at{link.info.generation, position_, log_.last_sequence, false};
+  const auto later = find_later_commits(*ring_, at, end, 1);
+  if (!later.ok() || later->count == 0) return false;
+  const auto found = read_frame_into(frame, *ring_, at.generation, later->first_position, link.end);
+  if (!found.value_or(false)) return false;
+  open_hole(join_path(folder_, kLogRingName), position_ & (ring_->size() - 1),
+            "a frame does not verify");
+  position_ = later->first_position;
+  return true;
+}
+
+// The first frame that verifies behind position_, in the segment or the ring; moves position_ to
+// it.
 bool Salvage::find_behind(SegmentImage& image, const Link& link, VerifiedFrame* frame) {
   for (uint64_t at = position_ + 1; at + kFrameHeaderBytes <= link.end; ++at) {
     const auto header = decode_frame_header(*image.read(at, kFrameHeaderBytes));
     if (!header || header->sequence < log_.last_sequence) continue;
     const auto found = read_frame(image, link.info.generation, at, link.end);
     if (!found.ok() || !*found) continue;
+    if (find_in_ring(link, at, frame)) return true;
     *frame = **found;
     position_ = at;
     return true;
   }
-  return false;
+  return find_in_ring(link, link.end, frame);
 }
 
 Status Salvage::take(const VerifiedFrame& frame) {
@@ -330,13 +353,17 @@ Result<SalvagedLog> salvage_log(Env& env, const std::string& folder, std::option
                                 const Visit& visit) {
   if (from) {
     const auto sound = replay_log(env, folder, *from, [](const LogFrame&) { return Status(); });
-    if (sound.ok() && sound->position >= synced) {
+    const bool has_later_commits = sound.ok() && sound->dropped && sound->dropped->intact > 0;
+    if (sound.ok() && sound->position >= synced && !has_later_commits) {
       SalvagedLog log;
       ASHLAR_TRY(replay_log(env, folder, *from, [&](const LogFrame& frame) {
                    if (log.commits++ == 0) log.first_sequence = frame.sequence;
                    log.last_sequence = frame.sequence;
                    return visit(frame.sequence, frame.operations);
                  }).status());
+      if (const std::optional<DroppedCommits>& dropped = sound->dropped) {
+        log.holes.push_back({dropped->file, dropped->offset, dropped->first, 0, dropped->reason});
+      }
       // Who ends a log says so in it before the ring goes.
       const std::string ring = join_path(folder, kLogRingName);
       if (!sound->ended && !env.exists(ring).value_or(false)) {

@@ -66,6 +66,7 @@ Status Recovery::recover_log() {
         ", though the manifest says that it was on disk up to " + std::to_string(bounds.synced));
   }
   ASHLAR_TRY(check_ring(end));
+  if (end.dropped) context_.log(LogLevel::kWarning, end.dropped->warning());
   commits_.raise_last_sequence(end.last_sequence);
   log_.set_replayed(
       {.end = std::min(end.position, log_limit_), .generation = end.segments.back().generation});
@@ -84,8 +85,11 @@ Result<LogEnd> Recovery::replay() {
     }
     return frame.position < log_limit_ ? replay_commit(frame) : Status();
   };
-  Result<LogEnd> replayed = replay_log(context_.env, context_.path, start, take,
-                                       {.read_once = !context_.options.read_only});
+  const bool is_writer = !context_.options.read_only;
+  const auto tail =
+      is_writer ? ReplayOptions::Tail::kWithoutWriter : ReplayOptions::Tail::kBesideWriter;
+  Result<LogEnd> replayed =
+      replay_log(context_.env, context_.path, start, take, {.read_once = is_writer, .tail = tail});
   // Also if opening ends here: the next who tries would take as much again.
   const Status given_back =
       room_for_log_ == 0 ? Status()

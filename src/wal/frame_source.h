@@ -92,6 +92,7 @@ class RingSource final : public FrameSource {
   Result<std::string_view> read(uint64_t position, std::size_t bytes) override;
   // The next read sees the file as it is then.
   void forget() { window_.forget(); }
+  uint64_t size() const { return size_; }
 
  private:
   RingSource(std::unique_ptr<File> file, uint64_t size) : file_(std::move(file)), size_(size) {}

@@ -21,8 +21,9 @@ struct Promise {
 // A database that has nothing but a log, over many incarnations.
 class Survivor {
  public:
-  Survivor(uint64_t seed, bool prewrite)
+  Survivor(uint64_t seed, bool prewrite, bool can_map = true)
       : seed_(seed),
+        can_map_(can_map),
         random_(seed),
         options_{.segment_bytes = 16 << 10,
                  .short_segment_bytes = 8 << 10,
@@ -37,6 +38,9 @@ class Survivor {
     for (int i = 0; i < incarnations && !testing::Test::HasFatalFailure(); ++i) {
       SCOPED_TRACE("seed " + std::to_string(seed_) + ", incarnation " + std::to_string(i));
       sim_->forget_history();
+      if (!can_map_) {
+        sim_->inject({.call = SimCall::kMap, .lasting = true, .code = StatusCode::kUnsupported});
+      }
       incarnation_ = static_cast<std::size_t>(i);
       promises_.clear();
       promise();
@@ -173,6 +177,7 @@ class Survivor {
 
   // A log dies of the faults that were injected and of nothing else; then it stays dead.
   bool died(const Status& status) {
+    if (!can_map_ && status.is(StatusCode::kNoSpace)) return true;  // [LOG-15]
     EXPECT_TRUE(status.is(StatusCode::kIoError)) << status.to_string();
     EXPECT_TRUE(fault_injected_) << status.to_string();
     EXPECT_TRUE(log_->write_out(LogWriter::Reach::kSegments).is(StatusCode::kReadOnly));
@@ -258,6 +263,7 @@ class Survivor {
   }
 
   const uint64_t seed_;
+  const bool can_map_;
   SimRandom random_;
   const LogOptions options_;
   std::unique_ptr<SimEnv> sim_;
@@ -275,6 +281,12 @@ class Survivor {
 TEST(LogCrash, WhatWasPromisedIsThereAfterEveryCrash) {
   for (uint64_t seed = 1; seed <= 200 && !testing::Test::HasFailure(); ++seed) {
     Survivor(seed, seed % 2 == 0).run(8);
+  }
+}
+
+TEST(LogCrash, WhatWasPromisedIsThereWithoutAMapping) {  // [LOG-15]
+  for (uint64_t seed = 1; seed <= 100 && !testing::Test::HasFailure(); ++seed) {
+    Survivor(seed, seed % 2 == 0, false).run(8);
   }
 }
 

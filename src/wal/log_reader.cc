@@ -90,6 +90,7 @@ class Replay {
   Result<std::optional<VerifiedFrame>> find_unwritten_frame(SegmentSource& source, uint64_t end,
                                                             bool* from_ring);
   Status check_end_of_log(std::size_t index, SegmentSource& source);
+  Status check_tail(SegmentSource& source);
   Result<bool> proves_durable(FrameSource& source, const SegmentInfo& info, uint64_t border,
                               bool later_segment);
   Status check_blank_segments(const std::vector<uint64_t>& blank);
@@ -330,7 +331,7 @@ Status Replay::check_end_of_log(std::size_t index, SegmentSource& source) {
     }
   }
   const Status length = source.check_length(end_.position);
-  if (!damaged && length.ok()) return {};
+  if (!damaged && length.ok()) return check_tail(source);
   source.forget();
   ASHLAR_TRY_ASSIGN(
       const std::optional<VerifiedFrame> now,
@@ -338,6 +339,31 @@ Status Replay::check_end_of_log(std::size_t index, SegmentSource& source) {
   if (now) return Status::busy("the log grew while it was read");
   ASHLAR_TRY(length);
   return Status::corruption(source.place(end_.position) + "frame does not verify");  // [LOG-5]
+}
+
+// Nothing shows that the log was durable at end_.position, but it may have gone on [LOG-16].
+Status Replay::check_tail(SegmentSource& source) {
+  if (options_.tail == ReplayOptions::Tail::kIgnored) return {};
+  const SegmentInfo& info = source.info();
+  const LogBreak at{info.generation, end_.position, end_.last_sequence, sequence_known_};
+  Result<std::optional<DroppedCommits>> found = examine_log_tail(
+      env_, folder_, source, ring_.get(), at, options_.tail == ReplayOptions::Tail::kBesideWriter);
+  if (found.ok() ? !found->has_value() : !found.status().is(StatusCode::kCorruption)) {
+    return found.status();
+  }
+  // A live writer may have completed the frame meanwhile, possibly in a new ring. The replay has
+  // then seen the log as it was a moment ago.
+  ASHLAR_TRY_ASSIGN(ring_, RingSource::open(env_, folder_));
+  bool from_ring = false;
+  ASHLAR_TRY_ASSIGN(const std::optional<VerifiedFrame> now,
+                    find_unwritten_frame(source, info.end(), &from_ring));
+  if (now) return {};
+  ASHLAR_TRY_ASSIGN(end_.dropped, std::move(found));
+  if (options_.tail == ReplayOptions::Tail::kWithoutWriter) return {};
+  // Or it has released the segment, and the frame has gone with it.
+  ASHLAR_TRY_ASSIGN(const SegmentListing listing, list_segments(env_, folder_));
+  if (std::ranges::find(listing.segments, info) != listing.segments.end()) return {};
+  return Status::busy("the log changed while it was read");
 }
 
 // Whether a frame at `border` shows that the log was durable at end_.position. Segments are written

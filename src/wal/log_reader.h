@@ -10,6 +10,7 @@
 
 #include "env/env.h"
 #include "wal/log_format.h"
+#include "wal/log_tail.h"
 
 namespace ashlar {
 
@@ -38,10 +39,11 @@ struct LogEnd {
   // Numbers of segment files that hold nothing of the log, to be removed when a LogWriter has been
   // created: made ahead of need and not used, wiped, left by a crash, or wholly before `from`.
   std::vector<uint64_t> leftovers;
-  std::vector<uint64_t> finished;     // of the leftovers, those that hold the log before `from`
-  bool ended = false;                 // by whoever wrote it: nobody needs the ring
-  uint64_t ring_bytes_used = 0;       // in frames that only the ring holds
-  std::vector<LogRange> ring_ranges;  // where those are
+  std::vector<uint64_t> finished;         // of the leftovers, those that hold the log before `from`
+  bool ended = false;                     // by whoever wrote it: nobody needs the ring
+  uint64_t ring_bytes_used = 0;           // in frames that only the ring holds
+  std::vector<LogRange> ring_ranges;      // where those are
+  std::optional<DroppedCommits> dropped;  // found after `position`; the caller should warn
 };
 
 struct ReplayOptions {
@@ -52,6 +54,9 @@ struct ReplayOptions {
   // Nobody will read this log again soon: the system's cache gets back what has been read, and
   // takes the same memory for what follows.
   bool read_once = false;
+  // How what follows the last valid frame is examined; see examine_log_tail().
+  enum class Tail : unsigned char { kIgnored, kBesideWriter, kWithoutWriter };
+  Tail tail = Tail::kBesideWriter;
 };
 
 // Hands every commit at or behind `from` to `visit`, in order. `from` is where a frame begins or

@@ -10,7 +10,9 @@
 #include "base/limits.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "wal/generation.h"
 #include "wal/log_segment.h"
+#include "wal/unmapped_ring.h"
 
 namespace ashlar {
 namespace {
@@ -90,6 +92,7 @@ class LogWriter::Exclusive {
   void set(bool on) {
     const std::lock_guard lock(log_.append_mutex_);
     log_.exclusive_ = on;
+    log_.bypassed_ = on || !log_.ring_->is_mapped();
   }
   LogWriter& log_;
 };
@@ -193,7 +196,7 @@ Status LogWriter::open_ring() {
                       env_.open_file(path, {.mode = OpenMode::kReadWrite}));
     ASHLAR_TRY(file->truncate(options_.ring_bytes));
   }
-  ASHLAR_TRY_ASSIGN(ring_, env_.map_file(path, options_.ring_bytes));
+  ASHLAR_TRY_ASSIGN(ring_, map_or_buffer_ring(env_, path, options_.ring_bytes));
   return {};
 }
 
@@ -210,7 +213,7 @@ Result<std::unique_ptr<MappedFile>> LogWriter::make_ring(const std::string& path
   // All of its space now: a mapped page without space would end the process when it is touched.
   Status made = file->allocate(bytes);
   if (made.ok()) {
-    Result<std::unique_ptr<MappedFile>> mapped = env_.map_file(path, bytes);
+    Result<std::unique_ptr<MappedFile>> mapped = map_or_buffer_ring(env_, path, bytes);
     if (mapped.ok()) return mapped;
     made = std::move(mapped).status();
   }
@@ -240,13 +243,15 @@ Status LogWriter::replace_ring(std::size_t bytes) {
     (*ring)->write(at & (bytes - 1), {ring_->data() + offset, piece});
     at += piece;
   }
-  if (!env_.rename(path, join_path(folder_, kLogRingName)).ok()) {
+  if (!store_ring_range(**ring, written(), end()).ok() ||
+      !env_.rename(path, join_path(folder_, kLogRingName)).ok()) {
     (void)env_.remove(path);
     return {};
   }
   {
     const std::lock_guard lock(append_mutex_);
     ring_.swap(*ring);
+    stored_ = end();
     note_ring_bytes(bytes);
   }
   copies_.suit_ring(bytes, budget_);
@@ -254,8 +259,9 @@ Status LogWriter::replace_ring(std::size_t bytes) {
 }
 
 void LogWriter::choose_generation(const std::vector<SegmentInfo>& existing) {
+  const CacheIdentity identity = env_.cache_identity(folder_);
   do {
-    generation_ = env_.random();
+    generation_ = make_generation(env_.random(), identity);
   } while (std::any_of(existing.begin(), existing.end(),
                        [&](const SegmentInfo& info) { return info.generation == generation_; }));
 }
@@ -271,6 +277,8 @@ Status LogWriter::start_at(const LogStart& start, const std::vector<SegmentInfo>
   const uint64_t position =
       goes_on_within(start, existing) ? existing.back().end() : log_block_up(start.position);
   last_sequence_ = start.next_sequence - 1;
+  in_place_ = ring_->is_mapped();
+  bypassed_ = !in_place_;
   // Where all of it is written first, a short one will do for whoever sets a few keys. Who does not
   // wait for the disk would be at its end before the next one is there.
   const std::size_t capacity = options_.prewrite
@@ -278,7 +286,7 @@ Status LogWriter::start_at(const LogStart& start, const std::vector<SegmentInfo>
                                    : options_.segment_bytes;
   const SegmentInfo info{new_file_number_(), generation_, position, capacity, start.next_sequence};
   ASHLAR_TRY_ASSIGN(std::unique_ptr<File> file,
-                    create_segment(env_, folder_, info, options_.prewrite));
+                    create_segment(env_, folder_, info, options_.prewrite && in_place_));
   for (const SegmentInfo& earlier : existing) {
     ASHLAR_TRY_ASSIGN(const std::unique_ptr<File> opened,
                       env_.open_file(segment_path(folder_, earlier.number), {}));
@@ -357,34 +365,62 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
   if (failed_.load(std::memory_order_acquire)) return failure();
   bool appended = false;
   Notice notice;
-  const auto append_now = [&]() __attribute__((always_inline)) {
+  {
     const std::lock_guard lock(append_mutex_);
-    appended = !exclusive_ && try_append(sequence, operations, digest, may_use_reserve);
+    appended = !bypassed_ && try_append(sequence, operations, digest, may_use_reserve);
     if (appended) {
       *end = tail_.load(std::memory_order_relaxed);
       notice = note_waiting();
     }
+  }
+  if (!appended) [[unlikely]] {
+    return append_with_waits(sequence, operations, digest, end, may_use_reserve);
+  }
+  tell_listener(notice);
+  return {};
+}
+
+// Every append that the fast path did not take: it has to wait, or the ring is not mapped.
+[[gnu::noinline]] Status LogWriter::append_with_waits(SequenceNumber sequence,
+                                                      std::string_view operations, uint32_t digest,
+                                                      uint64_t* end, bool may_use_reserve) {
+  // Accepts no further commit while earlier ones cannot be written [LOG-15].
+  if (lacks_space_.load(std::memory_order_relaxed)) ASHLAR_TRY(write_out(Reach::kStableStorage));
+  std::optional<Notice> notice;
+  const auto note_appended = [&] {
+    *end = tail_.load(std::memory_order_relaxed);
+    notice = note_waiting();
   };
-  append_now();
-  if (!appended) {
+  const auto append_now = [&]() -> Status {
+    const std::lock_guard lock(append_mutex_);
+    if (exclusive_) return {};
+    ASHLAR_TRY_ASSIGN(const bool appended,
+                      try_append_and_store(sequence, operations, digest, may_use_reserve));
+    if (appended) note_appended();
+    return {};
+  };
+  ASHLAR_TRY(append_now());
+  if (!notice) {
     ASHLAR_TRY(wait_for_segment(kFrameHeaderBytes + operations.size()));
     wait_for_room(kFrameHeaderBytes + operations.size());
-    append_now();
+    ASHLAR_TRY(append_now());
   }
-  if (!appended) {
+  if (!notice) {
     const IoTurn turn(*this);
     ASHLAR_TRY(or_fail_for_memory(
         [&] { return append_slowly(sequence, operations, digest, may_use_reserve); }));
     const std::lock_guard lock(append_mutex_);
-    *end = tail_.load(std::memory_order_relaxed);
-    notice = note_waiting();
+    note_appended();
   }
-  if (listener_) {
-    if (notice.first) listener_(Need::kDurability);
-    if (notice.urgent) listener_(Need::kRoom);
-    if (notice.files) ask_for_files();
-  }
+  tell_listener(notice.value_or(Notice()));
   return {};
+}
+
+[[gnu::always_inline]] inline void LogWriter::tell_listener(Notice notice) {
+  if (!listener_) return;
+  if (notice.first) listener_(Need::kDurability);
+  if (notice.urgent) listener_(Need::kRoom);
+  if (notice.files) ask_for_files();
 }
 
 void LogWriter::pause(uint64_t commit_bytes) {
@@ -447,17 +483,35 @@ bool LogWriter::ring_has_room(uint64_t end) const {
 [[gnu::always_inline]] inline bool LogWriter::try_append(SequenceNumber sequence,
                                                          std::string_view operations,
                                                          uint32_t digest, bool may_use_reserve) {
+  const uint64_t bytes = kFrameHeaderBytes + operations.size();
+  if (!find_room(bytes, may_use_reserve)) return false;
+  publish_commit(sequence, copy_commit(sequence, operations, digest), bytes);
+  return true;
+}
+
+// As try_append(), for any ring [LOG-15]. After an error the commit is not part of the log, and the
+// next one takes its place.
+Result<bool> LogWriter::try_append_and_store(SequenceNumber sequence, std::string_view operations,
+                                             uint32_t digest, bool may_use_reserve) {
+  const uint64_t bytes = kFrameHeaderBytes + operations.size();
+  if (!find_room(bytes, may_use_reserve)) return false;
+  const uint64_t start = copy_commit(sequence, operations, digest);
+  // Includes the padding before the commit, unless a segment has that already.
+  ASHLAR_TRY(store_ring_range(*ring_, std::max(stored_, written()), start + bytes));
+  stored_ = start + bytes;
+  publish_commit(sequence, start, bytes);
+  return true;
+}
+
+[[gnu::always_inline]] inline bool LogWriter::find_room(uint64_t frame_bytes,
+                                                        bool may_use_reserve) {
   if (in_reserve_ && !may_use_reserve) [[unlikely]]
     return false;  // [LOG-9]
   const uint64_t tail = tail_.load(std::memory_order_relaxed);
-  const uint64_t bytes = kFrameHeaderBytes + operations.size();
-  if (frame_fits(tail, bytes, segment_end_)) [[likely]] {
-    if (!ring_has_room(tail + bytes)) return false;
-  } else if (!try_leave_segment(bytes, may_use_reserve)) {
-    return false;
+  if (frame_fits(tail, frame_bytes, segment_end_)) [[likely]] {
+    return ring_has_room(tail + frame_bytes);
   }
-  put_frame(FrameKind::kCommit, sequence, operations, digest);
-  return true;
+  return try_leave_segment(frame_bytes, may_use_reserve);
 }
 
 // Leaves room in the ring for the frame.
@@ -489,19 +543,26 @@ FrameHeader LogWriter::make_header(FrameKind kind, SequenceNumber sequence, uint
           static_cast<uint32_t>(std::min<uint64_t>(unsynced, UINT32_MAX))};
 }
 
-[[gnu::always_inline]] inline void LogWriter::put_frame(FrameKind kind, SequenceNumber sequence,
-                                                        std::string_view operations,
-                                                        uint32_t digest) {
-  ASHLAR_CHECK(sequence == last_sequence_ + (kind == FrameKind::kCommit ? 1 : 0));  // [LOG-2]
+// Copies the frame into the ring at the end of the log, and returns that position.
+[[gnu::always_inline]] inline uint64_t LogWriter::copy_commit(SequenceNumber sequence,
+                                                              std::string_view operations,
+                                                              uint32_t digest) {
+  ASHLAR_CHECK(sequence == last_sequence_ + 1);  // [LOG-2]
   const uint64_t tail = tail_.load(std::memory_order_relaxed);
   const uint64_t bytes = kFrameHeaderBytes + operations.size();
   char header[kFrameHeaderBytes];
-  encode_frame_header(make_header(kind, sequence, bytes, tail), digest, generation_, tail, header);
+  encode_frame_header(make_header(FrameKind::kCommit, sequence, bytes, tail), digest, generation_,
+                      tail, header);
   write_ring(tail, std::string_view(header, sizeof(header)));
   write_ring(tail + kFrameHeaderBytes, operations);
-  last_operations_ = tail + kFrameHeaderBytes;
+  return tail;
+}
+
+[[gnu::always_inline]] inline void LogWriter::publish_commit(SequenceNumber sequence,
+                                                             uint64_t start, uint64_t frame_bytes) {
+  last_operations_ = start + kFrameHeaderBytes;
   last_sequence_ = sequence;
-  tail_.store(tail + bytes, std::memory_order_release);
+  tail_.store(start + frame_bytes, std::memory_order_release);
 }
 
 // `bytes` is 0 or at least a frame's header [LOG-3].
@@ -614,15 +675,16 @@ Status LogWriter::append_slowly(SequenceNumber sequence, std::string_view operat
                                 uint32_t digest, bool may_use_reserve) {
   const Exclusive exclusive(*this);
   if (failed_.load(std::memory_order_acquire)) return failure();
-  bool appended = false;
+  Result<bool> appended = false;
+  // True if the commit was added, or failed.
   const auto append_now = [&] {
     const std::lock_guard lock(append_mutex_);
-    appended = try_append(sequence, operations, digest, may_use_reserve);
-    return appended;
+    appended = try_append_and_store(sequence, operations, digest, may_use_reserve);
+    return appended.value_or(true);
   };
   // Nothing but another Exclusive may have been in its way.
   if (!append_now()) ASHLAR_TRY(empty_ring_until(append_now));
-  if (appended) return {};
+  if (appended.value_or(true)) return appended.status();
   const uint64_t bytes = kFrameHeaderBytes + operations.size();
   // [LOG-9] Whoever may not use the reserve waits until there is a segment behind it.
   if (!may_use_reserve && in_reserve()) {
@@ -630,7 +692,7 @@ Status LogWriter::append_slowly(SequenceNumber sequence, std::string_view operat
   }
   if (!frame_fits(end(), bytes, segment_end_))
     ASHLAR_TRY(leave_segment_for(bytes, may_use_reserve));
-  if (append_now()) return {};
+  if (append_now()) return appended.status();
   return put_through(FrameKind::kCommit, sequence, operations, bytes, digest);
 }
 
@@ -673,7 +735,7 @@ Status LogWriter::skip_rest_of_segment() {
         generation_, start, header);
     zero_ring(start, kLogBlockBytes);
     write_ring(start, std::string_view(header, sizeof(header)));
-    ASHLAR_TRY(write_blocks(start, start + kLogBlockBytes, Writing::kSynced));
+    ASHLAR_TRY(write_blocks_or_fail(start, start + kLogBlockBytes, Writing::kSynced));
   }
   {
     const std::lock_guard lock(append_mutex_);
@@ -702,7 +764,7 @@ Status LogWriter::put_through(FrameKind kind, SequenceNumber sequence, std::stri
       filled += piece.size();
       part.remove_prefix(piece.size());
       if (filled - written < piece_bytes) continue;
-      ASHLAR_TRY(write_blocks(written, filled, Writing::kPlain));
+      ASHLAR_TRY(write_blocks_or_fail(written, filled, Writing::kPlain));
       written = filled;
     }
     return {};
@@ -726,7 +788,7 @@ Status LogWriter::put_through(FrameKind kind, SequenceNumber sequence, std::stri
     ASHLAR_TRY(add_header(FrameKind::kPadding, padding, 0));
     ASHLAR_TRY(add_zeros(padding - kFrameHeaderBytes));
   }
-  ASHLAR_TRY(write_blocks(written, filled, Writing::kPlain));
+  ASHLAR_TRY(write_blocks_or_fail(written, filled, Writing::kPlain));
   {
     const std::lock_guard lock(append_mutex_);
     last_operations_ = start + kFrameHeaderBytes;
@@ -854,6 +916,11 @@ Status LogWriter::write_blocks(uint64_t from, uint64_t to, Writing writing) {
     bytes = blocks.size();
     Status written =
         synced ? segment->file->write_synced(place, blocks) : segment->file->write(place, blocks);
+    if (!in_place_) {  // [LOG-15]
+      const bool is_full = written.is(StatusCode::kNoSpace);
+      lacks_space_.store(is_full, std::memory_order_relaxed);
+      if (is_full) return written;
+    }
     if (!written.ok()) return fail(std::move(written));
     copies_.note_written(env_.monotonic_ns() - start);
     bytes_written_.fetch_add(bytes, std::memory_order_relaxed);
@@ -864,6 +931,13 @@ Status LogWriter::write_blocks(uint64_t from, uint64_t to, Writing writing) {
     }
   }
   return {};
+}
+
+// For blocks beyond end(), which no retry would write again: what reached the segment of them would
+// conflict with the next frames at these positions.
+Status LogWriter::write_blocks_or_fail(uint64_t from, uint64_t to, Writing writing) {
+  Status written = write_blocks(from, to, writing);
+  return written.is(StatusCode::kNoSpace) ? fail(std::move(written)) : written;
 }
 
 // Makes all that was written to the segment with this position durable.

@@ -83,6 +83,9 @@ struct LogStatistics {
 //            [LOG-10] The ballast, a file of LogOptions::ballast_bytes, is made before anything
 //            else takes room: segments that no flush can release any more would fill the disk for
 //            ever.
+//            [LOG-15] A ring that is not mapped has each commit written to its file before end()
+//            moves. Its file system may be copy-on-write, so segments are neither zero-filled nor
+//            reused, and a segment write that finds the disk full is retried despite [LOG-7].
 class LogWriter {
  public:
   // Creates the ring, if it is missing or of another size, and the first segment, with a new
@@ -147,6 +150,7 @@ class LogWriter {
   // Returns when everything before `position`, which is at most end(), is on stable storage. One
   // caller writes for all that wait at that moment (group commit: Helland et al., HPTS 1987).
   //   kIoError, kReadOnly  as for append().
+  //   kNoSpace             only with an unmapped ring [LOG-15]; a later call tries again.
   Status sync(uint64_t position);
 
   // How far write_out() takes what has been appended: out of the ring, which makes room there, or
@@ -258,13 +262,20 @@ class LogWriter {
   void choose_generation(const std::vector<SegmentInfo>& existing);
   Status start_at(const LogStart& start, const std::vector<SegmentInfo>& existing);
 
+  Status append_with_waits(SequenceNumber sequence, std::string_view operations, uint32_t digest,
+                           uint64_t* end, bool may_use_reserve);
+  void tell_listener(Notice notice);
+
   // --- under append_mutex_ ---
+  Result<bool> try_append_and_store(SequenceNumber sequence, std::string_view operations,
+                                    uint32_t digest, bool may_use_reserve);
+  bool find_room(uint64_t frame_bytes, bool may_use_reserve);
+  uint64_t copy_commit(SequenceNumber sequence, std::string_view operations, uint32_t digest);
+  void publish_commit(SequenceNumber sequence, uint64_t start, uint64_t frame_bytes);
   bool try_append(SequenceNumber sequence, std::string_view operations, uint32_t digest,
                   bool may_use_reserve);
   bool try_leave_segment(uint64_t frame_bytes, bool may_use_reserve);
   bool ring_has_room(uint64_t end) const;
-  void put_frame(FrameKind kind, SequenceNumber sequence, std::string_view operations,
-                 uint32_t digest);
   void put_padding(uint64_t bytes);
   void enter_next_segment();
   void keep_borders();
@@ -293,6 +304,7 @@ class LogWriter {
   uint64_t seal(Reach reach);
   enum class Writing : unsigned char { kPlain, kSynced };
   Status write_blocks(uint64_t from, uint64_t to, Writing writing);
+  Status write_blocks_or_fail(uint64_t from, uint64_t to, Writing writing);
   Status sync_segment(uint64_t position);
 
   Status wait_for_segment(uint64_t bytes);
@@ -333,7 +345,9 @@ class LogWriter {
   uint64_t full_segment_bytes() const {
     return options_.segment_bytes * (long_segments_.load(std::memory_order_relaxed) ? 2 : 1);
   }
-  bool writes_zeros() const { return options_.prewrite && synced_writes_.want_zeros(); }
+  bool writes_zeros() const {
+    return options_.prewrite && in_place_ && synced_writes_.want_zeros();
+  }
   uint64_t next_segment_bytes() const;
   uint64_t reserve_bytes() const { return std::min<uint64_t>(segment_bytes_, kLogReserveBytes); }
 
@@ -352,6 +366,7 @@ class LogWriter {
   std::unique_ptr<MappedFile> ring_;  // changes under append_mutex_, by the holder of the IoTurn
   std::atomic<std::size_t> ring_bytes_{0};  // its size, at most LogOptions::ring_bytes
   uint64_t generation_ = 0;
+  bool in_place_ = true;  // the first ring could be mapped [LOG-15]; constant once it is open
 
   // Where the next frame goes. tail_ is written under append_mutex_.
   SpinMutex append_mutex_;
@@ -368,6 +383,8 @@ class LogWriter {
   uint64_t sealed_ = 0;      // everything before it is being written or is durable
   std::vector<uint64_t> borders_;  // where a piece of what waits may end [LOG-11]
   bool exclusive_ = false;         // one append_slowly() keeps all others out
+  bool bypassed_ = false;          // append()'s fast path is: exclusive_, or the ring is not mapped
+  uint64_t stored_ = 0;            // the ring's file, or the segments, hold everything before it
   bool first_noted_ = false;       // somebody was told, and will make all durable
   bool urgent_noted_ = false;
   SequenceNumber sealed_sequence_ = 0;  // the last one when seal() was called
@@ -378,6 +395,7 @@ class LogWriter {
   std::atomic<uint64_t> late_from_{UINT64_MAX};   // a position; see SegmentAwaited
   std::atomic<uint64_t> late_span_{0};            // bytes, of which the last quarter lies behind it
   std::atomic<bool> files_are_asked_for_{false};  // and make_files() has not begun since
+  std::atomic<bool> lacks_space_{false};          // the last write to a segment found the disk full
   WriteCopies copies_;
   uint64_t full_and_durable_ = 0;  // where the last segment ends that was synced when it was full
   std::atomic<uint64_t> bytes_written_{0};

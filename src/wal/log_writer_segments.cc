@@ -493,6 +493,7 @@ bool LogWriter::is_shared(uint64_t number) const {
 bool LogWriter::keep_as_spare(const SegmentInfo& info) {
   // Of a segment of an earlier generation nobody knows here whether it was shared.
   if (info.generation != generation_ || is_shared(info.number)) return false;
+  if (!in_place_) return false;  // [LOG-15]
   const bool suits_synced_writes =
       writes_zeros() && info.capacity == synced_writes_.segment_bytes();
   if (info.capacity != options_.segment_bytes && !suits_synced_writes) return false;

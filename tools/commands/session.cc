@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <memory>
 #include <new>
+#include <thread>
 
 #include "base/try.h"
 #include "tools/io/exit_code.h"
@@ -84,7 +86,15 @@ Status Session::open(Access access) {
   Options options = options_;
   options.read_only = options.read_only || access == Access::kRead;
   options.create_if_missing = options.create_if_missing && !options.read_only;
+  // Shows what opening warns of, such as commits that it dropped from the log.
+  const auto is_opening = std::make_shared<bool>(true);
+  const std::thread::id opener = std::this_thread::get_id();
+  options.logger = [this, is_opening, opener](LogLevel level, std::string_view message) {
+    if (level != LogLevel::kWarning || std::this_thread::get_id() != opener || !*is_opening) return;
+    out_.note(fmt::format("warning: {}", message));
+  };
   auto opened = Database::open(path_, options);
+  *is_opening = false;
   database_missing_ = opened.status().is(StatusCode::kNotFound);
   if (!opened.ok()) return std::move(opened).status();
   database_ = std::move(opened).value();

@@ -18,6 +18,7 @@
 
 #include "base/check.h"
 #include "base/try.h"
+#include "env/posix/cache_identity.h"
 #include "env/posix/folder_owner.h"
 #include "env/posix/posix_error.h"
 #include "env/posix/posix_file.h"
@@ -87,6 +88,9 @@ class PosixEnv final : public Env {
   }
 
   uint64_t volume_bytes(const std::string& folder) override;
+  CacheIdentity cache_identity(const std::string& folder) override {
+    return posix_cache_identity(folder);
+  }
   uint64_t process_memory() override { return ashlar::process_memory({}); }
   uint64_t spare_memory() override { return ashlar::spare_memory({}); }
   unsigned processors() override { return std::max(std::thread::hardware_concurrency(), 1U); }

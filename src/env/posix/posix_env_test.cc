@@ -401,7 +401,9 @@ TEST_F(PosixEnvTest, AllocateGrowsWithZerosAndNeverShrinks) {
 
 TEST_F(PosixEnvTest, MappedWritesAreSeenByTheFile) {
   ASSERT_TRUE(create("f")->allocate(8192).ok());
-  const auto mapped = env_->map_file(path("f"), 8192).value();
+  auto mapping = env_->map_file(path("f"), 8192);
+  if (mapping.status().is(StatusCode::kUnsupported)) GTEST_SKIP() << mapping.status().message();
+  const auto mapped = std::move(mapping).value();
   EXPECT_EQ(mapped->size(), 8192u);
   mapped->write(5000, "ring");
   EXPECT_EQ(read_file(*env_, path("f")).value().substr(5000, 4), "ring");

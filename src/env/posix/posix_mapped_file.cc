@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/prefetch.h"
 #include "base/try.h"
+#include "env/posix/disk_space.h"
 #include "env/posix/posix_error.h"
 #include "env/posix/posix_open.h"
 
@@ -53,9 +54,15 @@ Result<std::unique_ptr<MappedFile>> map_descriptor(int descriptor, const std::st
     return Status::corruption(path + ": ends at " + std::to_string(state.st_size) + ", before " +
                               std::to_string(bytes));
   }
+  if (!overwrites_in_place(descriptor)) {
+    return Status::unsupported("map " + path + ": not safe on this file system");
+  }
+  // A copy of the file may be sparse, and a store into a hole raises SIGBUS on a full disk.
+  ASHLAR_TRY(reserve_disk_space(descriptor, path, bytes));
   auto file = std::make_unique<PosixMappedFile>();
-  if (!file->map(descriptor, bytes)) return posix_error("map", path, errno);
-  return std::unique_ptr<MappedFile>(std::move(file));
+  if (file->map(descriptor, bytes)) return std::unique_ptr<MappedFile>(std::move(file));
+  if (errno == ENOMEM) return posix_error("map", path, errno);
+  return Status::unsupported(std::string(posix_error("map", path, errno).message()));
 }
 
 }  // namespace

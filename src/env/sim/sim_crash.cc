@@ -265,6 +265,7 @@ SimDisk SimCrash::image(const std::vector<Fate>& fates) {
   ASHLAR_CHECK(fates.size() == pending().size());
   static constexpr Fate kDurable{.kind = Fate::Kind::kWhole};
   SimDisk disk = durable_.clone();
+  disk.note_power_cut();
   for (const Piece& piece : pieces_) {
     apply_piece(&disk, piece, piece.decision == SIZE_MAX ? kDurable : fates[piece.decision]);
   }

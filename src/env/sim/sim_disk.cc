@@ -42,6 +42,7 @@ SimDisk::SimDisk() : stamp_(new_stamp()) {
 SimDisk SimDisk::clone() {
   SimDisk copy;
   copy.nodes_ = nodes_;
+  copy.power_cuts_ = power_cuts_;
   stamp_ = new_stamp();  // [SIM-1]
   return copy;
 }

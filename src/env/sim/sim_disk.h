@@ -43,6 +43,10 @@ class SimDisk {
 
   SimDisk clone();
 
+  // Counts the power cuts that this disk has been through.
+  uint64_t power_cuts() const { return power_cuts_; }
+  void note_power_cut() { ++power_cuts_; }
+
   // --- Files and folders by id; the id must exist unless said otherwise --------------------------
   bool has(SimFileId id) const { return nodes_.contains(id); }
   bool is_folder(SimFileId id) const { return nodes_.at(id).is_folder; }
@@ -114,6 +118,7 @@ class SimDisk {
   void describe(SimFileId id, std::string* to) const;
 
   uint64_t stamp_;
+  uint64_t power_cuts_ = 0;
   std::map<SimFileId, Node> nodes_;
 };
 

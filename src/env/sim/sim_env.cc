@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/hash.h"
 #include "base/try.h"
 #include "env/sim/sim_file.h"
 
@@ -27,7 +28,10 @@ Status check_range(const SimDisk& disk, SimFileId file, uint64_t end) {
 }  // namespace
 
 SimEnv::SimEnv(uint64_t seed, SimDisk disk)
-    : volume_(std::move(disk)), scheduler_(SimRandom(seed).next(), &clock_), random_(seed) {}
+    : boot_(disk.power_cuts() + 1),
+      volume_(std::move(disk)),
+      scheduler_(SimRandom(seed).next(), &clock_),
+      random_(seed) {}
 
 Result<std::unique_ptr<File>> SimEnv::open_file(const std::string& path,
                                                 const FileOptions& options) {
@@ -45,6 +49,11 @@ Result<std::unique_ptr<MappedFile>> SimEnv::map_file(const std::string& path, st
 Result<std::unique_ptr<FileLock>> SimEnv::lock(const std::string& path) {
   ASHLAR_TRY_ASSIGN(SimHandle handle, volume_.lock(path));
   return std::unique_ptr<FileLock>(std::make_unique<SimFileLock>(&volume_, std::move(handle)));
+}
+
+CacheIdentity SimEnv::cache_identity(const std::string& folder) {
+  const uint64_t path = hash_key(folder.starts_with('/') ? folder.substr(1) : folder);
+  return {.boot = boot_, .folder = path + remounts_};
 }
 
 uint64_t SimEnv::random() {

@@ -63,6 +63,7 @@ class SimEnv : public Env {
 
   uint64_t wall_clock_us() override { return clock_.wall_us(); }
   uint64_t volume_bytes(const std::string&) override { return volume_.capacity(); }
+  CacheIdentity cache_identity(const std::string& folder) override;
   uint64_t monotonic_ns() override { return clock_.monotonic_ns(); }
   void sleep(std::chrono::microseconds duration) override { advance(duration); }
   unsigned reads_at_once() override { return reads_at_once_; }
@@ -103,6 +104,8 @@ class SimEnv : public Env {
   std::unique_ptr<SimEnv> after_kill(uint64_t seed) { return restart(volume_.live_disk(), seed); }
   // The world after a power cut, now; the seed also decides what is left.
   std::unique_ptr<SimEnv> after_power_cut(uint64_t seed);
+  // Changes the identity of every folder, as a remount or a copy does, and none of their contents.
+  void remount() { ++remounts_; }
 
   // --- Faults ------------------------------------------------------------------------------------
   void inject(SimFault fault) { volume_.inject(std::move(fault)); }
@@ -137,6 +140,8 @@ class SimEnv : public Env {
   Status swap(const std::string& a, const std::string& b);
 
  private:
+  const uint64_t boot_;
+  uint64_t remounts_ = 0;
   SimClock clock_;
   SimReadTime read_time_{clock_};
   std::atomic<unsigned> reads_at_once_{1};
