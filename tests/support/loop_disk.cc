@@ -14,6 +14,7 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <utility>
 
 namespace ashlar {
 namespace {
@@ -47,10 +48,6 @@ std::string what_is_lacking() {
   return "";
 }
 
-bool run(const std::string& command) {
-  return std::system(("PATH=$PATH:/usr/sbin:/sbin " + command).c_str()) == 0;
-}
-
 dev_t device_of(const std::string& path) {
   struct stat state {};
   EXPECT_EQ(stat(path.c_str(), &state), 0) << path << ": " << std::strerror(errno);
@@ -59,24 +56,31 @@ dev_t device_of(const std::string& path) {
 
 }  // namespace
 
-LoopDisk::LoopDisk(uint64_t bytes) : lacking_(what_is_lacking()) {
+LoopDisk::LoopDisk(uint64_t bytes, FileSystem file_system)
+    : bytes_(bytes), file_system_(std::move(file_system)), lacking_(what_is_lacking()) {
   if (!lacking_.empty()) return;
   std::filesystem::create_directory(folder());
   std::ofstream(place_ / "image").close();
   std::filesystem::resize_file(place_ / "image", bytes);
-  if (run("mkfs.ext4 -q -F " + (place_ / "image"))) mount();
+  if (!run(file_system_.make) || !run(file_system_.mount)) {
+    lacking_ = "the tools or the driver for " + file_system_.name;
+  }
 }
 
 LoopDisk::~LoopDisk() {
   if (lacking_.empty() && mounted()) unmount();
+  // What a stacked file system was mounted on.
+  (void)umount2((place_ / "below").c_str(), MNT_DETACH);
 }
 
 bool LoopDisk::mounted() const {
   return device_of(folder()) != device_of(place_.path());
 }
 
-void LoopDisk::mount() {
-  EXPECT_TRUE(run("mount -t ext4 -o loop " + (place_ / "image") + " " + folder()));
+bool LoopDisk::run(const std::string& command) const {
+  const std::string script = "PATH=$PATH:/usr/sbin:/sbin; BYTES=" + std::to_string(bytes_) +
+                             "; cd '" + place_.path() + "' && (" + command + ") >/dev/null";
+  return std::system(script.c_str()) == 0;
 }
 
 void LoopDisk::unmount() {
@@ -100,7 +104,7 @@ void LoopDisk::cut_power() const {
 
 void LoopDisk::restart() {
   unmount();
-  mount();
+  EXPECT_TRUE(run(file_system_.mount));
   ASSERT_TRUE(mounted());
 }
 

@@ -1,4 +1,4 @@
-// A real ext4 on a file of its own, whose power can be cut.
+// A real file system on a file of its own. The power of an ext4 or XFS can be cut.
 #pragma once
 
 #include <cstdint>
@@ -8,19 +8,29 @@
 
 namespace ashlar {
 
+// How to make and mount a file system. Both are shell commands, run in a folder that holds the
+// file `image` and the mount point `mounted`; $BYTES is the size. A stacked file system mounts
+// its lower one on `below`.
+struct FileSystem {
+  std::string name = "ext4";
+  std::string make = "mkfs.ext4 -q -F image";
+  std::string mount = "mount -t ext4 -o loop image mounted";
+};
+
 // Mounted in a mount namespace that only this process and its children see, so that nothing is
 // left of it however they end.
 //
 // Threads: one, but for cut_power().
 class LoopDisk {
  public:
-  // Makes and mounts an ext4 of `bytes`, if nothing is lacking; see mounted().
-  explicit LoopDisk(uint64_t bytes);
+  // Makes and mounts a file system of `bytes`, if nothing is lacking; see mounted().
+  explicit LoopDisk(uint64_t bytes, FileSystem file_system = {});
   ~LoopDisk();
   LoopDisk(const LoopDisk&) = delete;
   LoopDisk& operator=(const LoopDisk&) = delete;
 
-  // What this machine has to have and has not, "" if it has all: root's rights and a loop device.
+  // What this machine has to have and has not, "" if it has all: root's rights, a loop device,
+  // and the tools and the driver of the file system.
   const std::string& lacking() const { return lacking_; }
   // Whether folder() is on a file system of its own.
   bool mounted() const;
@@ -35,11 +45,13 @@ class LoopDisk {
   void restart();
 
  private:
-  void mount();
+  bool run(const std::string& command) const;
   void unmount();
 
   TemporaryFolder place_;
-  const std::string lacking_;
+  const uint64_t bytes_;
+  const FileSystem file_system_;
+  std::string lacking_;
 };
 
 }  // namespace ashlar
