@@ -58,6 +58,8 @@ target_compile_definitions(format_test PRIVATE
 ashlar_test(host_folder IN feature_tests)
 ashlar_test(kill IN threaded_tests)
 ashlar_long_test(kill ASHLAR_CYCLES=50)
+# A program of its own, as it measures the resident memory of its process.
+ashlar_test(metadata_memory)
 ashlar_test(metamorphic IN fault_tests)
 # 1,000 sequences, in four pieces that can run beside each other. A piece plays each of them under
 # five of the settings, so that four neighbours have met all of them; scripts/metamorphic plays each

@@ -18,6 +18,7 @@ enum class MemoryUse : unsigned char {
   kValueCache,
   kCompaction,  // buffers of flushes, merges and scans over files
   kQuery,       // of sorting and grouping
+  kMetadata,    // bounds of tables and partitions, and range tombstones; cannot be evicted
   kCount,
 };
 

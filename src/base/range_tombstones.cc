@@ -8,23 +8,40 @@
 namespace ashlar {
 
 RangeTombstones::RangeTombstones(std::vector<RangeTombstone> tombstones)
-    : tombstones_(std::move(tombstones)) {
-  std::sort(tombstones_.begin(), tombstones_.end(),
-            [](const RangeTombstone& a, const RangeTombstone& b) {
-              return entry_before(a.from, a.sequence, b.from, b.sequence);
-            });
+    : owned_(std::make_shared<const std::vector<RangeTombstone>>(std::move(tombstones))),
+      tombstones_(owned_->begin(), owned_->end()) {
+  make_fragments();
+}
+
+RangeTombstones RangeTombstones::borrowing(std::vector<RangeTombstoneView> tombstones) {
+  RangeTombstones set;
+  set.tombstones_ = std::move(tombstones);
+  set.make_fragments();
+  return set;
+}
+
+RangeTombstones RangeTombstones::fragments_of(std::vector<RangeTombstoneView> tombstones) {
+  RangeTombstones set = borrowing(std::move(tombstones));
+  set.tombstones_ = std::vector<RangeTombstoneView>();
+  return set;
+}
+
+void RangeTombstones::make_fragments() {
+  std::sort(tombstones_.begin(), tombstones_.end(), tombstone_before);
+  fragments_.reserve(tombstones_.size());  // exact if they are disjoint
   std::vector<std::string_view> cuts;
-  for (const RangeTombstone& tombstone : tombstones_) {
+  cuts.reserve(2 * tombstones_.size());
+  for (const RangeTombstoneView& tombstone : tombstones_) {
     cuts.push_back(tombstone.from);
     if (!tombstone.to.empty()) cuts.push_back(tombstone.to);
   }
   std::sort(cuts.begin(), cuts.end());
   cuts.erase(std::unique(cuts.begin(), cuts.end()), cuts.end());
 
-  const auto ends_behind = [](const RangeTombstone* a, const RangeTombstone* b) {
+  const auto ends_behind = [](const RangeTombstoneView* a, const RangeTombstoneView* b) {
     return !b->to.empty() && before_end(b->to, a->to);
   };
-  std::priority_queue<const RangeTombstone*, std::vector<const RangeTombstone*>,
+  std::priority_queue<const RangeTombstoneView*, std::vector<const RangeTombstoneView*>,
                       decltype(ends_behind)>
       open(ends_behind);
   std::multiset<SequenceNumber> open_sequences;
@@ -37,7 +54,7 @@ RangeTombstones::RangeTombstones(std::vector<RangeTombstone> tombstones)
       if (!open_sequences.contains(sequence)) sequences = sequences.without(sequence);
     }
     while (next < tombstones_.size() && tombstones_[next].from == cuts[cut]) {
-      const RangeTombstone& tombstone = tombstones_[next++];
+      const RangeTombstoneView& tombstone = tombstones_[next++];
       const SequenceNumber sequence = tombstone.sequence;
       // Nothing is older than sequence 0.
       const bool deletes = sequence != 0 && before_end(tombstone.from, tombstone.to);
@@ -50,9 +67,11 @@ RangeTombstones::RangeTombstones(std::vector<RangeTombstone> tombstones)
     Fragment fragment;
     fragment.from = cuts[cut];
     if (cut + 1 < cuts.size()) fragment.to = cuts[cut + 1];
+    sequence_bytes_ += sequences.unshared_bytes();
     fragment.sequences = sequences;
     fragments_.push_back(std::move(fragment));
   }
+  fragments_.shrink_to_fit();
 }
 
 const RangeTombstones::Fragment* RangeTombstones::fragment_of(std::string_view key) const {

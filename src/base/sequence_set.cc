@@ -20,6 +20,12 @@ struct SequenceSet::Node {
   Tree newer;
 };
 
+std::size_t SequenceSet::unshared_bytes(const Tree& tree) {
+  constexpr std::size_t kOverheadBytes = 32;  // reference counts and the allocator's header
+  if (tree.use_count() != 1) return 0;
+  return sizeof(Node) + kOverheadBytes + unshared_bytes(tree->older) + unshared_bytes(tree->newer);
+}
+
 SequenceSet::Tree SequenceSet::join(Tree older, Tree newer) {
   const SequenceNumber oldest = older->oldest;
   const SequenceNumber newest = newer->newest;

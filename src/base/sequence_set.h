@@ -1,6 +1,7 @@
 // Sets of sequences, many of which have most of what they hold in common.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <utility>
 
@@ -25,6 +26,8 @@ class SequenceSet {
   SequenceSet with(SequenceNumber sequence) const;
   // `sequence` is in the set.
   SequenceSet without(SequenceNumber sequence) const;
+  // The memory of the nodes that no other set has. Only while one thread holds all related sets.
+  std::size_t unshared_bytes() const { return unshared_bytes(older_); }
 
  private:
   struct Node;
@@ -32,6 +35,7 @@ class SequenceSet {
 
   SequenceSet(SequenceNumber newest, Tree older) : newest_(newest), older_(std::move(older)) {}
   SequenceNumber newest_older(SequenceNumber visible) const;
+  static std::size_t unshared_bytes(const Tree& tree);
   static Tree join(Tree older, Tree newer);
   static Tree add(const Tree& tree, SequenceNumber sequence);
   static Tree remove(const Tree& tree, SequenceNumber sequence);

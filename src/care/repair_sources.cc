@@ -107,8 +107,10 @@ Status RepairSources::collect(const FolderSurvey& survey) {
   std::sort(tables_.begin(), tables_.end(),
             [](const auto& a, const auto& b) { return a->number() > b->number(); });
   std::vector<RangeTombstone> tombstones;
-  const auto take = [&](const std::vector<RangeTombstone>& own) {
-    tombstones.insert(tombstones.end(), own.begin(), own.end());
+  const auto take = [&](const auto& own) {
+    for (const auto& each : own) {
+      tombstones.push_back({std::string(each.from), std::string(each.to), each.sequence});
+    }
   };
   for (const auto& table : tables_) take(table->range_tombstones());
   for (const auto& memtable : memtables_) take(memtable->range_tombstones().merged().all());
@@ -269,10 +271,11 @@ void RepairSources::note_another(const TableSalvage& table, const TableSummary& 
   lost.file = table.path();
   lost.reason =
       "a sound table, but not the one that the manifest names: what was read may be wrong";
-  lost.from = std::min(summary.smallest_key, table.smallest_key());
+  lost.from = std::min<std::string_view>(summary.smallest_key, table.smallest_key());
   // What another database deleted may be anything.
   lost.to_last_key = summary.unbounded || !table.range_tombstones().empty();
-  if (!lost.to_last_key) lost.to = std::max(summary.largest_key, table.largest_key());
+  if (!lost.to_last_key)
+    lost.to = std::max<std::string_view>(summary.largest_key, table.largest_key());
   const SequenceNumber newest = std::max(summary.largest_sequence, table.largest_sequence());
   add_lost(std::move(lost), false, newest + 1);
 }

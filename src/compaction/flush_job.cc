@@ -7,6 +7,7 @@
 
 #include "base/limits.h"
 #include "base/try.h"
+#include "compaction/metadata_limits.h"
 #include "compaction/output_writer.h"
 #include "compaction/retention.h"
 #include "compaction/run_borders.h"
@@ -27,6 +28,8 @@ constexpr std::size_t kSettledShare = 8;
 
 std::optional<Settlement> find_settlement(const JobContext& context, const FlushRequest& request,
                                           const Version& version, EntryIterator* entries) {
+  // Each flush would add a partition, and writers do not wait until those are joined.
+  if (bounds_exceed_share(version, context.budget.total())) return std::nullopt;
   const Memtable& memtable = *request.memtable;
   if (request.may_settle) {
     if (auto all = settle_between(version, memtable, entries)) return all;
@@ -78,7 +81,7 @@ Status write_entries(const JobContext& context, EntryIterator* entries,
 Status write_range_tombstones(const Retention& retention, OutputWriter* writer) {
   ASHLAR_TRY(writer->end_table());
   ASHLAR_TRY(writer->begin_table(kRangeTombstoneTag, Compression::kNone));
-  for (const RangeTombstone& tombstone : retention.tombstones_within({}, {}, false)) {
+  for (const RangeTombstoneView& tombstone : retention.tombstones_within({}, {}, false)) {
     ASHLAR_TRY(writer->add_range_tombstone(tombstone));
   }
   return {};
@@ -146,6 +149,8 @@ Status flush_memtable(const JobContext& context, const FlushRequest& request, Jo
       find_settlement(context, request, *version, entries.get());
   const bool all_settle = settlement && settlement->from.empty();
   const RangeTombstones tombstones = request.memtable->range_tombstones().merged();
+  MemoryReservation tombstone_memory(MemoryUse::kMetadata, &context.budget);
+  tombstone_memory.set(tombstones.memory_bytes());
   Retention retention(snapshots, context.now_ms(), tombstones);
   const bool scattered_values = !all_settle && !request.memtable->ascends();
   // Who loads keys in their order mostly reads none of them before an idle database has seen to it.
@@ -157,7 +162,10 @@ Status flush_memtable(const JobContext& context, const FlushRequest& request, Jo
   ValuesInLog values(context, request.log, *request.memtable, request.log_start, &writer);
   std::optional<RunBorders> borders;
   // Of keys in no order, the first tables of all are where the borders of later runs will lie.
-  if (!all_settle || (version->partitions.empty() && !request.memtable->ascends())) {
+  const bool wants_borders =
+      !all_settle || (version->partitions.empty() && !request.memtable->ascends());
+  // With long keys, the bounds of further tables cost more than compacting in parts saves.
+  if (wants_borders && compaction_table_bytes(context, *version) == context.table_bytes) {
     borders.emplace(
         version, std::max(request.memtable->used_bytes() / kTableShare, context.least_table_bytes));
   }

@@ -43,6 +43,8 @@ struct JobContext {
   ValueCache* value_cache = nullptr;
   // Values of so many bytes or more go to value files.
   std::size_t large_value_bytes = kLargeValueBytes;
+  // Compactions may cut tables this large instead, if keys are long (metadata_limits.h).
+  std::size_t largest_table_bytes = 0;
   // Whether writers have left so much since a merge began that the next one is due: an optional one
   // then leaves the rest of its values where they are. Asked for each value.
   std::function<bool()> is_in_the_way = [] { return false; };

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/try.h"
 #include "compaction/merging_iterator.h"
+#include "compaction/metadata_limits.h"
 #include "compaction/output_writer.h"
 #include "compaction/retention.h"
 #include "compaction/run_scanner.h"
@@ -60,10 +61,9 @@ bool begins_partition(const Version& version, std::string_view key) {
 }
 
 RangeTombstones tombstones_of(const MergePlan& plan, const std::vector<Range>& ranges) {
-  std::vector<RangeTombstone> all;
+  std::vector<RangeTombstoneView> all;
   const auto take = [&](const StoredTable& table) {
-    const auto& own = table.reader->range_tombstones().all();
-    all.insert(all.end(), own.begin(), own.end());
+    table.reader->range_tombstones().append_views(&all);
   };
   for (const auto& run : plan.runs) {
     for (const auto& table : run->tables) take(*table);
@@ -71,7 +71,7 @@ RangeTombstones tombstones_of(const MergePlan& plan, const std::vector<Range>& r
   for (const Range& range : ranges) {
     for (const StoredTable* table : range.tables) take(*table);
   }
-  return RangeTombstones(std::move(all));
+  return RangeTombstones::fragments_of(std::move(all));
 }
 
 // One pass over the ranges in key order.
@@ -83,8 +83,11 @@ class Merge {
         report_(*report),
         ranges_(ranges_of(plan)),
         tombstones_(tombstones_of(plan, ranges_)),
+        tombstone_memory_(MemoryUse::kMetadata, &context.budget),
         retention_(context.snapshots(), context.now_ms(), tombstones_),
-        writer_(context, PageSize::kHuge, context.compression) {}
+        writer_(context, PageSize::kHuge, context.compression) {
+    tombstone_memory_.set(tombstones_.memory_bytes());
+  }
 
   Status run() {
     const Status status = merge();
@@ -274,6 +277,7 @@ class Merge {
   JobReport& report_;
   const std::vector<Range> ranges_;
   const RangeTombstones tombstones_;
+  MemoryReservation tombstone_memory_;
   Retention retention_;
   OutputWriter writer_;
   std::deque<RunScanner> scanners_;
@@ -290,7 +294,9 @@ class Merge {
 }  // namespace
 
 Status run_merge(const JobContext& context, const MergePlan& plan, JobReport* report) {
-  return Merge(context, plan, report).run();
+  JobContext sized = context;
+  sized.table_bytes = compaction_table_bytes(context, *plan.base);
+  return Merge(sized, plan, report).run();
 }
 
 }  // namespace ashlar

@@ -24,7 +24,7 @@ struct MergePlan {
     // Merge with the partition's fragments and bottom into a new bottom; else the runs' entries
     // become one more fragment.
     bool settle = true;
-    // If not: without runs, the fragments that the partition has become one.
+    // If not: the fragments that the partition has become one, with the runs' entries if any.
     bool join_fragments = false;
   };
   // In key order. With runs, every partition that any of them reaches into. Where the version has

@@ -46,7 +46,7 @@ std::vector<std::string> borders_of(const MergePlan& plan) {
   if (!plan.runs.empty()) return common_borders(*plan.base, plan.runs);
   std::vector<std::string> borders;
   for (std::size_t i = 1; i < plan.targets.size(); ++i) {
-    borders.push_back(plan.base->partitions[plan.targets[i].partition]->lower);
+    borders.emplace_back(plan.base->partitions[plan.targets[i].partition]->lower);
   }
   return borders;
 }
@@ -84,9 +84,9 @@ MergePlan MergeParts::begin(MergePlan plan) {
     newest_table_ = std::max(newest_table_, table->summary.file_number);
   }
   others_settle_ = plan.targets.size() == base->partitions.size();
-  settles_.clear();
+  targets_.clear();
   for (const MergePlan::Target& target : plan.targets) {
-    settles_[base->partitions[target.partition]->number] = target.settle;
+    targets_[base->partitions[target.partition]->number] = target;
     others_settle_ = others_settle_ && target.settle;
   }
   // Nothing that keeps files in memory until the last part is done.
@@ -122,9 +122,9 @@ std::optional<MergePlan> MergeParts::next(const std::shared_ptr<const Version>& 
     for (std::size_t i = 0; i < version->partitions.size(); ++i) {
       const Partition& partition = *version->partitions[i];
       if (!lies_in(partition.lower, part.lower, part.upper)) continue;
-      const auto known = settles_.find(partition.number);
-      if (known != settles_.end()) {
-        plan.targets.push_back({i, known->second});
+      const auto known = targets_.find(partition.number);
+      if (known != targets_.end()) {
+        plan.targets.push_back({i, known->second.settle, known->second.join_fragments});
       } else if (others_settle_) {
         const bool is_new =
             partition.bottom && partition.bottom->summary.file_number > newest_table_;

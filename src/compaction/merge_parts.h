@@ -42,7 +42,7 @@ class MergeParts {
   MergePlan common_;
   uint64_t newest_run_ = 0;
   uint64_t newest_table_ = 0;  // a bottom with a higher number was settled by a flush meanwhile
-  std::map<uint64_t, bool> settles_;  // by the number of the partition
+  std::map<uint64_t, MergePlan::Target> targets_;  // by the number of the partition
   // What happens to others, which came meanwhile: all that there were settle, if there were any.
   bool others_settle_ = false;
 };

@@ -56,7 +56,8 @@ void expect_survives_a_crash(TestTree& tree) {
       }
     }
     for (const auto& partition : version.partitions) {
-      parts.push_back("partition " + std::to_string(partition->number) + partition->lower);
+      parts.push_back("partition " + std::to_string(partition->number) +
+                      std::string(partition->lower));
       for (const auto& table : partition->fragments) {
         parts.push_back(std::to_string(table->summary.file_number));
       }

@@ -72,7 +72,7 @@ Status OutputWriter::add_pointed(const EntryView& entry, const ValuePointer& poi
   return builder_->add(separated);
 }
 
-Status OutputWriter::add_range_tombstone(const RangeTombstone& tombstone) {
+Status OutputWriter::add_range_tombstone(const RangeTombstoneView& tombstone) {
   has_range_tombstones_ = true;
   return builder_->add_range_tombstone(tombstone);
 }

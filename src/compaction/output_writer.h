@@ -62,7 +62,7 @@ class OutputWriter {
   // A value file that exists already becomes one of the outputs, in memory as `image` if that is
   // not empty.
   void take_value_file(const ValueFileSummary& summary, HugeBuffer image);
-  Status add_range_tombstone(const RangeTombstone& tombstone);
+  Status add_range_tombstone(const RangeTombstoneView& tombstone);
   // Ends the open table; one that holds nothing is dropped.
   Status end_table();
 

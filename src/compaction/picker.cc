@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "compaction/garbage.h"
 #include "compaction/incoming.h"
+#include "compaction/metadata_limits.h"
 #include "compaction/value_references.h"
 
 namespace ashlar {
@@ -161,11 +162,19 @@ double fragment_share(double incoming, const PickerState& state) {
   return incoming > 0 ? kIncomingShareWhenRangesPay : kFragmentShareWhenRangesPay;
 }
 
+// What fragments, which are not compressed, are compared with. Long keys often compress so well
+// that by the size of its file every distribution would rewrite every bottom.
+uint64_t weight_of_bottom(const Partition& partition, const PickerState& state) {
+  const uint64_t bytes = bytes_of(partition.bottom);
+  if (!state.has_long_keys || state.idle || partition.bottom == nullptr) return bytes;
+  return std::max<uint64_t>(bytes, partition.bottom->reader->data_bytes());
+}
+
 // How far its fragments are, with the bytes that come, on their way to a merge with the bottom: due
 // from 1 on, by their size or by their number.
 double ripeness(const Partition& partition, double incoming, const PickerState& state) {
   const double fragments = static_cast<double>(partition.fragment_bytes()) + incoming;
-  const auto bottom = static_cast<double>(bytes_of(partition.bottom));
+  const auto bottom = static_cast<double>(weight_of_bottom(partition, state));
   const double by_size = fragments / (fragment_share(incoming, state) * bottom + 1);
   if (fragments < kFragmentShareJoined * bottom) return by_size;
   return std::max(by_size, static_cast<double>(partition.fragments.size()) / kFragmentsBeforeMerge);
@@ -188,8 +197,7 @@ bool has_much_garbage(const Partition& partition, double incoming, const PickerS
   // A range tombstone may have emptied everything below it.
   const bool range_deleted = std::any_of(
       partition.fragments.begin(), partition.fragments.end(), [&](const auto& fragment) {
-        return fragment->summary.range_tombstone_count > 0 &&
-               fragment->summary.largest_sequence <= state.oldest_snapshot;
+        return has_droppable_tombstones(*fragment, state.oldest_snapshot);
       });
   const double garbage_share = state.idle ? kGarbageShareWhenIdle : kGarbageShareBeforeMerge;
   return range_deleted || garbage.exceeds(garbage_share);
@@ -311,6 +319,13 @@ MergePlan plan_distribution(std::shared_ptr<const Version> version, const Picker
   plan.runs = version->runs;
   plan.reason = "distribute " + std::to_string(plan.runs.size()) + " runs";
   plan.targets = distribution_targets(*version, state);
+  if (bounds_exceed_share(*version, state.memory_budget)) {
+    for (MergePlan::Target& target : plan.targets) {
+      const Partition& partition = *version->partitions[target.partition];
+      target.join_fragments =
+          !target.settle && partition.fragments.size() > 1 && !has_damaged_fragment(partition);
+    }
+  }
   plan.base = std::move(version);
   plan.relocated_value_files = value_files_to_take_along(plan, state);
   return plan;
@@ -338,6 +353,24 @@ std::optional<MergePlan> plan_settling(const std::shared_ptr<const Version>& ver
   plan.relocated_value_files = value_files_to_take_along(plan, state);
   plan.reason = "settle partition " + std::to_string(version->partitions[chosen]->number);
   return plan;
+}
+
+// Range tombstones are dropped once they take half of their limit, so that writers seldom reach it.
+// That takes two steps: runs are distributed, then partitions are compacted one at a time.
+std::optional<MergePlan> plan_dropping_tombstones(const std::shared_ptr<const Version>& version,
+                                                  const PickerState& state) {
+  const std::size_t limit = range_tombstone_limit(state.memory_budget);
+  if (version->range_tombstone_bytes() <= limit / 2) return std::nullopt;
+  const std::size_t least = version->range_tombstone_bytes() > limit ? 0 : limit / 4;
+  if (droppable_tombstone_bytes(*version, state.oldest_snapshot) <= least) return std::nullopt;
+  const auto has_some = [&](const std::shared_ptr<StoredTable>& table) {
+    return table != nullptr && has_droppable_tombstones(*table, state.oldest_snapshot);
+  };
+  auto plan = plan_settling(version, state, [&](const Partition& partition) {
+    return has_some(partition.bottom) || std::ranges::any_of(partition.fragments, has_some);
+  });
+  if (plan || version->runs.empty() || has_damaged_run(*version)) return plan;
+  return plan_distribution(version, state);
 }
 
 // However little a fragment has, ranges have one more place to seek in.
@@ -593,6 +626,7 @@ bool distribution_is_due(const Version& version, const PickerState& state) {
 
 std::optional<MergePlan> pick_merge(std::shared_ptr<const Version> version,
                                     const PickerState& state) {
+  if (auto plan = plan_dropping_tombstones(version, state)) return plan;
   if (distribution_is_due(*version, state)) return plan_distribution(std::move(version), state);
   const auto is_due = [&](const Partition& partition) {
     return wants_settling(partition, 0, state);

@@ -44,6 +44,10 @@ struct PickerState {
   // there is time and room, so much may be written for the sake of a run or fragments that are too
   // small otherwise.
   uint64_t saved_bytes = 0;
+  // Of which table bounds and range tombstones have shares (metadata_limits.h).
+  std::size_t memory_budget = SIZE_MAX;
+  // `table_bytes` is larger than usual, to keep table bounds within their share.
+  bool has_long_keys = false;
 };
 
 // Runs are distributed together or not at all: not, if one of them is damaged.

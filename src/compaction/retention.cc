@@ -1,6 +1,7 @@
 #include "compaction/retention.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/limits.h"
 
@@ -19,20 +20,25 @@ bool Retention::is_deleted_in_stripe(const EntryView& entry) const {
   return tombstones_.covering(entry.key, end_of(stripe_)) > entry.sequence;
 }
 
-std::vector<RangeTombstone> Retention::tombstones_within(std::string_view from, std::string_view to,
-                                                         bool bottom) const {
-  std::vector<RangeTombstone> kept;
-  for (const RangeTombstones::Fragment& fragment : tombstones_.fragments()) {
-    if (!before_end(fragment.from, to) || !before_end(from, fragment.to)) continue;
-    const std::string_view low = std::max<std::string_view>(fragment.from, from);
+std::vector<RangeTombstoneView> Retention::tombstones_within(std::string_view from,
+                                                             std::string_view to,
+                                                             bool bottom) const {
+  std::vector<RangeTombstoneView> kept;
+  const auto& fragments = tombstones_.fragments();
+  const auto first =
+      std::partition_point(fragments.begin(), fragments.end(),
+                           [&](const auto& each) { return !before_end(from, each.to); });
+  for (const RangeTombstones::Fragment& fragment : std::span(first, fragments.end())) {
+    if (!before_end(fragment.from, to)) break;
+    const std::string_view low = std::max(fragment.from, from);
     const bool ends_with_fragment = !fragment.to.empty() && before_end(fragment.to, to);
-    const std::string_view high = ends_with_fragment ? std::string_view(fragment.to) : to;
+    const std::string_view high = ends_with_fragment ? fragment.to : to;
     // The newest of each stripe.
     SequenceNumber sequence = fragment.newest(kMaximumSequence);
     while (sequence != 0) {
       const std::size_t stripe = stripe_of(sequence);
       if (bottom && stripe == 0) break;  // [KEEP-2]
-      kept.push_back({std::string(low), std::string(high), sequence});
+      kept.push_back({low, high, sequence});
       sequence = stripe == 0 ? 0 : fragment.newest(end_of(stripe - 1));
     }
   }

@@ -51,9 +51,9 @@ class Retention {
   }
 
   // The range tombstones to keep of those that reach into [from, to), clipped to it; `to` empty:
-  // no end.
-  std::vector<RangeTombstone> tombstones_within(std::string_view from, std::string_view to,
-                                                bool bottom) const;
+  // no end. The views point into the set of tombstones, `from` and `to`.
+  std::vector<RangeTombstoneView> tombstones_within(std::string_view from, std::string_view to,
+                                                    bool bottom) const;
 
  private:
   bool is_deleted_in_stripe(const EntryView& entry) const;

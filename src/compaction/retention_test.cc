@@ -144,8 +144,8 @@ std::string tombstones_kept(const char* snapshots, const char* tombstones, const
   const RangeTombstones all = parse_tombstones(tombstones);
   const Retention retention(parse_numbers(snapshots), kNow, all);
   std::string text;
-  for (const RangeTombstone& kept : retention.tombstones_within(from, to, bottom)) {
-    text += (text.empty() ? "" : " ") + kept.from + ".." + kept.to + "@" +
+  for (const RangeTombstoneView& kept : retention.tombstones_within(from, to, bottom)) {
+    text += (text.empty() ? "" : " ") + std::string(kept.from) + ".." + std::string(kept.to) + "@" +
             std::to_string(kept.sequence);
   }
   return text;

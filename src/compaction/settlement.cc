@@ -15,18 +15,18 @@ bool overlaps(const StoredTable& table, std::string_view smallest, std::string_v
 
 // Nothing is set, deleted or begun behind this key; there is none if a deleted range has no end.
 std::optional<std::string> last_key_in_use(const Version& version, const Memtable& memtable) {
-  std::string last = version.partitions.back()->lower;
+  std::string_view last = version.partitions.back()->lower;
   for (const auto& table : version.all_tables()) {
     if (table->summary.unbounded) return std::nullopt;
-    last = std::max(last, table->summary.largest_key);
+    last = std::max(last, table->summary.largest_key.view());
   }
   for (const auto& layer : memtable.range_tombstones().layers()) {
-    for (const RangeTombstone& tombstone : layer->all()) {
+    for (const RangeTombstoneView& tombstone : layer->all()) {
       if (tombstone.to.empty()) return std::nullopt;
       last = std::max(last, tombstone.to);
     }
   }
-  return last;
+  return std::string(last);
 }
 
 }  // namespace

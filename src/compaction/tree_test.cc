@@ -644,7 +644,7 @@ TEST(ValuesInLog, OrderingSettlesEachPartitionOnce) {
     if (!plan) break;
     ASSERT_LT(i, 299) << "the picker finds no end: " << plan->reason;
     for (const MergePlan::Target& target : plan->targets) {
-      if (plan->optional) ++orderings[plan->base->partitions[target.partition]->lower];
+      if (plan->optional) ++orderings[std::string(plan->base->partitions[target.partition]->lower)];
     }
     ASSERT_TRUE(tree.merge(*plan).ok());
   }

@@ -3,7 +3,9 @@
 #include <string>
 
 #include "base/try.h"
+#include "compaction/metadata_limits.h"
 #include "db/begun_commit.h"
+#include "db/write/range_deletion_limit.h"
 #include "env/file_copy.h"
 #include "env/new_folder.h"
 #include "read/entry_estimate.h"
@@ -73,6 +75,30 @@ Result<uint64_t> Engine::expiry_of(std::chrono::milliseconds ttl) const {
   if (ttl.count() == 0) return uint64_t{0};
   if (ttl.count() < 0) return refuse_ttl(ttl);
   return context_.clock.now_ms() + static_cast<uint64_t>(ttl.count());
+}
+
+Result<bool> Engine::wait_for_job() {
+  const auto jobs_done = [this] { return counters_.flushes.load() + counters_.merges.load(); };
+  const uint64_t before = jobs_done();
+  const uint64_t start = context_.env.monotonic_ns();
+  scheduler_.schedule_flush();
+  scheduler_.schedule_merge();
+  ASHLAR_TRY(scheduler_.wait_for_merges(1));
+  throttle_.add_wait_us((context_.env.monotonic_ns() - start) / 1000);
+  return jobs_done() != before;
+}
+
+Status Engine::admit_range_deletion() {
+  const std::size_t budget = pools_.budget.total();
+  while (pools_.budget.used(MemoryUse::kMetadata) > range_tombstone_limit(budget)) {
+    const SequenceNumber oldest = snapshots_.registry().oldest(context_.env.monotonic_ns());
+    ASHLAR_TRY_ASSIGN(const bool waits,
+                      range_deletion_must_wait(*views_.current(), oldest, budget));
+    if (!waits) break;
+    ASHLAR_TRY_ASSIGN(const bool progressed, wait_for_job());
+    if (!progressed) break;
+  }
+  return {};
 }
 
 Status Engine::compact() {

@@ -180,6 +180,10 @@ class Engine {
   HugeValues::Hooks huge_value_hooks();
   CommitPipeline::Hooks commit_hooks();
 
+  // Waits for a compaction, or until the background is idle. False if no job has ended meanwhile.
+  Result<bool> wait_for_job();
+  Status admit_range_deletion();
+
   Status open_folder(uint64_t log_limit);
   Result<bool> claim_folder();
   void start_background_work();

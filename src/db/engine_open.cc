@@ -104,6 +104,8 @@ CommitPipeline::Hooks Engine::commit_hooks() {
             static_cast<void>(by_flush ? scheduler_.flush() : scheduler_.wait_for_merges());
             memory_.collect_retired();
           },
+      .admit_range_deletion = [this] { return admit_range_deletion(); },
+      .wait_for_job = [this] { return wait_for_job().value_or(false); },
   };
 }
 

@@ -82,6 +82,9 @@ Memtable::Memtable(std::size_t capacity, MemtableMemory::Piece piece, HugeBuffer
 }
 
 Memtable::~Memtable() {
+  if (memory_->budget() != nullptr) {
+    memory_->budget()->release(MemoryUse::kMetadata, range_tombstone_bytes());
+  }
   const std::size_t steps = (used_bytes() + kTouchBytes - 1) / kTouchBytes;
   const std::size_t touched =
       std::max(touched_.load(std::memory_order_relaxed), steps * kTouchBytes);
@@ -126,8 +129,7 @@ bool Memtable::fits(std::size_t bytes, std::size_t count) const {
   const std::size_t order = (entry_count() + count) * kOrderBytesPerRecord;
   return end_.load(std::memory_order_relaxed) + record_bytes(bytes, count) + order <=
              arena_.size() &&
-         index_.has_room(count + (is_indexed() ? 0 : entry_count())) &&
-         range_tombstone_copies_ <= kMaximumRangeTombstoneCopies;
+         index_.has_room(count + (is_indexed() ? 0 : entry_count())) && !full_of_range_tombstones_;
 }
 
 [[gnu::always_inline]] inline std::size_t Memtable::write_record(std::size_t at,
@@ -152,8 +154,7 @@ bool Memtable::fits(std::size_t bytes, std::size_t count) const {
   largest_sequence_ = sequence;
 
   if (decoded.kind == EntryKind::kDeleteRange) {
-    new_range_tombstones_.push_back(
-        {std::string(decoded.key), std::string(decoded.value), sequence});
+    note_range_tombstone(to);
   } else {
     shrink_common_prefix(to, decoded.key);
     if (ascends()) note_order(to, decoded.key);
@@ -295,6 +296,12 @@ std::size_t Memtable::place_behind(SequenceNumber since) const {
   return behind == moments_.begin() ? 8 : std::prev(behind)->end;
 }
 
+// Its bounds stay in the arena.
+[[gnu::noinline]] void Memtable::note_range_tombstone(const char* record) {
+  const EntryView entry = entry_of(record);
+  new_range_tombstones_.push_back({entry.key, entry.value, entry.sequence});
+}
+
 void Memtable::note_end_of_commit() {
   if (used_bytes() >= next_moment_) {
     moments_.push_back({largest_sequence_, used_bytes()});
@@ -304,6 +311,11 @@ void Memtable::note_end_of_commit() {
   range_tombstone_versions_.push_back(std::make_unique<const TombstoneLayers>(
       range_tombstones(), std::exchange(new_range_tombstones_, {})));
   range_tombstone_copies_ += range_tombstone_versions_.back()->copied();
+  const std::size_t added = range_tombstone_versions_.back()->added_bytes();
+  if (memory_->budget() != nullptr) memory_->budget()->reserve(MemoryUse::kMetadata, added);
+  range_tombstone_bytes_.fetch_add(added, std::memory_order_relaxed);
+  full_of_range_tombstones_ = range_tombstone_copies_ > kMaximumRangeTombstoneCopies ||
+                              range_tombstone_bytes() > std::max(capacity_, kMinimumMemtableBytes);
   range_tombstones_.store(range_tombstone_versions_.back().get(), std::memory_order_release);
 }
 

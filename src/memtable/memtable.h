@@ -169,6 +169,11 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
     return *range_tombstones_.load(std::memory_order_acquire);
   }
 
+  // The memory of their search structures, which is not part of the capacity. Any thread.
+  std::size_t range_tombstone_bytes() const {
+    return range_tombstone_bytes_.load(std::memory_order_relaxed);
+  }
+
   // From how many bytes on its values are to go to value files.
   std::size_t large_value_bytes() const { return ashlar::large_value_bytes(capacity_); }
   // The sets of such values whose place in the log is known, in its order.
@@ -394,6 +399,7 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
   void begin_index(std::size_t end);
   // Returns the next older record of the key; 0 if there is none.
   RecordNumber put_into_index(uint64_t hash, RecordNumber number);
+  void note_range_tombstone(const char* record);
   void note_end_of_commit();
   void count_live(const char* record, RecordNumber previous);
   // get(), as far as the newest version, while nothing is indexed.
@@ -433,8 +439,10 @@ class Memtable : public std::enable_shared_from_this<Memtable> {
 
   std::atomic<const TombstoneLayers*> range_tombstones_;
   std::vector<std::unique_ptr<const TombstoneLayers>> range_tombstone_versions_;  // writer only
-  std::vector<RangeTombstone> new_range_tombstones_;                              // writer only
-  std::size_t range_tombstone_copies_ = 0;                                        // writer only
+  std::vector<RangeTombstoneView> new_range_tombstones_;                          // writer only
+  std::atomic<std::size_t> range_tombstone_bytes_{0};
+  bool full_of_range_tombstones_ = false;   // writer only
+  std::size_t range_tombstone_copies_ = 0;  // writer only
 
   std::atomic<std::size_t> touched_;  // bytes of the arena; changed by touch_ahead() only
 

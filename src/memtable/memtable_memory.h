@@ -39,6 +39,8 @@ class MemtableMemory {
     auto small = HugeBuffer::allocate(bytes, MemoryUse::kMemtable, budget_, PageSize::kSmall);
     return small.ok() ? std::move(small).value() : HugeBuffer();
   }
+  // May be null.
+  MemoryBudget* budget() const { return budget_; }
   // Takes back what take() gave for `capacity`; an empty piece if that has been freed.
   void give_back(std::size_t capacity, Piece piece);
 

@@ -21,13 +21,16 @@ class TombstoneLayers {
   using Layer = std::shared_ptr<const RangeTombstones>;
 
   TombstoneLayers() = default;
-  // Those of `older`, and `added`, each of which is newer than all of them.
-  TombstoneLayers(const TombstoneLayers& older, std::vector<RangeTombstone> added);
+  // Those of `older`, and `added`, each of which is newer than all of them. The bounds are not
+  // copied, and must outlive the object.
+  TombstoneLayers(const TombstoneLayers& older, std::vector<RangeTombstoneView> added);
 
   bool empty() const { return layers_.empty(); }
   std::size_t size() const;
   // How many were copied to make this object.
   std::size_t copied() const { return copied_; }
+  // The memory that this object takes in addition to the one it was made from.
+  std::size_t added_bytes() const;
 
   // As RangeTombstones::covering().
   SequenceNumber covering(std::string_view key, SequenceNumber visible) const;

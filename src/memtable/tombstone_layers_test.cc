@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <deque>
 #include <random>
 #include <string>
 
@@ -24,11 +25,13 @@ TEST(TombstoneLayers, AnswerAsOneSetDoes) {
   const auto key = [&] { return std::to_string(random() % 50); };
   TombstoneLayers layers;
   std::vector<RangeTombstone> all;
+  std::deque<std::vector<RangeTombstone>> bounds;
   for (SequenceNumber sequence = 1; sequence <= 300; ++sequence) {
     std::vector<RangeTombstone> added(1 + random() % 3);
     for (RangeTombstone& each : added) each = {key(), key(), sequence};
     all.insert(all.end(), added.begin(), added.end());
-    layers = TombstoneLayers(layers, std::move(added));
+    const auto& kept = bounds.emplace_back(std::move(added));
+    layers = TombstoneLayers(layers, {kept.begin(), kept.end()});
     const RangeTombstones whole(all);
     ASSERT_EQ(layers.size(), all.size());
     ASSERT_EQ(layers.merged().all().size(), all.size());
@@ -43,11 +46,12 @@ TEST(TombstoneLayers, AnswerAsOneSetDoes) {
 TEST(TombstoneLayers, CopyEachTombstoneAFewTimes) {
   constexpr std::size_t kCount = 4096;
   TombstoneLayers layers;
+  std::deque<RangeTombstone> bounds;
   std::size_t copied = 0;
   std::size_t most_layers = 0;
   for (std::size_t i = 1; i <= kCount; ++i) {
     const std::string from = std::to_string(i);
-    layers = TombstoneLayers(layers, {{from, from + "x", i}});
+    layers = TombstoneLayers(layers, {bounds.emplace_back(RangeTombstone{from, from + "x", i})});
     copied += layers.copied();
     most_layers = std::max(most_layers, layers.layers().size());
   }

@@ -88,7 +88,7 @@ TEST_F(LateMarks, ATableIsLookedAtOnceUnlessItWasNotInMemory) {
   for (const auto& table : newest_run()) {
     const auto image = table->reader->image().release();
     const EpochGuard guard;
-    const std::string& key = table->summary.smallest_key;
+    const std::string key(table->summary.smallest_key);
     table->reader->mark_dead(key, hash_key(key), sequence_);
   }
   for (const auto& table : newest_run()) ASSERT_TRUE(table->reader->make_resident().ok());

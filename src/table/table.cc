@@ -87,6 +87,7 @@ Table::Table(std::unique_ptr<TableFile> file, const TableSummary& summary, PageC
              MemoryBudget* budget, ValueCache* records)
     : file_(std::move(file)),
       summary_(summary),
+      metadata_(MemoryUse::kMetadata, budget),
       cache_(cache),
       records_(records),
       budget_(budget),
@@ -109,9 +110,11 @@ Result<std::shared_ptr<Table>> Table::open(Env& env, const std::string& path,
   if (const char* mismatch = find_mismatch(file->header(), summary); mismatch != nullptr) {
     return damaged(path, 0, mismatch);
   }
-  ASHLAR_TRY_ASSIGN(std::vector<RangeTombstone> tombstones, file->load_range_tombstones());
+  ASHLAR_TRY_ASSIGN(PackedTombstones tombstones, file->load_range_tombstones());
   std::shared_ptr<Table> table(new Table(std::move(file), summary, cache, budget, records));
-  table->range_tombstones_ = RangeTombstones(std::move(tombstones));
+  table->range_tombstones_ = std::move(tombstones);
+  table->metadata_.set(summary.smallest_key.size() + summary.largest_key.size() +
+                       table->range_tombstones_.memory_bytes());
   if (image) {
     ASHLAR_CHECK(image.size() >= table->image_bytes() &&
                  page_is_sealed(image.data(), summary.file_number, 0));

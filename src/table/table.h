@@ -19,6 +19,8 @@
 #include "table/format/key_filter.h"
 #include "table/format/leaf.h"
 #include "table/format/maplet.h"
+#include "table/format/memory_reservation.h"
+#include "table/format/packed_tombstones.h"
 #include "table/format/table_summary.h"
 #include "table/page_reader.h"
 #include "table/storage/file_image.h"
@@ -61,7 +63,7 @@ class Table {
   std::size_t data_bytes() const { return std::size_t{data_page_count_} * kPageBytes; }
   // data_bytes() for each entry, rounded down.
   uint32_t mean_record_bytes() const { return mean_record_bytes_; }
-  const RangeTombstones& range_tombstones() const { return range_tombstones_; }
+  const PackedTombstones& range_tombstones() const { return range_tombstones_; }
 
   // False if the key, with this hash, is not in the table: cheap, but also true of some that are
   // not.
@@ -196,7 +198,8 @@ class Table {
 
   const std::unique_ptr<TableFile> file_;
   const TableSummary summary_;
-  RangeTombstones range_tombstones_;
+  PackedTombstones range_tombstones_;
+  MemoryReservation metadata_;  // the bounds in the summary, and the range tombstones
   PageCache* const cache_;
   ValueCache* const records_;  // or null
   MemoryBudget* const budget_;

@@ -93,12 +93,18 @@ Status TableBuilder::add(const EntryView& entry) {
   return {};
 }
 
-Status TableBuilder::add_range_tombstone(const RangeTombstone& tombstone) {
+Status TableBuilder::add_range_tombstone(const RangeTombstoneView& tombstone) {
   ASHLAR_TRY(status_);
   if (tombstone.sequence > kMaximumSequence) return refused("with too high a sequence");
   summarizer_.add(tombstone);
-  range_tombstones_.push_back(tombstone);
+  range_tombstones_.add(tombstone);
+  count_memory();
   return {};
+}
+
+void TableBuilder::count_memory() {
+  memory_.set(fences_.capacity() * sizeof(FenceSource) + groups_.memory_bytes() +
+              range_tombstones_.memory_bytes());
 }
 
 uint32_t TableBuilder::shared_with_first(std::string_view key) const {
@@ -117,7 +123,7 @@ Status TableBuilder::write_leaf() {
     fences_.push_back(source);
     ASHLAR_TRY(write_data_page(pages_.data() + at));
   }
-  memory_.set(fences_.capacity() * sizeof(FenceSource) + groups_.memory_bytes());
+  count_memory();
   return {};
 }
 
@@ -185,20 +191,11 @@ Status TableBuilder::write_maplet() {
 }
 
 Status TableBuilder::write_range_tombstones() {
-  if (range_tombstones_.empty()) return {};
-  std::sort(range_tombstones_.begin(), range_tombstones_.end(),
-            [](const RangeTombstone& a, const RangeTombstone& b) {
-              return entry_before(a.from, a.sequence, b.from, b.sequence);
-            });
+  if (range_tombstones_.count() == 0) return {};
+  range_tombstones_.sort();
   header_.range_tombstone_page = next_page_;
-  header_.range_tombstone_count = static_cast<uint32_t>(range_tombstones_.size());
-  std::string bytes;
-  for (const RangeTombstone& tombstone : range_tombstones_) {
-    append_prefixed(&bytes, tombstone.from);
-    append_prefixed(&bytes, tombstone.to);
-    append_varint(&bytes, tombstone.sequence);
-  }
-  return write_index_stream(bytes, kPageContentBytes);
+  header_.range_tombstone_count = range_tombstones_.count();
+  return write_index_stream(range_tombstones_.bytes(), kPageContentBytes);
 }
 
 Result<TableSummary> TableBuilder::finish() {

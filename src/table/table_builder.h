@@ -17,6 +17,7 @@
 #include "table/format/leaf_writer.h"
 #include "table/format/maplet.h"
 #include "table/format/memory_reservation.h"
+#include "table/format/packed_tombstones.h"
 #include "table/format/table_summary.h"
 #include "table/storage/file_appender.h"
 #include "table/storage/page_groups.h"
@@ -50,7 +51,7 @@ class TableBuilder {
   // Errors of File::write end the builder: every later call gives them again.
   Status add(const EntryView& entry);
   // Any time before finish(), in any order. kCorruption if its sequence is too high.
-  Status add_range_tombstone(const RangeTombstone& tombstone);
+  Status add_range_tombstone(const RangeTombstoneView& tombstone);
 
   // Neither an entry nor a range tombstone was added.
   bool empty() const { return summarizer_.empty(); }
@@ -89,6 +90,7 @@ class TableBuilder {
   uint32_t shared_with_first(std::string_view key) const;
   // Writes leaf_, which has refused the entry, and begins the next one with that.
   Status begin_next_leaf(const EntryView& entry, uint64_t hash, bool newest);
+  void count_memory();
   Status write_leaf();
   Status write_data_page(char* page);
   // Seals an index page, writes it as it is, and counts it.
@@ -107,11 +109,11 @@ class TableBuilder {
   PageGroupWriter groups_;             // of a compressed table
   MapletBuilder maplet_;
   LeafWriter leaf_;
-  MemoryReservation memory_;  // of fences_ and groups_
+  MemoryReservation memory_;  // of fences_, groups_ and range_tombstones_
 
   TableSummarizer summarizer_;
   TableHeader header_;
-  std::vector<RangeTombstone> range_tombstones_;
+  PackedTombstones range_tombstones_;
   std::vector<FenceSource> fences_;
   std::string first_key_;  // once a leaf is written
   SequenceNumber last_sequence_ = 0;

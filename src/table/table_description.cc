@@ -183,10 +183,10 @@ void TableDescriber::describe_maplet() {
 }
 
 void TableDescriber::describe_range_tombstones() {
-  const Result<std::vector<RangeTombstone>> tombstones = file_.load_range_tombstones();
-  if (!sound(tombstones.status()) || tombstones->empty()) return;
+  const Result<PackedTombstones> tombstones = file_.load_range_tombstones();
+  if (!sound(tombstones.status()) || tombstones->count() == 0) return;
   line_(place("range tombstones", header_.range_tombstone_page));
-  for (const RangeTombstone& tombstone : *tombstones) {
+  for (const RangeTombstoneView& tombstone : tombstones->views()) {
     line_("  delete " + quoted(tombstone.from) + " to " +
           (tombstone.to.empty() ? "the end" : quoted(tombstone.to)) + " sequence " +
           number(tombstone.sequence));

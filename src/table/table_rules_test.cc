@@ -254,8 +254,8 @@ TEST_F(TableRules, KeyTooManyOrTooFewInTheMapletIsNamed) {
 TEST_F(TableRules, SummaryOfOtherContentsIsNamed) {
   begin(narrow(10));
   for (const auto change :
-       {+[](TableSummary& s) { s.largest_key += "x"; }, +[](TableSummary& s) { ++s.user_bytes; },
-        +[](TableSummary& s) { ++s.expiring_count; }}) {
+       {+[](TableSummary& s) { s.largest_key = std::string(s.largest_key) + "x"; },
+        +[](TableSummary& s) { ++s.user_bytes; }, +[](TableSummary& s) { ++s.expiring_count; }}) {
     const TableSummary sound = summary_;
     change(summary_);
     EXPECT_THAT(problems(), Contains(HasSubstr("don't agree with what is known of the table")));

@@ -353,7 +353,7 @@ TEST_F(TableTest, RangeTombstonesComeBackInOrderOverManyPages) {
   }
   const TableSummary summary = build({}, tombstones);
   const auto table = open(summary);
-  EXPECT_EQ(table->range_tombstones().all(), RangeTombstones(tombstones).all());
+  EXPECT_EQ(table->range_tombstones().views(), RangeTombstones(tombstones).all());
   expect_answers(*table, {});
   expect_lookup(*table, {}, "from", kMaximumSequence);
   expect_sound(*table);

@@ -227,11 +227,12 @@ void TableVerifier::check_index_size() {
 }
 
 Status TableVerifier::check_summary() {
-  Result<std::vector<RangeTombstone>> tombstones = file_.load_range_tombstones();
-  if (!tombstones.ok()) return note(tombstones.status());
-  for (std::size_t i = 0; i < tombstones->size(); ++i) {
-    const RangeTombstone& tombstone = (*tombstones)[i];
-    if (i > 0 && tombstone.from < (*tombstones)[i - 1].from) {
+  const Result<PackedTombstones> packed = file_.load_range_tombstones();
+  if (!packed.ok()) return note(packed.status());
+  const std::vector<RangeTombstoneView> tombstones = packed->views();
+  for (std::size_t i = 0; i < tombstones.size(); ++i) {
+    const RangeTombstoneView& tombstone = tombstones[i];
+    if (i > 0 && tombstone.from < tombstones[i - 1].from) {
       note(header_.range_tombstone_page, "range tombstones are out of order");
     }
     summarizer_.add(tombstone);

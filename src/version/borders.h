@@ -31,6 +31,8 @@ class Borders {
     return passed;
   }
 
+  std::size_t memory_bytes() const { return prefix_.size() + heads_.size() * sizeof(uint64_t); }
+
  private:
   std::size_t first_not_below(uint64_t head) const;
 

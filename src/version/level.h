@@ -27,6 +27,7 @@ class Level {
       return tables_[i + 1]->summary.smallest_key;
     });
   }
+  std::size_t border_bytes() const { return borders_.memory_bytes(); }
 
  private:
   std::vector<const StoredTable*> tables_;

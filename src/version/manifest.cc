@@ -28,13 +28,12 @@ std::string header_for(uint64_t number) {
 }
 
 std::string frame(uint64_t number, uint64_t offset, const VersionEdit& edit) {
-  const std::string payload = edit.encode();
-  std::string covered;
-  append_fixed<uint32_t>(&covered, static_cast<uint32_t>(payload.size()));
-  covered += payload;
-  std::string record;
-  append_fixed<uint32_t>(&record, crc32c(covered, checksum_seed(number, offset)));
-  return record + covered;
+  std::string record(kRecordHeaderBytes, '\0');
+  edit.append_to(&record);
+  store<uint32_t>(record.data() + 4, static_cast<uint32_t>(record.size() - kRecordHeaderBytes));
+  store<uint32_t>(record.data(),
+                  crc32c(std::string_view(record).substr(4), checksum_seed(number, offset)));
+  return record;
 }
 
 // What a record at `offset` takes by its own account.

@@ -21,7 +21,7 @@ uint64_t Partition::fragment_bytes() const {
   return bytes;
 }
 
-void Version::complete() {
+void Version::complete(MemoryBudget* budget) {
   for (const auto& run : runs) {
     std::vector<const StoredTable*> tables;
     for (const auto& table : run->tables) tables.push_back(table.get());
@@ -46,18 +46,40 @@ void Version::complete() {
   std::vector<std::string_view> lowers;
   for (std::size_t i = 1; i < partitions.size(); ++i) lowers.push_back(partitions[i]->lower);
   partition_borders_ = Borders(lowers);
-  std::vector<RangeTombstone> tombstones;
+  for (const auto& partition : partitions) bound_bytes_ += partition->lower.size();
+  std::size_t border_bytes = partition_borders_.memory_bytes();
   for (const Level& level : levels_) {
+    border_bytes += level.border_bytes();
+    table_count_ += level.tables().size();
     for (const StoredTable* table : level.tables()) {
-      const auto& own = table->reader->range_tombstones().all();
-      tombstones.insert(tombstones.end(), own.begin(), own.end());
+      bound_bytes_ += table->summary.smallest_key.size() + table->summary.largest_key.size();
       largest_sequence_ = std::max(largest_sequence_, table->summary.largest_sequence);
       table_bytes_ += table->summary.file_bytes;
       images_.of_tables += table->reader->image_bytes();
     }
   }
   for (const auto& [number, file] : value_files) images_.of_values += file->reader->image_bytes();
-  range_tombstones_ = RangeTombstones(std::move(tombstones));
+  collect_range_tombstones();
+  memory_.emplace(MemoryUse::kMetadata, budget)
+      .set(range_tombstones_.memory_bytes() + border_bytes);
+}
+
+void Version::collect_range_tombstones() {
+  std::size_t count = 0;
+  for (const Level& level : levels_) {
+    for (const StoredTable* table : level.tables())
+      count += table->reader->range_tombstones().count();
+  }
+  std::vector<RangeTombstoneView> tombstones;
+  tombstones.reserve(count);
+  for (const Level& level : levels_) {
+    for (const StoredTable* table : level.tables()) {
+      table->reader->range_tombstones().append_views(&tombstones);
+      range_tombstone_bytes_ += table->reader->range_tombstones().memory_bytes();
+    }
+  }
+  range_tombstones_ = RangeTombstones::fragments_of(std::move(tombstones));
+  range_tombstone_bytes_ += range_tombstones_.memory_bytes();
 }
 
 ImageBytes Version::missing_images() const {

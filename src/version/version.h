@@ -12,11 +12,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/range_tombstones.h"
+#include "base/shared_key.h"
+#include "table/format/memory_reservation.h"
 #include "version/borders.h"
 #include "version/image_bytes.h"
 #include "version/level.h"
@@ -31,7 +34,7 @@ struct Run {
 
 struct Partition {
   uint64_t number = 0;
-  std::string lower;                                    // first key that belongs to it
+  SharedKey lower;                                      // first key that belongs to it
   std::vector<std::shared_ptr<StoredTable>> fragments;  // newest first
   std::shared_ptr<StoredTable> bottom;                  // may be null
 
@@ -46,8 +49,9 @@ class Version {
   std::vector<std::shared_ptr<const Partition>> partitions;  // in key order
   std::map<uint64_t, std::shared_ptr<StoredValueFile>> value_files;
 
-  // To be called once all is filled in, before the version is shared.
-  void complete();
+  // To be called once all is filled in, before the version is shared. Its memory is counted in
+  // `budget`, which may be null.
+  void complete(MemoryBudget* budget = nullptr);
 
   // The newest version of the key not above `visible`, point entries only. Under an EpochGuard;
   // the lookup is valid under it.
@@ -59,6 +63,11 @@ class Version {
 
   // Range tombstones of all tables.
   const RangeTombstones& range_tombstones() const { return range_tombstones_; }
+  // The memory that they take, here and in the tables.
+  std::size_t range_tombstone_bytes() const { return range_tombstone_bytes_; }
+  // The length of the bounds of all tables and partitions.
+  std::size_t bound_bytes() const { return bound_bytes_; }
+  std::size_t table_count() const { return table_count_; }
 
   // Of anything in any table.
   SequenceNumber largest_sequence() const { return largest_sequence_; }
@@ -108,13 +117,18 @@ class Version {
   // lookup in them waits for comes while others are looked into.
   template <typename Look>
   void look_in_tables(std::string_view key, uint64_t hash, const Look& look) const;
+  void collect_range_tombstones();
 
-  Borders partition_borders_;  // the lower bounds of all partitions but the first
-  std::vector<Level> levels_;  // newest first, the runs before all others
-  RangeTombstones range_tombstones_;
+  Borders partition_borders_;         // the lower bounds of all partitions but the first
+  std::vector<Level> levels_;         // newest first, the runs before all others
+  RangeTombstones range_tombstones_;  // borrows its bounds from the tables
   SequenceNumber largest_sequence_ = 0;
   uint64_t table_bytes_ = 0;
   ImageBytes images_;
+  std::size_t range_tombstone_bytes_ = 0;
+  std::size_t bound_bytes_ = 0;
+  std::size_t table_count_ = 0;
+  std::optional<MemoryReservation> memory_;  // of range_tombstones_ and the borders
 };
 
 }  // namespace ashlar

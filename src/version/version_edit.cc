@@ -138,7 +138,7 @@ Status read_field(uint64_t tag, ByteReader* in, VersionEdit* edit) {
       return {};
     case Tag::kAddedPartition: {
       const uint64_t number = in->varint();
-      edit->added_partitions.push_back({number, std::string(in->prefixed())});
+      edit->added_partitions.push_back({number, in->prefixed()});
       return {};
     }
     case Tag::kRemovedTable:
@@ -174,25 +174,39 @@ Status read_field(uint64_t tag, ByteReader* in, VersionEdit* edit) {
 
 std::string VersionEdit::encode() const {
   std::string out;
-  append_if(&out, Tag::kDatabaseId, database_id);
-  append_if(&out, Tag::kNextFileNumber, next_file_number);
-  append_if(&out, Tag::kLastSequence, last_sequence);
-  append_if(&out, Tag::kLogStart, log_start);
-  append_if(&out, Tag::kLogSynced, log_synced);
+  append_to(&out);
+  return out;
+}
+
+void VersionEdit::append_to(std::string* out) const {
+  // Long keys can make it megabytes, which growing step by step would take three times.
+  constexpr std::size_t kUsualFieldBytes = 128;
+  std::size_t bytes = out->size() + kUsualFieldBytes;
+  for (const PartitionStart& partition : added_partitions) {
+    bytes += partition.lower.size() + kUsualFieldBytes;
+  }
+  for (const TablePlacement& added : added_tables) {
+    bytes += added.table.smallest_key.size() + added.table.largest_key.size() + kUsualFieldBytes;
+  }
+  out->reserve(bytes);
+  append_if(out, Tag::kDatabaseId, database_id);
+  append_if(out, Tag::kNextFileNumber, next_file_number);
+  append_if(out, Tag::kLastSequence, last_sequence);
+  append_if(out, Tag::kLogStart, log_start);
+  append_if(out, Tag::kLogSynced, log_synced);
   for (const uint64_t number : removed_partitions) {
-    append_tagged(&out, Tag::kRemovedPartition, number);
+    append_tagged(out, Tag::kRemovedPartition, number);
   }
   for (const PartitionStart& partition : added_partitions) {
-    append_tagged(&out, Tag::kAddedPartition, partition.number);
-    append_prefixed(&out, partition.lower);
+    append_tagged(out, Tag::kAddedPartition, partition.number);
+    append_prefixed(out, partition.lower);
   }
-  for (const uint64_t number : removed_tables) append_tagged(&out, Tag::kRemovedTable, number);
-  for (const TablePlacement& placement : added_tables) append_table(&out, placement);
+  for (const uint64_t number : removed_tables) append_tagged(out, Tag::kRemovedTable, number);
+  for (const TablePlacement& placement : added_tables) append_table(out, placement);
   for (const uint64_t number : removed_value_files) {
-    append_tagged(&out, Tag::kRemovedValueFile, number);
+    append_tagged(out, Tag::kRemovedValueFile, number);
   }
-  for (const ValueFileSummary& file : added_value_files) append_value_file(&out, file);
-  return out;
+  for (const ValueFileSummary& file : added_value_files) append_value_file(out, file);
 }
 
 Result<VersionEdit> VersionEdit::decode(std::string_view bytes) {

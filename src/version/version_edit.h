@@ -22,12 +22,14 @@ struct TablePlacement {
   Tier tier = Tier::kRun;
   uint64_t owner = 0;  // the run's or the partition's number
   TableSummary table;
+
+  friend bool operator==(const TablePlacement&, const TablePlacement&) = default;
 };
 
 // Keys from `lower` up to the next partition's. The first partition's `lower` is empty.
 struct PartitionStart {
   uint64_t number = 0;
-  std::string lower;
+  SharedKey lower;
 };
 
 struct VersionEdit {
@@ -44,6 +46,7 @@ struct VersionEdit {
   std::vector<ValueFileSummary> added_value_files;
 
   std::string encode() const;
+  void append_to(std::string* out) const;
   // kCorruption says what is wrong; kUnsupported for a field of a newer version.
   static Result<VersionEdit> decode(std::string_view bytes);
 };

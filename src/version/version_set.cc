@@ -5,6 +5,7 @@
 #include <new>
 #include <utility>
 
+#include "base/huge_buffer.h"
 #include "base/try.h"
 #include "version/current_file.h"
 #include "version/file_names.h"
@@ -25,7 +26,7 @@ bool is_needed_for_file(std::string_view name) {
 }
 
 std::shared_ptr<const Partition> make_partition(
-    uint64_t number, const std::string& lower,
+    uint64_t number, const SharedKey& lower,
     const std::vector<std::pair<Tier, std::shared_ptr<StoredTable>>>& tables) {
   auto partition = std::make_shared<Partition>();
   partition->number = number;
@@ -80,7 +81,7 @@ Status check_partition(const Version& version, std::size_t index) {
 Status check_order(const Version& version) {
   for (const auto& run : version.runs) ASHLAR_TRY(check_run(*run));
   for (std::size_t i = 0; i < version.partitions.size(); ++i) {
-    const std::string& lower = version.partitions[i]->lower;
+    const SharedKey& lower = version.partitions[i]->lower;
     if (i == 0 && !lower.empty()) {
       return Status::corruption("manifest: the first partition does not start at the first key");
     }
@@ -100,7 +101,8 @@ VersionSet::VersionSet(Env& env, std::string folder, PageCache* cache, MemoryBud
       folder_(std::move(folder)),
       cache_(cache),
       value_cache_(value_cache),
-      budget_(budget) {
+      budget_(budget),
+      partition_bounds_(MemoryUse::kMetadata, budget) {
   auto empty = std::make_shared<Version>();
   empty->complete();
   current_ = std::move(empty);
@@ -172,6 +174,13 @@ VersionEdit VersionSet::State::whole() const {
   return edit;
 }
 
+void VersionSet::set_state(State state) {
+  state_ = std::move(state);
+  std::size_t bytes = 0;
+  for (const auto& [number, lower] : state_.partitions) bytes += lower.size();
+  partition_bounds_.set(bytes);
+}
+
 void VersionSet::note(const VersionEdit& edit) {
   const std::lock_guard lock(mutex_);
   if (edit.database_id) database_id_ = *edit.database_id;
@@ -236,12 +245,17 @@ Status VersionSet::start_manifest(const State& state) {
 Status VersionSet::read_state(uint64_t manifest_number, State* state,
                               const std::function<void(const VersionEdit&)>& visit) const {
   const std::string name = file_name(FileType::kManifest, manifest_number);
-  auto bytes = read_file(env_, join_path(folder_, name));
-  if (bytes.status().is(StatusCode::kNotFound)) {
+  const auto file = env_.open_file(join_path(folder_, name), {.mode = OpenMode::kRead});
+  if (file.status().is(StatusCode::kNotFound)) {
     return Status::corruption(name + ": missing, though CURRENT names it");
   }
-  if (!bytes.ok()) return bytes.status();
-  return read_manifest(*bytes, manifest_number, name,
+  ASHLAR_TRY(file.status());
+  ASHLAR_TRY_ASSIGN(const uint64_t size, (*file)->size());
+  // Not from malloc, which would keep the megabytes that long keys make of a manifest.
+  ASHLAR_TRY_ASSIGN(HugeBuffer bytes, HugeBuffer::allocate(size + 1, MemoryUse::kCompaction,
+                                                           budget_, PageSize::kSmall));
+  ASHLAR_TRY((*file)->read(0, bytes.data(), size));
+  return read_manifest({bytes.data(), size}, manifest_number, name,
                        [&](uint64_t offset, const VersionEdit& edit) -> Status {
                          if (Status added = state->add(edit); !added.ok()) {
                            return Status::corruption(name + ": offset " + std::to_string(offset) +
@@ -273,7 +287,8 @@ Result<bool> VersionSet::is_on_disk() const {
 Result<bool> VersionSet::is_described_by(uint64_t manifest_number) const {
   State state;
   ASHLAR_TRY(read_state(manifest_number, &state, {}));
-  return state.whole().encode() == state_.whole().encode();
+  return state.partitions == state_.partitions && state.tables == state_.tables &&
+         state.value_files == state_.value_files;
 }
 
 Status VersionSet::verify() const {
@@ -297,7 +312,7 @@ Status VersionSet::recover(bool for_writing) {
     const std::lock_guard lock(mutex_);
     current_ = std::move(version);
   }
-  state_ = std::move(state);
+  set_state(std::move(state));
   if (!for_writing) return {};
   ASHLAR_TRY(check_reserved_names());
   ASHLAR_TRY_ASSIGN(auto unnamed, list_unnamed(state_));
@@ -347,7 +362,8 @@ Result<std::shared_ptr<StoredValueFile>> VersionSet::open_value_file(
   return std::make_shared<StoredValueFile>(env_, path, summary, *file);
 }
 
-Result<std::shared_ptr<const Version>> VersionSet::build(const State& state, const Opened& opened) {
+Result<std::shared_ptr<const Version>> VersionSet::build(const State& state,
+                                                         const Opened& opened) const {
   std::map<uint64_t, std::shared_ptr<StoredTable>> by_number;
   for (const auto& table : opened.tables) by_number[table->summary.file_number] = table;
   auto version = std::make_shared<Version>();
@@ -391,7 +407,7 @@ Result<std::shared_ptr<const Version>> VersionSet::build(const State& state, con
   std::sort(version->partitions.begin(), version->partitions.end(),
             [](const auto& a, const auto& b) { return a->lower < b->lower; });
   ASHLAR_TRY(check_order(*version));
-  version->complete();
+  version->complete(budget_);
   return std::shared_ptr<const Version>(std::move(version));
 }
 
@@ -448,7 +464,7 @@ Status VersionSet::apply(VersionEdit edit, const Opened& opened,
     throw;
   }
   given_up_.resize(given_up_before);
-  state_ = std::move(next);
+  set_state(std::move(next));
   note(edit);
   for (const auto& table : all.tables) {
     if (!state_.tables.contains(table->summary.file_number)) table->mark_obsolete();

@@ -91,7 +91,7 @@ class VersionSet {
  private:
   // What the records of a manifest add up to.
   struct State {
-    std::map<uint64_t, std::string> partitions;  // number to lower bound
+    std::map<uint64_t, SharedKey> partitions;  // number to lower bound
     std::map<uint64_t, TablePlacement> tables;
     std::map<uint64_t, ValueFileSummary> value_files;
 
@@ -108,11 +108,12 @@ class VersionSet {
   Status renew_manifest();  // if it has to be
   VersionEdit describe(const State& state) const;
   Status open_all(const State& state, Opened* opened);
-  static Result<std::shared_ptr<const Version>> build(const State& state, const Opened& opened);
+  Result<std::shared_ptr<const Version>> build(const State& state, const Opened& opened) const;
   // The database's files that `state` does not name, WAL segments included.
   Result<std::vector<NumberedFile>> list_unnamed(const State& state) const;
   Status check_reserved_names() const;
   Status remove_leftovers(std::vector<NumberedFile> unnamed);
+  void set_state(State state);
   void note(const VersionEdit& edit);
   void set_current(std::shared_ptr<const Version> version);
 
@@ -129,6 +130,7 @@ class VersionSet {
   uint64_t manifest_limit_ = 0;  // bytes from which on it is replaced
   // Files of edits that failed: a crash may still find these, until there is another manifest.
   std::vector<std::pair<FileType, uint64_t>> given_up_;
+  MemoryReservation partition_bounds_;  // of state_
 
   mutable std::mutex mutex_;  // guards what follows; held briefly
   std::shared_ptr<const Version> current_;

@@ -103,7 +103,7 @@ class VersionFolder {
   std::string runs() const {
     std::string text;
     for (const auto& run : versions->current()->runs) {
-      text += (text.empty() ? "" : " ") + run->tables[0]->summary.smallest_key;
+      text += (text.empty() ? "" : " ") + std::string(run->tables[0]->summary.smallest_key);
     }
     return text;
   }

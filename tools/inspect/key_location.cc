@@ -109,7 +109,7 @@ class KeyLocator {
     const std::string place = fmt::format("{} ({})", name, placement_text(placement));
     ASHLAR_TRY_ASSIGN(const auto file, TableFile::open(env_, join_path(folder_, name), &budget_));
     ASHLAR_TRY_ASSIGN(const auto tombstones, file->load_range_tombstones());
-    for (const RangeTombstone& tombstone : tombstones) {
+    for (const RangeTombstoneView& tombstone : tombstones.views()) {
       if (tombstone.from > key_ || !before_end(key_, tombstone.to)) continue;
       sightings_.push_back(
           {tombstone.sequence, place,

@@ -116,7 +116,7 @@ bool CompactionTriggers::outdates_tables() const {
   uint64_t outdated = view->active->entry_count();
   std::size_t ranges = 0;
   for (const auto& layer : view->active->range_tombstones().layers()) {
-    for (const RangeTombstone& tombstone : layer->all()) {
+    for (const RangeTombstoneView& tombstone : layer->all()) {
       if (outdated >= entries / kShare || ++ranges > kRangesLookedAt) return true;
       outdated += estimate_entries_in(*view, tombstone.from, tombstone.to).value_or(0);
     }

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "compaction/flush_job.h"
 #include "compaction/merge_job.h"
+#include "compaction/metadata_limits.h"
 #include "compaction/value_references.h"
 #include "read/late_marks.h"
 
@@ -92,6 +93,7 @@ JobContext JobRunner::make_job_context() {
       .stopping = context_.stopping,
       .value_cache = &pools_.value_cache,
       .large_value_bytes = large_value_bytes(pools_.plan.memtable_bytes),
+      .largest_table_bytes = pools_.plan.largest_table_bytes,
   };
 }
 
@@ -225,7 +227,9 @@ PickerState JobRunner::picker_state() const {
   state.now_ms = jobs_.now_ms();  // what the merge itself will go by
   state.oldest_snapshot = snapshots_.registry().oldest(context_.env.monotonic_ns());
   state.runs_before_distribution = pools_.plan.runs_before_distribution;
-  state.table_bytes = pools_.plan.table_bytes;
+  state.table_bytes = compaction_table_bytes(jobs_, *versions_.current());
+  state.has_long_keys = state.table_bytes > pools_.plan.table_bytes;
+  state.memory_budget = pools_.budget.total();
   state.compress_values = context_.options.compression != Compression::kNone;
   return state;
 }

@@ -21,8 +21,9 @@ bool ImagePolicy::may_keep_merged(std::size_t bytes) const {
 }
 
 std::size_t ImagePolicy::image_limit() const {
-  return pools_.plan.bytes_for_images(versions_.current()->images(),
-                                      pools_.budget.used(MemoryUse::kMemtable));
+  const std::size_t bytes = pools_.plan.bytes_for_images(versions_.current()->images(),
+                                                         pools_.budget.used(MemoryUse::kMemtable));
+  return bytes - std::min(bytes, pools_.excess_metadata_bytes());
 }
 
 // What only older versions have in memory goes when their readers do.

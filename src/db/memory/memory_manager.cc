@@ -56,8 +56,8 @@ void MemoryManager::update_cache_capacity() {
   const std::size_t memtables = pools_.budget.used(MemoryUse::kMemtable);
   // Without memory the capacities stay as they are until the next call.
   best_effort([&] {
-    share_among_caches(
-        pools_.plan.bytes_for_caches(pools_.budget.used(MemoryUse::kTable), memtables));
+    share_among_caches(pools_.plan.bytes_for_caches(
+        pools_.budget.used(MemoryUse::kTable) + pools_.excess_metadata_bytes(), memtables));
     memtable_bytes_beside_caches_.store(memtables, std::memory_order_relaxed);
   });
   if (policy_.excess_image_bytes() > 0) schedule_collection();

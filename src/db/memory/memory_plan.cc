@@ -81,6 +81,8 @@ MemoryPlan::MemoryPlan(std::size_t budget, uint64_t volume_bytes)
           memtable_bytes <= kLargestBallastedMemtable ? memtable_bytes / 4 / kPage * 5 * kPage : 0),
       table_bytes(
           at_most(share(budget, 16, kMinimumTableBytes, kMaximumTableBytes * 3 / 4), volume_bytes)),
+      largest_table_bytes(at_most(kMaximumTableBytes * 3 / 4, volume_bytes)),
+      metadata_allowance_bytes(budget / 32),
       merge_buffer_bytes(share(budget, 16 * kMergeInputs, 16 * kPage, std::size_t{1} << 20)) {
   const std::size_t memtables = memtable_bytes * (kMaximumImmutableMemtables + 1);
   const std::size_t merges = merge_buffer_bytes * kMergeInputs;

@@ -31,6 +31,8 @@ struct MemoryPlan {
   uint64_t huge_value_bytes;    // of the huge values of one memtable, about
   std::size_t ballast_bytes;    // of the disk, for a flush when it is full; 0 for large memtables
   std::size_t table_bytes;      // at which tables are cut
+  std::size_t largest_table_bytes;       // the same where keys are long
+  std::size_t metadata_allowance_bytes;  // of MemoryUse::kMetadata, before caches shrink for it
   std::size_t merge_buffer_bytes;        // of each input of a merge
   std::size_t cache_bytes;               // for images and caches, whatever memtables take
   std::size_t minimum_page_cache_bytes;  // of that, where much is not in memory
@@ -49,6 +51,12 @@ struct MemoryPlan {
   std::size_t bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const;
   // For the caches of pages and of values, while images and memtables take so much.
   std::size_t bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const;
+  // What images and caches give up while table bounds and range tombstones take so much. Twice
+  // the excess: compactions and the manifest make short-lived copies, which the allocator keeps.
+  std::size_t excess_metadata_bytes(std::size_t of_metadata) const {
+    return of_metadata > metadata_allowance_bytes ? 2 * (of_metadata - metadata_allowance_bytes)
+                                                  : 0;
+  }
   // As many as a memtable's log has, so that none is made anew. `padded`: commits wait for the
   // disk.
   std::size_t spare_segments(bool padded) const {

@@ -21,6 +21,11 @@ struct MemoryPools {
         value_cache(&budget),
         memtable_memory(plan.memtable_bytes, kMaximumImmutableMemtables + 1, &budget) {}
 
+  // What images and caches give up for table bounds and range tombstones.
+  std::size_t excess_metadata_bytes() const {
+    return plan.excess_metadata_bytes(budget.used(MemoryUse::kMetadata));
+  }
+
   MemoryBudget budget;
   const MemoryPlan plan;
   PageCache page_cache;

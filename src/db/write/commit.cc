@@ -81,6 +81,7 @@ void Commit::del_range(std::string_view from, std::string_view to) {
            before_end(item.operation.key, to);
   });
   add(EntryKind::kDeleteRange, from, to, 0, false);
+  deletes_ranges_ = true;
 }
 
 void Commit::add(EntryKind kind, std::string_view key, std::string_view value,
@@ -138,6 +139,7 @@ void Commit::clear() {
     make_empty(&pointers_);
   encoded_.capacity() > kKeptBytes ? encoded_.reset() : encoded_.clear();
   user_bytes_ = 0;
+  deletes_ranges_ = false;
 }
 
 }  // namespace ashlar

@@ -68,6 +68,8 @@ class Commit {
   bool only_deletes() const { return only_deletes_; }
   // Sealed, and a single key is deleted.
   bool has_deletes() const { return has_deletes_; }
+  // Sealed or not.
+  bool deletes_ranges() const { return deletes_ranges_; }
   std::size_t count() const { return items_.size(); }
   std::string_view bytes() const { return encoded_.view(); }
   uint32_t digest() const { return digest_; }
@@ -98,6 +100,7 @@ class Commit {
   std::vector<uint64_t> value_files_;
   bool only_deletes_ = false;
   bool has_deletes_ = false;
+  bool deletes_ranges_ = false;
   ByteBuffer encoded_;
   uint32_t digest_ = 0;
   uint64_t user_bytes_ = 0;

@@ -43,6 +43,7 @@ CommitPipeline::CommitPipeline(const Parts& parts, Hooks hooks)
       huge_values_(parts.huge_values),
       throttle_(parts.throttle),
       plan_(parts.pools.plan),
+      memory_budget_(parts.pools.budget.total()),
       commit_limit_(commit_limit(parts.pools.budget.total())),
       hooks_(std::move(hooks)),
       empty_stretches_(&mutex_, &last_sequence_,
@@ -104,6 +105,8 @@ Status CommitPipeline::write(Commit* commit, std::optional<Durability> durabilit
   Placement placement;
   DeadMarker hidden;
   Status status = health_.writable();
+  if (commit->deletes_ranges() && status.ok()) [[unlikely]]
+    status = hooks_.admit_range_deletion();
   if (status.ok() && !commit->empty()) {
     write_turn_.wait();
     // Asked for here, its place in the memtable is near when the log has its copy.
@@ -129,6 +132,8 @@ Status CommitPipeline::write_through(CommitGate* gate, Commit* commit,
   Placement placement;
   DeadMarker hidden;
   Status status = health_.writable();
+  if (commit->deletes_ranges() && status.ok()) [[unlikely]]
+    status = hooks_.admit_range_deletion();
   if (status.ok()) {
     write_turn_.wait();
     if (!commit->empty()) active_buckets_.prefetch(commit->items().front().hash);  // as in write()

@@ -70,6 +70,10 @@ class CommitPipeline {
     std::function<bool()> wait_for_ballast;
     // Frees disk space by a flush, or else by waiting for compactions.
     std::function<void(bool by_flush)> free_disk_space;
+    // Waits until range tombstones are within their memory limit; kTooLarge if they cannot be.
+    std::function<Status()> admit_range_deletion;
+    // Waits for a compaction. False if there is none, or it fails.
+    std::function<bool()> wait_for_job;
   };
 
   CommitPipeline(const Parts& parts, Hooks hooks);
@@ -170,6 +174,7 @@ class CommitPipeline {
   Status end_early(uint64_t log_position, std::size_t bytes, std::size_t count)
       ASHLAR_REQUIRES(mutex_);
   Status end_for_its_files() ASHLAR_REQUIRES(mutex_);
+  void wait_for_distribution() ASHLAR_REQUIRES(mutex_);
   Status wait_for_flush() ASHLAR_REQUIRES(mutex_);
   bool memtables_are_empty() const ASHLAR_REQUIRES(mutex_);
   void append_replayed(const LogFrame& frame) ASHLAR_REQUIRES(mutex_);
@@ -183,6 +188,7 @@ class CommitPipeline {
   HugeValues& huge_values_;
   WriteThrottle& throttle_;
   const MemoryPlan plan_;
+  const std::size_t memory_budget_;
   const std::size_t commit_limit_;
   const Hooks hooks_;
   LogWriter* log_ = nullptr;  // null in a read-only database

@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 #include "base/try.h"
+#include "compaction/metadata_limits.h"
 #include "db/write/commit_pipeline.h"
 #include "db/write/commit_size.h"
 
@@ -14,6 +15,7 @@ namespace ashlar {
 Status CommitPipeline::replace_full(const Commit& commit) {
   const std::size_t bytes = commit.bytes().size();
   const std::size_t count = commit.count();
+  wait_for_distribution();
   while (!active_->fits(bytes, count)) {
     if (views_.immutable_count() < kMaximumImmutableMemtables) {
       ASHLAR_TRY(replace_active(log_->end(), bytes, count, true));
@@ -31,6 +33,16 @@ Status CommitPipeline::replace_full(const Commit& commit) {
     }
   }
   return {};
+}
+
+// The throttle delays a write by 5 ms at most, which does not hold back a writer of long keys.
+// Gives up the commit lock while it waits.
+void CommitPipeline::wait_for_distribution() {
+  while (has_too_many_runs(*views_.current()->version, plan_.runs_before_distribution,
+                           memory_budget_)) {
+    const Unlocked unlocked(mutex_);
+    if (!hooks_.wait_for_job()) return;
+  }
 }
 
 // Unless another flush runs, or flushes leave runs: of these fewer and larger ones are better.

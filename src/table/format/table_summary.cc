@@ -45,17 +45,19 @@ void TableSummarizer::count_not_plain(const EntryView& entry) {
   if (entry.expires_at_ms != 0) expiries_.add(entry.expires_at_ms, bytes);
 }
 
-void TableSummarizer::add(const RangeTombstone& tombstone) {
+void TableSummarizer::add(const RangeTombstoneView& tombstone) {
   cover_sequence(tombstone.sequence);
   const bool first = summary_.range_tombstone_count++ == 0;
-  const std::string& end = tombstone.to.empty() ? tombstone.from : tombstone.to;
-  if (first || tombstone.from < summary_.smallest_key) summary_.smallest_key = tombstone.from;
-  if (first || end > summary_.largest_key) summary_.largest_key = end;
+  const std::string_view end = tombstone.to.empty() ? tombstone.from : tombstone.to;
+  if (first || tombstone.from < tombstones_begin_) tombstones_begin_ = tombstone.from;
+  if (first || end > tombstones_end_) tombstones_end_ = end;
   summary_.unbounded |= tombstone.to.empty();
 }
 
 TableSummary TableSummarizer::summary() const {
   TableSummary summary = summary_;
+  summary.smallest_key = tombstones_begin_;
+  summary.largest_key = tombstones_end_;
   if (summary.entry_count == 0) return summary;
   summary.quarter_expired_ms = expiries_.moment_of(summary.user_bytes / 4);
   const bool alone = summary.range_tombstone_count == 0;

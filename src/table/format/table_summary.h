@@ -10,6 +10,7 @@
 #include "base/entry.h"
 #include "base/limits.h"
 #include "base/range_tombstones.h"
+#include "base/shared_key.h"
 #include "table/format/expiry_sample.h"
 
 namespace ashlar {
@@ -40,8 +41,8 @@ struct TableSummary {
   SequenceNumber largest_sequence = 0;
   // Every key of an entry and every key that a range tombstone deletes lies between these, both
   // included; the end of a range tombstone counts although it is not in the range.
-  std::string smallest_key;
-  std::string largest_key;
+  SharedKey smallest_key;
+  SharedKey largest_key;
   // A range tombstone without end reaches past largest_key.
   bool unbounded = false;
   uint32_t file_checksum = 0;  // of all bytes but pages' checksums, the header page last
@@ -64,7 +65,7 @@ class TableSummarizer {
     summary_.user_bytes += entry.key.size() + entry.value.size();
   }
   // In any order, also between entries.
-  void add(const RangeTombstone& tombstone);
+  void add(const RangeTombstoneView& tombstone);
 
   bool empty() const { return summary_.entry_count == 0 && summary_.range_tombstone_count == 0; }
   uint64_t entry_count() const { return summary_.entry_count; }
@@ -79,7 +80,9 @@ class TableSummarizer {
   }
   void count_not_plain(const EntryView& entry);
 
-  TableSummary summary_;  // the keys: of range tombstones only
+  TableSummary summary_;  // without its keys
+  std::string tombstones_begin_;
+  std::string tombstones_end_;
   std::string first_key_;
   ByteBuffer last_key_;
   ExpirySample expiries_;

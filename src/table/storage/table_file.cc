@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <new>
+#include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"
@@ -116,35 +117,18 @@ Status TableFile::check_pages(uint32_t first, uint32_t count, const char* bytes)
   return {};
 }
 
-Result<std::vector<RangeTombstone>> TableFile::load_range_tombstones() const {
-  std::vector<RangeTombstone> tombstones;
-  if (header_.range_tombstone_count == 0) return tombstones;
+Result<PackedTombstones> TableFile::load_range_tombstones() const {
+  if (header_.range_tombstone_count == 0) return PackedTombstones();
   std::string bytes;
+  bytes.reserve(std::size_t{header_.page_count - header_.range_tombstone_page} * kPageContentBytes);
   std::array<char, kPageBytes> page;
   for (uint32_t number = header_.range_tombstone_page; number < header_.page_count; ++number) {
     ASHLAR_TRY(load(number, 1, page.data()));
     bytes.append(page.data(), kPageContentBytes);
   }
-  ByteReader reader(bytes);
-  for (uint32_t i = 0; i < header_.range_tombstone_count && reader.ok(); ++i) {
-    RangeTombstone tombstone;
-    tombstone.from = reader.prefixed();
-    tombstone.to = reader.prefixed();
-    tombstone.sequence = reader.varint();
-    tombstones.push_back(std::move(tombstone));
-  }
-  if (!reader.ok()) {
-    return damaged(path(), file_offset(header_.range_tombstone_page),
-                   "range tombstones are cut off");
-  }
-  const bool sound = std::all_of(tombstones.begin(), tombstones.end(), [](const auto& tombstone) {
-    return tombstone.sequence <= kMaximumSequence;
-  });
-  if (!sound) {
-    return damaged(path(), file_offset(header_.range_tombstone_page),
-                   "the sequence of a range tombstone is too high");
-  }
-  return tombstones;
+  auto tombstones = PackedTombstones::decode(std::move(bytes), header_.range_tombstone_count);
+  if (tombstones.ok()) return tombstones;
+  return damaged(path(), file_offset(header_.range_tombstone_page), tombstones.status().message());
 }
 
 }  // namespace ashlar

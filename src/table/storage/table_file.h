@@ -14,6 +14,7 @@
 #include "env/env.h"
 #include "table/format/fences.h"
 #include "table/format/leaf_groups.h"
+#include "table/format/packed_tombstones.h"
 #include "table/format/table_format.h"
 #include "table/storage/page_groups.h"
 
@@ -49,7 +50,7 @@ class TableFile {
   // Of a page in memory that was read from here.
   Status check_page(uint32_t page, const char* bytes) const;
 
-  Result<std::vector<RangeTombstone>> load_range_tombstones() const;
+  Result<PackedTombstones> load_range_tombstones() const;
 
   // What makes searches in a table in memory quick.
   struct SearchAids {
