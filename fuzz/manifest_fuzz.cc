@@ -66,8 +66,7 @@ void check_written(std::string_view bytes) {
   found = 0;
   ASHLAR_CHECK(!read_manifest(manifest, kNumber, "M", count).ok() || found == 1);
   int salvaged = 0;
-  salvage_manifest(
-      manifest, kNumber, [&](const VersionEdit&) { ++salvaged; }, [](uint64_t) {});
+  salvage_manifest(manifest, kNumber, [&](const VersionEdit&) { ++salvaged; }, [](uint64_t) {});
   ASHLAR_CHECK(salvaged >= 1);
 
   const std::unique_ptr<SimEnv> failing = fuzz_disk();
@@ -84,8 +83,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view bytes = fuzz_input(data, size);
   (void)read_manifest(bytes, kNumber, "MANIFEST-000007", no_more);
   (void)read_manifest(framed(bytes), kNumber, "MANIFEST-000007", no_more);
-  salvage_manifest(
-      framed(bytes), kNumber, [](const VersionEdit&) {}, [](uint64_t) {});
+  salvage_manifest(framed(bytes), kNumber, [](const VersionEdit&) {}, [](uint64_t) {});
   check_edit(bytes);
   check_written(bytes);
   return 0;

@@ -309,8 +309,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       salvage_segment(bytes.substr(0, kMaximumBytes));
       break;
     case 'm':
-      salvage_manifest(
-          bytes, 7, [](const VersionEdit&) {}, [](uint64_t) {});
+      salvage_manifest(bytes, 7, [](const VersionEdit&) {}, [](uint64_t) {});
       break;
     case 'c':
       salvage_described_table(bytes.substr(0, kMaximumBytes));

@@ -212,7 +212,7 @@ void check_sound(SimEnv& env, const TableSummary& summary, HugeBuffer image,
 // A summary that differs in one part is another table's.
 void check_mismatches(SimEnv& env, const TableSummary& summary, MemoryBudget* budget) {
   PageCache cache(budget, 1 << 20);
-  for (uint64_t TableSummary::*const part :
+  for (uint64_t TableSummary::* const part :
        {&TableSummary::file_number, &TableSummary::file_bytes, &TableSummary::entry_count,
         &TableSummary::tombstone_count, &TableSummary::smallest_sequence,
         &TableSummary::largest_sequence}) {

@@ -165,7 +165,7 @@ void check_described(std::string_view input) {
   const auto summary = (*builder)->finish();
   ASHLAR_CHECK(summary.ok());
   check_sound(*disk, *summary, (*builder)->take_image(), records);
-  for (uint64_t ValueFileSummary::*const part :
+  for (uint64_t ValueFileSummary::* const part :
        {&ValueFileSummary::file_number, &ValueFileSummary::file_bytes,
         &ValueFileSummary::record_count, &ValueFileSummary::value_bytes}) {
     ValueFileSummary other = *summary;
@@ -370,7 +370,7 @@ void check_described_segment(std::string_view input) {
     }
   }
   read_segment(segment.bytes());
-  for (uint64_t ValueFileSummary::*const part :
+  for (uint64_t ValueFileSummary::* const part :
        {&ValueFileSummary::file_number, &ValueFileSummary::file_bytes,
         &ValueFileSummary::record_count, &ValueFileSummary::value_bytes}) {
     ValueFileSummary other = summary;

@@ -159,7 +159,7 @@ TEST_F(HostFolder, NewFilesTakeTheFoldersOwner) {
   RepairReport report;
   ASSERT_OK(repair(path_, folder_ / "repaired", {}, &report));
   for (const auto& entry : std::filesystem::recursive_directory_iterator(folder_.path())) {
-    struct stat state {};
+    struct stat state{};
     ASSERT_EQ(stat(entry.path().c_str(), &state), 0);
     EXPECT_EQ(state.st_uid, kUser) << entry.path();
     EXPECT_EQ(state.st_gid, kGroup) << entry.path();

@@ -346,13 +346,10 @@ TEST(SnapshotRegistry, KnowsWhatIsHeldUntilTheLastReleases) {  // [SNAP-1]
   SnapshotRegistry::Hold first;
   SnapshotRegistry::Hold second;
   SnapshotRegistry::Hold third;
-  registry.take(
-      &first, 50, [] { return 1000; }, [] { return SequenceNumber{7}; });
+  registry.take(&first, 50, [] { return 1000; }, [] { return SequenceNumber{7}; });
   EXPECT_EQ(first.sequence, 7u);
-  registry.take(
-      &second, 100, [] { return 900; }, [] { return SequenceNumber{7}; });
-  registry.take(
-      &third, 200, [] { return 1100; }, [] { return SequenceNumber{9}; });
+  registry.take(&second, 100, [] { return 900; }, [] { return SequenceNumber{7}; });
+  registry.take(&third, 200, [] { return 1100; }, [] { return SequenceNumber{9}; });
   EXPECT_EQ(registry.sequences(0), (std::vector<SequenceNumber>{7, 9}));
   EXPECT_EQ(registry.oldest_clock_ms(0), 900u);
   registry.release(&first);
@@ -371,8 +368,7 @@ TEST(SnapshotRegistry, TellsSnapshotsFromTransactions) {
   SnapshotRegistry::Hold snapshot;
   SnapshotRegistry::Hold transaction;
   transaction.owner = &owner;
-  registry.take(
-      &snapshot, 10 * kMillisecond, [] { return 0; }, [] { return SequenceNumber{7}; });
+  registry.take(&snapshot, 10 * kMillisecond, [] { return 0; }, [] { return SequenceNumber{7}; });
   registry.take(
       &transaction, 30 * kMillisecond, [] { return 0; }, [] { return SequenceNumber{8}; });
   const Statistics both = described(registry, 50 * kMillisecond);
@@ -394,8 +390,7 @@ TEST(SnapshotRegistry, TellsSnapshotsFromTransactions) {
 TEST(SnapshotRegistry, AChildOfItsProcessTakesNoLock) {
   SnapshotRegistry registry;
   SnapshotRegistry::Hold before;
-  registry.take(
-      &before, 50, [] { return 900; }, [] { return SequenceNumber{7}; });
+  registry.take(&before, 50, [] { return 900; }, [] { return SequenceNumber{7}; });
   SnapshotRegistry::Hold meanwhile;
   pid_t child = -1;
   registry.take(
@@ -406,8 +401,7 @@ TEST(SnapshotRegistry, AChildOfItsProcessTakesNoLock) {
         alarm(20);
         registry.release(&before);
         SnapshotRegistry::Hold behind;
-        registry.take(
-            &behind, 70, [] { return 990; }, [] { return SequenceNumber{9}; });
+        registry.take(&behind, 70, [] { return 990; }, [] { return SequenceNumber{9}; });
         registry.release(&behind);
         _exit(behind.sequence == 9 ? 0 : 1);
       });
@@ -422,10 +416,8 @@ TEST(SnapshotRegistry, AHoldWithAnEndHoldsNothingFromThenOn) {
   SnapshotRegistry::Hold mortal;
   mortal.ends_ns = 500;
   SnapshotRegistry::Hold other;
-  registry.take(
-      &mortal, 50, [] { return 900; }, [] { return SequenceNumber{7}; });
-  registry.take(
-      &other, 60, [] { return 1000; }, [] { return SequenceNumber{8}; });
+  registry.take(&mortal, 50, [] { return 900; }, [] { return SequenceNumber{7}; });
+  registry.take(&other, 60, [] { return 1000; }, [] { return SequenceNumber{8}; });
   EXPECT_EQ(registry.sequences(499), (std::vector<SequenceNumber>{7, 8}));
   EXPECT_EQ(registry.oldest(499), 7u);
   EXPECT_EQ(registry.oldest_clock_ms(499), 900u);

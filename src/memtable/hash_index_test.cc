@@ -98,8 +98,7 @@ TEST(HashIndex, ItsMemoryIsZeroAgainWhenItIsTaken) {
   RecordNumber record = 0;
   for (; index.has_room(1); ++record) {
     const uint64_t hash = record % 2 == 0 ? 7 : record * 0x9e3779b97f4a7c15u;
-    index.put(
-        hash, record + 1, [](RecordNumber) { return false; }, [](RecordNumber) {});
+    index.put(hash, record + 1, [](RecordNumber) { return false; }, [](RecordNumber) {});
   }
   EXPECT_GT(record, 1000u);
   const HugeBuffer taken = index.take_memory();

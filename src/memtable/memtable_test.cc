@@ -415,7 +415,9 @@ TEST(Memtable, TakesNoMoreMemoryThanItsCapacity) {
 TEST(Memtable, GivesItsMemoryBack) {
   MemoryBudget budget(std::size_t{1} << 30);
   MemtableMemory memory(&budget);
-  { const auto memtable = Memtable::create(std::size_t{1} << 20, 0, &memory).value(); }
+  {
+    const auto memtable = Memtable::create(std::size_t{1} << 20, 0, &memory).value();
+  }
   EXPECT_EQ(budget.used(), 0u);
 }
 

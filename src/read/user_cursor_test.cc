@@ -73,9 +73,8 @@ class UserCursorTest : public testing::Test {
   SourcePool pool_{current_};
   FairMutex commit_mutex_;
   SequenceNumber last_sequence_ = 0;
-  EmptyStretches empty_{&commit_mutex_, &last_sequence_, [this]() -> EmptyStretches::Moment {
-                          return {last_sequence_, 1000};
-                        }};
+  EmptyStretches empty_{&commit_mutex_, &last_sequence_,
+                        [this]() -> EmptyStretches::Moment { return {last_sequence_, 1000}; }};
   uint64_t dead_ = 0;
   const UserCursor::ScanListener listener_ = [this](const UserCursor::Report& report) {
     dead_ += report.dead;

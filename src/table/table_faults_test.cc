@@ -160,8 +160,7 @@ TEST_F(TableFaults, FailedCallWhileReadingIsReported) {
     for (const SimCall call : {SimCall::kOpen, SimCall::kSize}) {
       fail_each(call, [&] { return read_all(summary, wanted); });
     }
-    fail_each(
-        SimCall::kRead, [&] { return read_all(summary, wanted); }, /*lasting=*/true);
+    fail_each(SimCall::kRead, [&] { return read_all(summary, wanted); }, /*lasting=*/true);
     // Where several pages could not be read, the wanted one is, by itself.
     int reported = 0;
     for (uint64_t skip = 0; skip < 100; ++skip) {

@@ -117,8 +117,8 @@ TEST_F(ManifestBytes, WithForgedLengthsBehindThemAreNotSearchedForEver) {
   append_fixed(&torn, static_cast<uint32_t>(lengths.size()));
   EXPECT_EQ(read(torn + lengths).value(), 5u);
   std::size_t steps = 0;
-  EXPECT_TRUE(salvage_manifest(
-      forged, kNumber, [&](const VersionEdit&) { ++steps; }, [](uint64_t) {}));
+  EXPECT_TRUE(
+      salvage_manifest(forged, kNumber, [&](const VersionEdit&) { ++steps; }, [](uint64_t) {}));
   EXPECT_EQ(steps, 5u);
 }
 

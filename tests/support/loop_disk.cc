@@ -49,7 +49,7 @@ std::string what_is_lacking() {
 }
 
 dev_t device_of(const std::string& path) {
-  struct stat state {};
+  struct stat state{};
   EXPECT_EQ(stat(path.c_str(), &state), 0) << path << ": " << std::strerror(errno);
   return state.st_dev;
 }

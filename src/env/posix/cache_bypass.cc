@@ -57,7 +57,7 @@ Blocks blocks_around(uint64_t offset, std::size_t bytes, std::size_t block_bytes
 // does not tell.
 std::size_t sector_bytes_of([[maybe_unused]] int descriptor) {
 #ifdef STATX_DIOALIGN
-  struct statx about {};
+  struct statx about{};
   const bool is_told = statx(descriptor, "", AT_EMPTY_PATH, STATX_DIOALIGN, &about) == 0 &&
                        (about.stx_mask & STATX_DIOALIGN) != 0 && about.stx_dio_offset_align > 0;
   if (is_told) return about.stx_dio_offset_align;

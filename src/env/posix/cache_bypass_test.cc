@@ -54,7 +54,7 @@ long blocks_from_device() {
 // Whether the system says that 512 bytes of the file can be read past its cache.
 bool has_small_sectors([[maybe_unused]] int descriptor) {
 #ifdef STATX_DIOALIGN
-  struct statx about {};
+  struct statx about{};
   return statx(descriptor, "", AT_EMPTY_PATH, STATX_DIOALIGN, &about) == 0 &&
          about.stx_dio_offset_align == 512;
 #else

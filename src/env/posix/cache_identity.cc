@@ -23,7 +23,7 @@ uint64_t hash_of_boot() {
 
 uint64_t hash_of_folder(const std::string& folder) {
   constexpr unsigned kUniqueMountId = 0x4000;  // STATX_MNT_ID_UNIQUE, which older headers lack
-  struct statx about {};
+  struct statx about{};
   if (statx(AT_FDCWD, folder.c_str(), 0, STATX_INO | STATX_BTIME | kUniqueMountId, &about) != 0 ||
       (about.stx_mask & kUniqueMountId) == 0) {
     return 0;

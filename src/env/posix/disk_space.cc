@@ -20,7 +20,7 @@ namespace {
 
 // One of the *_MAGIC numbers; 0 if unknown.
 uint32_t file_system_of(int descriptor) {
-  struct statfs about {};
+  struct statfs about{};
   return fstatfs(descriptor, &about) == 0 ? static_cast<uint32_t>(about.f_type) : 0;
 }
 
@@ -79,7 +79,7 @@ Status fill_holes(int descriptor, const std::string& path, uint64_t bytes) {
 
 Status reserve_disk_space(int descriptor, const std::string& path, uint64_t bytes) {
   if (bytes == 0) return {};
-  struct stat state {};
+  struct stat state{};
   if (fstat(descriptor, &state) == 0 && state.st_size == 0) disable_copy_on_write(descriptor);
   while (fallocate(descriptor, 0, 0, static_cast<off_t>(bytes)) != 0) {
     if (errno == EOPNOTSUPP || errno == ENOSYS) return fill_holes(descriptor, path, bytes);

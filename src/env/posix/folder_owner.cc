@@ -15,8 +15,8 @@ void inherit_folder_owner(int descriptor, const std::string& path) {
   // On the stack: std::bad_alloc would leave the new file with the wrong owner.
   std::array<char, PATH_MAX> parent{};
   parent_folder(path).copy(parent.data(), parent.size() - 1);
-  struct stat folder {};
-  struct stat created {};
+  struct stat folder{};
+  struct stat created{};
   if (stat(parent.data(), &folder) != 0 || fstat(descriptor, &created) != 0) return;
   if (created.st_uid != folder.st_uid && fchown(descriptor, folder.st_uid, folder.st_gid) == 0) {
     return;

@@ -39,7 +39,7 @@ uint64_t now_ns(clockid_t clock) {
 }
 
 bool is_folder(int folder, const char* name) {
-  struct stat state {};
+  struct stat state{};
   return fstatat(folder, name, &state, 0) == 0 && S_ISDIR(state.st_mode);
 }
 
@@ -105,7 +105,7 @@ class PosixEnv final : public Env {
 };
 
 uint64_t PosixEnv::volume_bytes(const std::string& folder) {
-  struct statvfs state {};
+  struct statvfs state{};
   const std::string parent(parent_folder(folder));
   if (statvfs(folder.c_str(), &state) != 0 &&
       statvfs(parent.empty() ? "." : parent.c_str(), &state) != 0) {
@@ -122,7 +122,7 @@ std::string PosixEnv::absolute_path(const std::string& path) {
 }
 
 Result<bool> PosixEnv::exists(const std::string& path) {
-  struct stat state {};
+  struct stat state{};
   if (stat(path.c_str(), &state) == 0) return true;
   if (errno == ENOENT || errno == ENOTDIR) return false;
   return posix_error("stat", path, errno);

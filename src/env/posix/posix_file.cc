@@ -163,7 +163,7 @@ Status PosixFile::truncate(uint64_t bytes) {
 }
 
 Result<uint64_t> PosixFile::size() const {
-  struct stat state {};
+  struct stat state{};
   if (fstat(descriptor_, &state) != 0) return error("stat");
   return static_cast<uint64_t>(state.st_size);
 }

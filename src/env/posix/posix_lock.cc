@@ -29,7 +29,7 @@ struct HeldLock {
     return !path.empty() && parent_folder(path) == folder;
   }
   bool is_under_its_name() const {
-    struct stat named {};
+    struct stat named{};
     return stat(path.c_str(), &named) == 0 && named.st_dev == device && named.st_ino == inode;
   }
 };
@@ -173,7 +173,7 @@ Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path) {
     if (!lock->adopt(&opened, forks)) continue;
     ASHLAR_TRY(lock_descriptor(descriptor, path));
     // Its last holder may have removed the file after it was opened here: then it excludes nobody.
-    struct stat state {};
+    struct stat state{};
     if (fstat(descriptor, &state) != 0 || state.st_nlink == 0) continue;
     HeldLocks::instance().describe(descriptor, {path, state.st_dev, state.st_ino});
     return std::unique_ptr<FileLock>(std::move(lock));
@@ -192,8 +192,8 @@ Status check_place(const std::string& path) {
 }
 
 Status check_name_of(int descriptor, const std::string& path) {
-  struct stat named {};
-  struct stat opened {};
+  struct stat named{};
+  struct stat opened{};
   if (stat(path.c_str(), &named) != 0 || fstat(descriptor, &opened) != 0) {
     // Other errors, such as EACCES after the process has dropped privileges, prove nothing.
     const bool is_gone = errno == ENOENT || errno == ENOTDIR || errno == ESTALE;

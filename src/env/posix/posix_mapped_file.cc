@@ -48,7 +48,7 @@ class PosixMappedFile final : public MappedFile {
 
 Result<std::unique_ptr<MappedFile>> map_descriptor(int descriptor, const std::string& path,
                                                    std::size_t bytes) {
-  struct stat state {};
+  struct stat state{};
   if (fstat(descriptor, &state) != 0) return posix_error("stat", path, errno);
   if (static_cast<uint64_t>(state.st_size) < bytes) {
     return Status::corruption(path + ": ends at " + std::to_string(state.st_size) + ", before " +

@@ -48,7 +48,7 @@ Result<Descriptor> open_descriptor(const std::string& path, int flags) {
 
 // O_NONBLOCK would do without a look before, but fails for files that others have a lease on.
 Result<Descriptor> open_file_descriptor(const std::string& path, int flags) {
-  struct stat state {};
+  struct stat state{};
   if (stat(path.c_str(), &state) == 0 && S_ISFIFO(state.st_mode)) {
     return Status::io_error("open " + path + ": a pipe, not a file");
   }

@@ -37,7 +37,7 @@ TEST_F(PosixTemporaryFile, IsPrivateAndHasNoName) {
   int found = 0;
   for (const auto& descriptor : std::filesystem::directory_iterator("/proc/self/fd")) {
     if (!std::filesystem::read_symlink(descriptor).string().starts_with(folder_)) continue;
-    struct stat state {};
+    struct stat state{};
     ASSERT_EQ(stat(descriptor.path().c_str(), &state), 0);
     EXPECT_EQ(state.st_mode & 0777, 0600u);
     EXPECT_EQ(state.st_nlink, 0u);

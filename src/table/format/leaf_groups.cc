@@ -53,9 +53,8 @@ std::unique_ptr<const LeafGroups> LeafGroups::find(const TableHeader& header, co
   const char* const fences = image + std::size_t{header.fence_page} * kPageBytes;
   const auto fence = [fences](uint32_t number) { return fence_at(fences, number); };
   std::vector<Pages> same;
-  for_each_stretch(header.data_page_count, fence, [&](uint32_t from, uint32_t to) {
-    same.push_back({from + 1, to + 1});
-  });
+  for_each_stretch(header.data_page_count, fence,
+                   [&](uint32_t from, uint32_t to) { same.push_back({from + 1, to + 1}); });
   if (same.empty()) return nullptr;
   std::unique_ptr<LeafGroups> found(new LeafGroups(budget));
   for (int level = 0; level < kMostLevels && !same.empty(); ++level) {
