@@ -14,7 +14,7 @@ namespace ashlar::tools {
 
 namespace {
 
-bool is_blank(char character) {
+bool is_query_blank(char character) {
   return std::string_view(" \t\r\n").find(character) != std::string_view::npos;
 }
 
@@ -48,7 +48,7 @@ std::size_t QueryScanner::end_of_quoted(std::size_t at) const {
 
 std::size_t QueryScanner::end_of_word(std::size_t at) const {
   const bool is_option = text_.substr(at).starts_with("--");
-  while (at < text_.size() && !is_blank(text_[at])) {
+  while (at < text_.size() && !is_query_blank(text_[at])) {
     const char character = text_[at];
     if (character == '[' && !is_option) {
       for (++at; at < text_.size() && text_[at] != ']';) {
@@ -66,7 +66,7 @@ std::size_t QueryScanner::end_of_word(std::size_t at) const {
 
 QueryToken QueryScanner::scan() {
   using Kind = QueryToken::Kind;
-  while (at_ < text_.size() && is_blank(text_[at_])) ++at_;
+  while (at_ < text_.size() && is_query_blank(text_[at_])) ++at_;
   QueryToken token;
   token.at = at_;
   if (at_ == text_.size()) return token;
@@ -118,7 +118,7 @@ Result<std::string> QueryScanner::take_shell_word(std::string_view what) {
   const std::size_t begin = next_.at;
   if (begin == text_.size()) return expected(what);
   std::size_t end = begin;
-  while (end < text_.size() && !is_blank(text_[end])) {
+  while (end < text_.size() && !is_query_blank(text_[end])) {
     if (is_quote(text_[end])) {
       end = end_of_quoted(end);
     } else {
@@ -162,7 +162,7 @@ Status QueryScanner::error_at(std::size_t at, std::string_view what) const {
   const auto columns =
       before.size() - static_cast<std::size_t>(std::ranges::count_if(before, continues_character));
   std::string line(text_);
-  std::ranges::replace_if(line, is_blank, ' ');
+  std::ranges::replace_if(line, is_query_blank, ' ');
   return Status::invalid_argument(
       fmt::format("{}\n  {}\n  {}^", what, line, std::string(columns, ' ')));
 }
