@@ -78,7 +78,7 @@ void check_definition(std::string_view bytes) {
   const std::string text = definition->to_text();
   const auto again = IndexDefinition::parse(kId, text);
   ASHLAR_CHECK(again.ok() && again->to_text() == text);
-  const auto index = Index::make(*definition);
+  const auto index = Index::make_stored(*definition);
   if (!index.ok()) {
     ASHLAR_CHECK(index.status().is(StatusCode::kInvalidArgument));
     return;

@@ -69,8 +69,8 @@ void check_scalars(std::string_view text) {
   WantedScalars wanted;
   std::vector<SingularPath> paths;
   std::vector<std::size_t> places;
-  for (const char* const path : {"$.a", "$.b.c", "$.tags[0]"}) {
-    paths.push_back(*SingularPath::parse(path));
+  for (const char* const path : {"$.a", "$.b.c", "$.tags.0"}) {
+    paths.push_back(*SingularPath::parse_with_digits(path));
     places.push_back(wanted.add(paths.back()));
   }
   std::vector<ScalarText> found(wanted.places());

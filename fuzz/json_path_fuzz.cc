@@ -55,6 +55,17 @@ void check_singular_path(std::string_view text, const JsonValue& document) {
   ASHLAR_CHECK(found == nullptr || selected.front() == found);
 }
 
+// Allowing digits only adds paths: it changes none that is valid without them.
+void check_path_with_digits(std::string_view text, const JsonValue& document) {
+  const auto strict = SingularPath::parse(text);
+  const auto path = SingularPath::parse_with_digits(text);
+  ASHLAR_CHECK(path.ok() || !strict.ok());
+  if (!path.ok()) return;
+  const JsonValue* found = path->find(document);
+  ASHLAR_CHECK(!strict.ok() || strict->find(document) == found);
+  ASHLAR_CHECK(SingularPath::parse(path->to_string()).ok());
+}
+
 }  // namespace
 }  // namespace ashlar::json_path_fuzz
 
@@ -64,5 +75,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static const JsonValue document = parse_json(kDocument).value();
   check_path(fuzz_input(data, size), document);
   check_singular_path(fuzz_input(data, size), document);
+  check_path_with_digits(fuzz_input(data, size), document);
   return 0;
 }

@@ -2,11 +2,15 @@
 target_sources(ashlar_test_support PRIVATE support/index_workload.cc)
 
 ashlar_test(key_space IN feature_tests)
+ashlar_test(query_semantics IN feature_tests)
 ashlar_test(update IN threaded_tests)
 ashlar_test(index_concurrency IN threaded_tests)
 ashlar_long_test(index_concurrency ASHLAR_MS=10000)
 ashlar_test(index_crash IN fault_tests)
 ashlar_long_test(index_crash ASHLAR_IMAGES=20000)
+ashlar_test(index_upgrade IN fault_tests)
+target_compile_definitions(index_upgrade_test PRIVATE
+  ASHLAR_INDEX_FIXTURES="${CMAKE_CURRENT_SOURCE_DIR}/format/indexes")
 ashlar_test(index_kill IN threaded_tests)
 ashlar_long_test(index_kill ASHLAR_CYCLES=100)
 ashlar_test(index_model IN fault_tests)

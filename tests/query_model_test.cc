@@ -134,6 +134,11 @@ class QueryModel {
         {.fields = {"a"}, .where = "b exists"},
         {.fields = {"b"}, .collation = "en-u-ks-level1"},
         {.prefix = "doc:1", .fields = {"b", "a", "tags"}},
+        {.fields = {"c.0"}},
+        {.fields = {"c[0].d", "tags.1"}},
+        {.fields = {"c.d"}, .sparse = true},
+        {.fields = {"b"}, .where = "c.d in (null, 1, 2)"},
+        {.fields = {"a"}, .where = "a is not null"},
     };
     const std::size_t kind = random_.below(kinds.size());
     const std::string name = "i" + std::to_string(kind);
@@ -198,7 +203,7 @@ class QueryModel {
     QueryOptions options;
     for (uint64_t left = random_.below(3); left > 0; --left) {
       SortField field(
-          std::string(std::vector<const char*>{"a", "b", "c.d", "tags"}[random_.below(4)]));
+          std::string(std::vector<const char*>{"a", "b", "c.d", "tags", "c.0"}[random_.below(5)]));
       field.descending = random_.one_in(2);
       options.sort.push_back(field);
     }
@@ -319,7 +324,8 @@ class QueryModel {
                     const QueryOptions& options, const std::map<std::string, ModelJson>& expected) {
     QueryOptions all;
     all.plan = options.plan;
-    const std::string field = std::vector<const char*>{"a", "b", "tags", "c.d"}[random_.below(4)];
+    const std::string field =
+        std::vector<const char*>{"a", "b", "tags", "c.d", "c.0"}[random_.below(5)];
     const auto range = database_->distinct(prefix, field, filter, all);
     if (range.status().is(StatusCode::kInvalidArgument) && !all.plan.empty()) return;
     std::vector<ModelJson> found;

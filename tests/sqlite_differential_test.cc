@@ -226,7 +226,7 @@ class Differential {
 
   TwoFilters condition() {
     const std::string field = one_of(kMixedFields);
-    switch (random_.below(9)) {
+    switch (random_.below(10)) {
       case 0:
         return {field + " exists", "(" + sql_type(field) + " IS NOT NULL)"};
       case 1:
@@ -246,6 +246,8 @@ class Differential {
       }
       case 5:
         return one_of_list();
+      case 6:
+        return {field + " is not null", "(" + sql_value(field) + " IS NOT NULL)"};
       default:
         return comparison();
     }

@@ -16,6 +16,7 @@
 // the objects of an array, so that $.items.price means the price of each item. A document has an
 // entry for each value at the path, once, and, where that is an array, for each of its elements
 // too. A missing value counts as null. With several fields there is an entry for each combination.
+// A position, written as items.0 or items[0], also selects the object member with that name.
 //
 // Limits. A document has at most 10,000 entries in one index, and an entry's values take at most
 // about 60 KiB; a write that would exceed this fails with kTooLarge.

@@ -24,6 +24,9 @@ namespace ashlar {
 // set, increment and append make the objects that their path leads through if they are missing, but
 // replace nothing on the way.
 //
+// Digits after a dot select an element of an array, and otherwise a member: items.0, sales.2023.
+// unset("items.0") leaves null in the array, while unset("items[0]") removes the element.
+//
 // Threads: as a plain value.
 class Update {
  public:

@@ -65,7 +65,7 @@ Status Database::close(std::unique_ptr<Database> database) {
 Result<std::unique_ptr<Database>> Database::open(std::string_view path, const Options& options) {
   ASHLAR_TRY_ASSIGN(auto engine, Engine::open(std::string(path), options));
   auto parts = std::make_unique<Parts>(std::move(engine));
-  ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine));
+  ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger));
   return std::unique_ptr<Database>(new Database(std::move(parts)));
 }
 

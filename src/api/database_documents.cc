@@ -26,7 +26,7 @@ Result<JsonValue> parse_at(std::string_view key, std::string_view value) {
 }
 
 Result<std::string> text_at(std::string_view key, std::string_view value, std::string_view path) {
-  ASHLAR_TRY_ASSIGN(const SingularPath parsed, SingularPath::parse(path));
+  ASHLAR_TRY_ASSIGN(const SingularPath parsed, SingularPath::parse_with_digits(path));
   ASHLAR_TRY_ASSIGN(const JsonValue document, parse_at(key, value));
   const JsonValue* const found = parsed.find(document);
   if (found == nullptr) return Status::not_found("nothing at " + parsed.to_string());
@@ -42,7 +42,7 @@ Status add_change(const Update::Change& change, JsonUpdate* update) {
     update->merge(std::move(value));
     return {};
   }
-  ASHLAR_TRY_ASSIGN(SingularPath path, SingularPath::parse(change.path));
+  ASHLAR_TRY_ASSIGN(SingularPath path, SingularPath::parse_with_digits(change.path));
   switch (change.kind) {
     case Update::Kind::kSet:
       update->set(std::move(path), std::move(value));

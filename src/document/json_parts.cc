@@ -113,8 +113,8 @@ const WantedParts::Node* WantedParts::Node::find(std::string_view member_name) c
 void WantedParts::add(const SingularPath& path) {
   Node* node = &root_;
   for (const PathStep& step : path.steps()) {
-    // An index finds something in an array only, and arrays are taken whole.
-    if (step.is_index) return;
+    // A negative index finds something in an array only, and arrays are taken whole.
+    if (step.is_from_end()) return;
     const auto known = std::find_if(node->members.begin(), node->members.end(),
                                     [&](const Node& member) { return member.name == step.name; });
     if (known != node->members.end()) {

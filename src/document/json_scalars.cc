@@ -99,7 +99,7 @@ std::size_t WantedScalars::add(const SingularPath& path) {
   for (const PathStep& step : path.steps()) {
     // Leads on in an array only; in a scalar or an object there is nothing, and so nothing to fill
     // this place with.
-    if (step.is_index) return places_++;
+    if (step.is_from_end()) return places_++;
     const auto known = std::find_if(node->members.begin(), node->members.end(),
                                     [&](const Node& member) { return member.name == step.name; });
     if (known != node->members.end()) {

@@ -52,7 +52,7 @@ Result<std::size_t> position_in(const JsonValue::Array& elements, int64_t index)
 // One step down from an object or array. A new value is null, and `*made` is set. A value that was
 // made on the way is an object if a name leads on.
 Result<JsonValue*> reach_step(JsonValue* value, const PathStep& step, bool* made) {
-  if (step.is_index) {
+  if (step.is_index_in(*value)) {
     if (*made) return Status::invalid_argument("there is no array yet");
     if (!value->is_array()) return wrong_kind(*value, "an array");
     JsonValue::Array& elements = value->as_array();
@@ -99,14 +99,19 @@ Status append_element(JsonValue* document, const SingularPath& path, const JsonV
 }
 
 void remove_child(JsonValue* value, const PathStep& step) {
-  if (!step.is_index && value->is_object()) {
+  if (!step.is_index_in(*value) && value->is_object()) {
     std::erase_if(value->as_object(),
                   [&](const JsonValue::Member& member) { return member.name == step.name; });
   } else if (step.is_index && value->is_array()) {
     JsonValue::Array& elements = value->as_array();
     const auto size = static_cast<int64_t>(elements.size());
     const int64_t position = step.index < 0 ? step.index + size : step.index;
-    if (position >= 0 && position < size) elements.erase(elements.begin() + position);
+    if (position < 0 || position >= size) return;
+    if (step.is_dotted) {
+      elements[static_cast<std::size_t>(position)] = JsonValue();  // as MongoDB's $unset does
+    } else {
+      elements.erase(elements.begin() + position);
+    }
   }
 }
 

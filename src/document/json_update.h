@@ -23,6 +23,7 @@ class JsonUpdate {
   // Sets what the path means; $ is the whole document.
   JsonUpdate& set(SingularPath path, JsonValue value);
   // Removes a member or element; the elements behind it move up. What is not there stays away.
+  // An element selected by a dotted position (items.0) becomes null instead.
   JsonUpdate& unset(SingularPath path);
   // Adds to a number; one that is missing counts as 0. Integers are added exactly, anything else as
   // doubles.

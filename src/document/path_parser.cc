@@ -33,9 +33,7 @@ Result<PathQuery> PathParser::parse_shorthand() {
   PathQuery query;
   if (!scanner_.stands_at("[")) {
     PathSegment segment;
-    PathSelector& selector = segment.selectors.emplace_back();
-    selector.kind = PathSelector::Kind::kName;
-    ASHLAR_TRY_ASSIGN(selector.name, scanner_.take_name());
+    ASHLAR_TRY(take_unquoted_name(&segment.selectors.emplace_back()));
     query.segments.push_back(std::move(segment));
   }
   ASHLAR_TRY(take_segments(&query));
@@ -67,11 +65,16 @@ Result<PathSegment> PathParser::take_segment() {
     return segment;
   }
   PathSelector& selector = segment.selectors.emplace_back();
-  if (!scanner_.take("*")) {
-    selector.kind = PathSelector::Kind::kName;
-    ASHLAR_TRY_ASSIGN(selector.name, scanner_.take_name());
-  }
+  if (!scanner_.take("*")) ASHLAR_TRY(take_unquoted_name(&selector));
   return segment;
+}
+
+Status PathParser::take_unquoted_name(PathSelector* selector) {
+  const bool follows_root = text_.substr(0, scanner_.offset()) == "$.";
+  selector->kind = PathSelector::Kind::kName;
+  selector->is_unquoted = true;
+  ASHLAR_TRY_ASSIGN(selector->name, scanner_.take_name(allow_digits_ && !follows_root));
+  return {};
 }
 
 Status PathParser::take_brackets(PathSegment* segment) {

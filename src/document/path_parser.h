@@ -18,8 +18,9 @@ inline constexpr int kMaximumPathSegments = 1000;
 
 class PathParser {
  public:
-  // The text must stay where it is.
-  explicit PathParser(std::string_view text) : text_(text), scanner_(text) {}
+  // The text must stay where it is. For `allow_digits` see SingularPath::parse_with_digits().
+  explicit PathParser(std::string_view text, bool allow_digits = false)
+      : text_(text), scanner_(text), allow_digits_(allow_digits) {}
 
   // A whole path that begins with $.
   Result<PathQuery> parse();
@@ -30,6 +31,7 @@ class PathParser {
   // Every taking function is behind what it took when it returns, blanks that follow not included.
   Status take_segments(PathQuery* query);
   Result<PathSegment> take_segment();
+  Status take_unquoted_name(PathSelector* selector);
   Status take_brackets(PathSegment* segment);
   Result<PathSelector> take_selector();
   Result<PathSelector> take_index_or_slice();
@@ -51,6 +53,7 @@ class PathParser {
 
   std::string_view text_;
   PathScanner scanner_;
+  bool allow_digits_;
   int nesting_ = 0;
   int segments_ = 0;
 };

@@ -21,6 +21,7 @@ struct PathSelector {
 
   Kind kind = Kind::kWildcard;
   std::string name;
+  bool is_unquoted = false;  // of a name
   int64_t index = 0;
   // Of a slice.
   std::optional<int64_t> start;

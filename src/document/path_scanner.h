@@ -29,7 +29,7 @@ class PathScanner {
   void move_to(std::size_t offset) { at_ = offset; }
 
   // A name without quotes: .name
-  Result<std::string> take_name();
+  Result<std::string> take_name(bool may_start_with_digit);
   // A string in single or double quotes.
   Result<std::string> take_string();
   // An integer of at most 53 bits, as indexes and slices have.

@@ -53,11 +53,12 @@ bool has_size(const JsonValue& value, const JsonValue& size) {
          compare_json(JsonValue::integer(static_cast<int64_t>(value.as_array().size())), size) == 0;
 }
 
-bool any_element_matches(const JsonValue& value, const FilterNode& filter) {
+bool any_element_matches(const JsonValue& value, const FilterNode& node) {
   if (!value.is_array()) return false;
   const auto& elements = value.as_array();
   return std::any_of(elements.begin(), elements.end(), [&](const JsonValue& element) {
-    return matches(filter, element, PathRoot::kElement);
+    if (node.tests_fields_only && !element.is_object() && !element.is_array()) return false;
+    return matches(*node.children.front(), element, PathRoot::kElement);
   });
 }
 
@@ -141,9 +142,8 @@ bool matches(const FilterNode& node, const JsonValue& document, PathRoot root) {
       return any_value(node, document, root,
                        [&](const JsonValue& value) { return has_size(value, node.operand); });
     case FilterOperator::kAnyElement:
-      return any_value(node, document, root, [&](const JsonValue& value) {
-        return any_element_matches(value, *node.children.front());
-      });
+      return any_value(node, document, root,
+                       [&](const JsonValue& value) { return any_element_matches(value, node); });
   }
   return false;
 }

@@ -21,9 +21,11 @@
 // exists    There is a value at the path, null included.
 // all       For each value of the list: the field = it. Of an empty list: nothing matches.
 // any       One element of an array at the path fulfils a whole filter, in which $ is the element.
+//           A filter without $ is tried only on elements that are objects or arrays.
 // matches   RE2 finds the expression somewhere in a string; of an array, in any element.
 // size      An array at the path has so many elements.
-// is TYPE   The value has the type; of an array, also if any element has it.
+// is TYPE   The value has the type; of an array, also if any element has it. `is not null`
+//           needs a value that exists; every other `is not TYPE` is a plain negation.
 #pragma once
 
 #include <cstddef>

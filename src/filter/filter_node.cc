@@ -35,18 +35,23 @@ bool is_true(const FilterNodePtr& node) {
   return node->op == FilterOperator::kTrue;
 }
 
-// JSON's $all would take such a value for a filter.
-bool has_element_filter(const JsonValue::Array& list) {
-  return std::any_of(list.begin(), list.end(),
-                     [](const JsonValue& value) { return value.find("$elemMatch") != nullptr; });
+bool tests_element_itself(const FilterNode& filter) {
+  switch (filter.op) {
+    case FilterOperator::kTrue:
+      return false;
+    case FilterOperator::kAnd:
+    case FilterOperator::kOr:
+    case FilterOperator::kNot:
+      return std::any_of(filter.children.begin(), filter.children.end(),
+                         [](const FilterNodePtr& child) { return tests_element_itself(*child); });
+    default:
+      return filter.path.steps().empty();
+  }
 }
 
-FilterNodePtr make_all_equal(const SingularPath& path, const JsonValue::Array& list) {
-  std::vector<FilterNodePtr> children;
-  for (const JsonValue& value : list) {
-    children.push_back(make_comparison(FilterOperator::kEqual, path, value));
-  }
-  return make_and(std::move(children));
+ValueType number_format(const JsonValue& number) {
+  if (number.kind() != JsonValue::Kind::kInt) return ValueType::kDouble;
+  return std::in_range<int32_t>(number.as_int()) ? ValueType::kInt : ValueType::kLong;
 }
 
 bool is_integer(const JsonValue& value) {
@@ -81,6 +86,14 @@ std::string_view to_string(ValueType type) {
       return "string";
     case ValueType::kArray:
       return "array";
+    case ValueType::kInt:
+      return "int";
+    case ValueType::kLong:
+      return "long";
+    case ValueType::kDouble:
+      return "double";
+    case ValueType::kDecimal:
+      return "decimal";
     case ValueType::kObject:
       return "object";
   }
@@ -109,6 +122,11 @@ bool has_type(const JsonValue& value, ValueType type) {
       return value.is_string();
     case ValueType::kArray:
       return value.is_array();
+    case ValueType::kInt:
+    case ValueType::kLong:
+    case ValueType::kDouble:
+    case ValueType::kDecimal:
+      return value.is_number() && number_format(value) == type;
     case ValueType::kObject:
       return value.is_object();
   }
@@ -142,9 +160,6 @@ FilterNodePtr make_not(FilterNodePtr child) {
 
 FilterNodePtr make_comparison(FilterOperator op, SingularPath path, JsonValue operand) {
   ASHLAR_CHECK((op != FilterOperator::kIn && op != FilterOperator::kAll) || operand.is_array());
-  if (op == FilterOperator::kAll && has_element_filter(operand.as_array())) {
-    return make_all_equal(path, operand.as_array());
-  }
   auto node = new_node(op, std::move(path));
   node->operand = std::move(operand);
   if (op == FilterOperator::kIn || op == FilterOperator::kAll) {
@@ -177,8 +192,23 @@ FilterNodePtr make_matches(SingularPath path, std::shared_ptr<const Pattern> pat
 
 FilterNodePtr make_any_element(SingularPath path, FilterNodePtr child) {
   auto node = new_node(FilterOperator::kAnyElement, std::move(path));
+  node->tests_fields_only = !tests_element_itself(*child);
   node->children.push_back(std::move(child));
   return node;
+}
+
+bool accepts_missing(const FilterNode& node) {
+  switch (node.op) {
+    case FilterOperator::kEqual:
+    case FilterOperator::kLessEqual:
+    case FilterOperator::kGreaterEqual:
+      return node.operand.is_null();
+    case FilterOperator::kIn:
+    case FilterOperator::kAll:
+      return !node.sorted.empty() && node.sorted.front().is_null();
+    default:
+      return false;
+  }
 }
 
 bool same_path(const SingularPath& a, const SingularPath& b) {

@@ -35,6 +35,7 @@ enum class FilterOperator : unsigned char {
 };
 
 // What kType asks for. kInteger: a number without a fraction that fits 64 bits, however spelled.
+// kInt, kLong, kDouble and kDecimal are MongoDB's types, as it assigns them to JSON numbers.
 enum class ValueType : unsigned char {
   kNull,
   kBool,
@@ -42,10 +43,20 @@ enum class ValueType : unsigned char {
   kInteger,
   kString,
   kArray,
+  kInt,      // written as an integer that fits 32 bits
+  kLong,     // written as an integer that needs 64 bits
+  kDouble,   // any other number
+  kDecimal,  // no JSON value
   kObject,
 };
 
-// "null", "bool", "number", "integer", "string", "array", "object".
+// Whether the type depends on how a number is written, which index keys do not record.
+inline bool is_number_format(ValueType type) {
+  return type >= ValueType::kInt && type <= ValueType::kDecimal;
+}
+
+// "null", "bool", "number", "integer", "string", "array", "int", "long", "double", "decimal",
+// "object".
 std::string_view to_string(ValueType type);
 std::optional<ValueType> value_type_named(std::string_view name);
 bool has_type(const JsonValue& value, ValueType type);
@@ -68,6 +79,9 @@ struct FilterNode {
   ValueType type = ValueType::kNull;
   std::shared_ptr<const Pattern> pattern;
   std::vector<FilterNodePtr> children;
+  // Of kAnyElement: the child tests fields and never the element itself, so only objects and
+  // arrays can match.
+  bool tests_fields_only = false;
 };
 
 FilterNodePtr make_true();
@@ -81,6 +95,9 @@ FilterNodePtr make_exists(SingularPath path);
 FilterNodePtr make_type(SingularPath path, ValueType type);
 FilterNodePtr make_matches(SingularPath path, std::shared_ptr<const Pattern> pattern);
 FilterNodePtr make_any_element(SingularPath path, FilterNodePtr child);
+
+// Whether the node is a comparison that a missing value satisfies, such as "= null".
+bool accepts_missing(const FilterNode& node);
 
 bool same_path(const SingularPath& a, const SingularPath& b);
 // Whether the trees are the same. (Different trees may still mean the same.)

@@ -1,5 +1,6 @@
 #include "filter/filter.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
@@ -85,7 +86,104 @@ TEST(Filter, MissingCountsAsNull) {
   EXPECT_FALSE(holds("a != null", "{}"));
   EXPECT_TRUE(holds("a.b = null", R"({"a": [{"b": 1}, {"c": 2}]})"));
   EXPECT_FALSE(holds("a.b = null", R"({"a": [{"b": 1}, 2]})"));
-  EXPECT_TRUE(holds("a.b = null", R"({"a": []})"));
+}
+
+TEST(Filter, AnArrayWithoutObjectsHasNoValueOnAPath) {
+  for (const char* const document : {R"({"a": []})", R"({"a": [1, [{"b": 2}]]})"}) {
+    EXPECT_FALSE(holds("a.b = null", document));
+    EXPECT_FALSE(holds("a.b in (null, 2)", document));
+    EXPECT_FALSE(holds("a.5 = null", document));
+    EXPECT_TRUE(holds("a.b != null", document));
+    EXPECT_TRUE(holds("a.b is missing", document));
+    EXPECT_FALSE(holds("a.b is not null", document));
+  }
+  EXPECT_TRUE(holds("a.b = null", R"({"a": 1})"));
+  EXPECT_TRUE(holds("a = null", "[]"));
+}
+
+TEST(Filter, IsNotNullNeedsAValue) {
+  for (const char* const filter :
+       {"a.b is not null", "a.b IS NOT NULL", "not not a.b is not null"}) {
+    EXPECT_FALSE(holds(filter, "{}"));
+    EXPECT_FALSE(holds(filter, R"({"a": {}})"));
+    EXPECT_FALSE(holds(filter, R"({"a": {"b": null}})"));
+    EXPECT_TRUE(holds(filter, R"({"a": {"b": false}})"));
+  }
+  EXPECT_FALSE(holds("any a (b is not null)", R"({"a": [{}, {"b": null}, 1]})"));
+  EXPECT_TRUE(holds(R"({"a": {"$not": {"$type": "null"}}})", "{}"));
+}
+
+TEST(Filter, DigitsNameAMemberOrAnElement) {
+  const std::string_view document = R"({"hits": {"404": {"n": 3}, "007": 1, "12345678901": 2},
+                                        "7": "x", "years": [{"1999": 1}, {"1": 5}]})";
+  EXPECT_TRUE(holds("hits.404.n = 3", document));
+  EXPECT_TRUE(holds(R"({"hits.404.n": 3})", document));
+  EXPECT_TRUE(holds(R"({"$.hits.404.n": 3})", document));
+  EXPECT_FALSE(holds(R"({"hits.404": {"$exists": false}})", document));
+  EXPECT_TRUE(holds("hits.007 = 1 and hits.12345678901 = 2", document));
+  EXPECT_TRUE(holds(R"({"7": "x"})", document));
+  EXPECT_TRUE(holds("7 = 'x' and $.7 != 7", document));
+  EXPECT_TRUE(holds("years.1999 = 1 and years.0.1999 = 1", document));
+  EXPECT_TRUE(holds(R"(years.1 = 5 and years.1 = {"1": 5})", document));
+  EXPECT_TRUE(holds("any years ($.1999 = 1)", document));
+  EXPECT_FALSE(holds("years.1 = null", document));
+  EXPECT_FALSE(holds("years['0'] exists", document));
+}
+
+TEST(Filter, AComparisonOfTwoNumbersIsRefused) {
+  for (const char* const filter : {"1 = 1", "1 != 1", "1.5 > 1", "1 not in (1, 2)"}) {
+    EXPECT_THAT(Filter::parse(filter).status().message(), testing::HasSubstr("not a number"));
+  }
+}
+
+TEST(Filter, AnArraySelectedByPositionIsComparedAsAWhole) {
+  const std::string_view document = R"({"grid": [[5, 6], [7]]})";
+  EXPECT_FALSE(holds("grid.0 = 6", document));
+  EXPECT_TRUE(holds("grid.0 = [5, 6] and grid.0.1 = 6 and any grid.0 ($ = 6)", document));
+  EXPECT_TRUE(holds("grid.0 = 6", R"({"grid": {"0": [5, 6]}})"));
+}
+
+TEST(Filter, PositionsThatAreAlsoNamesTakeBoundedTime) {
+  std::string document = "1";
+  std::string path = "$";
+  for (int level = 0; level < 100; ++level) {
+    document = R"([{"0":)" + document + "}]";
+    path += ".0.0";
+  }
+  EXPECT_FALSE(Filter::parse(path + " = 2")->matches(*parse_json(document)));
+}
+
+TEST(Filter, ConditionsOnFieldsOfAnElementSkipScalars) {
+  EXPECT_FALSE(holds(R"({"a": {"$elemMatch": {"b": {"$ne": 1}}}})", R"({"a": ["x", null]})"));
+  EXPECT_FALSE(holds("any a (b is missing)", R"({"a": [{"b": 1}, 2]})"));
+  EXPECT_TRUE(holds("any a (b is missing)", R"({"a": [{"b": 1}, {}]})"));
+  EXPECT_FALSE(holds(R"({"a": {"$elemMatch": {}}})", R"({"a": [1]})"));
+  EXPECT_TRUE(holds("any a (true)", R"({"a": [1]})"));
+  EXPECT_TRUE(holds("any a ($ != 2)", R"({"a": [1]})"));
+}
+
+TEST(Filter, OperatorsInListsAreRefused) {
+  for (const char* const filter :
+       {R"({"a": {"$in": [1, {"$regex": "x"}]}})", R"({"a": {"$nin": [{"$gt": 1}]}})",
+        R"({"a": {"$all": [{"$size": 1}]}})", R"({"a": {"$all": [1, {"$elemMatch": {"b": 1}}]}})",
+        R"(a not in ({"$regex": "x"}))", R"(a contains {"$gt": 1})"}) {
+    EXPECT_THAT(Filter::parse(filter).status().message(), testing::HasSubstr("not the operator $"));
+  }
+}
+
+TEST(Filter, NumberTypesAreThoseOfMongoDb) {
+  const auto types_of = [](const std::string& number) {
+    std::string types;
+    for (const std::string type : {"int", "long", "double", "decimal"}) {
+      if (holds(R"({"$": {"$type": ")" + type + "\"}}", number)) types += type;
+    }
+    return types;
+  };
+  EXPECT_EQ(types_of("-2147483648"), "int");
+  EXPECT_EQ(types_of("2147483648"), "long");
+  EXPECT_EQ(types_of("2.0"), "double");
+  EXPECT_EQ(types_of("0.25"), "double");
+  EXPECT_EQ(types_of("\"1\""), "");
 }
 
 TEST(Filter, TypesAndExistenceTellNullFromMissing) {
@@ -165,6 +263,9 @@ TEST(Filter, SizeCountsElements) {
   EXPECT_TRUE(holds("size(a) = 2", R"({"a": [1, [2, 3]]})"));
   EXPECT_FALSE(holds("size(a) = 2", R"({"a": "xy"})"));
   EXPECT_TRUE(holds("size(a) != 2", "{}"));
+  EXPECT_TRUE(holds(R"({"a": {"$size": 2.0}})", R"({"a": [1, 2]})"));
+  EXPECT_TRUE(holds("size(a) = 2e0", R"({"a": [1, 2]})"));
+  EXPECT_FALSE(Filter::parse("size(a) = 1.5").ok());
 }
 
 TEST(Filter, TheRootIsAPath) {

@@ -7,6 +7,7 @@
 #include "document/json_text.h"
 #include "filter/filter.h"
 #include "filter/filter_depth.h"
+#include "filter/operands.h"
 #include "filter/path_text.h"
 
 namespace ashlar {
@@ -24,11 +25,6 @@ Status at_field(std::string_view name, const Status& status) {
   return Status::invalid_argument('"' + std::string(name) + "\": " + std::string(status.message()));
 }
 
-// A name that is no path.
-bool is_operator(std::string_view name) {
-  return name.starts_with('$') && name != "$" && !name.starts_with("$.") && !name.starts_with("$[");
-}
-
 bool is_list_operator(std::string_view name) {
   return name == "$and" || name == "$or" || name == "$nor";
 }
@@ -37,13 +33,13 @@ bool is_list_operator(std::string_view name) {
 bool has_operators(const JsonValue& value) {
   return value.is_object() &&
          std::any_of(value.as_object().begin(), value.as_object().end(),
-                     [](const JsonValue::Member& member) { return is_operator(member.name); });
+                     [](const JsonValue::Member& member) { return is_operator_name(member.name); });
 }
 
 // The same for operators that an array's element itself is to fulfil.
 bool has_element_operators(const JsonValue::Object& object) {
   return std::any_of(object.begin(), object.end(), [](const JsonValue::Member& member) {
-    return is_operator(member.name) && !is_list_operator(member.name);
+    return is_operator_name(member.name) && !is_list_operator(member.name);
   });
 }
 
@@ -61,8 +57,6 @@ constexpr ComparisonName kComparisons[] = {
 Result<ValueType> type_named(const JsonValue& name) {
   if (!name.is_string()) return Status::invalid_argument("$type takes the name of a type");
   const std::string& text = name.as_text();
-  if (text == "int" || text == "long") return ValueType::kInteger;
-  if (text == "double" || text == "decimal") return ValueType::kNumber;
   const auto type = value_type_named(text);
   if (!type) return Status::invalid_argument("there is no type \"" + text + '"');
   return *type;
@@ -105,6 +99,11 @@ Result<FilterNodePtr> read_any_element(const SingularPath& path, const JsonValue
                    ? read_operators(SingularPath(), operand, depth + 1)
                    : read_filter(operand, depth + 1);
   ASHLAR_TRY(child.status());
+  // Like every filter on fields, one without conditions skips scalars. `any a (true)` does not.
+  if ((*child)->op == FilterOperator::kTrue) {
+    return make_any_element(path, make_or({make_type(SingularPath(), ValueType::kObject),
+                                           make_type(SingularPath(), ValueType::kArray)}));
+  }
   return make_any_element(path, std::move(child).value());
 }
 
@@ -112,6 +111,7 @@ Result<FilterNodePtr> read_list(const SingularPath& path, std::string_view name,
                                 const JsonValue& operand, int depth) {
   if (!operand.is_array()) return Status::invalid_argument(std::string(name) + " takes an array");
   if (name != "$all") {
+    for (const JsonValue& item : operand.as_array()) ASHLAR_TRY(check_list_item(item));
     auto in = make_comparison(FilterOperator::kIn, path, operand);
     return name == "$nin" ? make_not(std::move(in)) : in;
   }
@@ -121,7 +121,10 @@ Result<FilterNodePtr> read_list(const SingularPath& path, std::string_view name,
     if (inner == nullptr || element.as_object().size() != 1) break;
     ASHLAR_TRY_ASSIGN(elements.emplace_back(), read_any_element(path, *inner, depth));
   }
-  if (elements.empty()) return make_comparison(FilterOperator::kAll, path, operand);
+  if (elements.empty()) {
+    for (const JsonValue& item : operand.as_array()) ASHLAR_TRY(check_list_item(item));
+    return make_comparison(FilterOperator::kAll, path, operand);
+  }
   if (elements.size() != operand.as_array().size()) {
     return Status::invalid_argument("$all takes values or $elemMatch, not both");
   }
@@ -140,10 +143,9 @@ Result<FilterNodePtr> read_regex(const SingularPath& path, const JsonValue& sour
 }
 
 Result<FilterNodePtr> read_size(const SingularPath& path, const JsonValue& operand) {
-  if (operand.kind() != JsonValue::Kind::kInt || operand.as_int() < 0) {
-    return Status::invalid_argument("$size takes an integer that is not negative");
-  }
-  return make_comparison(FilterOperator::kSize, path, operand);
+  auto size = size_operand(operand);
+  if (!size) return Status::invalid_argument("$size takes an integer that is not negative");
+  return make_comparison(FilterOperator::kSize, path, std::move(*size));
 }
 
 Result<FilterNodePtr> read_negation(const SingularPath& path, const JsonValue& operand, int depth) {
@@ -201,7 +203,7 @@ Result<FilterNodePtr> read_list_operator(std::string_view name, const JsonValue&
 
 Result<FilterNodePtr> read_member(std::string_view name, const JsonValue& operand, int depth) {
   if (is_list_operator(name)) return read_list_operator(name, operand, depth);
-  if (is_operator(name)) return Status::invalid_argument("unknown operator");
+  if (is_operator_name(name)) return Status::invalid_argument("unknown operator");
   ASHLAR_TRY_ASSIGN(SingularPath path, parse_dotted_path(name));
   if (has_operators(operand)) return read_operators(path, operand, depth);
   return make_comparison(FilterOperator::kEqual, std::move(path), operand);

@@ -6,8 +6,7 @@
 //   {"age": {"$gt": 18, "$lte": 65}}               $eq $ne $gt $gte $lt $lte
 //   {"city": {"$in": ["Rome", "Paris"]}}           $in $nin $all
 //   {"age": {"$exists": false}}
-//   {"age": {"$type": "number"}}                   or a list; the names are those of ValueType, and
-//                                                  int, long and double (for number), array, …
+//   {"age": {"$type": "number"}}                   or a list; the names are those of ValueType
 //   {"name": {"$regex": "^A", "$options": "i"}}
 //   {"tags": {"$size": 2}}
 //   {"scores": {"$elemMatch": {"$gt": 5, "$lt": 9}}}

@@ -6,16 +6,8 @@
 namespace ashlar {
 namespace {
 
-constexpr std::size_t kMaximumIndexDigits = 9;
-
 bool is_digit(char character) {
   return character >= '0' && character <= '9';
-}
-
-bool is_index(std::string_view component) {
-  if (component.empty() || component.size() > kMaximumIndexDigits) return false;
-  if (component.size() > 1 && component.front() == '0') return false;
-  return std::all_of(component.begin(), component.end(), is_digit);
 }
 
 // As RFC 9535 writes it in a normalized path.
@@ -35,9 +27,9 @@ void append_quoted_name(std::string_view name, std::string* out) {
 }
 
 bool is_dotted_component(const PathStep& step, bool is_first) {
-  if (step.is_index) return step.index >= 0 && is_index(std::to_string(step.index));
-  return !step.name.empty() && step.name.find('.') == std::string::npos && !is_index(step.name) &&
-         !(is_first && step.name.front() == '$');
+  if (step.is_index) return is_position_text(step.name);
+  return !step.name.empty() && step.name.find('.') == std::string::npos &&
+         !is_position_text(step.name) && !(is_first && step.name.front() == '$');
 }
 
 bool is_letter(char character) {
@@ -55,23 +47,23 @@ bool is_plain_name(const std::string& name) {
 
 Result<SingularPath> parse_dotted_path(std::string_view text) {
   if (text == "$" || text.starts_with("$.") || text.starts_with("$[")) {
-    return SingularPath::parse(text);
+    return SingularPath::parse_with_digits(text);
   }
-  std::string path = "$";
+  std::string path;
   for (std::size_t at = 0; at <= text.size();) {
     const std::size_t end = std::min(text.find('.', at), text.size());
     const std::string_view component = text.substr(at, end - at);
     if (component.empty()) {
       return Status::invalid_argument("a path with an empty name: \"" + std::string(text) + '"');
     }
-    if (is_index(component)) {
-      path.append("[").append(component).append("]");
+    if (is_position_text(component)) {
+      path.append(path.empty() ? "" : ".").append(component);
     } else {
       append_quoted_name(component, &path);
     }
     at = end + 1;
   }
-  return SingularPath::parse(path);
+  return SingularPath::parse_with_digits(path);
 }
 
 std::string to_dotted_path(const SingularPath& path) {
@@ -79,7 +71,7 @@ std::string to_dotted_path(const SingularPath& path) {
   for (const PathStep& step : path.steps()) {
     if (!is_dotted_component(step, text.empty())) return path.to_string();
     if (!text.empty()) text.push_back('.');
-    text.append(step.is_index ? std::to_string(step.index) : step.name);
+    text.append(step.name);
   }
   return text.empty() ? "$" : text;
 }

@@ -9,9 +9,9 @@
 
 namespace ashlar {
 
-// Names and numbers between dots: address.city, items.0.price. A component of digits alone is an
-// element's number. What begins with "$." or "$[", or is "$", is a JSONPath; so can every name be
-// written: $['a.b'].
+// Names and numbers between dots: address.city, items.0.price. A component of digits alone selects
+// an element of an array, or a member of an object. What begins with "$." or "$[", or is "$", is a
+// JSONPath; so can every name be written: $['a.b'].
 //   kInvalidArgument  it is no path.
 Result<SingularPath> parse_dotted_path(std::string_view text);
 // Reading it gives the path again.

@@ -79,7 +79,8 @@ struct bracket_content : sor<seq<opt<one<'-'>>, plus<digit>>, string_value> {};
 struct bracketed : if_must<one<'['>, bracket_content, one<']'>> {};
 struct step : sor<dotted_name, dotted_number, bracketed> {};
 struct first_name : seq<not_at<reserved>, name> {};
-struct field_text : seq<sor<one<'$'>, first_name>, star<step>> {};
+struct first_number : seq<element_number, name_end> {};
+struct field_text : seq<sor<one<'$'>, first_name, first_number>, star<step>> {};
 struct field : seq<field_text, blank> {};
 
 // --- Conditions ------------------------------------------------------------------------------

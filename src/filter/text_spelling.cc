@@ -10,6 +10,7 @@
 #include "filter/caret.h"
 #include "filter/filter.h"
 #include "filter/filter_depth.h"
+#include "filter/operands.h"
 #include "filter/text_grammar.h"
 
 namespace ashlar {
@@ -21,16 +22,17 @@ using tao::pegtl::parse_tree::node;
 // The rules that appear in the tree; their children do, too.
 template <typename Rule>
 using Kept = tao::pegtl::parse_tree::selector<
-    Rule, tao::pegtl::parse_tree::store_content::on<
-              grammar::double_quoted, grammar::single_quoted, grammar::number, grammar::constant,
-              grammar::array, grammar::member, grammar::object, grammar::field_text,
-              grammar::first_name, grammar::dotted_name, grammar::dotted_number, grammar::bracketed,
-              grammar::comparison_sign, grammar::comparison, grammar::in_list, grammar::between,
-              grammar::contains_all, grammar::contains, grammar::slashed, grammar::flags,
-              grammar::matches, grammar::starts, grammar::exists, grammar::type_name,
-              grammar::missing, grammar::is_not, grammar::is, grammar::negated, grammar::nothing,
-              grammar::everything, grammar::size_call, grammar::exists_call, grammar::any_element,
-              grammar::condition, grammar::negation, grammar::conjunction, grammar::expression>>;
+    Rule,
+    tao::pegtl::parse_tree::store_content::on<
+        grammar::double_quoted, grammar::single_quoted, grammar::number, grammar::constant,
+        grammar::array, grammar::member, grammar::object, grammar::field_text, grammar::first_name,
+        grammar::first_number, grammar::dotted_name, grammar::dotted_number, grammar::bracketed,
+        grammar::comparison_sign, grammar::comparison, grammar::in_list, grammar::between,
+        grammar::contains_all, grammar::contains, grammar::slashed, grammar::flags,
+        grammar::matches, grammar::starts, grammar::exists, grammar::type_name, grammar::missing,
+        grammar::is_not, grammar::is, grammar::negated, grammar::nothing, grammar::everything,
+        grammar::size_call, grammar::exists_call, grammar::any_element, grammar::condition,
+        grammar::negation, grammar::conjunction, grammar::expression>>;
 
 // Turns the parse tree into a filter.
 class Reader {
@@ -53,9 +55,15 @@ class Reader {
     const node& second = *at.children.at(1);
     if (at.is_type<grammar::any_element>()) {
       ASHLAR_TRY_ASSIGN(auto child, read(second));
+      // `any a (true)` holds for every element, while {"$elemMatch": {}} skips scalars.
+      if (child->op == FilterOperator::kTrue) child = make_exists(SingularPath());
       return make_any_element(std::move(path), std::move(child));
     }
     if (at.is_type<grammar::size_call>()) return read_size(path, second);
+    if (looks_like_number(first) && has_number(second)) {
+      return error(
+          first, "expected a field, not a number; write a field of digits as $." + first.string());
+    }
     return read_test(path, second);
   }
 
@@ -75,6 +83,16 @@ class Reader {
   }
 
   // --- Conditions ---
+  // SQL's `1 = 1` and `1 != 1` must not be taken for conditions on a field named "1".
+  static bool looks_like_number(const node& field) {
+    return field.string_view().find_first_not_of("0123456789.") == std::string_view::npos;
+  }
+  static bool has_number(const node& at) {
+    return at.is_type<grammar::number>() ||
+           std::any_of(at.children.begin(), at.children.end(),
+                       [](const auto& child) { return has_number(*child); });
+  }
+
   Result<FilterNodePtr> read_test(const SingularPath& path, const node& test) const {
     if (test.is_type<grammar::negated>()) {
       ASHLAR_TRY_ASSIGN(auto child, read_test(path, *test.children.front()));
@@ -113,11 +131,10 @@ class Reader {
       return error(sign, "a size is compared with = or !=");
     }
     const node& operand = *test.children.at(1);
-    ASHLAR_TRY_ASSIGN(JsonValue size, read_value(operand));
-    if (size.kind() != JsonValue::Kind::kInt || size.as_int() < 0) {
-      return error(operand, "a size is an integer that is not negative");
-    }
-    auto filter = make_comparison(FilterOperator::kSize, path, std::move(size));
+    ASHLAR_TRY_ASSIGN(const JsonValue number, read_value(operand));
+    auto size = size_operand(number);
+    if (!size) return error(operand, "a size is an integer that is not negative");
+    auto filter = make_comparison(FilterOperator::kSize, path, std::move(*size));
     return is_negated ? make_not(std::move(filter)) : filter;
   }
 
@@ -173,12 +190,18 @@ class Reader {
     } else {
       std::string name = operand.string();
       while (!name.empty() && static_cast<unsigned char>(name.back()) <= ' ') name.pop_back();
+      for (char& letter : name) {
+        if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+      }
       const auto type = value_type_named(name);
       if (!type) {
         return error(operand,
                      "expected missing, null, bool, number, integer, string, array or object");
       }
       filter = make_type(path, *type);
+      if (is_negated && *type == ValueType::kNull) {
+        return make_and({make_exists(path), make_not(std::move(filter))});
+      }
     }
     return is_negated ? make_not(std::move(filter)) : filter;
   }
@@ -189,8 +212,10 @@ class Reader {
     for (const auto& step : field.children) {
       if (step->is_type<grammar::first_name>()) {
         path.append(".").append(step->string_view());
+      } else if (step->is_type<grammar::first_number>()) {
+        append_digits(step->string_view(), &path);
       } else if (step->is_type<grammar::dotted_number>()) {
-        path.append("[").append(step->string_view().substr(1)).append("]");
+        append_digits(step->string_view().substr(1), &path);
       } else {
         path.append(step->string_view());
       }
@@ -198,6 +223,11 @@ class Reader {
     auto parsed = SingularPath::parse(path);
     if (!parsed.ok()) return error(field, parsed.status());
     return parsed;
+  }
+
+  static void append_digits(std::string_view digits, std::string* path) {
+    const std::string_view quote = is_position_text(digits) ? "" : "'";
+    path->append("[").append(quote).append(digits).append(quote).append("]");
   }
 
   // --- Values ---
@@ -214,6 +244,7 @@ class Reader {
     JsonValue::Array list;
     for (const auto& child : parent.children) {
       ASHLAR_TRY_ASSIGN(list.emplace_back(), read_value(*child));
+      if (const Status item = check_list_item(list.back()); !item.ok()) return error(*child, item);
     }
     return JsonValue::array(std::move(list));
   }

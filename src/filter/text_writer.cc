@@ -109,7 +109,11 @@ void append_negation(const FilterNode& child, std::string* out) {
       out->append(path).append(" is missing");
       break;
     case FilterOperator::kType:
-      out->append(path).append(" is not ").append(to_string(child.type));
+      if (child.type == ValueType::kNull) {  // `is not null` would also require a value
+        out->append("not ").append(path).append(" is null");
+      } else {
+        out->append(path).append(" is not ").append(to_string(child.type));
+      }
       break;
     default:
       out->append("not ");

@@ -13,6 +13,7 @@
 #include "document/json_order.h"
 #include "document/json_text.h"
 #include "filter/path_values.h"
+#include "index/definition_version.h"
 
 namespace ashlar {
 namespace {
@@ -51,10 +52,21 @@ struct Index::FieldValues {
 
 Index::Index(IndexDefinition definition) : definition_(std::move(definition)) {}
 
+Result<std::shared_ptr<Index>> Index::compiled(IndexDefinition definition) {
+  std::shared_ptr<Index> index(new Index(std::move(definition)));
+  if (Status status = index->compile(); !status.ok()) return with_name(index->name(), status);
+  return index;
+}
+
 Result<std::shared_ptr<const Index>> Index::make(IndexDefinition definition) {
-  const std::string name = definition.name;
-  const std::shared_ptr<Index> index(new Index(std::move(definition)));
-  if (Status status = index->compile(); !status.ok()) return with_name(name, status);
+  ASHLAR_TRY_ASSIGN(const std::shared_ptr<Index> index, compiled(std::move(definition)));
+  ASHLAR_TRY(index->filter_error_);
+  index->definition_.version = index->needed_version_;
+  return std::shared_ptr<const Index>(index);
+}
+
+Result<std::shared_ptr<const Index>> Index::make_stored(IndexDefinition definition) {
+  ASHLAR_TRY_ASSIGN(const std::shared_ptr<Index> index, compiled(std::move(definition)));
   return std::shared_ptr<const Index>(index);
 }
 
@@ -72,10 +84,14 @@ Status Index::compile() {
     return Status::invalid_argument("the prefix is longer than any key");
   }
   for (const IndexField& field : wanted.fields) {
-    ASHLAR_TRY_ASSIGN(SingularPath path, SingularPath::parse(field.path));
+    ASHLAR_TRY_ASSIGN(SingularPath path, SingularPath::parse_with_digits(field.path));
     paths_.push_back(std::move(path));
   }
-  ASHLAR_TRY_ASSIGN(filter_, Filter::parse(wanted.where));
+  Result<Filter> filter = Filter::parse(wanted.where);
+  if (filter.status().is(StatusCode::kOutOfMemory)) return filter.status();
+  if (!filter.ok()) filter_error_ = with_name(name(), filter.status());
+  filter_ = filter.ok() ? std::move(filter).value() : Filter(make_not(make_true()));
+  needed_version_ = needed_definition_version(paths_, filter_.root());
   if (!wanted.collation.empty()) {
     ASHLAR_TRY_ASSIGN(collation_, Collation::open(wanted.collation));
   }
@@ -152,7 +168,7 @@ Status Index::collect(std::size_t field, const JsonValue& document, FieldValues*
     }
     return too_many;
   };
-  visit_compared_values(document, paths_[field], [&](const JsonValue* value) {
+  visit_indexed_values(document, paths_[field], [&](const JsonValue* value) {
     ++visited;
     found->present = found->present || value != nullptr;
     return add(value != nullptr ? *value : null);

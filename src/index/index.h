@@ -45,9 +45,16 @@ struct DocumentEntries {
 // Threads:   any; never changes, but for the hints, which are atomic.
 class Index {
  public:
-  // Compiles a definition.
+  // Compiles a definition whose entries are yet to be built, and gives it the version it needs.
   //   kInvalidArgument  a name, path, filter or collation in it is wrong, or a number out of range.
   static Result<std::shared_ptr<const Index>> make(IndexDefinition definition);
+  // Compiles a stored definition. Its filter may no longer be valid; see filter_error().
+  static Result<std::shared_ptr<const Index>> make_stored(IndexDefinition definition);
+
+  // Why the stored filter is refused, if it is. The index then holds no document.
+  const Status& filter_error() const { return filter_error_; }
+  // Whether its entries were made by the rules of an older definition version.
+  bool needs_upgrade() const { return definition_.version < needed_version_; }
 
   const IndexDefinition& definition() const { return definition_; }
   IndexId id() const { return definition_.id; }
@@ -113,6 +120,7 @@ class Index {
  private:
   struct FieldValues;
   explicit Index(IndexDefinition definition);
+  static Result<std::shared_ptr<Index>> compiled(IndexDefinition definition);
   Status compile();
   Status collect(std::size_t field, const JsonValue& document, FieldValues* values,
                  DocumentEntries* out) const;
@@ -122,10 +130,12 @@ class Index {
   // Behind the values, which the entry's key ends with.
   void end_entry(std::string_view document_key, DocumentEntries::Entry* entry) const;
 
-  const IndexDefinition definition_;
+  IndexDefinition definition_;
   std::vector<SingularPath> paths_;
   std::shared_ptr<const Collation> collation_;
   Filter filter_;
+  Status filter_error_;
+  int64_t needed_version_ = 1;
   std::string stored_prefix_;
   std::string entries_begin_;
   std::string entries_end_;

@@ -23,7 +23,13 @@ IndexDefinition definition_now(const ListedIndex& listed) {
   IndexDefinition definition = listed.index->definition();
   definition.state = listed.state;
   definition.message = listed.message;
+  definition.upgrading = definition.upgrading && listed.state == IndexState::kBuilding;
   return definition;
+}
+
+// An earlier release accepted its filter and may have built entries.
+bool is_newly_refused(const Index& index) {
+  return !index.filter_error().ok() && index.definition().state != IndexState::kFailed;
 }
 
 ListedIndex* find_id(std::vector<ListedIndex>* indexes, IndexId id) {
@@ -72,9 +78,13 @@ IndexCatalogue::~IndexCatalogue() {
 
 // --- Opening ---------------------------------------------------------------------------------
 
-Result<std::unique_ptr<IndexCatalogue>> IndexCatalogue::open(Engine& engine) {
+Result<std::unique_ptr<IndexCatalogue>> IndexCatalogue::open(Engine& engine, const Logger& logger) {
   std::unique_ptr<IndexCatalogue> catalogue(new IndexCatalogue(engine));
   ASHLAR_TRY(catalogue->load());
+  if (engine.read_only()) return catalogue;
+  const auto stored = catalogue->shared_set();
+  ASHLAR_TRY(catalogue->update_stored_indexes());
+  catalogue->finish_upgrades(*stored, logger);
   return catalogue;
 }
 
@@ -92,9 +102,15 @@ Status IndexCatalogue::load() {
   if (!indexes.empty()) next_id_ = indexes.back().index->id() + 1;
   publish(std::make_shared<const IndexSet>(std::move(indexes), rules));
   engine_.set_write_rules(rules);
-  if (engine_.read_only()) return {};
+  return {};
+}
+
+Status IndexCatalogue::update_stored_indexes() {
   const auto stored = shared_set();
   for (const ListedIndex& listed : stored->indexes()) {
+    if (is_newly_refused(*listed.index)) {
+      ASHLAR_TRY(end_building_within_change(listed.index->id(), listed.index->filter_error()));
+    }
     if (listed.is_outdated()) ASHLAR_TRY(begin_anew(listed));
   }
   const auto current = shared_set();
@@ -104,6 +120,24 @@ Status IndexCatalogue::load() {
   return {};
 }
 
+// A unique index rejects duplicates only once it is complete, so the caller must not write sooner.
+// After an error that may pass, such as a full disk, the build continues in the background.
+void IndexCatalogue::finish_upgrades(const IndexSet& stored, const Logger& logger) {
+  for (const ListedIndex& listed : stored.indexes()) {
+    const Index& index = *listed.index;
+    Status status;
+    if (is_newly_refused(index)) {
+      status = index.filter_error();
+    } else if (listed.kept_up() && (index.needs_upgrade() || index.definition().upgrading)) {
+      status = wait_until_ready(index.name(), index.id());
+    }
+    if (status.ok() || !logger) continue;
+    logger(LogLevel::kWarning, "index '" + index.name() +
+                                   "' could not be rebuilt for this release " +
+                                   "and is not in use: " + std::string(status.message()));
+  }
+}
+
 Status IndexCatalogue::load_definition(std::string_view key, std::string_view text,
                                        std::vector<ListedIndex>* indexes) {
   ASHLAR_TRY_ASSIGN(const IndexId id, id_of_definition_key(key));
@@ -111,13 +145,17 @@ Status IndexCatalogue::load_definition(std::string_view key, std::string_view te
   ListedIndex listed;
   listed.state = definition.state;
   listed.message = definition.message;
-  auto index = Index::make(std::move(definition));
+  auto index = Index::make_stored(std::move(definition));
   if (!index.ok()) {
     // It was accepted once: by a build with other libraries, or the bytes have changed.
     return Status::unsupported(std::string(index.status().message()) +
                                ": this build cannot keep the index up");
   }
   listed.index = std::move(index).value();
+  if (is_newly_refused(*listed.index)) {
+    listed.state = IndexState::kFailed;
+    listed.message = utf8_or_printable(listed.index->filter_error().message());
+  }
   if (listed.is_outdated()) listed.state = IndexState::kBuilding;  // by the next writer
   indexes->push_back(std::move(listed));
   return {};
@@ -319,6 +357,7 @@ Status IndexCatalogue::begin_anew(const ListedIndex& listed) {
   IndexDefinition definition = listed.index->definition();
   definition.state = IndexState::kBuilding;
   definition.message.clear();
+  definition.upgrading = listed.kept_up() && listed.index->needs_upgrade();
   if (const Collation* const collation = listed.index->collation()) {
     definition.collation_version = collation->version();
   }
@@ -326,9 +365,10 @@ Status IndexCatalogue::begin_anew(const ListedIndex& listed) {
   change.indexes = shared_set()->indexes();
   ListedIndex* const changed = find_id(&change.indexes, definition.id);
   forget_entries(*changed->index, &change);
-  change.sets.emplace_back(definition_key(definition.id), definition.to_text());
   *changed = ListedIndex();
   ASHLAR_TRY_ASSIGN(changed->index, Index::make(std::move(definition)));
+  const IndexDefinition& current = changed->index->definition();
+  change.sets.emplace_back(definition_key(current.id), current.to_text());
   return apply(std::move(change));
 }
 

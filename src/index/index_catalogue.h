@@ -33,8 +33,10 @@ namespace ashlar {
 // Threads:   any.
 class IndexCatalogue : public WriteCompanionSource {
  public:
-  // Reads the definitions, and goes on building what was being built.
-  static Result<std::unique_ptr<IndexCatalogue>> open(Engine& engine);
+  // Reads the definitions, and goes on building what was being built. Unless the engine is
+  // read-only, rebuilds the indexes of an older definition version before it returns, and warns
+  // `logger` of those that fail.
+  static Result<std::unique_ptr<IndexCatalogue>> open(Engine& engine, const Logger& logger = {});
   // Stops building; it goes on when the database is opened again.
   ~IndexCatalogue() override;
 
@@ -55,6 +57,8 @@ class IndexCatalogue : public WriteCompanionSource {
 
   explicit IndexCatalogue(Engine& engine);
   Status load();
+  Status update_stored_indexes();
+  void finish_upgrades(const IndexSet& stored, const Logger& logger);
   Status load_definition(std::string_view key, std::string_view text,
                          std::vector<ListedIndex>* indexes);
   Status resume_building(const ListedIndex& listed);

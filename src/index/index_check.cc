@@ -215,6 +215,8 @@ Status check_indexes(Engine& engine, const IndexCatalogue& catalogue,
   const auto set = catalogue.shared_set();
   for (const ListedIndex& listed : set->indexes()) {
     if (listed.ready_at > snapshot.sequence() || listed.is_outdated()) continue;
+    // Its entries stay until a writer opens the database.
+    if (!listed.index->filter_error().ok()) continue;
     ASHLAR_TRY(IndexCheck(engine, snapshot, listed, go_on, problem).run());
   }
   return {};

@@ -12,7 +12,7 @@ namespace ashlar {
 namespace {
 
 // Rises when definitions are written that an older version must not work with.
-constexpr int64_t kDefinitionVersion = 1;
+constexpr int64_t kDefinitionVersion = 2;
 
 constexpr std::array<std::string_view, 3> kStates = {"building", "ready", "failed"};
 
@@ -121,6 +121,10 @@ Result<IndexDefinition> from_json(IndexId id, const JsonValue& json) {
   }
   IndexDefinition definition;
   definition.id = id;
+  definition.version = version;
+  if (json.find("upgrading") != nullptr) {
+    ASHLAR_TRY_ASSIGN(definition.upgrading, members.flag("upgrading"));
+  }
   ASHLAR_TRY_ASSIGN(definition.name, members.text("name"));
   ASHLAR_TRY_ASSIGN(const std::string state, members.text("state"));
   ASHLAR_TRY_ASSIGN(definition.state, state_from_text(state));
@@ -145,8 +149,8 @@ std::string_view to_string(IndexState state) {
 }
 
 std::string IndexDefinition::to_text() const {
-  return to_json(JsonValue::object({
-      {"version", JsonValue::integer(kDefinitionVersion)},
+  JsonValue json = JsonValue::object({
+      {"version", JsonValue::integer(version)},
       {"name", JsonValue::string(name)},
       {"state", JsonValue::string(std::string(to_string(state)))},
       {"message", JsonValue::string(message)},
@@ -157,7 +161,9 @@ std::string IndexDefinition::to_text() const {
       {"where", JsonValue::string(options.where)},
       {"collation", JsonValue::string(options.collation)},
       {"collation_version", JsonValue::string(collation_version)},
-  }));
+  });
+  if (upgrading) json.as_object().push_back({"upgrading", JsonValue::boolean(true)});
+  return to_json(json);
 }
 
 Result<IndexDefinition> IndexDefinition::parse(IndexId id, std::string_view text) {

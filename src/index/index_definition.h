@@ -1,6 +1,7 @@
 // What an index is, as its creator asked for it and as it is stored.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -22,6 +23,10 @@ struct IndexDefinition {
   std::string message;  // of a failed one
   // Of the library whose sort keys the entries hold; empty without collation.
   std::string collation_version;
+  // Of the rules by which the entries were made; see definition_version.h.
+  int64_t version = 1;
+  // Its entries are being rebuilt for a newer version. Opening waits for that.
+  bool upgrading = false;
 
   // Compact JSON.
   std::string to_text() const;

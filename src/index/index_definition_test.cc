@@ -48,7 +48,7 @@ TEST(IndexDefinition, DamageIsNamed) {
   const std::string text = everything().to_text();
   EXPECT_TRUE(IndexDefinition::parse(9, "{").status().is(StatusCode::kCorruption));
   EXPECT_TRUE(IndexDefinition::parse(9, "7").status().is(StatusCode::kCorruption));
-  EXPECT_TRUE(refusal(text, "\"version\":1", "\"version\":2").is(StatusCode::kUnsupported));
+  EXPECT_TRUE(refusal(text, "\"version\":1", "\"version\":3").is(StatusCode::kUnsupported));
   const Status state = refusal(text, "\"failed\"", "\"fine\"");
   EXPECT_TRUE(state.is(StatusCode::kCorruption));
   EXPECT_EQ(state.message(), "definition of index 9: 'state' is 'fine'");

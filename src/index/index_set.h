@@ -23,9 +23,11 @@ struct ListedIndex {
 
   // Whether writes keep up its entries.
   bool kept_up() const { return state != IndexState::kFailed; }
-  // Whether it has entries with the sort keys of another version of ICU.
+  // Whether it has entries with the sort keys of another version of ICU, or made by older rules.
   bool is_outdated() const {
-    return kept_up() && index->collation() != nullptr &&
+    if (!kept_up()) return false;
+    if (index->needs_upgrade()) return true;
+    return index->collation() != nullptr &&
            index->collation()->version() != index->definition().collation_version;
   }
 };

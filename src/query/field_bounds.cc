@@ -19,6 +19,10 @@ ValueSet values_of_type(ValueType type) {
       return ValueSet::within_class(JsonValue::boolean(true), {}, {});
     case ValueType::kNumber:
     case ValueType::kInteger:
+    case ValueType::kInt:
+    case ValueType::kLong:
+    case ValueType::kDouble:
+    case ValueType::kDecimal:
       return ValueSet::within_class(JsonValue::integer(0), {}, {});
     case ValueType::kString:
       return ValueSet::within_class(JsonValue::string(""), {}, {});
@@ -66,7 +70,8 @@ bool condition_values(const FilterNode& node, ValueSet* values, bool* exact) {
       return true;
     case FilterOperator::kType:
       *values = values_of_type(node.type);
-      *exact = node.type != ValueType::kNull && node.type != ValueType::kInteger;
+      *exact = node.type != ValueType::kNull && node.type != ValueType::kInteger &&
+               !is_number_format(node.type);
       return true;
     case FilterOperator::kMatches:
       *values = values_of_pattern(*node.pattern);
@@ -173,7 +178,9 @@ class Bounds {
     ValueSet values;
     bool exact = false;
     if (!condition_values(child, &values, &exact) || !exact) return ValueSet::all();
-    return values.complement();
+    if (!may_have_no_value(field_)) return values.complement();
+    // A document without any value satisfies every negation, and is indexed under null.
+    return ValueSet::union_of({values.complement(), ValueSet::point(JsonValue())});
   }
 
   // An element is one value, and its members are where the rest of the path leads. But an element
@@ -191,6 +198,8 @@ class Bounds {
       return ValueSet::all();
     }
     const bool is_element = rest.empty();
+    // Comparisons do not look at the elements of an array that is selected by position.
+    if (is_element && !front.empty() && front.back().is_position()) return ValueSet::all();
     ValueSet values = Bounds(std::move(rest), is_element, true).of(*node.children.front());
     if (!is_element && values.contains(JsonValue())) return ValueSet::all();
     return values;
@@ -229,6 +238,8 @@ bool implies_part(const FilterNode& filter, const FilterNode& part) {
   // index, whose condition may have a long list.
   const ValueSet values = field_bounds(filter, part.path, false);
   if (values.is_all()) return false;
+  // Null may stand for a document without any value, which satisfies no comparison.
+  if (may_have_no_value(part.path.steps()) && values.contains(JsonValue())) return false;
   if (part.op == FilterOperator::kIn) return are_listed(values, part.sorted);
   ValueSet wanted;
   bool exact = false;

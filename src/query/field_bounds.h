@@ -15,7 +15,7 @@ namespace ashlar {
 inline constexpr std::size_t kConsideredConditions = 200;
 
 // Every document that matches the filter has a value at `field`, among those that comparisons look
-// at (a missing one counting as null), that is in this set.
+// at (a missing one, or none at all, counting as null), that is in this set.
 //
 // `single_valued`: no document has more than one such value; then all conditions on the field hold
 // for one and the same value, else only one of them can be used.

@@ -187,15 +187,16 @@ std::size_t fields_before_order(const IndexAccess& access) {
 
 bool is_prefix(const SingularPath& a, const SingularPath& b) {
   return a.steps().size() <= b.steps().size() &&
-         std::equal(a.steps().begin(), a.steps().end(), b.steps().begin(),
-                    [](const PathStep& one, const PathStep& other) {
-                      return !one.is_index && !other.is_index && one.name == other.name;
-                    });
+         std::equal(
+             a.steps().begin(), a.steps().end(), b.steps().begin(),
+             [](const PathStep& one, const PathStep& other) { return one.name == other.name; });
 }
 
+// A position counts as a name: an object with that member gives the same value.
 bool has_names_only(const SingularPath& path) {
-  return !path.steps().empty() && std::none_of(path.steps().begin(), path.steps().end(),
-                                               [](const PathStep& step) { return step.is_index; });
+  return !path.steps().empty() &&
+         std::none_of(path.steps().begin(), path.steps().end(),
+                      [](const PathStep& step) { return step.is_from_end(); });
 }
 
 bool is_field(const Index& index, const SingularPath& path) {
@@ -278,8 +279,11 @@ bool is_answered(const Index& index, const FilterNode& filter) {
     case FilterOperator::kAnyElement:
       return false;
     case FilterOperator::kType:
-      return filter.type != ValueType::kNull && is_field(index, filter.path);
+      return filter.type != ValueType::kNull && !is_number_format(filter.type) &&
+             is_field(index, filter.path);
     default:
+      // Nor does it tell a missing value from none at all.
+      if (accepts_missing(filter) && may_have_no_value(filter.path.steps())) return false;
       return is_field(index, filter.path);
   }
 }

@@ -1,5 +1,6 @@
 #include "query/projection.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -29,21 +30,24 @@ bool any_ends(const Rests& rests) {
 Rests into_member(const Rests& rests, const std::string& name) {
   Rests inner;
   for (const Rest& rest : rests) {
-    if (!rest.front().is_index && rest.front().name == name) inner.push_back(rest.behind());
+    if (!rest.front().is_from_end() && rest.front().name == name) inner.push_back(rest.behind());
   }
   return inner;
 }
 
-Rests into_element(const Rests& rests, std::size_t index, std::size_t size, bool is_object) {
+// Whether the step selects members of the array's objects rather than one of its elements.
+bool is_name_in(const PathStep& step, const JsonValue::Array& elements) {
+  if (!step.is_position()) return !step.is_index;
+  return std::any_of(elements.begin(), elements.end(),
+                     [&](const JsonValue& element) { return element.find(step.name) != nullptr; });
+}
+
+Rests into_element(const Rests& by_index, std::size_t index, std::size_t size) {
   Rests inner;
-  for (const Rest& rest : rests) {
+  for (const Rest& rest : by_index) {
     const PathStep& step = rest.front();
-    if (step.is_index) {
-      const int64_t wanted = step.index < 0 ? step.index + static_cast<int64_t>(size) : step.index;
-      if (wanted == static_cast<int64_t>(index)) inner.push_back(rest.behind());
-    } else if (is_object) {
-      inner.push_back(rest);
-    }
+    const int64_t wanted = step.index < 0 ? step.index + static_cast<int64_t>(size) : step.index;
+    if (wanted == static_cast<int64_t>(index)) inner.push_back(rest.behind());
   }
   return inner;
 }
@@ -63,8 +67,18 @@ JsonValue map_parts(const JsonValue& value, const Rests& rests, Part part) {
   }
   JsonValue::Array elements;
   const auto& all = value.as_array();
+  Rests by_name;
+  Rests by_index;
+  for (const Rest& rest : rests)
+    (is_name_in(rest.front(), all) ? by_name : by_index).push_back(rest);
   for (std::size_t index = 0; index < all.size(); ++index) {
-    const Rests inner = into_element(rests, index, all.size(), all[index].is_object());
+    Rests inner = into_element(by_index, index, all.size());
+    for (const Rest& rest : by_name) {
+      // In a nested array, digits could be taken for a position again.
+      const bool enters =
+          all[index].is_object() || (all[index].is_array() && !rest.front().is_index);
+      if (enters) inner.push_back(rest);
+    }
     if (auto kept = part(all[index], inner)) elements.push_back(std::move(*kept));
   }
   return JsonValue::array(std::move(elements));

@@ -34,12 +34,24 @@ Result<Projection> make_projection(const QueryOptions& options) {
   return projection;
 }
 
+// MongoDB's items.$.n, items.$[].n and items.$[name].n. Quoted names are not searched.
+bool has_positional_operator(std::string_view field) {
+  if (field.starts_with('$')) field = field.substr(0, field.find_first_of("'\""));
+  return field.ends_with(".$") || field.find(".$.") != field.npos ||
+         field.find(".$[") != field.npos;
+}
+
 }  // namespace
 
 Result<SingularPath> parse_field(std::string_view text) {
+  if (has_positional_operator(text)) {
+    return Status::invalid_argument(
+        "field \"" + std::string(text) +
+        "\": the positional operators $, $[] and $[name] are not supported");
+  }
   // items[0].price, of which a filter would take items[0] for a name; and * is refused.
   const bool has_selectors = !text.starts_with('$') && text.find_first_of("[*") != text.npos;
-  auto path = has_selectors ? SingularPath::parse(text) : parse_dotted_path(text);
+  auto path = has_selectors ? SingularPath::parse_with_digits(text) : parse_dotted_path(text);
   if (path.ok()) return path;
   return Status::invalid_argument("field \"" + std::string(text) +
                                   "\": " + std::string(path.status().message()));

@@ -3,6 +3,9 @@
 //   {"city": "Rome", "old": null}             a merge patch (RFC 7386): null removes
 //   {"$set": {"address.city": "Rome"}, "$unset": {"old": true}, "$inc": {"n": 1},
 //    "$push": {"tags": "new"}}                by operators, as MongoDB's users write them
+//   {"$sequence": [{"$inc": {"n": 1}}, {"$inc": {"n": 2}}]}    several of these, in order
+//
+// Changes are applied in the order in which they are written.
 #pragma once
 
 #include <string_view>

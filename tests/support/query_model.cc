@@ -1,6 +1,7 @@
 #include "support/query_model.h"
 
 #include <algorithm>
+#include <cctype>
 #include <cmath>
 #include <optional>
 #include <sstream>
@@ -26,35 +27,58 @@ std::vector<std::string> names_of(const std::string& field) {
   return names;
 }
 
-// Values at the end of a path. What stands in an array is looked at if it is an object.
+struct Reached {
+  MaybeValue value;
+  bool by_position = false;  // by the last part of the path
+};
+
+// Values at the end of a path. What stands in an array is looked at if it is an object; a digit
+// also selects the element at that position.
 void collect(const ModelJson& value, const std::vector<std::string>& names, std::size_t at,
-             std::vector<MaybeValue>* found) {
+             std::vector<Reached>* found) {
   if (at == names.size()) {
-    found->push_back(value);
+    found->push_back({value});
   } else if (value.is_array()) {
+    const std::string& name = names[at];
+    const bool has_position = std::isdigit(name.front()) != 0 && std::stoul(name) < value.size();
     for (const ModelJson& element : value) {
-      if (element.is_object()) collect(element, names, at, found);
+      if (element.is_object() && (!has_position || element.contains(name))) {
+        collect(element, names, at, found);
+      }
+    }
+    if (!has_position) return;
+    const ModelJson& element = value[std::stoul(name)];
+    if (at + 1 == names.size()) {
+      found->push_back({element, true});
+    } else if (element.is_structured()) {
+      collect(element, names, at + 1, found);
     }
   } else if (value.is_object() && value.contains(names[at])) {
     collect(value[names[at]], names, at + 1, found);
   } else {
-    found->push_back(std::nullopt);
+    found->push_back({std::nullopt});
   }
 }
 
 std::vector<MaybeValue> values_at(const ModelJson& document, const std::string& field) {
+  std::vector<Reached> reached;
+  collect(document, names_of(field), 0, &reached);
   std::vector<MaybeValue> found;
-  collect(document, names_of(field), 0, &found);
+  for (const Reached& each : reached) found.push_back(each.value);
   if (found.empty()) found.push_back(std::nullopt);
   return found;
 }
 
-// With the elements of arrays, unless `field` is the element itself.
+// With the elements of arrays, unless `field` is the element itself or ends in a position. Empty if
+// the path ends in an array without objects.
 std::vector<MaybeValue> compared(const ModelJson& document, const std::string& field) {
+  std::vector<Reached> reached;
+  collect(document, names_of(field), 0, &reached);
+  if (reached.empty() && document.is_array()) return {std::nullopt};
   std::vector<MaybeValue> all;
-  for (const MaybeValue& value : values_at(document, field)) {
+  for (const auto& [value, by_position] : reached) {
     all.push_back(value);
-    if (!field.empty() && value && value->is_array()) {
+    if (!field.empty() && !by_position && value && value->is_array()) {
       for (const ModelJson& element : *value) all.emplace_back(element);
     }
   }
@@ -91,6 +115,7 @@ bool any_element(const ModelFilter& filter, const ModelJson& document) {
   for (const MaybeValue& value : values_at(document, filter.field)) {
     if (!value || !value->is_array()) continue;
     for (const ModelJson& element : *value) {
+      if (filter.kind == Kind::kAnyObject && !element.is_structured()) continue;
       // The paths of the child start at objects alone.
       if (filter.kind == Kind::kAnyObject && element.is_array()) {
         if (filter.children.front().matches(ModelJson::object())) return true;
@@ -162,6 +187,8 @@ ModelJson spell(const ModelFilter& filter) {
     case Kind::kAnyValue:
     case Kind::kAnyObject:
       return condition("$elemMatch", spell(filter.children.front()));
+    case Kind::kNotNull:
+      return {{field, {{"$exists", true}, {"$not", {{"$type", "null"}}}}}};
     case Kind::kAnd:
       return {{"$and", spell_list(filter.children)}};
     case Kind::kOr:
@@ -174,7 +201,7 @@ ModelJson spell(const ModelFilter& filter) {
 
 // --- At random ---------------------------------------------------------------------------------
 
-const std::vector<std::string> kFields{"a", "b", "tags", "c.d", "s"};
+const std::vector<std::string> kFields{"a", "b", "tags", "c.d", "s", "c.0", "c.0.d", "tags.1"};
 
 ModelJson random_scalar(Random* random) {
   switch (random->below(8)) {
@@ -210,7 +237,7 @@ ModelJson random_value(Random* random) {
 ModelFilter random_condition(Random* random, const std::string& field, bool in_element) {
   ModelFilter filter;
   filter.field = field;
-  filter.kind = static_cast<Kind>(random->below(in_element ? 9 : 16));
+  filter.kind = static_cast<Kind>(random->below(in_element ? 9 : 17));
   filter.operand = random_value(random);
   switch (filter.kind) {
     case Kind::kIn:
@@ -219,9 +246,9 @@ ModelFilter random_condition(Random* random, const std::string& field, bool in_e
       filter.operand = random_list(random, 3);
       break;
     case Kind::kType: {
-      const char* const types[] = {"null",   "bool",  "number", "integer",
-                                   "string", "array", "object"};
-      filter.operand = types[random->below(7)];
+      const char* const types[] = {"null",  "bool",   "number", "integer", "string",
+                                   "array", "object", "int",    "double"};
+      filter.operand = types[random->below(9)];
       break;
     }
     case Kind::kPrefix:
@@ -254,7 +281,15 @@ ModelFilter random_condition(Random* random, const std::string& field, bool in_e
 
 int compare_model(const ModelJson& a, const ModelJson& b) {
   if (rank(a) != rank(b)) return rank(a) < rank(b) ? -1 : 1;
-  return a < b ? -1 : (b < a ? 1 : 0);
+  if (!a.is_structured()) return a < b ? -1 : (b < a ? 1 : 0);
+  // The library orders nested values of different types in its own way. Members come by name.
+  auto other = b.begin();
+  for (auto one = a.begin(); one != a.end(); ++one, ++other) {
+    if (other == b.end()) return 1;
+    if (a.is_object() && one.key() != other.key()) return one.key() < other.key() ? -1 : 1;
+    if (const int order = compare_model(*one, *other); order != 0) return order;
+  }
+  return other == b.end() ? 0 : -1;
 }
 
 bool ModelFilter::matches(const ModelJson& document) const {
@@ -287,6 +322,8 @@ bool ModelFilter::matches(const ModelJson& document) const {
       const auto all = compared(document, field);
       return std::any_of(all.begin(), all.end(), [&](const MaybeValue& value) {
         if (!value) return false;
+        if (operand == "int") return value->is_number_integer();
+        if (operand == "double") return value->is_number_float();
         if (operand == "integer") {
           return value->is_number() && value->get<double>() == std::floor(value->get<double>());
         }
@@ -308,6 +345,12 @@ bool ModelFilter::matches(const ModelJson& document) const {
     case Kind::kAnyValue:
     case Kind::kAnyObject:
       return any_element(*this, document);
+    case Kind::kNotNull: {
+      const auto all = compared(document, field);
+      return has_value(*this, document) &&
+             std::none_of(all.begin(), all.end(),
+                          [](const MaybeValue& value) { return value && value->is_null(); });
+    }
     case Kind::kAnd:
       return std::all_of(children.begin(), children.end(), child_matches);
     case Kind::kOr:
@@ -352,6 +395,8 @@ std::string ModelFilter::to_text() const {
     case Kind::kAnyValue:
     case Kind::kAnyObject:
       return "any " + path + " (" + children.front().to_text() + ")";
+    case Kind::kNotNull:
+      return path + " is not null";
     case Kind::kAnd:
       return joined(children, "and");
     case Kind::kOr:
@@ -388,12 +433,15 @@ ModelJson random_document(Random* random) {
   if (random->one_in(3)) return document;
   if (random->one_in(2)) {
     document["c"] = {{"d", random_value(random)}};
+    if (random->one_in(2)) document["c"]["0"] = random_value(random);
+    if (random->one_in(4)) document["c"]["0"] = {{"d", random_value(random)}};
     return document;
   }
   document["c"] = ModelJson::array();
   for (uint64_t left = random->below(3); left > 0; --left) {
     ModelJson element = {{"d", random_value(random)}};
-    if (random->one_in(4)) element = random_scalar(random);
+    if (random->one_in(6)) element["0"] = random_value(random);
+    if (random->one_in(4)) element = random_value(random);
     if (random->one_in(5)) element = ModelJson::object();
     document["c"].push_back(element);
   }

@@ -31,6 +31,7 @@ struct ModelFilter {
     kSize,
     kAnyValue,
     kAnyObject,
+    kNotNull,
     kAnd,
     kOr,
     kNot

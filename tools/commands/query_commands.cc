@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/try.h"
+#include "query/query_spec.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
@@ -71,6 +72,13 @@ Outcome find(Session& session, const Arguments& arguments) {
   RowShape shape{.has_value = !query.options.keys_only};
   for (const std::string& field : query.options.fields) {
     ASHLAR_TRY_ASSIGN(shape.columns.emplace_back(), field_column(field));
+  }
+  // Columns read their own fields. A projection would move the elements that they select by
+  // position.
+  if (format != RowFormat::kLines && shape.has_value && query.options.without.empty()) {
+    for (const std::string& field : std::exchange(query.options.fields, {})) {
+      ASHLAR_TRY(parse_field(field).status());
+    }
   }
   RowListing listing(session, "find");
   query.options.progress = listing.progress();
