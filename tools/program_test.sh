@@ -425,6 +425,14 @@ expect 'an empty prefix is that of all keys' 0 '1 updated' \
   db update '' where 'age = 52' set 'name = "Ann Lee"'
 expect 'quotes and blanks within a word stay' 0 1 db count '' where 'name = "Ann Lee"'
 db update '' where 'age = 52' set 'name = "N 6"' >updated
+db set typed '{"n": 7, "t": [0], "l": [{"p": 1}, {"p": 2}]}'
+expect 'a column selects an element by position' 0 $'key,l.1.p\r\ntyped,2\r' \
+  db find typed select l.1.p --format csv
+expect 'update applies changes as typed' 0 '1 updated' db update typed where true \
+  'set n = 0, increment n by 1, n by 2, unset t, l, append t 1, t 2, set y.2023 = 5'
+expect 'and keeps every one' 0 '{"n":3,"t":[1,2],"y":{"2023":5}}' db get typed
+expect 'getpath takes digits as a name' 0 5 db getpath typed y.2023
+db del typed >deleted
 expect 'update without where' 2 '' db update user: set 'a = 1'
 expect 'update of nothing' 1 '0 updated' db update user: where 'age > 99' set 'a = 1'
 expect 'update against a unique index' 14 '' db update user: where true set 'name = "same"'

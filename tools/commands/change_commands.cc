@@ -54,6 +54,7 @@ std::vector<Command> change_commands() {
            "CHANGE: set FIELD = JSON  unset FIELD  increment FIELD [by N]  append FIELD JSON, or\n"
            "merge {…}, a merge patch (RFC 7386), or with the operators $set, $unset, $inc, $push.\n"
            "CLAUSE: order by …  limit N  skip N  plan ….\n"
+           "Changes are applied in the order typed.\n"
            "Objects on the way to a field are made; where true means all documents.",
        .takes_text = true,
        .minimum_words = 1,

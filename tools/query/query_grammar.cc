@@ -1,11 +1,12 @@
 #include "tools/query/query_grammar.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <optional>
+#include <set>
 
 #include "base/try.h"
 #include "tools/io/json_text.h"
@@ -94,22 +95,49 @@ Status take_plan(QueryScanner& scanner, const Words& clauses, std::string* plan)
 
 // --- Changes -----------------------------------------------------------------------------------
 
-// The operators of Database::update_where, with what is collected for each, as JSON.
+// The changes as JSON for Database::update_where, in the order in which they were typed.
 struct Changes {
-  std::map<std::string_view, std::string> members;  // of "$set" and so on
+  struct Change {
+    std::string_view name;  // "$set" and so on
+    std::string field;
+    std::string json;
+  };
+  std::vector<Change> members;
   std::string merge;
 
-  void add(std::string_view name, std::string_view field, std::string_view json) {
-    std::string& text = members[name];
-    text += fmt::format("{}{}: {}", text.empty() ? "" : ", ", json_string(field), json);
+  void add(std::string_view name, const std::string& field, const std::string& json) {
+    members.push_back({name, field, json});
   }
   std::string to_json() const {
     if (!merge.empty()) return merge;
+    if (members.empty()) return "{}";
+    std::vector<std::string> steps;
+    for (std::size_t next = 0; next < members.size();) steps.push_back(take_step(&next));
+    if (steps.size() == 1) return steps.front();
+    return fmt::format(R"({{"$sequence": [{}]}})", fmt::join(steps, ", "));
+  }
+
+  // As many changes as one object can hold: it can repeat neither an operator nor a field of one.
+  std::string take_step(std::size_t* next) const {
     std::string text;
-    for (const auto& [name, fields] : members) {
-      text += fmt::format("{}{}: {{{}}}", text.empty() ? "" : ", ", json_string(name), fields);
+    std::set<std::string_view> names;
+    while (*next < members.size() && names.insert(members[*next].name).second) {
+      const std::string_view name = members[*next].name;
+      text += fmt::format("{}{}: {{{}}}", text.empty() ? "" : ", ", json_string(name),
+                          take_fields_of(name, next));
     }
     return fmt::format("{{{}}}", text);
+  }
+  std::string take_fields_of(std::string_view name, std::size_t* next) const {
+    std::string text;
+    std::set<std::string_view> fields;
+    for (; *next < members.size(); ++*next) {
+      const Change& change = members[*next];
+      if (change.name != name || !fields.insert(change.field).second) break;
+      text +=
+          fmt::format("{}{}: {}", text.empty() ? "" : ", ", json_string(change.field), change.json);
+    }
+    return text;
   }
 };
 

@@ -111,6 +111,17 @@ TEST(QueryGrammar, ChangesBecomeOperators) {
   EXPECT_EQ(update("merge {\"a\": null} limit 1"), R"({"a":null})");
 }
 
+TEST(QueryGrammar, ChangesKeepTheirOrder) {
+  const auto update = [](std::string_view changes) {
+    return parse_query("update", "user: where true " + std::string(changes)).value().update;
+  };
+  EXPECT_EQ(update("set n = 0, increment n"), R"({"$set": {"n": 0}, "$inc": {"n": 1}})");
+  EXPECT_EQ(update("append t 1, t 2"),
+            R"({"$sequence": [{"$push": {"t": 1}}, {"$push": {"t": 2}}]})");
+  EXPECT_EQ(update("set a = 1 unset b set b = 2"),
+            R"({"$sequence": [{"$set": {"a": 1}, "$unset": {"b": true}}, {"$set": {"b": 2}}]})");
+}
+
 TEST(QueryGrammar, ChangesAndDeletionsNeedAFilter) {
   EXPECT_THAT(error_of("update", "user: set a = 1"), HasSubstr("expected where"));
   EXPECT_THAT(error_of("delete", "user:"), HasSubstr("expected where"));
