@@ -1,5 +1,7 @@
 #include "db/background/job_runner.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <mutex>
 #include <utility>
@@ -209,6 +211,10 @@ Status JobRunner::run_one_merge(const MergePlan& plan, bool* met_damage) {
     };
     status = run_merge(job, plan, &report);
   }
+#ifdef __GLIBC__
+  // Long keys and range tombstones leave megabytes of freed buffers, which glibc keeps resident.
+  if (pools_.excess_metadata_bytes() > 0) malloc_trim(0);
+#endif
   *met_damage = report.met_damage;
   counters_.merge_bytes_read.fetch_add(report.bytes_read, std::memory_order_relaxed);
   counters_.merge_bytes_written.fetch_add(report.bytes_written, std::memory_order_relaxed);

@@ -51,10 +51,10 @@ struct MemoryPlan {
   std::size_t bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const;
   // For the caches of pages and of values, while images and memtables take so much.
   std::size_t bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const;
-  // What images and caches give up while table bounds and range tombstones take so much. Twice
-  // the excess: compactions and the manifest make short-lived copies, which the allocator keeps.
+  // What images and caches give up while table bounds and range tombstones take so much. Four times
+  // the excess: compactions, range scans and the manifest need buffers in proportion to it.
   std::size_t excess_metadata_bytes(std::size_t of_metadata) const {
-    return of_metadata > metadata_allowance_bytes ? 2 * (of_metadata - metadata_allowance_bytes)
+    return of_metadata > metadata_allowance_bytes ? 4 * (of_metadata - metadata_allowance_bytes)
                                                   : 0;
   }
   // As many as a memtable's log has, so that none is made anew. `padded`: commits wait for the
