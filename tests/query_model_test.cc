@@ -142,7 +142,9 @@ class QueryModel {
     };
     const std::size_t kind = random_.below(kinds.size());
     const std::string name = "i" + std::to_string(kind);
-    if (!indexes_.insert(name).second) return;
+    // The number of intersections to check grows with the square of the indexes.
+    constexpr std::size_t kMaximumLiveIndexes = 10;
+    if (indexes_.size() == kMaximumLiveIndexes || !indexes_.insert(name).second) return;
     ASSERT_OK(database_->create_index(name, kinds[kind]));
   }
 
