@@ -8,6 +8,8 @@
 
 #include "document/json_order.h"
 #include "document/json_parts.h"
+#include "document/json_reader.h"
+#include "document/json_routes.h"
 #include "document/json_scalars.h"
 #include "document/json_text.h"
 #include "fuzz.h"
@@ -65,6 +67,19 @@ void check_parts(std::string_view text) {
   }
 }
 
+// Checking alone, and parsing along a route, agree with parsing everything.
+void check_routes(std::string_view text) {
+  JsonRoutes routes;
+  routes.add(*SingularPath::parse("$.b.c"));
+  const auto parsed = parse_json(text);
+  const auto routed = routes.parse(text);
+  ASHLAR_CHECK(routed.ok() == parsed.ok() && check_json_document(text).ok() == parsed.ok());
+  if (!parsed.ok()) return;
+  for (const KeptSpelling kept : {KeptSpelling::kNumbers, KeptSpelling::kAll}) {
+    ASHLAR_CHECK(to_json(*routed, kept) == to_json(*parsed, kept));
+  }
+}
+
 void check_scalars(std::string_view text) {
   WantedScalars wanted;
   std::vector<SingularPath> paths;
@@ -116,6 +131,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto first = parse_json(input.substr(0, split));
   if (first.ok()) check_value(*first);
   check_parts(input.substr(0, split));
+  check_routes(input.substr(0, split));
   check_scalars(input.substr(0, split));
   if (!first.ok()) ASHLAR_CHECK(!first.status().message().empty());
   if (split == std::string_view::npos) return 0;

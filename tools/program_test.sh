@@ -185,6 +185,17 @@ printf '{"key": "%s", "value": 1, "expires_at_ms": %s}\n' far 253402300799000 \
 expect 'a late expiry survives' 0 $'2534023\n7000000' sh -c \
   "'$program' far export | '$program' far2 import - 2>notes;
    '$program' far2 export | sed -n 's/.*_ms\": \([0-9]\{7\}\).*/\1/p'"
+seq 2000 | awk '{ printf "{\"key\": \"e%04d\", \"value\": 1, \"expires_at_ms\": 400000000%04d}\n", $1, $1 }' >exact
+"$program" exactly import exact 2>errors
+expect 'expiry times are exact' 0 "$(cat exact)" "$program" exactly export
+printf '%s\n' '{"key": "half", "value": {"p":19.90,"s":"\ud83d","\udc00":1e2}}' \
+  '{"key": "twice", "value": {"p":1,"p":2}}' >odd
+expect 'import takes a lone surrogate' 0 '' "$program" oddly import odd
+complains 'line 2, stored as text, which queries skip'
+expect 'and export gives it back' 0 "$(cat odd)" "$program" oddly export
+expect 'CSV shows numbers as stored' 0 $'key,p,s\r\nhalf,19.90,\\ud83d\r' \
+  "$program" oddly find where p exists select p, s --format csv
+expect 'and so does a table' 0 1 sh -c "'$program' oddly find --format table | grep -c '19.90.*1e2'"
 expect 'bytes survive' 0 '{"key_base64": "AP8=", "value_base64": "/wA="}' "$program" copy get '\x00\xff' --json
 "$program" copy ttl late --json >ttl
 expect 'times of expiry survive' 0 ok sh -c "grep -q '[0-9]' ttl && echo ok"

@@ -17,9 +17,8 @@ namespace ashlar {
 // $.address.city, $.items[0], or without the front: address.city. Values are JSON texts. Paths and
 // texts are read when the update is made: what is wrong with them is then its error.
 //
-// The document is written anew, without blanks. Its other numbers keep their values, but those that
-// are no integers are spelled as doubles: 1.50 becomes 1.5, and digits beyond a double's precision
-// are rounded.
+// The document is stored without white space between its tokens. Apart from that, whatever a change
+// does not touch keeps its text, and new values are stored as they are given: 19.90 stays 19.90.
 //
 // set, increment and append make the objects that their path leads through if they are missing, but
 // replace nothing on the way.

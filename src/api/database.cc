@@ -17,6 +17,7 @@
 #include "care/backup.h"
 #include "db/begun_commit.h"
 #include "db/engine.h"
+#include "filter/filter_limits.h"
 #include "index/index_catalogue.h"
 #include "index/index_check.h"
 #include "index/indexed_write.h"
@@ -405,6 +406,9 @@ Status Database::run_attempts(const TransactionOptions& options,
 
 Status Database::create_index(std::string_view name, const IndexOptions& options) {
   ASHLAR_TRY(require_unbound());
+  // Here, because the limits do not apply to stored indexes. The catalogue reports other errors.
+  const Status limits = parse_limited_filter(options.where).status();
+  if (limits.is(StatusCode::kTooLarge)) return limits;
   return parts_->indexes->create(name, options);
 }
 

@@ -9,8 +9,10 @@
 #include "base/printable.h"
 #include "base/try.h"
 #include "document/json_path.h"
+#include "document/json_routes.h"
 #include "document/json_text.h"
 #include "document/json_update.h"
+#include "index/stored_document.h"
 
 namespace ashlar {
 namespace {
@@ -19,15 +21,18 @@ Status with_front(const std::string& front, const Status& status) {
   return Status(status.code(), front + ": " + std::string(status.message()));
 }
 
-Result<JsonValue> parse_at(std::string_view key, std::string_view value) {
-  auto document = parse_json(value);
+Result<JsonValue> parse_at(std::string_view key, std::string_view value, const JsonRoutes& routes) {
+  auto document = routes.parse(value);
   if (document.ok()) return document;
+  if (document.status().is(StatusCode::kTooLarge)) return about_document(key, document.status());
   return with_front("the value of key '" + printable(key) + "' is no document", document.status());
 }
 
 Result<std::string> text_at(std::string_view key, std::string_view value, std::string_view path) {
   ASHLAR_TRY_ASSIGN(const SingularPath parsed, SingularPath::parse_with_digits(path));
-  ASHLAR_TRY_ASSIGN(const JsonValue document, parse_at(key, value));
+  JsonRoutes routes;
+  routes.add_parents_of(parsed);
+  ASHLAR_TRY_ASSIGN(const JsonValue document, parse_at(key, value, routes));
   const JsonValue* const found = parsed.find(document);
   if (found == nullptr) return Status::not_found("nothing at " + parsed.to_string());
   return to_json(*found);
@@ -99,9 +104,9 @@ Status Transaction::update(std::string_view key, const Update& update) {
   std::string value;
   uint64_t expires_at_ms = 0;
   ASHLAR_TRY(state_->get(stored, &value, &expires_at_ms));
-  ASHLAR_TRY_ASSIGN(JsonValue document, parse_at(key, value));
+  ASHLAR_TRY_ASSIGN(JsonValue document, parse_at(key, value, changes.routes()));
   ASHLAR_TRY(changes.apply(&document));
-  return state_->set_until(stored, to_json(document), expires_at_ms);
+  return state_->set_until(stored, to_json(document, KeptSpelling::kAll), expires_at_ms);
 }
 
 }  // namespace ashlar

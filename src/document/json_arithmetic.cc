@@ -55,6 +55,9 @@ Result<JsonValue> add_numbers(const JsonValue& a, const JsonValue& b) {
   for (const JsonValue* value : {&a, &b}) {
     if (Status status = check_number(*value); !status.ok()) return status;
   }
+  // The other number keeps all its digits.
+  if (a.kind() == Kind::kInt && a.as_int() == 0) return b;
+  if (b.kind() == Kind::kInt && b.as_int() == 0) return a;
   if (is_integer(a) && is_integer(b)) return add_integers(a, b);
   const double sum = to_double(a) + to_double(b);
   if (!std::isfinite(sum)) return out_of_range(a, b);

@@ -10,7 +10,8 @@ namespace ashlar {
 namespace {
 
 std::string_view take_digits(std::string_view* text) {
-  const std::size_t end = std::min(text->find_first_not_of("0123456789"), text->size());
+  std::size_t end = 0;
+  while (end < text->size() && (*text)[end] >= '0' && (*text)[end] <= '9') ++end;
   const std::string_view digits = text->substr(0, end);
   text->remove_prefix(end);
   return digits;
@@ -88,12 +89,14 @@ NumberContent number_content(const NumberSpelling& spelling, std::string_view te
 std::optional<JsonValue> parse_number(std::string_view text) {
   const auto spelling = spell_number(text);
   if (!spelling) return std::nullopt;
+  if (text == "-0") return JsonValue::negative_zero();
   const NumberContent content = number_content(*spelling, text);
   if (const auto* value = std::get_if<int64_t>(&content)) return JsonValue::integer(*value);
   if (const auto* value = std::get_if<uint64_t>(&content)) {
     return JsonValue::unsigned_integer(*value);
   }
-  if (const auto* value = std::get_if<double>(&content)) return JsonValue::number(*value);
+  if (const auto* value = std::get_if<double>(&content))
+    return JsonValue::spelled_number(*value, text);
   return JsonValue::big_number(std::string(text));
 }
 

@@ -30,7 +30,7 @@ std::optional<NumberSpelling> spell_number(std::string_view text);
 using NumberContent = std::variant<std::monostate, int64_t, uint64_t, double>;
 NumberContent number_content(const NumberSpelling& spelling, std::string_view text);
 
-// Nullopt if `text` as a whole is no JSON number.
+// Nullopt if `text` as a whole is no JSON number. The value remembers the text.
 std::optional<JsonValue> parse_number(std::string_view text);
 
 // A number as 0.DIGITS * 10^EXPONENT, with no zero at either end of the digits. The exponent is

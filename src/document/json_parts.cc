@@ -83,7 +83,7 @@ class PartsReader : public JsonWalker {
   bool read_number(JsonValue* out) {
     NumberText number;
     if (!take_number(&number)) return false;
-    if (number.is_integer && number.digits <= kSafeDigits) {
+    if (number.is_integer && number.digits <= kSafeDigits && number.text != "-0") {
       *out = JsonValue::integer(small_integer(number.text));
       return true;
     }
@@ -113,6 +113,7 @@ const WantedParts::Node* WantedParts::Node::find(std::string_view member_name) c
 void WantedParts::add(const SingularPath& path) {
   Node* node = &root_;
   for (const PathStep& step : path.steps()) {
+    node->has_index = node->has_index || step.is_index;
     // A negative index finds something in an array only, and arrays are taken whole.
     if (step.is_from_end()) return;
     const auto known = std::find_if(node->members.begin(), node->members.end(),

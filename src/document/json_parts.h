@@ -20,6 +20,7 @@ class WantedParts {
     std::string name;    // of the root: none
     bool whole = false;  // all of the value
     std::vector<Node> members;
+    bool has_index = false;  // a path selects an element of the value by its index
 
     const Node* find(std::string_view member_name) const;
   };

@@ -34,7 +34,7 @@ TEST(JsonParts, TakesWantedMembersOnly) {
   EXPECT_EQ(parts_of(kText, {"$.a"}), R"({"a":1})");
   EXPECT_EQ(parts_of(kText, {"$.b.e", "$.g"}), R"({"b":{"e":"x"},"g":true})");
   EXPECT_EQ(parts_of(kText, {"$.b.e", "$.b"}), R"({"b":{"c":[1,{"d":null}],"e":"x"}})");
-  EXPECT_EQ(parts_of(kText, {"$.f.none"}), R"({"f":-25.0})");
+  EXPECT_EQ(parts_of(kText, {"$.f.none"}), R"({"f":-2.5e1})");
   EXPECT_EQ(parts_of(kText, {"$"}), to_json(json(kText)));
 }
 

@@ -1,284 +1,325 @@
 #include "document/json_reader.h"
 
 #include <algorithm>
-#include <new>
-#include <numeric>
-#include <optional>
+#include <bit>
+#include <cstdint>
+#include <cstring>
+#include <span>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "base/hash.h"
 #include "base/try.h"
 #include "document/json_number.h"
-#include "document/json_text.h"
+#include "document/json_string.h"
+#include "document/json_walker.h"
 #include "document/utf8.h"
 
 namespace ashlar {
 namespace {
 
-constexpr std::string_view kBlanks = " \t\n\r";
-
 // Objects with more members look for equal names by sorting.
 constexpr std::size_t kMaximumComparedNames = 12;
+// Counting values is much faster than building them. After this many, a text that may have too many
+// is counted first, so that it is refused quickly.
+constexpr std::size_t kValuesBeforeCounting = std::size_t{1} << 16;
 
-int hex_digit(char byte) {
-  if (byte >= '0' && byte <= '9') return byte - '0';
-  if (byte >= 'a' && byte <= 'f') return byte - 'a' + 10;
-  if (byte >= 'A' && byte <= 'F') return byte - 'A' + 10;
-  return -1;
-}
+// Recursive descent. Functions that return bool return false after setting error_. A null `out`
+// means that the value is only checked; a null `wanted`, that all of it is built.
+class JsonReader {
+ public:
+  JsonReader(std::string_view text, const JsonReading& reading) : text_(text), reading_(reading) {}
 
-// The code unit of the escape \uXXXX at `at`; nullopt if there is none. The text is padded.
-std::optional<int> code_unit(const char* at) {
-  if (at[0] != '\\' || at[1] != 'u') return std::nullopt;
-  int unit = 0;
-  for (int i = 2; i < 6; ++i) {
-    const int digit = hex_digit(at[i]);
-    if (digit < 0) return std::nullopt;
-    unit = unit * 16 + digit;
+  Status read(JsonValue* out) {
+    skip_blanks();
+    if (at_end()) {
+      fail(at_, "there is no value");
+    } else if (read_value(reading_.wanted, 0, out)) {
+      skip_blanks();
+      if (!at_end()) {
+        fail(at_, "something follows the value");
+      } else if (!is_utf8(text_)) {
+        fail(first_invalid_utf8(text_), "not UTF-8");
+      }
+    }
+    return error_;
   }
-  return unit;
-}
 
-// Offset of the first control character between quotes.
-std::size_t first_control_in_string(std::string_view text) {
-  bool in_string = false;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    if (text[at] == '"') in_string = !in_string;
-    if (!in_string) continue;
-    if (static_cast<unsigned char>(text[at]) < 0x20) return at;
-    if (text[at] == '\\' && at + 1 < text.size() && text[at + 1] >= 0x20) ++at;
+ private:
+  using Node = WantedParts::Node;
+
+  struct Token {
+    std::string_view text;  // with its quotes
+    bool has_escapes = false;
+
+    std::string_view content() const { return text.substr(1, text.size() - 2); }
+    bool needs_spelling() const { return has_escapes && has_optional_escape(content()); }
+    std::string value() const {
+      return has_escapes ? unescape_json(content()) : std::string(content());
+    }
+  };
+  struct Name {
+    uint64_t hash;
+    std::size_t offset;
+
+    friend auto operator<=>(const Name&, const Name&) = default;
+  };
+  struct OpenObject {
+    JsonValue::Object members;
+    JsonValue::NameSpellings spellings;
+  };
+
+  bool at_end() const { return at_ == text_.size(); }
+  char peek() const { return at_end() ? '\0' : text_[at_]; }
+  bool take(char byte) {
+    if (peek() != byte) return false;
+    ++at_;
+    return true;
   }
-  return text.size();
-}
+  static bool is_blank(char byte) {
+    return byte == ' ' || byte == '\n' || byte == '\t' || byte == '\r';
+  }
+  void skip_blanks() {
+    while (is_blank(peek())) ++at_;
+  }
+  bool skip_digits() {
+    const std::size_t start = at_;
+    while (json_walker_internal::is_digit(peek())) ++at_;
+    return at_ > start;
+  }
 
-bool is_high_surrogate(int unit) {
-  return unit >= 0xd800 && unit < 0xdc00;
-}
-bool is_low_surrogate(int unit) {
-  return unit >= 0xdc00 && unit < 0xe000;
-}
+  [[gnu::noinline]] bool fail(std::size_t offset, std::string_view what) {
+    error_ = Status::invalid_argument("not JSON at offset " + std::to_string(offset) + ": " +
+                                      std::string(what));
+    return false;
+  }
+  bool fail_in_container() {
+    return fail(at_, at_end() ? "an array or object is not closed"
+                              : "a value, a name or a sign between them is wrong or missing");
+  }
+  [[gnu::noinline]] bool fail_by_depth() {
+    return fail(at_, "nested deeper than " + std::to_string(kMaximumJsonDepth));
+  }
+  [[gnu::noinline]] bool fail_by_size() {
+    error_ = Status::too_large("the parts of the document that are needed have more than " +
+                               std::to_string(reading_.most_values) + " JSON values");
+    return false;
+  }
+  bool count_value() {
+    if (++values_ == kValuesBeforeCounting && !only_counts_ && !count_ahead()) return false;
+    return values_ <= reading_.most_values || fail_by_size();
+  }
+  [[gnu::noinline]] bool count_ahead() {
+    if (text_.size() / 2 < reading_.most_values) return true;
+    JsonReader counter(text_, reading_);
+    counter.only_counts_ = true;
+    JsonValue scratch;
+    error_ = counter.read(&scratch);
+    return error_.ok();
+  }
+
+  bool read_value(const Node* wanted, int depth, JsonValue* out) {
+    if (out != nullptr && !count_value()) return false;
+    if (wanted != nullptr && wanted->whole) wanted = nullptr;
+    switch (peek()) {
+      case '{':
+        return read_object(wanted, depth + 1, out);
+      case '[':
+        return read_array(wanted, depth + 1, out);
+      case '"':
+        return read_string(out);
+      default:
+        return at_end() ? fail_in_container() : read_scalar(out);
+    }
+  }
+
+  bool read_array(const Node* wanted, int depth, JsonValue* out) {
+    if (depth > kMaximumJsonDepth) return fail_by_depth();
+    // Names find something only in the elements that are objects.
+    if (wanted != nullptr && (reading_.keeps_rest || wanted->has_index)) wanted = nullptr;
+    JsonValue::Array elements;
+    ++at_;
+    skip_blanks();
+    if (peek() != ']') {
+      do {
+        skip_blanks();
+        const bool is_built = out != nullptr && (wanted == nullptr || peek() == '{');
+        if (only_counts_) elements.clear();
+        if (!read_value(wanted, depth, is_built ? &elements.emplace_back() : nullptr)) return false;
+        skip_blanks();
+      } while (take(','));
+    }
+    if (!take(']')) return fail_in_container();
+    if (out != nullptr) *out = JsonValue::array(std::move(elements));
+    return true;
+  }
+
+  bool read_object(const Node* wanted, int depth, JsonValue* out) {
+    if (depth > kMaximumJsonDepth) return fail_by_depth();
+    OpenObject object;
+    const std::size_t first_name = names_.size();
+    ++at_;
+    skip_blanks();
+    if (peek() != '}') {
+      do {
+        skip_blanks();
+        if (!read_member(wanted, depth, out != nullptr ? &object : nullptr)) return false;
+        skip_blanks();
+      } while (take(','));
+    }
+    if (!take('}')) return fail_in_container();
+    if (!check_names(std::span(names_).subspan(first_name))) return false;
+    names_.resize(first_name);
+    if (out == nullptr) return true;
+    *out = object.spellings.empty()
+               ? JsonValue::object(std::move(object.members))
+               : JsonValue::spelled_object(std::move(object.members), std::move(object.spellings));
+    return true;
+  }
+
+  bool read_member(const Node* wanted, int depth, OpenObject* object) {
+    const std::size_t offset = at_;
+    if (peek() != '"') return fail_in_container();
+    Token token;
+    if (!take_string(&token)) return false;
+    const std::string decoded = token.has_escapes ? token.value() : std::string();
+    const std::string_view name = token.has_escapes ? decoded : token.content();
+    names_.push_back({hash_key(name), offset});
+    skip_blanks();
+    if (!take(':')) return fail_in_container();
+    skip_blanks();
+
+    const Node* const part = wanted != nullptr ? wanted->find(name) : nullptr;
+    const bool is_wanted = wanted == nullptr || part != nullptr;
+    if (object == nullptr || (!is_wanted && !reading_.keeps_rest)) {
+      return read_value(nullptr, depth, nullptr);
+    }
+    if (only_counts_) *object = {};
+    if (token.needs_spelling()) object->spellings.emplace(name, token.text);
+    JsonValue* const value = &object->members.emplace_back(std::string(name), JsonValue()).value;
+    if (is_wanted) return read_value(part, depth, value);
+    const std::size_t start = at_;
+    if (!count_value() || !read_value(nullptr, depth, nullptr)) return false;
+    *value = JsonValue::unparsed(text_.substr(start, at_ - start));
+    return true;
+  }
+
+  // Refuses the second of two members with one name.
+  bool check_names(std::span<Name> names) {
+    const bool is_sorted = names.size() > kMaximumComparedNames;
+    if (is_sorted) std::sort(names.begin(), names.end());
+    for (std::size_t later = 1; later < names.size(); ++later) {
+      for (std::size_t earlier = later; earlier-- > 0;) {
+        if (names[earlier].hash == names[later].hash) {
+          if (!check_different(names[earlier], names[later])) return false;
+        } else if (is_sorted) {
+          break;
+        }
+      }
+    }
+    return true;
+  }
+
+  [[gnu::noinline]] bool check_different(const Name& earlier, const Name& later) {
+    const std::string name = name_at(later.offset);
+    if (name != name_at(earlier.offset)) return true;
+    return fail(later.offset,
+                "the name \"" + utf8_or_printable(name) + "\" a second time in one object");
+  }
+
+  std::string name_at(std::size_t offset) {
+    const std::size_t here = std::exchange(at_, offset);
+    Token token;
+    take_string(&token);
+    at_ = here;
+    return token.value();
+  }
+
+  bool read_string(JsonValue* out) {
+    Token token;
+    if (!take_string(&token)) return false;
+    if (out == nullptr || only_counts_) return true;
+    *out = token.needs_spelling() ? JsonValue::spelled_string(token.value(), token.text)
+                                  : JsonValue::string(token.value());
+    return true;
+  }
+
+  bool take_string(Token* token) {
+    const std::size_t start = at_++;
+    for (skip_plain_characters(); !take('"'); skip_plain_characters()) {
+      if (at_end()) return fail(at_, "a string is not closed");
+      if (peek() != '\\') return fail(at_, "a control character in a string");
+      const std::size_t length = escape_length(text_.substr(at_));
+      if (length == 0) return fail(at_, "a wrong escape in a string");
+      at_ += length;
+      token->has_escapes = true;
+    }
+    token->text = text_.substr(start, at_ - start);
+    return true;
+  }
+
+  void skip_plain_characters() {
+    for (uint64_t word = 0; text_.size() - at_ >= sizeof word; at_ += sizeof word) {
+      std::memcpy(&word, text_.data() + at_, sizeof word);
+      if (const uint64_t special = json_walker_internal::special_bytes(word); special != 0) {
+        at_ += static_cast<std::size_t>(std::countr_zero(special)) / 8;
+        return;
+      }
+    }
+    while (!json_walker_internal::is_special(peek())) ++at_;
+  }
+
+  bool read_scalar(JsonValue* out) {
+    const std::size_t start = at_;
+    const char first = peek();
+    const bool is_word = first == 't' || first == 'f' || first == 'n';
+    const bool is_valid =
+        is_word ? take_word("true") || take_word("false") || take_word("null") : take_number();
+    const char next = peek();
+    if (!is_valid || !(next == ',' || next == ']' || next == '}' || is_blank(next) || at_end())) {
+      return fail(start, "no value");
+    }
+    if (out == nullptr || only_counts_ || first == 'n') return true;
+    *out = is_word ? JsonValue::boolean(first == 't')
+                   : parse_number(text_.substr(start, at_ - start)).value_or(JsonValue());
+    return true;
+  }
+
+  bool take_word(std::string_view word) {
+    if (!text_.substr(at_).starts_with(word)) return false;
+    at_ += word.size();
+    return true;
+  }
+
+  bool take_number() {
+    take('-');
+    if (!take('0') && !skip_digits()) return false;
+    if (take('.') && !skip_digits()) return false;
+    if (!take('e') && !take('E')) return true;
+    if (!take('-')) take('+');
+    return skip_digits();
+  }
+
+  const std::string_view text_;
+  const JsonReading reading_;
+  std::size_t at_ = 0;
+  std::size_t values_ = 0;
+  bool only_counts_ = false;  // values are counted and not kept
+  std::vector<Name> names_;   // of the members read so far of all open objects
+  Status error_;
+};
 
 }  // namespace
 
-Result<JsonValue> JsonReader::read(std::string_view text) {
-  size_ = text.size();
-  buffer_.reserve(size_ + simdjson::SIMDJSON_PADDING);
-  buffer_.assign(text).append(simdjson::SIMDJSON_PADDING, '\0');
-  if (unescaped_.size() < buffer_.size()) unescaped_.resize(buffer_.size());
-  has_unicode_escapes_ = text.find("\\u") != std::string_view::npos;
-  name_offsets_.clear();
-  Document document;
-  if (const auto code = parser_.iterate(buffer_.data(), size_, buffer_.size()).get(document)) {
-    return error_in_text(code);
-  }
-  document_ = &document;
-  auto value = read_document(&document);
-  document_ = nullptr;
+Result<JsonValue> read_json(std::string_view text, const JsonReading& reading) {
+  JsonValue value;
+  ASHLAR_TRY(JsonReader(text, reading).read(&value));
   return value;
 }
 
-Result<JsonValue> JsonReader::read_document(Document* document) {
-  simdjson::ondemand::json_type type;
-  if (const auto code = document->type().get(type)) return error(code);
-  using Type = simdjson::ondemand::json_type;
-  if (type == Type::array || type == Type::object || type == Type::string) {
-    ASHLAR_TRY_ASSIGN(JsonValue value, read_value(document, 0));
-    // There is no current token once all have been read.
-    if (document->current_location().error() != simdjson::OUT_OF_BOUNDS) {
-      return error(simdjson::TRAILING_CONTENT);
-    }
-    return value;
-  }
-  // A scalar reaches to the next token or the end.
-  std::string_view token;
-  if (const auto code = document->raw_json_token().get(token)) return error(code);
-  const std::size_t end = offset_of(token.data()) + token.size();
-  if (end != size_) return error_at(end, "something follows the value");
-  return read_scalar(token);
-}
-
-template <typename Source>
-Result<JsonValue> JsonReader::read_value(Source* source, int depth) {
-  simdjson::ondemand::json_type type;
-  if (const auto code = source->type().get(type)) return error(code);
-  switch (type) {
-    case simdjson::ondemand::json_type::array: {
-      simdjson::ondemand::array array;
-      if (const auto code = source->get_array().get(array)) return error(code);
-      return read_array(array, depth + 1);
-    }
-    case simdjson::ondemand::json_type::object: {
-      simdjson::ondemand::object object;
-      if (const auto code = source->get_object().get(object)) return error(code);
-      return read_object(object, depth + 1);
-    }
-    case simdjson::ondemand::json_type::string:
-      return read_string(source);
-    default: {
-      std::string_view token;
-      simdjson::simdjson_result<std::string_view> raw(source->raw_json_token());
-      if (const auto code = std::move(raw).get(token)) return error(code);
-      return read_scalar(token);
-    }
-  }
-}
-
-Result<JsonValue> JsonReader::read_array(simdjson::ondemand::array array, int depth) {
-  if (depth > kMaximumJsonDepth) return error(simdjson::DEPTH_ERROR);
-  JsonValue::Array elements;
-  for (auto element : array) {
-    Value value;
-    if (const auto code = element.get(value)) return error(code);
-    ASHLAR_TRY_ASSIGN(elements.emplace_back(), read_value(&value, depth));
-  }
-  return JsonValue::array(std::move(elements));
-}
-
-Result<JsonValue> JsonReader::read_object(simdjson::ondemand::object object, int depth) {
-  if (depth > kMaximumJsonDepth) return error(simdjson::DEPTH_ERROR);
-  JsonValue::Object members;
-  const std::size_t names_before = name_offsets_.size();
-  for (auto result : object) {
-    simdjson::ondemand::field field;
-    if (const auto code = std::move(result).get(field)) return error(code);
-    ASHLAR_TRY(read_member(field, depth, &members));
-  }
-  ASHLAR_TRY(check_names(members));
-  name_offsets_.resize(names_before);
-  return JsonValue::object(std::move(members));
-}
-
-Status JsonReader::read_member(simdjson::ondemand::field field, int depth,
-                               JsonValue::Object* members) {
-  const char* const raw_name = field.key().raw();
-  name_offsets_.push_back(offset_of(raw_name) - 1);  // that of the quote
-  ASHLAR_TRY(check_escapes(raw_name));
-  members->emplace_back();
-  ASHLAR_TRY_ASSIGN(members->back().name, unescape(field.key()));
-  Value value = field.value();
-  ASHLAR_TRY_ASSIGN(members->back().value, read_value(&value, depth));
-  return {};
-}
-
-template <typename Source>
-Result<JsonValue> JsonReader::read_string(Source* source) {
-  std::string_view token;
-  simdjson::simdjson_result<std::string_view> raw(source->raw_json_token());
-  if (const auto code = std::move(raw).get(token)) return error(code);
-  ASHLAR_TRY(check_escapes(token.data() + 1));
-  simdjson::ondemand::raw_json_string string;
-  if (const auto code = source->get_raw_json_string().get(string)) return error(code);
-  ASHLAR_TRY_ASSIGN(std::string value, unescape(string));
-  return JsonValue::string(std::move(value));
-}
-
-Result<std::string> JsonReader::unescape(simdjson::ondemand::raw_json_string string) {
-  auto* to = reinterpret_cast<uint8_t*>(unescaped_.data());
-  std::string_view value;
-  if (const auto code = parser_.unescape(string, to).get(value)) return error(code);
-  return std::string(value);
-}
-
-Result<JsonValue> JsonReader::read_scalar(std::string_view token) const {
-  const std::string_view text = token.substr(0, token.find_last_not_of(kBlanks) + 1);
-  if (text == "null") return JsonValue();
-  if (text == "true") return JsonValue::boolean(true);
-  if (text == "false") return JsonValue::boolean(false);
-  if (auto number = parse_number(text)) return std::move(*number);
-  return error_at(offset_of(token.data()), "no value");
-}
-
-Status JsonReader::check_names(const JsonValue::Object& members) const {
-  const std::size_t first = name_offsets_.size() - members.size();
-  const auto refuse = [&](std::size_t member) {
-    return error_at(name_offsets_[first + member],
-                    "the name \"" + members[member].name + "\" a second time in one object");
-  };
-  if (members.size() <= kMaximumComparedNames) {
-    for (std::size_t i = 1; i < members.size(); ++i) {
-      for (std::size_t j = 0; j < i; ++j) {
-        if (members[i].name == members[j].name) return refuse(i);
-      }
-    }
-    return {};
-  }
-  std::vector<std::size_t> order(members.size());
-  std::iota(order.begin(), order.end(), 0);
-  std::stable_sort(order.begin(), order.end(),
-                   [&](std::size_t a, std::size_t b) { return members[a].name < members[b].name; });
-  const auto twice = std::adjacent_find(
-      order.begin(), order.end(),
-      [&](std::size_t a, std::size_t b) { return members[a].name == members[b].name; });
-  return twice == order.end() ? Status() : refuse(*std::next(twice));
-}
-
-Status JsonReader::check_escapes(const char* at) const {
-  if (!has_unicode_escapes_) return {};
-  while (*at != '"') {  // simdjson has seen that there is one
-    if (*at != '\\') {
-      ++at;
-      continue;
-    }
-    const auto unit = code_unit(at);
-    if (unit && is_high_surrogate(*unit) && is_low_surrogate(code_unit(at + 6).value_or(0))) {
-      at += 12;
-      continue;
-    }
-    if (unit && (is_high_surrogate(*unit) || is_low_surrogate(*unit))) {
-      return error_at(offset_of(at), "half a surrogate pair");
-    }
-    at += 2;
-  }
-  return {};
-}
-
-std::size_t JsonReader::offset_of(const char* at) const {
-  return std::min(static_cast<std::size_t>(at - buffer_.data()), size_);
-}
-
-Status JsonReader::error_at(std::size_t offset, std::string_view what) const {
-  return Status::invalid_argument("not JSON at offset " + std::to_string(offset) + ": " +
-                                  std::string(what));
-}
-
-Status JsonReader::error(simdjson::error_code code) const {
-  const char* at = nullptr;
-  const bool known = document_ != nullptr && !document_->current_location().get(at) &&
-                     at >= buffer_.data() && at <= buffer_.data() + size_;
-  const std::size_t offset = known ? offset_of(at) : size_;
-  switch (code) {
-    case simdjson::MEMALLOC:
-      throw std::bad_alloc();
-    case simdjson::DEPTH_ERROR:
-      return error_at(offset, "nested deeper than " + std::to_string(kMaximumJsonDepth));
-    case simdjson::TRAILING_CONTENT:
-      return error_at(offset, "something follows the value");
-    case simdjson::STRING_ERROR:
-      return error_at(offset, "a string with a wrong escape in front of here");
-    case simdjson::INCOMPLETE_ARRAY_OR_OBJECT:
-      return error_at(size_, "an array or object is not closed, or something follows it");
-    default:
-      return error_at(offset, "a value, a name or a sign between them is wrong or missing");
-  }
-}
-
-Status JsonReader::error_in_text(simdjson::error_code code) const {
-  const std::string_view text(buffer_.data(), size_);
-  switch (code) {
-    case simdjson::MEMALLOC:
-      throw std::bad_alloc();
-    case simdjson::CAPACITY:
-      return Status::invalid_argument("not JSON: longer than 4 GiB");
-    case simdjson::EMPTY:
-      return error_at(size_, "there is no value");
-    case simdjson::UTF8_ERROR:
-      return error_at(first_invalid_utf8(text), "not UTF-8");
-    case simdjson::UNCLOSED_STRING:
-      return error_at(size_, "a string is not closed");
-    case simdjson::UNESCAPED_CHARS:
-      return error_at(first_control_in_string(text), "a control character in a string");
-    default:
-      return Status::invalid_argument(std::string("not JSON: ") + simdjson::error_message(code));
-  }
+Status check_json_document(std::string_view text) {
+  return JsonReader(text, {}).read(nullptr);
 }
 
 }  // namespace ashlar

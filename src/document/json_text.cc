@@ -4,18 +4,15 @@
 #include <cmath>
 #include <cstring>
 #include <iterator>
-#include <memory>
-#include <new>
+#include <optional>
 
 #include "base/check.h"
-#include "base/kept_by_thread.h"
 #include "document/json_reader.h"
+#include "document/json_string.h"
+#include "document/utf8.h"
 
 namespace ashlar {
 namespace {
-
-// A thread does not keep the buffers of a document larger than this.
-constexpr std::size_t kMaximumKeptBytes = std::size_t{1} << 20;
 
 template <typename Integer>
 void append_integer(Integer value, std::string* out) {
@@ -32,51 +29,76 @@ void append_double(double value, std::string* out) {
   if (text.find_first_of(".e") == std::string_view::npos) out->append(".0");
 }
 
-void append_array(const JsonValue::Array& elements, std::string* out) {
+void append_array(const JsonValue::Array& elements, KeptSpelling kept, std::string* out) {
   out->push_back('[');
   for (const JsonValue& element : elements) {
     if (&element != elements.data()) out->push_back(',');
-    append_json(element, out);
+    append_json(element, out, kept);
   }
   out->push_back(']');
 }
 
-void append_object(const JsonValue::Object& members, std::string* out) {
+void append_object(const JsonValue& object, KeptSpelling kept, std::string* out) {
   out->push_back('{');
-  for (const JsonValue::Member& member : members) {
-    if (&member != members.data()) out->push_back(',');
-    append_json_string(member.name, out);
+  for (const JsonValue::Member& member : object.as_object()) {
+    if (&member != object.as_object().data()) out->push_back(',');
+    const std::string_view spelled = object.spelling_of_name(member.name);
+    if (kept == KeptSpelling::kAll && !spelled.empty()) {
+      out->append(spelled);
+    } else {
+      append_json_string(member.name, out);
+    }
     out->push_back(':');
-    append_json(member.value, out);
+    append_json(member.value, out, kept);
   }
   out->push_back('}');
+}
+
+// Copies valid JSON without its white space.
+void append_unparsed(std::string_view text, KeptSpelling kept, std::string* out) {
+  // With some space for what follows, so that a large text is not copied again at once.
+  constexpr std::size_t kSpareBytes = 4096;
+  if (text.size() > kSpareBytes) out->reserve(out->size() + text.size() + kSpareBytes);
+  std::size_t copied = 0;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (static_cast<unsigned char>(text[at]) <= ' ') {
+      out->append(text.substr(copied, at - copied));
+      copied = at + 1;
+    } else if (text[at] == '"') {
+      const std::size_t quote = at++;
+      while (text[at] != '"') at += text[at] == '\\' ? 2U : 1U;
+      const std::string_view content = text.substr(quote + 1, at - quote - 1);
+      if (kept == KeptSpelling::kAll || !has_optional_escape(content)) continue;
+      out->append(text.substr(copied, quote - copied));
+      append_json_string(unescape_json(content), out);
+      copied = at + 1;
+    }
+  }
+  out->append(text.substr(copied));
 }
 
 }  // namespace
 
 Result<JsonValue> parse_json(std::string_view text) {
-  std::unique_ptr<JsonReader> own;
-  auto* const kept = KeptByThread<std::unique_ptr<JsonReader>>::get();
-  std::unique_ptr<JsonReader>& reader = kept != nullptr ? *kept : own;
-  try {
-    if (reader == nullptr) reader = std::make_unique<JsonReader>();
-    auto value = reader->read(text);
-    if (text.size() > kMaximumKeptBytes) reader.reset();
-    return value;
-  } catch (const std::bad_alloc&) {
-    reader.reset();
-    throw;
-  }
+  return read_json(text, {});
 }
 
 void append_json_string(std::string_view value, std::string* out) {
   out->push_back('"');
   std::size_t plain = 0;  // where the bytes begin that are not written yet
   for (std::size_t i = 0; i < value.size(); ++i) {
-    if (static_cast<unsigned char>(value[i]) >= 0x20 && value[i] != '"' && value[i] != '\\')
+    const char byte = value[i];
+    const auto surrogate = byte == '\xed' ? leading_surrogate(value.substr(i)) : std::nullopt;
+    if (static_cast<unsigned char>(byte) >= 0x20 && byte != '"' && byte != '\\' && !surrogate) {
       continue;
+    }
     out->append(value.substr(plain, i - plain));
-    append_escaped_byte(value[i], '"', out);
+    if (surrogate) {
+      append_surrogate_escape(*surrogate, out);
+      i += 2;
+    } else {
+      append_escaped_byte(byte, '"', out);
+    }
     plain = i + 1;
   }
   out->append(value.substr(plain));
@@ -116,7 +138,17 @@ void append_escaped_byte(char byte, char quote, std::string* out) {
   }
 }
 
-void append_json(const JsonValue& value, std::string* out) {
+void append_json(const JsonValue& value, std::string* out, KeptSpelling kept) {
+  if (const std::string_view spelled = value.spelling(); !spelled.empty()) {
+    if (value.is_unparsed()) {
+      append_unparsed(spelled, kept, out);
+      return;
+    }
+    if (kept == KeptSpelling::kAll || (kept == KeptSpelling::kNumbers && value.is_number())) {
+      out->append(spelled);
+      return;
+    }
+  }
   switch (value.kind()) {
     case JsonValue::Kind::kNull:
       out->append("null");
@@ -140,17 +172,17 @@ void append_json(const JsonValue& value, std::string* out) {
       append_json_string(value.as_text(), out);
       return;
     case JsonValue::Kind::kArray:
-      append_array(value.as_array(), out);
+      append_array(value.as_array(), kept, out);
       return;
     case JsonValue::Kind::kObject:
-      append_object(value.as_object(), out);
+      append_object(value, kept, out);
       return;
   }
 }
 
-std::string to_json(const JsonValue& value) {
+std::string to_json(const JsonValue& value, KeptSpelling kept) {
   std::string out;
-  append_json(value, &out);
+  append_json(value, &out, kept);
   return out;
 }
 

@@ -13,7 +13,7 @@ namespace {
 using ::testing::HasSubstr;
 
 std::string rewritten(std::string_view text) {
-  return to_json(json(text));
+  return to_json(json(text), KeptSpelling::kNone);
 }
 
 void expect_refused(std::string_view text, std::string_view why) {
@@ -133,13 +133,20 @@ TEST(JsonText, WhatIsNotUtf8IsRefused) {
   expect_refused("\"\xc3\xa9\xf4\x90\x80\x80\"", "offset 3: not UTF-8");
 }
 
-TEST(JsonText, HalfASurrogatePairIsRefused) {
-  expect_refused(R"("\ud800")", "offset 1: half a surrogate pair");
-  expect_refused(R"("a\udc00")", "offset 2: half a surrogate pair");
-  expect_refused(R"("\ud800\ud800")", "offset 1: half");
-  expect_refused(R"("\ud800\u0061")", "offset 1: half");
-  expect_refused(R"({"\udfff":1})", "offset 2: half");
-  expect_refused(R"("\ud83d\ude00\ude00")", "offset 13: half");
+TEST(JsonText, SpellingsAreKeptOnRequest) {
+  constexpr std::string_view kText = R"({"\u0061":[19.90,-0,1E2,1e-400,"\u00e9\/"]})";
+  EXPECT_EQ(to_json(json(kText), KeptSpelling::kAll), kText);
+  EXPECT_EQ(to_json(json(kText)), R"({"a":[19.90,-0,1E2,1e-400,"é/"]})");
+  EXPECT_EQ(rewritten(kText), R"({"a":[19.9,0,100.0,0.0,"é/"]})");
+}
+
+TEST(JsonText, HalfASurrogatePairIsKept) {
+  for (const std::string_view text : {R"("\ud800")", R"("a\udc00")", R"("\ud800\ud800")",
+                                      R"("\udc00\ud800")", R"({"\udfff":1})"}) {
+    EXPECT_EQ(rewritten(text), text);
+  }
+  EXPECT_EQ(rewritten(R"("\uD800\u0061")"), R"("\ud800a")");
+  EXPECT_EQ(rewritten(R"("\ud83d\ude00\ude00")"), "\"\xf0\x9f\x98\x80\\ude00\"");
   EXPECT_EQ(json(R"("\\ud800")").as_text(), "\\ud800");
 }
 
@@ -205,7 +212,7 @@ TEST(JsonText, DamagedTextIsReadOrRefusedButNeverMore) {
       ASSERT_FALSE(value.status().message().empty()) << "seed " << seed;
       continue;
     }
-    const std::string written = to_json(*value);
+    const std::string written = to_json(*value, KeptSpelling::kNone);
     ASSERT_EQ(rewritten(written), written) << "seed " << seed << ": " << damaged;
   }
 }

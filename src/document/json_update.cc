@@ -155,6 +155,20 @@ JsonUpdate& JsonUpdate::merge(JsonValue patch) {
   return *this;
 }
 
+JsonRoutes JsonUpdate::routes() const {
+  JsonRoutes routes;
+  for (const Operation& operation : operations_) {
+    if (operation.kind == Kind::kMerge) {
+      routes.add_patch(operation.value);
+    } else if (operation.kind == Kind::kSet || operation.kind == Kind::kUnset) {
+      routes.add_parents_of(operation.path);
+    } else {
+      routes.add(operation.path);
+    }
+  }
+  return routes;
+}
+
 Status JsonUpdate::apply(JsonValue* document) const {
   static constexpr std::string_view kNames[] = {"set", "unset", "increment", "append", "merge"};
   JsonValue changed = *document;

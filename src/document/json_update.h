@@ -6,6 +6,7 @@
 
 #include "ashlar/status.h"
 #include "document/json_path.h"
+#include "document/json_routes.h"
 #include "document/json_value.h"
 
 namespace ashlar {
@@ -35,6 +36,8 @@ class JsonUpdate {
   JsonUpdate& merge(JsonValue patch);
 
   bool is_empty() const { return operations_.empty(); }
+  // What has to be parsed of a document for apply().
+  JsonRoutes routes() const;
 
   // Leaves the document as it was if there is an error. The message has the operation's number,
   // from 1 on, and its path.

@@ -1,7 +1,7 @@
 #include "document/json_value.h"
 
+#include <array>
 #include <cmath>
-#include <type_traits>
 #include <utility>
 
 #include "base/check.h"
@@ -36,10 +36,59 @@ JsonValue JsonValue::unsigned_integer(uint64_t value) {
 }
 
 JsonValue JsonValue::number(double value) {
+  return spelled_number(value, {});
+}
+
+JsonValue JsonValue::spelled_number(double value, std::string_view text) {
   ASHLAR_CHECK(std::isfinite(value));
   JsonValue result;
-  result.content_ = value;
+  result.content_ = Double{value, std::string(text)};
   return result;
+}
+
+JsonValue JsonValue::negative_zero() {
+  JsonValue result;
+  result.content_ = NegativeZero{};
+  return result;
+}
+
+JsonValue JsonValue::spelled_string(std::string value, std::string_view text) {
+  JsonValue result;
+  result.content_ =
+      std::make_shared<const SpelledString>(SpelledString{std::move(value), std::string(text)});
+  return result;
+}
+
+JsonValue JsonValue::spelled_object(Object members, NameSpellings names) {
+  JsonValue result;
+  result.content_ =
+      Members{std::move(members), std::make_shared<const NameSpellings>(std::move(names))};
+  return result;
+}
+
+JsonValue JsonValue::unparsed(std::string_view text) {
+  JsonValue result;
+  result.content_ = Unparsed{text};
+  return result;
+}
+
+std::string_view JsonValue::spelling() const {
+  if (const auto* number = std::get_if<Double>(&content_)) return number->text;
+  if (const auto* big = std::get_if<BigNumber>(&content_)) return big->text;
+  if (const auto* string = std::get_if<SharedString>(&content_)) return (*string)->text;
+  if (const auto* unparsed = std::get_if<Unparsed>(&content_)) return unparsed->text;
+  return std::holds_alternative<NegativeZero>(content_) ? "-0" : "";
+}
+
+std::string_view JsonValue::spelling_of_name(std::string_view name) const {
+  const auto* object = std::get_if<Members>(&content_);
+  if (object == nullptr || object->names == nullptr) return {};
+  const auto found = object->names->find(name);
+  return found == object->names->end() ? std::string_view() : found->second;
+}
+
+bool JsonValue::is_unparsed() const {
+  return std::holds_alternative<Unparsed>(content_);
 }
 
 JsonValue JsonValue::big_number(std::string text) {
@@ -76,19 +125,17 @@ JsonValue JsonValue::object() {
 
 JsonValue JsonValue::object(Object members) {
   JsonValue result;
-  result.content_ = std::move(members);
+  result.content_ = Members{std::move(members), nullptr};
   return result;
 }
 
 JsonValue::Kind JsonValue::kind() const {
-  // The alternatives of content_ stand in the order of the kinds.
-  static_assert(
-      std::is_same_v<
-          std::variant_alternative_t<static_cast<std::size_t>(Kind::kObject), decltype(content_)>,
-          Object>);
-  static_assert(std::variant_size_v<decltype(content_)> ==
-                static_cast<std::size_t>(Kind::kObject) + 1);
-  return static_cast<Kind>(content_.index());
+  // By the alternatives of content_.
+  static constexpr std::array kKinds = {
+      Kind::kNull,   Kind::kBool,  Kind::kInt,    Kind::kUint, Kind::kDouble, Kind::kBigNumber,
+      Kind::kString, Kind::kArray, Kind::kObject, Kind::kInt,  Kind::kString, Kind::kNull};
+  static_assert(kKinds.size() == std::variant_size_v<decltype(content_)>);
+  return kKinds[content_.index()];
 }
 
 bool JsonValue::as_bool() const {
@@ -98,7 +145,8 @@ bool JsonValue::as_bool() const {
 
 int64_t JsonValue::as_int() const {
   ASHLAR_CHECK(kind() == Kind::kInt);
-  return *std::get_if<int64_t>(&content_);
+  const auto* value = std::get_if<int64_t>(&content_);
+  return value != nullptr ? *value : 0;
 }
 
 uint64_t JsonValue::as_uint() const {
@@ -108,11 +156,12 @@ uint64_t JsonValue::as_uint() const {
 
 double JsonValue::as_double() const {
   ASHLAR_CHECK(kind() == Kind::kDouble);
-  return *std::get_if<double>(&content_);
+  return std::get_if<Double>(&content_)->value;
 }
 
 const std::string& JsonValue::as_text() const {
   if (const auto* big = std::get_if<BigNumber>(&content_)) return big->text;
+  if (const auto* string = std::get_if<SharedString>(&content_)) return (*string)->value;
   ASHLAR_CHECK(kind() == Kind::kString);
   return *std::get_if<std::string>(&content_);
 }
@@ -129,18 +178,18 @@ JsonValue::Array& JsonValue::as_array() {
 
 const JsonValue::Object& JsonValue::as_object() const {
   ASHLAR_CHECK(is_object());
-  return *std::get_if<Object>(&content_);
+  return std::get_if<Members>(&content_)->members;
 }
 
 JsonValue::Object& JsonValue::as_object() {
   ASHLAR_CHECK(is_object());
-  return *std::get_if<Object>(&content_);
+  return std::get_if<Members>(&content_)->members;
 }
 
 const JsonValue* JsonValue::find(std::string_view name) const {
-  const auto* members = std::get_if<Object>(&content_);
-  if (members == nullptr) return nullptr;
-  for (const Member& member : *members) {
+  const auto* object = std::get_if<Members>(&content_);
+  if (object == nullptr) return nullptr;
+  for (const Member& member : object->members) {
     if (member.name == name) return &member.value;
   }
   return nullptr;

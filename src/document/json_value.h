@@ -2,6 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -15,6 +18,9 @@ namespace ashlar {
 // Numbers are kept as what they are: 64-bit integers where they fit, else doubles; an integer too
 // large for 64 bits, and a number too large for a double, keep their text.
 //
+// A parsed value remembers how it was written wherever the writer would write it differently
+// (19.90, "\u00e9"). This spelling never affects comparisons.
+//
 // Threads: as a plain value.
 class JsonValue {
  public:
@@ -25,13 +31,14 @@ class JsonValue {
     kUint,       // larger than INT64_MAX, fits uint64_t
     kDouble,     // finite
     kBigNumber,  // its text, as JSON spells it
-    kString,     // UTF-8
+    kString,     // UTF-8, in which a lone surrogate is encoded like a character (WTF-8)
     kArray,
     kObject,
   };
   struct Member;
   using Array = std::vector<JsonValue>;
   using Object = std::vector<Member>;
+  using NameSpellings = std::map<std::string, std::string, std::less<>>;
 
   JsonValue() = default;  // null
   JsonValue(const JsonValue& other);
@@ -52,6 +59,20 @@ class JsonValue {
   static JsonValue array(Array elements);
   static JsonValue object();
   static JsonValue object(Object members);
+
+  // Values with the JSON text that they were parsed from, quotes included.
+  static JsonValue spelled_number(double value, std::string_view text);
+  static JsonValue negative_zero();  // the integer -0
+  static JsonValue spelled_string(std::string value, std::string_view text);
+  static JsonValue spelled_object(Object members, NameSpellings names);
+  // Valid JSON text that is only to be copied or written; its kind() is kNull. The text must
+  // outlive the value. See document/json_routes.h.
+  static JsonValue unparsed(std::string_view text);
+
+  // The remembered text of the value, or of a member's name; empty if there is none.
+  std::string_view spelling() const;
+  std::string_view spelling_of_name(std::string_view name) const;
+  bool is_unparsed() const;
 
   Kind kind() const;
   bool is_null() const { return kind() == Kind::kNull; }
@@ -79,8 +100,25 @@ class JsonValue {
   struct BigNumber {
     std::string text;
   };
-  std::variant<std::monostate, bool, int64_t, uint64_t, double, BigNumber, std::string, Array,
-               Object>
+  struct Double {
+    double value;
+    std::string text;  // empty if it was computed
+  };
+  struct Members {
+    Object members;
+    std::shared_ptr<const NameSpellings> names;
+  };
+  struct NegativeZero {};
+  struct SpelledString {
+    std::string value;
+    std::string text;
+  };
+  struct Unparsed {
+    std::string_view text;
+  };
+  using SharedString = std::shared_ptr<const SpelledString>;
+  std::variant<std::monostate, bool, int64_t, uint64_t, Double, BigNumber, std::string, Array,
+               Members, NegativeZero, SharedString, Unparsed>
       content_;
 };
 

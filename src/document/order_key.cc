@@ -94,7 +94,7 @@ Result<std::string> take_text(KeyReader* reader) {
     if (next != kZeroInText) return reader->error("a wrong byte behind a zero");
     text.push_back('\0');
   }
-  if (!is_utf8(text)) return reader->error("a string that is not UTF-8");
+  if (!is_utf8_with_surrogates(text)) return reader->error("a string that is not UTF-8");
   return text;
 }
 

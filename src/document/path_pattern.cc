@@ -6,6 +6,8 @@
 #include <array>
 #include <utility>
 
+#include "document/pattern_width.h"
+
 namespace ashlar {
 namespace {
 
@@ -183,7 +185,7 @@ std::optional<std::string> translate_iregexp(std::string_view pattern) {
 
 std::shared_ptr<const PathPattern> PathPattern::compile(std::string_view iregexp) {
   const auto translated = translate_iregexp(iregexp);
-  if (!translated) return nullptr;
+  if (!translated || pattern_width(*translated) > kMaximumPatternWidth) return nullptr;
   re2::RE2::Options options;
   options.set_log_errors(false);
   auto expression = std::make_unique<const re2::RE2>(*translated, options);

@@ -22,7 +22,8 @@ std::optional<std::string> translate_iregexp(std::string_view pattern);
 class PathPattern {
  public:
   // Null if the text is no I-Regexp, or one that RE2 does not take: one that repeats more than 1000
-  // times, that would need more than 8 MiB, or that has \p{Cn}.
+  // times, that would need more than 8 MiB, or that has \p{Cn}. Also null if it is wider than
+  // kMaximumPatternWidth.
   static std::shared_ptr<const PathPattern> compile(std::string_view iregexp);
   ~PathPattern();
 

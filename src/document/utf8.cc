@@ -50,6 +50,35 @@ std::size_t count_characters(std::string_view text) {
   }));
 }
 
+std::optional<uint32_t> leading_surrogate(std::string_view text) {
+  if (text.size() < 3 || text[0] != '\xed') return std::nullopt;
+  const uint32_t second = static_cast<unsigned char>(text[1]);
+  const uint32_t third = static_cast<unsigned char>(text[2]);
+  if ((second & 0xe0) != 0xa0 || (third & 0xc0) != 0x80) return std::nullopt;
+  return 0xd000 | (second & 0x3f) << 6 | (third & 0x3f);
+}
+
+void append_surrogate_escape(uint32_t surrogate, std::string* out) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  out->append("\\u");
+  for (int shift = 12; shift >= 0; shift -= 4) out->push_back(kDigits[(surrogate >> shift) & 15]);
+}
+
+std::string with_escaped_surrogates(std::string_view text) {
+  std::string escaped;
+  for (std::size_t at = 0; (at = text.find('\xed')) != std::string_view::npos;) {
+    const auto surrogate = leading_surrogate(text.substr(at));
+    escaped.append(text.substr(0, surrogate ? at : at + 1));
+    if (surrogate) append_surrogate_escape(*surrogate, &escaped);
+    text.remove_prefix(at + (surrogate ? 3 : 1));
+  }
+  return escaped.append(text);
+}
+
+bool is_utf8_with_surrogates(std::string_view text) {
+  return is_utf8(text) || is_utf8(with_escaped_surrogates(text));
+}
+
 void append_utf8(uint32_t character, std::string* out) {
   const auto tail = [&](int shift) {
     out->push_back(static_cast<char>(0x80 | ((character >> shift) & 0x3f)));

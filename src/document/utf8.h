@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,7 +19,17 @@ std::string utf8_or_printable(std::string_view text);
 // Number of characters in well-formed text.
 std::size_t count_characters(std::string_view text);
 
-// The character must be one: at most U+10FFFF and no surrogate.
+// JSON strings may hold lone surrogates ("\ud800"). In memory each takes the three bytes that UTF-8
+// would give to a character of that number (WTF-8).
+bool is_utf8_with_surrogates(std::string_view text);
+// The surrogate that `text` starts with, if any.
+std::optional<uint32_t> leading_surrogate(std::string_view text);
+// Appends the JSON escape of a surrogate.
+void append_surrogate_escape(uint32_t surrogate, std::string* out);
+// `text` with the JSON escape in place of each surrogate.
+std::string with_escaped_surrogates(std::string_view text);
+
+// At most U+10FFFF; a surrogate is written as WTF-8.
 void append_utf8(uint32_t character, std::string* out);
 
 }  // namespace ashlar

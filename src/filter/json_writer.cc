@@ -184,7 +184,7 @@ JsonValue spell(const FilterNode& filter) {
 }  // namespace
 
 std::string write_json_filter(const FilterNode& filter) {
-  return to_json(spell(filter));
+  return to_json(spell(filter), KeptSpelling::kNone);
 }
 
 }  // namespace ashlar

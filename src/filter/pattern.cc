@@ -5,6 +5,10 @@
 #include <cctype>
 #include <utility>
 
+#include "base/try.h"
+#include "document/pattern_width.h"
+#include "document/utf8.h"
+
 namespace ashlar {
 namespace {
 
@@ -12,6 +16,8 @@ constexpr std::string_view kFlags = "ims";
 // What says how often the character before it comes, and what else is no literal.
 constexpr std::string_view kQuantifiers = "*?{+";
 constexpr std::string_view kSpecial = ".[]()^$";
+
+thread_local PatternBudget* current_budget = nullptr;
 
 Result<std::string> sorted_flags(std::string_view flags) {
   for (const char flag : flags) {
@@ -47,14 +53,48 @@ re2::StringPiece piece(std::string_view text) {
 
 }  // namespace
 
-Pattern::Pattern(std::string source, std::string flags, std::unique_ptr<const re2::RE2> compiled)
-    : source_(std::move(source)), flags_(std::move(flags)), compiled_(std::move(compiled)) {}
+PatternBudget::PatternBudget() : outer_(std::exchange(current_budget, this)) {}
+
+PatternBudget::~PatternBudget() {
+  current_budget = outer_;
+}
+
+Status PatternBudget::admit(std::string_view source, std::size_t width) {
+  if (source.size() > kMaximumSourceBytes) {
+    status_ = Status::too_large("filter: a regular expression is longer than 64 KiB");
+  } else if (width > kMaximumPatternWidth) {
+    status_ = Status::too_large("filter: a regular expression has " + std::to_string(width) +
+                                " positions with its repetitions written out; the limit is " +
+                                std::to_string(kMaximumPatternWidth));
+  }
+  return charge(source.size());
+}
+
+Status PatternBudget::charge(std::size_t size) {
+  used_ += size;
+  if (status_.ok() && used_ > kMaximumTotalSize) {
+    status_ = Status::too_large("filter: its regular expressions exceed the limit of " +
+                                std::to_string(kMaximumTotalSize) +
+                                " bytes and compiled instructions in total");
+  }
+  return status_;
+}
+
+Pattern::Pattern(std::string source, std::string flags, std::size_t width,
+                 std::unique_ptr<const re2::RE2> compiled)
+    : source_(std::move(source)),
+      flags_(std::move(flags)),
+      width_(width),
+      compiled_(std::move(compiled)) {}
 Pattern::~Pattern() = default;
 
 Result<std::shared_ptr<const Pattern>> Pattern::compile(std::string_view source,
                                                         std::string_view flags) {
   auto sorted = sorted_flags(flags);
   if (!sorted.ok()) return sorted.status();
+  if (!is_utf8(source)) return Status::invalid_argument("no regular expression: not UTF-8");
+  const std::size_t width = pattern_width(source);
+  if (current_budget != nullptr) ASHLAR_TRY(current_budget->admit(source, width));
   re2::RE2::Options options;
   options.set_log_errors(false);
   options.set_max_mem(kMaximumBytes);
@@ -63,8 +103,11 @@ Result<std::shared_ptr<const Pattern>> Pattern::compile(std::string_view source,
   if (!compiled->ok()) {
     return Status::invalid_argument("no regular expression: " + compiled->error());
   }
+  if (current_budget != nullptr) {
+    ASHLAR_TRY(current_budget->charge(static_cast<std::size_t>(compiled->ProgramSize())));
+  }
   return std::shared_ptr<const Pattern>(
-      new Pattern(std::string(source), std::move(*sorted), std::move(compiled)));
+      new Pattern(std::string(source), std::move(*sorted), width, std::move(compiled)));
 }
 
 Result<std::shared_ptr<const Pattern>> Pattern::compile_prefix(std::string_view prefix) {

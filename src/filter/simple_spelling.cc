@@ -16,14 +16,14 @@ namespace {
 // More would be too deep, or is rare.
 constexpr std::size_t kMaximumComparisons = 16;
 
-bool is_letter(char byte) {
+bool is_ascii_letter(char byte) {
   return (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') || byte == '_';
 }
-bool is_digit(char byte) {
+bool is_ascii_digit(char byte) {
   return byte >= '0' && byte <= '9';
 }
 bool is_name_byte(char byte) {
-  return is_letter(byte) || is_digit(byte) || static_cast<unsigned char>(byte) >= 0x80;
+  return is_ascii_letter(byte) || is_ascii_digit(byte) || static_cast<unsigned char>(byte) >= 0x80;
 }
 
 class SimpleReader {
@@ -88,9 +88,10 @@ class SimpleReader {
     return std::move(parsed).value();
   }
   std::size_t name_size() const {
-    if (rest_.empty() || !is_letter(rest_.front())) return 0;
-    const auto end = std::find_if_not(rest_.begin(), rest_.end(),
-                                      [](char byte) { return is_letter(byte) || is_digit(byte); });
+    if (rest_.empty() || !is_ascii_letter(rest_.front())) return 0;
+    const auto end = std::find_if_not(rest_.begin(), rest_.end(), [](char byte) {
+      return is_ascii_letter(byte) || is_ascii_digit(byte);
+    });
     return static_cast<std::size_t>(end - rest_.begin());
   }
 

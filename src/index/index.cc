@@ -62,6 +62,7 @@ Result<std::shared_ptr<const Index>> Index::make(IndexDefinition definition) {
   ASHLAR_TRY_ASSIGN(const std::shared_ptr<Index> index, compiled(std::move(definition)));
   ASHLAR_TRY(index->filter_error_);
   index->definition_.version = index->needed_version_;
+  index->definition_.accepts_lone_surrogates = true;
   return std::shared_ptr<const Index>(index);
 }
 

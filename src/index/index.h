@@ -41,6 +41,9 @@ struct DocumentEntries {
   std::vector<std::string> traits;
 };
 
+// What has_skipped_documents() has found.
+enum class SkippedDocuments : unsigned char { kUnknown, kNone, kSome, kUnreadable };
+
 // Ownership: shared by catalogues, readers and the builder.
 // Threads:   any; never changes, but for the hints, which are atomic.
 class Index {
@@ -117,6 +120,11 @@ class Index {
   bool is_trait_stored(std::string_view trait_key) const;
   void note_stored_trait(std::string_view trait_key) const;
 
+  SkippedDocuments skipped() const { return skipped_.load(std::memory_order_relaxed); }
+  void note_skipped(SkippedDocuments found) const {
+    skipped_.store(found, std::memory_order_relaxed);
+  }
+
  private:
   struct FieldValues;
   explicit Index(IndexDefinition definition);
@@ -140,6 +148,7 @@ class Index {
   std::string entries_begin_;
   std::string entries_end_;
   mutable std::atomic<uint64_t> stored_traits_{0};
+  mutable std::atomic<SkippedDocuments> skipped_{SkippedDocuments::kUnknown};
 };
 
 }  // namespace ashlar

@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "document/utf8.h"
 #include "index/read_moment.h"
+#include "index/skipped_documents.h"
 
 namespace ashlar {
 namespace {
@@ -30,6 +31,11 @@ IndexDefinition definition_now(const ListedIndex& listed) {
 // An earlier release accepted its filter and may have built entries.
 bool is_newly_refused(const Index& index) {
   return !index.filter_error().ok() && index.definition().state != IndexState::kFailed;
+}
+
+// Its entries lack something that this release would give it.
+bool is_incomplete(const Index& index) {
+  return index.needs_upgrade() || index.skipped() == SkippedDocuments::kSome;
 }
 
 ListedIndex* find_id(std::vector<ListedIndex>* indexes, IndexId id) {
@@ -111,7 +117,13 @@ Status IndexCatalogue::update_stored_indexes() {
     if (is_newly_refused(*listed.index)) {
       ASHLAR_TRY(end_building_within_change(listed.index->id(), listed.index->filter_error()));
     }
-    if (listed.is_outdated()) ASHLAR_TRY(begin_anew(listed));
+    if (listed.is_outdated() ||
+        (listed.kept_up() && has_skipped_documents(*listed.index, engine_))) {
+      ASHLAR_TRY(begin_anew(listed));
+    } else if (listed.index->skipped() == SkippedDocuments::kNone) {
+      // After an error, such as a full disk, the next opening scans the documents again.
+      static_cast<void>(mark_as_complete(listed).ok());
+    }
   }
   const auto current = shared_set();
   for (const ListedIndex& listed : current->indexes()) {
@@ -128,7 +140,7 @@ void IndexCatalogue::finish_upgrades(const IndexSet& stored, const Logger& logge
     Status status;
     if (is_newly_refused(index)) {
       status = index.filter_error();
-    } else if (listed.kept_up() && (index.needs_upgrade() || index.definition().upgrading)) {
+    } else if (listed.kept_up() && (is_incomplete(index) || index.definition().upgrading)) {
       status = wait_until_ready(index.name(), index.id());
     }
     if (status.ok() || !logger) continue;
@@ -353,11 +365,22 @@ Status IndexCatalogue::rebuild_within_change(std::string_view name, IndexId* id)
 // --- Building --------------------------------------------------------------------------------
 
 // Without entries, and to be built.
+// Records that no document of an older index was skipped.
+Status IndexCatalogue::mark_as_complete(const ListedIndex& listed) {
+  Change change;
+  change.indexes = shared_set()->indexes();
+  ListedIndex* const changed = find_id(&change.indexes, listed.index->id());
+  ASHLAR_TRY_ASSIGN(changed->index, Index::make(listed.index->definition()));
+  const IndexDefinition& current = changed->index->definition();
+  change.sets.emplace_back(definition_key(current.id), current.to_text());
+  return apply(std::move(change));
+}
+
 Status IndexCatalogue::begin_anew(const ListedIndex& listed) {
   IndexDefinition definition = listed.index->definition();
   definition.state = IndexState::kBuilding;
   definition.message.clear();
-  definition.upgrading = listed.kept_up() && listed.index->needs_upgrade();
+  definition.upgrading = listed.kept_up() && is_incomplete(*listed.index);
   if (const Collation* const collation = listed.index->collation()) {
     definition.collation_version = collation->version();
   }

@@ -62,6 +62,7 @@ class IndexCatalogue : public WriteCompanionSource {
   Status load_definition(std::string_view key, std::string_view text,
                          std::vector<ListedIndex>* indexes);
   Status resume_building(const ListedIndex& listed);
+  Status mark_as_complete(const ListedIndex& listed);
   Status begin_anew(const ListedIndex& listed);
 
   // Calls make(), one change at a time, which may wait for the disk. The builder, which must not

@@ -9,7 +9,8 @@
 #include "base/hash.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
-#include "index/index_upkeep.h"
+#include "index/skipped_documents.h"
+#include "index/stored_document.h"
 
 namespace ashlar {
 namespace {
@@ -64,6 +65,8 @@ class IndexCheck {
   // Calls visit(document, its expiry, the entries that it should have) for each document.
   template <typename Visit>
   Status visit_documents(const Visit& visit) {
+    WantedParts wanted;
+    index_.add_wanted_parts(&wanted);
     const auto cursor = engine_.new_cursor(
         {.from = index_.stored_prefix(), .to = end_of_prefix(index_.stored_prefix())}, &snapshot_,
         now_ms_);
@@ -71,10 +74,10 @@ class IndexCheck {
       ASHLAR_TRY(count_one());
       const Entry entry = cursor->entry();
       if (!index_.covers(entry.key)) continue;
-      const auto document = parse_document(entry.value);
-      if (!document) continue;
+      JsonValue document;
+      if (!parse_indexed_document(entry.value, wanted, &document)) continue;
       DocumentEntries expected;
-      const Status entered = index_.append_entries(entry.key, *document, &expected);
+      const Status entered = index_.append_entries(entry.key, document, &expected);
       // Such a document keeps the index from being complete, and is there all the same.
       if (entered.is(StatusCode::kTooLarge) && listed_.state != IndexState::kReady) continue;
       ASHLAR_TRY(entered);
@@ -216,7 +219,8 @@ Status check_indexes(Engine& engine, const IndexCatalogue& catalogue,
   for (const ListedIndex& listed : set->indexes()) {
     if (listed.ready_at > snapshot.sequence() || listed.is_outdated()) continue;
     // Its entries stay until a writer opens the database.
-    if (!listed.index->filter_error().ok()) continue;
+    if (!listed.index->filter_error().ok() || has_skipped_documents(*listed.index, engine))
+      continue;
     ASHLAR_TRY(IndexCheck(engine, snapshot, listed, go_on, problem).run());
   }
   return {};

@@ -125,6 +125,9 @@ Result<IndexDefinition> from_json(IndexId id, const JsonValue& json) {
   if (json.find("upgrading") != nullptr) {
     ASHLAR_TRY_ASSIGN(definition.upgrading, members.flag("upgrading"));
   }
+  if (json.find("lone_surrogates") != nullptr) {
+    ASHLAR_TRY_ASSIGN(definition.accepts_lone_surrogates, members.flag("lone_surrogates"));
+  }
   ASHLAR_TRY_ASSIGN(definition.name, members.text("name"));
   ASHLAR_TRY_ASSIGN(const std::string state, members.text("state"));
   ASHLAR_TRY_ASSIGN(definition.state, state_from_text(state));
@@ -163,6 +166,9 @@ std::string IndexDefinition::to_text() const {
       {"collation_version", JsonValue::string(collation_version)},
   });
   if (upgrading) json.as_object().push_back({"upgrading", JsonValue::boolean(true)});
+  if (accepts_lone_surrogates) {
+    json.as_object().push_back({"lone_surrogates", JsonValue::boolean(true)});
+  }
   return to_json(json);
 }
 

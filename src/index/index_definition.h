@@ -27,6 +27,8 @@ struct IndexDefinition {
   int64_t version = 1;
   // Its entries are being rebuilt for a newer version. Opening waits for that.
   bool upgrading = false;
+  // Documents with lone surrogates are known to have entries; see skipped_documents.h.
+  bool accepts_lone_surrogates = false;
 
   // Compact JSON.
   std::string to_text() const;

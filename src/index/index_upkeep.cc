@@ -7,7 +7,7 @@
 
 #include "base/mutants.h"
 #include "base/try.h"
-#include "document/json_text.h"
+#include "index/stored_document.h"
 #include "index/unique_entries.h"
 
 namespace ashlar {
@@ -46,18 +46,6 @@ Status apply_change(const EntryChange& change, TransactionState* transaction) {
 
 }  // namespace
 
-std::optional<JsonValue> parse_document(std::string_view value) {
-  auto parsed = parse_json(value);
-  if (!parsed.ok()) return std::nullopt;
-  return std::move(parsed).value();
-}
-
-std::optional<JsonValue> parse_document(std::string_view value, const WantedParts& wanted) {
-  std::optional<JsonValue> document(std::in_place);
-  if (read_parts(value, wanted, &*document)) return document;
-  return parse_document(value);
-}
-
 // The scalars of one document.
 class IndexUpkeep::Scalars {
  public:
@@ -85,6 +73,7 @@ void IndexUpkeep::add(std::shared_ptr<const Index> index) {
   }
   scalars_suffice_ = scalars_suffice_ && index->filter().matches_everything();
   index->add_wanted_parts(&parts_);
+  upkept.filter_size = filter_size(index->filter().root());
   upkept.index = std::move(index);
   indexes_.push_back(std::move(upkept));
 }
@@ -139,23 +128,29 @@ Status IndexUpkeep::collect_from_scalars(std::string_view key, const Scalars* be
 Status IndexUpkeep::collect_from_parts(std::string_view key, const StoredValue* before,
                                        const StoredValue* after, bool same_expiry,
                                        EntryChanges* out) const {
-  const auto parse = [&](const StoredValue* value) {
-    return value == nullptr ? std::nullopt : parse_document(value->text, parts_);
-  };
-  const std::optional<JsonValue> old = parse(before);
-  const std::optional<JsonValue> fresh = parse(after);
-  if (!old && !fresh) return {};
+  JsonValue old;
+  JsonValue fresh;
+  const Result<bool> has_fresh =
+      after == nullptr ? Result<bool>(false) : parse_document(after->text, parts_, &fresh);
+  if (!has_fresh.ok()) return about_document(user_key(key), has_fresh.status());
+  const bool has_old = before != nullptr && parse_indexed_document(before->text, parts_, &old);
+  if (!has_old && !*has_fresh) return {};
   for (const Upkept& upkept : indexes_) {
     const Index& index = *upkept.index;
     if (!index.covers(key)) continue;
     DocumentEntries old_entries;
     DocumentEntries fresh_entries;
-    if (old) {
+    if (has_old) {
       // A document beyond the limits, from before the index, has no entries.
-      const Status status = index.append_entries(key, *old, &old_entries);
+      const Status status = index.append_entries(key, old, &old_entries);
       if (!status.ok() && !status.is(StatusCode::kTooLarge)) return status;
     }
-    if (fresh) ASHLAR_TRY(index.append_entries(key, *fresh, &fresh_entries));
+    if (*has_fresh) {
+      const Status steps = check_document_steps(index.filter().root(), upkept.filter_size, fresh,
+                                                after->text.size());
+      if (!steps.ok()) return about_document(user_key(key), steps);
+      ASHLAR_TRY(index.append_entries(key, fresh, &fresh_entries));
+    }
     compare_entries(index, old_entries, fresh_entries, same_expiry,
                     after == nullptr ? 0 : after->expires_at_ms, out);
   }

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,16 +11,12 @@
 #include "document/json_parts.h"
 #include "document/json_scalars.h"
 #include "document/json_value.h"
+#include "filter/filter_limits.h"
 #include "index/entry_changes.h"
 #include "index/index.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar {
-
-// The document in a value; nothing if the value is no JSON.
-std::optional<JsonValue> parse_document(std::string_view value);
-// The wanted parts of it, or more.
-std::optional<JsonValue> parse_document(std::string_view value, const WantedParts& wanted);
 
 // A value, which may be a document, as it is stored or will be.
 struct StoredValue {
@@ -43,7 +38,7 @@ class IndexUpkeep {
   // Adds what replacing `before` by `after` at the stored key changes in the indexes that cover it;
   // either may be null. An entry that both have in common, and that expires at the same time,
   // stays.
-  //   kTooLarge  the index's limits.
+  //   kTooLarge  the index's limits, or those of parse_document() and check_document_steps().
   Status collect(std::string_view key, const StoredValue* before, const StoredValue* after,
                  EntryChanges* out) const;
 
@@ -51,6 +46,7 @@ class IndexUpkeep {
   struct Upkept {
     std::shared_ptr<const Index> index;
     std::vector<std::size_t> places;  // of its fields, among scalars_
+    FilterSize filter_size;
   };
   class Scalars;
 

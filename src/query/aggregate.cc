@@ -63,39 +63,46 @@ Result<AggregateSpec> AggregateSpec::make(const Aggregate& aggregate) {
   return spec;
 }
 
-void AggregateState::add(const AggregateSpec& spec, const JsonValue& document) {
+bool AggregateState::add(const AggregateSpec& spec, const JsonValue& document) {
   if (spec.kind == Aggregate::Kind::kCount) {
     ++count_;
-    return;
+    return false;
   }
+  bool is_extreme = false;
   visit_path_values(document, spec.path, [&](const JsonValue* value) {
     if (value == nullptr) return false;
     if (!value->is_array()) {
-      add_value(spec, *value);
+      is_extreme |= add_value(spec, *value);
       return false;
     }
-    for (const JsonValue& element : value->as_array()) add_value(spec, element);
+    for (const JsonValue& element : value->as_array()) is_extreme |= add_value(spec, element);
     return false;
   });
+  return is_extreme;
 }
 
-void AggregateState::add_value(const AggregateSpec& spec, const JsonValue& value) {
+bool AggregateState::add_value(const AggregateSpec& spec, const JsonValue& value) {
   if (spec.kind == Aggregate::Kind::kSum || spec.kind == Aggregate::Kind::kAverage) {
     if (value.is_number()) add_number(value);
-    return;
+    return false;
   }
-  if (value.is_null()) return;
+  if (value.is_null()) return false;
   std::string key;
   append_order_key(value, false, &key);
-  take_extreme(spec, key, value);
+  return take_extreme(spec, key, value);
 }
 
-void AggregateState::take_extreme(const AggregateSpec& spec, std::string_view key,
+bool AggregateState::take_extreme(const AggregateSpec& spec, std::string_view key,
                                   const JsonValue& value) {
   const bool is_less = key < extreme_;
   const bool wants_less = spec.kind == Aggregate::Kind::kMinimum;
-  if (!extreme_.empty() && (key == extreme_ || is_less != wants_less)) return;
+  if (!extreme_.empty() && (key == extreme_ || is_less != wants_less)) return false;
   extreme_ = key;
+  extreme_text_ = to_json(value);
+  return true;
+}
+
+void AggregateState::respell_extreme(const JsonValue& value) {
   extreme_text_ = to_json(value);
 }
 

@@ -28,10 +28,13 @@ struct AggregateSpec {
 // Threads: as a plain value.
 class AggregateState {
  public:
-  // Takes a document into account.
-  void add(const AggregateSpec& spec, const JsonValue& document);
+  // Takes a document into account. True if it has the new minimum or maximum.
+  bool add(const AggregateSpec& spec, const JsonValue& document);
   void merge(const AggregateSpec& spec, const AggregateState& other);
   JsonValue result(const AggregateSpec& spec) const;
+
+  // Writes the minimum or maximum as this equal value is written.
+  void respell_extreme(const JsonValue& value);
 
   // For temporary files.
   void encode(std::string* out) const;
@@ -41,11 +44,11 @@ class AggregateState {
   std::size_t bytes() const { return sizeof(*this) + extreme_.size(); }
 
  private:
-  void add_value(const AggregateSpec& spec, const JsonValue& value);
+  bool add_value(const AggregateSpec& spec, const JsonValue& value);
   void add_number(const JsonValue& value);
   // The sum of the numbers divided by `parts`; the sum itself may be beyond a double.
   double share_of_sum(double parts) const;
-  void take_extreme(const AggregateSpec& spec, std::string_view key, const JsonValue& value);
+  bool take_extreme(const AggregateSpec& spec, std::string_view key, const JsonValue& value);
 
   // Has room for the sum of as many integers as can be counted.
   __extension__ using WideInteger = __int128;

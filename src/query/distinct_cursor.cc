@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
+#include "query/stored_spelling.h"
 
 namespace ashlar {
 
@@ -29,9 +30,13 @@ Status DistinctCursor::load() {
       valid_ = true;
       return {};
     }
-    ASHLAR_TRY_ASSIGN(const JsonValue value, take_order_key(&values, false));
+    ASHLAR_TRY_ASSIGN(JsonValue value, take_order_key(&values, false));
     // Its elements count, and the index covers the query only if no array has any.
     if (value.is_array()) continue;
+    if (may_be_spelled_otherwise(value)) {
+      ASHLAR_TRY_ASSIGN(const JsonValue stored, run_->read_stored(run_->row().key));
+      take_spelling(stored, run_->spec().read_paths.front(), &value);
+    }
     append_json(value, &text_);
     valid_ = true;
     return {};

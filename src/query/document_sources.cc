@@ -8,7 +8,8 @@
 
 #include "base/key_space.h"
 #include "base/try.h"
-#include "index/index_upkeep.h"
+#include "index/stored_document.h"
+#include "query/limited_matcher.h"
 #include "query/row_source.h"
 
 namespace ashlar {
@@ -31,7 +32,10 @@ class FetchSource : public RowSource {
         actual_(node.actual),
         moment_(context.moment),
         spec_(context.spec),
-        child_(make_source(*node.children.front(), context)) {}
+        child_(make_source(*node.children.front(), context)) {
+    if (access_ != nullptr && access_->may_repeat())
+      access_->index->add_wanted_parts(&indexed_parts_);
+  }
 
   Result<bool> next(Row* row) override {
     for (;;) {
@@ -108,10 +112,11 @@ class FetchSource : public RowSource {
     if (const auto known = first_entries_.find(row->key); known != first_entries_.end()) {
       return known->second == row->order;
     }
-    if (!row->parse_all()) return false;
+    JsonValue document;
+    if (!parse_indexed_document(row->text, indexed_parts_, &document)) return false;
     DocumentEntries all;
     const StoredKey stored(row->key);
-    ASHLAR_TRY(access_->index->append_entries(stored, row->document, &all));
+    ASHLAR_TRY(access_->index->append_entries(stored, document, &all));
     const std::size_t count = all.entries.size();
     for (std::size_t number = 0; number < count; ++number) {
       const auto& entry = all.entries[reverse_ ? count - 1 - number : number];
@@ -131,6 +136,7 @@ class FetchSource : public RowSource {
   ReadMoment& moment_;
   const QuerySpec& spec_;
   const std::unique_ptr<RowSource> child_;
+  WantedParts indexed_parts_;  // for is_first_entry()
   std::vector<Ahead> ahead_;
   std::size_t next_ = 0;                                        // of those
   std::size_t most_ = 1;                                        // that were read at once
@@ -151,7 +157,7 @@ class CoveredSource : public RowSource {
     for (std::size_t field = 0; field < values.size(); ++field) {
       put(index_.path(field), std::move(values[field]), &row->document);
     }
-    row->parsed = Row::Parsed::kAll;
+    row->parsed = Row::Parsed::kWantedParts;
     return true;
   }
 
@@ -178,7 +184,7 @@ class CoveredSource : public RowSource {
 class FilterSource : public RowSource {
  public:
   FilterSource(PlanNode& node, const RunContext& context)
-      : filter_(context.spec.filter),
+      : matcher_(context.spec.filter),
         wanted_(context.wanted),
         moment_(context.moment),
         are_matches_(are_matches(*node.children.front())),
@@ -194,13 +200,19 @@ class FilterSource : public RowSource {
       const bool is_match = are_matches_ && !(is_fetched_ && moment_.own_changes() != changes_);
       // What has an entry in an index is a document.
       if (is_match && !is_read_) return true;
-      if (!row->parse_parts(wanted_)) continue;
-      if (is_match || filter_.matches(row->document)) return true;
+      ASHLAR_TRY_ASSIGN(const bool is_document, row->parse_parts(wanted_));
+      if (!is_document) continue;
+      if (is_match) return true;
+      // A row made from an index entry has no text.
+      const Result<bool> matched =
+          matcher_.matches(row->document, std::max(row->text.size(), row->order.size()));
+      if (!matched.ok()) return about_document(row->key, matched.status());
+      if (*matched) return true;
     }
   }
 
  private:
-  const Filter& filter_;
+  LimitedMatcher matcher_;
   const WantedParts& wanted_;
   const ReadMoment& moment_;
   const uint64_t changes_ = moment_.own_changes();  // when the query began

@@ -15,12 +15,12 @@ GroupCursor::GroupCursor(std::unique_ptr<QueryRun> run, GroupingSpec spec, Engin
 }
 
 Status GroupCursor::collect(QueryRun& run) {
+  if (run.plan().covered) grouper_.take_spellings_from(&run);
   for (;;) {
     ASHLAR_TRY_ASSIGN(const bool found, run.next());
     if (!found) return grouper_.finish();
-    const JsonValue& document = run.row().document;
-    ASHLAR_TRY(result_ == Result::kGroups ? grouper_.add(document)
-                                          : grouper_.add_each_value(document));
+    ASHLAR_TRY(result_ == Result::kGroups ? grouper_.add(run.row())
+                                          : grouper_.add_each_value(run.row()));
   }
 }
 

@@ -9,6 +9,7 @@
 #include "document/json_text.h"
 #include "filter/path_values.h"
 #include "query/query_spec.h"
+#include "query/stored_spelling.h"
 
 namespace ashlar {
 namespace {
@@ -59,21 +60,21 @@ std::vector<SingularPath> GroupingSpec::paths() const {
   return paths;
 }
 
-Status Grouper::add(const JsonValue& document) {
+Status Grouper::add(const Row& row) {
   JsonValue::Array values;
   for (const GroupingSpec::Field& field : spec_.by) {
-    values.push_back(value_at(document, field.path));
+    values.push_back(value_at(row.document, field.path));
   }
-  return add_to(values, document);
+  return add_to(std::move(values), row);
 }
 
-Status Grouper::add_each_value(const JsonValue& document) {
+Status Grouper::add_each_value(const Row& row) {
   Status status;
   const auto add_one = [&](const JsonValue& value) {
-    status = add_to({value}, document);
+    status = add_to({value}, row);
     return !status.ok();
   };
-  visit_path_values(document, spec_.by.front().path, [&](const JsonValue* value) {
+  visit_path_values(row.document, spec_.by.front().path, [&](const JsonValue* value) {
     if (value == nullptr) return add_one(JsonValue());
     if (!value->is_array()) return add_one(*value);
     for (const JsonValue& element : value->as_array()) {
@@ -84,21 +85,46 @@ Status Grouper::add_each_value(const JsonValue& document) {
   return status;
 }
 
-Status Grouper::add_to(const JsonValue::Array& values, const JsonValue& document) {
+Status Grouper::respell(std::string_view key, const SingularPath& path, JsonValue* value) {
+  if (covered_run_ == nullptr || !may_be_spelled_otherwise(*value)) return {};
+  ASHLAR_TRY_ASSIGN(const JsonValue stored, covered_run_->read_stored(key));
+  take_spelling(stored, path, value);
+  return {};
+}
+
+Status Grouper::respell_extremes(Group* group) {
+  for (std::size_t number = 0; number < group->extreme_keys.size(); ++number) {
+    if (group->extreme_keys[number].empty()) continue;
+    const AggregateSpec& spec = spec_.values[number];
+    JsonValue extreme = group->states[number].result(spec);
+    ASHLAR_TRY(respell(group->extreme_keys[number], spec.path, &extreme));
+    group->states[number].respell_extreme(extreme);
+  }
+  return {};
+}
+
+Status Grouper::add_to(JsonValue::Array values, const Row& row) {
   is_empty_ = false;
   std::string order;
   for (const JsonValue& value : values) append_order_key(value, false, &order);
   auto [at, is_new] = groups_.try_emplace(std::move(order));
   Group& group = at->second;
   if (is_new) {
-    group.values = to_json(JsonValue::array(values));
+    for (std::size_t number = 0; number < values.size(); ++number) {
+      ASHLAR_TRY(respell(row.key, spec_.by[number].path, &values[number]));
+    }
+    group.values = to_json(JsonValue::array(std::move(values)));
     group.states.resize(spec_.values.size());
     bytes_ += 128 + at->first.size() + group.values.size();
   }
   for (std::size_t number = 0; number < spec_.values.size(); ++number) {
     AggregateState& state = group.states[number];
     bytes_ -= is_new ? 0 : state.bytes();
-    state.add(spec_.values[number], document);
+    if (state.add(spec_.values[number], row.document) && covered_run_ != nullptr) {
+      group.extreme_keys.resize(spec_.values.size());
+      bytes_ = bytes_ + row.key.size() - group.extreme_keys[number].size();
+      group.extreme_keys[number] = row.key;
+    }
     bytes_ += state.bytes();
   }
   return bytes_ < ExternalSorter::kLeastBytes ? Status() : spill();
@@ -107,6 +133,7 @@ Status Grouper::add_to(const JsonValue::Array& values, const JsonValue& document
 // What is known so far goes to the sorter, where parts of one group meet.
 Status Grouper::spill() {
   for (auto& [order, group] : groups_) {
+    ASHLAR_TRY(respell_extremes(&group));
     SortRecord record;
     record.order = order;
     append_prefixed(&record.payload, group.values);

@@ -95,16 +95,16 @@ Result<uint64_t> change_documents(TransactionState& transaction, std::string_vie
   return keys.size();
 }
 
-Status update_one(TransactionState& transaction, const std::string& key, const JsonUpdate& update) {
+Status update_one(TransactionState& transaction, const std::string& key, const JsonUpdate& update,
+                  const JsonRoutes& routes) {
   const StoredKey stored(key);
   std::string text;
   uint64_t expires_at_ms = 0;
   ASHLAR_TRY(transaction.get(stored, &text, &expires_at_ms));
-  ASHLAR_TRY_ASSIGN(JsonValue document, parse_json(text));
-  if (Status status = update.apply(&document); !status.ok()) {
-    return Status(status.code(), key + ": " + std::string(status.message()));
-  }
-  return transaction.set_until(stored, to_json(document), expires_at_ms);
+  Result<JsonValue> document = routes.parse(text);
+  const Status status = document.ok() ? update.apply(&*document) : document.status();
+  if (!status.ok()) return Status(status.code(), key + ": " + std::string(status.message()));
+  return transaction.set_until(stored, to_json(*document, KeptSpelling::kAll), expires_at_ms);
 }
 
 }  // namespace
@@ -159,8 +159,9 @@ Result<uint64_t> update_documents(TransactionState& transaction, std::string_vie
                                   std::string_view filter, std::string_view update,
                                   const QueryOptions& options) {
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_update(update));
+  const JsonRoutes routes = changes.routes();
   return change_documents(transaction, prefix, filter, options, [&](const std::string& key) {
-    return update_one(transaction, key, changes);
+    return update_one(transaction, key, changes, routes);
   });
 }
 

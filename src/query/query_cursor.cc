@@ -4,11 +4,13 @@
 
 #include "base/try.h"
 #include "document/json_text.h"
+#include "index/stored_document.h"
 #include "query/projection.h"
 
 namespace ashlar {
 
 QueryCursor::QueryCursor(std::unique_ptr<QueryRun> run) : run_(std::move(run)) {
+  for (const SingularPath& path : run_->spec().projection.paths) routes_.add_parents_of(path);
   next();
 }
 
@@ -21,14 +23,13 @@ Status QueryCursor::load() {
   ASHLAR_TRY_ASSIGN(const bool found, run_->next());
   if (!found) return {};
   const Projection& projection = run_->spec().projection;
-  Row& row = run_->row();
+  const Row& row = run_->row();
   if (projection.kind == Projection::Kind::kFields ||
       projection.kind == Projection::Kind::kWithout) {
-    if (row.parsed != Row::Parsed::kAll) {
-      ASHLAR_TRY_ASSIGN(row.document, parse_json(row.text));
-    }
+    const Result<JsonValue> document = routes_.parse(row.text);
+    if (!document.ok()) return about_document(row.key, document.status());
     projected_.clear();
-    append_json(project(row.document, projection), &projected_);
+    append_json(project(*document, projection), &projected_);
   }
   show();
   return {};

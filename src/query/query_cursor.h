@@ -5,6 +5,7 @@
 #include <string>
 
 #include "ashlar/query.h"
+#include "document/json_routes.h"
 #include "query/query_run.h"
 
 namespace ashlar {
@@ -23,6 +24,7 @@ class QueryCursor : public DocumentCursor {
   void show();
 
   const std::unique_ptr<QueryRun> run_;
+  JsonRoutes routes_;  // of the projection
   std::string projected_;
   Status status_;
 };

@@ -2,10 +2,30 @@
 
 #include <utility>
 
+#include "base/key_space.h"
 #include "base/try.h"
+#include "index/skipped_documents.h"
 #include "query/planner.h"
 
 namespace ashlar {
+namespace {
+
+// A read-only database cannot rebuild an index that lacks documents. Finding out takes a scan, so
+// it is put off until a plan depends on an index.
+Result<Plan> plan_with_complete_indexes(const QuerySpec& spec, const QueryMoment& moment) {
+  Result<Plan> plan = make_plan(spec, moment.indexes, *moment.reads);
+  const Engine& engine = moment.reads->engine();
+  if (!engine.read_only() || !plan.ok() || plan->name == "scan") return plan;
+  auto complete = moment.indexes;
+  const auto removed = std::erase_if(complete, [&](const auto& index) {
+    return spec.prefix.starts_with(index->options().prefix) &&
+           has_skipped_documents(*index, engine);
+  });
+  if (removed == 0) return plan;
+  return make_plan(spec, complete, *moment.reads);
+}
+
+}  // namespace
 
 // First the snapshot, then the indexes: one that is dropped in between is not used, and one that is
 // completed in between is not complete at the snapshot.
@@ -38,7 +58,7 @@ QueryMoment QueryMoment::of(TransactionState& transaction) {
 Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment moment,
                                                   bool is_timed) {
   std::unique_ptr<QueryRun> run(new QueryRun(std::move(spec), std::move(moment)));
-  ASHLAR_TRY_ASSIGN(run->plan_, make_plan(run->spec_, run->moment_.indexes, *run->moment_.reads));
+  ASHLAR_TRY_ASSIGN(run->plan_, plan_with_complete_indexes(run->spec_, run->moment_));
   run->context_.emplace(RunContext{*run->moment_.reads, run->spec_, run->spec_.wanted_parts(),
                                    run->plan_.order, is_timed});
   run->source_ = make_source(*run->plan_.root, *run->context_);
@@ -52,6 +72,16 @@ Result<bool> QueryRun::next() {
   std::swap(row_, next_row_);
   has_row_ = true;
   return true;
+}
+
+Result<JsonValue> QueryRun::read_stored(std::string_view key) {
+  Row stored;
+  stored.begin(key, {});
+  const Status read = moment_.reads->get(StoredKey(key), &stored.text);
+  if (read.is(StatusCode::kNotFound)) return JsonValue();
+  ASHLAR_TRY(read);
+  ASHLAR_TRY_ASSIGN(const bool is_document, stored.parse_parts(context_->wanted));
+  return is_document ? std::move(stored.document) : JsonValue();
 }
 
 std::string QueryRun::resume_token() const {

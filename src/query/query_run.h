@@ -46,6 +46,10 @@ class QueryRun {
   Row& row() { return row_; }
   const Row& row() const { return row_; }
 
+  // The parts that the query reads of the stored document with this key; null if it is gone. Index
+  // entries do not record how a number was written, so a result that shows one has to read it here.
+  Result<JsonValue> read_stored(std::string_view key);
+
   const QuerySpec& spec() const { return spec_; }
   const Plan& plan() const { return plan_; }
   // For QueryOptions::after: behind the row that was come to last; empty before the first one.

@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/limits.h"
 #include "base/try.h"
+#include "filter/filter_limits.h"
 #include "filter/path_text.h"
 
 namespace ashlar {
@@ -64,7 +65,7 @@ Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filt
   }
   QuerySpec spec;
   spec.prefix = std::string(prefix);
-  ASHLAR_TRY_ASSIGN(spec.filter, Filter::parse(filter));
+  ASHLAR_TRY_ASSIGN(spec.filter, parse_limited_filter(filter));
   if (options.sort.size() > kMaximumSortFields) {
     return Status::invalid_argument("a query sorts by at most " +
                                     std::to_string(kMaximumSortFields) + " fields");

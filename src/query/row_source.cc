@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "index/index_upkeep.h"
+#include "index/stored_document.h"
 
 namespace ashlar {
 namespace {
@@ -82,20 +82,12 @@ void Row::begin(std::string_view new_key, std::string_view new_order) {
   parsed = Parsed::kNothing;
 }
 
-bool Row::parse_parts(const WantedParts& wanted) {
+Result<bool> Row::parse_parts(const WantedParts& wanted) {
   if (parsed != Parsed::kNothing) return true;
-  if (!read_parts(text, wanted, &document)) return parse_all();
-  parsed = Parsed::kWantedParts;
-  return true;
-}
-
-bool Row::parse_all() {
-  if (parsed == Parsed::kAll) return true;
-  auto whole = parse_document(text);
-  if (!whole) return false;
-  document = std::move(*whole);
-  parsed = Parsed::kAll;
-  return true;
+  Result<bool> is_document = parse_document(text, wanted, &document);
+  if (!is_document.ok()) return about_document(key, is_document.status());
+  if (*is_document) parsed = Parsed::kWantedParts;
+  return is_document;
 }
 
 std::unique_ptr<RowSource> make_source(PlanNode& node, const RunContext& context) {

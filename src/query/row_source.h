@@ -23,17 +23,16 @@ struct Row {
   std::string order;
   std::string text;  // of the document, once it has been read
   // What of the document has been parsed.
-  enum class Parsed : unsigned char { kNothing, kWantedParts, kAll };
+  enum class Parsed : unsigned char { kNothing, kWantedParts };
   Parsed parsed = Parsed::kNothing;
   JsonValue document;  // that much of it
 
   // Makes it the row of a document that has not been read.
   void begin(std::string_view new_key, std::string_view new_order);
 
-  // Parses the document, unless somebody has: the parts that the query reads, or all of it. False
-  // if it is none.
-  bool parse_parts(const WantedParts& wanted);
-  bool parse_all();
+  // Parses the parts of the document that the query reads, unless a step already has. False if it
+  // is not a document. Errors of parse_document().
+  Result<bool> parse_parts(const WantedParts& wanted);
 };
 
 // Threads: one at a time.

@@ -43,7 +43,8 @@ class SortSource : public RowSource {
     for (;;) {
       ASHLAR_TRY_ASSIGN(const bool found, child_->next(&row));
       if (!found) break;
-      if (!row.parse_parts(wanted_)) continue;
+      ASHLAR_TRY_ASSIGN(const bool is_document, row.parse_parts(wanted_));
+      if (!is_document) continue;
       row.order.clear();
       append_sort_key(spec_.sort, row.document, &row.order);
       if (!sorter_.may_be_kept(row.order, row.key)) continue;

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "base/try.h"
-#include "document/json_text.h"
+#include "document/json_reader.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
 #include "tools/commands/value_argument.h"
@@ -24,13 +24,14 @@ Status no_such_key(std::string_view key) {
 }
 
 // Text may begin so, and is stored; but who types it mostly means a document, which queries find.
-void warn_if_no_document(const Output& out, const std::string& word) {
-  if (!word.starts_with('{')) return;
-  if (const Status json = check_json(word); !json.ok()) {
+void warn_if_no_document(const Output& out, const std::string& word, std::string_view value) {
+  if (!value.starts_with('{') && !value.starts_with('[')) return;
+  const Status document = check_json_document(value);
+  if (document.ok()) return;
+  if (const Status json = check_json(value); json.ok()) {
+    out.note(fmt::format("stored as text, for queries pass it over: {}", document.message()));
+  } else if (word.starts_with('{')) {
     out.note(fmt::format("stored as text, for it is no JSON: {}", json.message()));
-  } else if (const auto document = parse_json(word); !document.ok()) {
-    out.note(
-        fmt::format("stored as text, for queries pass it over: {}", document.status().message()));
   }
 }
 
@@ -42,7 +43,7 @@ Outcome set(Session& session, const Arguments& arguments) {
     if (options.ttl.count() == 0) return Status::invalid_argument("--ttl must be at least 1ms");
   }
   ASHLAR_TRY(session.db().set(arguments[0], value, options));
-  warn_if_no_document(session.out(), arguments[1]);
+  warn_if_no_document(session.out(), arguments[1], value);
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
 }
@@ -111,7 +112,7 @@ Outcome cas(Session& session, const Arguments& arguments) {
   }
   ASHLAR_TRY_ASSIGN(const bool stored,
                     session.db().compare_and_set(arguments[0], expected, desired));
-  if (stored && !deletes) warn_if_no_document(session.out(), arguments[next]);
+  if (stored && !deletes) warn_if_no_document(session.out(), arguments[next], *desired);
   session.out().result(stored ? "true" : "false", fmt::format("{{\"stored\": {}}}", stored));
   return stored;
 }

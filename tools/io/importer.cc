@@ -8,7 +8,9 @@
 
 #include "base/limits.h"
 #include "base/try.h"
+#include "document/json_reader.h"
 #include "tools/io/interrupt.h"
+#include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 
@@ -105,11 +107,20 @@ Status Importer::refuse(uint64_t line, const Status& problem) {
   return {};
 }
 
+void Importer::warn_if_unqueryable(std::string_view value) {
+  if (!value.starts_with('{') && !value.starts_with('[')) return;
+  const Status document = check_json_document(value);
+  if (document.ok() || !is_json(value) || ++report_.unqueryable > 1) return;
+  on_bad_line_(fmt::format("{}, line {}, stored as text, which queries skip: {}", input_.name(),
+                           report_.lines, document.message()));
+}
+
 Status Importer::add(const JsonLine& entry) {
   if (entry.expires_at_ms && *entry.expires_at_ms <= now_ms()) {
     ++report_.expired;
     return {};
   }
+  warn_if_unqueryable(entry.value);
   const uint64_t bytes = entry.key.size() + entry.value.size();
   if (batch_bytes_ + bytes > most_batch_bytes_) ASHLAR_TRY(write_batch());
   add_entry(entry.key, entry.value, entry.expires_at_ms, &batch_);

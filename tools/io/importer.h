@@ -24,12 +24,13 @@ struct ImportReport {
   uint64_t imported = 0;  // written, and as durable as the database's setting says
   uint64_t expired = 0;   // left out: they had expired already
   uint64_t bad = 0;
+  uint64_t unqueryable = 0;  // imported, and JSON, but not documents to queries and indexes
 };
 
 // Reads a file once. Lives on the caller's stack. Threads: one.
 class Importer {
  public:
-  // Told of a bad line, and after each batch.
+  // Told of a bad line and of the first unqueryable one, and after each batch.
   using OnBadLine = std::function<void(const std::string& message)>;
   using OnProgress = std::function<void(const ImportReport& report)>;
 
@@ -49,6 +50,7 @@ class Importer {
   Status import_line(const std::string& line);
   // Counts and reports a bad line; ok if they are skipped.
   Status refuse(uint64_t line, const Status& problem);
+  void warn_if_unqueryable(std::string_view value);
   // Writes the batch first if the entry makes it too large.
   Status add(const JsonLine& entry);
   Status write_batch();

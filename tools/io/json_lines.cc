@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <nlohmann/json.hpp>
-
 #include "base/try.h"
+#include "document/json_string.h"
 #include "tools/io/json_text.h"
 #include "tools/io/text.h"
 #include "tools/io/units.h"
@@ -24,7 +23,7 @@ Status form_error_at(std::size_t column, std::string_view reason) {
 
 // The text behind the quotes of a valid JSON string.
 std::string string_of(std::string_view token) {
-  return nlohmann::json::parse(token.begin(), token.end()).get<std::string>();
+  return unescape_json(token.substr(1, token.size() - 2));
 }
 
 // Reads the members of one object.
@@ -89,6 +88,9 @@ class LineReader {
   Status read_text(std::string_view token, std::string* to, bool* has) {
     ASHLAR_TRY(claim(has));
     if (token[0] != '"') return error_at(value_column_, "a string is expected");
+    if (has_lone_surrogate(token)) {
+      return error_at(value_column_, "a lone surrogate has no UTF-8 form; use base64");
+    }
     *to = string_of(token);
     return {};
   }

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "document/json_number.h"
+#include "document/json_string.h"
 #include "tools/io/text.h"
 
 namespace ashlar::tools {
@@ -122,6 +123,16 @@ std::string without_numbers(std::string_view text) {
   return out;
 }
 
+// The same text with a plain character in place of each escaped surrogate.
+std::string without_surrogates(std::string_view text) {
+  std::string out(text);
+  for (std::size_t at = 0; (at = text.find('\\', at)) != std::string_view::npos; at += 2) {
+    const std::string_view escape = text.substr(at, 3);
+    if (escape == "\\ud" || escape == "\\uD") out[at + 2] = '1';
+  }
+  return out;
+}
+
 std::string_view color_of(std::string_view token, bool is_name) {
   if (token[0] == '"') return is_name ? kNameColor : kStringColor;
   if (token[0] == '-' || (token[0] >= '0' && token[0] <= '9')) return kNumberColor;
@@ -180,6 +191,8 @@ Status check_json(std::string_view text) {
   if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
     return Status::invalid_argument(fmt::format("column {}: a zero byte", zero + 1));
   }
+  // JSON's grammar allows a lone surrogate, and the engine accepts it.
+  if (has_lone_surrogate(text)) return check_json(without_surrogates(text));
   Checker checker;
   if (Json::sax_parse(text.begin(), text.end(), &checker)) return {};
   if (checker.met_large_number()) {

@@ -15,11 +15,12 @@ TEST(JsonText, CompactTextKeepsEverythingButWhiteSpace) {
 }
 
 TEST(JsonText, OnlyCompactJsonIsCompact) {
-  for (const char* yes : {"1", "-0.5e3", "null", "\"x y\"", "{}", "{\"a\":[1,{}]}", "1e999"}) {
+  for (const char* yes :
+       {"1", "-0.5e3", "null", "\"x y\"", "{}", "{\"a\":[1,{}]}", "1e999", "\"\\ud800\""}) {
     EXPECT_TRUE(is_compact_json(yes)) << yes;
   }
   for (const char* no : {"", "x", "1 ", "{\"a\": 1}", "{\"a\":1,}", "[1", "01", "nul", "\xff",
-                         "\xef\xbb\xbf{}", "\"\xff\"", "\"\\ud800\""}) {
+                         "\xef\xbb\xbf{}", "\"\xff\"", "\"\\ud800\\ud8\""}) {
     EXPECT_FALSE(is_compact_json(no)) << no;
   }
 }

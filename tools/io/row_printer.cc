@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "base/try.h"
 #include "document/json_text.h"
+#include "document/utf8.h"
 #include "filter/path_text.h"
 #include "filter/path_values.h"
 #include "tools/io/json_lines.h"
@@ -23,6 +25,10 @@ constexpr std::size_t kReadableCell = 12;
 // The value of a cell; null if there is none.
 JsonValue cell_value(const JsonValue& document, const Column& column) {
   if (column.is_whole) return document;
+  if (column.member) {
+    const JsonValue* const member = document.find(*column.member);
+    return member != nullptr ? *member : JsonValue();
+  }
   JsonValue::Array found;
   visit_path_values(document, column.path, [&](const JsonValue* value) {
     if (value != nullptr) found.push_back(*value);
@@ -35,7 +41,7 @@ JsonValue cell_value(const JsonValue& document, const Column& column) {
 // A string without its quotes, nothing for null.
 std::string cell_text(const JsonValue& value) {
   if (value.is_null()) return {};
-  return value.is_string() ? value.as_text() : to_json(value);
+  return value.is_string() ? with_escaped_surrogates(value.as_text()) : to_json(value);
 }
 
 Column whole_value() {
@@ -148,12 +154,11 @@ class TablePrinter : public RowPrinter {
   // Of the objects in the block, in the order in which they are met.
   std::vector<Column> members() const {
     std::vector<Column> columns;
+    std::set<std::string_view> seen;
     for (const JsonValue& value : values_) {
       if (!value.is_object()) return {whole_value()};
       for (const auto& [name, member] : value.as_object()) {
-        if (std::ranges::find(columns, name, &Column::title) == columns.end()) {
-          columns.push_back(member_column(name));
-        }
+        if (seen.insert(name).second) columns.push_back(member_column(name));
       }
     }
     return columns;
@@ -201,10 +206,8 @@ Result<Column> field_column(const std::string& field) {
 
 Column member_column(const std::string& member) {
   Column column;
-  column.title = member;
-  std::string name;
-  for (const char byte : member) append_escaped_byte(byte, '\'', &name);
-  column.path = SingularPath::parse("$['" + name + "']").value();
+  column.title = with_escaped_surrogates(member);
+  column.member = member;
   return column;
 }
 

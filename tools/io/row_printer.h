@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,8 +22,9 @@ Result<RowFormat> parse_row_format(std::string_view text);
 // What a column shows of a row's JSON value.
 struct Column {
   std::string title;
-  bool is_whole = false;  // all of it
-  SingularPath path{};    // otherwise; several values at it are shown as an array
+  std::optional<std::string> member{};  // instead of a path: a member of the document itself
+  bool is_whole = false;                // all of it
+  SingularPath path{};                  // otherwise; several values at it are shown as an array
 };
 
 // The column of a field as queries name it. kInvalidArgument: it is no path.

@@ -41,7 +41,7 @@ TEST(Columns, HaveTheNamesOfFields) {
   EXPECT_EQ(field_column("address.city")->path.steps().size(), 2u);
   EXPECT_EQ(field_column("$.a[0]")->path.steps().size(), 2u);
   EXPECT_FALSE(field_column("a..b").ok());
-  EXPECT_EQ(member_column("it's.a \\name").path.steps().front().name, "it's.a \\name");
+  EXPECT_EQ(member_column("it's.a \\name").member, "it's.a \\name");
 }
 
 }  // namespace

@@ -1,0 +1,126 @@
+#include "filter/filter_limits.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/try.h"
+#include "filter/filter_folding.h"
+#include "filter/path_values.h"
+#include "filter/pattern.h"
+
+namespace ashlar {
+namespace {
+
+// Comparing objects sorts their members; so many of them cost as much as one more condition.
+constexpr std::size_t kMembersPerCondition = 8;
+
+struct ValueSize {
+  std::size_t values = 0;
+  std::size_t members = 0;
+  std::size_t string_bytes = 0;
+};
+
+void measure_value(const JsonValue& value, ValueSize* size) {
+  ++size->values;
+  if (value.is_string()) {
+    size->string_bytes += value.as_text().size();
+  } else if (value.is_array()) {
+    for (const JsonValue& element : value.as_array()) measure_value(element, size);
+  } else if (value.is_object()) {
+    size->members += value.as_object().size();
+    for (const auto& member : value.as_object()) measure_value(member.value, size);
+  }
+}
+
+std::size_t members_of_largest_operand(const FilterNode& condition) {
+  const auto members_of = [](const JsonValue& operand) {
+    ValueSize size;
+    measure_value(operand, &size);
+    return size.members;
+  };
+  if (condition.sorted.empty()) return members_of(condition.operand);
+  std::size_t most = 0;
+  for (const JsonValue& item : condition.sorted) most = std::max(most, members_of(item));
+  return most;
+}
+
+bool combines_filters(const FilterNode& node) {
+  return node.op == FilterOperator::kAnd || node.op == FilterOperator::kOr ||
+         node.op == FilterOperator::kNot;
+}
+
+// Steps that finding the values at a path takes: arrays on the way and wide objects are searched.
+std::size_t steps_to_find(const JsonValue& value, const SingularPath& path, std::size_t at) {
+  if (at == path.steps().size()) return 1;
+  std::size_t steps = 1;
+  if (value.is_array()) {
+    for (const JsonValue& element : value.as_array()) steps += steps_to_find(element, path, at);
+  } else if (value.is_object()) {
+    steps += value.as_object().size() / kMembersPerCondition;
+    const JsonValue* const member = value.find(path.steps()[at].name);
+    if (member != nullptr) steps += steps_to_find(*member, path, at + 1);
+  }
+  return steps;
+}
+
+// Adds the steps of `filter` to *steps; false as soon as they exceed `most`.
+bool add_steps(const FilterNode& filter, const JsonValue& document, std::size_t most,
+               std::size_t* steps) {
+  if (combines_filters(filter)) {
+    return std::ranges::all_of(filter.children, [&](const FilterNodePtr& child) {
+      return add_steps(*child, document, most, steps);
+    });
+  }
+  ValueSize found;
+  visit_path_values(document, filter.path, [&](const JsonValue* value) {
+    if (value != nullptr) measure_value(*value, &found);
+    return false;
+  });
+  const FilterSize size = filter_size(filter);
+  *steps += steps_to_find(document, filter.path, 0) + size.conditions * found.values +
+            size.pattern_width * found.string_bytes;
+  return *steps <= most;
+}
+
+}  // namespace
+
+FilterSize filter_size(const FilterNode& filter) {
+  FilterSize size;
+  if (filter.children.empty()) {
+    size.conditions = 1 + members_of_largest_operand(filter) / kMembersPerCondition;
+  }
+  if (filter.pattern != nullptr) size.pattern_width = filter.pattern->width();
+  for (const FilterNodePtr& child : filter.children) {
+    const FilterSize part = filter_size(*child);
+    size.conditions += part.conditions;
+    size.pattern_width += part.pattern_width;
+  }
+  return size;
+}
+
+Result<Filter> parse_limited_filter(std::string_view text) {
+  PatternBudget budget;  // NOLINT(misc-const-correctness): compiling patterns changes it
+  Result<Filter> filter = Filter::parse(text);
+  ASHLAR_TRY(budget.status());
+  if (!filter.ok() || filter_size(filter->root()).conditions <= kMaximumFilterConditions) {
+    return filter;
+  }
+  const std::size_t conditions = filter_size(*fold_equalities(filter->shared_root())).conditions;
+  if (conditions <= kMaximumFilterConditions) return filter;
+  return Status::too_large("filter: it has " + std::to_string(conditions) +
+                           " conditions; the limit is " + std::to_string(kMaximumFilterConditions) +
+                           ", where the values that one field may equal count as one");
+}
+
+Status check_document_steps(const FilterNode& filter, const FilterSize& size,
+                            const JsonValue& document, std::size_t text_bytes) {
+  const std::size_t most = std::max(kMaximumDocumentSteps, kFreeStepsPerByte * text_bytes);
+  if ((size.conditions + size.pattern_width) * text_bytes <= most) return {};
+  std::size_t steps = 0;
+  if (add_steps(filter, document, most, &steps)) return {};
+  return Status::too_large("the filter may take more than " + std::to_string(most) +
+                           " steps on this document (conditions times values, and positions of "
+                           "regular expressions times bytes); use a smaller filter");
+}
+
+}  // namespace ashlar

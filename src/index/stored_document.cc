@@ -1,0 +1,40 @@
+#include "index/stored_document.h"
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "base/printable.h"
+#include "document/json_reader.h"
+
+namespace ashlar {
+namespace {
+
+Result<bool> parse_up_to(std::size_t most_values, std::string_view value, const WantedParts& wanted,
+                         JsonValue* document) {
+  // read_parts() is faster but has no limit. Each value takes two bytes of text at least.
+  if (value.size() < 2 * kMaximumJsonValues && read_parts(value, wanted, document)) return true;
+  auto parsed = read_json(value, {.wanted = &wanted.root(), .most_values = most_values});
+  if (parsed.status().is(StatusCode::kTooLarge)) return parsed.status();
+  if (!parsed.ok()) return false;
+  *document = std::move(parsed).value();
+  return true;
+}
+
+}  // namespace
+
+Result<bool> parse_document(std::string_view value, const WantedParts& wanted,
+                            JsonValue* document) {
+  return parse_up_to(kMaximumJsonValues, value, wanted, document);
+}
+
+bool parse_indexed_document(std::string_view value, const WantedParts& wanted,
+                            JsonValue* document) {
+  return parse_up_to(SIZE_MAX, value, wanted, document).value();
+}
+
+Status about_document(std::string_view key, const Status& status) {
+  return {status.code(), "key '" + printable(key) + "': " + std::string(status.message())};
+}
+
+}  // namespace ashlar

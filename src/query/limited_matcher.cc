@@ -1,0 +1,48 @@
+#include "query/limited_matcher.h"
+
+#include <algorithm>
+#include <ctime>
+#include <string>
+
+#include "base/try.h"
+#include "filter/filter_folding.h"
+
+namespace ashlar {
+namespace {
+
+// Not a wall clock: a busy machine must not make a query fail.
+int64_t thread_cpu_ns() {
+  timespec now{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+  return int64_t{now.tv_sec} * 1'000'000'000 + now.tv_nsec;
+}
+
+}  // namespace
+
+LimitedMatcher::LimitedMatcher(const Filter& filter)
+    : filter_(fold_equalities(filter.shared_root())), size_(filter_size(*filter_)) {}
+
+Result<bool> LimitedMatcher::matches(const JsonValue& document, std::size_t text_bytes) {
+  if (size_.conditions > kFreeConditions &&
+      ++documents_ > kMaximumConditionTests / size_.conditions) {
+    return Status::too_large("a filter with " + std::to_string(size_.conditions) +
+                             " conditions may examine at most " + std::to_string(documents_ - 1) +
+                             " documents; one with up to " + std::to_string(kFreeConditions) +
+                             " has no such limit");
+  }
+  ASHLAR_TRY(check_document_steps(*filter_, size_, document, text_bytes));
+  if (size_.pattern_width <= kFreeStepsPerByte) return ashlar::matches(*filter_, document);
+
+  if (lag_ns_ > kMaximumLagNs) {
+    return Status::too_large(
+        "the filter's regular expressions take more than a microsecond per byte; simplify them");
+  }
+  const int64_t start_ns = thread_cpu_ns();
+  const bool is_match = ashlar::matches(*filter_, document);
+  const int64_t allowed_ns = kAllowedNsPerByte * static_cast<int64_t>(text_bytes) +
+                             kAllowedNsPerCondition * static_cast<int64_t>(size_.conditions);
+  lag_ns_ = std::max<int64_t>(0, lag_ns_ + thread_cpu_ns() - start_ns - allowed_ns);
+  return is_match;
+}
+
+}  // namespace ashlar
