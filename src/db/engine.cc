@@ -136,7 +136,8 @@ bool Engine::is_outdated() const {
   if (!same_files.ok() || !*same_files) return true;
   const auto replayed =
       replay_log(context_.env, context_.path, log_.replayed().end,
-                 [](const LogFrame&) { return Status::aborted("one commit is enough"); });
+                 [](const LogFrame&) { return Status::aborted("one commit is enough"); },
+                 {.tail = ReplayOptions::Tail::kIgnored});
   // Another database that was put into its place may be as long.
   return !replayed.ok() || replayed->segments.back().generation != log_.replayed().generation;
 }
