@@ -19,7 +19,7 @@ ashlar_dependency(xxhash libxxhash)  # hash of keys
 ashlar_dependency(lz4 liblz4)
 ashlar_dependency(zstd libzstd)
 ashlar_dependency(snappy snappy)
-ashlar_dependency(simdjson simdjson)  # JSON text
+ashlar_dependency(simdjson simdjson)  # UTF-8 validation
 ashlar_dependency(re2 re2)            # patterns in filters
 ashlar_dependency(icu icu-i18n)       # collation of strings in indexes
 
