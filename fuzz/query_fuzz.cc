@@ -42,7 +42,7 @@ void check_run_bytes(std::string_view bytes) {
   const auto open = [&] { return disk->open_file("/db/000001.sort", {}); };
   auto file = open();
   ASHLAR_CHECK(file.ok());
-  const SortRun run(*disk, std::move(*file), bytes.size(), 0);
+  const SortRun run(disk.get(), std::move(*file), bytes.size(), 0);
   SortRunReader reader(run);
   SortRecord record;
   std::size_t found = 0;
