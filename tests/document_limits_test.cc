@@ -137,9 +137,18 @@ TEST_F(FilterLimits, AWidePatternIsRefusedBeforeItRuns) {
   EXPECT_CODE(db_->count_where("", R"({"$or":[)" + many + "]}"), kTooLarge);
 }
 
-TEST_F(FilterLimits, PatternWidthTimesTextIsLimitedForEachDocument) {
+TEST_F(FilterLimits, WidePatternsThatAreFastWorkOnLongStrings) {
+  const std::string text = repeated_text("some words 0f3a ", 64'000) + "ann@example.org";
+  ASSERT_OK(db_->set("k", R"({"t":")" + text + R"(","l":[{"t":")" + text + R"("}]})"));
+  const std::string address = " matches /[a-z0-9._]{1,64}@[a-z0-9.-]{1,255}/";
+  EXPECT_EQ(db_->count_where("", "t" + address).value(), 1u);
+  EXPECT_EQ(db_->count_where("", "any l (t" + address + ")").value(), 1u);
+  EXPECT_EQ(db_->count_where("", "t matches /[0-9a-f]{100}x/").value(), 0u);
+}
+
+TEST_F(FilterLimits, SlowPatternsAreRefusedForEachDocument) {
   const std::string text = repeated_text("a", 200'000);
-  const std::string wide = " matches /(?:a?){1000}b/";
+  const std::string wide = " matches /" + repeated_text("(?:a?){1000}", 9) + "b/";
   ASSERT_OK(db_->set("k", R"({"short":"ab","long":")" + text + R"("})"));
   EXPECT_CODE(db_->count_where("", "long" + wide), kTooLarge);
   EXPECT_EQ(db_->count_where("", "long exists and short" + wide).value(), 1u);

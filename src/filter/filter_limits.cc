@@ -7,6 +7,7 @@
 #include "filter/filter_folding.h"
 #include "filter/path_values.h"
 #include "filter/pattern.h"
+#include "filter/pattern_trial.h"
 
 namespace ashlar {
 namespace {
@@ -63,9 +64,14 @@ std::size_t steps_to_find(const JsonValue& value, const SingularPath& path, std:
   return steps;
 }
 
-// Adds the steps of `filter` to *steps; false as soon as they exceed `most`.
+struct Steps {
+  std::size_t of_conditions = 0;
+  std::size_t of_patterns = 0;  // at worst
+};
+
+// Adds the steps of `filter` to *steps; false as soon as those of conditions exceed `most`.
 bool add_steps(const FilterNode& filter, const JsonValue& document, std::size_t most,
-               std::size_t* steps) {
+               Steps* steps) {
   if (combines_filters(filter)) {
     return std::ranges::all_of(filter.children, [&](const FilterNodePtr& child) {
       return add_steps(*child, document, most, steps);
@@ -77,9 +83,9 @@ bool add_steps(const FilterNode& filter, const JsonValue& document, std::size_t 
     return false;
   });
   const FilterSize size = filter_size(filter);
-  *steps += steps_to_find(document, filter.path, 0) + size.conditions * found.values +
-            size.pattern_width * found.string_bytes;
-  return *steps <= most;
+  steps->of_conditions += steps_to_find(document, filter.path, 0) + size.conditions * found.values;
+  steps->of_patterns += size.pattern_width * found.string_bytes;
+  return steps->of_conditions <= most;
 }
 
 }  // namespace
@@ -116,11 +122,16 @@ Status check_document_steps(const FilterNode& filter, const FilterSize& size,
                             const JsonValue& document, std::size_t text_bytes) {
   const std::size_t most = std::max(kMaximumDocumentSteps, kFreeStepsPerByte * text_bytes);
   if ((size.conditions + size.pattern_width) * text_bytes <= most) return {};
-  std::size_t steps = 0;
-  if (add_steps(filter, document, most, &steps)) return {};
-  return Status::too_large("the filter may take more than " + std::to_string(most) +
-                           " steps on this document (conditions times values, and positions of "
-                           "regular expressions times bytes); use a smaller filter");
+  Steps steps;
+  if (!add_steps(filter, document, most, &steps)) {
+    return Status::too_large(
+        "the filter may take more than " + std::to_string(most) +
+        " steps on this document (conditions times values); use a smaller filter");
+  }
+  if (steps.of_patterns <= most || patterns_are_fast(filter, document, text_bytes)) return {};
+  return Status::too_large(
+      "the filter's regular expressions need more than half a second for this document; simplify "
+      "them");
 }
 
 }  // namespace ashlar

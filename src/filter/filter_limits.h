@@ -13,7 +13,7 @@ namespace ashlar {
 inline constexpr std::size_t kMaximumFilterConditions = 10'000;
 // A step is one condition applied to one value, or one position of a regular expression applied to
 // one byte. A document may take kMaximumDocumentSteps, or kFreeStepsPerByte for each of its bytes
-// if that is more.
+// if that is more. Regular expressions may exceed that if they pass filter/pattern_trial.h.
 inline constexpr std::size_t kMaximumDocumentSteps = 50'000'000;
 inline constexpr std::size_t kFreeStepsPerByte = 64;
 

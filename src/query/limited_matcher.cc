@@ -1,23 +1,13 @@
 #include "query/limited_matcher.h"
 
 #include <algorithm>
-#include <ctime>
 #include <string>
 
+#include "base/cpu_time.h"
 #include "base/try.h"
 #include "filter/filter_folding.h"
 
 namespace ashlar {
-namespace {
-
-// Not a wall clock: a busy machine must not make a query fail.
-int64_t thread_cpu_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-  return int64_t{now.tv_sec} * 1'000'000'000 + now.tv_nsec;
-}
-
-}  // namespace
 
 LimitedMatcher::LimitedMatcher(const Filter& filter)
     : filter_(fold_equalities(filter.shared_root())), size_(filter_size(*filter_)) {}
