@@ -171,6 +171,12 @@ TEST(Filter, OperatorsInListsAreRefused) {
   }
 }
 
+TEST(Filter, OperatorsUnderNeAreRefused) {
+  EXPECT_THAT(Filter::parse(R"({"a": {"$ne": {"$regex": "x"}}})").status().message(),
+              testing::HasSubstr("$not"));
+  EXPECT_EQ(Filter::parse(R"(a != {"$x": 1})")->to_json(), R"({"a":{"$not":{"$eq":{"$x":1}}}})");
+}
+
 TEST(Filter, NumberTypesAreThoseOfMongoDb) {
   const auto types_of = [](const std::string& number) {
     std::string types;

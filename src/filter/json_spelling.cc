@@ -158,6 +158,9 @@ Result<FilterNodePtr> read_operator(const SingularPath& path, std::string_view n
                                     const JsonValue& operand, const JsonValue& beside, int depth) {
   for (const ComparisonName& comparison : kComparisons) {
     if (name != comparison.name) continue;
+    if (comparison.negated && has_operators(operand)) {
+      return Status::invalid_argument("$ne takes a value, not operators; negate those with $not");
+    }
     auto node = make_comparison(comparison.op, path, operand);
     return comparison.negated ? make_not(std::move(node)) : node;
   }

@@ -68,7 +68,7 @@ std::optional<FieldCondition> negated_condition(const FilterNode& child) {
   auto condition = field_condition(child);
   if (!condition) return std::nullopt;
   auto& first = condition->operators.front();
-  if (child.op == FilterOperator::kEqual) {
+  if (child.op == FilterOperator::kEqual && !looks_like_operators(child.operand)) {
     first.name = "$ne";
   } else if (child.op == FilterOperator::kIn) {
     first.name = "$nin";
