@@ -15,6 +15,7 @@
 #include "tools/io/units.h"
 #include "version/current_file.h"
 #include "version/file_names.h"
+#include "version/numbered_files.h"
 #include "wal/log_format.h"
 
 namespace ashlar::tools {
@@ -53,12 +54,15 @@ Status inspect_table(Env& env, const std::string& path, const InspectionOptions&
   return describe_table(env, path, options.entries, print);
 }
 
-std::string role_of(std::string_view name) {
+std::string role_of(std::string_view name, const std::vector<NumberedFile>& own) {
   if (name == kCurrentFileName) return "names the manifest in force";
   if (name == kLockFileName) return "held by the process that writes";
   if (name == kLogRingName) return "the last bytes of the log, mapped into memory";
   const auto parsed = parse_file_name(name);
-  if (!parsed) return "not a file of Ashlar";
+  const auto is_this = [&](const NumberedFile& file) {
+    return parsed && file.name.type == parsed->type && file.name.number == parsed->number;
+  };
+  if (!parsed || std::ranges::none_of(own, is_this)) return "not a file of Ashlar";
   switch (parsed->type) {
     case FileType::kManifest:
       return "which files make up the database";
@@ -122,6 +126,7 @@ Status inspect_file(Env& env, const std::string& path, const InspectionOptions& 
 
 Status inspect_folder(Env& env, const std::string& folder, const PrintLine& print) {
   ASHLAR_TRY_ASSIGN(auto entries, env.list(folder));
+  ASHLAR_TRY_ASSIGN(const auto own, list_numbered_files(env, folder, 0));
   std::ranges::sort(entries, {}, &DirectoryEntry::name);
   for (const DirectoryEntry& entry : entries) {
     if (entry.is_directory) continue;
@@ -129,7 +134,7 @@ Status inspect_folder(Env& env, const std::string& folder, const PrintLine& prin
     const auto bytes = std::filesystem::file_size(join_path(folder, entry.name), gone);
     if (gone) continue;
     print(fmt::format("{:<20}{:>12}  {}", escape(entry.name), human_bytes(bytes),
-                      role_of(entry.name)));
+                      role_of(entry.name, own)));
   }
   return {};
 }

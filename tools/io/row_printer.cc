@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/try.h"
+#include "document/json_reader.h"
 #include "document/json_text.h"
 #include "document/utf8.h"
 #include "filter/path_text.h"
@@ -37,6 +38,22 @@ JsonValue cell_value(const JsonValue& document, const Column& column) {
   if (found.empty()) return {};
   return found.size() == 1 ? std::move(found.front()) : JsonValue::array(std::move(found));
 }
+
+// The parts of a row's JSON text that the columns show; all of it if there are no columns.
+class RowParser {
+ public:
+  explicit RowParser(const std::vector<Column>& columns) {
+    if (columns.empty()) wanted_.add({});
+    for (const Column& column : columns) wanted_.add(column.path);
+  }
+
+  Result<JsonValue> parse(std::string_view json) const {
+    return read_json(json, {.wanted = &wanted_.root()});
+  }
+
+ private:
+  WantedParts wanted_;
+};
 
 // A string without its quotes, nothing for null.
 std::string cell_text(const JsonValue& value) {
@@ -83,7 +100,7 @@ class CsvPrinter : public RowPrinter {
     std::vector<std::string> cells;
     if (shape_.has_key) cells.emplace_back(key);
     if (shape_.has_value) {
-      ASHLAR_TRY_ASSIGN(const JsonValue value, parse_json(json));
+      ASHLAR_TRY_ASSIGN(const JsonValue value, parser_.parse(json));
       for (const Column& column : shape_.columns) {
         cells.push_back(cell_text(cell_value(value, column)));
       }
@@ -102,6 +119,7 @@ class CsvPrinter : public RowPrinter {
 
   const Output& out_;
   RowShape shape_;
+  const RowParser parser_{shape_.columns};
 };
 
 // Collects a block of rows, and prints it as a table. The head is printed again when a block has
@@ -113,7 +131,7 @@ class TablePrinter : public RowPrinter {
   Status row(std::string_view key, std::string_view json) override {
     JsonValue value;
     if (shape_.has_value) {
-      ASHLAR_TRY_ASSIGN(value, parse_json(json));
+      ASHLAR_TRY_ASSIGN(value, parser_.parse(json));
     }
     keys_.push_back(escape(key));
     values_.push_back(std::move(value));
@@ -183,6 +201,7 @@ class TablePrinter : public RowPrinter {
 
   const Output& out_;
   const RowShape shape_;
+  const RowParser parser_{shape_.columns};
   std::vector<std::string> head_;
   std::vector<std::string> keys_;
   std::vector<JsonValue> values_;
