@@ -166,6 +166,20 @@ TEST_F(HostFolder, NewFilesTakeTheFoldersOwner) {
   }
 }
 
+TEST_F(HostFolder, InAFolderOfRootsNewFilesTakeTheDatabasesOwner) {
+  constexpr uid_t kUser = 12345;
+  open_with_key().reset();
+  for (const auto& entry : std::filesystem::directory_iterator(path_)) {
+    if (chown(entry.path().c_str(), kUser, kUser) != 0) GTEST_SKIP() << "needs root";
+  }
+  ASSERT_OK(open_with_key()->flush());
+  for (const auto& entry : std::filesystem::directory_iterator(path_)) {
+    struct stat state{};
+    ASSERT_EQ(stat(entry.path().c_str(), &state), 0);
+    EXPECT_EQ(state.st_uid, kUser) << entry.path();
+  }
+}
+
 TEST_F(HostFolder, ModesFollowTheUmask) {
   for (const mode_t mask : {0002U, 0027U, 0077U}) {
     std::filesystem::remove_all(path_);

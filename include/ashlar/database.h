@@ -144,7 +144,8 @@ class Database {
   // an index covers some of them and others beside: then each of those documents is read.
   //   kInvalidArgument  `to` is not empty and lies before `from`. An empty `to`: to the last key.
   //   kTooLarge         a bound has more than 65,537 bytes; or, with indexes, there are more
-  //                     entries than fit into one commit. Nothing was deleted.
+  //                     entries than fit into one commit; or an older snapshot keeps range
+  //                     deletions that take a quarter of the memory budget. Nothing was deleted.
   Status del_range(std::string_view from, std::string_view to, const WriteOptions& options = {});
 
   // --- Read, decide, write: as one atomic step ---------------------------------------------------
