@@ -125,7 +125,10 @@ TEST_F(HostFolder, TheLockEndsWhileAChildSharesItsDescriptor) {
   auto database = open_with_key();
   const pid_t child = fork_without_handlers();
   ASSERT_GE(child, 0);
-  while (child == 0) pause();
+  if (child == 0) {
+    pause();
+    _exit(0);
+  }
   database.reset();
   EXPECT_OK(Database::open(path_, options_));
   kill(child, SIGKILL);

@@ -127,7 +127,7 @@ TEST_F(MetadataMemory, ManyRangeDeletions) {
 
 TEST_F(MetadataMemory, NestedRangeDeletions) {
   constexpr int kCount = 20'000;
-  ASSERT_TRUE(database_->set(key(2 * kCount), "outside").ok());
+  ASSERT_TRUE(database_->set(key(int64_t{2} * kCount), "outside").ok());
   ASSERT_TRUE(database_->set(key(kCount), "inside").ok());
   for (int i = 0; i < kCount; ++i) {
     ASSERT_TRUE(database_->del_range(key(i), key(2 * kCount - i)).ok()) << i;

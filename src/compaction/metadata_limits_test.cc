@@ -77,7 +77,9 @@ TEST(MetadataLimits, DistributionsJoinFragmentsWhileBoundsExceedTheirShare) {
     PickerState state = tree.picker_state(false);
     state.runs_before_distribution = 1;
     state.memory_budget = 100;
-    ASSERT_TRUE(tree.merge(pick_merge(tree.versions.current(), state).value()).ok());
+    const auto plan = pick_merge(tree.versions.current(), state);
+    if (!plan) FAIL() << "no compaction is due";
+    ASSERT_TRUE(tree.merge(*plan).ok());
     const std::size_t fragments = tree.versions.current()->partitions.front()->fragments.size();
     EXPECT_EQ(fragments, round % 2 == 0 ? 1u : 2u);
     EXPECT_EQ(tree.read(padded_key(7, 20), kMaximumSequence), std::to_string(round));

@@ -81,8 +81,9 @@ class WidthCounter {
     if (end == 0 || end == std::string_view::npos || rest_[end] != '}') return false;
     std::size_t least = 0;
     std::size_t most = 0;
-    const char* const stop = rest_.data() + end;
-    const char* const comma = std::from_chars(rest_.data(), stop, least).ptr;
+    const char* const start = &rest_.front();
+    const char* const stop = start + end;
+    const char* const comma = std::from_chars(start, stop, least).ptr;
     if (comma != stop) std::from_chars(comma + 1, stop, most);
     rest_.remove_prefix(end + 1);
     repeat(std::clamp<std::size_t>(std::max(least, most), 1, kLargestCount));

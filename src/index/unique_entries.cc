@@ -58,7 +58,7 @@ Status apply_unique_change(const EntryChange& change, TransactionState* transact
 
   std::string value;
   uint64_t expires_at_ms = 0;
-  const Status status = transaction->get(change.key, &value, &expires_at_ms);
+  Status status = transaction->get(change.key, &value, &expires_at_ms);
   if (!status.ok() && !status.is(StatusCode::kNotFound)) return status;
   const std::string_view found = value;
   const Result<EntryTurn> turn = judge_exclusive(change, status.ok() ? &found : nullptr);

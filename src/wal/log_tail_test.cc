@@ -71,8 +71,9 @@ TEST_F(LogTail, EveryFlippedByteOfTheLastCommitIsReported) {
     flip(at);
     const LogEnd end = log_.replay().value();
     ASSERT_TRUE(end.dropped) << at;
-    EXPECT_EQ(end.dropped->first, kCommits);
-    EXPECT_EQ(end.dropped->intact, 0u);
+    const DroppedCommits dropped = end.dropped.value_or(DroppedCommits());
+    EXPECT_EQ(dropped.first, kCommits);
+    EXPECT_EQ(dropped.intact, 0u);
     flip(at);
   }
 }
@@ -103,10 +104,11 @@ TEST_F(LogTail, AfterARestartTheDroppedCommitsAreCounted) {
   const LogEnd end = replay_in(*rebooted()).value();
   EXPECT_EQ(end.last_sequence, 2u);
   ASSERT_TRUE(end.dropped);
-  EXPECT_EQ(end.dropped->file, kRing);
-  EXPECT_EQ(end.dropped->offset, starts_[2]);
-  EXPECT_EQ(end.dropped->first, 3u);
-  EXPECT_EQ(end.dropped->intact, 7u);
+  const DroppedCommits dropped = end.dropped.value_or(DroppedCommits());
+  EXPECT_EQ(dropped.file, kRing);
+  EXPECT_EQ(dropped.offset, starts_[2]);
+  EXPECT_EQ(dropped.first, 3u);
+  EXPECT_EQ(dropped.intact, 7u);
 }
 
 TEST_F(LogTail, InACopyAFlippedBitIsCorruptionButAMissingSectorIsNot) {
@@ -120,7 +122,8 @@ TEST_F(LogTail, InACopyAFlippedBitIsCorruptionButAMissingSectorIsNot) {
   ASSERT_TRUE(sim_.overwrite(kRing, 512, std::string(512, '\0')).ok());
   const LogEnd end = log_.replay().value();
   ASSERT_TRUE(end.dropped);
-  EXPECT_GT(end.dropped->intact, 0u);
+  const DroppedCommits dropped = end.dropped.value_or(DroppedCommits());
+  EXPECT_GT(dropped.intact, 0u);
 }
 
 TEST_F(LogTail, AnIncompleteLastCommitIsReportedOnlyWithoutAWriter) {
