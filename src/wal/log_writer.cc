@@ -136,7 +136,6 @@ Result<std::unique_ptr<LogWriter>> LogWriter::create(Env& env, std::string folde
   std::unique_ptr<LogWriter> log(
       new LogWriter(env, std::move(folder), options, std::move(new_file_number), budget));
   ASHLAR_TRY(log->open(start, existing));
-  log->copies_.suit_ring(log->ring_bytes(), budget);
   return log;
 }
 
@@ -254,7 +253,6 @@ Status LogWriter::replace_ring(std::size_t bytes) {
     stored_ = end();
     note_ring_bytes(bytes);
   }
-  copies_.suit_ring(bytes, budget_);
   return {};
 }
 
@@ -909,11 +907,9 @@ Status LogWriter::write_blocks(uint64_t from, uint64_t to, Writing writing) {
   while (from < to) {
     const Segment* const segment = segment_at(from);
     const uint64_t offset = from & (ring_bytes() - 1);
-    uint64_t bytes = std::min({to - from, segment->info.end() - from, ring_bytes() - offset});
+    const uint64_t bytes = std::min({to - from, segment->info.end() - from, ring_bytes() - offset});
     const uint64_t place = segment->info.offset_of(from);
-    const uint64_t start = env_.monotonic_ns();
-    const std::string_view blocks = copies_.source_of({ring_->data() + offset, bytes});
-    bytes = blocks.size();
+    const std::string_view blocks(ring_->data() + offset, bytes);
     Status written =
         synced ? segment->file->write_synced(place, blocks) : segment->file->write(place, blocks);
     if (!in_place_) {  // [LOG-15]
@@ -922,7 +918,6 @@ Status LogWriter::write_blocks(uint64_t from, uint64_t to, Writing writing) {
       if (is_full) return written;
     }
     if (!written.ok()) return fail(std::move(written));
-    copies_.note_written(env_.monotonic_ns() - start);
     bytes_written_.fetch_add(bytes, std::memory_order_relaxed);
     from += bytes;
     if (!synced && from == segment->info.end()) {

@@ -25,7 +25,6 @@
 #include "wal/log_format.h"
 #include "wal/log_pauses.h"
 #include "wal/synced_writes.h"
-#include "wal/write_copies.h"
 
 namespace ashlar {
 
@@ -396,7 +395,6 @@ class LogWriter {
   std::atomic<uint64_t> late_span_{0};            // bytes, of which the last quarter lies behind it
   std::atomic<bool> files_are_asked_for_{false};  // and make_files() has not begun since
   std::atomic<bool> lacks_space_{false};          // the last write to a segment found the disk full
-  WriteCopies copies_;
   uint64_t full_and_durable_ = 0;  // where the last segment ends that was synced when it was full
   std::atomic<uint64_t> bytes_written_{0};
   std::atomic<uint64_t> syncs_{0};
