@@ -14,7 +14,6 @@
 #include <string>
 
 #include "base/limits.h"
-#include "env/posix/awake_read.h"
 #include "env/posix/posix_open.h"
 #include "env/posix/read_around.h"
 #include "env/posix/system_memory.h"
@@ -130,7 +129,8 @@ bool CacheBypass::read(uint64_t offset, char* to, std::size_t bytes, CacheAdmiss
       static_cast<char*>(std::aligned_alloc(kPageBytes, room)), std::free);
   if (pages == nullptr) return false;
   // The file may end within the last sector.
-  const int64_t got = read_awake(descriptor, sectors.from, pages.get(), sectors.bytes);
+  const int64_t got =
+      pread(descriptor, pages.get(), sectors.bytes, static_cast<off_t>(sectors.from));
   const std::size_t in_front = offset - sectors.from;
   if (got < static_cast<int64_t>(in_front + bytes)) return false;
   std::memcpy(to, pages.get() + in_front, bytes);

@@ -237,20 +237,6 @@ TEST_F(CacheBypassTest, AChildReadsWithWhatItsParentOpened) {
   EXPECT_TRUE(passes_if_it_can(4 * kStep));
 }
 
-TEST_F(CacheBypassTest, ReadsAsleepWithoutAsynchronousCalls) {
-  for (const unsigned call : {SYS_io_setup, SYS_io_submit}) {
-    expect_in_child([&] {
-      forbid(call);
-      return passes_if_it_can(kStep) && passes_if_it_can(2 * kStep);
-    });
-  }
-  expect_in_child([&] {
-    forbid(SYS_io_getevents);
-    passes(kStep);  // whose answer is never heard
-    return passes_if_it_can(2 * kStep);
-  });
-}
-
 TEST_F(CacheBypassTest, IsNotUsedWhereTheSystemDoesNotTellWhatIsCached) {
   expect_in_child([&] {
     forbid(kCachestat);
