@@ -102,6 +102,7 @@ class Engine {
   Status write_through(CommitGate* gate, Commit* commit, std::optional<Durability> durability) {
     return commits_.write_through(gate, commit, durability);
   }
+  void stop_yielding_to_readers() { throttle_.stop_yielding_to_readers(); }
   void count_conflict() { counters_.conflicts.fetch_add(1, std::memory_order_relaxed); }
   void go_first(std::chrono::milliseconds time) { commits_.go_first(time); }
   void end_turn() noexcept { commits_.end_turn(); }

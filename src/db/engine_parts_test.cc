@@ -284,6 +284,15 @@ TEST_F(ABusyReader, LacksProcessorsBesideAWriter) {
   EXPECT_FALSE(two.lack_processors());
 }
 
+TEST_F(ABusyReader, CanBeIgnored) {
+  BusyReaders two(2);
+  look(&two, 100'000);
+  two.ignore();
+  EXPECT_FALSE(two.lack_processors());
+  look(&two, 100'000);
+  EXPECT_FALSE(two.lack_processors());
+}
+
 TEST_F(ABusyReader, HasOneWhereThereAreMany) {
   BusyReaders four(4);
   look(&four, 100'000);

@@ -18,7 +18,7 @@ constexpr unsigned kThreadsForWriting = 3;
 
 void BusyReaders::look(const ShardedCounter& gets, const ShardedCounter& ranges, uint64_t now_ns) {
   const uint64_t elapsed_ns = now_ns - std::min(seen_ns_, now_ns);
-  if (elapsed_ns < kBetweenLooksNs) return;
+  if (is_ignored_ || elapsed_ns < kBetweenLooksNs) return;
   seen_ns_ = now_ns;
   const uint64_t enough = elapsed_ns / 1'000'000 * kGetsPerMillisecond;
   uint32_t busy = 0;
@@ -28,6 +28,11 @@ void BusyReaders::look(const ShardedCounter& gets, const ShardedCounter& ranges,
     seen_[shard] = total;
   }
   busy_.store(busy, std::memory_order_relaxed);
+}
+
+void BusyReaders::ignore() {
+  is_ignored_ = true;
+  busy_.store(0, std::memory_order_relaxed);
 }
 
 bool BusyReaders::others_lack_processors(uint32_t busy) const {

@@ -18,6 +18,9 @@ class BusyReaders {
   // Compares what each thread has read with the last look; does nothing if that was a moment ago.
   void look(const ShardedCounter& gets, const ShardedCounter& ranges, uint64_t now_ns);
 
+  // From now on no reader counts as busy. Not at the same time as look().
+  void ignore();
+
   // Whether a writer and what flushes and merges behind it take processors from other threads than
   // the calling one, which read all the time. Costs a nanosecond or two.
   bool lack_processors() const {
@@ -32,6 +35,7 @@ class BusyReaders {
   std::atomic<uint32_t> busy_{0};  // a bit for each shard of the counter
   std::array<uint64_t, ShardedCounter::kShards> seen_{};
   uint64_t seen_ns_ = 0;
+  bool is_ignored_ = false;
 };
 
 }  // namespace ashlar

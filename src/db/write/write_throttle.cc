@@ -37,6 +37,11 @@ WriteThrottle::WriteThrottle(const EngineContext& context, const Counters& count
       busy_readers_(context.env.processors()),
       flush_started_ns_(context.env.monotonic_ns()) {}
 
+void WriteThrottle::stop_yielding_to_readers() {
+  const Locked lock(mutex_);
+  busy_readers_.ignore();
+}
+
 void WriteThrottle::update_debt() {
   uint64_t speed = 0;
   {

@@ -50,6 +50,10 @@ class WriteThrottle {
   // To be called when the backlog may have changed.
   void update_debt();
 
+  // From now on writers do not sleep to leave a core to readers (decision 0023). For a host such as
+  // a server, whose one writer serves the same clients as its readers.
+  void stop_yielding_to_readers();
+
   // Counts a write stall.
   void add_wait_us(uint64_t microseconds) { pacer_.add_wait_us(microseconds); }
   uint64_t slept_us() const { return pacer_.slept_us(); }
