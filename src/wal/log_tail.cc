@@ -84,9 +84,10 @@ Result<std::optional<uint64_t>> find_flipped_bit(FrameSource& source, const LogB
                       may_follow(*header, at.position, at) && header->length <= kLongestBitSearch;
   const uint64_t bytes = is_new ? header->length : kFrameHeaderBytes;
   ASHLAR_TRY_ASSIGN(const std::string_view whole, source.read(at.position, bytes));
-  const std::size_t used = whole.find_last_not_of('\0') + 1;  // 0 if all are zeros
-  if (used == 0) return std::optional<uint64_t>();
-  // Operations that end in zeros, where their last checksum belongs, were never completed.
+  if (whole.find_first_not_of('\0') == std::string_view::npos) return std::optional<uint64_t>();
+  // Operations that end in one repeated byte, where their last checksum belongs, were never
+  // completed.
+  const std::size_t used = whole.find_last_not_of(whole.back()) + 1;
   const uint64_t searched = used + sizeof(uint32_t) <= bytes ? kFrameHeaderBytes : bytes;
   FlippedSource flipped(source, at.position);
   VerifiedFrame frame;
