@@ -121,12 +121,22 @@ void ModelRun::del() {
   model_.del(k);
 }
 
+// With huge keys, the tombstones that old snapshots keep can reach their limit. The same call must
+// then succeed without the snapshots.
+Status ModelRun::delete_ranges(const std::function<Status()>& call) {
+  Status status = call();
+  if (!status.is(StatusCode::kTooLarge) || shape_ != KeyShape::kHuge) return status;
+  drop_moments();
+  return call();
+}
+
 void ModelRun::del_range() {
   std::string from = boundary();
   std::string to = boundary();
   if (random_.one_in(20)) to.clear();
   if (!to.empty() && to < from) std::swap(from, to);
-  if (!expect_ok(database_->del_range(from, to, write_options()), "del_range")) return;
+  const auto call = [&] { return database_->del_range(from, to, write_options()); };
+  if (!expect_ok(delete_ranges(call), "del_range")) return;
   model_.begin_commit();
   model_.del_range(from, to);
 }
@@ -156,7 +166,8 @@ void ModelRun::write_batch() {
     }
   }
   const uint64_t start = world_.now_ms();
-  if (!expect_ok(database_->write(batch, write_options()), "write")) return;
+  const auto call = [&] { return database_->write(batch, write_options()); };
+  if (!expect_ok(delete_ranges(call), "write")) return;
   model_.begin_commit();
   for (const auto& effect : effects) effect(since(start));
 }

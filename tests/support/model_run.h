@@ -108,6 +108,7 @@ class ModelRun {
   std::chrono::milliseconds random_ttl();
   WriteOptions write_options();
   void fail(const std::string& what);
+  Status delete_ranges(const std::function<Status()>& call);
   bool expect_ok(const Status& status, const char* call);
   std::string describe() const;
 
