@@ -195,12 +195,12 @@ complains 'line 2, stored as text, which queries skip'
 expect 'and export gives it back' 0 "$(cat odd)" "$program" oddly export
 expect 'CSV shows numbers as stored' 0 $'key,p,s\r\nhalf,19.90,\\ud83d\r' \
   "$program" oddly find where p exists select p, s --format csv
-{ printf '{"key": "z", "value": {"id": 7, "v": ['; yes 1, | head -n 4300000 | tr -d '\n'; echo '1]}}'; } >many_values
-"$program" many import many_values >/dev/null 2>&1
-expect 'CSV parses only its columns' 0 $'key,id\r\nz,7\r' "$program" many find z select id --format csv
-echo 'a line of my own' >many/20261229.log
-expect "inspect knows a user's file" 0 1 sh -c "'$program' many inspect | grep -c '20261229.log.*not a file of'"
 expect 'and so does a table' 0 1 sh -c "'$program' oddly find --format table | grep -c '19.90.*1e2'"
+{ printf '{"key": "z", "value": {"id": 7, "v": ['; yes 1, | head -n 4300000 | tr -d '\n'; echo '1]}}'; } >many_values
+"$program" huge_array import many_values >/dev/null 2>&1
+expect 'CSV parses only its columns' 0 $'key,id\r\nz,7\r' "$program" huge_array find z select id --format csv
+echo 'a line of my own' >huge_array/20261229.log
+expect "inspect knows a user's file" 0 1 sh -c "'$program' huge_array inspect | grep -c '20261229.log.*not a file of'"
 expect 'bytes survive' 0 '{"key_base64": "AP8=", "value_base64": "/wA="}' "$program" copy get '\x00\xff' --json
 "$program" copy ttl late --json >ttl
 expect 'times of expiry survive' 0 ok sh -c "grep -q '[0-9]' ttl && echo ok"
