@@ -324,6 +324,7 @@ class Database {
   const std::string& path() const;
 
  private:
+  friend struct DatabaseInternals;
   struct Parts;
 
   explicit Database(std::unique_ptr<Parts> parts);

@@ -26,6 +26,7 @@ enum class StatusCode : unsigned char {
   kAborted,          // ended before it was done: a transaction was older than its age limit, or
                      // `progress` returned false
   kDuplicate,        // a unique index has the values already; the message has both keys
+  kWrongType,        // the key holds one of the server's collections, not a plain value
 };
 
 // The code's name as printed: "not found", "invalid argument", …

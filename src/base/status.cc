@@ -34,6 +34,8 @@ std::string_view to_string(StatusCode code) {
       return "out of memory";
     case StatusCode::kAborted:
       return "aborted";
+    case StatusCode::kWrongType:
+      return "wrong type";
     case StatusCode::kDuplicate:
       return "duplicate";
   }

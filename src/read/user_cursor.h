@@ -29,12 +29,14 @@ struct CursorBoundsView {
   bool user_keys = false;
   // Large values, which may be on the disk, are left out: nobody will look at values.
   bool keys_only = false;
+  // The heads of collections are shown too (base/head_mark.h).
+  bool heads = false;
 };
 
 // The same, with the keys.
 struct CursorBounds {
   operator CursorBoundsView() const {  // NOLINT(google-explicit-constructor)
-    return {from, to, reverse, limit, user_keys, keys_only};
+    return {from, to, reverse, limit, user_keys, keys_only, heads};
   }
 
   std::string from{};
@@ -43,6 +45,7 @@ struct CursorBounds {
   uint64_t limit = UINT64_MAX;
   bool user_keys = false;
   bool keys_only = false;
+  bool heads = false;
 };
 
 // Ownership: holds its sources, and with them every memtable and file that it reads.

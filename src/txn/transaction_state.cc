@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "base/head_mark.h"
 #include "base/mutants.h"
 #include "base/try.h"
 #include "db/begun_commit.h"
@@ -150,6 +151,12 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
                        ((*value)->expires_at_ms == 0 || hold_.clock_ms < (*value)->expires_at_ms);
   if (!is_live) *value = nullptr;
   return true;
+}
+
+Status TransactionState::get_entry(std::string_view key, bool wants_plain, std::string* value,
+                                   uint64_t* expiry) {
+  ASHLAR_TRY(get(key, wants_plain ? value : nullptr, expiry));
+  return !wants_plain && marks_head(*expiry) ? get(key, value, expiry) : Status();
 }
 
 Status TransactionState::get(std::string_view key, std::string* value, uint64_t* expires_at_ms) {

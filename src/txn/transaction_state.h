@@ -44,6 +44,9 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   Status del_range(std::string_view from, std::string_view to);
   // kNotFound for no live entry. Both may be null; without `value` a large one is not looked for.
   Status get(std::string_view key, std::string* value, uint64_t* expires_at_ms);
+  // As get(), but also of the head of a collection, whose mark is then in *expiry
+  // (base/head_mark.h). *value always gets a head, and a plain value only if `wants_plain`.
+  Status get_entry(std::string_view key, bool wants_plain, std::string* value, uint64_t* expiry);
   // The values of several keys; see Engine::find_many().
   Status get_many(std::span<const std::string_view> keys, const VisitValue& visit);
   // `bounds` in stored keys or, as they say, in users' keys.
@@ -79,6 +82,10 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   uint64_t changes() const { return writes_.changes(); }
   // What the keys written by now take in the commit, and how much it may take.
   std::size_t commit_bytes() const { return writes_.commit_bytes(); }
+  // The memory that all its writes take, undone ones too. Never less than commit_bytes(), and
+  // quicker to get.
+  std::size_t held_bytes() const { return writes_.held_bytes(); }
+  const WriteSet& writes() const { return writes_; }
   std::size_t commit_limit() const { return ashlar::commit_limit(engine_.memory_budget().total()); }
 
   Status commit();

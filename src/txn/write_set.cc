@@ -13,6 +13,9 @@
 namespace ashlar {
 namespace {
 
+// More than a write takes besides its key and value, here or in a commit.
+constexpr std::size_t kBytesPerWrite = kMemtableBytesPerRecord + 32;
+
 std::size_t size_of(const WriteSet::Write& write) {
   return bytes_in_commit(write.key, write.value, write.expires_at_ms);
 }
@@ -35,6 +38,7 @@ void WriteSet::append(EntryKind kind, std::string_view key, std::string_view val
                       uint64_t expires_at_ms) {
   if (journal_.empty()) journal_.reserve(kFewWrites / 2);
   journal_.push_back({kind, bytes_.keep(key), bytes_.keep(value), expires_at_ms});
+  held_bytes_ += key.size() + value.size() + kBytesPerWrite;
   if (kind == EntryKind::kDeleteRange) has_ranges_ = true;
   if (kind == EntryKind::kSet && !empty_.empty()) forget_empty(journal_.back());
 }

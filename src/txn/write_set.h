@@ -5,6 +5,7 @@
 #include <map>
 #include <memory_resource>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -45,6 +46,10 @@ class WriteSet {
     put_in_order();
     return commit_bytes_;
   }
+
+  std::size_t held_bytes() const { return held_bytes_; }
+  // The writes in their order.
+  std::span<const Write> journal() const { return journal_; }
 
   // The write that decides about the key, a set or a deletion; null if there is none. Valid until
   // the set changes.
@@ -109,6 +114,7 @@ class WriteSet {
 
   ByteArena bytes_;  // what the views below look at
   std::pmr::vector<Write> journal_{&bytes_};
+  std::size_t held_bytes_ = 0;
   uint64_t undone_ = 0;      // writes that the journal has had
   bool has_ranges_ = false;  // or had, before they were undone
   // Of each write that the order has, the one whose place it took in points_; or kNone.

@@ -1,0 +1,27 @@
+// Errors that a command answers with.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "ashlar/status.h"
+
+namespace ashlar::redis {
+
+// An error that is sent as it is. `text` begins with its code: "ERR no such key".
+Status command_error(std::string_view text);
+Status syntax_error();
+// `name` in lower case, such as "mset" or "client|kill".
+Status arity_error(std::string_view name);
+
+// The text of the error reply for any failure, with its code.
+std::string error_text(const Status& status);
+
+// Whether the failure is the command's own, after which a transaction or script goes on, as in
+// Redis. Any other is one of storage or of a limit, and undoes the whole transaction or script.
+bool is_command_error(const Status& status);
+
+// At most 128 bytes of a client's argument, for quoting in an error.
+std::string excerpt(std::string_view argument);
+
+}  // namespace ashlar::redis

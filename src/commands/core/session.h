@@ -1,0 +1,74 @@
+// The state of one client that commands read and change.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "commands/core/effects.h"
+#include "commands/core/watch_table.h"
+#include "resp/reply.h"
+
+namespace ashlar {
+class TransactionState;
+}
+
+namespace ashlar::redis {
+
+struct Command;
+
+// A command between MULTI and EXEC, with a copy of its arguments.
+struct QueuedCommand {
+  const Command* command = nullptr;
+  std::vector<std::string> arguments;
+};
+
+// What commands in the writer's batch may change. It is copied before the batch, and restored if
+// the commit fails, so it has to be cheap to copy.
+struct BatchState {
+  int database = 0;
+  // Non-null after MULTI. Copies share it, and `queued_count` tells how much of it is theirs.
+  std::shared_ptr<std::vector<QueuedCommand>> queue;
+  std::size_t queued_count = 0;
+  std::size_t queued_bytes = 0;
+  uint32_t queued_flags = 0;  // of all queued commands
+  bool queue_has_error = false;
+  std::vector<Watch> watches;
+};
+
+// Between ASH.BEGIN and its end.
+struct OpenTransaction {
+  std::shared_ptr<TransactionState> state;  // null once it was rolled back for its age
+  Effects effects;
+  uint64_t deadline_ns = 0;    // monotonic
+  std::size_t read_bytes = 0;  // an estimate of the memory of its read set
+  // Names, and the number of messages in `effects` at each.
+  std::vector<std::pair<std::string, std::size_t>> savepoints;
+};
+
+enum class ReplyMode : unsigned char { kOn, kOff, kSkipNext, kSkipThis };
+
+// Threads: the one that runs the client's commands at the time.
+struct Session : BatchState {
+  uint64_t id = 0;
+  Protocol protocol = Protocol::kResp2;
+  bool is_authenticated = false;
+  // Close the connection after the replies so far.
+  bool is_closing = false;
+  ReplyMode reply_mode = ReplyMode::kOn;
+  // Of channels, patterns and shard channels together.
+  std::size_t subscription_count = 0;
+  std::unique_ptr<OpenTransaction> transaction;
+
+  bool is_in_multi() const { return queue != nullptr; }
+  // Ends MULTI and WATCH.
+  void discard();
+  // Ends ASH.BEGIN, if it is open, without committing.
+  void roll_back();
+};
+
+}  // namespace ashlar::redis

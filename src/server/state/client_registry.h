@@ -1,0 +1,74 @@
+// The connected clients, as other clients and the operator see them.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+
+namespace ashlar::redis {
+
+struct Command;
+
+// Threads: any. The plain fields do not change after the client is registered.
+struct ClientRecord {
+  struct Labels {
+    std::string name;
+    std::string library_name;
+    std::string library_version;
+  };
+
+  uint64_t id = 0;
+  std::string address;  // "host:port", or "path:0" for a Unix socket
+  std::string local_address;
+  int descriptor = -1;
+  bool is_unix = false;
+  uint64_t connected_ns = 0;  // see steady_ns()
+  // Closes the connection soon, without sending what is still pending.
+  std::function<void()> kill;
+
+  // Copies of the session's state, as of the end of its last command.
+  std::atomic<uint64_t> active_ns{0};
+  std::atomic<const Command*> last_command{nullptr};
+  std::atomic<int> database{0};
+  std::atomic<int> protocol{2};
+  std::atomic<int64_t> queued_commands{-1};  // -1 outside MULTI
+  std::atomic<bool> is_in_transaction{false};
+  std::atomic<bool> is_blocked{false};
+  std::atomic<std::size_t> channels{0};
+  std::atomic<std::size_t> patterns{0};
+  std::atomic<std::size_t> shard_channels{0};
+  std::atomic<std::size_t> input_bytes{0};
+  std::atomic<std::size_t> output_bytes{0};
+  std::atomic<std::size_t> memory_bytes{0};  // all that counts against the client memory
+
+  mutable Mutex mutex;
+  Labels labels ASHLAR_GUARDED_BY(mutex);
+};
+
+// A monotonic clock in nanoseconds.
+uint64_t steady_ns();
+
+// Threads: any.
+class ClientRegistry {
+ public:
+  void add(std::shared_ptr<ClientRecord> client);
+  void remove(uint64_t id);
+  // Null if it is gone.
+  std::shared_ptr<ClientRecord> find(uint64_t id) const;
+  // In the order of their ids.
+  std::vector<std::shared_ptr<ClientRecord>> all() const;
+  std::size_t size() const;
+
+ private:
+  mutable Mutex mutex_;
+  std::map<uint64_t, std::shared_ptr<ClientRecord>> clients_ ASHLAR_GUARDED_BY(mutex_);
+};
+
+}  // namespace ashlar::redis

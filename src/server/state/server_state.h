@@ -1,0 +1,70 @@
+// What the parts of a running server share.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "ashlar/database.h"
+#include "commands/core/command.h"
+#include "server/state/client_registry.h"
+#include "server/state/log.h"
+#include "server/state/settings.h"
+#include "server/state/slow_log.h"
+
+namespace ashlar::redis {
+
+// Totals since the start, or since CONFIG RESETSTAT. Those of each command are in its Command.
+struct ServerCounters {
+  std::atomic<uint64_t> connections{0};
+  std::atomic<uint64_t> rejected_connections{0};
+  std::atomic<uint64_t> evicted_clients{0};
+  std::atomic<uint64_t> protocol_errors{0};
+  std::atomic<uint64_t> error_replies{0};
+  std::atomic<uint64_t> input_bytes{0};
+  std::atomic<uint64_t> output_bytes{0};
+  std::atomic<uint64_t> batches{0};  // commits of the writer
+  std::atomic<uint64_t> writes{0};   // keys written or deleted by them
+  std::atomic<uint64_t> worker_commands{0};
+  std::atomic<uint64_t> transaction_conflicts{0};
+  std::atomic<uint64_t> swept_collections{0};
+};
+
+// Current values.
+struct ServerGauges {
+  std::atomic<uint64_t> blocked_clients{0};
+  std::atomic<uint64_t> client_memory_bytes{0};
+  std::atomic<uint64_t> channels{0};
+  std::atomic<uint64_t> patterns{0};
+  std::atomic<uint64_t> shard_channels{0};
+};
+
+// What administrative commands ask of the parts above them. None waits.
+struct ServerControls {
+  // Ends a client's blocking command as if by its timeout, or with an error. False if it has none.
+  std::function<bool(uint64_t client_id, bool with_error)> unblock;
+  // Ends all subscriptions of a client, without replies. On its event loop only.
+  std::function<void(uint64_t client_id)> unsubscribe;
+  // Makes Server::wait() return.
+  std::function<void()> request_stop;
+};
+
+// Threads: any. The plain fields do not change once the server accepts clients.
+struct ServerState {
+  Settings settings;  // with every default filled in, and the port that is listened on
+  Tunables tunables;
+  Log log;
+  uint64_t started_ns = 0;  // see steady_ns()
+  // Declared before `commands`, whose handlers may own threads that use it.
+  std::unique_ptr<Database> database;
+  std::unique_ptr<CommandTable> commands;
+  ClientRegistry clients;
+  SlowLog slow_log;
+  ServerCounters counters;
+  ServerGauges gauges;
+  ServerControls controls;
+};
+
+}  // namespace ashlar::redis

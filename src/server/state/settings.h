@@ -1,0 +1,55 @@
+// What an operator can set.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "ashlar/options.h"
+#include "commands/script/script_commands.h"
+
+namespace ashlar::redis {
+
+// Fixed when the server starts.
+struct Settings {
+  std::string dir;
+  std::vector<std::string> bind{"127.0.0.1"};
+  // Unset: no TCP. 0: any free port.
+  std::optional<uint16_t> port = 6479;
+  std::string unix_socket{};
+  Durability durability = Durability::kDisk;
+  // The engine's budget; unset: its default.
+  std::optional<std::size_t> memory{};
+  // For all clients' requests, replies and open transactions together. Unset: half of the engine's
+  // budget, between 64 MiB and 2 GiB.
+  std::optional<std::size_t> client_memory{};
+  // Event loops; 0: one for every two cores.
+  unsigned threads = 0;
+  // Empty: none is required.
+  std::string password{};
+  // Where SAVE adds backups.
+  std::string backup_dir{};
+  // Null: the real one. Tests pass a simulated disk.
+  Env* env = nullptr;
+};
+
+// What CONFIG SET can change while the server runs.
+//
+// Threads: any.
+struct Tunables {
+  std::atomic<uint64_t> max_clients{20000};
+  // Closes a client that has been idle so long, unless it is blocked or subscribed. 0: never.
+  std::atomic<uint64_t> idle_timeout_s{0};
+  // The largest argument and string. Half of the client memory is a further limit.
+  std::atomic<uint64_t> max_bulk_bytes{uint64_t{512} << 20};
+  std::atomic<uint64_t> transaction_age_ms{30000};
+  // Negative: the slow log is off.
+  std::atomic<int64_t> slow_log_threshold_us{10000};
+  std::atomic<uint64_t> slow_log_length{128};
+  ScriptLimits scripts;
+};
+
+}  // namespace ashlar::redis

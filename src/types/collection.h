@@ -1,0 +1,121 @@
+// The storage under hashes, lists, sets, sorted sets and streams.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "ashlar/range.h"
+#include "ashlar/result.h"
+#include "types/head.h"
+#include "types/store.h"
+
+namespace ashlar::redis {
+
+// A collection has two maps, of which a type uses one or both:
+//
+//   members  name -> value, with names of any length and no useful order: a hash's fields, a set's
+//            members, a sorted set's scores
+//   items    key -> value, in key order, with keys of at most kMaximumItemKeyBytes: a list's
+//            elements, a sorted set's order, a stream's entries
+//
+// While both are small they are stored in the head, and members keep their insertion order. Beyond
+// that they move to system keys under an id, for good. Callers see no other difference.
+//
+// After an error the object must be dropped, and the command undone.
+//
+// Ownership: the store and the key's name must outlive it. Two objects that are open on one key do
+//            not see each other's unsaved changes.
+// Threads:   one at a time.
+class Collection {
+ public:
+  static constexpr std::size_t kMaximumItemKeyBytes = 2048;
+
+  // The collection at `key`, or a new empty one if the key is absent. kWrongType for another type.
+  static Result<Collection> open(Store& store, Key key, KeyType type);
+  // The same for what Store::load() or describe() gave, which is a collection.
+  static Result<Collection> open(Store& store, Key key, const Object& object);
+  // A new empty one without an expiry time. Saving it replaces whatever the key holds.
+  static Result<Collection> replace(Store& store, Key key, KeyType type);
+
+  // Whether the key held this collection when it was opened.
+  bool exists() const { return exists_; }
+  bool is_inline() const { return head_.id == 0; }
+  Store& store() const { return *store_; }
+
+  // The number of elements. put_member() and erase_member() maintain it; a type that has only
+  // items sets it itself.
+  uint64_t size() const { return head_.size; }
+  void set_size(uint64_t size) { head_.size = size; }
+  // A few bytes of the type's own, stored in the head. Empty in a new collection.
+  const std::string& metadata() const { return head_.metadata; }
+  void set_metadata(std::string metadata) { head_.metadata = std::move(metadata); }
+  void set_expires_at_ms(uint64_t at_ms) { expires_at_ms_ = at_ms; }
+
+  // --- Members ---
+  // False if there is none. `value` may be null.
+  Result<bool> get_member(std::string_view name, std::string* value);
+  // True if the member is new. Otherwise *old_value, unless null, gets the value that was replaced.
+  Result<bool> put_member(std::string_view name, std::string_view value,
+                          std::string* old_value = nullptr);
+  // False if there was none.
+  Result<bool> erase_member(std::string_view name, std::string* old_value = nullptr);
+  // Names and values. Members that were already shown may be changed or erased while it is open.
+  EntryRange members();
+
+  using VisitMember = std::function<Status(std::string_view name, std::string_view value)>;
+  // Visits about `count` members from `cursor` on, 0 being the start. Returns the next cursor, or 0
+  // at the end. Cursors are below 2^53, and stay valid across writes and restarts.
+  Result<uint64_t> scan_members(uint64_t cursor, uint64_t count, const VisitMember& visit);
+  // Visits one member of a collection that has any, chosen by `random`: uniformly in a small
+  // collection, and nearly so in a large one, at a cost that does not grow with its size.
+  Status random_member(uint64_t random, const VisitMember& visit);
+
+  // --- Items. Writes do not read first, and do not change size(). ---
+  Result<bool> get_item(std::string_view key, std::string* value);
+  Status put_item(std::string_view key, std::string_view value);
+  Status erase_item(std::string_view key);
+  // Erases [from, to) with one range tombstone. These are costly to the engine when there are many:
+  // use it for thousands of items, not for a few. An empty `to` means no end.
+  Status erase_items(std::string_view from, std::string_view to);
+  // The items in [from, to); an empty `to` means no end. Items that were already shown may be
+  // changed or erased while it is open. Check its status() after the loop.
+  EntryRange items(std::string_view from, std::string_view to, bool reverse = false);
+
+  // Writes the head; call it once after any change, and only then. If size() is 0 it deletes the
+  // key instead, unless this is a stream.
+  Status save();
+  // Deletes the key, in a time that does not depend on the size.
+  Status destroy();
+  // Moves the collection to another key, replacing what is there, in a time that does not depend on
+  // the size. Nothing else may be called afterwards.
+  Status move_to(Key key);
+  // Writes a copy with the same expiry time to another key, replacing what is there.
+  Status copy_to(Key key);
+
+ private:
+  Collection(Store& store, Key key, KeyType type);
+
+  Status spill_if_needed(std::size_t added_bytes);
+  Status write_owner();
+  Status write_member(std::string_view name, std::string_view value);
+  EntryRange stored_members(uint64_t from_hash);
+  std::string_view member_key(std::string_view name);
+  std::string_view item_key(std::string_view key);
+
+  Store* store_;
+  Key key_;
+  Head head_;
+  uint64_t expires_at_ms_ = 0;
+  bool exists_ = false;
+  bool key_is_occupied_ = false;
+  std::string key_buffer_;
+};
+
+// The SHA-256 of a name, for keys that stand for long names.
+std::string name_digest(std::string_view name);
+
+}  // namespace ashlar::redis

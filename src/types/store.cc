@@ -1,0 +1,189 @@
+#include "types/store.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/head_mark.h"
+#include "base/limits.h"
+#include "base/try.h"
+#include "txn/transaction_state.h"
+
+namespace ashlar::redis {
+namespace {
+
+// Copying this many bytes counts as one step.
+constexpr std::size_t kBytesPerStep = 1024;
+// A point read costs about as much as this many entries of a scan.
+constexpr uint64_t kStepsPerLookup = 4;
+
+// Spends from an allowance for each entry, and strips a prefix from the keys.
+class MeteredCursor final : public Cursor {
+ public:
+  MeteredCursor(std::unique_ptr<Cursor> inner, std::size_t strip, Allowance* allowance)
+      : inner_(std::move(inner)), strip_(strip), allowance_(*allowance) {
+    show();
+  }
+  void next() override {
+    inner_->next();
+    show();
+  }
+  const Status& status() const override { return refusal_.ok() ? inner_->status() : refusal_; }
+
+ private:
+  void show() {
+    valid_ = inner_->valid();
+    if (!valid_) return;
+    entry_ = inner_->entry();
+    entry_.key.remove_prefix(strip_);
+    refusal_ = allowance_.spend(1 + entry_.value.size() / kBytesPerStep);
+    valid_ = refusal_.ok();
+  }
+
+  const std::unique_ptr<Cursor> inner_;
+  const std::size_t strip_;
+  Allowance& allowance_;
+  Status refusal_;
+};
+
+Result<KeyType> type_of_head(std::string_view head) {
+  const auto type = static_cast<KeyType>(head.empty() ? 0 : static_cast<unsigned char>(head[0]));
+  if (type >= KeyType::kHash && type <= KeyType::kStream) return type;
+  return Status::corruption("the head of a collection has an unknown type");
+}
+
+}  // namespace
+
+Status wrong_type() {
+  return {StatusCode::kWrongType, "Operation against a key holding the wrong kind of value"};
+}
+
+uint64_t Store::now_ms() const {
+  return transaction_.now_ms();
+}
+
+Status Store::find(Key key, bool wants_string, Object* object) {
+  object->type = KeyType::kNone;
+  object->expires_at_ms = 0;
+  object->value.clear();
+  if (key.name.size() > kMaximumKeyBytes) return {};
+  uint64_t expiry = 0;
+  Status found =
+      transaction_.get_entry(stored_key(key, &key_buffer_), wants_string, &object->value, &expiry);
+  if (!found.ok() && !found.is(StatusCode::kNotFound)) return found;
+  if (found.ok()) {
+    object->type = KeyType::kString;
+    object->expires_at_ms = deadline_of(expiry);
+    if (marks_head(expiry)) {
+      ASHLAR_TRY_ASSIGN(object->type, type_of_head(object->value));
+    }
+  }
+  return allowance_.spend(kStepsPerLookup + object->value.size() / kBytesPerStep);
+}
+
+Status Store::load(Key key, Object* object) {
+  return find(key, true, object);
+}
+
+Status Store::describe(Key key, Object* object) {
+  return find(key, false, object);
+}
+
+Result<bool> Store::exists(Key key) {
+  Object object;
+  ASHLAR_TRY(describe(key, &object));
+  return object.exists();
+}
+
+Status Store::put_entry(Key key, std::string_view value, uint64_t expiry) {
+  if (key.name.size() > kMaximumKeyBytes) return refuse_key(key.name.size());
+  ASHLAR_TRY(allowance_.spend(1 + value.size() / kBytesPerStep));
+  ASHLAR_TRY(transaction_.set_until(stored_key(key, &key_buffer_), value, expiry));
+  return check_size();
+}
+
+Status Store::put_string(Key key, std::string_view value, uint64_t expires_at_ms) {
+  return put_entry(key, value, std::min(expires_at_ms, kHeadMark - 1));
+}
+
+Status Store::put_head(Key key, std::string_view head, uint64_t expires_at_ms) {
+  return put_entry(key, head, head_expiry(expires_at_ms));
+}
+
+Status Store::put(Key key, const Object& object) {
+  return object.type == KeyType::kString ? put_string(key, object.value, object.expires_at_ms)
+                                         : put_head(key, object.value, object.expires_at_ms);
+}
+
+Status Store::erase(Key key) {
+  if (key.name.size() > kMaximumKeyBytes) return {};
+  return remove(stored_key(key, &key_buffer_));
+}
+
+Status Store::for_each_key(int database, std::string_view from, std::string_view to,
+                           const VisitKey& visit) {
+  for (StoredRange& part : stored_ranges_of(database, from, to)) {
+    MeteredCursor cursor(transaction_.new_cursor({.from = std::move(part.from),
+                                                  .to = std::move(part.to),
+                                                  .keys_only = true,
+                                                  .heads = true}),
+                         0, &allowance_);
+    for (; cursor.valid(); cursor.next()) {
+      const std::optional<Key> key = key_of_stored(cursor.entry().key);
+      if (!key) continue;
+      ASHLAR_TRY_ASSIGN(const bool goes_on, visit(key->name));
+      if (!goes_on) return {};
+    }
+    ASHLAR_TRY(cursor.status());
+  }
+  return {};
+}
+
+Result<bool> Store::read(std::string_view stored, std::string* value) {
+  Status found = transaction_.get(stored, value, nullptr);
+  if (!found.ok() && !found.is(StatusCode::kNotFound)) return found;
+  const std::size_t bytes = found.ok() && value != nullptr ? value->size() : 0;
+  ASHLAR_TRY(allowance_.spend(kStepsPerLookup + bytes / kBytesPerStep));
+  return found.ok();
+}
+
+Status Store::write(std::string_view stored, std::string_view value) {
+  ASHLAR_TRY(allowance_.spend(1 + value.size() / kBytesPerStep));
+  ASHLAR_TRY(transaction_.set_until(stored, value, 0));
+  return check_size();
+}
+
+Status Store::remove(std::string_view stored) {
+  ASHLAR_TRY(allowance_.spend());
+  ASHLAR_TRY(transaction_.del(stored));
+  return check_size();
+}
+
+Status Store::remove_range(std::string_view from, std::string_view to) {
+  ASHLAR_TRY(allowance_.spend());
+  ASHLAR_TRY(transaction_.del_range(from, to));
+  return check_size();
+}
+
+EntryRange Store::range(std::string from, std::string to, bool reverse, std::size_t strip) {
+  auto cursor =
+      transaction_.new_cursor({.from = std::move(from), .to = std::move(to), .reverse = reverse});
+  return EntryRange(std::make_unique<MeteredCursor>(std::move(cursor), strip, &allowance_));
+}
+
+Status Store::check_size() {
+  const std::size_t held = transaction_.held_bytes();
+  const std::size_t limit = transaction_.commit_limit();
+  if (held <= limit) return {};
+  if (transaction_.commit_bytes() > limit) {
+    return Status::too_large("the writes take more than " + std::to_string(limit) +
+                             " bytes in one commit, an eighth of the memory setting but at most " +
+                             "96 MiB; write in smaller parts");
+  }
+  // Overwritten values, and those of 1 MiB or more, take memory but no space in the commit.
+  if (held - limit <= allowance_.memory_limit()) return {};
+  return Status::too_large("the uncommitted writes take " + std::to_string(held) +
+                           " bytes of memory; write in smaller parts, or raise client-memory");
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,95 @@
+// Redis's key space, seen through one transaction.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "ashlar/range.h"
+#include "ashlar/result.h"
+#include "types/allowance.h"
+#include "types/collection_ids.h"
+#include "types/key.h"
+
+namespace ashlar {
+class TransactionState;
+}
+
+namespace ashlar::redis {
+
+// What is stored under a key.
+struct Object {
+  KeyType type = KeyType::kNone;
+  uint64_t expires_at_ms = 0;  // 0: never
+  std::string value;           // a string's bytes, or a collection's head
+
+  bool exists() const { return type != KeyType::kNone; }
+};
+
+// kWrongType.
+Status wrong_type();
+
+// Reads see the transaction's snapshot and its own writes. Every call spends from the allowance and
+// passes on its errors and the engine's. A key name of more than 64 KiB cannot be written
+// (kTooLarge), and reads as absent.
+//
+// Ownership: what it is made with must outlive it.
+// Threads:   one at a time.
+class Store {
+ public:
+  Store(TransactionState& transaction, CollectionIds& ids) : transaction_(transaction), ids_(ids) {}
+
+  // The time by which keys are expired. It does not advance during a transaction.
+  uint64_t now_ms() const;
+  Allowance& allowance() { return allowance_; }
+  TransactionState& transaction() { return transaction_; }
+  CollectionIds& ids() { return ids_; }
+
+  // --- Keys ---
+  // The type is kNone for an absent key. Reuses the capacity of object->value.
+  Status load(Key key, Object* object);
+  // The same, but a string's value is not read: object->value is then unspecified.
+  Status describe(Key key, Object* object);
+  Result<bool> exists(Key key);
+
+  // Replaces whatever is there, without reading it.
+  Status put_string(Key key, std::string_view value, uint64_t expires_at_ms = 0);
+  // Writes a head. Only for the key that owns the collection; see types/collection.h.
+  Status put_head(Key key, std::string_view head, uint64_t expires_at_ms);
+  // Writes back what load() gave for this key, for example with another expiry time.
+  Status put(Key key, const Object& object);
+  // Writes a tombstone without reading, which also aborts a WATCH: check first that the key exists.
+  // The members of a large collection are left to the sweeper.
+  Status erase(Key key);
+
+  // Calls visit(name) for the keys in [from, to) of all types, in ascending order, until it returns
+  // false. An empty `to` means no end. `visit` may read and write.
+  using VisitKey = std::function<Result<bool>(std::string_view name)>;
+  Status for_each_key(int database, std::string_view from, std::string_view to,
+                      const VisitKey& visit);
+
+  // --- Stored keys (base/key_space.h), for the records of collections ---
+  // False if there is none. `value` may be null.
+  Result<bool> read(std::string_view stored, std::string* value);
+  //   kTooLarge  the transaction's writes no longer fit into one commit.
+  Status write(std::string_view stored, std::string_view value);
+  Status remove(std::string_view stored);
+  Status remove_range(std::string_view from, std::string_view to);
+  // The entries in [from, to), with the first `strip` bytes of each key left out. Writes are
+  // allowed while it is open. Check its status() after the loop.
+  EntryRange range(std::string from, std::string to, bool reverse = false, std::size_t strip = 0);
+
+ private:
+  Status find(Key key, bool wants_string, Object* object);
+  Status put_entry(Key key, std::string_view value, uint64_t expiry);
+  Status check_size();
+
+  TransactionState& transaction_;
+  CollectionIds& ids_;
+  Allowance allowance_;
+  std::string key_buffer_;
+};
+
+}  // namespace ashlar::redis

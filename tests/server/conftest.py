@@ -1,0 +1,42 @@
+"""Fixtures for the tests of the server as a process. ASHLAR_SERVER names the program."""
+import pytest
+
+from differential import Pair
+from servers import Ashlar, Redis
+
+
+@pytest.fixture
+def start_server(tmp_path):
+    """start_server(FLAG…) gives a running server. One that still runs at the end must exit with 0."""
+    started = []
+
+    def start(*flags, **popen_options):
+        started.append(Ashlar(tmp_path / f"server{len(started)}", *flags))
+        return started[-1].start(**popen_options)
+
+    yield start
+    codes = [(server.stop(), server) for server in started if server.process.returncode is None]
+    for code, server in codes:
+        assert code == 0, server.log.read_text()
+
+
+@pytest.fixture
+def server(start_server):
+    return start_server()
+
+
+@pytest.fixture
+def client(server):
+    return server.connect()
+
+
+@pytest.fixture
+def redis_server(tmp_path):
+    process = Redis(tmp_path / "redis").start()
+    yield process
+    process.kill()
+
+
+@pytest.fixture(params=[2, 3], ids=["resp2", "resp3"])
+def pair(request, server, redis_server):
+    return Pair(server.connect(request.param), redis_server.connect(request.param))

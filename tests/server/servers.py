@@ -1,0 +1,99 @@
+"""Starts and stops the servers that tests talk to, on loopback."""
+import os
+import signal
+import socket
+import subprocess
+import time
+
+from client import Client
+
+START_SECONDS = 60
+
+
+def free_port():
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return probe.getsockname()[1]
+
+
+def wait_until(condition, seconds=30):
+    """Returns the first true result of condition(), or fails."""
+    deadline = time.monotonic() + seconds
+    while not (result := condition()):
+        assert time.monotonic() < deadline, f"not true within {seconds} s"
+        time.sleep(0.01)
+    return result
+
+
+class Process:
+    """A server in a folder of its own. Its output goes to the file `log`."""
+
+    def __init__(self, folder):
+        folder.mkdir(parents=True, exist_ok=True)
+        self.folder = folder
+        self.log = folder / "log.txt"
+        self.port = free_port()
+        self.process = None
+        self.clients = []
+
+    def command(self):
+        raise NotImplementedError
+
+    def start(self, **popen_options):
+        with self.log.open("ab") as log:
+            self.process = subprocess.Popen(
+                self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, **popen_options)
+        wait_until(self._is_listening, START_SECONDS)
+        return self
+
+    def _is_listening(self):
+        assert self.process.poll() is None, self.log.read_text()
+        try:
+            socket.create_connection(("127.0.0.1", self.port)).close()
+        except ConnectionRefusedError:
+            return False
+        return True
+
+    def connect(self, protocol=2, timeout=60):
+        self.clients.append(Client(self.port, protocol, timeout))
+        return self.clients[-1]
+
+    def stop(self, signal_number=signal.SIGTERM):
+        """Returns the exit code, which is negative after a signal that was not handled."""
+        self.process.send_signal(signal_number)
+        try:
+            return self.process.wait(START_SECONDS)
+        finally:
+            self.process.kill()
+            while self.clients:
+                self.clients.pop().close()
+
+    def kill(self):
+        self.stop(signal.SIGKILL)
+
+    def memory_bytes(self, field="VmRSS"):
+        with open(f"/proc/{self.process.pid}/status") as status:
+            return next(int(line.split()[1]) for line in status if line.startswith(field)) * 1024
+
+
+class Ashlar(Process):
+    """The program that ASHLAR_SERVER names. `flags` replace the defaults of the same name."""
+
+    def __init__(self, folder, *flags):
+        super().__init__(folder)
+        self.dir = folder / "db"
+        self.flags = [str(flag) for flag in flags]
+
+    def command(self):
+        defaults = {"--dir": self.dir, "--port": self.port, "--durability": "process",
+                    "--memory": "128M"}
+        kept = [str(part) for pair in defaults.items() if pair[0] not in self.flags for part in pair]
+        return [os.environ["ASHLAR_SERVER"], *kept, *self.flags]
+
+
+class Redis(Process):
+    """The real redis-server, without persistence."""
+
+    def command(self):
+        return ["redis-server", "--bind", "127.0.0.1", "--port", str(self.port), "--save", "",
+                "--appendonly", "no", "--dir", str(self.folder)]
