@@ -1,0 +1,76 @@
+// Where a collection's live items are, so that scans seek past the tombstones of erased ones.
+//
+//   +--------+- - - - - - - - - - - - - - - - +
+//   | gap    | gap    | first    | last       |   the second part once for each span, ascending
+//   | varint | varint | prefixed | prefixed   |
+//   +--------+- - - - - - - - - - - - - - - - +
+//
+// `first` and `last` are the first 128 bytes of item keys; `last` is empty if it equals `first`. A
+// gap is an estimate of the tombstones below a span, or in the first field, above the last span.
+// No bytes at all mean that nothing is known, as in an inline collection.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ashlar/range.h"
+#include "ashlar/result.h"
+#include "types/collection.h"
+
+namespace ashlar::redis {
+
+// A few disjoint spans of item keys, outside of which the collection has no item. Erasing the item
+// at the end of a span shrinks it. An item that lands in a gap with many tombstones gets a span of
+// its own, so that a later scan does not have to cross the rest of that gap.
+//
+// Threads: one at a time.
+class LiveSpans {
+ public:
+  // kCorruption unless the bytes have the structure above.
+  static Result<LiveSpans> decode(std::string_view bytes);
+
+  // To be called for every item that is put or erased. Keys are not empty.
+  void note_put(std::string_view key);
+  void note_erase(std::string_view key);
+  // Shrinks the spans to the live items, and stores them as the collection's metadata.
+  Status save(Collection& collection);
+
+  bool is_known() const { return !spans_.empty(); }
+  // If is_known(): no item's key begins with less, or with more.
+  std::string_view lowest() const { return spans_.front().first; }
+  std::string_view highest() const { return spans_.back().last; }
+  // Whether it is known that all items are in [from, to). An empty `to` means no end.
+  bool is_within(std::string_view from, std::string_view to) const;
+  // False if an item with this key would be missed by items().
+  bool covers(std::string_view key) const;
+
+  // Collection::items(), without reading the gaps.
+  EntryRange items(Collection& collection, std::string_view from, std::string_view to,
+                   bool reverse) const;
+
+ private:
+  struct Span {
+    std::string first;
+    std::string last;
+    uint64_t gap_below = 0;
+    // Since the last save:
+    uint64_t erased = 0;
+    bool first_is_stale = false;
+    bool last_is_stale = false;
+  };
+
+  std::size_t first_reaching(std::string_view bound) const;
+  uint64_t& gap_below(std::size_t index);
+  Result<bool> shrink(Collection& collection, std::size_t index);
+  bool is_too_large() const;
+  void close_least_useful_gap();
+  std::string encode() const;
+
+  std::vector<Span> spans_;
+  uint64_t gap_above_ = 0;
+  bool is_changed_ = false;
+};
+
+}  // namespace ashlar::redis

@@ -1,0 +1,125 @@
+// A sorted set: names with scores, ordered by score and then by name.
+//
+//   members   name -> score
+//   items     | score | name |                        -> nothing   for a name below 1,024 bytes
+//             | score | 1,024 bytes of it | SHA-256 | -> name      for a longer one
+//   metadata  see types/live_spans.h
+//
+// A score is the 8 bytes of a double, big-endian, with the sign bit inverted if it is positive and
+// all bits inverted if it is negative, so that bytes sort as numbers. -0 is stored as 0.
+//
+// Example ("a" with the score 1):
+//   member  61 -> bf f0 00 00 00 00 00 00
+//   item    bf f0 00 00 00 00 00 00 61
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "ashlar/result.h"
+#include "types/collection.h"
+#include "types/live_spans.h"
+
+namespace ashlar::redis {
+
+// Inclusive, counted in the direction of the selection. A negative rank counts from the end.
+struct RankRange {
+  int64_t start = 0;
+  int64_t stop = -1;
+};
+
+struct ScoreBound {
+  double score = 0;
+  bool is_exclusive = false;
+};
+struct ScoreRange {
+  ScoreBound min;
+  ScoreBound max;
+};
+
+struct NameBound {
+  enum Kind : unsigned char { kLowest, kHighest, kInclusive, kExclusive };
+  Kind kind = kLowest;
+  std::string_view name{};
+};
+// Meant for sets whose scores are all equal. In others it selects the first stretch of members
+// that are within the bounds, as Redis does for a small set.
+struct NameRange {
+  NameBound min;
+  NameBound max;
+};
+
+// Some consecutive members; by default all, ascending.
+struct MemberSelection {
+  std::variant<RankRange, ScoreRange, NameRange> range{};
+  bool reverse = false;
+  // These do not apply to a RankRange.
+  uint64_t offset = 0;
+  uint64_t limit = std::numeric_limits<uint64_t>::max();
+};
+
+// Scores are never NaN. Stored bytes that do not have the format above give kCorruption. The rules
+// of Collection apply: save() once after any change, and drop the object after an error.
+class SortedSet {
+ public:
+  // The name is valid during the call. It may read and write other keys.
+  using Visit = std::function<Status(std::string_view name, double score)>;
+
+  // The set at `key`, or a new empty one if the key is absent. kWrongType for another type.
+  static Result<SortedSet> open(Store& store, Key key);
+  // Of a collection of the type kSortedSet.
+  static Result<SortedSet> open(Collection collection);
+  // A new empty one. Saving it replaces whatever the key holds.
+  static Result<SortedSet> replace(Store& store, Key key);
+
+  // The score in a value of the members map.
+  static Result<double> decode_score(std::string_view value);
+
+  uint64_t size() const { return collection_.size(); }
+  // For the expiry time and for reading the members map. Change members only through this class.
+  Collection& collection() { return collection_; }
+
+  Result<std::optional<double>> score(std::string_view name);
+  // Adds the member or changes its score. Returns the score that it had.
+  Result<std::optional<double>> add(std::string_view name, double score);
+  // False if there was none.
+  Result<bool> remove(std::string_view name);
+  // Returns how many were removed. `visit`, if given, sees each of them.
+  Result<uint64_t> remove(const MemberSelection& selection, const Visit& visit = nullptr);
+  Status save();
+
+  // In ascending order.
+  Status for_each(const Visit& visit) { return for_each({}, visit); }
+  // Reaching a rank takes as many steps as it is away from the nearer end.
+  Status for_each(const MemberSelection& selection, const Visit& visit);
+  // Of a selection without offset and limit.
+  Result<uint64_t> count(const MemberSelection& selection);
+  // The number of members before this one, in as many steps as it is away from the nearer end.
+  Result<std::optional<uint64_t>> rank(std::string_view name);
+
+  // Reads the whole set. kCorruption unless the members, the items, the size and the bounds agree.
+  Status verify();
+
+ private:
+  class Walk;
+
+  SortedSet(Collection&& collection, LiveSpans&& spans)
+      : collection_(std::move(collection)), spans_(std::move(spans)) {}
+
+  Status erase_item(std::string_view name, double score);
+  EntryRange items(std::string_view from, std::string_view to, bool reverse = false);
+  Result<uint64_t> count_items(std::string_view from, std::string_view to);
+  Result<Walk> plan(const MemberSelection& selection);
+  Status plan_ranks(const RankRange& ranks, Walk* walk);
+  Status plan_names(const NameRange& names, Walk* walk);
+
+  Collection collection_;
+  LiveSpans spans_;
+};
+
+}  // namespace ashlar::redis
