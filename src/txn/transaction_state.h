@@ -89,6 +89,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::size_t commit_limit() const { return ashlar::commit_limit(engine_.memory_budget().total()); }
 
   Status commit();
+  // Whether commit() appended to the WAL. If it failed nevertheless, the writes may take effect.
+  bool was_logged() const { return was_logged_; }
   void rollback();
   bool is_open() const { return snapshot_.has_value(); }
   // Ok if the transaction can still be used.
@@ -125,6 +127,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::unique_ptr<UserCursor> open_base(const CursorBoundsView& bounds) const;
   bool records_reads() const;
   Status pass(const LatestState& latest, Commit* commit) override;
+  void committed(SequenceNumber) override { was_logged_ = true; }
   Status validate_writes(const LatestState& latest) const;
   void end();
 
@@ -139,6 +142,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   ReadSet reads_;
   std::map<std::string, std::string, std::less<>> contested_;  // key, its first owner
   int open_changes_ = 0;                                       // nested calls of all_or_nothing()
+  bool was_logged_ = false;
 };
 
 }  // namespace ashlar

@@ -71,6 +71,10 @@ struct Call {
   Status keep_going() const;
 };
 
+// Runs the handler. If it fails, or its reply is over the limit, its writes and effects are undone
+// and its reply is discarded.
+Status run_atomically(Call& call);
+
 // Runs a command inside EXEC or a script, with `database` selected. `command` accepts the count of
 // `args`. If the command fails by its own fault, its writes are undone, the error is written to
 // `reply`, and the result is ok. Any other failure is returned, and the caller must return it too.

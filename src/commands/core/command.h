@@ -104,6 +104,8 @@ class CommandTable {
   const Command* find(std::string_view name) const;
   // The command or subcommand that the arguments name. Null if there is none.
   const Command* resolve(Arguments arguments) const;
+  // The error for arguments that resolve() finds nothing for.
+  Status refuse_unknown(Arguments arguments) const;
   // The commands that are not subcommands, in the order in which they were added.
   const std::vector<const Command*>& commands() const { return top_level_; }
 

@@ -1,0 +1,50 @@
+#include "commands/core/call.h"
+
+#include "commands/core/effects.h"
+#include "txn/transaction_state.h"
+
+namespace ashlar::redis {
+namespace {
+
+[[gnu::cold]] Status reply_too_large() {
+  return Status::too_large(
+      "the reply would take more than half of client-memory; ask for less at a time");
+}
+
+}  // namespace
+
+Status Call::keep_going() const {
+  return reply.overflowed() ? reply_too_large() : allowance().spend();
+}
+
+Status run_atomically(Call& call) {
+  const std::size_t position = call.reply.position();
+  const std::size_t messages = call.effects.messages.size();
+  Status status = call.store.transaction().all_or_nothing([&]() -> Status {
+    ASHLAR_TRY(call.command.handler(call));
+    return call.reply.overflowed() ? reply_too_large() : Status();
+  });
+  if (!status.ok()) {
+    call.reply.truncate(position);
+    call.effects.truncate(messages);
+  }
+  return status;
+}
+
+Status run_nested(const Call& outer, const Command& command, Arguments args, int* database,
+                  Reply* reply) {
+  if (reply->overflowed()) return reply_too_large();
+  ASHLAR_TRY(outer.allowance().spend());
+  Call call{command, args, *reply, outer.store, *database, outer.session, outer.effects};
+  const std::size_t memory_used = outer.allowance().memory_used();
+  Status status = run_atomically(call);
+  outer.allowance().restore_memory_used(memory_used);
+  command.counters.calls.fetch_add(1, std::memory_order_relaxed);
+  if (status.ok()) return {};
+  command.counters.failed.fetch_add(1, std::memory_order_relaxed);
+  if (!is_command_error(status)) return status;
+  reply->error(error_text(status));
+  return {};
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,61 @@
+#include "net/socket.h"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <asio/generic/stream_protocol.hpp>
+#include <asio/io_context.hpp>
+#include <cerrno>
+#include <tuple>
+#include <utility>
+
+namespace ashlar::net {
+
+// Naming the executor saves an indirect call and an allocation in each operation.
+struct Socket::Stream
+    : asio::basic_stream_socket<asio::generic::stream_protocol, asio::io_context::executor_type> {
+  using basic_stream_socket::basic_stream_socket;
+};
+
+Socket::Socket(EventLoop& loop, int descriptor)
+    : stream_(std::make_unique<Stream>(loop.context().get_executor())) {
+  std::error_code error;
+  std::ignore = stream_->assign(asio::generic::stream_protocol(AF_UNSPEC, 0), descriptor, error);
+  if (error) ::close(descriptor);
+}
+
+Socket::~Socket() = default;
+
+void Socket::read(std::span<char> buffer, std::shared_ptr<SocketEvents> events) {
+  stream_->async_read_some(
+      asio::buffer(buffer.data(), buffer.size()),
+      [events = std::move(events)](const std::error_code& error, std::size_t bytes) {
+        !error || error == asio::error::eof ? events->on_read(bytes) : events->on_failure();
+      });
+}
+
+void Socket::wait_until_writable(std::shared_ptr<SocketEvents> events) {
+  stream_->async_wait(asio::socket_base::wait_write,
+                      [events = std::move(events)](const std::error_code& error) {
+                        error ? events->on_failure() : events->on_writable();
+                      });
+}
+
+std::optional<std::size_t> Socket::write(std::string_view bytes) {
+  const ssize_t sent =
+      ::send(stream_->native_handle(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (sent >= 0) return static_cast<std::size_t>(sent);
+  if (errno == EAGAIN || errno == EINTR) return 0;
+  return std::nullopt;
+}
+
+void Socket::end_output() {
+  ::shutdown(stream_->native_handle(), SHUT_WR);
+}
+
+void Socket::close() {
+  std::error_code ignored;
+  std::ignore = stream_->close(ignored);
+}
+
+}  // namespace ashlar::net

@@ -1,0 +1,323 @@
+// Outside the head, a member is stored as
+//
+//   kMemberPrefix | id (8) | hash of name (6) | 00 | name       ->  value
+//   kMemberPrefix | id (8) | hash of name (6) | 01 | SHA-256    ->  prefixed name | value
+//
+// with the second form for names of more than 1 KiB. The hash spreads members evenly, so that a
+// random seek finds a random member and a hash is a scan's cursor.
+#include "types/collection.h"
+
+#include <openssl/sha.h>
+
+#include <memory>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/hash.h"
+#include "base/key_prefix.h"
+#include "base/try.h"
+#include "types/inline_pairs.h"
+
+namespace ashlar::redis {
+namespace {
+
+// With its size and metadata, a head stays below the size at which values go to value files.
+constexpr std::size_t kMaximumInlineBytes = 560;
+constexpr std::size_t kMaximumPlainNameBytes = 1024;
+constexpr std::size_t kNameHashBytes = 6;
+constexpr unsigned kNameHashShift = 64 - 8 * kNameHashBytes;
+// Of the prefix and the id.
+constexpr std::size_t kCollectionPrefixBytes = kMemberPrefix.size() + sizeof(uint64_t);
+// A random member of so many is found by counting.
+constexpr uint64_t kFewMembers = 128;
+// A random seek favours members after wide gaps. Skipping up to so many evens that out.
+constexpr uint64_t kRandomSkip = 16;
+
+bool is_long_name(std::string_view name) {
+  return name.size() > kMaximumPlainNameBytes;
+}
+
+uint64_t name_hash(std::string_view name) {
+  return hash_key(name) >> kNameHashShift;
+}
+
+void append_big_endian(std::string* out, uint64_t value, std::size_t bytes = sizeof(uint64_t)) {
+  const uint64_t swapped = __builtin_bswap64(value);
+  out->append(reinterpret_cast<const char*>(&swapped) + sizeof(swapped) - bytes, bytes);
+}
+
+Status malformed_member() {
+  return Status::corruption("a member of a collection is malformed");
+}
+
+// Turns stored members, without their collection's prefix, into names and values.
+class MemberCursor final : public Cursor {
+ public:
+  explicit MemberCursor(EntryRange stored) : stored_(std::move(stored)) { show(); }
+  void next() override {
+    ++stored_.begin();
+    show();
+  }
+  const Status& status() const override { return failure_.ok() ? stored_.status() : failure_; }
+
+ private:
+  void show() {
+    valid_ = stored_.begin() != stored_.end();
+    if (!valid_) return;
+    const auto [key, value] = *stored_.begin();
+    if (key.size() > kNameHashBytes && key[kNameHashBytes] == 0) {
+      entry_ = {key.substr(kNameHashBytes + 1), value};
+      return;
+    }
+    ByteReader in(value);
+    entry_.key = in.prefixed();
+    entry_.value = in.bytes(in.left());
+    valid_ = in.ok() && is_long_name(entry_.key);
+    if (!valid_) failure_ = malformed_member();
+  }
+
+  const EntryRange stored_;
+  Status failure_;
+};
+
+}  // namespace
+
+std::string name_digest(std::string_view name) {
+  std::string digest(SHA256_DIGEST_LENGTH, '\0');
+  SHA256(reinterpret_cast<const unsigned char*>(name.data()), name.size(),
+         reinterpret_cast<unsigned char*>(digest.data()));
+  return digest;
+}
+
+Collection::Collection(Store& store, Key key, KeyType type) : store_(&store), key_(key) {
+  head_.type = type;
+}
+
+Result<Collection> Collection::open(Store& store, Key key, KeyType type) {
+  Object object;
+  ASHLAR_TRY(store.describe(key, &object));
+  if (!object.exists()) return Collection(store, key, type);
+  if (object.type != type) return wrong_type();
+  return open(store, key, object);
+}
+
+Result<Collection> Collection::open(Store& store, Key key, const Object& object) {
+  Collection collection(store, key, object.type);
+  ASHLAR_TRY(decode_head(object.value, &collection.head_));
+  collection.expires_at_ms_ = object.expires_at_ms;
+  collection.exists_ = collection.key_is_occupied_ = true;
+  return collection;
+}
+
+Result<Collection> Collection::replace(Store& store, Key key, KeyType type) {
+  Collection collection(store, key, type);
+  ASHLAR_TRY_ASSIGN(collection.key_is_occupied_, store.exists(key));
+  return collection;
+}
+
+std::string_view Collection::member_key(std::string_view name) {
+  key_buffer_.reserve(kCollectionPrefixBytes + kNameHashBytes + 1 +
+                      std::min(name.size(), kMaximumPlainNameBytes));
+  key_buffer_.assign(kMemberPrefix);
+  append_big_endian(&key_buffer_, head_.id);
+  append_big_endian(&key_buffer_, name_hash(name), kNameHashBytes);
+  return is_long_name(name) ? key_buffer_.append(1, '\1').append(name_digest(name))
+                            : key_buffer_.append(1, '\0').append(name);
+}
+
+std::string_view Collection::item_key(std::string_view key) {
+  key_buffer_.assign(kItemPrefix);
+  append_big_endian(&key_buffer_, head_.id);
+  return key_buffer_.append(key);
+}
+
+Result<bool> Collection::get_member(std::string_view name, std::string* value) {
+  if (is_inline()) {
+    ASHLAR_TRY(store_->allowance().spend());
+    const PairPlace place = find_pair(head_.members, name, false);
+    if (value != nullptr) value->assign(place.value);
+    return place.is_found();
+  }
+  ASHLAR_TRY_ASSIGN(const bool found, store_->read(member_key(name), value));
+  if (found && value != nullptr && is_long_name(name)) {
+    const std::size_t name_bytes = varint_bytes(name.size()) + name.size();
+    if (value->size() < name_bytes) return malformed_member();
+    value->erase(0, name_bytes);
+  }
+  return found;
+}
+
+Status Collection::write_member(std::string_view name, std::string_view value) {
+  if (!is_long_name(name)) return store_->write(member_key(name), value);
+  std::string both;
+  append_prefixed(&both, name);
+  return store_->write(member_key(name), both.append(value));
+}
+
+Result<bool> Collection::put_member(std::string_view name, std::string_view value,
+                                    std::string* old_value) {
+  ASHLAR_TRY_ASSIGN(const bool found, get_member(name, old_value));
+  if (is_inline()) {
+    const PairPlace place = find_pair(head_.members, name, false);
+    const std::size_t bytes = name.size() + value.size() + 2;
+    if (bytes > place.bytes) ASHLAR_TRY(spill_if_needed(bytes - place.bytes));
+    if (is_inline()) put_pair(&head_.members, place, name, value);
+  }
+  if (!is_inline()) ASHLAR_TRY(write_member(name, value));
+  if (!found) ++head_.size;
+  return !found;
+}
+
+Result<bool> Collection::erase_member(std::string_view name, std::string* old_value) {
+  ASHLAR_TRY_ASSIGN(const bool found, get_member(name, old_value));
+  if (!found) return false;
+  if (is_inline()) {
+    const PairPlace place = find_pair(head_.members, name, false);
+    head_.members.erase(place.offset, place.bytes);
+  } else {
+    ASHLAR_TRY(store_->remove(member_key(name)));
+  }
+  if (head_.size > 0) --head_.size;
+  return true;
+}
+
+EntryRange Collection::stored_members(uint64_t from_hash) {
+  std::string from = collection_prefix(kMemberPrefix, head_.id);
+  std::string to = end_of_prefix(from);
+  append_big_endian(&from, from_hash, kNameHashBytes);
+  return EntryRange(std::make_unique<MemberCursor>(
+      store_->range(std::move(from), std::move(to), false, kCollectionPrefixBytes)));
+}
+
+EntryRange Collection::members() {
+  return is_inline() ? range_of_pairs(head_.members) : stored_members(0);
+}
+
+Result<uint64_t> Collection::scan_members(uint64_t cursor, uint64_t count,
+                                          const VisitMember& visit) {
+  if (!is_inline() && cursor > UINT64_MAX >> kNameHashShift) return uint64_t{0};
+  const EntryRange range = is_inline() ? members() : stored_members(cursor);
+  uint64_t visited = 0;
+  uint64_t last_hash = 0;
+  for (const auto& [name, value] : range) {
+    // Members of one hash stay together, so the next cursor is above this one.
+    const uint64_t hash = is_inline() ? 0 : name_hash(name);
+    if (visited > 0 && visited >= count && hash != last_hash) return hash;
+    ASHLAR_TRY(visit(name, value));
+    last_hash = hash;
+    ++visited;
+  }
+  ASHLAR_TRY(range.status());
+  return uint64_t{0};
+}
+
+Status Collection::random_member(uint64_t random, const VisitMember& visit) {
+  const bool counts = is_inline() || size() <= kFewMembers;
+  uint64_t skip = random % (counts ? std::max<uint64_t>(size(), 1) : kRandomSkip);
+  // The second round starts at the beginning, after a seek near the end.
+  for (int round = counts ? 1 : 0; round < 2; ++round) {
+    const EntryRange range = round == 0 ? stored_members(random >> kNameHashShift) : members();
+    for (const auto& [name, value] : range) {
+      if (skip-- == 0) return visit(name, value);
+    }
+    ASHLAR_TRY(range.status());
+  }
+  return Status::corruption("a collection has fewer members than its head says");
+}
+
+Result<bool> Collection::get_item(std::string_view key, std::string* value) {
+  if (!is_inline()) return store_->read(item_key(key), value);
+  const PairPlace place = find_pair(head_.items, key, true);
+  if (value != nullptr) value->assign(place.value);
+  return place.is_found();
+}
+
+Status Collection::put_item(std::string_view key, std::string_view value) {
+  if (key.size() > kMaximumItemKeyBytes) return Status::too_large("the key of an item is too long");
+  if (is_inline()) {
+    const PairPlace place = find_pair(head_.items, key, true);
+    const std::size_t bytes = key.size() + value.size() + 2;
+    if (bytes > place.bytes) ASHLAR_TRY(spill_if_needed(bytes - place.bytes));
+    if (is_inline()) put_pair(&head_.items, place, key, value);
+  }
+  return is_inline() ? store_->allowance().spend() : store_->write(item_key(key), value);
+}
+
+Status Collection::erase_item(std::string_view key) {
+  if (!is_inline()) return store_->remove(item_key(key));
+  const PairPlace place = find_pair(head_.items, key, true);
+  head_.items.erase(place.offset, place.bytes);
+  return {};
+}
+
+Status Collection::erase_items(std::string_view from, std::string_view to) {
+  if (is_inline()) {
+    for (const Entry& item : items(from, to)) ASHLAR_TRY(erase_item(item.key));
+    return {};
+  }
+  const std::string end = to.empty() ? end_of_prefix(item_key({})) : std::string(item_key(to));
+  return store_->remove_range(item_key(from), end);
+}
+
+EntryRange Collection::items(std::string_view from, std::string_view to, bool reverse) {
+  if (is_inline()) return range_of_pairs(head_.items, from, to, reverse);
+  std::string end = to.empty() ? end_of_prefix(item_key({})) : std::string(item_key(to));
+  return store_->range(std::string(item_key(from)), std::move(end), reverse,
+                       kCollectionPrefixBytes);
+}
+
+Status Collection::spill_if_needed(std::size_t added_bytes) {
+  if (head_.members.size() + head_.items.size() + added_bytes <= kMaximumInlineBytes) return {};
+  head_.id = store_->ids().take();
+  ASHLAR_TRY(write_owner());
+  for (const auto& [name, value] : range_of_pairs(std::exchange(head_.members, {}))) {
+    ASHLAR_TRY(write_member(name, value));
+  }
+  for (const auto& [key, value] : range_of_pairs(std::exchange(head_.items, {}))) {
+    ASHLAR_TRY(store_->write(item_key(key), value));
+  }
+  return {};
+}
+
+Status Collection::write_owner() {
+  std::string owner(1, static_cast<char>(key_.database));
+  return store_->write(collection_prefix(kOwnerPrefix, head_.id), owner.append(key_.name));
+}
+
+Status Collection::save() {
+  if (size() == 0 && head_.type != KeyType::kStream) return destroy();
+  key_is_occupied_ = true;
+  return store_->put_head(key_, encode_head(head_), expires_at_ms_);
+}
+
+Status Collection::destroy() {
+  return std::exchange(key_is_occupied_, false) ? store_->erase(key_) : Status();
+}
+
+Status Collection::move_to(Key key) {
+  ASHLAR_TRY(destroy());
+  key_ = key;
+  if (!is_inline()) ASHLAR_TRY(write_owner());
+  return save();
+}
+
+Status Collection::copy_to(Key key) {
+  Collection copy(*store_, key, head_.type);
+  copy.head_ = head_;
+  copy.expires_at_ms_ = expires_at_ms_;
+  if (is_inline()) return copy.save();
+  copy.head_.id = store_->ids().take();
+  ASHLAR_TRY(copy.write_owner());
+  for (const std::string_view prefix : {kMemberPrefix, kItemPrefix}) {
+    const std::string from = collection_prefix(prefix, head_.id);
+    const std::string to = collection_prefix(prefix, copy.head_.id);
+    const EntryRange range = store_->range(from, end_of_prefix(from), false, from.size());
+    for (const auto& [rest, value] : range) {
+      ASHLAR_TRY(store_->write(key_buffer_.assign(to).append(rest), value));
+    }
+    ASHLAR_TRY(range.status());
+  }
+  return copy.save();
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,86 @@
+#include "types/sweep.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/key_prefix.h"
+#include "base/try.h"
+#include "types/head.h"
+
+namespace ashlar::redis {
+namespace {
+
+// More records than this are removed by a range tombstone.
+constexpr std::size_t kMaximumPointDeletions = 1024;
+
+Result<Key> owner_key(std::string_view record) {
+  if (record.empty() || static_cast<unsigned char>(record[0]) >= kDatabaseCount) {
+    return Status::corruption("the owner record of a collection is malformed");
+  }
+  return Key{record[0], record.substr(1)};
+}
+
+// *object gets what the key holds.
+Result<bool> owns(Store& store, Key key, uint64_t id, Object* object) {
+  ASHLAR_TRY(store.describe(key, object));
+  if (!object->exists() || object->type == KeyType::kString) return false;
+  Head head;
+  ASHLAR_TRY(decode_head(object->value, &head));
+  return head.id == id;
+}
+
+Status remove_prefix(Store& store, const std::string& prefix) {
+  const std::string end = end_of_prefix(prefix);
+  std::vector<std::string> keys;
+  const EntryRange range = store.range(prefix, end);
+  for (const Entry& entry : range) {
+    if (keys.size() == kMaximumPointDeletions) return store.remove_range(prefix, end);
+    keys.emplace_back(entry.key);
+  }
+  ASHLAR_TRY(range.status());
+  for (const std::string& key : keys) ASHLAR_TRY(store.remove(key));
+  return {};
+}
+
+}  // namespace
+
+Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t count) {
+  OwnerSurvey survey;
+  Object object;
+  const EntryRange range =
+      store.range(collection_prefix(kOwnerPrefix, first_id), end_of_prefix(kOwnerPrefix));
+  for (const auto& [stored, record] : range) {
+    const uint64_t id = collection_id_of(stored);
+    if (count-- == 0) {
+      survey.next_id = id;
+      break;
+    }
+    ASHLAR_TRY_ASSIGN(const Key key, owner_key(record));
+    ASHLAR_TRY_ASSIGN(const bool is_owned, owns(store, key, id, &object));
+    if (!is_owned) {
+      survey.orphans.push_back(id);
+    } else if (object.expires_at_ms != 0) {
+      survey.first_expiry_ms = std::min(survey.first_expiry_ms, object.expires_at_ms);
+    }
+  }
+  ASHLAR_TRY(range.status());
+  return survey;
+}
+
+Result<bool> remove_orphan(Store& store, uint64_t id) {
+  const std::string stored = collection_prefix(kOwnerPrefix, id);
+  std::string record;
+  ASHLAR_TRY_ASSIGN(const bool found, store.read(stored, &record));
+  if (!found) return false;
+  ASHLAR_TRY_ASSIGN(const Key key, owner_key(record));
+  Object object;
+  ASHLAR_TRY_ASSIGN(const bool is_owned, owns(store, key, id, &object));
+  if (is_owned) return false;
+  if (!object.exists()) ASHLAR_TRY(store.erase(key));  // [SWEEP-1]
+  ASHLAR_TRY(remove_prefix(store, collection_prefix(kMemberPrefix, id)));
+  ASHLAR_TRY(remove_prefix(store, collection_prefix(kItemPrefix, id)));
+  ASHLAR_TRY(store.remove(stored));
+  return true;
+}
+
+}  // namespace ashlar::redis

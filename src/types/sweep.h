@@ -1,0 +1,32 @@
+// Removing the members and items of collections whose heads are gone.
+//
+// DEL, SET, expiry and embedded writes remove only a collection's head. Its owner record remains,
+// and names the key at which the head should be.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "ashlar/result.h"
+#include "types/store.h"
+
+namespace ashlar::redis {
+
+struct OwnerSurvey {
+  std::vector<uint64_t> orphans;          // ids whose head is gone or has another id
+  uint64_t next_id = 0;                   // where to go on; 0 at the end
+  uint64_t first_expiry_ms = UINT64_MAX;  // of the other collections
+};
+
+// Looks at up to `count` owner records, from `first_id` on.
+Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t count);
+
+// Removes all records of the collection if it is an orphan, and tells whether it was. Writes only
+// deletions. The transaction must be serializable.
+//
+// [SWEEP-1] The key of an absent head gets a tombstone. An older transaction may still see the head
+//           as unexpired; it then conflicts instead of reviving a collection without members.
+Result<bool> remove_orphan(Store& store, uint64_t id);
+
+}  // namespace ashlar::redis
