@@ -154,6 +154,8 @@ class Transaction {
   bool is_open() const;
 
  private:
+  friend struct DatabaseInternals;
+
   std::shared_ptr<TransactionState> state_;
 };
 

@@ -8,6 +8,11 @@ namespace ashlar {
 struct DatabaseInternals {
   static Engine& engine(const Database& database) { return *database.engine_; }
   static IndexCatalogue& indexes(const Database& database) { return *database.parts_->indexes; }
+  // The transaction from begin_transaction() on the calling thread; null if there is none.
+  static TransactionState* bound_transaction(const Database& database) {
+    const Transaction* const bound = database.bound_transaction();
+    return bound == nullptr ? nullptr : bound->state_.get();
+  }
 };
 
 }  // namespace ashlar
