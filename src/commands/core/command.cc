@@ -60,6 +60,8 @@ std::vector<std::size_t> Command::key_positions(Arguments arguments) const {
     add(at + 1, at + (size - at - 1) / 2, 1);
     break;
   }
+  const std::size_t option = keys.find_option_key == nullptr ? 0 : keys.find_option_key(arguments);
+  if (option != 0) positions.push_back(option);
   return positions;
 }
 

@@ -54,6 +54,8 @@ struct KeyPositions {
   int count_at = 0;
   // A word that is followed by keys and then by as many other arguments, as in XREAD.
   std::string_view keyword{};
+  // Finds the position of one more key among the options, as in SORT; it gives 0 for none.
+  std::size_t (*find_option_key)(Arguments arguments) = nullptr;
 };
 inline constexpr KeyPositions kNoKeys{};
 inline constexpr KeyPositions kFirstKey{1, 1, 1};
