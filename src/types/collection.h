@@ -43,6 +43,8 @@ class Collection {
 
   // Whether the key held this collection when it was opened.
   bool exists() const { return exists_; }
+  KeyType type() const { return head_.type; }
+  uint64_t id() const { return head_.id; }
   bool is_inline() const { return head_.id == 0; }
   Store& store() const { return *store_; }
 
