@@ -26,12 +26,19 @@ Socket::Socket(EventLoop& loop, int descriptor)
 
 Socket::~Socket() = default;
 
-void Socket::read(std::span<char> buffer, std::shared_ptr<SocketEvents> events) {
-  stream_->async_read_some(
-      asio::buffer(buffer.data(), buffer.size()),
-      [events = std::move(events)](const std::error_code& error, std::size_t bytes) {
-        !error || error == asio::error::eof ? events->on_read(bytes) : events->on_failure();
-      });
+void Socket::wait_until_readable(std::shared_ptr<SocketEvents> events) {
+  stream_->async_wait(asio::socket_base::wait_read,
+                      [events = std::move(events)](const std::error_code& error) {
+                        error ? events->on_failure() : events->on_readable();
+                      });
+}
+
+std::optional<Socket::Received> Socket::read(std::span<char> buffer) {
+  const ssize_t bytes =
+      ::recv(stream_->native_handle(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+  if (bytes >= 0) return Received{static_cast<std::size_t>(bytes), bytes == 0};
+  if (errno == EAGAIN || errno == EINTR) return Received{};
+  return std::nullopt;
 }
 
 void Socket::wait_until_writable(std::shared_ptr<SocketEvents> events) {

@@ -15,8 +15,7 @@ namespace ashlar::net {
 class SocketEvents {
  public:
   virtual ~SocketEvents() = default;
-  // 0: the peer sends no more.
-  virtual void on_read(std::size_t bytes) = 0;
+  virtual void on_readable() = 0;
   virtual void on_writable() = 0;
   virtual void on_failure() = 0;
 };
@@ -28,10 +27,16 @@ class Socket {
   Socket(EventLoop& loop, int descriptor);
   ~Socket();
 
-  // At most one of each may be pending. They keep `events` alive, and the buffer must live as long.
-  void read(std::span<char> buffer, std::shared_ptr<SocketEvents> events);
+  // At most one of each may be pending. They keep `events` alive.
+  void wait_until_readable(std::shared_ptr<SocketEvents> events);
   void wait_until_writable(std::shared_ptr<SocketEvents> events);
 
+  struct Received {
+    std::size_t bytes = 0;
+    bool has_ended = false;  // the peer sends no more
+  };
+  // Reads what is there without waiting, which may be nothing. Nullopt if the connection is broken.
+  std::optional<Received> read(std::span<char> buffer);
   // Writes what fits without waiting, which may be nothing. Nullopt if the connection is broken.
   std::optional<std::size_t> write(std::string_view bytes);
   // Tells the peer that nothing more is sent. Unlike close(), this cannot make the peer lose what

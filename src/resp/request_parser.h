@@ -36,6 +36,8 @@ class RequestParser {
   Outcome parse(std::span<char> input, const RequestLimits& limits,
                 std::vector<std::string_view>* arguments, std::size_t* consumed);
 
+  // Sets error(), also for a fault that the caller has found.
+  Outcome fail(std::string_view reason);
   // "Protocol error: …"
   const std::string& error() const { return error_; }
 
@@ -46,7 +48,6 @@ class RequestParser {
   Outcome parse_count(std::string_view input, const RequestLimits& limits);
   Outcome parse_bulk(std::string_view input, const RequestLimits& limits, std::string_view* bulk);
   Outcome parse_inline(std::span<char> input, std::vector<std::string_view>* arguments);
-  Outcome fail(std::string_view reason);
 
   std::size_t checked_ = 0;  // bytes of the current request
   std::size_t missing_arguments_ = 0;

@@ -1,5 +1,7 @@
 #include "commands/core/call.h"
 
+#include <new>
+
 #include "commands/core/effects.h"
 #include "txn/transaction_state.h"
 
@@ -11,17 +13,26 @@ namespace {
       "the reply would take more than half of client-memory; ask for less at a time");
 }
 
+Status run_handler(Call& call) {
+  try {
+    return call.command.handler(call);
+  } catch (const std::bad_alloc&) {
+    return Status::out_of_memory("the server ran out of memory");
+  }
+}
+
 }  // namespace
 
 Status Call::keep_going() const {
   return reply.overflowed() ? reply_too_large() : allowance().spend();
 }
 
-Status run_atomically(Call& call) {
+Status run_atomically(Call& call, const std::function<bool()>& was_cut_short) {
   const std::size_t position = call.reply.position();
   const std::size_t messages = call.effects.messages.size();
   Status status = call.store.transaction().all_or_nothing([&]() -> Status {
-    ASHLAR_TRY(call.command.handler(call));
+    ASHLAR_TRY(run_handler(call));
+    if (was_cut_short && was_cut_short()) return Status::busy("the command must run elsewhere");
     return call.reply.overflowed() ? reply_too_large() : Status();
   });
   if (!status.ok()) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -73,7 +74,8 @@ struct Call {
 
 // Runs the handler. If it fails, or its reply is over the limit, its writes and effects are undone
 // and its reply is discarded.
-Status run_atomically(Call& call);
+// The same happens if `was_cut_short`, which may be empty, returns true after the handler.
+Status run_atomically(Call& call, const std::function<bool()>& was_cut_short = {});
 
 // Runs a command inside EXEC or a script, with `database` selected. `command` accepts the count of
 // `args`. If the command fails by its own fault, its writes are undone, the error is written to

@@ -43,6 +43,12 @@ Status arity_error(std::string_view name) {
   return command_error("ERR wrong number of arguments for '" + std::string(name) + "' command");
 }
 
+Status aborted_exec(const Status& reason) {
+  std::string text = error_text(reason);
+  if (text.starts_with("ERR ")) text.erase(0, 4);
+  return command_error("EXECABORT Transaction discarded because of: " + text);
+}
+
 std::string error_text(const Status& status) {
   const std::string_view message = status.message();
   if (message.starts_with(kVerbatimMark)) return std::string(message.substr(1));

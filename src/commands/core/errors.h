@@ -14,6 +14,9 @@ Status syntax_error();
 // `name` in lower case, such as "mset" or "client|kill".
 Status arity_error(std::string_view name);
 
+// For an EXEC of which nothing took effect.
+Status aborted_exec(const Status& reason);
+
 // The text of the error reply for any failure, with its code.
 std::string error_text(const Status& status);
 

@@ -1,6 +1,29 @@
 #include "commands/core/session.h"
 
+#include <utility>
+
+#include "commands/core/errors.h"
+#include "txn/transaction_state.h"
+
 namespace ashlar::redis {
+
+Status OpenTransaction::check_age() {
+  if (state != nullptr && state->usable().ok()) return {};
+  *this = {};
+  return command_error(
+      "TXABORTED the transaction was open for too long and was rolled back; end it with "
+      "ASH.ROLLBACK");
+}
+
+void OpenTransaction::note_reads(std::span<const std::string_view> arguments) {
+  constexpr std::size_t kBytesPerKey = 64;
+  if (arguments.size() > 1)
+    read_bytes += arguments[1].size() + kBytesPerKey * (arguments.size() - 1);
+}
+
+std::size_t OpenTransaction::memory_bytes() const {
+  return (state == nullptr ? 0 : state->held_bytes()) + effects.bytes + read_bytes;
+}
 
 void Session::discard() {
   BatchState fresh;

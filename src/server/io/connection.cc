@@ -1,0 +1,258 @@
+#include "server/io/connection.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace ashlar::redis {
+namespace {
+
+constexpr std::size_t kReadBytes = std::size_t{64} << 10;
+constexpr std::size_t kPausingOutputBytes = std::size_t{512} << 10;
+constexpr std::size_t kReadAheadBytes = std::size_t{128} << 10;
+// A subscriber cannot be paused, so it is closed with this many bytes unsent.
+constexpr std::size_t kSubscriberOutputBytes = std::size_t{32} << 20;
+constexpr std::size_t kLargestRequestBytes = std::size_t{1} << 30;
+// Of the writer's tables, for each key that a client waits for.
+constexpr std::size_t kBytesPerAwaitedKey = 192;
+constexpr std::chrono::milliseconds kStallTime{100};
+constexpr std::chrono::milliseconds kLingerTime{500};
+constexpr uint64_t kSecondNs = 1'000'000'000;
+
+}  // namespace
+
+Connection::Connection(const ConnectionContext& context, int descriptor, ClientPointer client)
+    : context_(context), client_(std::move(client)), socket_(context.loop, descriptor) {}
+
+void Connection::on_readable() {
+  is_reading_ = false;
+  if (is_closed_) return;
+  // Shared, so that an idle connection has no buffer.
+  thread_local std::vector<char> buffer(kReadBytes);
+  const std::optional<net::Socket::Received> received = socket_.read(buffer);
+  if (!received) return abort();
+  if (received->has_ended) {
+    has_input_ended_ = true;
+    note_hang_up();
+  } else if (!is_lingering_) {
+    input_.append({buffer.data(), received->bytes});
+    context_.server.counters.input_bytes.fetch_add(received->bytes, std::memory_order_relaxed);
+    client_->record->active_ns.store(steady_ns(), std::memory_order_relaxed);
+  }
+  advance();
+}
+
+void Connection::on_writable() {
+  awaits_writable_ = false;
+  is_stalled_ = false;
+  advance();
+}
+
+void Connection::receive(Notice& notice) {
+  if (notice.kind == Notice::Kind::kReturned) {
+    is_away_ = is_waiting_ = false;
+    if (is_closed_) end();
+  } else if (notice.kind == Notice::Kind::kWaiting) {
+    is_waiting_ = true;
+    output_.add(&notice.text);
+    if (client_->has_hung_up) note_hang_up();
+  } else if (!is_closed_ && !is_lingering_) {
+    // Replies come first: the one to SUBSCRIBE may be among them.
+    if (!is_away_) output_.add(&client_->output);
+    std::string frame = message_frame(*client_, notice);
+    if (output_.bytes() > kSubscriberOutputBytes) {
+      ++context_.server.counters.evicted_clients;
+      context_.server.log(LogLevel::kWarning, "client closed: it does not read its messages",
+                          {{"address", client_->record->address}});
+      return abort();
+    }
+    output_.add(&frame);
+  }
+}
+
+void Connection::advance() {
+  if (is_closed_) return;
+  if (!is_away_ && !is_lingering_) serve();
+  flush();
+  if (is_closed_) return;
+  if (!is_away_ && has_work()) {
+    if (is_paused()) {
+      watch_for_stall();
+    } else if (!std::exchange(has_turn_posted_, true)) {
+      context_.loop.post([self = shared_from_this()] {
+        self->has_turn_posted_ = false;
+        self->advance();
+      });
+    }
+  } else if (!is_away_ && output_.bytes() == 0) {
+    if (has_input_ended_) return abort();
+    if (client_->is_closing || is_stopping_) linger();
+  }
+  account();
+  read_if_wanted();
+}
+
+bool Connection::has_work() const {
+  if (client_->is_closing || is_stopping_) return false;
+  return client_->has_request() || input_.has_unparsed() || !input_.error().empty();
+}
+
+bool Connection::is_paused() const {
+  return output_.bytes() > kPausingOutputBytes;
+}
+
+// One turn.
+void Connection::serve() {
+  Client& client = *client_;
+  if (has_work() && !is_paused() && (client.has_request() || take_requests())) {
+    if (client.destination == Place::kLoop) context_.executor.run(client, Place::kLoop);
+    is_away_ = client.destination != Place::kLoop;
+  }
+  describe_session();
+  if (!is_away_) return;
+  // A few replies can go with those of the writer's batch, which saves a system call.
+  const bool sends_later = client.destination == Place::kLoopWriter &&
+                           client.subscription_count == 0 &&
+                           client.output.size() < Executor::kOutputPerTurn;
+  if (!sends_later) output_.add(&client.output);
+  context_.dispatch(client_);
+}
+
+bool Connection::take_requests() {
+  Client& client = *client_;
+  RequestLimits limits;
+  limits.request_bytes = std::min(kLargestRequestBytes, context_.memory.limit() / 2);
+  limits.argument_bytes =
+      std::min<std::size_t>(limits.request_bytes, context_.server.tunables.max_bulk_bytes);
+  limits.arguments =
+      std::min(limits.arguments, limits.request_bytes / (2 * sizeof(std::string_view)));
+  limits.is_unauthenticated = !client.is_authenticated;
+  input_.parse(*context_.server.commands, limits, &client);
+  if (!client.has_request() && !input_.error().empty()) {
+    ++context_.server.counters.protocol_errors;
+    Reply(&client.output, client.protocol).error("ERR " + input_.error());
+    client.is_closing = true;
+  }
+  return client.has_request();
+}
+
+void Connection::flush() {
+  std::string* const replies = is_away_ ? nullptr : &client_->output;
+  if (awaits_writable_) {
+    if (replies != nullptr) output_.add(replies);
+    return;
+  }
+  const std::size_t before = output_.sent_bytes();
+  if (!output_.send(socket_, replies)) return abort();
+  if (const std::size_t sent = output_.sent_bytes() - before; sent > 0) {
+    context_.server.counters.output_bytes.fetch_add(sent, std::memory_order_relaxed);
+  }
+  if (output_.bytes() == 0) return;
+  awaits_writable_ = true;
+  socket_.wait_until_writable(shared_from_this());
+}
+
+void Connection::watch_for_stall() {
+  if (is_stalled_ || std::exchange(has_stall_timer_, true)) return;
+  context_.loop.post_after(kStallTime, [self = shared_from_this(), sent = output_.sent_bytes()] {
+    self->has_stall_timer_ = false;
+    self->is_stalled_ = self->output_.sent_bytes() == sent;
+    self->advance();
+  });
+}
+
+void Connection::read_if_wanted() {
+  if (is_closed_ || is_reading_ || has_input_ended_) return;
+  // A client that waits is read so that its disconnection is noticed.
+  const bool has_backlog = input_.has_unparsed() && input_.unparsed_bytes() > kReadAheadBytes;
+  if (has_backlog && !is_stalled_ && !is_waiting_ && !is_lingering_) return;
+  is_reading_ = true;
+  socket_.wait_until_readable(shared_from_this());
+}
+
+// Requests that were received still run, but none may wait.
+void Connection::note_hang_up() {
+  client_->has_hung_up = true;
+  if (is_waiting_) context_.writer.unblock(client_->id, false);
+}
+
+// Closing a socket with unread input resets it, and the client might lose the last replies.
+void Connection::linger() {
+  if (std::exchange(is_lingering_, true)) return;
+  socket_.end_output();
+  context_.loop.post_after(kLingerTime, [self = shared_from_this()] { self->abort(); });
+}
+
+void Connection::describe_session() {
+  const Client& client = *client_;
+  ClientRecord& record = *client.record;
+  constexpr auto kRelaxed = std::memory_order_relaxed;
+  record.database.store(client.database, kRelaxed);
+  record.protocol.store(static_cast<int>(client.protocol), kRelaxed);
+  record.queued_commands.store(
+      client.is_in_multi() ? static_cast<int64_t>(client.queued_count) : -1, kRelaxed);
+  record.is_in_transaction.store(client.transaction != nullptr, kRelaxed);
+  session_bytes_ = client.queued_bytes + client.subscription_bytes + resident_bytes(client.output) +
+                   client.arguments.capacity() * sizeof(std::string_view) +
+                   client.requests.capacity() * sizeof(Request) +
+                   (client.transaction == nullptr ? 0 : client.transaction->memory_bytes());
+  argument_count_ = client.has_request() ? client.request().argument_count : 0;
+}
+
+void Connection::account() {
+  ClientRecord& record = *client_->record;
+  record.input_bytes.store(input_.unparsed_bytes(), std::memory_order_relaxed);
+  record.output_bytes.store(output_.bytes(), std::memory_order_relaxed);
+  const std::size_t waiting_bytes = is_waiting_ ? argument_count_ * kBytesPerAwaitedKey : 0;
+  context_.memory.update(record,
+                         session_bytes_ + waiting_bytes + input_.memory_bytes() + output_.bytes());
+}
+
+void Connection::tick(uint64_t now_ns) {
+  if (is_away_ || is_closed_) return;
+  Client& client = *client_;
+  if (client.transaction != nullptr) static_cast<void>(client.transaction->check_age());
+  const uint64_t active_ns = client.record->active_ns.load(std::memory_order_relaxed);
+  const uint64_t idle_s = now_ns > active_ns ? (now_ns - active_ns) / kSecondNs : 0;
+  const uint64_t timeout_s = context_.server.tunables.idle_timeout_s;
+  if (timeout_s != 0 && idle_s > timeout_s && client.subscription_count == 0) return abort();
+  if (idle_s == 0 || client.has_request() || client.record->memory_bytes == 0) return;
+  input_.release();
+  client.next_request = 0;
+  std::vector<Request>().swap(client.requests);
+  std::vector<std::string_view>().swap(client.arguments);
+  client.output.shrink_to_fit();
+  describe_session();
+  account();
+}
+
+void Connection::stop() {
+  is_stopping_ = true;
+  client_->is_cancelled = true;
+  note_hang_up();
+  // A client that is between requests has no reply to lose.
+  if (!is_away_ && output_.bytes() == 0 && input_.unparsed_bytes() == 0) return abort();
+  advance();
+}
+
+void Connection::abort() {
+  if (std::exchange(is_closed_, true)) return;
+  socket_.close();
+  output_.clear();
+  client_->is_cancelled = true;
+  note_hang_up();
+  context_.server.clients.remove(client_->id);
+  context_.memory.update(*client_->record, 0);
+  if (!is_away_) end();
+}
+
+void Connection::end() {
+  context_.pubsub.unsubscribe_all(*client_);
+  client_->discard();
+  client_->roll_back();
+  context_.forget(client_->id);
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,94 @@
+// One client's socket and buffers, and the decision what to do next.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "net/socket.h"
+#include "server/io/client_memory.h"
+#include "server/io/output_queue.h"
+#include "server/io/request_buffer.h"
+#include "server/run/executor.h"
+#include "server/run/writer.h"
+
+namespace ashlar::redis {
+
+// What the connections of one event loop share.
+struct ConnectionContext {
+  ServerState& server;
+  net::EventLoop& loop;
+  Executor& executor;
+  Writer& writer;
+  PubSub& pubsub;
+  ClientMemory& memory;
+  // Sends a client to its destination. It comes back with a Notice.
+  std::function<void(const ClientPointer& client)> dispatch;
+  // The connection has ended, and no other thread holds its client.
+  std::function<void(uint64_t client_id)> forget;
+};
+
+// Backpressure: requests do not run while many replies are unsent, and the socket is not read while
+// many requests have not run. The exception is a client that has stopped reading, as one does that
+// writes a whole pipeline first. Its requests are buffered, up to the client memory.
+//
+// Threads: its event loop.
+class Connection final : public net::SocketEvents, public std::enable_shared_from_this<Connection> {
+ public:
+  Connection(const ConnectionContext& context, int descriptor, ClientPointer client);
+
+  Client& client() { return *client_; }
+
+  // Runs, sends and reads whatever can be now.
+  void advance();
+  // Call advance() afterwards.
+  void receive(Notice& notice);
+  // Once a second: timeouts, and the buffers of an idle client.
+  void tick(uint64_t now_ns);
+  // Takes no more requests, and closes once the replies so far are sent.
+  void stop();
+  // Closes at once.
+  void abort();
+
+ private:
+  void on_readable() override;
+  void on_writable() override;
+  void on_failure() override { abort(); }
+
+  void serve();
+  bool take_requests();
+  bool has_work() const;
+  bool is_paused() const;
+  void flush();
+  void watch_for_stall();
+  void read_if_wanted();
+  void note_hang_up();
+  void linger();
+  void describe_session();
+  void account();
+  void end();
+
+  const ConnectionContext& context_;
+  const ClientPointer client_;
+  net::Socket socket_;
+  RequestBuffer input_;
+  OutputQueue output_;
+  // As of when the loop last held the client.
+  std::size_t session_bytes_ = 0;
+  std::size_t argument_count_ = 0;  // of its next request
+
+  bool is_away_ = false;     // another thread holds the client
+  bool is_waiting_ = false;  // and it is in a blocking command
+  bool is_reading_ = false;
+  bool awaits_writable_ = false;
+  bool has_turn_posted_ = false;
+  bool has_stall_timer_ = false;
+  bool is_stalled_ = false;  // it has not read its replies for a while
+  bool has_input_ended_ = false;
+  bool is_stopping_ = false;
+  bool is_lingering_ = false;
+  bool is_closed_ = false;
+};
+
+}  // namespace ashlar::redis

@@ -1,0 +1,83 @@
+// A client's session, requests and replies, which travel together from thread to thread.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "commands/core/call.h"
+#include "commands/core/session.h"
+#include "server/state/client_registry.h"
+
+namespace ashlar::redis {
+
+class Mailbox;
+
+// Where requests run.
+enum class Place : unsigned char {
+  kLoop,        // the client's event loop: no disk reads, little work
+  kReader,      // a worker that may read the disk, for a limited time
+  kScanner,     // a worker for commands of any length
+  kLoopWriter,  // a batch that an event loop runs while the writer is idle; limited like kLoop
+  kWriter,      // the writer's thread
+};
+
+struct Request {
+  const Command* command = nullptr;  // null: unknown
+  uint32_t first_argument = 0;
+  uint32_t argument_count = 0;
+};
+
+enum SubscriptionKind : unsigned char { kChannel, kPattern, kShardChannel, kSubscriptionKinds };
+
+// [SRV-1] One thread at a time holds a client, so its requests run in order and its replies cannot
+//         be crossed. Only the holder touches it, except where a field says otherwise.
+struct Client : Session, std::enable_shared_from_this<Client> {
+  bool has_request() const { return next_request < requests.size(); }
+  const Request& request() const { return requests[next_request]; }
+  Arguments arguments_of(const Request& of) const {
+    return Arguments(arguments).subspan(of.first_argument, of.argument_count);
+  }
+
+  // Constant.
+  std::shared_ptr<ClientRecord> record;
+  Mailbox* home = nullptr;
+
+  // The arguments are views of the connection's input buffer, which stays as it is until the last
+  // request has run.
+  std::vector<std::string_view> arguments;
+  std::vector<Request> requests;
+  std::size_t next_request = 0;
+  // Where the next request has to go.
+  Place destination = Place::kLoop;
+  std::string output;
+
+  // Of a blocking command.
+  Wait wait;
+  uint64_t wait_ticket = 0;       // its place in line; 0 before it first waits
+  uint64_t wait_deadline_ns = 0;  // 0: none
+  bool is_waiting = false;
+
+  // The event loop's alone, also while another thread holds the client.
+  std::array<std::set<std::string, std::less<>>, kSubscriptionKinds> subscriptions;
+  std::size_t subscription_bytes = 0;
+
+  // Set by the event loop at any time.
+  std::atomic<bool> has_hung_up{false};   // it sends no more, so it must not wait
+  std::atomic<bool> is_cancelled{false};  // its reads are of no use any more
+};
+
+using ClientPointer = std::shared_ptr<Client>;
+
+// Every session in a server is a client's.
+inline Client& client_of(const Call& call) {
+  return static_cast<Client&>(call.session);
+}
+
+}  // namespace ashlar::redis

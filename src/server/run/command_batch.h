@@ -1,0 +1,75 @@
+// The commands of many clients, run one after another and committed together.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "server/run/executor.h"
+#include "server/run/writer_state.h"
+
+namespace ashlar::redis {
+
+// [SRV-2] Replies stay in the clients' buffers, and messages in the batch, until commit() has
+//         returned. No client learns anything from writes that are not yet as durable as promised.
+//
+// Ownership: the caller holds the commit turn (index/index_catalogue.h) while it is open.
+// Threads:   the writer.
+class CommandBatch {
+ public:
+  CommandBatch(Executor* executor, WriterState* state, Place place, std::size_t most_requests);
+
+  bool is_full() const;
+  // Runs the client's requests until one must move or waits, or the batch is full. After each, the
+  // clients that wait for what it has written are served.
+  void run(const ClientPointer& client);
+  void serve_waiters();
+
+  // As WriterState::commit(). After an uncertain commit, the replies that depend on the data are
+  // replaced by the error. After any other failure, every client is as it was before the batch.
+  Status commit();
+
+  // Of run(); served waiters do not count.
+  std::size_t request_count() const { return request_count_; }
+  std::size_t write_count() const { return venue_.transaction.writes().size(); }
+  // Those given to run() and those served, each once.
+  std::vector<ClientPointer> clients() const;
+  Effects& effects() { return venue_.effects; }
+
+ private:
+  // A client, and how it was before the batch.
+  struct Participant {
+    ClientPointer client;
+    BatchState state;
+    ReplyMode reply_mode = ReplyMode::kOn;
+    std::size_t next_request = 0;
+    std::size_t output_bytes = 0;
+    Wait wait;
+    uint64_t wait_ticket = 0;
+    uint64_t wait_deadline_ns = 0;
+    bool was_waiting = false;
+  };
+  // A reply that depends on the data.
+  struct DataReply {
+    Client* client;
+    std::size_t begin;
+    std::size_t end;
+  };
+
+  void join(const ClientPointer& client);
+  Executor::Step step(Client& client);
+  void serve(const std::string& key);
+  void roll_back();
+  void replace_data_replies(const Status& error);
+
+  Executor& executor_;
+  WriterState& state_;
+  Venue venue_;
+  const std::size_t most_requests_;
+  const std::size_t most_bytes_;
+  std::size_t request_count_ = 0;
+  std::vector<Participant> participants_;
+  std::vector<DataReply> data_replies_;
+};
+
+}  // namespace ashlar::redis

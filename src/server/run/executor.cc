@@ -1,0 +1,292 @@
+#include "server/run/executor.h"
+
+#include <algorithm>
+#include <new>
+#include <optional>
+
+#include "api/database_internals.h"
+#include "base/no_wait.h"
+
+namespace ashlar::redis {
+namespace {
+
+// Steps (types/allowance.h) of one command: about 0.2 ms on an event loop, 20 ms on a reader.
+constexpr uint64_t kLoopSteps = 1000;
+constexpr uint64_t kReaderSteps = 100'000;
+// After this long a client lets the others of its thread have a turn.
+constexpr uint64_t kTurnNs = 1'000'000;
+constexpr std::size_t kPrefetchedKeys = 64;
+constexpr uint32_t kDataFlags = kRead | kWrite | kWriterThread;
+
+// EXEC is routed like its commands. Only the writer can check watches.
+uint32_t routing_flags(const Client& client, const Command& command) {
+  if (!client.is_in_multi() || command.name != "exec") return command.flags;
+  const uint32_t queued = client.queued_flags & (kDataFlags | kSlow);
+  return command.flags | queued | (client.watches.empty() ? 0U : kWrite);
+}
+
+bool needs_batch(const Client& client, uint32_t flags) {
+  return client.transaction == nullptr && (flags & (kWrite | kWriterThread)) != 0;
+}
+
+bool needs_solitude(const Client& client, uint32_t flags) {
+  return (flags & kOwnCommit) != 0 ||
+         (client.transaction != nullptr && (flags & kWriterThread) != 0);
+}
+
+// Where a command has to go; nullopt if it can run at the venue.
+std::optional<Place> relocation(const Client& client, uint32_t flags, const Venue& venue) {
+  const auto unless = [](bool is_there, Place place) {
+    return is_there ? std::nullopt : std::optional(place);
+  };
+  const bool is_on_writer = venue.place == Place::kWriter;
+  if ((flags & kLoopThread) != 0) return unless(venue.place == Place::kLoop, Place::kLoop);
+  if (needs_solitude(client, flags)) return unless(is_on_writer && !venue.is_batch, Place::kWriter);
+  if (needs_batch(client, flags)) {
+    if ((flags & (kWriterThread | kSlow)) == 0) return unless(venue.is_batch, Place::kLoopWriter);
+    return unless(is_on_writer && venue.is_batch, Place::kWriter);
+  }
+  if ((flags & kSlow) != 0) return unless(venue.place == Place::kScanner, Place::kScanner);
+  return unless(client.transaction == nullptr || !venue.is_batch, Place::kLoop);
+}
+
+uint64_t step_limit(const Client& client, uint32_t flags, Place place) {
+  if (place == Place::kReader) return kReaderSteps;
+  const bool must_run_here =
+      needs_batch(client, flags) || needs_solitude(client, flags) || !client.wait.keys.empty();
+  const bool is_last_resort =
+      place == Place::kScanner || (place == Place::kWriter && must_run_here);
+  return is_last_resort || (flags & kLoopThread) != 0 ? Allowance::kUnlimited : kLoopSteps;
+}
+
+// For a command that needs the disk or more steps than `place` allows.
+Place next_resort(const Client& client, uint32_t flags, Place place) {
+  if (needs_batch(client, flags)) return Place::kWriter;
+  return place == Place::kReader ? Place::kScanner : Place::kReader;
+}
+
+void enqueue(Client& client, const Command& command, Arguments arguments) {
+  client.queue->push_back({&command, {arguments.begin(), arguments.end()}});
+  ++client.queued_count;
+  client.queued_flags |= command.flags;
+  client.queued_bytes += sizeof(QueuedCommand);
+  for (const std::string_view argument : arguments) {
+    client.queued_bytes += sizeof(std::string) + argument.size();
+  }
+}
+
+// `begin` is where the request's reply starts in the output.
+void finish_request(Client& client, std::size_t begin) {
+  if (client.reply_mode != ReplyMode::kOn) {
+    client.output.resize(begin);
+    if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
+    if (client.reply_mode == ReplyMode::kSkipNext) client.reply_mode = ReplyMode::kSkipThis;
+  }
+  const Command* const command = client.request().command;
+  client.record->last_command.store(command, std::memory_order_relaxed);
+  if (command != nullptr && command->has(kBlocking)) {
+    client.wait = {};
+    client.wait_ticket = 0;
+  }
+  ++client.next_request;
+  client.destination = Place::kLoop;
+}
+
+}  // namespace
+
+Venue::Venue(const Database& database, CollectionIds& ids, Place at, bool may_write)
+    : place(at),
+      is_batch(may_write),
+      // A batch needs no read set: nothing else commits while it is open.
+      transaction(DatabaseInternals::engine(database),
+                  {.isolation = Isolation::kSnapshot,
+                   .read_only = !may_write,
+                   .immediate_uniqueness = true},
+                  &DatabaseInternals::indexes(database)),
+      store(transaction, ids),
+      begun_ns(steady_ns()),
+      now_ns(begun_ns) {}
+
+Executor::Executor(ServerState* state, CollectionIds* ids, PubSub* pubsub)
+    : state_(*state),
+      ids_(*ids),
+      pubsub_(*pubsub),
+      command_bytes_(state->settings.client_memory.value_or(0) / 2) {}
+
+void Executor::collect_keys(const Client& client, std::size_t most,
+                            std::vector<std::string_view>* keys) {
+  if (client.database != 0 || client.is_in_multi()) return;
+  const std::size_t end = std::min(client.requests.size(), client.next_request + most);
+  for (std::size_t i = client.next_request; i < end && keys->size() < most; ++i) {
+    const Request& request = client.requests[i];
+    if (request.command == nullptr || request.command->keys.first != 1) continue;
+    if (request.argument_count < 2 || request.command->name == "set") continue;
+    const std::string_view key = client.arguments[request.first_argument + 1];
+    const bool is_repeated = !keys->empty() && keys->back() == key;
+    if (!is_repeated && check_key(key).ok()) keys->push_back(key);
+  }
+}
+
+void Executor::run(Client& client, Place place) {
+  // A write at the front needs no snapshot.
+  if (const Command* const first = client.request().command;
+      first != nullptr && client.is_authenticated && client.subscription_count == 0 &&
+      !client.is_in_multi() && needs_batch(client, first->flags)) {
+    client.destination = first->has(kWriterThread | kSlow) ? Place::kWriter : Place::kLoopWriter;
+    return;
+  }
+  Venue venue(database(), ids_, place, false);
+  thread_local std::vector<std::string_view> keys;
+  for (std::size_t done = 0; client.has_request() && !client.is_closing; ++done) {
+    if (done % kPrefetchedKeys == 0 && place == Place::kLoop) {
+      keys.clear();
+      collect_keys(client, kPrefetchedKeys, &keys);
+      if (keys.size() > 1) venue.transaction.engine().prefetch(keys);
+    }
+    if (step(client, venue) != Step::kDone) break;
+    pubsub_.deliver(&venue.effects);
+    if (place == Place::kScanner) break;
+    if (place == Place::kLoop && venue.now_ns - venue.begun_ns > kTurnNs) break;
+    if (client.output.size() > kOutputPerTurn || client.is_cancelled) break;
+  }
+}
+
+bool Executor::runs_alone(const Client& client) {
+  const Command* const command = client.request().command;
+  return command != nullptr && !client.is_in_multi() && needs_solitude(client, command->flags);
+}
+
+Status Executor::admit(const Client& client, const Command* command, Arguments arguments) const {
+  if (command == nullptr) return state_.commands->refuse_unknown(arguments);
+  if (!command->accepts_count(arguments.size())) return arity_error(command->name);
+  if (!client.is_authenticated && !command->has(kNoAuth)) {
+    return command_error("NOAUTH Authentication required.");
+  }
+  if (client.subscription_count > 0 && client.protocol == Protocol::kResp2 &&
+      !command->has(kWhileSubscribed)) {
+    return command_error("ERR Can't execute '" + std::string(command->name) +
+                         "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are " +
+                         "allowed in this context");
+  }
+  if (client.is_in_multi() && command->has(kNoMulti) && !command->has(kNotQueued)) {
+    return command_error("ERR Command not allowed inside a transaction");
+  }
+  if (client.transaction == nullptr) return {};
+  if (command->has(kNoTransaction)) {
+    return command_error("ERR '" + std::string(command->name) + "' is not allowed after ASH.BEGIN");
+  }
+  return command->has(kDataFlags) ? client.transaction->check_age() : Status();
+}
+
+void Executor::reply_error(const Status& status, Reply* reply) {
+  state_.counters.error_replies.fetch_add(1, std::memory_order_relaxed);
+  reply->error(error_text(status));
+}
+
+Executor::Step Executor::step(Client& client, Venue& venue) {
+  const Command* const command = client.request().command;
+  const Arguments arguments = client.arguments_of(client.request());
+  const std::size_t begin = client.output.size();
+  Reply reply(&client.output, client.protocol, command_bytes_);
+  if (Status refusal = admit(client, command, arguments); !refusal.ok()) {
+    if (command != nullptr) command->counters.rejected.fetch_add(1, std::memory_order_relaxed);
+    client.queue_has_error = client.is_in_multi();
+    if (command != nullptr && command->name == "exec") {
+      client.discard();
+      refusal = aborted_exec(refusal);
+    }
+    reply_error(refusal, &reply);
+  } else if (client.is_in_multi() && !command->has(kNotQueued)) {
+    enqueue(client, *command, arguments);
+    reply.status("QUEUED");
+  } else if (const Step result = execute(client, venue, *command, &reply); result != Step::kDone) {
+    return result;
+  }
+  finish_request(client, begin);
+  return Step::kDone;
+}
+
+Executor::Step Executor::execute(Client& client, Venue& venue, const Command& command,
+                                 Reply* reply) {
+  const uint32_t flags = routing_flags(client, command);
+  if (const std::optional<Place> place = relocation(client, flags, venue)) {
+    client.destination = *place;
+    return Step::kMoved;
+  }
+  std::optional<BatchState> before_exec;
+  if (client.is_in_multi()) before_exec = client;
+  bool must_move = false;
+  const Status status = attempt(client, venue, flags, reply, &must_move);
+  if (must_move) {
+    if (before_exec) static_cast<BatchState&>(client) = std::move(*before_exec);
+    client.destination = next_resort(client, flags, venue.place);
+    return Step::kMoved;
+  }
+  if (status.ok() && !client.wait.keys.empty()) {
+    if (venue.place == Place::kWriter) return Step::kWaits;
+    client.destination = Place::kWriter;
+    return Step::kMoved;
+  }
+  if (!status.ok()) reply_error(status, reply);
+  account(client, venue, command, status);
+  return Step::kDone;
+}
+
+// *must_move: the command was undone because it needs the disk or more steps.
+Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply,
+                         bool* must_move) {
+  const Command& command = *client.request().command;
+  OpenTransaction* const open = client.transaction.get();
+  std::optional<Store> own_store;
+  if (open != nullptr && command.has(kDataFlags)) own_store.emplace(*open->state, ids_);
+  Store& store = own_store ? *own_store : venue.store;
+  // A write that the writer has taken is finished even if its client is gone.
+  store.allowance() = Allowance(step_limit(client, flags, venue.place), command_bytes_,
+                                venue.is_batch ? nullptr : &client.is_cancelled);
+  client.wait.keys.clear();
+  Call call{command, client.arguments_of(client.request()), *reply, store, client.database, client,
+            // A command that ends the transaction must not refer to it.
+            open != nullptr && !command.has(kNoMulti) ? open->effects : venue.effects,
+            open == nullptr && command.has(kBlocking) ? &client.wait : nullptr};
+  if (own_store) open->note_reads(call.args);
+
+  std::optional<NoWaitScope> no_wait;
+  if (venue.place == Place::kLoop || venue.place == Place::kLoopWriter) no_wait.emplace();
+  // A handler may have swallowed the refusal of a read, so its result is not trusted after one.
+  const auto was_cut_short = [&] {
+    return store.allowance().is_exhausted() || (no_wait && no_wait->was_refused());
+  };
+  Status status = run_atomically(call, was_cut_short);
+  *must_move = was_cut_short();
+  return status;
+}
+
+void Executor::account(const Client& client, Venue& venue, const Command& command,
+                       const Status& status) {
+  const uint64_t begun_ns = std::exchange(venue.now_ns, steady_ns());
+  const uint64_t duration_ns = venue.now_ns - begun_ns;
+  command.counters.calls.fetch_add(1, std::memory_order_relaxed);
+  command.counters.nanoseconds.fetch_add(duration_ns, std::memory_order_relaxed);
+  if (!status.ok()) command.counters.failed.fetch_add(1, std::memory_order_relaxed);
+  if (venue.place == Place::kReader || venue.place == Place::kScanner) {
+    state_.counters.worker_commands.fetch_add(1, std::memory_order_relaxed);
+  }
+  const int64_t threshold_us =
+      state_.tunables.slow_log_threshold_us.load(std::memory_order_relaxed);
+  if (threshold_us >= 0 && std::cmp_greater_equal(duration_ns / 1000, threshold_us)) {
+    state_.slow_log.add(command, client.arguments_of(client.request()), duration_ns / 1000,
+                        *client.record, state_.tunables.slow_log_length);
+  }
+}
+
+void Executor::answer(Client& client, const Status& status) {
+  const std::size_t begin = client.output.size();
+  Reply reply(&client.output, client.protocol);
+  const Command& command = *client.request().command;
+  command.counters.calls.fetch_add(1, std::memory_order_relaxed);
+  if (command.name == "exec") client.discard();
+  status.ok() ? reply.null_array() : reply_error(status, &reply);
+  finish_request(client, begin);
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,77 @@
+// Runs a client's requests: admission, the choice of a thread, execution and accounting.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "server/run/client.h"
+#include "server/run/pubsub.h"
+#include "server/state/server_state.h"
+#include "txn/transaction_state.h"
+
+namespace ashlar::redis {
+
+// One transaction on one thread, in which requests run one after another. It is the writer's batch
+// if it may write, and a snapshot otherwise.
+struct Venue {
+  Venue(const Database& database, CollectionIds& ids, Place at, bool may_write);
+
+  const Place place;
+  const bool is_batch;
+  TransactionState transaction;
+  Store store;
+  Effects effects;
+  const uint64_t begun_ns;
+  uint64_t now_ns;  // when the last request ended
+};
+
+// Threads: any, each with a client that it holds.
+class Executor {
+ public:
+  // A client's replies are handed to its connection once they are this long.
+  static constexpr std::size_t kOutputPerTurn = std::size_t{256} << 10;
+
+  enum class Step : unsigned char {
+    kDone,
+    kMoved,  // nothing happened: the request must run at client.destination
+    kWaits,  // for what is in client.wait; only in a batch on the writer's thread
+  };
+
+  Executor(ServerState* state, CollectionIds* ids, PubSub* pubsub);
+
+  // Runs requests at a place that is not the writer's, until one must move or the turn is over.
+  // Sets client.destination.
+  void run(Client& client, Place place);
+  // Runs the next request.
+  Step step(Client& client, Venue& venue);
+
+  // Whether the next request must run on the writer's thread but outside a batch.
+  static bool runs_alone(const Client& client);
+  // Ends the next request with an error, or if `status` is ok as a timeout does, without running
+  // it.
+  void answer(Client& client, const Status& status);
+
+  // Appends the keys that the client's next requests will read, up to `most` in all.
+  static void collect_keys(const Client& client, std::size_t most,
+                           std::vector<std::string_view>* keys);
+
+  const Database& database() const { return *state_.database; }
+  CollectionIds& ids() const { return ids_; }
+
+ private:
+  Status admit(const Client& client, const Command* command, Arguments arguments) const;
+  Step execute(Client& client, Venue& venue, const Command& command, Reply* reply);
+  Status attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply, bool* must_move);
+  void account(const Client& client, Venue& venue, const Command& command, const Status& status);
+  void reply_error(const Status& status, Reply* reply);
+
+  ServerState& state_;
+  CollectionIds& ids_;
+  PubSub& pubsub_;
+  // For the reply of one command, and for its other memory.
+  const std::size_t command_bytes_;
+};
+
+}  // namespace ashlar::redis

@@ -1,0 +1,104 @@
+#include "server/run/sweeper.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+
+#include "api/database_internals.h"
+#include "types/sweep.h"
+
+namespace ashlar::redis {
+namespace {
+
+constexpr std::chrono::seconds kSweepInterval{1};
+constexpr std::size_t kOwnersPerSurvey = 256;
+// A survey that finds nothing is followed by a pause so many times as long.
+constexpr uint64_t kSurveyPauseFactor = 50;
+constexpr std::size_t kSweptBytesPerCommit = std::size_t{256} << 10;
+
+}  // namespace
+
+Sweeper::Sweeper(ServerState* server, CollectionIds* ids)
+    : server_(*server),
+      ids_(*ids),
+      engine_(DatabaseInternals::engine(*server->database)),
+      thread_([this] { work(); }) {}
+
+Sweeper::~Sweeper() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  stop_requested_.notify_one();
+  thread_.join();
+}
+
+bool Sweeper::pause(std::chrono::nanoseconds time) {
+  std::unique_lock lock(mutex_);
+  return !stop_requested_.wait_for(lock, time, [this] { return is_stopping_; });
+}
+
+bool Sweeper::is_due() const {
+  return engine_.take_snapshot().sequence() != walked_sequence_ ||
+         engine_.now_ms() >= first_expiry_ms_;
+}
+
+void Sweeper::work() {
+  pthread_setname_np(pthread_self(), "ashlar-sweeper");
+  StatusCode logged = StatusCode::kOk;
+  while (pause(kSweepInterval)) {
+    if (!is_due()) continue;
+    const Status walked = walk();
+    if (!walked.ok() && walked.code() != logged) {
+      server_.log(LogLevel::kWarning, "sweeping failed", {{"error", walked.to_string()}});
+    }
+    logged = walked.code();
+  }
+}
+
+Status Sweeper::walk() {
+  uint64_t sequence = engine_.take_snapshot().sequence();
+  uint64_t first_expiry_ms = UINT64_MAX;
+  uint64_t next_id = 0;
+  do {
+    const uint64_t begun_ns = steady_ns();
+    OwnerSurvey survey;
+    {
+      TransactionState snapshot(engine_, {.read_only = true});
+      Store store(snapshot, ids_);
+      ASHLAR_TRY_ASSIGN(survey, survey_owners(store, next_id, kOwnersPerSurvey));
+    }
+    Status removed = remove(survey.orphans);
+    // After a conflict with a client's write, the next walk tries again.
+    if (!removed.ok() && !removed.is(StatusCode::kConflict)) return removed;
+    if (!removed.ok()) sequence = UINT64_MAX;
+    first_expiry_ms = std::min(first_expiry_ms, survey.first_expiry_ms);
+    next_id = survey.next_id;
+    const uint64_t factor = survey.orphans.empty() ? kSurveyPauseFactor : 1;
+    if (!pause(std::chrono::nanoseconds((steady_ns() - begun_ns) * factor))) return {};
+  } while (next_id != 0);
+  walked_sequence_ = sequence;
+  first_expiry_ms_ = first_expiry_ms;
+  return {};
+}
+
+Status Sweeper::remove(std::span<const uint64_t> orphans) {
+  IndexCatalogue& indexes = DatabaseInternals::indexes(*server_.database);
+  while (!orphans.empty()) {
+    // A crash may undo it, and then it is done again.
+    TransactionState transaction(engine_, {.durability = Durability::kProcess}, &indexes);
+    Store store(transaction, ids_);
+    uint64_t removed = 0;
+    while (!orphans.empty() && transaction.held_bytes() < kSweptBytesPerCommit) {
+      ASHLAR_TRY_ASSIGN(const bool was_orphan, remove_orphan(store, orphans.front()));
+      if (was_orphan) ++removed;
+      orphans = orphans.subspan(1);
+    }
+    const std::lock_guard turn(indexes.commit_turn());
+    ASHLAR_TRY(transaction.commit());
+    server_.counters.swept_collections += removed;
+  }
+  return {};
+}
+
+}  // namespace ashlar::redis

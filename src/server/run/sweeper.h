@@ -1,0 +1,44 @@
+// The thread that frees the space of large collections that were deleted, replaced or expired.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <mutex>
+#include <span>
+#include <thread>
+
+#include "server/state/server_state.h"
+#include "types/collection_ids.h"
+
+namespace ashlar::redis {
+
+// Walks the owner records (types/sweep.h) whenever data has changed or expired since the last walk.
+// While it finds nothing, it uses about 2 % of a core.
+class Sweeper {
+ public:
+  Sweeper(ServerState* server, CollectionIds* ids);
+  ~Sweeper();
+
+ private:
+  void work();
+  bool is_due() const;
+  Status walk();
+  Status remove(std::span<const uint64_t> orphans);
+  // False if it is to stop.
+  bool pause(std::chrono::nanoseconds time);
+
+  ServerState& server_;
+  CollectionIds& ids_;
+  Engine& engine_;
+  // Of the last complete walk.
+  uint64_t walked_sequence_ = UINT64_MAX;
+  uint64_t first_expiry_ms_ = UINT64_MAX;
+
+  std::mutex mutex_;
+  std::condition_variable stop_requested_;
+  bool is_stopping_ = false;  // under mutex_
+  std::thread thread_;
+};
+
+}  // namespace ashlar::redis

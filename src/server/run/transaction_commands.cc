@@ -1,0 +1,183 @@
+#include "server/run/transaction_commands.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <ranges>
+#include <utility>
+
+#include "api/database_internals.h"
+
+namespace ashlar::redis::transaction_commands {
+namespace {
+
+// A watch and its entry in the table, besides the key.
+constexpr std::size_t kBytesPerWatch = 192;
+constexpr std::size_t kBytesPerSavepoint = 128;
+
+Status multi(Call& call) {
+  if (call.session.is_in_multi()) return command_error("ERR MULTI calls can not be nested");
+  call.session.queue = std::make_shared<std::vector<QueuedCommand>>();
+  call.reply.ok();
+  return {};
+}
+
+Status discard(Call& call) {
+  if (!call.session.is_in_multi()) return command_error("ERR DISCARD without MULTI");
+  call.session.discard();
+  call.reply.ok();
+  return {};
+}
+
+Status exec(Call& call) {
+  if (!call.session.is_in_multi()) return command_error("ERR EXEC without MULTI");
+  const BatchState taken = call.session;
+  call.session.discard();
+  if (taken.queue_has_error) {
+    return command_error("EXECABORT Transaction discarded because of previous errors.");
+  }
+  const auto is_violated = [&](const Watch& watch) {
+    return watch.is_violated(call.store.now_ms());
+  };
+  if (std::ranges::any_of(taken.watches, is_violated)) {
+    call.reply.null_array();
+    return {};
+  }
+  call.reply.array(taken.queued_count);
+  int database = call.database;
+  std::vector<std::string_view> arguments;
+  for (const QueuedCommand& queued : *taken.queue) {
+    arguments.assign(queued.arguments.begin(), queued.arguments.end());
+    const Status status = run_nested(call, *queued.command, arguments, &database, &call.reply);
+    if (!status.ok()) return aborted_exec(status);
+  }
+  call.database = database;
+  return {};
+}
+
+Status watch(WatchTable* table, Call& call) {
+  if (call.session.is_in_multi()) return command_error("ERR WATCH inside MULTI is not allowed");
+  std::string buffer;
+  Object object;
+  for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ASHLAR_TRY(call.allowance().charge(kBytesPerWatch + call.args[i].size()));
+    ASHLAR_TRY(call.store.describe(call.key(i), &object));
+    auto key = table->watch(stored_key(call.key(i), &buffer));
+    const WatchedKey seen = *key;
+    call.session.watches.push_back({std::move(key), seen, object.exists(), object.expires_at_ms});
+    call.session.queued_bytes += kBytesPerWatch + call.args[i].size();
+  }
+  call.reply.ok();
+  return {};
+}
+
+Status unwatch(Call& call) {
+  call.session.discard();
+  call.reply.ok();
+  return {};
+}
+
+Status begin(const ServerState* state, Call& call) {
+  const std::chrono::milliseconds age_limit(state->tunables.transaction_age_ms);
+  auto open = std::make_unique<OpenTransaction>();
+  open->state = std::make_shared<TransactionState>(
+      DatabaseInternals::engine(*state->database),
+      TransactionOptions{.age_limit = age_limit,
+                         .owner = "client " + std::to_string(call.session.id)},
+      &DatabaseInternals::indexes(*state->database));
+  call.session.transaction = std::move(open);
+  call.reply.ok();
+  return {};
+}
+
+Status require_transaction(const Call& call) {
+  if (call.session.transaction != nullptr) return {};
+  return command_error("ERR '" + std::string(call.command.name) + "' without ASH.BEGIN");
+}
+
+Status commit(ServerState* state, WriterState* writer, Call& call) {
+  ASHLAR_TRY(require_transaction(call));
+  const std::unique_ptr<OpenTransaction> open = std::move(call.session.transaction);
+  ASHLAR_TRY(open->check_age());
+  TransactionState& transaction = *open->state;
+  Status status = writer->commit(transaction);
+  if (status.ok() || WriterState::is_uncertain(status)) writer->note_writes(transaction, 0);
+  if (status.is(StatusCode::kConflict)) ++state->counters.transaction_conflicts;
+  if (status.is(StatusCode::kAborted)) return open->check_age();
+  if (!status.ok()) return status;
+  state->counters.writes += transaction.writes().size();
+  call.effects = std::move(open->effects);
+  call.reply.ok();
+  return {};
+}
+
+Status savepoint(Call& call) {
+  ASHLAR_TRY(require_transaction(call));
+  OpenTransaction& open = *call.session.transaction;
+  ASHLAR_TRY(open.check_age());
+  ASHLAR_TRY(open.state->savepoint(call.args[1]));
+  open.savepoints.emplace_back(call.args[1], open.effects.messages.size());
+  open.read_bytes += kBytesPerSavepoint + 2 * call.args[1].size();
+  call.reply.ok();
+  return {};
+}
+
+Status roll_back_to(OpenTransaction& open, std::string_view name) {
+  ASHLAR_TRY(open.check_age());
+  const auto found = std::find_if(open.savepoints.rbegin(), open.savepoints.rend(),
+                                  [&](const auto& savepoint) { return savepoint.first == name; });
+  if (found == open.savepoints.rend()) {
+    return command_error("ERR no savepoint '" + excerpt(name) + "'");
+  }
+  ASHLAR_TRY(open.state->rollback_to(name));
+  open.effects.truncate(found->second);
+  open.savepoints.erase(found.base(), open.savepoints.end());
+  return {};
+}
+
+Status roll_back(Call& call) {
+  const bool has_savepoint = call.args.size() == 3 && is_word(call.args[1], "to");
+  if (call.args.size() != 1 && !has_savepoint) {
+    return command_error("ERR syntax error; the usage is ASH.ROLLBACK [TO savepoint]");
+  }
+  ASHLAR_TRY(require_transaction(call));
+  if (has_savepoint) {
+    ASHLAR_TRY(roll_back_to(*call.session.transaction, call.args[2]));
+  } else {
+    call.session.roll_back();
+  }
+  call.reply.ok();
+  return {};
+}
+
+void add(ServerState* state, WriterState* writer) {
+  constexpr uint32_t kControl = kNotQueued | kNoScript | kNoTransaction;
+  constexpr uint32_t kInteractive = kNoMulti | kNoScript;
+  state->commands->add(
+      "transactions",
+      {{"multi", 1, kControl, kNoKeys, multi, "Starts to queue commands."},
+       {"exec", 1, kControl, kNoKeys, exec, "Runs the queued commands as one commit."},
+       {"discard", 1, kControl, kNoKeys, discard, "Drops the queued commands."},
+       {"watch", -2, kControl | kWriterThread, kAllKeys, std::bind_front(watch, &writer->watches),
+        "Makes EXEC fail if one of the keys changes."},
+       {"unwatch", 1, kNoScript, kNoKeys, unwatch, "Forgets the watched keys."},
+       {"ash.begin", 1, kInteractive | kNoTransaction | kLoopThread, kNoKeys,
+        std::bind_front(begin, state), "Starts a serializable transaction."},
+       {"ash.commit", 1, kOwnCommit, kNoKeys, std::bind_front(commit, state, writer),
+        "Commits the transaction, or fails with TXCONFLICT."},
+       {"ash.savepoint", 2, kInteractive, kNoKeys, savepoint,
+        "Names the transaction's writes so far."},
+       {"ash.rollback", -1, kInteractive, kNoKeys, roll_back,
+        "Undoes the transaction, or its writes since a savepoint."}});
+}
+
+}  // namespace
+}  // namespace ashlar::redis::transaction_commands
+
+namespace ashlar::redis {
+
+void add_transaction_commands(ServerState* state, WriterState* writer) {
+  transaction_commands::add(state, writer);
+}
+
+}  // namespace ashlar::redis

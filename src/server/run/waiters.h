@@ -1,0 +1,41 @@
+// The clients that wait in a blocking command.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "server/run/client.h"
+
+namespace ashlar::redis {
+
+// Keys are stored keys. The clients of a key are served in the order in which they began to wait.
+//
+// Threads: the writer.
+class Waiters {
+ public:
+  bool empty() const { return by_id_.empty(); }
+  std::size_t size() const { return by_id_.size(); }
+
+  // For the keys in client.wait. A client that has a ticket keeps its place and its deadline.
+  void add(const ClientPointer& client);
+  // Call it before client.wait changes.
+  void remove(Client& client);
+
+  bool has_key(std::string_view key) const { return by_key_.contains(key); }
+  // Each returns null if there is none.
+  ClientPointer next_for(std::string_view key, uint64_t after_ticket) const;
+  ClientPointer find(uint64_t client_id) const;
+  ClientPointer first_due() const;
+
+ private:
+  std::map<uint64_t, ClientPointer> by_id_;
+  std::map<std::string, std::map<uint64_t, Client*>, std::less<>> by_key_;  // then by ticket
+  std::set<std::pair<uint64_t, uint64_t>> deadlines_;                       // and client ids
+  uint64_t last_ticket_ = 0;
+};
+
+}  // namespace ashlar::redis

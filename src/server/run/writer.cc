@@ -1,0 +1,225 @@
+#include "server/run/writer.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+#include "api/database_internals.h"
+
+namespace ashlar::redis {
+namespace {
+
+constexpr std::size_t kKeysPrefetchedPerBatch = 512;
+// How often keys that no client watches any more are forgotten.
+constexpr uint64_t kPruneIntervalNs = 1'000'000'000;
+
+}  // namespace
+
+Writer::Writer(ServerState* server, Executor* executor, PubSub* pubsub)
+    : server_(*server),
+      executor_(*executor),
+      pubsub_(*pubsub),
+      engine_(DatabaseInternals::engine(*server->database)),
+      thread_([this] { work(); }) {}
+
+void Writer::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  has_work_.notify_one();
+  if (thread_.joinable()) thread_.join();
+}
+
+// With the role. Serving a waiter may need the disk, and cannot be moved to another thread.
+bool Writer::may_run_on_loop() const {
+  return server_.settings.durability == Durability::kProcess && state_.waiters.empty() &&
+         single_requests_ == 0 && state_.unsettled.ok() && !engine_.may_stall_writer();
+}
+
+void Writer::submit(std::vector<ClientPointer>* clients) {
+  Queue own(std::make_move_iterator(clients->begin()), std::make_move_iterator(clients->end()));
+  clients->clear();
+  std::unique_lock lock(mutex_);
+  if (!is_taken_ && queue_.empty() && may_run_on_loop()) {
+    is_taken_ = true;
+    lock.unlock();
+    run_batch(&own, Place::kLoopWriter);
+    lock.lock();
+    is_taken_ = false;
+  }
+  queue_.insert(queue_.end(), own.begin(), own.end());
+  const bool wakes = !is_taken_ && (!queue_.empty() || !unblockings_.empty() || is_overdue_);
+  lock.unlock();
+  if (wakes) has_work_.notify_one();
+}
+
+void Writer::unblock(uint64_t client_id, bool with_error) {
+  {
+    const std::lock_guard lock(mutex_);
+    unblockings_.push_back({client_id, with_error});
+  }
+  has_work_.notify_one();
+}
+
+void Writer::work() {
+  pthread_setname_np(pthread_self(), "ashlar-writer");
+  Queue queue;
+  uint64_t deadline_ns = UINT64_MAX;
+  uint64_t pruned_ns = 0;
+  std::unique_lock lock(mutex_);
+  while (!is_stopping_ || !queue_.empty()) {
+    const uint64_t now_ns = steady_ns();
+    const uint64_t due_ns = std::min(deadline_ns, pruned_ns + kPruneIntervalNs);
+    if (is_taken_ || (queue_.empty() && unblockings_.empty() && now_ns <= due_ns)) {
+      is_overdue_ = now_ns > due_ns;
+      has_work_.wait_for(
+          lock, std::chrono::nanoseconds(is_overdue_ ? kPruneIntervalNs : due_ns + 1 - now_ns));
+      continue;
+    }
+    is_overdue_ = false;
+    is_taken_ = true;
+    queue.swap(queue_);
+    const std::vector<Unblocking> unblockings = std::exchange(unblockings_, {});
+    lock.unlock();
+
+    while (!queue.empty()) {
+      if (Executor::runs_alone(*queue.front())) {
+        run_alone(queue.front());
+        queue.pop_front();
+      } else {
+        run_batch(&queue, Place::kWriter);
+      }
+    }
+    for (const Unblocking& unblocking : unblockings) {
+      if (const ClientPointer client = state_.waiters.find(unblocking.client_id)) {
+        end_wait(client, unblocking.with_error);
+      }
+    }
+    deadline_ns = expire_waits();
+    if (now_ns > pruned_ns + kPruneIntervalNs) {
+      state_.watches.prune();
+      pruned_ns = now_ns;
+    }
+
+    lock.lock();
+    is_taken_ = false;
+  }
+}
+
+void Writer::run_alone(const ClientPointer& client) {
+  state_.settle(engine_);
+  {
+    Venue venue(executor_.database(), executor_.ids(), Place::kWriter, false);
+    executor_.step(*client, venue);
+    pubsub_.deliver(&venue.effects);
+  }
+  if (!state_.ready_keys.empty()) {
+    Queue none;
+    run_batch(&none, Place::kWriter);
+  }
+  hand_back({client});
+}
+
+void Writer::prefetch(const Queue& queue) {
+  prefetched_keys_.clear();
+  for (const ClientPointer& client : queue) {
+    if (prefetched_keys_.size() == kKeysPrefetchedPerBatch) break;
+    Executor::collect_keys(*client, kKeysPrefetchedPerBatch, &prefetched_keys_);
+  }
+  if (prefetched_keys_.size() > 1) engine_.prefetch(prefetched_keys_);
+}
+
+// Takes clients from the front of the queue, and puts back those that have to be tried again.
+void Writer::run_batch(Queue* queue, Place place) {
+  std::unique_lock turn(DatabaseInternals::indexes(executor_.database()).commit_turn(),
+                        std::defer_lock);
+  if (place == Place::kWriter) {
+    turn.lock();
+  } else if (!turn.try_lock()) {
+    return;
+  }
+  state_.settle(engine_);
+  // On a full disk only a commit of deletions succeeds, so they must not share one with sets.
+  const bool is_single = single_requests_ > 0 || engine_.is_out_of_space();
+  if (single_requests_ > 0) --single_requests_;
+  prefetch(*queue);
+
+  CommandBatch batch(&executor_, &state_, place, is_single ? 1 : SIZE_MAX);
+  batch.serve_waiters();
+  while (!queue->empty()) {
+    const Client& next = *queue->front();
+    if (place == Place::kWriter ? Executor::runs_alone(next) : next.destination == Place::kWriter)
+      break;
+    batch.run(queue->front());
+    queue->pop_front();
+    if (is_single || batch.is_full()) break;
+  }
+  const Status committed = batch.commit();
+  turn.unlock();
+
+  std::vector<ClientPointer> clients = batch.clients();
+  if (committed.ok()) {
+    server_.counters.batches.fetch_add(1, std::memory_order_relaxed);
+    server_.counters.writes.fetch_add(batch.write_count(), std::memory_order_relaxed);
+    pubsub_.deliver(&batch.effects());  // [SRV-2]
+  } else if (!WriterState::is_uncertain(committed)) {
+    recover(batch, committed, &clients, queue);
+  }
+  hand_back(clients);
+}
+
+// After a batch that was undone. Leaves in `clients` those that are to be handed back.
+void Writer::recover(const CommandBatch& batch, const Status& failure,
+                     std::vector<ClientPointer>* clients, Queue* queue) {
+  std::erase_if(*clients, [](const ClientPointer& client) { return client->is_waiting; });
+  if (batch.request_count() == 1 && clients->size() == 1) {
+    return executor_.answer(*clients->front(), failure);
+  }
+  // One by one, only the commands fail that cannot be committed.
+  single_requests_ = std::max(batch.request_count(), clients->size());
+  queue->insert(queue->begin(), clients->begin(), clients->end());
+  clients->clear();
+}
+
+void Writer::end_wait(const ClientPointer& client, bool with_error) {
+  state_.waiters.remove(*client);
+  if (client->has_hung_up) {
+    client->is_closing = true;
+  } else {
+    executor_.answer(*client, with_error
+                                  ? command_error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+                                  : Status());
+  }
+  hand_back({client});
+}
+
+uint64_t Writer::expire_waits() {
+  while (const ClientPointer client = state_.waiters.first_due()) {
+    if (client->wait_deadline_ns > steady_ns()) return client->wait_deadline_ns;
+    end_wait(client, false);
+  }
+  return UINT64_MAX;
+}
+
+void Writer::hand_back(const std::vector<ClientPointer>& clients) {
+  for (const ClientPointer& client : clients) {
+    client->record->is_blocked.store(client->is_waiting, std::memory_order_relaxed);
+    if (client->is_waiting) client->record->last_command = client->request().command;
+  }
+  server_.gauges.blocked_clients.store(state_.waiters.size(), std::memory_order_relaxed);
+  for (const ClientPointer& client : clients) {
+    client->home->put(client->is_waiting ? Notice{client->id, Notice::Kind::kWaiting,
+                                                  std::exchange(client->output, {})}
+                                         : Notice{client->id, Notice::Kind::kReturned});
+  }
+  const Mailbox* rung = nullptr;
+  for (const ClientPointer& client : clients) {
+    if (client->home != std::exchange(rung, client->home)) client->home->ring();
+  }
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,78 @@
+// The one writer of a database: it turns the queued commands into batches, and commits them.
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+#include "server/run/command_batch.h"
+#include "server/run/pubsub.h"
+
+namespace ashlar::redis {
+
+// "The writer" is a role. Its own thread has it, except that an event loop borrows it for a batch
+// that need not wait, which saves two thread switches. What arrives during a sync is the next
+// batch.
+//
+// Threads: any.
+class Writer {
+ public:
+  Writer(ServerState* server, Executor* executor, PubSub* pubsub);
+  ~Writer() { stop(); }
+  // Finishes the queued commands and ends the thread. Clients that wait stay as they are.
+  void stop();
+
+  // For the handlers of commands that run in the writer.
+  WriterState& state() { return state_; }
+
+  // Takes the clients, and leaves `clients` empty. Each comes back through its mailbox.
+  void submit(std::vector<ClientPointer>* clients);
+  // Ends a client's wait, if it waits: as its timeout does, or with an error.
+  void unblock(uint64_t client_id, bool with_error);
+
+ private:
+  using Queue = std::deque<ClientPointer>;
+  struct Unblocking {
+    uint64_t client_id;
+    bool with_error;
+  };
+
+  bool may_run_on_loop() const;
+  void work();
+  // With the role.
+  void run_alone(const ClientPointer& client);
+  void run_batch(Queue* queue, Place place);
+  void prefetch(const Queue& queue);
+  void recover(const CommandBatch& batch, const Status& failure,
+               std::vector<ClientPointer>* clients, Queue* queue);
+  void end_wait(const ClientPointer& client, bool with_error);
+  // Returns the next deadline; UINT64_MAX for none.
+  uint64_t expire_waits();
+  void hand_back(const std::vector<ClientPointer>& clients);
+
+  ServerState& server_;
+  Executor& executor_;
+  PubSub& pubsub_;
+  Engine& engine_;
+
+  // Of the thread that has the role.
+  WriterState state_;
+  std::size_t single_requests_ = 0;  // so many batches take one request each
+  std::vector<std::string_view> prefetched_keys_;
+
+  std::mutex mutex_;  // guards the fields below
+  std::condition_variable has_work_;
+  Queue queue_;
+  std::vector<Unblocking> unblockings_;
+  bool is_taken_ = false;    // the role
+  bool is_overdue_ = false;  // the thread has timed work, and waits for the role
+  bool is_stopping_ = false;
+
+  std::thread thread_;
+};
+
+}  // namespace ashlar::redis

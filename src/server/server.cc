@@ -1,0 +1,254 @@
+#include "server/server.h"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "api/database_internals.h"
+#include "commands/data/families.h"
+#include "commands/script/script_commands.h"
+#include "server/admin/admin_commands.h"
+#include "server/io/client_loop.h"
+#include "server/run/sweeper.h"
+#include "server/run/transaction_commands.h"
+
+namespace ashlar::redis {
+namespace {
+
+constexpr std::size_t kReaderThreads = 16;
+constexpr std::size_t kScannerThreads = 4;
+constexpr std::size_t kLeastClientMemory = std::size_t{64} << 20;
+constexpr std::size_t kMostClientMemory = std::size_t{2} << 30;
+// How long clients get to read their last replies when the server stops.
+constexpr std::chrono::seconds kDrainTime{10};
+
+// Clients leave descriptors for the engine, which must be able to create files at any time.
+uint64_t descriptors_for_clients() {
+  constexpr uint64_t kLeastReserve = 64;
+  constexpr uint64_t kMostReserve = 1024;
+  rlimit allowed{};
+  if (getrlimit(RLIMIT_NOFILE, &allowed) != 0) return UINT64_MAX;
+  const uint64_t reserve = std::clamp<uint64_t>(allowed.rlim_cur / 8, kLeastReserve, kMostReserve);
+  return allowed.rlim_cur > 2 * reserve ? allowed.rlim_cur - reserve : allowed.rlim_cur / 4;
+}
+
+Result<std::unique_ptr<Database>> open_database(const ServerState& state) {
+  Options options;
+  options.memory_budget = state.settings.memory;
+  options.durability = state.settings.durability;
+  options.env = state.settings.env;
+  options.logger = [log = state.log](LogLevel level, std::string_view message) {
+    log(level, "engine", {{"message", std::string(message)}});
+  };
+  return Database::open(state.settings.dir, options);
+}
+
+void fill_in_defaults(const Engine& engine, Settings* settings) {
+  const std::size_t budget = engine.memory_budget().total();
+  settings->memory = budget;
+  if (!settings->client_memory) {
+    settings->client_memory = std::clamp(budget / 2, kLeastClientMemory, kMostClientMemory);
+  }
+  if (settings->threads == 0)
+    settings->threads = std::max(1U, std::thread::hardware_concurrency() / 2);
+}
+
+}  // namespace
+
+// Each part refers only to those before it, except that threads reach the loops' mailboxes.
+struct Server::Parts {
+  Status open();
+  void add_commands();
+  void connect_controls();
+  Status listen();
+  void accept(net::Accepted accepted);
+  std::size_t connection_count() const;
+  void request_stop();
+  Status stop();
+
+  ServerState state;
+  std::unique_ptr<CollectionIds> ids;
+  PubSub pubsub{&state.gauges};
+  std::unique_ptr<ClientMemory> memory;
+  std::unique_ptr<Executor> executor;
+  std::unique_ptr<Writer> writer;
+  std::unique_ptr<Workers> readers;
+  std::unique_ptr<Workers> scanners;
+  std::unique_ptr<Sweeper> sweeper;
+  std::vector<std::unique_ptr<ClientLoop>> loops;
+  std::vector<std::unique_ptr<net::Listener>> listeners;  // on the first loop
+
+  const uint64_t client_descriptors = descriptors_for_clients();
+  uint64_t last_client_id = 0;  // the first loop's
+
+  std::mutex stop_mutex;
+  std::condition_variable stop_requested;
+  bool is_stop_requested = false;  // under stop_mutex
+};
+
+Status Server::Parts::open() {
+  ASHLAR_TRY_ASSIGN(state.database, open_database(state));
+  Engine& engine = DatabaseInternals::engine(*state.database);
+  engine.stop_yielding_to_readers();
+  fill_in_defaults(engine, &state.settings);
+  ASHLAR_TRY_ASSIGN(const uint64_t first_id, first_free_collection_id(engine));
+  ids = std::make_unique<CollectionIds>(first_id);
+  memory = std::make_unique<ClientMemory>(&state);
+  executor = std::make_unique<Executor>(&state, ids.get(), &pubsub);
+  writer = std::make_unique<Writer>(&state, executor.get(), &pubsub);
+  readers = std::make_unique<Workers>(executor.get(), Place::kReader, kReaderThreads);
+  scanners = std::make_unique<Workers>(executor.get(), Place::kScanner, kScannerThreads);
+  for (unsigned i = 0; i < state.settings.threads; ++i) {
+    loops.push_back(std::make_unique<ClientLoop>(
+        ClientLoop::Parts{state, *executor, *writer, *readers, *scanners, pubsub, *memory}));
+  }
+  connect_controls();
+  ASHLAR_TRY(listen());
+  add_commands();
+  sweeper = std::make_unique<Sweeper>(&state, ids.get());
+  for (const auto& loop : loops) loop->start();
+  return {};
+}
+
+void Server::Parts::add_commands() {
+  state.commands = std::make_unique<CommandTable>();
+  CommandTable* const table = state.commands.get();
+  add_string_commands(table);
+  add_key_commands(table);
+  add_hash_commands(table);
+  add_list_commands(table);
+  add_set_commands(table);
+  add_sorted_set_commands(table);
+  add_stream_commands(table);
+  add_json_commands(table);
+  add_query_commands(table, state.database.get());
+  add_script_commands(table, &state.tunables.scripts, [this](int level, std::string_view message) {
+    constexpr LogLevel kLevels[] = {LogLevel::kDebug, LogLevel::kDebug, LogLevel::kInfo,
+                                    LogLevel::kWarning};
+    state.log(kLevels[std::clamp(level, 0, 3)], "script", {{"message", std::string(message)}});
+  });
+  add_pubsub_commands(table, &pubsub);
+  add_transaction_commands(&state, &writer->state());
+  add_admin_commands(&state);
+}
+
+void Server::Parts::connect_controls() {
+  state.controls.unblock = [this](uint64_t client_id, bool with_error) {
+    const auto client = state.clients.find(client_id);
+    if (client == nullptr || !client->is_blocked) return false;
+    writer->unblock(client_id, with_error);
+    return true;
+  };
+  state.controls.unsubscribe = [this](uint64_t client_id) {
+    for (const auto& loop : loops) loop->unsubscribe(client_id);
+  };
+  state.controls.request_stop = [this] { request_stop(); };
+}
+
+Status Server::Parts::listen() {
+  net::EventLoop& events = loops.front()->events();
+  Settings& settings = state.settings;
+  for (const std::string& host : settings.bind) {
+    if (!settings.port) break;
+    ASHLAR_TRY_ASSIGN(auto listener, net::Listener::on_tcp(events, host, *settings.port));
+    settings.port = listener->port();
+    listeners.push_back(std::move(listener));
+  }
+  if (!settings.unix_socket.empty()) {
+    ASHLAR_TRY_ASSIGN(auto listener, net::Listener::on_unix_socket(events, settings.unix_socket));
+    listeners.push_back(std::move(listener));
+  }
+  for (const auto& listener : listeners) {
+    listener->start([this](net::Accepted accepted) { accept(std::move(accepted)); });
+  }
+  return {};
+}
+
+std::size_t Server::Parts::connection_count() const {
+  std::size_t count = 0;
+  for (const auto& loop : loops) count += loop->connection_count();
+  return count;
+}
+
+void Server::Parts::accept(net::Accepted accepted) {
+  if (connection_count() >= std::min(state.tunables.max_clients.load(), client_descriptors)) {
+    ++state.counters.rejected_connections;
+    return net::refuse(accepted, "-ERR max number of clients reached\r\n");
+  }
+  ++state.counters.connections;
+  const uint64_t id = ++last_client_id;
+  loops[id % loops.size()]->adopt(std::move(accepted), id);
+}
+
+void Server::Parts::request_stop() {
+  const std::lock_guard lock(stop_mutex);
+  is_stop_requested = true;
+  stop_requested.notify_all();
+}
+
+Status Server::Parts::stop() {
+  if (sweeper != nullptr) {  // it was started
+    loops.front()->events().post([this] {
+      for (const auto& listener : listeners) listener->close();
+    });
+    for (const auto& loop : loops) loop->stop_connections();
+    const auto deadline = std::chrono::steady_clock::now() + kDrainTime;
+    while (connection_count() > 0 && std::chrono::steady_clock::now() < deadline) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+  }
+  for (const auto& loop : loops) loop->join();
+  sweeper.reset();
+  scanners.reset();
+  readers.reset();
+  if (writer != nullptr) writer->stop();
+  listeners.clear();
+  loops.clear();
+  writer.reset();
+  state.commands.reset();
+  return Database::close(std::move(state.database));
+}
+
+Server::Server(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
+
+Server::~Server() {
+  static_cast<void>(stop());  // the engine logs a failure
+}
+
+Result<std::unique_ptr<Server>> Server::start(Settings settings, Log log,
+                                              const std::function<void(Tunables&)>& tune) {
+  std::unique_ptr<Server> server(new Server(std::make_unique<Parts>()));
+  ServerState& state = server->parts_->state;
+  state.settings = std::move(settings);
+  state.log =
+      log ? std::move(log) : [](LogLevel, std::string_view, std::initializer_list<LogField>) {};
+  state.started_ns = steady_ns();
+  if (tune) tune(state.tunables);
+  ASHLAR_TRY(server->parts_->open());
+  return server;
+}
+
+const ServerState& Server::state() const {
+  return parts_->state;
+}
+
+void Server::request_stop() {
+  parts_->request_stop();
+}
+
+void Server::wait() {
+  std::unique_lock lock(parts_->stop_mutex);
+  parts_->stop_requested.wait(lock, [this] { return parts_->is_stop_requested; });
+}
+
+Status Server::stop() {
+  return parts_->stop();
+}
+
+}  // namespace ashlar::redis

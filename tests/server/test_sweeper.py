@@ -1,0 +1,47 @@
+"""The members of large collections go away with their keys, and never come back."""
+import os
+
+import pytest
+
+from servers import wait_until
+
+
+def swept(client):
+    return int(client.info()["swept_collections"])
+
+
+@pytest.mark.parametrize("removal", [
+    ["DEL", "k"], ["SET", "k", "plain"], ["PEXPIRE", "k", 1], ["FLUSHDB"], ["RENAME", "small", "k"]])
+def test_a_recreated_collection_has_none_of_the_old_members(client, removal):
+    client("SADD", "k", *range(3000))
+    client("SADD", "small", "one")
+    client(*removal)
+    wait_until(lambda: swept(client) == 1)
+    client("DEL", "k")
+    client("SADD", "k", *range(5000, 5500))
+    assert sorted(map(int, client("SMEMBERS", "k"))) == list(range(5000, 5500))
+
+
+def test_a_renamed_or_moved_collection_is_not_swept(server, client):
+    for key in ("renamed", "moved", "deleted"):
+        client("SADD", key, *range(1000))
+    client.pipeline([["RENAME", "renamed", ""], ["MOVE", "moved", 3], ["DEL", "deleted"]])
+    assert server.stop() == 0
+    client = server.start().connect()
+    wait_until(lambda: swept(client) == 1)
+    assert len(client("SMEMBERS", "")) == 1000
+    client("SELECT", 3)
+    assert len(client("SMEMBERS", "moved")) == 1000
+
+
+def test_the_space_comes_back(server, client):
+    def table_bytes():
+        assert client("ASH.COMPACT") == "OK"
+        return sum(file.stat().st_size for file in server.dir.glob("*.table"))
+
+    for _ in range(40):
+        client("RPUSH", "k", *(os.urandom(200) for _ in range(500)))
+    assert table_bytes() > 4_000_000
+    client("DEL", "k")
+    wait_until(lambda: swept(client) == 1)
+    assert table_bytes() < 100_000
