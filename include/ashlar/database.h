@@ -8,6 +8,11 @@
 // Keys and values are byte strings of any content: keys of 1 to 65,536 bytes, values of 0 to 2^30
 // bytes. Keys are ordered as unsigned bytes. JSON values: ashlar/json.h.
 //
+// A key may instead hold a collection that ashlar-server wrote: a hash, list, set, sorted set or
+// stream. Calls that need its value fail with kWrongType: get, get_pinned, get_many, get_path,
+// update, increment and compare_and_set. Ranges, counts, indexes and queries skip it. All other
+// calls treat it like any key: set replaces it, and expire and persist change only its expiry.
+//
 // Threads: any number may use one Database at once, without locks of their own.
 // Forks:   a child process may not use what its parent opened: writes, backups and checkpoints end
 //          in kReadOnly, reads may wait for ever, destroying the Database does nothing. It can open

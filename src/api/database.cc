@@ -9,6 +9,7 @@
 #include "api/thread_transactions.h"
 #include "api/write_path.h"
 #include "base/epoch.h"
+#include "base/head_mark.h"
 #include "base/key_prefix.h"
 #include "base/key_space.h"
 #include "base/limits.h"
@@ -322,7 +323,8 @@ Result<std::optional<uint64_t>> Database::expires_at_ms(std::string_view key,
   FoundEntry found;
   found.wants_value = false;
   ASHLAR_TRY(engine_->find(StoredKey(key), options.snapshot, &found));
-  return found.expires_at_ms == 0 ? std::optional<uint64_t>() : found.expires_at_ms;
+  const uint64_t deadline = deadline_of(found.expires_at_ms);
+  return deadline == 0 ? std::optional<uint64_t>() : deadline;
 }
 
 Status Database::persist(std::string_view key, const WriteOptions& options) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "ashlar/status.h"
+#include "base/head_mark.h"
 #include "base/recycled.h"
 
 namespace ashlar {
@@ -28,16 +29,17 @@ struct EntryView {
   EntryKind kind = EntryKind::kSet;
   // `value` is an encoded ValuePointer (base/value_pointer.h) and not the value itself.
   bool value_is_pointer = false;
-  // Milliseconds since the epoch from which on the entry is a tombstone; 0 means never.
+  // Milliseconds since the epoch from which on the entry is a tombstone; 0 means never. It
+  // may carry the mark of a head (base/head_mark.h).
   uint64_t expires_at_ms = 0;
   std::string_view value;
 
-  // A set that never expires.
+  // A set that never expires, and is no head.
   bool is_lasting() const { return kind == EntryKind::kSet && expires_at_ms == 0; }
   // The same, and its value is here.
   bool is_plain() const { return is_lasting() && !value_is_pointer; }
   bool is_live(uint64_t now_ms) const {
-    return kind == EntryKind::kSet && (expires_at_ms == 0 || now_ms < expires_at_ms);
+    return kind == EntryKind::kSet && !has_expired(expires_at_ms, now_ms);
   }
 };
 

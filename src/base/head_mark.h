@@ -27,9 +27,19 @@ constexpr uint64_t deadline_of(uint64_t expiry) {
   return marks_head(expiry) ? expiry - kHeadMark : expiry;
 }
 
+// Whether an entry with this expiry field has expired by `now_ms`.
+constexpr bool has_expired(uint64_t expiry, uint64_t now_ms) {
+  return expiry != 0 && expiry != kHeadMark && now_ms >= deadline_of(expiry);
+}
+
 // The expiry field of a head.
 constexpr uint64_t head_expiry(uint64_t deadline_ms) {
   return kHeadMark | std::min(deadline_ms, kLatestHeadDeadline);
+}
+
+// The expiry field `expiry` with another deadline; a head stays a head.
+constexpr uint64_t with_deadline(uint64_t expiry, uint64_t deadline_ms) {
+  return marks_head(expiry) ? head_expiry(deadline_ms) : deadline_ms;
 }
 
 }  // namespace ashlar

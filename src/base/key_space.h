@@ -10,11 +10,14 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <deque>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/head_mark.h"
 
 namespace ashlar {
 
@@ -29,6 +32,23 @@ inline bool begins_with_escape(std::string_view key) {
 
 inline bool is_system_key(std::string_view stored) {
   return begins_with_escape(stored) && (stored.size() == 2 || stored[2] != '\xff');
+}
+
+// A system key of the secondary indexes: under FF FF 00 or FF FF 01.
+inline bool is_index_key(std::string_view stored) {
+  return begins_with_escape(stored) && stored.size() > 2 &&
+         (stored[2] == '\x00' || stored[2] == '\x01');
+}
+
+// A system key of the server's collections and numbered databases: under FF FF 02 to FF FF 05.
+inline bool is_server_key(std::string_view stored) {
+  return begins_with_escape(stored) && stored.size() > 2 && stored[2] >= '\x02' &&
+         stored[2] <= '\x05';
+}
+
+// Whether a set may be stored only once the manifest has kCollectionFormat.
+inline bool needs_collection_format(std::string_view stored, uint64_t expiry) {
+  return marks_head(expiry) || is_server_key(stored);
 }
 
 // The user's key behind a stored one that is no system key.

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/coding.h"
+#include "base/head_mark.h"
 #include "base/limits.h"
 #include "base/try.h"
 
@@ -23,6 +24,7 @@ uint32_t store_operation(char* to, const Operation& operation) {
   copy_key_bytes(at, key.data(), key.size());
   at += key.size();
   if ((code & kHasExpiry) != 0) {
+    if (marks_head(operation.expires_at_ms)) to[8] = static_cast<char>(code | kIsHead);
     store<uint64_t>(at, operation.expires_at_ms);
     at += 8;
   }
@@ -57,7 +59,8 @@ Status decode_operation_into(Operation* operation, std::string_view bytes, std::
   operation->checksum = in.fixed<uint32_t>();
   if (!in.ok()) return Status::corruption("operation is cut off");
   const unsigned kind = code & kKindMask;
-  if (kind < 1 || kind > 3 || (code & ~(kKindMask | kHasExpiry | kIsPointer)) != 0) {
+  const unsigned head_bit = marks_head(operation->expires_at_ms) ? kIsHead : 0;
+  if (kind < 1 || kind > 3 || (code & ~(kKindMask | kHasExpiry | kIsPointer)) != head_bit) {
     return Status::corruption("unknown operation code " + std::to_string(code));
   }
   if (operation->key.empty() && kind != static_cast<unsigned>(EntryKind::kDeleteRange)) {

@@ -8,8 +8,9 @@
 //
 //   timestamp   microseconds since the epoch, the same for all operations of a commit
 //   operation   bits 0..3: 1 set, 2 delete, 3 delete range (the value is the range's end; empty: no
-//               end); bit 4: an expiry follows the key; bit 5: the value is a ValuePointer
-//   expires at  milliseconds since the epoch
+//               end); bit 4: an expiry follows the key; bit 5: the value is a ValuePointer;
+//               bit 7: the expiry carries the mark of a head
+//   expires at  milliseconds since the epoch; see base/head_mark.h
 //   crc32c      of all bytes before it
 //
 // Example (timestamp 1, set "k" = "v"):
@@ -31,6 +32,8 @@ namespace operation_code {
 inline constexpr unsigned kKindMask = 0x0f;
 inline constexpr unsigned kHasExpiry = 0x10;
 inline constexpr unsigned kIsPointer = 0x20;
+// Repeats the mark in the expiry, so that releases without collections refuse the operation.
+inline constexpr unsigned kIsHead = 0x80;
 }  // namespace operation_code
 
 struct Operation {

@@ -4,6 +4,7 @@
 
 #include <random>
 
+#include "base/head_mark.h"
 #include "base/limits.h"
 
 namespace ashlar {
@@ -79,6 +80,19 @@ TEST(Operation, DamageOfAnyBitIsFound) {
     std::size_t consumed = 0;
     const auto decoded = decode_operation(damaged + "bytes of the next one", &consumed);
     EXPECT_TRUE(decoded.status().is(StatusCode::kCorruption)) << bit;
+  }
+}
+
+TEST(Operation, BitSevenIsSetIfAndOnlyIfTheExpiryMarksAHead) {
+  for (const uint64_t expiry : {uint64_t{0}, kHeadMark - 1, kHeadMark, head_expiry(5)}) {
+    Operation operation = set("k", "v");
+    operation.expires_at_ms = expiry;
+    std::string bytes = encoded(operation);
+    EXPECT_EQ((bytes[8] & 0x80) != 0, marks_head(expiry));
+    std::size_t consumed = 0;
+    EXPECT_EQ(decode_operation(bytes, &consumed).value().expires_at_ms, expiry);
+    bytes[8] = static_cast<char>(bytes[8] ^ 0x80);
+    EXPECT_TRUE(decode_operation(bytes, &consumed, false).status().is(StatusCode::kCorruption));
   }
 }
 

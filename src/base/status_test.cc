@@ -22,10 +22,10 @@ TEST(Status, DefaultIsOkAndOnePointerWide) {
 
 TEST(Status, EveryCodeHasANameOfItsOwn) {
   std::set<std::string_view> names;
-  for (int code = 0; code <= static_cast<int>(StatusCode::kDuplicate); ++code) {
+  for (int code = 0; code <= static_cast<int>(StatusCode::kWrongType); ++code) {
     names.insert(to_string(static_cast<StatusCode>(code)));
   }
-  EXPECT_EQ(names.size(), static_cast<std::size_t>(StatusCode::kDuplicate) + 1);
+  EXPECT_EQ(names.size(), static_cast<std::size_t>(StatusCode::kWrongType) + 1);
   EXPECT_FALSE(names.contains("unknown"));
 }
 

@@ -13,6 +13,8 @@
 // On a function or lambda: the caller holds the mutex, or must not hold it.
 #define ASHLAR_REQUIRES(mutex) ASHLAR_THREAD_ATTRIBUTE(requires_capability(mutex))
 #define ASHLAR_EXCLUDES(mutex) ASHLAR_THREAD_ATTRIBUTE(locks_excluded(mutex))
+// On a function whose locking the analysis cannot follow.
+#define ASHLAR_UNCHECKED_LOCKING ASHLAR_THREAD_ATTRIBUTE(no_thread_safety_analysis)
 
 // For the mutex and lock types themselves.
 #define ASHLAR_MUTEX_TYPE ASHLAR_THREAD_ATTRIBUTE(capability("mutex"))

@@ -57,11 +57,11 @@ Status check_places(Env& env, const std::string& source, const std::string& dest
 }
 
 Status write_and_finish(Env& env, const std::string& destination, const RepairOptions& options,
-                        bool keep_system_keys, const FinishRepair& finish, MemoryBudget* budget,
+                        bool keep_index_keys, const FinishRepair& finish, MemoryBudget* budget,
                         RepairSources* sources, RepairReport* report) {
   ASHLAR_TRY_ASSIGN(const auto folder, NewFolder::create(env, destination));
   ASHLAR_TRY(
-      write_repaired(env, folder->path(), options, keep_system_keys, budget, sources, report));
+      write_repaired(env, folder->path(), options, keep_index_keys, budget, sources, report));
   ASHLAR_TRY(finish(folder->path(), report));
   return folder->publish();
 }

@@ -13,7 +13,7 @@ namespace ashlar {
 // verifies it. May add notes to the report.
 using FinishRepair = std::function<Status(const std::string& folder, RepairReport* report)>;
 
-// As ashlar::repair(). Should `finish` fail, it is done once more without system keys
+// As ashlar::repair(). Should `finish` fail, it is done once more without the indexes' keys
 // (base/key_space.h), which what was lost may have left in no order that can be mended.
 Status repair_and_finish(std::string_view path, std::string_view destination,
                          const RepairOptions& options, const FinishRepair& finish,

@@ -47,6 +47,8 @@ class RepairSources {
   // In the order of their first keys.
   const std::vector<Doubt>& doubts() const { return doubts_; }
   ValueSalvage& values() { return values_; }
+  // Whether what could be read of the manifest has kCollectionFormat.
+  bool has_collection_format() const { return has_collection_format_; }
 
  private:
   Status read_log(const FolderSurvey& survey, bool* start_missing);
@@ -74,6 +76,7 @@ class RepairSources {
   SequenceNumber first_in_log_ = 0;
   // The manifest does not say which tables count: some may be what a merge left behind.
   bool unplaced_ = false;
+  bool has_collection_format_ = false;
   RangeTombstones range_tombstones_;
   std::vector<Doubt> doubts_;
 };

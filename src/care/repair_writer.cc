@@ -30,15 +30,16 @@ Status start_empty_log(Env& env, const std::string& folder, VersionSet* versions
 // Goes through the entries in order.
 class RepairWriter {
  public:
-  RepairWriter(const JobContext& context, const RepairOptions& options, bool keep_system_keys,
+  RepairWriter(const JobContext& context, const RepairOptions& options, bool keep_index_keys,
                RepairSources* sources, RepairReport* report)
       : context_(context),
         options_(options),
-        keep_system_keys_(keep_system_keys),
+        keep_index_keys_(keep_index_keys),
         sources_(*sources),
         report_(*report),
         retention_({}, context.now_ms(), sources->range_tombstones()),
-        writer_(context, PageSize::kHuge, context.compression) {}
+        writer_(context, PageSize::kHuge, context.compression),
+        has_collection_format_(sources->has_collection_format()) {}
 
   Status run() {
     ASHLAR_TRY_ASSIGN(const auto entries, sources_.new_iterator());
@@ -47,7 +48,7 @@ class RepairWriter {
       const SequenceNumber sequence = entry.sequence;
       // What it keeps is the newest version of its key, and no tombstone.
       if (!retention_.keep(&entry, true)) continue;
-      if (!keep_system_keys_ && is_system_key(entry.key)) continue;
+      if (!keep_index_keys_ && is_index_key(entry.key)) continue;
       if (is_doubtful(entry.key, sequence) && options_.leave_out_doubtful) {
         ++report_.left_out;
         continue;
@@ -96,6 +97,7 @@ class RepairWriter {
       first_keys_.emplace_back(entry.key);
     }
     ++report_.entries;
+    if (needs_collection_format(entry.key, entry.expires_at_ms)) has_collection_format_ = true;
     return writer_.add(entry);
   }
 
@@ -112,8 +114,9 @@ class RepairWriter {
   }
 
   Status install() {
-    if (writer_.outputs().empty()) return {};
+    if (writer_.outputs().empty() && !has_collection_format_) return {};
     VersionEdit edit;
+    edit.has_collection_format = has_collection_format_;
     for (const OutputWriter::Output& output : writer_.outputs()) {
       const uint64_t partition = context_.versions.new_file_number();
       const bool first = edit.added_partitions.empty();  // [VER-3]
@@ -126,11 +129,12 @@ class RepairWriter {
 
   const JobContext& context_;
   const RepairOptions& options_;
-  const bool keep_system_keys_;
+  const bool keep_index_keys_;
   RepairSources& sources_;
   RepairReport& report_;
   Retention retention_;
   OutputWriter writer_;
+  bool has_collection_format_;  // the source had it, or an entry needs it
   std::vector<std::string> first_keys_;
   std::size_t next_doubt_ = 0;
   std::vector<const Doubt*> active_;
@@ -140,7 +144,7 @@ class RepairWriter {
 }  // namespace
 
 Status write_repaired(Env& env, const std::string& folder, const RepairOptions& options,
-                      bool keep_system_keys, MemoryBudget* budget, RepairSources* sources,
+                      bool keep_index_keys, MemoryBudget* budget, RepairSources* sources,
                       RepairReport* report) {
   const MemoryPlan plan(budget->total());
   PageCache cache(budget, plan.minimum_page_cache_bytes);
@@ -165,7 +169,7 @@ Status write_repaired(Env& env, const std::string& folder, const RepairOptions& 
   };
   ASHLAR_TRY(start_empty_log(env, folder, &versions));
   ASHLAR_TRY(versions.create());
-  return RepairWriter(context, options, keep_system_keys, sources, report).run();
+  return RepairWriter(context, options, keep_index_keys, sources, report).run();
 }
 
 }  // namespace ashlar

@@ -11,9 +11,9 @@
 namespace ashlar {
 
 // Writes the newest version of each key into settled tables of a new database in `folder`, which is
-// empty, and counts what it writes and leaves out. Only users' keys unless `keep_system_keys`.
+// empty, and counts what it writes and leaves out. Leaves out the indexes unless `keep_index_keys`.
 Status write_repaired(Env& env, const std::string& folder, const RepairOptions& options,
-                      bool keep_system_keys, MemoryBudget* budget, RepairSources* sources,
+                      bool keep_index_keys, MemoryBudget* budget, RepairSources* sources,
                       RepairReport* report);
 
 }  // namespace ashlar

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "ashlar/backup.h"
+#include "base/key_space.h"
 #include "base/operation.h"
 #include "base/try.h"
 #include "care/backup_index.h"
@@ -126,6 +127,9 @@ class Replayer {
         }
         ASHLAR_TRY(read);
         value = *kept->back();
+      }
+      if (needs_collection_format(operation.key, operation.expires_at_ms)) {
+        ASHLAR_TRY(engine_.require_collection_format());
       }
       return engine_.add_set(operation.key, value, operation.expires_at_ms, commit);
     }

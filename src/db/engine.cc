@@ -1,6 +1,7 @@
 #include "db/engine.h"
 
 #include <string>
+#include <utility>
 
 #include "base/try.h"
 #include "compaction/metadata_limits.h"
@@ -99,6 +100,15 @@ Status Engine::admit_range_deletion() {
     if (!progressed) break;
   }
   return {};
+}
+
+Status Engine::write_collection_format() {
+  ASHLAR_TRY(health_.writable());
+  VersionEdit edit;
+  edit.has_collection_format = true;
+  Status written = versions_.apply(std::move(edit), {}, memory_.publisher());
+  if (written.is(StatusCode::kNoSpace)) health_.note_write_failure(written);
+  return written;
 }
 
 Status Engine::compact() {

@@ -77,6 +77,9 @@ class Engine {
   Result<PinnedValue> find_pinned(std::string_view key, const Snapshot* snapshot) const {
     return reader_.find_pinned(key, snapshot);
   }
+  void prefetch(std::span<const std::string_view> stored_keys) const {
+    reader_.prefetch(stored_keys);
+  }
   std::unique_ptr<UserCursor> new_cursor(const CursorBoundsView& bounds, const Snapshot* snapshot,
                                          uint64_t now_ms = 0) const;
   Result<uint64_t> estimate_entries(std::string_view from, std::string_view to) const;
@@ -101,6 +104,14 @@ class Engine {
   }
   Status write_through(CommitGate* gate, Commit* commit, std::optional<Durability> durability) {
     return commits_.write_through(gate, commit, durability);
+  }
+  bool may_stall_writer() const { return commits_.may_stall_writer(); }
+  // Whether a write found the disk full, and no set has succeeded since.
+  bool is_out_of_space() const { return health_.is_out_of_space(); }
+  // Makes sure that the manifest durably has kCollectionFormat. To be called, without the commit
+  // lock, before committing a set that needs_collection_format(). Only the first call writes.
+  Status require_collection_format() {
+    return versions_.has_collection_format() ? Status() : write_collection_format();
   }
   void stop_yielding_to_readers() { throttle_.stop_yielding_to_readers(); }
   void count_conflict() { counters_.conflicts.fetch_add(1, std::memory_order_relaxed); }
@@ -184,6 +195,7 @@ class Engine {
   // Waits for a compaction, or until the background is idle. False if no job has ended meanwhile.
   Result<bool> wait_for_job();
   Status admit_range_deletion();
+  Status write_collection_format();
 
   Status open_folder(uint64_t log_limit);
   Result<bool> claim_folder();

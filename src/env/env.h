@@ -125,7 +125,7 @@ struct FileOptions {
   // is `direct` gives no error.
   bool direct = false;
   // One of many that are read now and then, each under its name as long as it is open: the system's
-  // descriptor may be closed in between.
+  // descriptor may be closed in between. Its reads obey NoWaitScope (base/no_wait.h).
   bool one_of_many = false;
 };
 

@@ -27,6 +27,14 @@ constexpr uint64_t kReadingNs = 1'000'000'000;
 constexpr std::chrono::milliseconds kRetryDelay{500};
 constexpr std::chrono::milliseconds kConflictDelay{1};
 constexpr std::chrono::milliseconds kBusyDelay{10};
+// The longest wait for the commit turn; then other maintenance runs before the next attempt.
+constexpr std::chrono::milliseconds kTurnWait{100};
+
+// Fails at once in the simulation, when the task runs inside a wait of the turn's holder.
+Status take_turn(std::unique_lock<QueueMutex>* turn) {
+  if (turn->owns_lock() || turn->try_lock_for(kTurnWait)) return {};
+  return Status::busy("another writer has the commit turn");
+}
 
 bool ends_building(const Status& status) {
   return status.is(StatusCode::kDuplicate) || status.is(StatusCode::kTooLarge) ||
@@ -196,16 +204,26 @@ void IndexBuilder::run() {
 Status IndexBuilder::work_at(const std::shared_ptr<const Index>& index) {
   const std::optional<BuildProgress> from = progress(index->id());
   if (!from) return Status::conflict("the index was dropped");
-  Result<Chunk> chunk = build_chunk(index, *from);
+  std::unique_lock turn(catalogue_.commit_turn(), std::defer_lock);
+  // After a conflict the documents are read with the turn as well. Otherwise a writer that changes
+  // them in each of its turns would defeat every chunk.
+  const bool is_retry = has_conflicted_;
+  if (is_retry) ASHLAR_TRY(take_turn(&turn));
+  Result<Chunk> chunk = build_chunk(index, *from, &turn);
+  has_conflicted_ = chunk.status().is(StatusCode::kConflict);
   // What failed is done again at a later moment.
   if (!chunk.ok() || chunk->at_end) reading_.reset();
   // One document may be too large for the index, but several also for one commit.
   const bool smaller_helps = chunk.status().is(StatusCode::kTooLarge) && chunk_documents_ > 1;
-  if (chunk.status().is(StatusCode::kConflict) || smaller_helps) {
-    chunk_documents_ = std::max<std::size_t>(chunk_documents_ / 2, 1);
+  if (has_conflicted_ || smaller_helps) {
+    if (is_retry || smaller_helps)
+      chunk_documents_ = std::max<std::size_t>(chunk_documents_ / 2, 1);
     return Status::conflict(std::string(chunk.status().message()));
   }
-  if (ends_building(chunk.status())) return catalogue_.fail_building(index->id(), chunk.status());
+  if (ends_building(chunk.status())) {
+    ASHLAR_TRY(take_turn(&turn));
+    return catalogue_.fail_building(index->id(), chunk.status());
+  }
   ASHLAR_TRY(chunk.status());
   chunk_documents_ = std::min(chunk_documents_ * 2, kChunkDocuments);
   set_progress(index->id(), chunk->progress);
@@ -214,7 +232,8 @@ Status IndexBuilder::work_at(const std::shared_ptr<const Index>& index) {
 
 // Writers and this write the same keys, if they do anything to the same entries: [IDX-3].
 Result<IndexBuilder::Chunk> IndexBuilder::build_chunk(const std::shared_ptr<const Index>& index,
-                                                      const BuildProgress& from) {
+                                                      const BuildProgress& from,
+                                                      std::unique_lock<QueueMutex>* turn) {
   // Dropped before this: writes since then would fail to commit.
   const uint64_t rules = catalogue_.shared_set()->rules();
   if (!catalogue_.is_building(index->id())) return Status::conflict("the index was dropped");
@@ -235,6 +254,7 @@ Result<IndexBuilder::Chunk> IndexBuilder::build_chunk(const std::shared_ptr<cons
   ASHLAR_TRY(add_traits(changes, engine_, &commit));
   UnchangedGate gate(reading_->snapshot.sequence(), commit.count());
   ASHLAR_TRY(add_entries(changes, &commit));
+  ASHLAR_TRY(take_turn(turn));
   ASHLAR_TRY(engine_.write_through(&gate, &commit, Durability::kProcess));
   return chunk;
 }

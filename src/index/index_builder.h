@@ -11,6 +11,7 @@
 #include <string>
 
 #include "ashlar/result.h"
+#include "base/queue_mutex.h"
 #include "db/engine.h"
 #include "index/build_progress.h"
 #include "index/index.h"
@@ -65,7 +66,9 @@ class IndexBuilder : public std::enable_shared_from_this<IndexBuilder> {
   void schedule(std::chrono::milliseconds delay);
   void run();
   Status work_at(const std::shared_ptr<const Index>& index);
-  Result<Chunk> build_chunk(const std::shared_ptr<const Index>& index, const BuildProgress& from);
+  // Takes *turn for its commit, unless that is held already.
+  Result<Chunk> build_chunk(const std::shared_ptr<const Index>& index, const BuildProgress& from,
+                            std::unique_lock<QueueMutex>* turn);
   Status read_chunk(Chunk* chunk, EntryChanges* changes);
   Status add_entries(const EntryChanges& changes, Commit* commit);
   void set_progress(IndexId id, const BuildProgress& progress);
@@ -79,6 +82,7 @@ class IndexBuilder : public std::enable_shared_from_this<IndexBuilder> {
   bool working_ = false;
   bool stopping_ = false;
   std::size_t chunk_documents_ = 1;  // at most, in the next chunk; the task's
+  bool has_conflicted_ = false;      // the last chunk that tried to commit; the task's
   // May be null. The task's, or under mutex_ if none is at work.
   std::unique_ptr<Reading> reading_;
 };

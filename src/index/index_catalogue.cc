@@ -204,6 +204,8 @@ std::shared_ptr<const IndexSet> IndexCatalogue::shared_set() const {
 
 template <typename Make>
 Status IndexCatalogue::make_change(bool may_wait, const Make& make) {
+  std::unique_lock turn(commit_turn_, std::defer_lock);
+  if (!commit_turn_.is_held_by_this_thread()) turn.lock();
   {
     std::unique_lock lock(change_mutex_);
     if (changing_ && !may_wait) return Status::busy("another index is being created or dropped");

@@ -14,6 +14,7 @@
 #include "ashlar/index.h"
 #include "ashlar/result.h"
 #include "base/epoch.h"
+#include "base/queue_mutex.h"
 #include "db/engine.h"
 #include "index/index_builder.h"
 #include "index/index_set.h"
@@ -51,6 +52,12 @@ class IndexCatalogue : public WriteCompanionSource {
   std::shared_ptr<const WriteCompanion> current() const override { return shared_set(); }
   std::shared_ptr<const IndexSet> shared_set() const;
 
+  // Held for every commit of the catalogue and of index builds. A writer that holds it from the
+  // start of a transaction to the end of its commit never conflicts with those. It is taken before
+  // all other locks. Its holder may call create(), without `wait`, and drop(), but must not wait
+  // for a build.
+  QueueMutex& commit_turn() { return commit_turn_; }
+
  private:
   friend class IndexBuilder;
   class ChangeGate;
@@ -65,8 +72,8 @@ class IndexCatalogue : public WriteCompanionSource {
   Status mark_as_complete(const ListedIndex& listed);
   Status begin_anew(const ListedIndex& listed);
 
-  // Calls make(), one change at a time, which may wait for the disk. The builder, which must not
-  // wait for another one, gets kBusy instead.
+  // Calls make() with the commit turn, one change at a time, which may wait for the disk. The
+  // builder, which must not wait for another one, gets kBusy instead.
   template <typename Make>
   Status make_change(bool may_wait, const Make& make);
   void end_change();
@@ -90,7 +97,7 @@ class IndexCatalogue : public WriteCompanionSource {
   Status rebuild_within_change(std::string_view name, IndexId* id);
   Status wait_until_ready(std::string_view name, IndexId id);
 
-  // For the builder.
+  // For the builder, which holds the commit turn to end a build.
   bool is_building(IndexId id) const;
   Status finish_building(IndexId id);
   Status fail_building(IndexId id, const Status& reason);
@@ -98,6 +105,7 @@ class IndexCatalogue : public WriteCompanionSource {
   Status end_building_within_change(IndexId id, const Status& outcome);
 
   Engine& engine_;
+  QueueMutex commit_turn_;
   std::mutex change_mutex_;
   std::condition_variable change_ended_;
   bool changing_ = false;  // under change_mutex_

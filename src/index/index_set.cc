@@ -113,7 +113,7 @@ Status IndexSet::replace(TransactionState* transaction, std::string_view key,
                          const StoredValue* after) const {
   std::string text;
   StoredValue before;
-  const Status found = transaction->get(key, &text, &before.expires_at_ms);
+  const Status found = transaction->get_entry(key, true, &text, &before.expires_at_ms);
   if (!found.ok() && !found.is(StatusCode::kNotFound)) return found;
   before.text = text;
   EntryChanges changes;

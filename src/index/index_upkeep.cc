@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/head_mark.h"
 #include "base/mutants.h"
 #include "base/try.h"
 #include "index/stored_document.h"
@@ -85,6 +86,8 @@ bool IndexUpkeep::covers(std::string_view stored_key) const {
 
 Status IndexUpkeep::collect(std::string_view key, const StoredValue* before,
                             const StoredValue* after, EntryChanges* out) const {
+  if (before != nullptr && marks_head(before->expires_at_ms)) before = nullptr;
+  if (after != nullptr && marks_head(after->expires_at_ms)) after = nullptr;
   const bool same_expiry =
       ASHLAR_MUTANT("expiry-not-compared") ||
       (before != nullptr && after != nullptr && before->expires_at_ms == after->expires_at_ms);

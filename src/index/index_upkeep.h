@@ -37,7 +37,7 @@ class IndexUpkeep {
 
   // Adds what replacing `before` by `after` at the stored key changes in the indexes that cover it;
   // either may be null. An entry that both have in common, and that expires at the same time,
-  // stays.
+  // stays. The head of a collection is no document, whatever its bytes are.
   //   kTooLarge  the index's limits, or those of parse_document() and check_document_steps().
   Status collect(std::string_view key, const StoredValue* before, const StoredValue* after,
                  EntryChanges* out) const;

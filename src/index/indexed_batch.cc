@@ -19,6 +19,7 @@ Status IndexedBatch::add(std::string_view key, const StoredValue* after) {
   if (set_.covers(key)) {
     const EpochGuard guard;
     FoundEntry found;
+    found.wants_head = true;
     const Status status = engine_.find(key, &snapshot_, &found);
     if (!status.ok() && !status.is(StatusCode::kNotFound)) return status;
     const StoredValue before{found.value, found.expires_at_ms};

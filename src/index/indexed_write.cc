@@ -37,6 +37,7 @@ class SeenGate : public CommitGate {
     }
     for (const Seen& seen : seen_) {
       FoundEntry found;
+      found.wants_head = true;
       const Status status = latest.find(seen.key, &found);
       if (!status.ok() && !status.is(StatusCode::kNotFound)) return status;
       const bool same = status.ok() == seen.present &&
@@ -87,6 +88,7 @@ class IndexedWrite {
     const EpochGuard guard;
     FoundEntry found;
     found.wants_value = false;
+    found.wants_head = true;
     Status status = engine_.find(key_, nullptr, &found);
     if (status.ok() && found.is_large) {
       snapshot_.emplace(engine_.take_snapshot());

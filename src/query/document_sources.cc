@@ -100,7 +100,8 @@ class FetchSource : public RowSource {
   Status read_alone(Ahead* document) {
     const Status read = moment_.get(StoredKey(document->row.key), &document->row.text);
     document->found = read.ok() ? Found::kDocument : Found::kNothing;
-    return read.is(StatusCode::kNotFound) ? Status() : read;
+    // Since its entry was read, the query's own transaction may have made the key a collection.
+    return read.is(StatusCode::kNotFound) || read.is(StatusCode::kWrongType) ? Status() : read;
   }
 
   // A document with several entries is shown at the first of them that the scan meets: which one

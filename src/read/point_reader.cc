@@ -5,8 +5,11 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/head_mark.h"
+#include "base/key_space.h"
 #include "base/limits.h"
 #include "base/prefetch.h"
+#include "base/printable.h"
 #include "base/try.h"
 #include "read/value_reader.h"
 #include "version/key_search.h"
@@ -42,7 +45,38 @@ Result<bool> get_from_memtables_or_tables(const ReadView& view, std::string_view
   return in_tables.finish(visible, &found->lookup);
 }
 
+// Fills *found from the newest version of a key, a set that has not expired.
+[[gnu::always_inline]] inline Status bring_unexpired(const ReadView& view, std::string_view key,
+                                                     SequenceNumber visible, const EntryView& entry,
+                                                     bool wants_value, FoundEntry* found) {
+  if (covering_tombstone(view, key, visible) > entry.sequence) return Status::no_such_key();
+  found->sequence = entry.sequence;
+  found->expires_at_ms = entry.expires_at_ms;
+  found->is_large = entry.value_is_pointer;
+  if (!entry.value_is_pointer) {
+    found->value = entry.value;
+    return {};
+  }
+  if (!wants_value) return {};
+  ASHLAR_TRY_ASSIGN(found->value,
+                    view_pointed_value(*view.version, key, entry.value, &found->buffer));
+  return {};
+}
+
+[[gnu::noinline]] Status bring_head(const ReadView& view, std::string_view key,
+                                    SequenceNumber visible, const EntryView& entry,
+                                    FoundEntry* found) {
+  ASHLAR_TRY(bring_unexpired(view, key, visible, entry, found->wants_head, found));
+  return found->wants_value && !found->wants_head ? refuse_head(key) : Status();
+}
+
 }  // namespace
+
+Status refuse_head(std::string_view key) {
+  return {StatusCode::kWrongType,
+          "key '" + printable(user_key(key)) +
+              "' holds a hash, list, set, sorted set or stream; read it through ashlar-server"};
+}
 
 Status PointReader::find_in(const ReadView& view, std::string_view key, SequenceNumber visible,
                             FoundEntry* found, uint64_t now_ms) const {
@@ -61,21 +95,11 @@ Status PointReader::find_in(const ReadView& view, std::string_view key, Sequence
 Status PointReader::bring(const ReadView& view, std::string_view key, SequenceNumber visible,
                           const EntryView& entry, FoundEntry* found, uint64_t now_ms) const {
   if (entry.kind != EntryKind::kSet) return Status::no_such_key();
-  if (entry.expires_at_ms != 0 && !entry.is_live(now_ms != 0 ? now_ms : clock_.now_ms())) {
-    return Status::no_such_key();
+  if (entry.expires_at_ms != 0) {
+    if (!entry.is_live(now_ms != 0 ? now_ms : clock_.now_ms())) return Status::no_such_key();
+    if (marks_head(entry.expires_at_ms)) return bring_head(view, key, visible, entry, found);
   }
-  if (covering_tombstone(view, key, visible) > entry.sequence) return Status::no_such_key();
-  found->sequence = entry.sequence;
-  found->expires_at_ms = entry.expires_at_ms;
-  found->is_large = entry.value_is_pointer;
-  if (!entry.value_is_pointer) {
-    found->value = entry.value;
-    return {};
-  }
-  if (!found->wants_value) return {};
-  ASHLAR_TRY_ASSIGN(found->value,
-                    view_pointed_value(*view.version, key, entry.value, &found->buffer));
-  return {};
+  return bring_unexpired(view, key, visible, entry, found->wants_value, found);
 }
 
 Result<PinnedValue> PointReader::find_pinned(std::string_view key, const Snapshot* snapshot) const {

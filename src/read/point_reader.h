@@ -22,13 +22,19 @@ namespace ashlar {
 struct FoundEntry {
   // Set by the caller: without it a large value, which may be on the disk, is not looked for.
   bool wants_value = true;
-  bool is_large = false;   // whether that is so
+  // Set by the caller: the head of a collection is found like any entry, and always with its value.
+  // Without it, asking for a head's value is kWrongType.
+  bool wants_head = false;
+  bool is_large = false;   // whether the value is in a value file
   std::string_view value;  // into `owner`, `buffer`, or memory that the caller's EpochGuard holds
-  uint64_t expires_at_ms = 0;
+  uint64_t expires_at_ms = 0;  // of a head: with its mark (base/head_mark.h)
   SequenceNumber sequence = 0;
   TableLookup lookup;
   std::string buffer;
 };
+
+// The kWrongType for a caller that asked for the value of a stored key that holds a head.
+[[gnu::cold]] Status refuse_head(std::string_view key);
 
 // Looks a key up in the memtables and then in the SSTables of one view. Takes no lock.
 //
@@ -48,6 +54,9 @@ class PointReader {
   Status find_many(std::span<const std::string_view> keys, const Snapshot* snapshot,
                    const VisitValue& visit, uint64_t now_ms) const;
   Result<PinnedValue> find_pinned(std::string_view key, const Snapshot* snapshot) const;
+  // Prefetches into the CPU caches what point reads of these keys will touch in memtables and
+  // resident SSTables. Reads no file.
+  void prefetch(std::span<const std::string_view> keys) const;
 
  private:
   // What find_in() gives for the newest version of a key, dead or alive.

@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "base/limits.h"
+#include "base/no_wait.h"
 #include "base/try.h"
 #include "read/point_reader.h"
 #include "read/value_reader.h"
@@ -20,6 +21,8 @@ namespace {
 constexpr std::size_t kDistance = 4;
 // Keys read under one EpochGuard, which keeps others from giving memory back.
 constexpr std::size_t kKeysPerGuard = 512;
+// Keys that prefetch() takes through each step together.
+constexpr std::size_t kKeysPerPrefetch = 16;
 // A read that took longer than this waited for the disk.
 constexpr uint64_t kWaitForDisk = 20'000;  // ns
 
@@ -32,6 +35,20 @@ class Ring {
  private:
   std::array<T, kSize> items_;
 };
+
+template <typename Visit>
+void for_each_memtable(const ReadView& view, const Visit& visit) {
+  if (view.active->has_entries()) visit(*view.active);
+  for (const auto& memtable : view.immutables) visit(*memtable);
+}
+
+// KeySearch::go_on(), and the same step in the memtables.
+inline void prefetch_step(const ReadView& view, uint64_t hash, int step, KeySearch* in_tables) {
+  if (step == 1) {
+    for_each_memtable(view, [&](const Memtable& memtable) { memtable.prefetch_records(hash); });
+  }
+  in_tables->go_on(step);
+}
 
 }  // namespace
 
@@ -63,6 +80,26 @@ Status PointReader::find_many(std::span<const std::string_view> keys, const Snap
   });
 }
 
+void PointReader::prefetch(std::span<const std::string_view> keys) const {
+  std::array<uint64_t, kKeysPerPrefetch> hashes;
+  std::array<KeySearch, kKeysPerPrefetch> searches;
+  for (std::size_t first = 0; first < keys.size(); first += kKeysPerPrefetch) {
+    const auto some = keys.subspan(first, std::min(kKeysPerPrefetch, keys.size() - first));
+    const EpochGuard guard;
+    const ReadView& view = *views_.read_point(nullptr).view;
+    for (std::size_t i = 0; i < some.size(); ++i) {
+      hashes[i] = hash_key(some[i]);
+      for_each_memtable(view, [&](const Memtable& memtable) { memtable.prefetch(hashes[i]); });
+      searches[i].begin(*view.version, some[i], hashes[i]);
+    }
+    for (int step = 1; step < KeySearch::kSteps; ++step) {
+      for (std::size_t i = 0; i < some.size(); ++i) {
+        prefetch_step(view, hashes[i], step, &searches[i]);
+      }
+    }
+  }
+}
+
 // Of keys for which files may have to be read, only the numbers are added to *left.
 template <typename Visit>
 Status PointReader::find_in_memory(const ReadPoint& point, std::span<const std::string_view> keys,
@@ -85,22 +122,15 @@ Status PointReader::find_in_memory(const ReadPoint& point, std::span<const std::
   const ReadView& view = *point.view;
   const std::size_t distance = std::min(kDistance, keys.size());
 
-  const auto for_each_memtable = [&](const auto& ask) {
-    if (view.active->has_entries()) ask(*view.active);
-    for (const auto& memtable : view.immutables) ask(*memtable);
-  };
   const auto begin = [&](std::size_t i) {
     Search& search = searches[i];
     search.hash = hash_key(keys[i]);
-    for_each_memtable([&](const Memtable& memtable) { memtable.prefetch(search.hash); });
+    for_each_memtable(view, [&](const Memtable& memtable) { memtable.prefetch(search.hash); });
     search.in_tables.begin(*view.version, keys[i], search.hash);
   };
   const auto go_on = [&](std::size_t i, int step) {
     Search& search = searches[i];
-    if (step == 1) {
-      for_each_memtable([&](const Memtable& memtable) { memtable.prefetch_records(search.hash); });
-    }
-    search.in_tables.go_on(step);
+    prefetch_step(view, search.hash, step, &search.in_tables);
   };
   const auto look_up = [&](std::size_t i) -> Status {
     const Search& search = searches[i];
@@ -175,7 +205,7 @@ Status PointReader::find_on_disk(const ReadPoint& point, std::span<const std::st
     const uint64_t start = env_.monotonic_ns();
     find_one(next, &result);
     const bool has_waited = env_.monotonic_ns() - start > kWaitForDisk;
-    is_worth_it = has_waited && result.value.size() < kHugeValueBytes;
+    is_worth_it = has_waited && result.value.size() < kHugeValueBytes && !NoWaitScope::is_active();
     ASHLAR_TRY(hand_over(next, result));
   }
   while (next < keys.size()) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/head_mark.h"
 #include "base/key_prefix.h"
 #include "base/limits.h"
 #include "base/prefetch.h"
@@ -135,8 +136,10 @@ SettledWalk::Outcome SettledWalk::find_next(Entry* entry) {
       return Outcome::kShown;
     }
     if (!newer_counts) return Outcome::kEnded;
-    if (++newer_in_a_row_ > kMostNewerInARow || newer->value_is_pointer)
+    if (++newer_in_a_row_ > kMostNewerInARow || newer->value_is_pointer ||
+        marks_head(newer->expires_at_ms)) {
       return give_up_at(newer->key);
+    }
     if (order == 0) settled_.pass();
     ++switches_;
     is_behind_first_newer_ = true;

@@ -17,7 +17,8 @@ namespace ashlar {
 
 // Nothing is merged or copied ahead: a settled record is shown as it is decoded, if it comes before
 // the first of the newer entries. Where that does not pay, or more is to be considered, the walk
-// gives up, and says where merging has to go on. It knows nothing of range tombstones.
+// gives up, and says where merging has to go on. It knows nothing of range tombstones, and
+// gives up at the head of a collection.
 //
 // Ownership: the version and the merging iterator must outlive it.
 // Threads:   one at a time.

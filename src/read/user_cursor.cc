@@ -33,6 +33,7 @@ UserCursor::UserCursor(const ReadView& view, SequenceNumber visible, uint64_t no
       limit_(bounds.limit),
       user_keys_(bounds.user_keys),
       keys_only_(bounds.keys_only),
+      shows_heads_(bounds.heads),
       deleted_(view_),
       listener_(listener),
       empty_(empty),
@@ -143,7 +144,7 @@ void UserCursor::end_first_run(std::string_view from, std::string_view to) {
 }
 
 void UserCursor::note_empty(std::string_view from, std::string_view to) {
-  if (!status_.ok()) return;
+  if (!status_.ok() || has_skipped_head_) return;
   // What is shown may lie on the other side of the system keys, and with that outside of the
   // range's first part.
   const std::string_view shown = current_ != nullptr ? current_->key : key_;
@@ -362,7 +363,8 @@ void UserCursor::find_forward() {
     if (current_->sequence > visible_) {
       step();
     } else if (is_live(*current_)) {
-      return show();
+      if (!skips_head(current_->expires_at_ms)) return show();
+      skip_key();
     } else {
       pass_dead_key();
     }
@@ -426,6 +428,7 @@ void UserCursor::find_backward() {
       pass_dead_key_backward();
       continue;
     }
+    if (skips_head(expires_at_ms_)) continue;
     dead_in_a_row_ = 0;
     entry_.value = value_buffer_;
     if (backward_is_pointer_) {

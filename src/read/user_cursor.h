@@ -10,6 +10,7 @@
 
 #include "ashlar/range.h"
 #include "base/coding.h"
+#include "base/head_mark.h"
 #include "base/key_space.h"
 #include "base/recycled.h"
 #include "read/deleted_ranges.h"
@@ -73,8 +74,11 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   void next() override;
   const Status& status() const override { return status_; }
 
-  // Of the current entry.
+  // Of the current entry; that of a head has its mark.
   uint64_t expires_at_ms() const { return expires_at_ms_; }
+  // Whether it has left out a head. Other cursors may show that, so the keys that this one has
+  // passed must not be remembered as empty.
+  bool has_skipped_head() const { return has_skipped_head_; }
 
  private:
   // Looking for what is live further on costs about as much as passing so many keys.
@@ -133,6 +137,13 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
     return entry.is_live(now_ms_) && (deleted_.empty() || !is_range_deleted(entry));
   }
   bool is_range_deleted(const EntryView& entry) const;
+  // Whether a live entry with this expiry field is a head that is left out; records it if so.
+  bool skips_head(uint64_t expiry) {
+    if (!marks_head(expiry) || shows_heads_) return false;
+    has_skipped_head_ = true;
+    dead_in_a_row_ = 0;
+    return true;
+  }
   // Counts the key of the current entry, which is not shown, and moves to another one.
   void pass_dead_key();
   // Backward: the same for key_, of which entries_ has passed all versions.
@@ -202,6 +213,8 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   std::optional<StoredRange> rest_;  // of a range of users' keys: to be walked when this one ends
   const bool user_keys_;
   const bool keys_only_;
+  const bool shows_heads_;
+  bool has_skipped_head_ = false;
   std::size_t escape_bytes_ = 0;  // that the keys shown have in front, as they are stored
   DeletedRanges deleted_;
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/head_mark.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
 #include "table/format/compression.h"
@@ -45,7 +46,9 @@ std::string described(std::string_view prefix, const Record& record) {
   std::string out = record.kind == EntryKind::kSet ? "set " : "delete ";
   out += quoted(std::string(prefix).append(record.suffix));
   out += " sequence " + number(record.sequence);
-  if (record.expires_at_ms != 0) out += " expires at " + number(record.expires_at_ms);
+  if (marks_head(record.expires_at_ms)) out += " head of a collection";
+  const uint64_t deadline = deadline_of(record.expires_at_ms);
+  if (deadline != 0) out += " expires at " + number(deadline);
   ValuePointer pointer;
   if (record.value_is_pointer && ValuePointer::decode(record.value, &pointer)) {
     return out + " value of " + number(pointer.length) + " bytes in file " +

@@ -13,7 +13,8 @@
 
 namespace ashlar {
 
-// The latest expiry time whose ttl still fits std::chrono::milliseconds.
+// The latest expiry time whose ttl still fits std::chrono::milliseconds. It is below kHeadMark, so
+// no batch can make a head.
 inline uint64_t latest_expiry_ms(uint64_t now_ms) {
   return now_ms + uint64_t{INT64_MAX};
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/decimal.h"
+#include "base/head_mark.h"
 #include "base/key_prefix.h"
 #include "base/key_space.h"
 #include "base/try.h"
@@ -159,33 +160,38 @@ Result<bool> Transaction::compare_and_set(std::string_view key,
 }
 
 Result<std::optional<std::chrono::milliseconds>> Transaction::ttl(std::string_view key) {
-  uint64_t expires_at_ms = 0;
-  ASHLAR_TRY(check_key(key));
-  ASHLAR_TRY(state_->get(StoredKey(key), nullptr, &expires_at_ms));
-  if (expires_at_ms == 0) return std::optional<std::chrono::milliseconds>();
-  return std::optional(std::chrono::milliseconds(expires_at_ms - state_->now_ms()));
+  ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> deadline, expires_at_ms(key));
+  if (!deadline) return std::optional<std::chrono::milliseconds>();
+  return std::optional(std::chrono::milliseconds(*deadline - state_->now_ms()));
 }
 
 Result<std::optional<uint64_t>> Transaction::expires_at_ms(std::string_view key) {
   uint64_t expiry = 0;
   ASHLAR_TRY(check_key(key));
   ASHLAR_TRY(state_->get(StoredKey(key), nullptr, &expiry));
-  return expiry == 0 ? std::optional<uint64_t>() : expiry;
+  const uint64_t deadline = deadline_of(expiry);
+  return deadline == 0 ? std::optional<uint64_t>() : deadline;
 }
 
 Status Transaction::persist(std::string_view key) {
+  ASHLAR_TRY(check_key(key));
+  const StoredKey stored(key);
   std::string value;
-  ASHLAR_TRY(get(key, &value));
-  return state_->set_until(StoredKey(key), value, 0);
+  uint64_t expiry = 0;
+  ASHLAR_TRY(state_->get_entry(stored, true, &value, &expiry));
+  return state_->set_until(stored, value, with_deadline(expiry, 0));
 }
 
 Status Transaction::expire(std::string_view key, std::chrono::system_clock::time_point at) {
+  ASHLAR_TRY(check_key(key));
+  const StoredKey stored(key);
   std::string value;
-  ASHLAR_TRY(get(key, &value));
+  uint64_t expiry = 0;
+  ASHLAR_TRY(state_->get_entry(stored, true, &value, &expiry));
   const auto at_ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(at.time_since_epoch()).count();
   if (at_ms <= 0 || static_cast<uint64_t>(at_ms) <= state_->now_ms()) return del(key);
-  return state_->set_until(StoredKey(key), value, static_cast<uint64_t>(at_ms));
+  return state_->set_until(stored, value, with_deadline(expiry, static_cast<uint64_t>(at_ms)));
 }
 
 Status Transaction::savepoint(std::string_view name) {

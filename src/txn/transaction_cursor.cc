@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/head_mark.h"
 #include "base/range_tombstones.h"
 
 namespace ashlar {
@@ -74,9 +75,12 @@ inline bool TransactionCursor::show() {
     if (writes_.deletes(last_)) return false;
     entry_ = whole_entry(base_->entry());
   } else {
-    const bool live = own_->kind == EntryKind::kSet &&
-                      (own_->expires_at_ms == 0 || now_ms_ < own_->expires_at_ms);
-    if (!live) return false;
+    own_expiry_ = own_->expires_at_ms;
+    if (own_->kind != EntryKind::kSet || has_expired(own_expiry_, now_ms_)) return false;
+    if (marks_head(own_expiry_) && !bounds_.heads) {
+      has_skipped_head_ = true;
+      return false;
+    }
     entry_ = {last_, own_value_.assign(own_->value)};
   }
   valid_ = true;
@@ -97,10 +101,10 @@ bool TransactionCursor::pass_empty() {
   patience_ = kPatience;
   const std::optional<KeyRanges::Range> empty = writes_.empty_around(last_);
   if (hidden_since_.empty()) hidden_since_.assign(last_);
-  if (bounds_.reverse) {
-    writes_.note_empty(last_, hidden_since_);
-  } else {
-    writes_.note_empty(hidden_since_, last_);
+  has_skipped_head_ = has_skipped_head_ || base_->has_skipped_head();
+  if (!has_skipped_head_) {
+    bounds_.reverse ? writes_.note_empty(last_, hidden_since_)
+                    : writes_.note_empty(hidden_since_, last_);
   }
   return !empty || go_on_from(bounds_.reverse ? empty->from : empty->to);
 }

@@ -30,6 +30,9 @@ class TransactionCursor : public Cursor {
   void next() override;
   const Status& status() const override { return base_->status(); }
 
+  // The expiry field of the current entry, with the mark of a head.
+  uint64_t expiry() const { return own_ != nullptr ? own_expiry_ : base_->expires_at_ms(); }
+
   // Keys that it has looked at on its way to where it is, and not shown.
   uint64_t hidden() const { return hidden_; }
 
@@ -68,6 +71,8 @@ class TransactionCursor : public Cursor {
   uint64_t patience_ = 1;
   std::string own_key_;
   std::string own_value_;
+  uint64_t own_expiry_ = 0;
+  bool has_skipped_head_ = false;  // see UserCursor::has_skipped_head()
 };
 
 }  // namespace ashlar

@@ -147,40 +147,51 @@ Status TransactionState::settle_contested() {
 bool TransactionState::has_written(std::string_view key, const WriteSet::Write** value) const {
   *value = writes_.find(key);
   if (*value == nullptr) return writes_.deletes(key);
-  const bool is_live = (*value)->kind == EntryKind::kSet &&
-                       ((*value)->expires_at_ms == 0 || hold_.clock_ms < (*value)->expires_at_ms);
+  const bool is_live =
+      (*value)->kind == EntryKind::kSet && !has_expired((*value)->expires_at_ms, hold_.clock_ms);
   if (!is_live) *value = nullptr;
   return true;
 }
 
-Status TransactionState::get_entry(std::string_view key, bool wants_plain, std::string* value,
-                                   uint64_t* expiry) {
-  ASHLAR_TRY(get(key, wants_plain ? value : nullptr, expiry));
-  return !wants_plain && marks_head(*expiry) ? get(key, value, expiry) : Status();
-}
-
-Status TransactionState::get(std::string_view key, std::string* value, uint64_t* expires_at_ms) {
+[[gnu::always_inline]] inline Status TransactionState::read(std::string_view key,
+                                                            std::string* plain, std::string* head,
+                                                            uint64_t* expiry) {
+  const auto hand_out = [&](std::string_view value, uint64_t its_expiry) {
+    std::string* const to = marks_head(its_expiry) ? head : plain;
+    if (to != nullptr) to->assign(value);
+    if (expiry != nullptr) *expiry = its_expiry;
+  };
   ASHLAR_TRY(usable());
   ASHLAR_TRY(check_stored_key(key));
   if (const WriteSet::Write* own = nullptr; has_written(key, &own)) {
     if (own == nullptr) return Status::no_such_key();
-    if (value != nullptr) value->assign(own->value);
-    if (expires_at_ms != nullptr) *expires_at_ms = own->expires_at_ms;
+    if (marks_head(own->expires_at_ms) && plain != nullptr && head == nullptr)
+      return refuse_head(key);
+    hand_out(own->value, own->expires_at_ms);
     return {};
   }
   if (ASHLAR_MUTANT("snapshot-retaken-by-reads")) snapshot_ = engine_.take_snapshot();
   const EpochGuard guard;
   FoundEntry found;
-  found.wants_value = value != nullptr;
+  found.wants_value = plain != nullptr;
+  found.wants_head = head != nullptr;
   const Status sought = engine_.find(key, &*snapshot_, &found, hold_.clock_ms);
   const bool unrecorded =
       ASHLAR_MUTANT("absent-keys-not-validated") && sought.is(StatusCode::kNotFound);
   if (records_reads() && !unrecorded) reads_.add_key(key);
   ASHLAR_TRY(young());
   ASHLAR_TRY(sought);
-  if (value != nullptr) value->assign(found.value);
-  if (expires_at_ms != nullptr) *expires_at_ms = found.expires_at_ms;
+  hand_out(found.value, found.expires_at_ms);
   return {};
+}
+
+Status TransactionState::get(std::string_view key, std::string* value, uint64_t* expires_at_ms) {
+  return read(key, value, nullptr, expires_at_ms);
+}
+
+Status TransactionState::get_entry(std::string_view key, bool wants_plain, std::string* value,
+                                   uint64_t* expiry) {
+  return read(key, wants_plain ? value : nullptr, value, expiry);
 }
 
 Status TransactionState::get_many(std::span<const std::string_view> keys, const VisitValue& visit) {
@@ -191,6 +202,7 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
     ASHLAR_TRY(check_stored_key(keys[i]));
     const WriteSet::Write* own = nullptr;
     if (has_written(keys[i], &own)) {
+      if (own != nullptr && marks_head(own->expires_at_ms)) return refuse_head(keys[i]);
       const std::string_view value = own == nullptr ? std::string_view() : own->value;
       visit(i, own == nullptr ? nullptr : &value);
     } else {
@@ -229,7 +241,8 @@ std::unique_ptr<Cursor> TransactionState::new_cursor(CursorBounds bounds) {
     parts->push_back({{.from = std::move(range.from),
                        .to = std::move(range.to),
                        .reverse = bounds.reverse,
-                       .keys_only = bounds.keys_only},
+                       .keys_only = bounds.keys_only,
+                       .heads = bounds.heads},
                       nullptr});
   };
   StoredRanges cut = stored_ranges(bounds.from, bounds.to);
@@ -245,11 +258,16 @@ std::unique_ptr<Cursor> TransactionState::new_cursor(CursorBounds bounds) {
   return std::make_unique<UserKeyCursor>(parts->size(), bounds.limit, open);
 }
 
+uint64_t TransactionState::expiry_at(const Cursor& cursor) {
+  return dynamic_cast<const TransactionCursor&>(cursor).expiry();
+}
+
 std::unique_ptr<UserCursor> TransactionState::open_whole_base(const CursorBounds& bounds) const {
   return open_base({.from = bounds.from,
                     .to = bounds.to,
                     .reverse = bounds.reverse,
-                    .keys_only = bounds.keys_only});
+                    .keys_only = bounds.keys_only,
+                    .heads = bounds.heads});
 }
 
 std::unique_ptr<Cursor> TransactionState::new_stored_cursor(std::unique_ptr<UserCursor> base,

@@ -38,11 +38,13 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
 
   // Keys are stored keys (base/key_space.h).
   Status set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl);
-  // As set(), with the moment of expiry instead (0: never).
+  // As set(), with the moment of expiry instead (0: never), which may mark a head
+  // (base/head_mark.h).
   Status set_until(std::string_view key, std::string_view value, uint64_t expires_at_ms);
   Status del(std::string_view key);
   Status del_range(std::string_view from, std::string_view to);
   // kNotFound for no live entry. Both may be null; without `value` a large one is not looked for.
+  // kWrongType if `value` is given and the key holds the head of a collection.
   Status get(std::string_view key, std::string* value, uint64_t* expires_at_ms);
   // As get(), but also of the head of a collection, whose mark is then in *expiry
   // (base/head_mark.h). *value always gets a head, and a plain value only if `wants_plain`.
@@ -51,6 +53,9 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   Status get_many(std::span<const std::string_view> keys, const VisitValue& visit);
   // `bounds` in stored keys or, as they say, in users' keys.
   std::unique_ptr<Cursor> new_cursor(CursorBounds bounds);
+  // The expiry field, with the mark of a head, of the entry that `cursor` is at. The cursor must be
+  // valid, and come from new_cursor() with bounds in stored keys.
+  static uint64_t expiry_at(const Cursor& cursor);
   Status savepoint(std::string_view name);
   // Calls change(), and takes back what it has written if it fails or throws.
   template <typename Change>
@@ -105,6 +110,9 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::shared_ptr<const void> keep() const { return weak_from_this().lock(); }
 
  private:
+  // The one lookup of get() and get_entry(). `plain` gets a plain value and `head` a head; each may
+  // be null.
+  Status read(std::string_view key, std::string* plain, std::string* head, uint64_t* expiry);
   // Whether the transaction itself has written or deleted the key; *value is then what it reads
   // there, null for nothing.
   bool has_written(std::string_view key, const WriteSet::Write** value) const;

@@ -6,6 +6,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "base/key_space.h"
 #include "base/range_tombstones.h"
 #include "base/try.h"
 #include "db/write/commit_size.h"
@@ -214,6 +215,9 @@ Status WriteSet::fill(Engine& engine, Commit* commit) const {
     if (write.kind == EntryKind::kDelete) {
       commit->del(write.key);
     } else {
+      if (needs_collection_format(write.key, write.expires_at_ms)) {
+        ASHLAR_TRY(engine.require_collection_format());
+      }
       ASHLAR_TRY(engine.add_set(write.key, write.value, write.expires_at_ms, commit));
     }
   }

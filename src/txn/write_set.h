@@ -74,7 +74,8 @@ class WriteSet {
   // False if there is no such mark.
   bool rollback_to(std::string_view name);
 
-  // Adds what the journal comes to. The set must outlive the commit.
+  // Adds what the journal comes to, and raises the folder's format if a write needs that. The set
+  // must outlive the commit.
   Status fill(Engine& engine, Commit* commit) const;
   // Calls point(key) for each key written, and range(from, to) for each range deleted.
   template <typename Point, typename Range>

@@ -23,6 +23,7 @@ enum class Tag : unsigned char {
   kAddedCompressedValueFile = 13,
   kAddedScatteredValueFile = 14,  // its values' neighbours in key order lie in other files
   kQuarterExpired = 15,           // of the table that was added last
+  kFormatVersion = 16,
 };
 
 void append_tagged(std::string* out, Tag tag, uint64_t value) {
@@ -115,8 +116,22 @@ void read_value_file(ValueFileKind kind, bool in_key_order, ByteReader* in, Vers
   edit->added_value_files.push_back(file);
 }
 
+Status read_format_version(ByteReader* in, VersionEdit* edit) {
+  const uint64_t version = in->varint();
+  if (version > kCollectionFormat) {
+    return Status::unsupported("format version " + std::to_string(version) +
+                               " is unknown: the database was written by a newer version");
+  }
+  if (version < kCollectionFormat)
+    return Status::corruption("format version is cut off or too low");
+  edit->has_collection_format = true;
+  return {};
+}
+
 Status read_field(uint64_t tag, ByteReader* in, VersionEdit* edit) {
   switch (static_cast<Tag>(tag)) {
+    case Tag::kFormatVersion:
+      return read_format_version(in, edit);
     case Tag::kDatabaseId:
       edit->database_id = in->varint();
       return {};
@@ -189,6 +204,7 @@ void VersionEdit::append_to(std::string* out) const {
     bytes += added.table.smallest_key.size() + added.table.largest_key.size() + kUsualFieldBytes;
   }
   out->reserve(bytes);
+  if (has_collection_format) append_tagged(out, Tag::kFormatVersion, kCollectionFormat);
   append_if(out, Tag::kDatabaseId, database_id);
   append_if(out, Tag::kNextFileNumber, next_file_number);
   append_if(out, Tag::kLastSequence, last_sequence);

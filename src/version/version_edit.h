@@ -32,7 +32,12 @@ struct PartitionStart {
   SharedKey lower;
 };
 
+// The format version of a folder that may hold collections or the server's other system keys.
+// Releases that do not know it refuse the folder. No manifest names versions 1 and 2.
+inline constexpr uint64_t kCollectionFormat = 3;
+
 struct VersionEdit {
+  bool has_collection_format = false;   // from this edit on, for ever
   std::optional<uint64_t> database_id;  // random; the same for the life of a database
   std::optional<uint64_t> next_file_number;
   std::optional<SequenceNumber> last_sequence;  // at least that of everything in tables

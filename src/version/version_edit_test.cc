@@ -12,6 +12,7 @@ namespace {
 
 VersionEdit full_edit() {
   VersionEdit edit;
+  edit.has_collection_format = true;
   edit.database_id = UINT64_MAX;
   edit.next_file_number = 12;
   edit.last_sequence = kMaximumSequence;
@@ -46,6 +47,7 @@ VersionEdit full_edit() {
 }
 
 void expect_same(const VersionEdit& a, const VersionEdit& b) {
+  EXPECT_EQ(a.has_collection_format, b.has_collection_format);
   EXPECT_EQ(a.database_id, b.database_id);
   EXPECT_EQ(a.next_file_number, b.next_file_number);
   EXPECT_EQ(a.last_sequence, b.last_sequence);
@@ -119,9 +121,18 @@ TEST(VersionEdit, AnExpiryWithoutItsTableIsDamage) {
 
 TEST(VersionEdit, AnUnknownFieldIsOfANewerVersion) {
   std::string bytes = full_edit().encode();
-  append_varint(&bytes, 16);
+  append_varint(&bytes, 17);
   append_varint(&bytes, 0);
   EXPECT_TRUE(VersionEdit::decode(bytes).status().is(StatusCode::kUnsupported));
+}
+
+TEST(VersionEdit, OnlyTheKnownFormatVersionIsAccepted) {
+  VersionEdit edit;
+  edit.has_collection_format = true;
+  EXPECT_EQ(edit.encode(), "\x10\x03");
+  EXPECT_TRUE(VersionEdit::decode("\x10\x04").status().is(StatusCode::kUnsupported));
+  EXPECT_TRUE(VersionEdit::decode("\x10\x02").status().is(StatusCode::kCorruption));
+  EXPECT_TRUE(VersionEdit::decode("\x10").status().is(StatusCode::kCorruption));
 }
 
 TEST(VersionEdit, AnUnknownTierIsCorruption) {

@@ -183,6 +183,7 @@ void VersionSet::set_state(State state) {
 
 void VersionSet::note(const VersionEdit& edit) {
   const std::lock_guard lock(mutex_);
+  if (edit.has_collection_format) has_collection_format_ = true;
   if (edit.database_id) database_id_ = *edit.database_id;
   if (edit.next_file_number && *edit.next_file_number > next_file_number_.load()) {
     next_file_number_ = *edit.next_file_number;
@@ -207,6 +208,7 @@ Status VersionSet::become_another() {
 
 VersionEdit VersionSet::describe(const State& state) const {
   VersionEdit whole = state.whole();
+  whole.has_collection_format = has_collection_format();
   whole.database_id = database_id_;
   whole.next_file_number = next_file_number_.load();
   whole.last_sequence = last_sequence_.load();

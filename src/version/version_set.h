@@ -48,6 +48,8 @@ class VersionSet {
   SequenceNumber last_sequence() const { return last_sequence_.load(); }
   LogBounds log_bounds() const;
   uint64_t database_id() const { return database_id_; }
+  // Whether the manifest durably has kCollectionFormat.
+  bool has_collection_format() const { return has_collection_format_.load(); }
   // From now on this is another database, in a new manifest: for one of several copies.
   Status become_another();
 
@@ -140,6 +142,7 @@ class VersionSet {
   uint64_t database_id_ = 0;
   std::atomic<uint64_t> next_file_number_{1};
   std::atomic<SequenceNumber> last_sequence_{0};
+  std::atomic<bool> has_collection_format_{false};
 };
 
 }  // namespace ashlar

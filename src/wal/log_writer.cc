@@ -421,6 +421,12 @@ Status LogWriter::append(SequenceNumber sequence, std::string_view operations, u
   if (notice.files) ask_for_files();
 }
 
+bool LogWriter::may_wait(uint64_t commit_bytes) {
+  if (ring_is_nearly_full() || segment_is_late() || lacks_space_.load()) return true;
+  const std::lock_guard lock(append_mutex_);
+  return exclusive_ || !frame_fits(end(), kFrameHeaderBytes + commit_bytes, segment_end_);
+}
+
 void LogWriter::pause(uint64_t commit_bytes) {
   LogPauses::Situation now{.span_bytes = ring_bytes(), .commit_bytes = commit_bytes};
   if (segment_is_late()) now.span_bytes = std::min(now.span_bytes, late_span_.load());

@@ -138,6 +138,9 @@ class LogWriter {
       pause(commit_bytes);
   }
 
+  // Whether append() or pause_if_nearly_full() might wait now, for a commit of this size.
+  bool may_wait(uint64_t commit_bytes);
+
   // Goes on in the next segment now, as the append() of `operation_bytes` that is to follow would,
   // and returns its first position. None, and nothing happens, if the commit fits into the current
   // one, or that append would have to wait. For whoever orders its calls.

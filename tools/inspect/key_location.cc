@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/head_mark.h"
 #include "base/key_space.h"
 #include "base/try.h"
 #include "table/cache/page_cache.h"
@@ -141,8 +142,9 @@ class KeyLocator {
     if (record.kind == EntryKind::kDelete) return "delete";
     std::string text = "set " + (record.value_is_pointer ? pointer_text(record.value)
                                                          : quoted_bytes(record.value, false));
-    if (record.expires_at_ms != 0) {
-      text += ", expires at " + moment_text(record.expires_at_ms * 1000);
+    if (marks_head(record.expires_at_ms)) text += ", head of a collection";
+    if (const uint64_t deadline = deadline_of(record.expires_at_ms); deadline != 0) {
+      text += ", expires at " + moment_text(deadline * 1000);
     }
     return text;
   }

@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include "base/head_mark.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
 #include "tools/inspect/manifest_inspection.h"
@@ -69,9 +70,9 @@ std::string pointer_text(std::string_view encoded) {
 }
 
 std::string operation_text(const Operation& operation, bool whole) {
-  std::string expiry;
-  if (operation.expires_at_ms != 0) {
-    expiry = fmt::format(" | expires at {}", moment_text(operation.expires_at_ms * 1000));
+  std::string expiry = marks_head(operation.expires_at_ms) ? " | head of a collection" : "";
+  if (const uint64_t deadline = deadline_of(operation.expires_at_ms); deadline != 0) {
+    expiry += fmt::format(" | expires at {}", moment_text(deadline * 1000));
   }
   return fmt::format(
       "timestamp {} | operation {} | key length {} | key {}{} | value length {} | {} {} | "

@@ -33,6 +33,11 @@ class WritePacer {
   // held. Returns the microseconds slept, 12,000 at most.
   uint64_t pace(uint64_t bytes, uint64_t records, bool readers_wait);
 
+  // Whether pace() with this argument may sleep.
+  bool may_sleep(bool readers_wait) const {
+    return readers_wait || picoseconds_per_byte_.load(std::memory_order_relaxed) != 0;
+  }
+
   // Counts a wait that pacing could not prevent.
   void add_wait_us(uint64_t microseconds) {
     slept_us_.fetch_add(microseconds, std::memory_order_relaxed);

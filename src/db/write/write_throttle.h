@@ -47,6 +47,8 @@ class WriteThrottle {
     pacer_.pace(Memtable::record_bytes(commit.bytes().size(), commit.count()), commit.count(),
                 busy_readers_.lack_processors());
   }
+  // Whether pace() may sleep on the calling thread now.
+  bool is_active() const { return pacer_.may_sleep(busy_readers_.lack_processors()); }
   // To be called when the backlog may have changed.
   void update_debt();
 

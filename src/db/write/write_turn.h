@@ -30,6 +30,8 @@ class WriteTurn {
     if (ends_ns_.load(std::memory_order_relaxed) != 0) [[unlikely]]
       end_mine();
   }
+  // Whether some thread has it, or had it and let its time run out.
+  bool is_taken() const { return ends_ns_.load(std::memory_order_relaxed) != 0; }
   // To be called before each commit, without any lock: waits while another thread has it.
   void wait() {
     if (ends_ns_.load(std::memory_order_relaxed) != 0) [[unlikely]]

@@ -1,6 +1,7 @@
 #include "env/posix/one_of_many_file.h"
 
 #include <fcntl.h>
+#include <sys/uio.h>
 
 #include <atomic>
 #include <cerrno>
@@ -8,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/no_wait.h"
 #include "base/try.h"
 #include "env/posix/cache_bypass.h"
 #include "env/posix/descriptor_place.h"
@@ -23,6 +25,7 @@ class OneOfManyFile final : public File, private DescriptorPlace {
   OneOfManyFile(std::string path, std::unique_ptr<File> file, int descriptor)
       : path_(std::move(path)),
         is_ours_(holds_lock_in(parent_folder(path_))),
+        descriptor_(descriptor),
         file_(std::move(file)),
         bypass_(descriptor) {
     if (!take(descriptor)) close();
@@ -30,6 +33,7 @@ class OneOfManyFile final : public File, private DescriptorPlace {
   ~OneOfManyFile() override { leave(); }
 
   Status read(uint64_t offset, char* to, std::size_t bytes) const override {
+    if (NoWaitScope::is_active()) return read_if_cached(offset, to, bytes);
     const Use use(*this);
     if (use.file() != nullptr) {
       if (bypass_->read(offset, to, bytes, &process_cache_admission())) return {};
@@ -39,6 +43,7 @@ class OneOfManyFile final : public File, private DescriptorPlace {
     return file->read(offset, to, bytes);
   }
   Status read_to_keep(uint64_t offset, char* to, std::size_t bytes) const override {
+    if (NoWaitScope::is_active()) return read_if_cached(offset, to, bytes);
     const Use use(*this);
     if (use.file() != nullptr && bypass_->read_to_keep(offset, to, bytes)) return {};
     return read(offset, to, bytes);
@@ -55,11 +60,13 @@ class OneOfManyFile final : public File, private DescriptorPlace {
     return file->size();
   }
   void advise(uint64_t offset, uint64_t bytes, Advice advice) const override {
+    if (NoWaitScope::is_active()) return;
     const Use use(*this);
     if (use.file() != nullptr) return use.file()->advise(offset, bytes, advice);
     if (const auto file = open(); file.ok()) (*file)->advise(offset, bytes, advice);
   }
   bool is_uncached(uint64_t offset, std::size_t bytes) const override {
+    if (NoWaitScope::is_active()) return false;  // the first such question reads from the file
     const Use use(*this);
     return use.file() != nullptr && bypass_->is_uncached(offset, bytes);
   }
@@ -89,17 +96,30 @@ class OneOfManyFile final : public File, private DescriptorPlace {
     const bool is_open_;
   };
 
+  Status read_if_cached(uint64_t offset, char* to, std::size_t bytes) const;
   bool close_if_unused() override;
   bool close();
   Status only_read() const { return posix_error("write", path_, EBADF); }
   Result<std::unique_ptr<File>> open() const;
 
   const std::string path_;
-  const bool is_ours_;  // nobody else removes it
+  const bool is_ours_;    // nobody else removes it
+  const int descriptor_;  // of file_
   mutable std::atomic<int> users_{0};
   std::unique_ptr<File> file_;
   mutable std::optional<CacheBypass> bypass_;  // while there is a file_
 };
+
+// Every failure is a refusal: the read that may wait reports real errors. A file system without
+// RWF_NOWAIT refuses all reads.
+Status OneOfManyFile::read_if_cached(uint64_t offset, char* to, std::size_t bytes) const {
+  const Use use(*this);
+  const iovec piece{to, bytes};
+  const bool is_read = use.file() != nullptr &&
+                       preadv2(descriptor_, &piece, 1, static_cast<off_t>(offset), RWF_NOWAIT) ==
+                           static_cast<ssize_t>(bytes);
+  return is_read ? Status() : NoWaitScope::refuse();
+}
 
 bool OneOfManyFile::close_if_unused() {
   return is_ours_ && close();

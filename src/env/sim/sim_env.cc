@@ -36,7 +36,8 @@ SimEnv::SimEnv(uint64_t seed, SimDisk disk)
 Result<std::unique_ptr<File>> SimEnv::open_file(const std::string& path,
                                                 const FileOptions& options) {
   ASHLAR_TRY_ASSIGN(SimHandle handle, volume_.open(path, options));
-  return std::unique_ptr<File>(std::make_unique<SimFile>(&volume_, std::move(handle), read_time_));
+  return std::unique_ptr<File>(
+      std::make_unique<SimFile>(&volume_, std::move(handle), read_time_, options.one_of_many));
 }
 
 Result<std::unique_ptr<MappedFile>> SimEnv::map_file(const std::string& path, std::size_t bytes) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/no_wait.h"
 #include "env/env.h"
 #include "env/sim/sim_clock.h"
 #include "env/sim/sim_volume.h"
@@ -12,11 +13,15 @@ namespace ashlar {
 
 class SimFile final : public File {
  public:
-  SimFile(SimVolume* volume, SimHandle handle, const SimReadTime& read_time)
-      : volume_(volume), handle_(std::move(handle)), read_time_(read_time) {}
+  SimFile(SimVolume* volume, SimHandle handle, const SimReadTime& read_time, bool one_of_many)
+      : volume_(volume),
+        handle_(std::move(handle)),
+        read_time_(read_time),
+        one_of_many_(one_of_many) {}
   ~SimFile() override { volume_->close(handle_); }
 
   Status read(uint64_t offset, char* to, std::size_t bytes) const override {
+    if (one_of_many_ && NoWaitScope::is_active()) return NoWaitScope::refuse();
     read_time_.pass();
     return volume_->read(handle_, offset, to, bytes);
   }
@@ -47,6 +52,7 @@ class SimFile final : public File {
   SimVolume* const volume_;
   const SimHandle handle_;
   const SimReadTime& read_time_;
+  const bool one_of_many_;
   bool sync_begun_ = false;
 };
 

@@ -5,6 +5,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/no_wait.h"
+
 namespace ashlar {
 
 namespace {
@@ -111,6 +113,7 @@ bool SimScheduler::run_one(Lanes* only) {
   queue.running = true;
   queue.runner = std::this_thread::get_id();
   lock.unlock();
+  const NoWaitScope::Suspension as_on_its_own_thread;
   task();
   task = nullptr;
   lock.lock();

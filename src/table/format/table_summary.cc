@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/head_mark.h"
 #include "base/value_pointer.h"
 
 namespace ashlar {
@@ -24,11 +25,11 @@ void add_reference(std::vector<ValueReference>* references, const ValuePointer& 
 }  // namespace
 
 void TableSummarizer::count_not_plain(const EntryView& entry) {
-  if (entry.expires_at_ms != 0) {
-    summary_.earliest_expiry_ms = summary_.expiring_count++ == 0
-                                      ? entry.expires_at_ms
-                                      : std::min(summary_.earliest_expiry_ms, entry.expires_at_ms);
-    summary_.latest_expiry_ms = std::max(summary_.latest_expiry_ms, entry.expires_at_ms);
+  const uint64_t deadline = deadline_of(entry.expires_at_ms);
+  if (deadline != 0) {
+    summary_.earliest_expiry_ms =
+        summary_.expiring_count++ == 0 ? deadline : std::min(summary_.earliest_expiry_ms, deadline);
+    summary_.latest_expiry_ms = std::max(summary_.latest_expiry_ms, deadline);
   }
   if (entry.kind == EntryKind::kDelete) {
     ++summary_.tombstone_count;
@@ -42,7 +43,7 @@ void TableSummarizer::count_not_plain(const EntryView& entry) {
   }
   const uint64_t bytes = entry.key.size() + value_bytes;
   summary_.user_bytes += bytes;
-  if (entry.expires_at_ms != 0) expiries_.add(entry.expires_at_ms, bytes);
+  if (deadline != 0) expiries_.add(deadline, bytes);
 }
 
 void TableSummarizer::add(const RangeTombstoneView& tombstone) {

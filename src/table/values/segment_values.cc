@@ -124,9 +124,9 @@ const char* find_in_operation(std::string_view bytes, const ValuePointer& pointe
   const std::string_view found_key = in.prefixed();
   if ((code & operation_code::kHasExpiry) != 0) in.fixed<uint64_t>();
   const std::string_view value = in.prefixed();
-  const bool is_it =
-      (code & ~operation_code::kHasExpiry) == static_cast<unsigned>(EntryKind::kSet) && in.ok() &&
-      found_key == key && value.size() == pointer.length;
+  const bool is_it = (code & ~(operation_code::kHasExpiry | operation_code::kIsHead)) ==
+                         static_cast<unsigned>(EntryKind::kSet) &&
+                     in.ok() && found_key == key && value.size() == pointer.length;
   return is_it ? value.data() : nullptr;
 }
 

@@ -1,0 +1,42 @@
+// A first-come, first-served lock for critical sections that may last seconds.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+namespace ashlar {
+
+// Waiters sleep, and unlock() hands the lock to the one that has waited longest, so a thread that
+// locks again at once goes to the end of the queue.
+//
+// Threads: any. Satisfies Lockable; is not recursive; allocates nothing.
+class QueueMutex {
+ public:
+  void lock();
+  bool try_lock();
+  // Waits in the queue for at most `timeout`. Fails at once if the calling thread holds the lock.
+  bool try_lock_for(std::chrono::milliseconds timeout);
+  void unlock();
+
+  bool is_held_by_this_thread() const;
+
+ private:
+  struct Waiter {
+    std::thread::id thread = std::this_thread::get_id();
+    Waiter* next = nullptr;
+  };
+
+  // These three need mutex_.
+  bool take_if_free();
+  void enqueue(Waiter* waiter);
+  void dequeue(const Waiter* waiter);
+
+  mutable std::mutex mutex_;  // guards what follows
+  std::condition_variable handed_over_;
+  std::thread::id owner_;  // no thread if it is free, and then the queue is empty
+  Waiter* first_ = nullptr;
+};
+
+}  // namespace ashlar
