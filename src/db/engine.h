@@ -108,6 +108,8 @@ class Engine {
   bool may_stall_writer() const { return commits_.may_stall_writer(); }
   // Whether a write found the disk full, and no set has succeeded since.
   bool is_out_of_space() const { return health_.is_out_of_space(); }
+  // False if the folder has never had a head or another key of the server.
+  bool has_collection_format() const { return versions_.has_collection_format(); }
   // Makes sure that the manifest durably has kCollectionFormat. To be called, without the commit
   // lock, before committing a set that needs_collection_format(). Only the first call writes.
   Status require_collection_format() {
