@@ -1,0 +1,190 @@
+// The hash commands. A field is a member of the collection.
+#include <cmath>
+#include <optional>
+#include <string>
+
+#include "commands/core/call.h"
+#include "commands/data/families.h"
+#include "commands/data/member_walks.h"
+#include "resp/numbers.h"
+#include "types/collection.h"
+
+namespace ashlar::redis::hash_commands {
+namespace {
+
+Result<Collection> open_hash(const Call& call) {
+  return Collection::open(call.store, call.key(1), KeyType::kHash);
+}
+
+// Sets the field that the second argument names.
+Status save_field(const Call& call, Collection& hash, std::string_view value) {
+  ASHLAR_TRY(hash.put_member(call.args[2], value).status());
+  return hash.save();
+}
+
+// Returns the number of new fields.
+Result<int64_t> set_fields(const Call& call) {
+  if (call.args.size() % 2 != 0) return arity_error(call.command.name);
+  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  int64_t added = 0;
+  for (std::size_t at = 2; at < call.args.size(); at += 2) {
+    ASHLAR_TRY_ASSIGN(const bool is_new, hash.put_member(call.args[at], call.args[at + 1]));
+    added += is_new ? 1 : 0;
+  }
+  ASHLAR_TRY(hash.save());
+  return added;
+}
+
+Status hset(Call& call) {
+  ASHLAR_TRY_ASSIGN(const int64_t added, set_fields(call));
+  call.reply.integer(added);
+  return {};
+}
+
+Status hmset(Call& call) {
+  call.reply.ok();
+  return set_fields(call).status();
+}
+
+Status hsetnx(Call& call) {
+  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], nullptr));
+  call.reply.integer(found ? 0 : 1);
+  return found ? Status() : save_field(call, hash, call.args[3]);
+}
+
+Status hget(Call& call) {
+  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  std::string value;
+  for (const std::string_view field : call.args.subspan(2)) {
+    ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(field, &value));
+    found ? call.reply.bulk(value) : call.reply.null();
+    ASHLAR_TRY(call.keep_going());
+  }
+  return {};
+}
+
+Status hmget(Call& call) {
+  call.reply.array(call.args.size() - 2);
+  return hget(call);
+}
+
+Status hstrlen(Call& call) {
+  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  std::string value;
+  ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], &value));
+  call.reply.integer(found ? static_cast<int64_t>(value.size()) : 0);
+  return {};
+}
+
+Status hincrby(Call& call) {
+  ASHLAR_TRY_ASSIGN(const int64_t increment, integer_argument(call.args[3]));
+  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  std::string text;
+  ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], &text));
+  const std::optional<int64_t> old = found ? parse_integer(text) : 0;
+  if (!old) return command_error("ERR hash value is not an integer");
+  int64_t sum = 0;
+  if (__builtin_add_overflow(*old, increment, &sum)) {
+    return command_error("ERR increment or decrement would overflow");
+  }
+  call.reply.integer(sum);
+  return save_field(call, hash, std::to_string(sum));
+}
+
+Status hincrbyfloat(Call& call) {
+  const std::optional<long double> increment = parse_long_double(call.args[3]);
+  if (!increment) return command_error("ERR value is not a valid float");
+  if (!std::isfinite(*increment)) return command_error("ERR value is NaN or Infinity");
+  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  std::string text;
+  ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], &text));
+  const std::optional<long double> old = found ? parse_long_double(text) : 0.0L;
+  if (!old) return command_error("ERR hash value is not a float");
+  const long double sum = *old + *increment;
+  if (!std::isfinite(sum)) return command_error("ERR increment would produce NaN or Infinity");
+  text = format_long_double(sum);
+  call.reply.bulk(text);
+  return save_field(call, hash, text);
+}
+
+Status list_hash(Call& call, bool with_fields, bool with_values) {
+  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  const bool is_map = with_fields && with_values;
+  is_map ? call.reply.map(hash.size()) : call.reply.array(hash.size());
+  return member_walks::visit_all(call, hash, [&](std::string_view field, std::string_view value) {
+    if (with_fields) call.reply.bulk(field);
+    if (with_values) call.reply.bulk(value);
+    return Status();
+  });
+}
+
+Status hrandfield(Call& call) {
+  if (call.args.size() == 2) return member_walks::pick_member(call, KeyType::kHash);
+  ASHLAR_TRY_ASSIGN(const int64_t count, member_walks::sample_count_argument(call.args[2]));
+  const bool with_values = call.args.size() > 3;
+  if (with_values && (call.args.size() > 4 || !is_word(call.args[3], "withvalues"))) {
+    return syntax_error();
+  }
+  if (with_values && (count < -INT64_MAX / 2 || count > INT64_MAX / 2)) {
+    return command_error("ERR value is out of range");
+  }
+  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  const bool nests_pairs = with_values && call.reply.is_resp3();
+  const uint64_t size = member_walks::sample_size(hash, count);
+  call.reply.array(with_values && !nests_pairs ? 2 * size : size);
+  const auto reply_field = [&](std::string_view field, std::string_view value) {
+    if (nests_pairs) call.reply.array(2);
+    call.reply.bulk(field);
+    if (with_values) call.reply.bulk(value);
+    return Status();
+  };
+  return member_walks::visit_sample(call, hash, count, with_values, reply_field);
+}
+
+Status hgetall(Call& call) {
+  return list_hash(call, true, true);
+}
+Status hkeys(Call& call) {
+  return list_hash(call, true, false);
+}
+Status hvals(Call& call) {
+  return list_hash(call, false, true);
+}
+
+Handler on_hash(Status (*handler)(Call&, KeyType)) {
+  return [handler](Call& call) { return handler(call, KeyType::kHash); };
+}
+
+std::vector<CommandSpec> specs() {
+  return {
+      {"hset", -4, kWrite, kFirstKey, hset, "Sets fields, and counts the new ones."},
+      {"hmset", -4, kWrite, kFirstKey, hmset, "Sets fields."},
+      {"hsetnx", 4, kWrite, kFirstKey, hsetnx, "Sets a field unless it exists."},
+      {"hdel", -3, kWrite, kFirstKey, on_hash(member_walks::remove_members), "Removes fields."},
+      {"hincrby", 4, kWrite, kFirstKey, hincrby, "Adds an integer to a field."},
+      {"hincrbyfloat", 4, kWrite, kFirstKey, hincrbyfloat, "Adds a real number to a field."},
+      {"hget", 3, kRead, kFirstKey, hget, "Reads one field."},
+      {"hmget", -3, kRead, kFirstKey, hmget, "Reads several fields."},
+      {"hstrlen", 3, kRead, kFirstKey, hstrlen, "Counts the bytes of a field's value."},
+      {"hexists", 3, kRead, kFirstKey, on_hash(member_walks::test_member), "Tests for a field."},
+      {"hlen", 2, kRead, kFirstKey, on_hash(member_walks::count_members), "Counts the fields."},
+      {"hgetall", 2, kRead, kFirstKey, hgetall, "Lists the fields with their values."},
+      {"hkeys", 2, kRead, kFirstKey, hkeys, "Lists the fields."},
+      {"hvals", 2, kRead, kFirstKey, hvals, "Lists the values."},
+      {"hrandfield", -2, kRead, kFirstKey, hrandfield, "Picks fields at random."},
+      {"hscan", -3, kRead, kFirstKey, on_hash(member_walks::scan_page),
+       "Lists fields and values page by page."},
+  };
+}
+
+}  // namespace
+}  // namespace ashlar::redis::hash_commands
+
+namespace ashlar::redis {
+
+void add_hash_commands(CommandTable* table) {
+  table->add("hash", hash_commands::specs());
+}
+
+}  // namespace ashlar::redis
