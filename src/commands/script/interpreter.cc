@@ -1,0 +1,166 @@
+#include "commands/script/interpreter.h"
+
+#include <string>
+
+#include "commands/script/conversion.h"
+#include "commands/script/lua_support.h"
+#include "commands/script/sandbox.h"
+
+namespace ashlar::redis::script_commands {
+namespace {
+
+// In the registry: a table from digests to functions.
+constexpr const char* kCompiledScripts = "scripts";
+constexpr const char* kChunkName = "@user_script";
+constexpr std::size_t kMaxSourceNameBytes = 128;
+
+struct Compilation {
+  const Script& script;
+  Status status{};
+};
+
+void prepare_state(lua_State* lua) {
+  open_sandbox(lua);
+  lua_newtable(lua);
+  add_redis_functions(lua);
+  set_library(lua, "redis");
+  lua_newtable(lua);
+  lua_setfield(lua, LUA_REGISTRYINDEX, kCompiledScripts);
+}
+
+// Pushes the script's function, or pushes the compiler's message and returns false.
+bool push_function(lua_State* lua, const Script& script) {
+  const int top = lua_gettop(lua);
+  lua_getfield(lua, LUA_REGISTRYINDEX, kCompiledScripts);
+  push_text(lua, digest_text(script.digest));
+  lua_rawget(lua, -2);
+  if (lua_isnil(lua, -1)) {
+    lua_pop(lua, 1);
+    if (!compile(lua, script.code, kChunkName)) return false;
+    push_text(lua, digest_text(script.digest));
+    lua_pushvalue(lua, -2);
+    lua_rawset(lua, top + 1);
+  }
+  lua_replace(lua, top + 1);
+  return true;
+}
+
+Status compile_error(std::string_view message) {
+  return command_error("ERR Error compiling script (new function): " + std::string(message));
+}
+
+int compile_script(lua_State* lua) {
+  auto& compilation = *static_cast<Compilation*>(Vm::of(lua).context());
+  if (!push_function(lua, compilation.script)) compilation.status = compile_error(to_text(lua, -1));
+  return 0;
+}
+
+void set_array(lua_State* lua, const char* name, Arguments elements) {
+  lua_createtable(lua, static_cast<int>(elements.size()), 0);
+  int index = 0;
+  for (const std::string_view element : elements) {
+    push_text(lua, element);
+    lua_rawseti(lua, -2, ++index);
+  }
+  set_global(lua, name);
+}
+
+// The message handler. Notes the innermost line of Lua, and returns the text of the error reply.
+int describe_error(lua_State* lua) {
+  ScriptRun& run = ScriptRun::of(lua);
+  lua_Debug frame{};
+  for (int level = 1; run.error_line <= 0 && lua_getstack(lua, level, &frame) != 0; ++level) {
+    lua_getinfo(lua, "Sl", &frame);
+    run.error_line = frame.currentline;
+    run.error_source = std::string_view(frame.source).substr(0, kMaxSourceNameBytes);
+  }
+  if (lua_istable(lua, 1)) {
+    lua_pushliteral(lua, "err");
+    lua_rawget(lua, 1);
+    if (lua_isstring(lua, -1) == 0) lua_pushliteral(lua, "ERR unknown error");
+    return 1;
+  }
+  lua_pushliteral(lua, "ERR ");
+  lua_getglobal(lua, "tostring");
+  lua_pushvalue(lua, 1);
+  lua_call(lua, 1, 1);
+  lua_concat(lua, 2);
+  return 1;
+}
+
+// Does not call Lua.
+void write_script_error(const ScriptRun& run, std::string_view message) {
+  std::string text(message);
+  text.append(" script: ").append(digest_text(run.script.digest));
+  if (run.error_line > 0) {
+    text += ", on " + run.error_source + ":" + std::to_string(run.error_line);
+  } else if (run.script.code.find('\n') == std::string_view::npos) {
+    // A tail call such as `return redis.call(...)` leaves no frame of the script.
+    text.append(", on ").append(kChunkName).append(":1");
+  }
+  run.call.reply.error(text + ".");
+}
+
+int execute_script(lua_State* lua) {
+  Vm& vm = Vm::of(lua);
+  ScriptRun& run = ScriptRun::of(lua);
+  lua_pushcfunction(lua, describe_error);
+  if (!push_function(lua, run.script)) {
+    vm.set_failure(compile_error(to_text(lua, -1)));
+    vm.stop();
+  }
+  reset_sandbox(lua);
+  set_array(lua, "KEYS", run.keys);
+  set_array(lua, "ARGV", run.values);
+  const int result = lua_pcall(lua, 0, 1, 1);
+  if (result == LUA_ERRMEM) vm.stop_for_memory();
+  if (result == 0) {
+    write_value(lua, run.protocol, &run.call.reply);
+  } else {
+    // The message handler itself fails only for lack of stack.
+    write_script_error(run, result == LUA_ERRRUN ? to_text(lua, -1) : "ERR stack overflow");
+    run.call.command.counters.failed.fetch_add(1, std::memory_order_relaxed);
+  }
+  for (const char* name : {"KEYS", "ARGV"}) {
+    lua_pushboolean(lua, 0);
+    set_global(lua, name);
+  }
+  return 0;
+}
+
+}  // namespace
+
+Interpreter::Interpreter(const ScriptLimits* limits) : limits_(*limits), vm_(prepare_state) {}
+
+Status Interpreter::compile(const Script& script) {
+  Compilation compilation{script};
+  ASHLAR_TRY(run_killable(compile_script, &compilation, nullptr));
+  return std::move(compilation.status);
+}
+
+Status Interpreter::execute(ScriptRun* run) {
+  ASHLAR_TRY(run_killable(execute_script, run, &run->call.allowance()));
+  return run->call.reply.overflowed() ? run->call.keep_going() : Status();
+}
+
+bool Interpreter::kill() {
+  const std::lock_guard lock(mutex_);
+  killed_ = is_running_;
+  return is_running_;
+}
+
+Status Interpreter::run_killable(lua_CFunction body, void* context, Allowance* allowance) {
+  set_running(true);
+  Status status =
+      vm_.run({limits_.time_ms, limits_.memory_bytes, &killed_, allowance}, body, context);
+  set_running(false);
+  return status;
+}
+
+void Interpreter::set_running(bool is_running) {
+  const std::lock_guard lock(mutex_);
+  is_running_ = is_running;
+  killed_.store(false, std::memory_order_relaxed);
+}
+
+}  // namespace ashlar::redis::script_commands

@@ -1,0 +1,41 @@
+// Compiles and runs scripts.
+#pragma once
+
+#include <atomic>
+#include <mutex>
+
+#include "commands/script/redis_library.h"
+#include "commands/script/script_commands.h"
+#include "commands/script/vm.h"
+
+namespace ashlar::redis::script_commands {
+
+// Compiled scripts are kept in the Lua state, and are compiled again after that was discarded.
+//
+// Threads: any may call kill(); the other calls are for the writer's thread.
+class Interpreter {
+ public:
+  // `limits` must outlive it.
+  explicit Interpreter(const ScriptLimits* limits);
+
+  // Fails with Redis's error if the script does not compile.
+  Status compile(const Script& script);
+  // Writes the script's result or its error as the reply. Fails if the script was stopped: its
+  // writes must then be undone.
+  Status execute(ScriptRun* run);
+  // Stops the running script. False if there is none.
+  bool kill();
+  void forget_scripts() { vm_.discard(); }
+
+ private:
+  Status run_killable(lua_CFunction body, void* context, Allowance* allowance);
+  void set_running(bool is_running);
+
+  const ScriptLimits& limits_;
+  Vm vm_;
+  std::mutex mutex_;  // orders kill() with the start and end of a run
+  bool is_running_ = false;
+  std::atomic<bool> killed_{false};
+};
+
+}  // namespace ashlar::redis::script_commands

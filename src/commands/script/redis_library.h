@@ -1,0 +1,41 @@
+// The `redis` table of scripts.
+#pragma once
+
+#include <lua.hpp>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "commands/core/call.h"
+#include "commands/script/script.h"
+#include "commands/script/script_commands.h"
+
+namespace ashlar::redis::script_commands {
+
+// One execution of a script: the context of its Vm::run(). It owns all that has a destructor.
+struct ScriptRun {
+  const Call& call;
+  const CommandTable& table;
+  const ScriptLog& log;
+  const Script& script;
+  Arguments keys{};
+  Arguments values{};
+  bool is_read_only = false;
+
+  int database = call.database;
+  Protocol protocol = Protocol::kResp2;
+  int log_lines = 0;
+  // Of the command that is being called.
+  std::vector<std::string_view> arguments{};
+  std::string reply{};
+  // Where an error was raised; the line is 0 if that is unknown.
+  std::string error_source{};
+  int error_line = 0;
+
+  static ScriptRun& of(lua_State* lua);
+};
+
+// Adds the members to the table on top of the stack.
+void add_redis_functions(lua_State* lua);
+
+}  // namespace ashlar::redis::script_commands

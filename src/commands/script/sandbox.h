@@ -1,0 +1,21 @@
+// The environment that scripts run in. Nothing in it can be changed, so no script affects the next.
+#pragma once
+
+#include <lua.hpp>
+#include <string_view>
+
+namespace ashlar::redis::script_commands {
+
+// Creates the globals of a new state, except `redis`.
+void open_sandbox(lua_State* lua);
+// Resets the random numbers and the settings of libraries. Call it before each script.
+void reset_sandbox(lua_State* lua);
+
+// Both pop a value and make it a global. A library is a table, which becomes read-only.
+void set_global(lua_State* lua, const char* name);
+void set_library(lua_State* lua, const char* name);
+
+// Pushes the function, or pushes a message and returns false. Bytecode is refused.
+bool compile(lua_State* lua, std::string_view source, const char* chunk_name);
+
+}  // namespace ashlar::redis::script_commands

@@ -1,0 +1,55 @@
+// The scripts that EVALSHA can run.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <list>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include "commands/script/script.h"
+
+namespace ashlar::redis::script_commands {
+
+enum class Origin : unsigned char { kEval, kLoad };
+
+// Evicts the least recently used scripts, first those that came by EVAL. A script that comes by
+// EVAL never displaces a loaded one.
+//
+// Threads: any may call contains(); the other calls are for the writer's thread.
+class ScriptCache {
+ public:
+  static constexpr std::size_t kCapacityBytes = std::size_t{16} << 20;
+
+  // Copies the script. False if it does not fit.
+  bool add(const Script& script, Origin origin);
+  // `digest` may be in any case. Null if there is none; valid until add() or clear().
+  const Script* use(std::string_view digest);
+  bool contains(std::string_view digest) const;
+  void clear();
+
+ private:
+  struct Entry {
+    Script script;  // its code is a view of `code`
+    std::string code;
+    Origin origin;
+  };
+  // The most recently used is last.
+  struct Queue {
+    std::list<Entry> entries;
+    std::size_t bytes = 0;
+  };
+  using Position = std::list<Entry>::iterator;
+
+  Queue& queue(Origin origin) { return queues_[static_cast<std::size_t>(origin)]; }
+  void move_to_end(Position entry, Origin origin);
+  void evict_one();
+
+  mutable std::mutex mutex_;
+  std::array<Queue, 2> queues_;
+  std::unordered_map<std::string_view, Position> by_digest_;
+};
+
+}  // namespace ashlar::redis::script_commands

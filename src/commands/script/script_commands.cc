@@ -1,0 +1,182 @@
+#include "commands/script/script_commands.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "commands/core/call.h"
+#include "commands/script/interpreter.h"
+#include "commands/script/script_cache.h"
+
+namespace ashlar::redis::script_commands {
+namespace {
+
+// What the handlers share.
+struct Scripting {
+  const CommandTable& table;
+  ScriptLog log;
+  Interpreter interpreter;
+  ScriptCache cache;
+
+  Scripting(const CommandTable& commands, const ScriptLimits* limits, ScriptLog script_log)
+      : table(commands), log(std::move(script_log)), interpreter(limits) {}
+};
+
+Result<std::size_t> key_count(const Call& call) {
+  ASHLAR_TRY_ASSIGN(const int64_t count, integer_argument(call.args[2]));
+  if (count < 0) return command_error("ERR Number of keys can't be negative");
+  if (static_cast<std::size_t>(count) > call.args.size() - 3) {
+    return command_error("ERR Number of keys can't be greater than number of args");
+  }
+  return static_cast<std::size_t>(count);
+}
+
+Status run_script(Scripting& scripting, Call& call, const Script& script, std::size_t keys) {
+  const bool may_write = call.command.has(kWrite);
+  if (!may_write && script.has_shebang && !script.has_no_writes_flag) {
+    return command_error("ERR Can not execute a script with write flag using *_ro command.");
+  }
+  ScriptRun run{.call = call,
+                .table = scripting.table,
+                .log = scripting.log,
+                .script = script,
+                .keys = call.args.subspan(3, keys),
+                .values = call.args.subspan(3 + keys),
+                .is_read_only = !may_write || script.has_no_writes_flag};
+  return scripting.interpreter.execute(&run);
+}
+
+Status eval(Scripting& scripting, Call& call) {
+  ASHLAR_TRY_ASSIGN(const std::size_t keys, key_count(call));
+  ASHLAR_TRY_ASSIGN(const Script script, parse_script(call.args[1]));
+  if (scripting.cache.use(digest_text(script.digest)) == nullptr) {
+    ASHLAR_TRY(scripting.interpreter.compile(script));
+    scripting.cache.add(script, Origin::kEval);
+  }
+  return run_script(scripting, call, script, keys);
+}
+
+Status evalsha(Scripting& scripting, Call& call) {
+  ASHLAR_TRY_ASSIGN(const std::size_t keys, key_count(call));
+  const Script* script = scripting.cache.use(call.args[1]);
+  if (script == nullptr) return command_error("NOSCRIPT No matching script. Please use EVAL.");
+  return run_script(scripting, call, *script, keys);
+}
+
+Status script_load(Scripting& scripting, Call& call) {
+  ASHLAR_TRY_ASSIGN(const Script script, parse_script(call.args[2]));
+  ASHLAR_TRY(scripting.interpreter.compile(script));
+  if (!scripting.cache.add(script, Origin::kLoad)) {
+    return command_error("ERR the script is larger than the script cache of " +
+                         std::to_string(ScriptCache::kCapacityBytes) + " bytes");
+  }
+  call.reply.bulk(digest_text(script.digest));
+  return {};
+}
+
+Status script_exists(Scripting& scripting, Call& call) {
+  call.reply.array(call.args.size() - 2);
+  for (const std::string_view digest : call.args.subspan(2)) {
+    ASHLAR_TRY(call.keep_going());
+    call.reply.integer(scripting.cache.contains(digest) ? 1 : 0);
+  }
+  return {};
+}
+
+bool has_valid_flush_mode(Arguments args) {
+  return args.size() == 2 ||
+         (args.size() == 3 && (is_word(args[2], "sync") || is_word(args[2], "async")));
+}
+
+Status script_flush(Scripting& scripting, Call& call) {
+  if (!has_valid_flush_mode(call.args)) {
+    return command_error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+  }
+  scripting.cache.clear();
+  scripting.interpreter.forget_scripts();
+  call.reply.ok();
+  return {};
+}
+
+Status script_kill(Scripting& scripting, Call& call) {
+  if (!scripting.interpreter.kill()) {
+    return command_error("NOTBUSY No scripts in execution right now.");
+  }
+  call.reply.ok();
+  return {};
+}
+
+Status function_flush(Call& call) {
+  if (!has_valid_flush_mode(call.args)) {
+    return command_error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+  }
+  call.reply.ok();
+  return {};
+}
+
+Status function_list(Call& call) {
+  call.reply.array(0);
+  return {};
+}
+
+Status refuse_functions(Call& /*call*/) {
+  return command_error("ERR Redis Functions are not supported; use EVAL or SCRIPT LOAD");
+}
+
+Status refuse_debugger(Call& /*call*/) {
+  return command_error("ERR the Lua debugger is not supported");
+}
+
+constexpr KeyPositions kCountedKeys{.count_at = 2};
+
+void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scripting) {
+  const auto bound = [&scripting](Status (*handler)(Scripting&, Call&)) -> Handler {
+    return [scripting, handler](Call& call) { return handler(*scripting, call); };
+  };
+  constexpr uint32_t kUsesLua = kWriterThread | kNoScript;
+  table->add(
+      "scripting",
+      {{"eval", -3, kUsesLua | kWrite, kCountedKeys, bound(eval), "Runs a Lua script."},
+       {"evalsha", -3, kUsesLua | kWrite, kCountedKeys, bound(evalsha),
+        "Runs a cached script by its SHA-1."},
+       {"eval_ro", -3, kUsesLua | kRead, kCountedKeys, bound(eval),
+        "Runs a Lua script that may not write."},
+       {"evalsha_ro", -3, kUsesLua | kRead, kCountedKeys, bound(evalsha),
+        "Runs a cached script that may not write."},
+       {"script|load", 3, kUsesLua, kNoKeys, bound(script_load),
+        "Caches a script and returns its SHA-1."},
+       {"script|exists", -3, kNoScript, kNoKeys, bound(script_exists),
+        "Tells which of the scripts are cached."},
+       {"script|flush", -2, kUsesLua, kNoKeys, bound(script_flush), "Empties the script cache."},
+       {"script|kill", 2, kNoScript, kNoKeys, bound(script_kill),
+        "Stops the running script and undoes its writes."},
+       {"script|debug", 3, kNoScript, kNoKeys, refuse_debugger, "Not supported."}});
+}
+
+void add_functions(CommandTable* table) {
+  table->add("scripting",
+             {{"function|flush", -2, kNoScript, kNoKeys, function_flush,
+               "Does nothing, as there are no functions."},
+              {"function|list", -2, kNoScript, kNoKeys, function_list, "Returns an empty list."}});
+  for (const std::string_view name : {"function|load", "function|delete", "function|dump",
+                                      "function|restore", "function|kill", "function|stats"}) {
+    table->add("scripting", {{name, -2, kNoScript, kNoKeys, refuse_functions, "Not supported."}});
+  }
+  for (const std::string_view name : {"fcall", "fcall_ro"}) {
+    table->add("scripting",
+               {{name, -3, kNoScript, kCountedKeys, refuse_functions, "Not supported."}});
+  }
+}
+
+}  // namespace
+}  // namespace ashlar::redis::script_commands
+
+namespace ashlar::redis {
+
+void add_script_commands(CommandTable* table, const ScriptLimits* limits, ScriptLog log) {
+  script_commands::add_scripts(
+      table, std::make_shared<script_commands::Scripting>(*table, limits, std::move(log)));
+  script_commands::add_functions(table);
+}
+
+}  // namespace ashlar::redis
