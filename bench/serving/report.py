@@ -1,0 +1,14 @@
+"""Progress on standard error, and tables on standard output."""
+import sys
+from collections.abc import Iterable, Sequence
+
+
+def progress(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)
+
+
+def print_table(title: str, heads: Sequence[str], rows: Iterable[Sequence[str]]) -> None:
+    print(f"**{title}**\n")
+    for cells in heads, ["---"] + ["---:"] * (len(heads) - 1), *rows:
+        print(f"| {' | '.join(cells)} |")
+    print(flush=True)

@@ -1,0 +1,47 @@
+"""A small RESP2 client for checking answers."""
+import socket
+from typing import TypeAlias
+
+Answer: TypeAlias = "bytes | int | None | list[Answer]"
+
+
+class Failure(Exception):
+    """A server did not work, or gave a wrong answer."""
+
+
+class ErrorReply(Failure):
+    """A server answered with an error."""
+
+
+def encode(*arguments: bytes | str | int) -> bytes:
+    parts = [part if isinstance(part, bytes) else str(part).encode() for part in arguments]
+    return b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(p), p) for p in parts)
+
+
+def connect(port: int) -> socket.socket:
+    connection = socket.create_connection(("127.0.0.1", port), timeout=120)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return connection
+
+
+def ask(port: int, *arguments: bytes | str | int) -> Answer:
+    """Sends one command over a new connection."""
+    with connect(port) as connection, connection.makefile("rb") as file:
+        def read() -> Answer:
+            line = file.readline()
+            kind, text = line[:1], line[1:-2]
+            if not line:
+                raise ConnectionError("the server closed the connection")
+            if kind == b"-":
+                raise ErrorReply(text.decode(errors="replace"))
+            if kind == b"+":
+                return text
+            if kind == b":":
+                return int(text)
+            if int(text) < 0:
+                return None
+            return file.read(int(text) + 2)[:-2] if kind == b"$" else [
+                read() for _ in range(int(text))]
+
+        connection.sendall(encode(*arguments))
+        return read()
