@@ -1,0 +1,132 @@
+// The commands that test, delete, move and copy keys of any type.
+#include "commands/data/key_commands.h"
+
+#include "commands/core/call.h"
+#include "commands/data/families.h"
+#include "types/collection.h"
+
+namespace ashlar::redis::key_commands {
+namespace {
+
+Status del(Call& call) {
+  int64_t deleted = 0;
+  for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ASHLAR_TRY_ASSIGN(const bool found, call.store.exists(call.key(i)));
+    if (!found) continue;
+    ASHLAR_TRY(call.store.erase(call.key(i)));
+    ++deleted;
+  }
+  call.reply.integer(deleted);
+  return {};
+}
+
+Status exists(Call& call) {
+  int64_t count = 0;
+  for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ASHLAR_TRY_ASSIGN(const bool found, call.store.exists(call.key(i)));
+    count += found;
+  }
+  call.reply.integer(count);
+  return {};
+}
+
+Status type(Call& call) {
+  Object object;
+  ASHLAR_TRY(call.store.describe(call.key(1), &object));
+  call.reply.status(to_string(object.type));
+  return {};
+}
+
+struct Transfer {
+  Key from;
+  Key to;
+  bool replaces = false;
+  bool keeps_source = false;
+};
+enum class Outcome { kDone, kNoSource, kTargetExists };
+
+Result<Outcome> transfer(Store& store, const Transfer& asked) {
+  Object object;
+  ASHLAR_TRY(store.load(asked.from, &object));
+  if (!object.exists()) return Outcome::kNoSource;
+  if (!asked.replaces) {
+    ASHLAR_TRY_ASSIGN(const bool occupied, store.exists(asked.to));
+    if (occupied) return Outcome::kTargetExists;
+  }
+  if (asked.from == asked.to) return Outcome::kDone;
+  if (object.type == KeyType::kString) {
+    // The source goes first, so that a unique index never sees the document twice.
+    if (!asked.keeps_source) ASHLAR_TRY(store.erase(asked.from));
+    ASHLAR_TRY(store.put(asked.to, object));
+    return Outcome::kDone;
+  }
+  ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(store, asked.from, object));
+  ASHLAR_TRY(asked.keeps_source ? collection.copy_to(asked.to) : collection.move_to(asked.to));
+  return Outcome::kDone;
+}
+
+template <bool kReplaces>
+Status rename_key(Call& call) {
+  ASHLAR_TRY_ASSIGN(const Outcome outcome,
+                    transfer(call.store, {call.key(1), call.key(2), kReplaces}));
+  if (outcome == Outcome::kNoSource) return command_error("ERR no such key");
+  kReplaces ? call.reply.ok() : call.reply.integer(outcome == Outcome::kDone);
+  return {};
+}
+
+Status move_or_copy(const Call& call, const Transfer& asked) {
+  if (asked.from == asked.to)
+    return command_error("ERR source and destination objects are the same");
+  ASHLAR_TRY_ASSIGN(const Outcome outcome, transfer(call.store, asked));
+  call.reply.integer(outcome == Outcome::kDone);
+  return {};
+}
+
+Status move_key(Call& call) {
+  ASHLAR_TRY_ASSIGN(const int database, database_argument(call.args[2]));
+  return move_or_copy(call, {call.key(1), {database, call.args[1]}});
+}
+
+Status copy_key(Call& call) {
+  Transfer asked{.from = call.key(1), .to = call.key(2), .keeps_source = true};
+  for (std::size_t i = 3; i < call.args.size(); ++i) {
+    if (is_word(call.args[i], "replace")) {
+      asked.replaces = true;
+    } else if (is_word(call.args[i], "db") && i + 1 < call.args.size()) {
+      ASHLAR_TRY_ASSIGN(asked.to.database, database_argument(call.args[++i]));
+    } else {
+      return syntax_error();
+    }
+  }
+  return move_or_copy(call, asked);
+}
+
+std::vector<CommandSpec> specs() {
+  return {
+      {"del", -2, kWrite, kAllKeys, del, "Deletes keys."},
+      {"unlink", -2, kWrite, kAllKeys, del, "Deletes keys."},
+      {"exists", -2, kRead, kAllKeys, exists, "Counts the given keys that exist."},
+      {"touch", -2, kRead, kAllKeys, exists, "Counts the given keys that exist."},
+      {"type", 2, kRead, kFirstKey, type, "Returns the type of a key."},
+      {"rename", 3, kWrite, kTwoKeys, rename_key<true>, "Renames a key, replacing the target."},
+      {"renamenx", 3, kWrite, kTwoKeys, rename_key<false>,
+       "Renames a key if the target is absent."},
+      {"move", 3, kWrite, kFirstKey, move_key, "Moves a key to another database."},
+      {"copy", -3, kWrite, kTwoKeys, copy_key, "Copies a key."},
+  };
+}
+
+}  // namespace
+}  // namespace ashlar::redis::key_commands
+
+namespace ashlar::redis {
+
+void add_key_commands(CommandTable* table) {
+  table->add("generic", key_commands::specs());
+  key_commands::add_expiry_commands(table);
+  key_commands::add_database_commands(table);
+  key_commands::add_object_commands(table);
+  key_commands::add_sort_commands(table);
+}
+
+}  // namespace ashlar::redis

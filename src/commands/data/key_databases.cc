@@ -1,0 +1,155 @@
+// The commands on a whole database: listing, counting and deleting its keys.
+#include <algorithm>
+#include <memory>
+#include <optional>
+
+#include "base/key_prefix.h"
+#include "base/limits.h"
+#include "commands/core/call.h"
+#include "commands/core/session.h"
+#include "commands/data/key_commands.h"
+#include "commands/data/scan_cursors.h"
+#include "types/flush.h"
+#include "types/key_counter.h"
+#include "types/random_key.h"
+
+namespace ashlar::redis::key_commands {
+namespace {
+
+// SCAN ends a page at this size, whatever its COUNT.
+constexpr std::size_t kMaximumPageBytes = std::size_t{16} << 20;
+constexpr std::size_t kComparisonsPerStep = 256;
+
+// The range of names that can match a pattern, from the literal text that it begins with.
+StoredRange names_matching(std::string_view pattern) {
+  std::string prefix;
+  for (std::size_t i = 0; i < pattern.size(); ++i) {
+    const char next = pattern[i];
+    if (next == '*' || next == '?' || next == '[' || prefix.size() > kMaximumKeyBytes) {
+      return {prefix, end_of_prefix(prefix)};
+    }
+    prefix += next == '\\' && i + 1 < pattern.size() ? pattern[++i] : next;
+  }
+  return {prefix, prefix + '\0'};
+}
+
+Result<bool> is_wanted(const Call& call, const ScanArguments& filter, std::string_view name) {
+  ASHLAR_TRY(call.allowance().spend(filter.pattern.size() * name.size() / kComparisonsPerStep));
+  if (!filter.matches(name)) return false;
+  if (filter.type.empty()) return true;
+  Object object;
+  ASHLAR_TRY(call.store.describe({call.database, name}, &object));
+  return is_word(filter.type, to_string(object.type));
+}
+
+Status keys(Call& call) {
+  const ScanArguments filter{.pattern = call.args[1], .type = {}};
+  const StoredRange range = names_matching(filter.pattern);
+  const std::size_t start = call.reply.position();
+  std::size_t count = 0;
+  const auto visit = [&](std::string_view name) -> Result<bool> {
+    ASHLAR_TRY_ASSIGN(const bool wanted, is_wanted(call, filter, name));
+    if (!wanted) return true;
+    call.reply.bulk(name);
+    ++count;
+    ASHLAR_TRY(call.keep_going());
+    return true;
+  };
+  ASHLAR_TRY(call.store.for_each_key(call.database, range.from, range.to, visit));
+  call.reply.insert_array(start, count);
+  return {};
+}
+
+struct Page {
+  std::string frames;  // the names, as bulk strings
+  std::size_t count = 0;
+  std::optional<std::string> next;  // nullopt at the end
+};
+
+Result<Page> read_page(const Call& call, const ScanArguments& filter, std::string_view position) {
+  const StoredRange range = names_matching(filter.pattern);
+  const std::size_t page_bytes = std::min(kMaximumPageBytes, call.reply.remaining() / 2);
+  Page page;
+  Reply names(&page.frames, call.reply.protocol());
+  std::string last;
+  uint64_t examined = 0;
+  const auto visit = [&](std::string_view name) -> Result<bool> {
+    if (examined++ == filter.count || page.frames.size() > page_bytes) {
+      // The shortest key that separates the two keeps the table of cursors small.
+      page.next = name.substr(0, common_prefix_bytes(last, name, name.size()) + 1);
+      return false;
+    }
+    last = name;
+    ASHLAR_TRY_ASSIGN(const bool wanted, is_wanted(call, filter, name));
+    if (wanted) names.bulk(name);
+    page.count += wanted;
+    return true;
+  };
+  const std::string_view from = std::max<std::string_view>(range.from, position);
+  ASHLAR_TRY(call.store.for_each_key(call.database, from, range.to, visit));
+  return page;
+}
+
+Status scan(const Call& call, ScanCursors& cursors) {
+  ASHLAR_TRY_ASSIGN(const ScanArguments asked, scan_arguments(call.args.subspan(1), true));
+  ASHLAR_TRY_ASSIGN(Page page, read_page(call, asked, cursors.position_of(asked.cursor)));
+  if (!page.next) cursors.finish(asked.cursor);
+  call.reply.array(2);
+  call.reply.bulk(std::to_string(page.next ? cursors.add(asked.cursor, std::move(*page.next)) : 0));
+  call.reply.array(page.count);
+  call.reply.raw(page.frames);
+  return {};
+}
+
+Status randomkey(Call& call) {
+  ASHLAR_TRY_ASSIGN(const std::optional<std::string> name,
+                    random_key(call.store, call.database, random_number));
+  name ? call.reply.bulk(*name) : call.reply.null();
+  return {};
+}
+
+Status dbsize(const Call& call, KeyCounter& counter) {
+  const bool validates_reads = call.session.transaction != nullptr;
+  ASHLAR_TRY_ASSIGN(const uint64_t count,
+                    counter.count(call.store, call.database, validates_reads));
+  call.reply.integer(static_cast<int64_t>(count));
+  return {};
+}
+
+// SYNC and ASYNC mean the same here.
+template <bool kAll>
+Status flush(Call& call) {
+  const Arguments mode = call.args.subspan(1);
+  if (mode.size() > 1 ||
+      (mode.size() == 1 && !is_word(mode[0], "sync") && !is_word(mode[0], "async"))) {
+    return syntax_error();
+  }
+  call.reply.ok();
+  return kAll ? flush_all_databases(call.store) : flush_database(call.store, call.database);
+}
+
+}  // namespace
+
+void add_database_commands(CommandTable* table) {
+  const auto scan_with_cursors = [cursors = std::make_shared<ScanCursors>()](Call& call) {
+    return scan(call, *cursors);
+  };
+  const auto dbsize_with_counter = [counter = std::make_shared<KeyCounter>()](Call& call) {
+    return dbsize(call, *counter);
+  };
+  table->add("generic",
+             {
+                 {"keys", 2, kRead, kNoKeys, keys, "Returns all keys that match a pattern."},
+                 {"scan", -2, kRead, kNoKeys, scan_with_cursors, "Returns the next page of keys."},
+                 {"randomkey", 1, kRead, kNoKeys, randomkey, "Returns a random key."},
+             });
+  table->add(
+      "server",
+      {
+          {"dbsize", 1, kRead, kNoKeys, dbsize_with_counter, "Counts the keys of the database."},
+          {"flushdb", -1, kWrite, kNoKeys, flush<false>, "Deletes all keys of the database."},
+          {"flushall", -1, kWrite, kNoKeys, flush<true>, "Deletes all keys of all databases."},
+      });
+}
+
+}  // namespace ashlar::redis::key_commands

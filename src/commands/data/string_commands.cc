@@ -1,0 +1,316 @@
+// The commands on strings.
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <utility>
+
+#include "commands/data/deadlines.h"
+#include "commands/data/families.h"
+#include "commands/data/string_values.h"
+#include "resp/numbers.h"
+
+namespace ashlar::redis::string_commands {
+namespace {
+
+void reply_value(const Call& call, const Object& object) {
+  object.type == KeyType::kString ? call.reply.bulk(object.value) : call.reply.null();
+}
+
+void reply_length(const Call& call, const Object& object) {
+  call.reply.integer(static_cast<int64_t>(object.value.size()));
+}
+
+// --- Reading ---
+
+Status get(Call& call) {
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  reply_value(call, *object);
+  return {};
+}
+
+Status mget(Call& call) {
+  const ScratchObject object;
+  call.reply.array(call.args.size() - 1);
+  for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ASHLAR_TRY(call.store.load(call.key(i), object.get()));
+    reply_value(call, *object);
+    ASHLAR_TRY(call.keep_going());
+  }
+  return {};
+}
+
+Status length(Call& call) {
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  reply_length(call, *object);
+  return {};
+}
+
+Status getrange(Call& call) {
+  Positions asked;
+  ASHLAR_TRY_ASSIGN(asked.first, integer_argument(call.args[2]));
+  ASHLAR_TRY_ASSIGN(asked.last, integer_argument(call.args[3]));
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  const std::string_view value = object->value;
+  const Positions range = asked.within(std::ssize(value));
+  const bool is_empty = asked.is_backward_from_end() || range.empty();
+  call.reply.bulk(is_empty ? "" : value.substr(range.first, range.last - range.first + 1));
+  return {};
+}
+
+// --- SET, GETEX and their relatives ---
+
+struct SetOptions {
+  bool if_absent = false;
+  bool if_present = false;
+  bool replies_old_value = false;
+  bool keeps_deadline = false;
+  bool persists = false;
+  std::optional<TimeFormat> format{};
+  std::string_view time{};
+
+  bool reads() const { return if_absent || if_present || replies_old_value || keeps_deadline; }
+};
+
+std::optional<TimeFormat> time_format_of(std::string_view option) {
+  if (is_word(option, "ex")) return kSecondsFromNow;
+  if (is_word(option, "px")) return kMillisecondsFromNow;
+  if (is_word(option, "exat")) return kUnixSeconds;
+  if (is_word(option, "pxat")) return kUnixMilliseconds;
+  return std::nullopt;
+}
+
+// The options of SET, or else of GETEX. An option may be repeated.
+Result<SetOptions> parse_set_options(Arguments words, bool is_set) {
+  SetOptions options;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (const auto format = time_format_of(words[i])) {
+      if (++i == words.size() || options.format.value_or(*format) != *format) return syntax_error();
+      options.format = format;
+      options.time = words[i];
+    } else if (is_set && is_word(words[i], "nx")) {
+      options.if_absent = true;
+    } else if (is_set && is_word(words[i], "xx")) {
+      options.if_present = true;
+    } else if (is_set && is_word(words[i], "get")) {
+      options.replies_old_value = true;
+    } else if (is_set && is_word(words[i], "keepttl")) {
+      options.keeps_deadline = true;
+    } else if (!is_set && is_word(words[i], "persist")) {
+      options.persists = true;
+    } else {
+      return syntax_error();
+    }
+  }
+  if (options.if_absent && options.if_present) return syntax_error();
+  if (options.format && (options.keeps_deadline || options.persists)) return syntax_error();
+  return options;
+}
+
+// 0 if the options give none.
+Result<uint64_t> deadline_in(const Call& call, const SetOptions& options) {
+  if (!options.format) return uint64_t{0};
+  ASHLAR_TRY_ASSIGN(const int64_t at_ms, deadline_argument(call, options.time, *options.format, 1));
+  return static_cast<uint64_t>(at_ms);
+}
+
+// False if the options' condition does not hold. Replies only with the old value.
+Result<bool> set_value(const Call& call, std::string_view value, const SetOptions& options) {
+  ASHLAR_TRY_ASSIGN(uint64_t deadline_ms, deadline_in(call, options));
+  if (options.reads()) {
+    const ScratchObject old;
+    if (options.replies_old_value) {
+      ASHLAR_TRY(load_string(call, 1, old.get()));
+      reply_value(call, *old);
+    } else {
+      ASHLAR_TRY(call.store.describe(call.key(1), old.get()));
+    }
+    if (old->exists() ? options.if_absent : options.if_present) return false;
+    if (options.keeps_deadline) deadline_ms = old->expires_at_ms;
+  }
+  ASHLAR_TRY(call.store.put_string(call.key(1), value, deadline_ms));
+  return true;
+}
+
+Status set(Call& call) {
+  if (call.args.size() == 3) {
+    call.reply.ok();
+    return call.store.put_string(call.key(1), call.args[2]);
+  }
+  ASHLAR_TRY_ASSIGN(const SetOptions options, parse_set_options(call.args.subspan(3), true));
+  ASHLAR_TRY_ASSIGN(const bool written, set_value(call, call.args[2], options));
+  if (!options.replies_old_value) written ? call.reply.ok() : call.reply.null();
+  return {};
+}
+
+Status setnx(Call& call) {
+  ASHLAR_TRY_ASSIGN(const bool written, set_value(call, call.args[2], {.if_absent = true}));
+  call.reply.integer(written);
+  return {};
+}
+
+template <TimeFormat kFormat>
+Status setex(Call& call) {
+  call.reply.ok();
+  return set_value(call, call.args[3], {.format = kFormat, .time = call.args[2]}).status();
+}
+
+Status getset(Call& call) {
+  return set_value(call, call.args[2], {.replies_old_value = true}).status();
+}
+
+Status getdel(Call& call) {
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  reply_value(call, *object);
+  return object->exists() ? call.store.erase(call.key(1)) : Status();
+}
+
+Status getex(Call& call) {
+  ASHLAR_TRY_ASSIGN(const SetOptions options, parse_set_options(call.args.subspan(2), false));
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  reply_value(call, *object);
+  if (!object->exists()) return {};
+  if (!options.format && !(options.persists && object->expires_at_ms != 0)) return {};
+  ASHLAR_TRY_ASSIGN(const uint64_t deadline_ms, deadline_in(call, options));
+  if (options.format && deadline_ms <= call.store.now_ms()) return call.store.erase(call.key(1));
+  return call.store.put_string(call.key(1), object->value, deadline_ms);
+}
+
+Status put_pairs(const Call& call) {
+  for (std::size_t i = 1; i < call.args.size(); i += 2) {
+    ASHLAR_TRY(call.store.put_string(call.key(i), call.args[i + 1]));
+  }
+  return {};
+}
+
+Status mset(Call& call) {
+  if (call.args.size() % 2 == 0) return arity_error("mset");
+  call.reply.ok();
+  return put_pairs(call);
+}
+
+Status msetnx(Call& call) {
+  if (call.args.size() % 2 == 0) return arity_error("msetnx");
+  bool any_exists = false;
+  for (std::size_t i = 1; i < call.args.size() && !any_exists; i += 2) {
+    ASHLAR_TRY_ASSIGN(any_exists, call.store.exists(call.key(i)));
+  }
+  call.reply.integer(!any_exists);
+  return any_exists ? Status() : put_pairs(call);
+}
+
+// --- Changing a value. The expiry time is kept. ---
+
+Status overwrite(const Call& call, uint64_t offset, std::string_view bytes, Object* object) {
+  ASHLAR_TRY(grow_string(call, offset + bytes.size(), &object->value));
+  object->value.replace(offset, bytes.size(), bytes);
+  return call.store.put_string(call.key(1), object->value, object->expires_at_ms);
+}
+
+Status append(Call& call) {
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  if (!object->exists() || !call.args[2].empty()) {
+    ASHLAR_TRY(overwrite(call, object->value.size(), call.args[2], object.get()));
+  }
+  reply_length(call, *object);
+  return {};
+}
+
+Status setrange(Call& call) {
+  ASHLAR_TRY_ASSIGN(const int64_t offset, integer_argument(call.args[2]));
+  if (offset < 0) return command_error("ERR offset is out of range");
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  if (!call.args[3].empty()) ASHLAR_TRY(overwrite(call, offset, call.args[3], object.get()));
+  reply_length(call, *object);
+  return {};
+}
+
+Status add(const Call& call, int64_t increment) {
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  int64_t number = 0;
+  if (object->exists()) {
+    ASHLAR_TRY_ASSIGN(number, integer_argument(object->value));
+  }
+  if (__builtin_add_overflow(number, increment, &number)) {
+    return command_error("ERR increment or decrement would overflow");
+  }
+  call.reply.integer(number);
+  std::array<char, 20> digits{};
+  const char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
+  return call.store.put_string(call.key(1), {digits.data(), end}, object->expires_at_ms);
+}
+
+Status incrby(Call& call) {
+  ASHLAR_TRY_ASSIGN(const int64_t increment, integer_argument(call.args[2]));
+  return add(call, increment);
+}
+
+Status decrby(Call& call) {
+  ASHLAR_TRY_ASSIGN(const int64_t decrement, integer_argument(call.args[2]));
+  if (decrement == INT64_MIN) return command_error("ERR decrement would overflow");
+  return add(call, -decrement);
+}
+
+Status incrbyfloat(Call& call) {
+  const ScratchObject object;
+  ASHLAR_TRY(load_string(call, 1, object.get()));
+  const auto number = parse_long_double(object->exists() ? std::string_view(object->value) : "0");
+  const auto increment = parse_long_double(call.args[2]);
+  if (!number || !increment) return command_error("ERR value is not a valid float");
+  const long double sum = *number + *increment;
+  if (!std::isfinite(sum)) return command_error("ERR increment would produce NaN or Infinity");
+  const std::string text = format_long_double(sum);
+  call.reply.bulk(text);
+  return call.store.put_string(call.key(1), text, object->expires_at_ms);
+}
+
+std::vector<CommandSpec> specs() {
+  constexpr KeyPositions kPairs{1, -1, 2};
+  return {
+      {"get", 2, kRead, kFirstKey, get, "Returns a string."},
+      {"mget", -2, kRead, kAllKeys, mget, "Returns several strings."},
+      {"strlen", 2, kRead, kFirstKey, length, "Returns the length of a string."},
+      {"getrange", 4, kRead, kFirstKey, getrange, "Returns part of a string."},
+      {"substr", 4, kRead, kFirstKey, getrange, "Returns part of a string."},
+      {"lcs", -3, kRead, kTwoKeys, lcs, "Finds the longest common subsequence of two strings."},
+      {"set", -3, kWrite, kFirstKey, set, "Stores a string, replacing a value of any type."},
+      {"setnx", 3, kWrite, kFirstKey, setnx, "Stores a string if the key is absent."},
+      {"setex", 4, kWrite, kFirstKey, setex<kSecondsFromNow>,
+       "Stores a string with a TTL in seconds."},
+      {"psetex", 4, kWrite, kFirstKey, setex<kMillisecondsFromNow>,
+       "Stores a string with a TTL in milliseconds."},
+      {"getset", 3, kWrite, kFirstKey, getset, "Stores a string and returns the old one."},
+      {"getdel", 2, kWrite, kFirstKey, getdel, "Returns a string and deletes it."},
+      {"getex", -2, kWrite, kFirstKey, getex, "Returns a string and changes its expiry time."},
+      {"mset", -3, kWrite, kPairs, mset, "Stores several strings atomically."},
+      {"msetnx", -3, kWrite, kPairs, msetnx, "Stores several strings if all keys are absent."},
+      {"append", 3, kWrite, kFirstKey, append, "Appends bytes to a string."},
+      {"setrange", 4, kWrite, kFirstKey, setrange, "Overwrites part of a string."},
+      {"incr", 2, kWrite, kFirstKey, [](Call& call) { return add(call, 1); },
+       "Adds 1 to an integer."},
+      {"decr", 2, kWrite, kFirstKey, [](Call& call) { return add(call, -1); },
+       "Subtracts 1 from an integer."},
+      {"incrby", 3, kWrite, kFirstKey, incrby, "Adds to an integer."},
+      {"decrby", 3, kWrite, kFirstKey, decrby, "Subtracts from an integer."},
+      {"incrbyfloat", 3, kWrite, kFirstKey, incrbyfloat, "Adds to a floating-point number."},
+  };
+}
+
+}  // namespace
+}  // namespace ashlar::redis::string_commands
+
+namespace ashlar::redis {
+
+void add_string_commands(CommandTable* table) {
+  table->add("string", string_commands::specs());
+  string_commands::add_bitmap_commands(table);
+}
+
+}  // namespace ashlar::redis

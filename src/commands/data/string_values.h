@@ -1,0 +1,78 @@
+// Loading and growing string values, for the string and bitmap commands.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "commands/core/call.h"
+
+namespace ashlar::redis::string_commands {
+
+inline constexpr uint64_t kMaximumStringBytes = uint64_t{512} << 20;
+
+// Lends the thread's Object, so that reading a small value allocates nothing. A thread must not
+// have two at a time.
+class ScratchObject {
+ public:
+  ScratchObject() : object_(of_this_thread()) {}
+  ~ScratchObject() {
+    if (object_.value.capacity() > kKeptBytes) std::string().swap(object_.value);
+  }
+  ScratchObject(const ScratchObject&) = delete;
+  ScratchObject& operator=(const ScratchObject&) = delete;
+
+  Object* get() const { return &object_; }
+  Object& operator*() const { return object_; }
+  Object* operator->() const { return &object_; }
+
+ private:
+  static constexpr std::size_t kKeptBytes = 64 << 10;
+
+  static Object& of_this_thread() {
+    thread_local Object object;
+    return object;
+  }
+
+  Object& object_;
+};
+
+// An absent key gives an empty value. kWrongType for a collection.
+inline Status load_string(const Call& call, std::size_t position, Object* object) {
+  ASHLAR_TRY(call.store.load(call.key(position), object));
+  return object->exists() && object->type != KeyType::kString ? wrong_type() : Status();
+}
+
+// Pads the value with zero bytes to at least `bytes`.
+inline Status grow_string(const Call& call, uint64_t bytes, std::string* value) {
+  if (bytes > kMaximumStringBytes) {
+    return command_error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+  }
+  if (bytes <= value->size()) return {};
+  ASHLAR_TRY(call.allowance().charge(bytes));
+  value->resize(bytes);
+  return {};
+}
+
+// An inclusive range of positions.
+struct Positions {
+  int64_t first = 0;
+  int64_t last = -1;
+
+  bool empty() const { return first > last; }
+  bool is_backward_from_end() const { return first < 0 && last < 0 && first > last; }
+  // Counts negative positions from the end. As in Redis, one before the start becomes 0.
+  Positions within(int64_t length) const {
+    const auto resolve = [&](int64_t at) {
+      return at < 0 ? std::max<int64_t>(at + length, 0) : at;
+    };
+    return {resolve(first), std::min(resolve(last), length - 1)};
+  }
+};
+
+// Parts of add_string_commands().
+void add_bitmap_commands(CommandTable* table);
+Status lcs(Call& call);
+
+}  // namespace ashlar::redis::string_commands

@@ -1,0 +1,62 @@
+#include "types/flush.h"
+
+#include <ranges>
+#include <string>
+#include <vector>
+
+#include "base/key_prefix.h"
+#include "base/try.h"
+#include "txn/transaction_state.h"
+
+namespace ashlar::redis {
+namespace {
+
+// Range tombstones are costly when there are many, so up to this much is deleted key by key.
+constexpr std::size_t kMaximumFlushedKeys = 512;
+constexpr std::size_t kMaximumFlushedKeyBytes = 32 << 10;
+
+Status erase_one_by_one(Store& store, const std::vector<std::string>& keys) {
+  for (const std::string& key : keys) ASHLAR_TRY(store.remove(key));
+  return {};
+}
+
+Status flush_range(Store& store, const StoredRange& range) {
+  TransactionState& transaction = store.transaction();
+  std::vector<std::string> keys;
+  std::size_t bytes = 0;
+  const auto cursor = transaction.new_cursor(
+      {.from = range.from, .to = range.to, .keys_only = true, .heads = true});
+  for (; cursor->valid(); cursor->next()) {
+    bytes += cursor->entry().key.size();
+    if (keys.size() == kMaximumFlushedKeys || bytes > kMaximumFlushedKeyBytes) {
+      return store.remove_range(range.from, range.to);
+    }
+    keys.emplace_back(cursor->entry().key);
+  }
+  ASHLAR_TRY(cursor->status());
+  Status erased = transaction.all_or_nothing([&] { return erase_one_by_one(store, keys); });
+  // A few documents can have more index entries than fit into a commit.
+  if (erased.is(StatusCode::kTooLarge)) return store.remove_range(range.from, range.to);
+  return erased;
+}
+
+}  // namespace
+
+Status flush_database(Store& store, int database) {
+  // An index drops all its entries with one range tombstone only if no document is left outside the
+  // deleted range. So the keys that begin with FF FF, which are few, go before the others.
+  const std::vector<StoredRange> ranges = stored_ranges_of(database, "", "");
+  for (const StoredRange& range : std::views::reverse(ranges))
+    ASHLAR_TRY(flush_range(store, range));
+  return {};
+}
+
+Status flush_all_databases(Store& store) {
+  for (int database = 0; database < kDatabaseCount; ++database) {
+    ASHLAR_TRY(flush_database(store, database));
+  }
+  static_assert(kMemberPrefix < kItemPrefix && kItemPrefix < kOwnerPrefix);
+  return flush_range(store, {std::string(kMemberPrefix), end_of_prefix(kOwnerPrefix)});
+}
+
+}  // namespace ashlar::redis
