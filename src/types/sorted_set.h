@@ -89,7 +89,8 @@ class SortedSet {
   Result<std::optional<double>> add(std::string_view name, double score);
   // False if there was none.
   Result<bool> remove(std::string_view name);
-  // Returns how many were removed. `visit`, if given, sees each of them.
+  // Returns how many were removed. `visit`, if given, sees each of them. If that empties the set,
+  // only save() may follow.
   Result<uint64_t> remove(const MemberSelection& selection, const Visit& visit = nullptr);
   Status save();
 

@@ -1,0 +1,230 @@
+#include "types/live_spans.h"
+
+#include <algorithm>
+#include <bit>
+#include <memory>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/key_prefix.h"
+#include "base/key_space.h"
+#include "base/try.h"
+
+namespace ashlar::redis {
+namespace {
+
+constexpr std::size_t kSpanBoundBytes = 128;
+// The head is rewritten with every change, so the spans must stay small. Two always fit.
+constexpr std::size_t kMaximumSpans = 8;
+constexpr std::size_t kMaximumSpanBytes = 4 * kSpanBoundBytes;
+// Crossing fewer tombstones than this costs less than another seek.
+constexpr uint64_t kTombstonesWorthASeek = 32;
+
+std::string_view span_bound_of(std::string_view key) {
+  return key.substr(0, kSpanBoundBytes);
+}
+
+// The first key after all those that have this bound; empty if there is none.
+std::string end_of_span_bound(std::string_view bound) {
+  return bound.size() < kSpanBoundBytes ? std::string(bound) + '\0' : end_of_prefix(bound);
+}
+
+// The binary logarithm of the distance between two keys, read as fractions.
+int log_distance(std::string_view low, std::string_view high) {
+  const auto common = static_cast<std::size_t>(std::ranges::mismatch(low, high).in1 - low.begin());
+  const uint64_t rest = order_prefix64(high.substr(common)) - order_prefix64(low.substr(common));
+  return static_cast<int>(std::bit_width(rest)) - 8 * static_cast<int>(common);
+}
+
+// The items of several key ranges in turn.
+class SpanCursor final : public Cursor {
+ public:
+  // The last of `parts` is read first.
+  SpanCursor(Collection& collection, std::vector<StoredRange> parts, bool reverse)
+      : collection_(collection), parts_(std::move(parts)), reverse_(reverse) {
+    show();
+  }
+  void next() override {
+    ++items_.begin();
+    show();
+  }
+  const Status& status() const override { return items_.status(); }
+
+ private:
+  void show() {
+    while (items_.begin() == items_.end() && items_.status().ok() && !parts_.empty()) {
+      items_ = collection_.items(parts_.back().from, parts_.back().to, reverse_);
+      parts_.pop_back();
+    }
+    valid_ = items_.begin() != items_.end();
+    if (valid_) entry_ = *items_.begin();
+  }
+
+  Collection& collection_;
+  std::vector<StoredRange> parts_;
+  const bool reverse_;
+  EntryRange items_;
+};
+
+}  // namespace
+
+Result<LiveSpans> LiveSpans::decode(std::string_view bytes) {
+  LiveSpans decoded;
+  if (bytes.empty()) return decoded;
+  ByteReader reader(bytes);
+  decoded.gap_above_ = reader.varint();
+  std::vector<Span>& spans = decoded.spans_;
+  do {
+    const uint64_t gap = reader.varint();
+    const std::string_view first = reader.prefixed();
+    std::string_view last = reader.prefixed();
+    if (last.empty()) last = first;
+    const std::string_view previous = spans.empty() ? std::string_view() : spans.back().last;
+    if (!reader.ok() || first <= previous || last < first || spans.size() == kMaximumSpans ||
+        std::max(first.size(), last.size()) > kSpanBoundBytes) {
+      return Status::corruption("the head of a sorted set has malformed bounds");
+    }
+    spans.push_back({std::string(first), std::string(last), gap});
+  } while (reader.left() > 0);
+  return decoded;
+}
+
+std::string LiveSpans::encode() const {
+  std::string bytes;
+  if (spans_.empty()) return bytes;
+  append_varint(&bytes, gap_above_);
+  for (const Span& span : spans_) {
+    append_varint(&bytes, span.gap_below);
+    append_prefixed(&bytes, span.first);
+    append_prefixed(&bytes, span.last == span.first ? std::string_view() : span.last);
+  }
+  return bytes;
+}
+
+std::size_t LiveSpans::first_reaching(std::string_view bound) const {
+  std::size_t index = 0;
+  while (index < spans_.size() && spans_[index].last < bound) ++index;
+  return index;
+}
+
+uint64_t& LiveSpans::gap_below(std::size_t index) {
+  return index < spans_.size() ? spans_[index].gap_below : gap_above_;
+}
+
+bool LiveSpans::covers(std::string_view key) const {
+  const std::string_view bound = span_bound_of(key);
+  const std::size_t index = first_reaching(bound);
+  return !is_known() || (index < spans_.size() && spans_[index].first <= bound);
+}
+
+bool LiveSpans::is_within(std::string_view from, std::string_view to) const {
+  if (from.empty() && to.empty()) return true;
+  if (!is_known() || from > lowest()) return false;
+  const std::string end = end_of_span_bound(highest());
+  return to.empty() || (!end.empty() && end <= to);
+}
+
+void LiveSpans::note_put(std::string_view key) {
+  if (covers(key)) return;
+  is_changed_ = true;
+  const std::string_view bound = span_bound_of(key);
+  const std::size_t index = first_reaching(bound);
+  const uint64_t gap = gap_below(index);
+  if (gap >= kTombstonesWorthASeek) {
+    // The tombstones may be on either side, so both parts of the gap keep its estimate.
+    spans_.insert(spans_.begin() + static_cast<std::ptrdiff_t>(index),
+                  {std::string(bound), std::string(bound), gap});
+  } else if (index < spans_.size()) {
+    spans_[index].first = bound;
+  } else {
+    spans_.back().last = bound;
+  }
+  while (is_too_large()) close_least_useful_gap();
+}
+
+void LiveSpans::note_erase(std::string_view key) {
+  const std::string_view bound = span_bound_of(key);
+  const std::size_t index = first_reaching(bound);
+  if (index == spans_.size()) return;
+  Span& span = spans_[index];
+  ++span.erased;
+  span.first_is_stale |= span.first == bound;
+  span.last_is_stale |= span.last == bound;
+}
+
+bool LiveSpans::is_too_large() const {
+  std::size_t bytes = 0;
+  for (const Span& span : spans_) bytes += span.first.size() + span.last.size();
+  return spans_.size() > kMaximumSpans || bytes > kMaximumSpanBytes;
+}
+
+// Among gaps with about the same estimate, the narrowest is likely to have the fewest tombstones.
+void LiveSpans::close_least_useful_gap() {
+  const auto use_of = [&](std::size_t index) {
+    return std::pair(std::bit_width(spans_[index].gap_below),
+                     log_distance(spans_[index - 1].last, spans_[index].first));
+  };
+  std::size_t least = 1;
+  for (std::size_t index = 2; index < spans_.size(); ++index) {
+    if (use_of(index) < use_of(least)) least = index;
+  }
+  Span& joined = spans_[least - 1];
+  joined.last = std::move(spans_[least].last);
+  joined.last_is_stale = spans_[least].last_is_stale;
+  joined.erased += spans_[least].erased;
+  spans_.erase(spans_.begin() + static_cast<std::ptrdiff_t>(least));
+}
+
+// False if the span has no item left.
+Result<bool> LiveSpans::shrink(Collection& collection, std::size_t index) {
+  Span& span = spans_[index];
+  const uint64_t erased = std::exchange(span.erased, 0);
+  for (const bool at_last : {false, true}) {
+    if (!std::exchange(at_last ? span.last_is_stale : span.first_is_stale, false)) continue;
+    is_changed_ = true;
+    const EntryRange live = collection.items(span.first, end_of_span_bound(span.last), at_last);
+    ASHLAR_TRY(live.status());
+    if (live.begin() == live.end()) {
+      gap_below(index + 1) = std::max(gap_below(index + 1), span.gap_below) + erased;
+      return false;
+    }
+    (at_last ? span.last : span.first) = span_bound_of((*live.begin()).key);
+    gap_below(at_last ? index + 1 : index) += erased;
+  }
+  return true;
+}
+
+Status LiveSpans::save(Collection& collection) {
+  if (!is_known() && !collection.is_inline()) {
+    spans_.push_back({.first = std::string(1, '\0'),
+                      .last = std::string(kSpanBoundBytes, '\xff'),
+                      .first_is_stale = true,
+                      .last_is_stale = true});
+  }
+  for (std::size_t index = spans_.size(); index-- > 0;) {
+    ASHLAR_TRY_ASSIGN(const bool has_items, shrink(collection, index));
+    if (!has_items) spans_.erase(spans_.begin() + static_cast<std::ptrdiff_t>(index));
+  }
+  if (!std::exchange(is_changed_, false)) return {};
+  while (is_too_large()) close_least_useful_gap();
+  collection.set_metadata(encode());
+  return {};
+}
+
+EntryRange LiveSpans::items(Collection& collection, std::string_view from, std::string_view to,
+                            bool reverse) const {
+  if (!to.empty() && from >= to) return {};
+  if (!is_known()) return collection.items(from, to, reverse);
+  std::vector<StoredRange> parts;
+  for (const Span& span : spans_) {
+    StoredRange part{std::string(std::max<std::string_view>(from, span.first)),
+                     end_of_span_bound(span.last)};
+    if (!to.empty() && (part.to.empty() || to < part.to)) part.to = to;
+    if (part.to.empty() || part.from < part.to) parts.push_back(std::move(part));
+  }
+  if (parts.size() == 1) return collection.items(parts[0].from, parts[0].to, reverse);
+  if (!reverse) std::ranges::reverse(parts);
+  return EntryRange(std::make_unique<SpanCursor>(collection, std::move(parts), reverse));
+}
+
+}  // namespace ashlar::redis
