@@ -158,6 +158,7 @@ Result<bool> Collection::put_member(std::string_view name, std::string_view valu
                                     std::string* old_value) {
   ASHLAR_TRY_ASSIGN(const bool found, get_member(name, old_value));
   if (found && head_.type == KeyType::kSet) return false;  // it has no value that could change
+  if (found && old_value != nullptr && *old_value == value) return false;
   if (is_inline()) {
     const PairPlace place = find_pair(head_.members, name, false);
     const std::size_t bytes = name.size() + value.size() + 2;
