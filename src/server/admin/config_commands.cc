@@ -1,0 +1,235 @@
+// CONFIG GET, SET and RESETSTAT.
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/admin/admin_families.h"
+#include "server/admin/tunable_specs.h"
+
+namespace ashlar::redis::config_commands {
+namespace {
+
+struct Parameter {
+  std::string_view name;
+  std::string_view alias;
+  std::function<std::string()> get;
+  // Checks a new value, and returns what applies it.
+  std::function<Result<std::function<void()>>(std::string_view text)> prepare;
+};
+
+using Change = std::function<void()>;
+
+Parameter tunable(Tunables* tunables, const TunableSpec* spec) {
+  return {spec->name, spec->alias, [=] { return std::to_string(spec->get(*tunables)); },
+          [=](std::string_view text) -> Result<Change> {
+            ASHLAR_TRY_ASSIGN(const int64_t value, spec->parse(text, Units::kRedis));
+            return Change([=] { spec->set(*tunables, value); });
+          }};
+}
+
+// Can be "set" only to the value that it has.
+Parameter fixed(std::string_view name, const std::string& value) {
+  return {name, "", [=] { return value; },
+          [=](std::string_view text) -> Result<Change> {
+            if (text != value) return Status::invalid_argument("can't set immutable config");
+            return Change([] {});
+          }};
+}
+
+// Tunes an internal of Redis that no reply depends on. It is remembered, and has no effect.
+Parameter inert(std::string_view name, std::string_view alias, int64_t initial,
+                int64_t minimum = 0) {
+  const auto stored = std::make_shared<int64_t>(initial);
+  return {name, alias, [=] { return std::to_string(*stored); },
+          [=](std::string_view text) -> Result<Change> {
+            ASHLAR_TRY_ASSIGN(const int64_t value,
+                              parse_setting(text, Units::kRedis, minimum, INT64_MAX));
+            return Change([=] { *stored = value; });
+          }};
+}
+
+// The same for "yes" or "no".
+Parameter inert_switch(std::string_view name, bool initial) {
+  const auto stored = std::make_shared<bool>(initial);
+  return {name, "", [=] { return *stored ? "yes" : "no"; },
+          [=](std::string_view text) -> Result<Change> {
+            const bool value = is_word(text, "yes");
+            if (value || is_word(text, "no")) return Change([=] { *stored = value; });
+            return Status::invalid_argument("argument must be 'yes' or 'no'");
+          }};
+}
+
+std::vector<Parameter> fixed_parameters(const Settings& settings) {
+  const bool syncs = settings.durability == Durability::kDisk;
+  const std::string client_memory = std::to_string(settings.client_memory.value_or(0));
+  std::string bind;
+  for (const std::string& address : settings.bind) bind += (bind.empty() ? "" : " ") + address;
+  return {
+      fixed("dir", settings.dir),
+      fixed("backup-dir", settings.backup_dir),
+      fixed("bind", bind),
+      fixed("port", std::to_string(settings.port.value_or(0))),
+      fixed("unixsocket", settings.unix_socket),
+      fixed("durability", syncs ? "disk" : "process"),
+      fixed("memory", std::to_string(settings.memory.value_or(0))),
+      fixed("client-memory", client_memory),
+      fixed("threads", std::to_string(settings.threads)),
+      fixed("io-threads", std::to_string(settings.threads)),
+      fixed("databases", std::to_string(kDatabaseCount)),
+      fixed("save", ""),
+      fixed("appendonly", "yes"),
+      fixed("appendfsync", syncs ? "always" : "everysec"),
+      // Memory does not limit the amount of data, and no key is ever evicted.
+      fixed("maxmemory", "0"),
+      fixed("maxmemory-policy", "noeviction"),
+      fixed("maxmemory-clients", client_memory),
+      fixed("notify-keyspace-events", ""),
+      fixed("latency-monitor-threshold", "0"),
+      fixed("latency-tracking", "no"),
+      fixed("cluster-enabled", "no"),
+      fixed("daemonize", "no"),
+      fixed("logfile", ""),
+      fixed("replicaof", ""),
+      fixed("slaveof", ""),
+      fixed("min-replicas-to-write", "0"),
+  };
+}
+
+std::vector<Parameter> inert_parameters() {
+  return {
+      inert("hash-max-listpack-entries", "hash-max-ziplist-entries", 128),
+      inert("hash-max-listpack-value", "hash-max-ziplist-value", 64),
+      inert("zset-max-listpack-entries", "zset-max-ziplist-entries", 128),
+      inert("zset-max-listpack-value", "zset-max-ziplist-value", 64),
+      inert("list-max-listpack-size", "list-max-ziplist-size", -2, INT32_MIN),
+      inert("list-compress-depth", "", 0),
+      inert("set-max-intset-entries", "", 512),
+      inert("stream-node-max-entries", "", 100),
+      inert("stream-node-max-bytes", "", 4096),
+      inert("maxmemory-samples", "", 5),
+      inert("active-expire-effort", "", 1),
+      inert("hz", "", 10),
+      inert_switch("activerehashing", true),
+      inert_switch("aof-use-rdb-preamble", true),
+      inert_switch("rdbcompression", true),
+      inert_switch("lazyfree-lazy-expire", false),
+      inert_switch("lazyfree-lazy-server-del", false),
+      inert_switch("lazyfree-lazy-user-del", false),
+      inert_switch("lazyfree-lazy-user-flush", false),
+  };
+}
+
+// Threads: any.
+class Configuration {
+ public:
+  explicit Configuration(ServerState* state) : parameters_(fixed_parameters(state->settings)) {
+    for (Parameter& parameter : inert_parameters()) parameters_.push_back(std::move(parameter));
+    for (const TunableSpec& spec : tunable_specs()) {
+      parameters_.push_back(tunable(&state->tunables, &spec));
+    }
+  }
+
+  Status get(Call& call) {
+    std::map<std::string_view, const Parameter*> found;
+    for (const std::string_view pattern : call.args.subspan(2)) {
+      for (const Parameter& parameter : parameters_) {
+        for (const std::string_view name : {parameter.name, parameter.alias}) {
+          ASHLAR_TRY_ASSIGN(const bool matches, matches_name(call, pattern, name));
+          if (matches && !name.empty()) found[name] = &parameter;
+        }
+      }
+    }
+    call.reply.map(found.size());
+    const Locked lock(mutex_);
+    for (const auto& [name, parameter] : found) {
+      call.reply.bulk(name);
+      call.reply.bulk(parameter->get());
+    }
+    return {};
+  }
+
+  // Changes all or none.
+  Status set(Call& call) {
+    if (call.args.size() % 2 != 0) return syntax_error();
+    std::map<const Parameter*, Change> changes;
+    for (std::size_t i = 2; i < call.args.size(); i += 2) {
+      const std::string name = excerpt(call.args[i]);
+      const Parameter* parameter = find(name);
+      if (parameter == nullptr) {
+        return command_error("ERR Unknown option or number of arguments for CONFIG SET - '" + name +
+                             "'");
+      }
+      if (changes.contains(parameter)) return refusal(name, "duplicate parameter");
+      Result<Change> change = parameter->prepare(call.args[i + 1]);
+      if (!change.ok()) return refusal(name, change.status().message());
+      changes[parameter] = std::move(*change);
+    }
+    const Locked lock(mutex_);
+    for (const auto& [parameter, change] : changes) change();
+    call.reply.ok();
+    return {};
+  }
+
+ private:
+  static Status refusal(const std::string& name, std::string_view reason) {
+    return command_error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " +
+                         std::string(reason));
+  }
+
+  const Parameter* find(std::string_view name) const {
+    for (const Parameter& parameter : parameters_) {
+      if (is_word(name, parameter.name) || (!name.empty() && is_word(name, parameter.alias))) {
+        return &parameter;
+      }
+    }
+    return nullptr;
+  }
+
+  std::vector<Parameter> parameters_;
+  Mutex mutex_;  // held while their values are read or changed
+};
+
+Status resetstat(ServerState& state, Call& call) {
+  ServerCounters& totals = state.counters;
+  for (auto* counter :
+       {&totals.connections, &totals.rejected_connections, &totals.evicted_clients,
+        &totals.protocol_errors, &totals.error_replies, &totals.input_bytes, &totals.output_bytes,
+        &totals.batches, &totals.writes, &totals.worker_commands, &totals.transaction_conflicts,
+        &totals.swept_collections}) {
+    *counter = 0;
+  }
+  for_each_command(*state.commands, [](const Command& command) {
+    CommandCounters& own = command.counters;
+    for (auto* counter : {&own.calls, &own.nanoseconds, &own.rejected, &own.failed}) *counter = 0;
+  });
+  call.reply.ok();
+  return {};
+}
+
+}  // namespace
+}  // namespace ashlar::redis::config_commands
+
+namespace ashlar::redis {
+
+void add_config_commands(ServerState* state) {
+  const auto configuration = std::make_shared<config_commands::Configuration>(state);
+  constexpr uint32_t kFlags = kAdmin | kNoScript;
+  state->commands->add(
+      "server",
+      {
+          {"config|get", -3, kFlags, kNoKeys, [=](Call& call) { return configuration->get(call); },
+           "Gives the settings whose names match the patterns."},
+          // Secret, because operators of Redis try to set passwords with it.
+          {"config|set", -4, kFlags | kSecret, kNoKeys,
+           [=](Call& call) { return configuration->set(call); },
+           "Changes settings until the server stops."},
+          {"config|resetstat", 2, kFlags, kNoKeys, with_state(state, config_commands::resetstat),
+           "Sets the server's counters in INFO to zero."},
+      });
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,170 @@
+// PING, ECHO, SELECT, AUTH, HELLO, RESET and QUIT.
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include "commands/core/session.h"
+#include "server/admin/admin_families.h"
+
+namespace ashlar::redis::connection_commands {
+namespace {
+
+Status ping(Call& call) {
+  if (call.args.size() > 2) return arity_error("ping");
+  const bool has_message = call.args.size() == 2;
+  if (call.session.subscription_count > 0 && !call.reply.is_resp3()) {
+    call.reply.array(2);
+    call.reply.bulk("pong");
+    call.reply.bulk(has_message ? call.args[1] : "");
+  } else if (has_message) {
+    call.reply.bulk(call.args[1]);
+  } else {
+    call.reply.status("PONG");
+  }
+  return {};
+}
+
+Status echo(Call& call) {
+  call.reply.bulk(call.args[1]);
+  return {};
+}
+
+Status select(Call& call) {
+  ASHLAR_TRY_ASSIGN(call.database, database_argument(call.args[1]));
+  call.reply.ok();
+  return {};
+}
+
+// The time does not depend on the content of either. `password` is not empty.
+bool is_password(std::string_view offered, std::string_view password) {
+  volatile std::size_t difference = offered.size() ^ password.size();
+  for (std::size_t i = 0; i < password.size(); ++i) {
+    const char byte = i < offered.size() ? offered[i] : '\0';
+    difference = difference | static_cast<unsigned char>(byte ^ password[i]);
+  }
+  return difference == 0;
+}
+
+Status authenticate(const ServerState& state, Session& session, std::string_view user,
+                    std::string_view offered) {
+  const std::string& password = state.settings.password;
+  const bool matches = password.empty() || is_password(offered, password);
+  if (!matches || user != kDefaultUser) {
+    return command_error("WRONGPASS invalid username-password pair or user is disabled.");
+  }
+  session.is_authenticated = true;
+  return {};
+}
+
+Status auth(ServerState& state, Call& call) {
+  if (call.args.size() > 3) return syntax_error();
+  const bool names_user = call.args.size() == 3;
+  if (!names_user && state.settings.password.empty()) {
+    return command_error(
+        "ERR AUTH <password> called without any password configured for the default user. Are you "
+        "sure your configuration is correct?");
+  }
+  ASHLAR_TRY(authenticate(state, call.session, names_user ? call.args[1] : kDefaultUser,
+                          call.args.back()));
+  call.reply.ok();
+  return {};
+}
+
+void set_protocol(Call& call, Protocol protocol) {
+  call.session.protocol = protocol;
+  call.reply.set_protocol(protocol);
+}
+
+void reply_greeting(Call& call) {
+  Reply& reply = call.reply;
+  reply.map(7);
+  for (const std::string_view text : {"server", "redis", "version"}) reply.bulk(text);
+  reply.bulk(kRedisVersion);
+  reply.bulk("proto");
+  reply.integer(static_cast<int>(reply.protocol()));
+  reply.bulk("id");
+  reply.integer(static_cast<int64_t>(call.session.id));
+  for (const std::string_view text : {"mode", "standalone", "role", "master", "modules"}) {
+    reply.bulk(text);
+  }
+  reply_modules(reply);
+}
+
+Status hello(ServerState& state, Call& call) {
+  const Arguments args = call.args;
+  int64_t version = static_cast<int>(call.session.protocol);
+  if (args.size() > 1) {
+    ASHLAR_TRY_ASSIGN(
+        version,
+        integer_argument(args[1], "ERR Protocol version is not an integer or out of range"));
+    if (version != 2 && version != 3) return command_error("NOPROTO unsupported protocol version");
+  }
+  std::optional<std::string_view> name;
+  for (std::size_t i = 2; i < args.size(); ++i) {
+    if (is_word(args[i], "auth") && i + 2 < args.size()) {
+      ASHLAR_TRY(authenticate(state, call.session, args[i + 1], args[i + 2]));
+      i += 2;
+    } else if (is_word(args[i], "setname") && i + 1 < args.size()) {
+      name = args[++i];
+    } else {
+      return command_error("ERR Syntax error in HELLO option '" + excerpt(args[i]) + "'");
+    }
+  }
+  if (!call.session.is_authenticated) {
+    return command_error(
+        "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
+        "AUTH <user> <pass> option can be used to authenticate the client and select the RESP "
+        "protocol version at the same time");
+  }
+  if (name) ASHLAR_TRY(set_client_name(state, call, *name));
+  set_protocol(call, static_cast<Protocol>(version));
+  reply_greeting(call);
+  return {};
+}
+
+Status reset(ServerState& state, Call& call) {
+  Session& session = call.session;
+  session.discard();
+  session.roll_back();
+  state.controls.unsubscribe(session.id);
+  session.reply_mode = ReplyMode::kOn;
+  session.is_authenticated = state.settings.password.empty();
+  call.database = 0;
+  set_protocol(call, Protocol::kResp2);
+  ASHLAR_TRY(set_client_name(state, call, ""));
+  call.reply.status("RESET");
+  return {};
+}
+
+Status quit(Call& call) {
+  call.session.is_closing = true;
+  call.reply.ok();
+  return {};
+}
+
+}  // namespace
+}  // namespace ashlar::redis::connection_commands
+
+namespace ashlar::redis {
+
+void add_connection_commands(ServerState* state) {
+  namespace run = connection_commands;
+  constexpr uint32_t kLogin = kLoopThread | kNoAuth | kNoScript | kSecret;
+  constexpr uint32_t kAlways = kLoopThread | kNoAuth | kNoScript | kNotQueued | kWhileSubscribed;
+  state->commands->add(
+      "connection",
+      {
+          {"ping", -1, kWhileSubscribed, kNoKeys, run::ping, "Answers PONG, or the message."},
+          {"echo", 2, 0, kNoKeys, run::echo, "Answers the message."},
+          {"select", 2, 0, kNoKeys, run::select, "Switches to another numbered database."},
+          {"auth", -2, kLogin, kNoKeys, with_state(state, run::auth),
+           "Logs in with the server's password."},
+          {"hello", -1, kLogin, kNoKeys, with_state(state, run::hello),
+           "Chooses the protocol version, and can log in."},
+          {"reset", 1, kAlways, kNoKeys, with_state(state, run::reset),
+           "Puts the connection back into its initial state."},
+          {"quit", -1, kAlways, kNoKeys, run::quit, "Ends the connection after this reply."},
+      });
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,338 @@
+// INFO. Clients call it when they connect, so its cost does not grow with the data.
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <fstream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "api/database_internals.h"
+#include "base/printable.h"
+#include "server/admin/admin_families.h"
+#include "server/admin/backups.h"
+
+namespace ashlar::redis::info_command {
+namespace {
+
+// A database with more keys than this is estimated.
+constexpr std::size_t kCountedKeys = 300;
+constexpr uint64_t kNsPerSecond = 1'000'000'000;
+
+std::string with_decimals(double value, int decimals) {
+  char text[64];
+  std::snprintf(text, sizeof(text), "%.*f", decimals, value);
+  return text;
+}
+
+std::string human_bytes(uint64_t bytes) {
+  if (bytes < 1024) return std::to_string(bytes) + "B";
+  auto value = static_cast<double>(bytes) / 1024;
+  std::size_t unit = 0;
+  for (; value >= 1024; value /= 1024) ++unit;
+  return with_decimals(value, 2) + "KMGTPE"[unit];
+}
+
+std::string random_run_id() {
+  std::string id(40, '0');
+  for (char& digit : id) digit = "0123456789abcdef"[random_number() % 16];
+  return id;
+}
+
+// 0 if it cannot be read.
+uint64_t resident_bytes() {
+  uint64_t mapped_pages = 0;
+  uint64_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
+  return resident_pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+rusage own_usage() {
+  rusage usage{};
+  getrusage(RUSAGE_SELF, &usage);
+  return usage;
+}
+
+// The text of one call.
+class Report {
+ public:
+  Report(const ServerState& state, const Backups& backups, std::string_view run_id, Call& call)
+      : state_(state),
+        backups_(backups),
+        run_id_(run_id),
+        call_(call),
+        engine_(state.database->statistics()) {}
+
+  Status send() {
+    static constexpr std::pair<std::string_view, void (Report::*)()> kSections[] = {
+        {"Server", &Report::server},  {"Clients", &Report::clients},
+        {"Memory", &Report::memory},  {"Persistence", &Report::persistence},
+        {"Stats", &Report::stats},    {"Replication", &Report::replication},
+        {"CPU", &Report::cpu},        {"Modules", &Report::modules},
+        {"Ashlar", &Report::ashlar},  {"Commandstats", &Report::commandstats},
+        {"Cluster", &Report::cluster}};
+    ASHLAR_TRY(call_.allowance().spend(call_.args.size()));
+    for (const auto& [title, write] : kSections) {
+      if (begin_section(title)) (this->*write)();
+    }
+    if (begin_section("Keyspace")) ASHLAR_TRY(keyspace());
+    call_.reply.verbatim(text_);
+    return {};
+  }
+
+ private:
+  // False if the section was not asked for.
+  bool begin_section(std::string_view title) {
+    const std::string name = to_lower(title);
+    const bool is_default = name != "commandstats";
+    const Arguments asked = call_.args.subspan(1);
+    const auto includes = [&](std::string_view word) {
+      return is_word(word, name) || is_word(word, "all") || is_word(word, "everything") ||
+             (is_default && is_word(word, "default"));
+    };
+    if (asked.empty() ? !is_default : std::none_of(asked.begin(), asked.end(), includes)) {
+      return false;
+    }
+    text_.append(text_.empty() ? "# " : "\r\n# ").append(title).append("\r\n");
+    return true;
+  }
+
+  void add(std::string_view name, std::string_view value) {
+    text_.append(name).append(":").append(printable(value)).append("\r\n");
+  }
+  void add(std::string_view name, uint64_t value) { add(name, std::to_string(value)); }
+  void add_bytes(const std::string& name, uint64_t bytes) {
+    add(name, bytes);
+    add(name + "_human", human_bytes(bytes));
+  }
+  // For the fields of Redis about things that never happen here.
+  void add_zeros(std::initializer_list<std::string_view> names) {
+    for (const std::string_view name : names) add(name, "0");
+  }
+
+  void server() {
+    const uint64_t uptime_s = (steady_ns() - state_.started_ns) / kNsPerSecond;
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    add("redis_version", kRedisVersion);
+    add("ashlar_version", ASHLAR_VERSION);
+    add("redis_mode", "standalone");
+    add("os", "Linux");
+    add("arch_bits", 8 * sizeof(void*));
+    add("multiplexing_api", "epoll");
+    add("process_id", getpid());
+    add("run_id", run_id_);
+    add("tcp_port", state_.settings.port.value_or(0));
+    add("server_time_usec", now / std::chrono::microseconds(1));
+    add("uptime_in_seconds", uptime_s);
+    add("uptime_in_days", uptime_s / 86400);
+  }
+
+  void clients() {
+    add("connected_clients", state_.clients.size());
+    add("maxclients", state_.tunables.max_clients);
+    add("blocked_clients", state_.gauges.blocked_clients);
+    add_zeros({"tracking_clients", "cluster_connections"});
+  }
+
+  void memory() {
+    const uint64_t of_clients = state_.gauges.client_memory_bytes;
+    const uint64_t used = engine_.memory_used + of_clients;
+    const uint64_t resident = resident_bytes();
+    const uint64_t peak = static_cast<uint64_t>(own_usage().ru_maxrss) * 1024;
+    add_bytes("used_memory", used);
+    add_bytes("used_memory_rss", resident);
+    add_bytes("used_memory_peak", std::max({peak, used, resident}));
+    add_bytes("maxmemory", 0);
+    add("maxmemory_policy", "noeviction");
+    add("mem_clients_normal", of_clients);
+    add("mem_allocator", "libc");
+    add_zeros({"lazyfree_pending_objects"});
+  }
+
+  void persistence() {
+    const Backups::Progress backup = backups_.progress();
+    const uint64_t running_s = (steady_ns() - backup.started_ns) / kNsPerSecond;
+    const uint64_t writes = state_.counters.writes;
+    add_zeros({"loading", "async_loading"});
+    add("rdb_changes_since_last_save", writes - std::min(writes, backup.writes));
+    add("rdb_bgsave_in_progress", backup.is_running ? "1" : "0");
+    add("rdb_last_save_time", backup.last_success_s);
+    add("rdb_last_bgsave_status", backup.has_failed ? "err" : "ok");
+    add("rdb_last_bgsave_time_sec", std::to_string(backup.last_duration_s));
+    add("rdb_current_bgsave_time_sec", backup.is_running ? std::to_string(running_s) : "-1");
+    add("rdb_saves", backup.completed);
+    add("aof_enabled", 1);
+    add_zeros({"aof_rewrite_in_progress", "aof_rewrite_scheduled"});
+    add("aof_last_bgrewrite_status", "ok");
+    add("aof_last_write_status", engine_.writable ? "ok" : "err");
+  }
+
+  void stats() {
+    const ServerCounters& counters = state_.counters;
+    uint64_t commands = 0;
+    for_each_command(*state_.commands,
+                     [&](const Command& command) { commands += command.counters.calls; });
+    add("total_connections_received", counters.connections);
+    add("total_commands_processed", commands);
+    add("total_net_input_bytes", counters.input_bytes);
+    add("total_net_output_bytes", counters.output_bytes);
+    add("rejected_connections", counters.rejected_connections);
+    add("evicted_clients", counters.evicted_clients);
+    add("pubsub_channels", state_.gauges.channels);
+    add("pubsub_patterns", state_.gauges.patterns);
+    add("pubsubshard_channels", state_.gauges.shard_channels);
+    add("total_error_replies", counters.error_replies);
+    add_zeros({"evicted_keys", "total_forks"});
+  }
+
+  void replication() {
+    add("role", "master");
+    add("master_replid", run_id_);
+    add_zeros({"connected_slaves", "master_repl_offset", "repl_backlog_active"});
+  }
+
+  void cpu() {
+    const auto seconds = [](timeval time) {
+      return with_decimals(
+          static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6, 6);
+    };
+    const rusage usage = own_usage();
+    add("used_cpu_sys", seconds(usage.ru_stime));
+    add("used_cpu_user", seconds(usage.ru_utime));
+  }
+
+  void modules() {
+    add("module", "name=" + std::string(kJsonModuleName) +
+                      ",ver=" + std::to_string(kJsonModuleVersion) +
+                      ",api=1,filters=0,usedby=[],using=[],options=[]");
+  }
+
+  void cluster() { add_zeros({"cluster_enabled"}); }
+
+  void ashlar() {
+    const Settings& settings = state_.settings;
+    const ServerCounters& counters = state_.counters;
+    uint64_t table_bytes = 0;
+    for (const TierStatistics& tier : engine_.tiers) table_bytes += tier.bytes;
+    add("ashlar_state", engine_.state);
+    add("ashlar_durability", settings.durability == Durability::kDisk ? "disk" : "process");
+    const std::pair<std::string_view, uint64_t> fields[] = {
+        {"writable", engine_.writable ? 1 : 0},
+        {"sequence", engine_.sequence},
+        {"memory_budget_bytes", engine_.memory_budget},
+        {"memory_bytes", engine_.memory_used},
+        {"client_memory_limit_bytes", settings.client_memory.value_or(0)},
+        {"client_memory_bytes", state_.gauges.client_memory_bytes},
+        {"memtable_bytes", engine_.memtable_bytes},
+        {"table_bytes", table_bytes},
+        {"value_file_bytes", engine_.value_file_bytes},
+        {"log_bytes", engine_.log_bytes},
+        {"page_cache_hits", engine_.page_cache_hits},
+        {"page_cache_misses", engine_.page_cache_misses},
+        {"commits", engine_.commits},
+        {"log_syncs", engine_.log_syncs},
+        {"flushes", engine_.flushes},
+        {"compactions", engine_.compactions},
+        {"write_slowdown_us", engine_.write_slowdown_us},
+        {"open_transactions", engine_.open_transactions},
+        {"oldest_transaction_age_ms", engine_.oldest_transaction_age_ms},
+        {"scrub_problems", engine_.scrub_problems},
+        {"batches", counters.batches},
+        {"writes", counters.writes},
+        {"worker_commands", counters.worker_commands},
+        {"transaction_conflicts", counters.transaction_conflicts},
+        {"swept_collections", counters.swept_collections},
+        {"protocol_errors", counters.protocol_errors},
+    };
+    for (const auto& [name, value] : fields) add("ashlar_" + std::string(name), value);
+  }
+
+  void commandstats() {
+    for_each_command(*state_.commands, [&](const Command& command) {
+      const CommandCounters& counters = command.counters;
+      const uint64_t calls = counters.calls;
+      if (calls + counters.rejected + counters.failed == 0) return;
+      const uint64_t total_us = counters.nanoseconds / 1000;
+      const double mean_us =
+          calls == 0 ? 0 : static_cast<double>(total_us) / static_cast<double>(calls);
+      add("cmdstat_" + std::string(command.name),
+          "calls=" + std::to_string(calls) + ",usec=" + std::to_string(total_us) +
+              ",usec_per_call=" + with_decimals(mean_us, 2) +
+              ",rejected_calls=" + std::to_string(counters.rejected) +
+              ",failed_calls=" + std::to_string(counters.failed));
+    });
+  }
+
+  Status keyspace() {
+    for (int database = 0; database < kDatabaseCount; ++database) {
+      Status added = add_database(database);
+      // INFO has to work on a damaged disk too.
+      if (!added.is(StatusCode::kCorruption) && !added.is(StatusCode::kIoError)) ASHLAR_TRY(added);
+    }
+    return {};
+  }
+
+  Status add_database(int database) {
+    uint64_t keys = 0;
+    uint64_t expiring = 0;
+    uint64_t total_ttl_s = 0;
+    Store& store = call_.store;
+    Object object;
+    const auto count = [&](std::string_view name) -> Result<bool> {
+      ASHLAR_TRY(store.describe({database, name}, &object));
+      if (object.expires_at_ms > store.now_ms()) {
+        ++expiring;
+        total_ttl_s += (object.expires_at_ms - store.now_ms()) / 1000;
+      }
+      return ++keys <= kCountedKeys;
+    };
+    ASHLAR_TRY(store.for_each_key(database, "", "", count));
+    if (keys == 0) return {};
+    const uint64_t mean_ttl_ms = expiring == 0 ? 0 : total_ttl_s / expiring * 1000;
+    if (keys > kCountedKeys) {
+      ASHLAR_TRY_ASSIGN(const uint64_t estimate, estimate_keys(database));
+      expiring = std::max(keys, estimate) * expiring / keys;
+      keys = std::max(keys, estimate);
+    }
+    add("db" + std::to_string(database), "keys=" + std::to_string(keys) +
+                                             ",expires=" + std::to_string(expiring) +
+                                             ",avg_ttl=" + std::to_string(mean_ttl_ms));
+    return {};
+  }
+
+  Result<uint64_t> estimate_keys(int database) const {
+    const Engine& engine = DatabaseInternals::engine(*state_.database);
+    uint64_t total = 0;
+    for (const StoredRange& range : stored_ranges_of(database, "", "")) {
+      ASHLAR_TRY_ASSIGN(const uint64_t entries, engine.estimate_entries(range.from, range.to));
+      total += entries;
+    }
+    return total;
+  }
+
+  const ServerState& state_;
+  const Backups& backups_;
+  const std::string_view run_id_;
+  Call& call_;
+  const Statistics engine_;
+  std::string text_;
+};
+
+}  // namespace
+}  // namespace ashlar::redis::info_command
+
+namespace ashlar::redis {
+
+void add_info_command(ServerState* state, std::shared_ptr<const Backups> backups) {
+  const auto info = [state, backups = std::move(backups),
+                     run_id = info_command::random_run_id()](Call& call) {
+    return info_command::Report(*state, *backups, run_id, call).send();
+  };
+  state->commands->add(
+      "server", {{"info", -1, 0, kNoKeys, info, "Reports the server's state and counters."}});
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,81 @@
+#include "server/admin/tunable_specs.h"
+
+#include <charconv>
+#include <cmath>
+#include <optional>
+#include <string>
+
+#include "commands/core/arguments.h"
+#include "resp/numbers.h"
+
+namespace ashlar::redis {
+namespace {
+
+std::optional<double> bytes_per_unit(std::string_view unit, Units units) {
+  if (unit.empty() || is_word(unit, "b")) return 1;
+  const std::size_t index = std::string_view("kmgt").find(to_lower(unit.substr(0, 1)));
+  const std::string_view rest = unit.substr(1);
+  if (index == std::string_view::npos) return std::nullopt;
+  if (!rest.empty() && !is_word(rest, "b") && !is_word(rest, "ib")) return std::nullopt;
+  return std::pow(units == Units::kRedis && rest.empty() ? 1000 : 1024, index + 1);
+}
+
+std::optional<int64_t> size_in_bytes(std::string_view text, Units units) {
+  double number = 0;
+  const char* end = text.data() + text.size();
+  const auto [unit, error] = std::from_chars(text.data(), end, number, std::chars_format::fixed);
+  if (error != std::errc()) return std::nullopt;
+  const std::optional<double> factor = bytes_per_unit({unit, end}, units);
+  if (!factor || !(number >= 0 && number * *factor < 0x1p63)) return std::nullopt;
+  return static_cast<int64_t>(number * *factor);
+}
+
+}  // namespace
+
+Result<int64_t> parse_setting(std::string_view text, Units units, int64_t minimum,
+                              int64_t maximum) {
+  std::optional<int64_t> value = parse_integer(text);
+  if (!value && units != Units::kNone) value = size_in_bytes(text, units);
+  if (!value) {
+    return Status::invalid_argument(units == Units::kNone
+                                        ? "argument couldn't be parsed into an integer"
+                                        : "argument must be a memory value");
+  }
+  if (*value < minimum || *value > maximum) {
+    return Status::invalid_argument("argument must be between " + std::to_string(minimum) +
+                                    " and " + std::to_string(maximum) + " inclusive");
+  }
+  return *value;
+}
+
+// The `get` and `set` of one member of Tunables.
+#define ASHLAR_TUNABLE(member)                                                           \
+  [](const Tunables& tunables) { return static_cast<int64_t>(tunables.member.load()); }, \
+      [](Tunables& tunables, int64_t value) { tunables.member = value; }
+
+std::span<const TunableSpec> tunable_specs() {
+  // No duration overflows when it is converted to nanoseconds.
+  static constexpr TunableSpec kSpecs[] = {
+      {"maxclients", "", "COUNT", 1, INT32_MAX, ASHLAR_TUNABLE(max_clients),
+       "refuse connections beyond this number"},
+      {"timeout", "", "SECONDS", 0, INT32_MAX, ASHLAR_TUNABLE(idle_timeout_s),
+       "close a client that is idle for so long; 0: never"},
+      {"proto-max-bulk-len", "", "SIZE", 1 << 20, INT64_MAX, ASHLAR_TUNABLE(max_bulk_bytes),
+       "largest argument and string"},
+      {"transaction-time-limit", "", "MS", 1, INT32_MAX, ASHLAR_TUNABLE(transaction_age_ms),
+       "roll back an ASH.BEGIN that is open for so long"},
+      {"lua-time-limit", "busy-reply-threshold", "MS", 0, INT32_MAX,
+       ASHLAR_TUNABLE(scripts.time_ms), "stop a script that runs for so long; 0: never"},
+      {"lua-memory-limit", "", "SIZE", 1 << 20, int64_t{1} << 40,
+       ASHLAR_TUNABLE(scripts.memory_bytes), "memory that a script may use"},
+      {"slowlog-log-slower-than", "", "US", -1, int64_t{1} << 50,
+       ASHLAR_TUNABLE(slow_log_threshold_us), "record commands that take so long; -1: none"},
+      {"slowlog-max-len", "", "COUNT", 0, INT32_MAX, ASHLAR_TUNABLE(slow_log_length),
+       "entries that the slow log keeps"},
+  };
+  return kSpecs;
+}
+
+#undef ASHLAR_TUNABLE
+
+}  // namespace ashlar::redis

@@ -1,0 +1,41 @@
+// The names and ranges of the tunables, which CONFIG and the program's flags share.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "ashlar/result.h"
+#include "server/state/settings.h"
+
+namespace ashlar::redis {
+
+// What may follow a number.
+enum class Units : unsigned char {
+  kNone,
+  kBinary,  // "64K", "512MB", "1.5GiB": powers of 1024
+  kRedis,   // the same, but K, M, G and T alone are powers of 1000
+};
+
+// kInvalidArgument says what was expected, without repeating the text.
+Result<int64_t> parse_setting(std::string_view text, Units units, int64_t minimum, int64_t maximum);
+
+struct TunableSpec {
+  std::string_view name;
+  std::string_view alias;  // an older name in Redis, which only CONFIG knows; may be empty
+  std::string_view unit;   // "SIZE" for bytes; otherwise only a word for the help
+  int64_t minimum;
+  int64_t maximum;
+  int64_t (*get)(const Tunables& tunables);
+  void (*set)(Tunables& tunables, int64_t value);
+  std::string_view help;
+
+  // `size_units` apply only to a size.
+  Result<int64_t> parse(std::string_view text, Units size_units) const {
+    return parse_setting(text, unit == "SIZE" ? size_units : Units::kNone, minimum, maximum);
+  }
+};
+
+std::span<const TunableSpec> tunable_specs();
+
+}  // namespace ashlar::redis

@@ -1,0 +1,50 @@
+#include "tools/server/flags.h"
+
+#include <CLI/CLI.hpp>
+
+namespace ashlar::redis {
+namespace {
+
+void declare_setting(CLI::App& app, const SettingSpec& spec, SettingValues* values) {
+  const std::string flag = "--" + spec.name;
+  const auto take = [&spec, flag, values](const std::string& text) {
+    (*values)[spec.name] = {text, flag};
+  };
+  if (spec.value_name.empty()) {
+    app.add_flag_callback(flag, [take] { take("true"); }, spec.help)->disable_flag_override();
+    return;
+  }
+  CLI::Option* option = app.add_option_function<std::string>(flag, take, spec.help);
+  option->type_name(spec.value_name);
+  if (spec.is_list) option->join(',');
+}
+
+}  // namespace
+
+Result<Flags> parse_flags(int argc, char** argv) {
+  Flags flags;
+  flags.config_file = variable_for("config").text;
+  CLI::App app("Serves an Ashlar database over the Redis protocol.", "ashlar-server");
+  app.set_help_flag("-h,--help", "print this help");
+  app.set_version_flag("--version", "ashlar-server " ASHLAR_VERSION, "print the version");
+  app.add_option("--config", flags.config_file, "read settings from this TOML file")
+      ->type_name("FILE");
+  app.add_flag("--check-config", flags.only_checks, "check the settings and exit");
+  for (const SettingSpec& spec : setting_specs()) declare_setting(app, spec, &flags.values);
+  app.get_formatter()->column_width(34);
+  app.footer(
+      "A setting such as --client-memory can also be given as ASHLAR_CLIENT_MEMORY, or as\n"
+      "client-memory in the file. A flag overrides a variable, which overrides the file.");
+  try {
+    app.parse(argc, argv);
+  } catch (const CLI::CallForHelp&) {
+    flags.answer = app.help();
+  } catch (const CLI::CallForVersion& version) {
+    flags.answer = std::string(version.what()) + "\n";
+  } catch (const CLI::ParseError& error) {
+    return Status::invalid_argument(std::string(error.what()) + "; see --help");
+  }
+  return flags;
+}
+
+}  // namespace ashlar::redis

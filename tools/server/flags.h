@@ -1,0 +1,21 @@
+// The command line of ashlar-server.
+#pragma once
+
+#include <string>
+
+#include "tools/server/configuration.h"
+
+namespace ashlar::redis {
+
+struct Flags {
+  SettingValues values;
+  std::string config_file;  // empty: none
+  bool only_checks = false;
+  // The text for --help or --version. If there is one, it is all that the program prints.
+  std::string answer;
+};
+
+// Fails with kInvalidArgument.
+Result<Flags> parse_flags(int argc, char** argv);
+
+}  // namespace ashlar::redis
