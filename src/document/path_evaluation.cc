@@ -13,6 +13,14 @@ const JsonValue* element_at(const JsonValue::Array& elements, int64_t index) {
   return index >= 0 && index < size ? &elements[static_cast<std::size_t>(index)] : nullptr;
 }
 
+// A name is compared with each member's.
+uint64_t steps_of(const PathSelector& selector, const JsonValue& value) {
+  constexpr std::size_t kBytesPerName = 64;
+  constexpr std::size_t kBytesPerStep = 1024;
+  if (selector.kind != PathSelector::Kind::kName || !value.is_object()) return 1;
+  return 1 + value.as_object().size() * (kBytesPerName + selector.name.size()) / kBytesPerStep;
+}
+
 // Walks one segment after the other, depth first, which gives the order of the RFC. The recursion
 // is as deep as the document at most, for each segment leads further down; filters add to it.
 class PathWalk {
@@ -22,6 +30,7 @@ class PathWalk {
 
   // False if the visitor has ended it; so do all the functions below.
   bool walk(const JsonValue& value, std::size_t segment) {
+    if (!scope_.spend(1)) return false;
     if (segment == query_.segments.size()) return visitor_(value);
     return query_.segments[segment].descendant ? descend(value, segment) : select(value, segment);
   }
@@ -34,7 +43,9 @@ class PathWalk {
 
   bool select(const JsonValue& value, std::size_t segment) {
     for (const PathSelector& selector : query_.segments[segment].selectors) {
-      if (!apply(selector, value, segment + 1)) return false;
+      if (!scope_.spend(steps_of(selector, value)) || !apply(selector, value, segment + 1)) {
+        return false;
+      }
     }
     return true;
   }
@@ -55,7 +66,8 @@ class PathWalk {
         return each_child(value, [&](const JsonValue& child) { return walk(child, next); });
       case PathSelector::Kind::kFilter:
         return each_child(value, [&](const JsonValue& child) {
-          return !filter_holds(*selector.filter, {scope_.root, &child}) || walk(child, next);
+          const bool holds = filter_holds(*selector.filter, {scope_.root, &child, scope_.meter});
+          return holds ? walk(child, next) : scope_.spend(0);
         });
       case PathSelector::Kind::kSlice:
         return !value.is_array() || slice(selector, value.as_array(), next);

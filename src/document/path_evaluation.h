@@ -13,7 +13,7 @@ namespace ashlar {
 using PathVisitor = std::function<bool(const JsonValue& value)>;
 
 // Hands out the values in the order of the RFC; one that is meant twice comes twice. False if the
-// visitor ended it.
+// visitor or the scope's meter ended it.
 bool visit_path(const PathQuery& query, const PathScope& scope, const PathVisitor& visitor);
 
 // The value of a comparable: a literal, a singular query or a function.

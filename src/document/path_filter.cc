@@ -38,6 +38,29 @@ bool compare(PathComparator comparator, const JsonValue* a, const JsonValue* b) 
   return false;  // not reached: every comparator is above
 }
 
+// About what it costs to compare all of a value.
+uint64_t steps_to_compare(const JsonValue& value) {
+  constexpr std::size_t kBytesPerStep = 256;
+  uint64_t steps = 1;
+  if (value.is_string()) steps += value.as_text().size() / kBytesPerStep;
+  if (value.kind() == JsonValue::Kind::kBigNumber) steps += value.as_text().size();
+  if (value.is_array()) {
+    for (const JsonValue& element : value.as_array()) steps += steps_to_compare(element);
+  } else if (value.is_object()) {
+    for (const auto& [name, member] : value.as_object()) {
+      steps += 1 + name.size() / kBytesPerStep + steps_to_compare(member);
+    }
+  }
+  return steps;
+}
+
+// Values of different types are told apart at once.
+bool pay_for_comparison(const JsonValue* a, const JsonValue* b, const PathScope& scope) {
+  if (scope.meter == nullptr || a == nullptr || b == nullptr) return true;
+  if (a->kind() != b->kind() && !(a->is_number() && b->is_number())) return true;
+  return scope.spend(steps_to_compare(*a) + steps_to_compare(*b));
+}
+
 bool test_holds(const PathOperand& operand, const PathScope& scope) {
   if (const auto* query = std::get_if<PathQuery>(&operand)) {
     return !visit_path(*query, scope, [](const JsonValue&) { return false; });
@@ -63,6 +86,7 @@ PathValue path_value(const PathOperand& operand, const PathScope& scope) {
 }
 
 bool filter_holds(const PathFilter& filter, const PathScope& scope) {
+  if (!scope.spend(1)) return false;
   const auto holds = [&](const PathFilter& part) { return filter_holds(part, scope); };
   switch (filter.kind) {
     case PathFilter::Kind::kOr:
@@ -76,7 +100,8 @@ bool filter_holds(const PathFilter& filter, const PathScope& scope) {
     case PathFilter::Kind::kComparison: {
       const PathValue left = path_value(filter.operands.front(), scope);
       const PathValue right = path_value(filter.operands.back(), scope);
-      return compare(filter.comparator, left.get(), right.get());
+      return pay_for_comparison(left.get(), right.get(), scope) &&
+             compare(filter.comparator, left.get(), right.get());
     }
   }
   return false;  // not reached: every kind is above

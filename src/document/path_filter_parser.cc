@@ -113,6 +113,10 @@ Result<PathFilter> PathParser::take_test_or_comparison(bool test_only) {
   const std::size_t end = scanner_.offset();
   scanner_.skip_blanks();
   const std::size_t sign = scanner_.offset();
+  if (is_redis_json() && !test_only && scanner_.take("=~")) {
+    ASHLAR_TRY(make_comparable(&filter.operands.front(), start));
+    return take_pattern_test(std::move(filter.operands.front()));
+  }
   const auto comparator = take_comparator(&scanner_);
   if (!comparator) {
     scanner_.move_to(end);
@@ -122,12 +126,40 @@ Result<PathFilter> PathParser::take_test_or_comparison(bool test_only) {
   if (test_only) return PathScanner::error_at(sign, "! cannot stand in front of a comparison");
   filter.kind = PathFilter::Kind::kComparison;
   filter.comparator = *comparator;
-  ASHLAR_TRY(check_comparable(filter.operands.front(), start));
+  ASHLAR_TRY(make_comparable(&filter.operands.front(), start));
   scanner_.skip_blanks();
   const std::size_t right = scanner_.offset();
   ASHLAR_TRY_ASSIGN(filter.operands.emplace_back(), take_operand());
-  ASHLAR_TRY(check_comparable(filter.operands.back(), right));
+  ASHLAR_TRY(make_comparable(&filter.operands.back(), right));
   return filter;
+}
+
+// After the operator =~.
+Result<PathFilter> PathParser::take_pattern_test(PathOperand text) {
+  PathCall call;
+  call.function = find_path_function("=~");
+  call.arguments.push_back(std::move(text));
+  scanner_.skip_blanks();
+  const std::size_t start = scanner_.offset();
+  ASHLAR_TRY_ASSIGN(call.arguments.emplace_back(), take_operand());
+  ASHLAR_TRY(make_comparable(&call.arguments.back(), start));
+  if (const auto* literal = std::get_if<JsonValue>(&call.arguments.back())) {
+    call.pattern = literal->is_string() ? PathPattern::compile_re2(literal->as_text()) : nullptr;
+  }
+  PathFilter filter;
+  filter.operands.emplace_back(std::make_shared<const PathCall>(std::move(call)));
+  return filter;
+}
+
+Status PathParser::make_comparable(PathOperand* operand, std::size_t offset) const {
+  if (!is_redis_json()) return check_comparable(*operand, offset);
+  const auto* query = std::get_if<PathQuery>(operand);
+  if (query == nullptr || query->is_singular()) return {};
+  PathCall call;
+  call.function = find_path_function("value");
+  call.arguments.push_back(std::move(*operand));
+  *operand = std::make_shared<const PathCall>(std::move(call));
+  return {};
 }
 
 Result<PathOperand> PathParser::take_operand() {
@@ -161,7 +193,7 @@ Result<PathOperand> PathParser::take_query_operand() {
 Result<PathOperand> PathParser::take_call(std::size_t start, std::string_view name) {
   PathCall call;
   call.function = find_path_function(name);
-  if (call.function == nullptr) {
+  if (call.function == nullptr || is_redis_json()) {
     return PathScanner::error_at(start, "there is no function " + std::string(name));
   }
   ASHLAR_TRY(enter());

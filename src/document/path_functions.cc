@@ -81,12 +81,44 @@ bool fits(const PathCall& call, const PathScope& scope) {
   return pattern != nullptr && ((*pattern).*Fits)(text->as_text());
 }
 
-constexpr std::array<PathFunction, 5> kFunctions = {{
+// An RE2 expression from the document; null if it is none. It is mostly that of the call before.
+std::shared_ptr<const PathPattern> compiled_re2(const std::string& text, const PathScope& scope) {
+  constexpr uint64_t kStepsPerInstruction = 4;
+  constexpr uint64_t kStepsOfRefusal = 100'000;  // RE2 may have compiled up to its memory limit
+  struct LastExpression : LastPattern {};
+  LastExpression* const last = KeptByThread<LastExpression>::get();
+  if (last != nullptr && last->filled && last->text == text) return last->pattern;
+  auto pattern = PathPattern::compile_re2(text);
+  if (!scope.spend(pattern ? kStepsPerInstruction * (text.size() + pattern->instructions())
+                           : kStepsOfRefusal)) {
+    return nullptr;
+  }
+  if (last != nullptr && pattern != nullptr) *last = {{text, pattern, true}};
+  return pattern;
+}
+
+// The operator =~.
+bool has_expression(const PathCall& call, const PathScope& scope) {
+  constexpr std::size_t kPositionsPerStep = 16;
+  const PathValue text = path_value(call.arguments.front(), scope);
+  const PathValue source = path_value(call.arguments.back(), scope);
+  for (const JsonValue* value : {text.get(), source.get()}) {
+    if (value == nullptr || !value->is_string()) return false;
+  }
+  const auto pattern = call.pattern ? *call.pattern : compiled_re2(source.get()->as_text(), scope);
+  const std::string& searched = text.get()->as_text();
+  return pattern != nullptr &&
+         scope.spend(1 + searched.size() * (1 + pattern->width()) / kPositionsPerStep) &&
+         pattern->is_in(searched);
+}
+
+constexpr std::array<PathFunction, 6> kFunctions = {{
     {"length", PathType::kValue, kOneValue, false, length, nullptr},
     {"count", PathType::kValue, kNodes, false, count, nullptr},
     {"value", PathType::kValue, kNodes, false, value, nullptr},
     {"match", PathType::kLogical, kTwoValues, true, nullptr, fits<&PathPattern::matches>},
     {"search", PathType::kLogical, kTwoValues, true, nullptr, fits<&PathPattern::is_in>},
+    {"=~", PathType::kLogical, kTwoValues, true, nullptr, has_expression},
 }};
 
 }  // namespace

@@ -1,6 +1,8 @@
 // The functions of filters (RFC 9535, section 2.4).
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <span>
 #include <string_view>
 #include <variant>
@@ -13,10 +15,17 @@ namespace ashlar {
 // The RFC's ValueType, LogicalType and NodesType.
 enum class PathType : unsigned char { kValue, kLogical, kNodes };
 
+// Is given the cost of each part of an evaluation beforehand, in steps of about 100 ns. Once it has
+// returned false it must keep doing so: the evaluation then ends early, and its result is void.
+using PathMeter = std::function<bool(uint64_t steps)>;
+
 // What a filter looks at: the whole document, and the value that is being tested.
 struct PathScope {
   const JsonValue* root;
   const JsonValue* current;
+  const PathMeter* meter = nullptr;  // null: no limit
+
+  bool spend(uint64_t steps) const { return meter == nullptr || (*meter)(steps); }
 };
 
 // A value: nothing, one in the document, or one computed.

@@ -60,7 +60,7 @@ Result<PathSegment> PathParser::take_segment() {
   PathSegment segment;
   segment.descendant = scanner_.take("..");
   const bool dot = segment.descendant || scanner_.take(".");
-  if (scanner_.peek() == '[' && (segment.descendant || !dot)) {
+  if (scanner_.peek() == '[' && (segment.descendant || !dot || is_redis_json())) {
     ASHLAR_TRY(take_brackets(&segment));
     return segment;
   }
@@ -73,7 +73,9 @@ Status PathParser::take_unquoted_name(PathSelector* selector) {
   const bool follows_root = text_.substr(0, scanner_.offset()) == "$.";
   selector->kind = PathSelector::Kind::kName;
   selector->is_unquoted = true;
-  ASHLAR_TRY_ASSIGN(selector->name, scanner_.take_name(allow_digits_ && !follows_root));
+  ASHLAR_TRY_ASSIGN(selector->name, is_redis_json()
+                                        ? scanner_.take_loose_name()
+                                        : scanner_.take_name(allow_digits_ && !follows_root));
   return {};
 }
 

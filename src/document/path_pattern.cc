@@ -184,19 +184,37 @@ std::optional<std::string> translate_iregexp(std::string_view pattern) {
 }
 
 std::shared_ptr<const PathPattern> PathPattern::compile(std::string_view iregexp) {
+  constexpr std::size_t kMemoryBytes = std::size_t{8} << 20;
   const auto translated = translate_iregexp(iregexp);
-  if (!translated || pattern_width(*translated) > kMaximumPatternWidth) return nullptr;
-  re2::RE2::Options options;
-  options.set_log_errors(false);
-  auto expression = std::make_unique<const re2::RE2>(*translated, options);
-  if (!expression->ok()) return nullptr;
-  return std::shared_ptr<const PathPattern>(new PathPattern(std::move(expression)));
+  return translated ? compile(*translated, kMemoryBytes) : nullptr;
 }
 
-PathPattern::PathPattern(std::unique_ptr<const re2::RE2> expression)
-    : expression_(std::move(expression)) {}
+std::shared_ptr<const PathPattern> PathPattern::compile_re2(std::string_view expression) {
+  constexpr std::size_t kMaximumBytes = 4096;
+  if (expression.size() > kMaximumBytes) return nullptr;
+  return compile(std::string(expression), kRe2MemoryBytes);
+}
+
+std::shared_ptr<const PathPattern> PathPattern::compile(const std::string& expression,
+                                                        std::size_t memory_bytes) {
+  const std::size_t width = pattern_width(expression);
+  if (width > kMaximumPatternWidth) return nullptr;
+  re2::RE2::Options options;
+  options.set_log_errors(false);
+  options.set_max_mem(static_cast<int64_t>(memory_bytes));
+  auto compiled = std::make_unique<const re2::RE2>(expression, options);
+  if (!compiled->ok()) return nullptr;
+  return std::shared_ptr<const PathPattern>(new PathPattern(std::move(compiled), width));
+}
+
+PathPattern::PathPattern(std::unique_ptr<const re2::RE2> expression, std::size_t width)
+    : expression_(std::move(expression)), width_(width) {}
 
 PathPattern::~PathPattern() = default;
+
+std::size_t PathPattern::instructions() const {
+  return static_cast<std::size_t>(expression_->ProgramSize());
+}
 
 bool PathPattern::matches(std::string_view text) const {
   return re2::RE2::FullMatch(re2::StringPiece(text.data(), text.size()), *expression_);

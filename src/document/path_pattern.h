@@ -1,6 +1,7 @@
 // The patterns of match() and search(): I-Regexps (RFC 9485), run by RE2.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,15 +26,25 @@ class PathPattern {
   // times, that would need more than 8 MiB, or that has \p{Cn}. Also null if it is wider than
   // kMaximumPatternWidth.
   static std::shared_ptr<const PathPattern> compile(std::string_view iregexp);
+  // The same for RE2's own syntax, with at most 4 KiB of text and kRe2MemoryBytes.
+  static std::shared_ptr<const PathPattern> compile_re2(std::string_view expression);
+  static constexpr std::size_t kRe2MemoryBytes = std::size_t{1} << 20;
   ~PathPattern();
+
+  // See document/pattern_width.h.
+  std::size_t width() const { return width_; }
+  std::size_t instructions() const;
 
   bool matches(std::string_view text) const;  // all of it
   bool is_in(std::string_view text) const;    // some of it
 
  private:
-  explicit PathPattern(std::unique_ptr<const re2::RE2> expression);
+  PathPattern(std::unique_ptr<const re2::RE2> expression, std::size_t width);
+  static std::shared_ptr<const PathPattern> compile(const std::string& expression,
+                                                    std::size_t memory_bytes);
 
   std::unique_ptr<const re2::RE2> expression_;
+  std::size_t width_;
 };
 
 }  // namespace ashlar

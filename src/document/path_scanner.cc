@@ -47,6 +47,14 @@ Result<std::string> PathScanner::take_name(bool may_start_with_digit) {
   return std::string(text_.substr(start, at_ - start));
 }
 
+Result<std::string> PathScanner::take_loose_name() {
+  constexpr std::string_view kSigns = ".[]()*,<>=!&|?'\"\\";
+  const std::size_t start = at_;
+  while (static_cast<unsigned char>(peek()) > ' ' && kSigns.find(peek()) == kSigns.npos) ++at_;
+  if (at_ == start) return error("a name is missing");
+  return std::string(text_.substr(start, at_ - start));
+}
+
 Result<std::string> PathScanner::take_string() {
   const std::size_t start = at_;
   const char quote = text_[at_++];

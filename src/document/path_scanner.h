@@ -30,6 +30,8 @@ class PathScanner {
 
   // A name without quotes: .name
   Result<std::string> take_name(bool may_start_with_digit);
+  // The same, of any characters but blanks, control characters and the signs of the grammar.
+  Result<std::string> take_loose_name();
   // A string in single or double quotes.
   Result<std::string> take_string();
   // An integer of at most 53 bits, as indexes and slices have.
