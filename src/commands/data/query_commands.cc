@@ -1,0 +1,13 @@
+#include "commands/data/query_commands.h"
+
+#include "commands/data/families.h"
+
+namespace ashlar::redis {
+
+void add_query_commands(CommandTable* table, Database* database) {
+  table->add("ashlar", query_commands::range_specs());
+  table->add("ashlar", query_commands::document_specs());
+  table->add("ashlar", query_commands::maintenance_specs(database));
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,19 @@
+// The parts of add_query_commands().
+#pragma once
+
+#include <vector>
+
+#include "commands/core/command.h"
+
+namespace ashlar {
+class Database;
+}
+
+namespace ashlar::redis::query_commands {
+
+std::vector<CommandSpec> range_specs();
+std::vector<CommandSpec> document_specs();
+// ASH.INDEX, ASH.VERIFY and ASH.COMPACT.
+std::vector<CommandSpec> maintenance_specs(Database* database);
+
+}  // namespace ashlar::redis::query_commands

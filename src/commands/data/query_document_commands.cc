@@ -1,0 +1,253 @@
+// ASH.FIND and its relatives: queries over the JSON documents of database 0.
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "commands/data/query_commands.h"
+#include "commands/data/query_page.h"
+#include "document/json_order.h"
+#include "document/json_text.h"
+#include "query/query_calls.h"
+#include "query/update_text.h"
+
+namespace ashlar::redis::query_commands {
+namespace {
+
+// Reading and filtering a document takes about a microsecond.
+constexpr uint64_t kStepsPerRow = 8;
+
+constexpr uint32_t kChoiceClauses = kSortBy | kSkip | kLimit | kPlan;
+constexpr uint32_t kFindClauses = kChoiceClauses | kSelect | kKeysOnly | kAfter;
+
+// The command's arguments are a prefix, a filter, `operands` more, and then clauses.
+struct QuerySyntax : Syntax {
+  std::size_t operands = 0;
+  bool needs_filter = false;
+};
+constexpr QuerySyntax kFindSyntax{
+    {kFindClauses,
+     "ASH.FIND prefix [filter [SORTBY field [ASC|DESC]]... [FIELD field]... [WITHOUT field]... "
+     "[KEYSONLY] [SKIP count] [LIMIT count] [AFTER token] [PLAN plan]]"}};
+constexpr QuerySyntax kExplainSyntax{
+    {kFindClauses | kAsJson, "ASH.EXPLAIN prefix [filter [JSON] [option of ASH.FIND]...]"}};
+constexpr QuerySyntax kCountSyntax{
+    {kSkip | kLimit | kPlan, "ASH.COUNT prefix [filter [SKIP count] [LIMIT count] [PLAN plan]]"}};
+constexpr QuerySyntax kGroupSyntax{
+    {kGroupBy | kAggregate | kLimit | kAfter | kPlan,
+     "ASH.GROUP prefix [filter [BY field]... [COUNT [AS name]] [SUM|AVG|MIN|MAX field [AS "
+     "name]]... [LIMIT count] [AFTER token] [PLAN plan]]"}};
+constexpr QuerySyntax kDistinctSyntax{
+    {kLimit | kAfter | kPlan,
+     "ASH.DISTINCT prefix filter field [LIMIT count] [AFTER token] [PLAN plan]"},
+    1,
+    true};
+constexpr QuerySyntax kUpdateSyntax{
+    {kChoiceClauses,
+     "ASH.UPDATE prefix filter update [SORTBY field [ASC|DESC]]... [SKIP count] [LIMIT count] "
+     "[PLAN plan]"},
+    1,
+    true};
+constexpr QuerySyntax kDeleteSyntax{{kChoiceClauses,
+                                     "ASH.DELETE prefix filter [SORTBY field [ASC|DESC]]... [SKIP "
+                                     "count] [LIMIT count] [PLAN plan]"},
+                                    0,
+                                    true};
+
+struct Query : Clauses {
+  std::string_view prefix;
+  std::string_view filter;
+  std::string_view operand;
+};
+using QueryHandler = Status (*)(const Call& call, Query& query);
+
+QueryMoment moment_of(const Call& call) {
+  return QueryMoment::of(call.store.transaction());
+}
+
+Status run_query(const Call& call, const QuerySyntax& syntax, QueryHandler handler) {
+  const std::size_t clauses_at = 3 + syntax.operands;
+  if (call.args.size() < (syntax.needs_filter ? clauses_at : 2)) {
+    return usage_error(syntax, "an argument is missing");
+  }
+  if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
+  const Arguments optional = call.args.subspan(std::min(clauses_at, call.args.size()));
+  ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(optional, syntax));
+  Query query{std::move(clauses), call.args[1], call.args.size() > 2 ? call.args[2] : "",
+              syntax.operands > 0 ? call.args[3] : ""};
+  Status refusal;
+  uint64_t paid_rows = 0;
+  query.query.progress = [&](uint64_t rows) {
+    refusal = call.allowance().spend(kStepsPerRow * (rows - std::exchange(paid_rows, rows)));
+    return refusal.ok();
+  };
+  const Status status = handler(call, query);
+  return refusal.ok() ? status : refusal;
+}
+
+Status reply_count(const Call& call, const Result<uint64_t>& count) {
+  if (count.ok()) call.reply.integer(static_cast<int64_t>(*count));
+  return count.status();
+}
+
+Status find_page(const Call& call, Query& query) {
+  Page page(call, query);
+  query.query.limit = page.most_rows();
+  // The first page has skipped them, so that a client can repeat its command with AFTER.
+  if (!query.query.after.empty()) query.query.skip = 0;
+  const DocumentRange found =
+      find_documents(moment_of(call), query.prefix, query.filter, query.query);
+  for (const auto& [key, json] : found) {
+    ASHLAR_TRY(page.add_entry(key, json, query.query.keys_only));
+    if (page.is_full()) return page.finish(found.resume_token());
+  }
+  ASHLAR_TRY(found.status());
+  return page.finish();
+}
+
+Status count_matches(const Call& call, Query& query) {
+  return reply_count(call,
+                     count_documents(moment_of(call), query.prefix, query.filter, query.query));
+}
+
+Status explain(const Call& call, Query& query) {
+  ASHLAR_TRY_ASSIGN(const Explanation explanation,
+                    explain_query(moment_of(call), query.prefix, query.filter, query.query));
+  query.as_json ? call.reply.bulk(explanation.json) : call.reply.verbatim(explanation.text);
+  return {};
+}
+
+// --- Groups and distinct values ---
+
+// Bytes that sort as the results do: by a value, or by the first `members` members of a group.
+Result<std::string> position_of(std::string_view json, std::optional<std::size_t> members) {
+  ASHLAR_TRY_ASSIGN(const JsonValue result, parse_json(json));
+  std::string position;
+  if (!members) append_order_key(result, false, &position);
+  for (std::size_t at = 0; at < members.value_or(0); ++at) {
+    append_order_key(result.as_object()[at].value, false, &position);
+  }
+  return position;
+}
+
+// The query engine has no tokens for these, so each page runs the query again and passes the
+// results up to the token's. `start` is given options without a limit, which would count documents.
+template <typename Start>
+Status reply_results(const Call& call, const Query& query, std::optional<std::size_t> members,
+                     const Start& start) {
+  const char kind = members ? 'g' : 'd';
+  std::string last;
+  bool is_passing = !query.query.after.empty();
+  if (is_passing) {
+    ASHLAR_TRY_ASSIGN(last, decode_token(kind, query.query.after));
+  }
+  Page page(call, query);
+  const JsonRange results = start({.plan = query.query.plan, .progress = query.query.progress});
+  for (const std::string_view json : results) {
+    if (is_passing) {
+      ASHLAR_TRY(call.allowance().spend(kStepsPerRow));
+      ASHLAR_TRY_ASSIGN(const std::string position, position_of(json, members));
+      is_passing = position <= last;
+      if (is_passing) continue;
+    }
+    ASHLAR_TRY(page.add_row({json}));
+    if (!page.is_full()) continue;
+    ASHLAR_TRY_ASSIGN(last, position_of(json, members));
+    return page.finish(encode_token(kind, last));
+  }
+  ASHLAR_TRY(results.status());
+  return page.finish();
+}
+
+Status group_page(const Call& call, Query& query) {
+  if (query.grouping.values.empty()) query.grouping.values.push_back(ashlar::count());
+  return reply_results(call, query, query.grouping.by.size(), [&](const QueryOptions& options) {
+    return group_documents(moment_of(call), query.prefix, query.grouping, query.filter, options);
+  });
+}
+
+Status distinct_page(const Call& call, Query& query) {
+  return reply_results(call, query, std::nullopt, [&](const QueryOptions& options) {
+    return distinct_values(moment_of(call), query.prefix, query.operand, query.filter, options);
+  });
+}
+
+// --- Changes ---
+
+// All of them before the first write, which could otherwise move a document ahead of the search.
+Result<std::vector<std::string>> matching_keys(const Call& call, Query& query) {
+  query.query.keys_only = true;
+  const DocumentRange found =
+      find_documents(moment_of(call), query.prefix, query.filter, query.query);
+  std::vector<std::string> keys;
+  for (const Entry& entry : found) {
+    ASHLAR_TRY(call.allowance().charge(2 * sizeof(std::string) + entry.key.size()));
+    keys.emplace_back(entry.key);
+  }
+  ASHLAR_TRY(found.status());
+  return keys;
+}
+
+Status update_document(Store& store, Key key, const JsonUpdate& update, const JsonRoutes& routes) {
+  Object object;
+  ASHLAR_TRY(store.load(key, &object));
+  Result<JsonValue> document = routes.parse(object.value);
+  const Status status = document.ok() ? update.apply(&*document) : document.status();
+  if (!status.ok())
+    return {status.code(), excerpt(key.name) + ": " + std::string(status.message())};
+  const std::string json = to_json(*document, KeptSpelling::kAll);
+  return json == object.value ? Status() : store.put_string(key, json, object.expires_at_ms);
+}
+
+// update_documents() limits only the size of the commit, in which a value of 1 MiB or more takes no
+// space. Writing through the store also limits the memory, and can be cancelled.
+Status update_matches(const Call& call, Query& query) {
+  // A value takes about 50 bytes when it is parsed, and can be written in two.
+  constexpr std::size_t kMemoryPerUpdateByte = 32;
+  ASHLAR_TRY(call.allowance().charge(kMemoryPerUpdateByte * query.operand.size()));
+  ASHLAR_TRY_ASSIGN(const JsonUpdate update, parse_update(query.operand));
+  const JsonRoutes routes = update.routes();
+  ASHLAR_TRY_ASSIGN(const std::vector<std::string> keys, matching_keys(call, query));
+  for (const std::string& key : keys) {
+    ASHLAR_TRY(update_document(call.store, {0, key}, update, routes));
+  }
+  return reply_count(call, keys.size());
+}
+
+Status delete_matches(const Call& call, Query& query) {
+  return reply_count(
+      call, delete_documents(call.store.transaction(), query.prefix, query.filter, query.query));
+}
+
+CommandSpec query_spec(std::string_view name, uint32_t flags, const QuerySyntax& syntax,
+                       QueryHandler handler, std::string_view summary) {
+  // run_query() checks the arity, with an error that states the usage.
+  return {name,
+          -1,
+          flags | kSlow,
+          kNoKeys,
+          [&syntax, handler](Call& call) { return run_query(call, syntax, handler); },
+          summary};
+}
+
+}  // namespace
+
+std::vector<CommandSpec> document_specs() {
+  return {
+      query_spec("ash.find", kRead, kFindSyntax, find_page,
+                 "Returns a page of the documents that match a filter."),
+      query_spec("ash.count", kRead, kCountSyntax, count_matches,
+                 "Counts the documents that match a filter."),
+      query_spec("ash.explain", kRead, kExplainSyntax, explain,
+                 "Runs a query, and returns its plan and costs."),
+      query_spec("ash.group", kRead, kGroupSyntax, group_page,
+                 "Groups the matching documents, and returns a page of aggregates."),
+      query_spec("ash.distinct", kRead, kDistinctSyntax, distinct_page,
+                 "Returns a page of the distinct values of a field."),
+      query_spec("ash.update", kWrite, kUpdateSyntax, update_matches,
+                 "Changes the documents that match a filter, all or none."),
+      query_spec("ash.delete", kWrite, kDeleteSyntax, delete_matches,
+                 "Deletes the documents that match a filter, all or none."),
+  };
+}
+
+}  // namespace ashlar::redis::query_commands

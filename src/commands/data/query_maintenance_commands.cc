@@ -1,0 +1,158 @@
+// ASH.INDEX, ASH.VERIFY and ASH.COMPACT. They call the database outside any transaction and may
+// wait long, so they run on a worker, and stop waiting when they are cancelled.
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "api/database_internals.h"
+#include "commands/core/call.h"
+#include "commands/data/query_clauses.h"
+#include "commands/data/query_commands.h"
+
+namespace ashlar::redis::query_commands {
+namespace {
+
+constexpr std::chrono::milliseconds kLongestPoll{20};
+constexpr uint32_t kMaintenanceFlags = kSlow | kNoMulti | kNoScript | kNoTransaction | kAdmin;
+
+constexpr Syntax kCreateSyntax{
+    kIndex | kNoWait,
+    "ASH.INDEX CREATE name [PREFIX prefix] FIELD field [ASC|DESC] [FIELD ...] [UNIQUE] [SPARSE] "
+    "[WHERE filter] [COLLATION locale] [NOWAIT]"};
+constexpr Syntax kRebuildSyntax{kNoWait, "ASH.INDEX REBUILD name [NOWAIT]"};
+constexpr Syntax kDropSyntax{0, "ASH.INDEX DROP name"};
+
+// The clauses that follow the index's name.
+Result<Clauses> index_clauses(const Call& call, const Syntax& syntax) {
+  if (call.args.size() < 3) return usage_error(syntax, "the name is missing");
+  if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
+  return parse_clauses(call.args.subspan(3), syntax);
+}
+
+// True once queries use the index.
+Result<bool> is_built(const Database& database, std::string_view name) {
+  const auto indexes = DatabaseInternals::indexes(database).shared_set();
+  const ListedIndex* const index = indexes->find(name);
+  if (index == nullptr) return command_error("ERR the index was dropped while it was built");
+  if (index->state == IndexState::kFailed) return Status(index->failure, index->message);
+  return index->state == IndexState::kReady && index->ready_at <= database.snapshot().sequence();
+}
+
+Status reply_when_built(const Call& call, const Database& database, bool waits) {
+  for (std::chrono::milliseconds pause{1}; waits; pause = std::min(2 * pause, kLongestPoll)) {
+    ASHLAR_TRY_ASSIGN(const bool built, is_built(database, call.args[2]));
+    if (built) break;
+    ASHLAR_TRY(call.allowance().spend(0));
+    std::this_thread::sleep_for(pause);
+  }
+  call.reply.ok();
+  return {};
+}
+
+Status create_index(const Call& call, Database& database) {
+  ASHLAR_TRY_ASSIGN(Clauses clauses, index_clauses(call, kCreateSyntax));
+  if (clauses.index.fields.empty()) return usage_error(kCreateSyntax, "FIELD is missing");
+  const bool waits = std::exchange(clauses.index.wait, false);
+  ASHLAR_TRY(database.create_index(call.args[2], clauses.index));
+  return reply_when_built(call, database, waits);
+}
+
+Status rebuild_index(const Call& call, Database& database) {
+  ASHLAR_TRY_ASSIGN(const Clauses clauses, index_clauses(call, kRebuildSyntax));
+  ASHLAR_TRY(database.rebuild_index(call.args[2]));
+  return reply_when_built(call, database, clauses.index.wait);
+}
+
+Status drop_index(const Call& call, Database& database) {
+  ASHLAR_TRY(index_clauses(call, kDropSyntax).status());
+  ASHLAR_TRY(database.drop_index(call.args[2]));
+  call.reply.ok();
+  return {};
+}
+
+void reply_text(Reply& reply, std::string_view name, std::string_view text) {
+  reply.bulk(name);
+  reply.bulk(text);
+}
+
+void reply_number(Reply& reply, std::string_view name, uint64_t number) {
+  reply.bulk(name);
+  reply.integer(static_cast<int64_t>(number));
+}
+
+void reply_index(Reply& reply, const IndexInfo& index) {
+  const IndexOptions& options = index.options;
+  reply.map(12);
+  reply_text(reply, "name", index.name);
+  reply_text(reply, "state", to_string(index.state));
+  reply_text(reply, "prefix", options.prefix);
+  reply.bulk("fields");
+  reply.array(options.fields.size());
+  for (const IndexField& field : options.fields) {
+    reply.array(2);
+    reply_text(reply, field.path, field.descending ? "desc" : "asc");
+  }
+  reply_number(reply, "unique", options.unique ? 1 : 0);
+  reply_number(reply, "sparse", options.sparse ? 1 : 0);
+  reply_text(reply, "where", options.where);
+  reply_text(reply, "collation", options.collation);
+  reply_number(reply, "entries", index.entries);
+  reply_number(reply, "documents_done", index.documents_done);
+  reply_number(reply, "documents_total", index.documents_total);
+  reply_text(reply, "message", index.message);
+}
+
+Status list_indexes(const Call& call, Database& database) {
+  ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, database.indexes());
+  call.reply.array(indexes.size());
+  for (const IndexInfo& index : indexes) reply_index(call.reply, index);
+  return {};
+}
+
+Status verify(const Call& call, Database& database) {
+  Status refusal;
+  Result<VerifyReport> report = database.verify([&](uint64_t, uint64_t) {
+    refusal = call.allowance().spend(0);
+    return refusal.ok();
+  });
+  if (!report.ok()) return refusal.ok() ? report.status() : refusal;
+  call.reply.map(4);
+  reply_number(call.reply, "files", report->files);
+  reply_number(call.reply, "bytes", report->bytes);
+  reply_number(call.reply, "entries", report->entries);
+  call.reply.bulk("problems");
+  call.reply.array(report->problems.size());
+  for (const std::string& problem : report->problems) call.reply.bulk(problem);
+  return {};
+}
+
+Status compact(const Call& call, Database& database) {
+  ASHLAR_TRY(database.compact());
+  call.reply.ok();
+  return {};
+}
+
+}  // namespace
+
+std::vector<CommandSpec> maintenance_specs(Database* database) {
+  const auto on_database = [database](Status (*handler)(const Call&, Database&)) {
+    return [database, handler](Call& call) { return handler(call, *database); };
+  };
+  return {
+      {"ash.index|create", -2, kMaintenanceFlags, kNoKeys, on_database(create_index),
+       "Creates an index over fields of documents."},
+      {"ash.index|rebuild", -2, kMaintenanceFlags, kNoKeys, on_database(rebuild_index),
+       "Builds an index again."},
+      {"ash.index|drop", -2, kMaintenanceFlags, kNoKeys, on_database(drop_index),
+       "Removes an index."},
+      {"ash.index|list", 2, kSlow, kNoKeys, on_database(list_indexes),
+       "Returns the definition and state of each index."},
+      {"ash.verify", 1, kMaintenanceFlags, kNoKeys, on_database(verify),
+       "Checks every file, index and collection, and returns the problems found."},
+      {"ash.compact", 1, kMaintenanceFlags, kNoKeys, on_database(compact),
+       "Compacts the whole database."},
+  };
+}
+
+}  // namespace ashlar::redis::query_commands
