@@ -83,6 +83,7 @@ class Engine {
   std::unique_ptr<UserCursor> new_cursor(const CursorBoundsView& bounds, const Snapshot* snapshot,
                                          uint64_t now_ms = 0) const;
   Result<uint64_t> estimate_entries(std::string_view from, std::string_view to) const;
+  std::shared_ptr<const ReadView> current_view() const { return views_.current(); }
   Snapshot take_snapshot() const { return snapshots_.take(); }
   void hold_newest(uint64_t lifetime_ns, SnapshotRegistry::Hold* hold) const {
     snapshots_.hold_newest(lifetime_ns, hold);

@@ -10,7 +10,8 @@
 namespace ashlar::redis {
 
 // No counter is stored, because blind writes and expiry could not maintain one. Keys are counted by
-// a scan. A count is reused until the next commit, or until one of its keys expires.
+// a scan, except in fully compacted SSTables that nothing newer overlaps, whose summaries give
+// their number. A count is reused until the next commit, or until one of its keys expires.
 //
 // Ownership: one for each engine.
 // Threads:   any.
