@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Reads a database's files, written from docs/FORMAT.md alone, without any of the engine's code.
 
-  format_reader.py FOLDER          every live entry: key and value in hexadecimal, expiry, by key
+  format_reader.py FOLDER          every live plain entry: key and value in hexadecimal, by key
+  format_reader.py --heads FOLDER  the same for the heads of collections
   format_reader.py --log FOLDER    every operation of the log, one a line
   format_reader.py --files FOLDER  the files that the manifest names
 
@@ -20,6 +21,7 @@ PAGE = 4096
 CONTENT = PAGE - 4
 SET, DELETE, DELETE_RANGE = 1, 2, 3
 MASK64 = (1 << 64) - 1
+HEAD_MARK = 3 << 62
 
 
 class Damage(Exception):
@@ -305,7 +307,9 @@ class Entry:
 
     def __init__(self, key, sequence, kind, value, expires_at, is_pointer):
         self.key, self.sequence, self.kind = key, sequence, kind
-        self.value, self.expires_at, self.is_pointer = value, expires_at, is_pointer
+        self.value, self.is_pointer = value, is_pointer
+        self.is_head = expires_at >= HEAD_MARK
+        self.deadline = expires_at - HEAD_MARK if self.is_head else expires_at
 
 
 class Operation:
@@ -316,6 +320,8 @@ class Operation:
         self.kind, self.is_pointer = flags & 15, bool(flags & 32)
         self.key = fields.prefixed()
         self.expires_at = fields.fixed("Q") if flags & 16 else 0
+        require(bool(flags & 128) == (self.expires_at >= HEAD_MARK), fields.path,
+                fields.base + begin, "operation's bit 7")
         self.value = fields.prefixed()
         computed = crc32c(fields.data[begin:fields.at])
         self.checksum = fields.fixed("I")
@@ -618,6 +624,7 @@ class Manifest:
         self.path = os.path.join(folder, match[1].decode())
         self.number = int(match[2])
         self.log_start = 0
+        self.format_version = 1
         self.tables, self.value_files = set(), set()
         with open(self.path, "rb") as file:
             self.data = file.read()
@@ -656,6 +663,9 @@ class Manifest:
                 self.value_files.remove(fields.varint())
             elif tag in (11, 13, 14):
                 added_values.add([fields.varint() for _ in range(5)][0])
+            elif tag == 16:
+                self.format_version = fields.varint()
+                require(self.format_version == 3, self.path, fields.base + fields.at, "version")
             elif tag == 12:
                 added_values.add([fields.varint() for _ in range(6)][0])
             else:
@@ -702,7 +712,7 @@ class State:
                                  operation.expires_at, operation.is_pointer))
 
 
-def live_entries(folder):
+def live_entries(folder, heads):
     manifest = Manifest(folder)
     value_files = {}
     for number in manifest.value_files:
@@ -720,7 +730,12 @@ def live_entries(folder):
     now_ms = int(time.time() * 1000)
     for key in sorted(state.entries):
         entry = state.entries[key]
-        if entry.kind == DELETE or (entry.expires_at and entry.expires_at <= now_ms):
+        if entry.kind == DELETE or (entry.deadline and entry.deadline <= now_ms):
+            continue
+        is_of_server = b"\xff\xff\x02" <= key < b"\xff\xff\x06"
+        if entry.is_head or is_of_server:
+            require(manifest.format_version == 3, manifest.path, 0, "format version 3 is missing")
+        if entry.is_head != heads or is_of_server:
             continue
         value = entry.value
         if entry.is_pointer:
@@ -734,6 +749,7 @@ def live_entries(folder):
 def main():
     parser = argparse.ArgumentParser(description="Reads a database's files.")
     parser.add_argument("--log", action="store_true", help="print the log's operations")
+    parser.add_argument("--heads", action="store_true", help="print the heads of collections")
     parser.add_argument("--files", action="store_true", help="print the files in use")
     parser.add_argument("folder")
     arguments = parser.parse_args()
@@ -752,7 +768,7 @@ def main():
             for number in sorted(manifest.value_files):
                 print(f"{number:06d}.values")
         else:
-            for key, value in live_entries(arguments.folder):
+            for key, value in live_entries(arguments.folder, arguments.heads):
                 print(key.hex(), value.hex() or "-")
     except Damage as damage:
         print(damage, file=sys.stderr)

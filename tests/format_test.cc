@@ -11,6 +11,7 @@
 #include "ashlar/database.h"
 #include "support/expect.h"
 #include "support/hexadecimal.h"
+#include "support/stored_entries.h"
 #include "support/temporary_folder.h"
 
 namespace ashlar::format_test {
@@ -45,6 +46,20 @@ class FormatCorpus : public testing::TestWithParam<std::string> {
     ASSERT_FALSE(expected >> key) << key << " is missing";
     ASSERT_GT(count, 100u);
     ASSERT_EQ(database.count().value(), count);
+    expect_heads(database);
+  }
+
+  // Before version 3 there are none, and no file that lists them.
+  void expect_heads(const Database& database) {
+    std::string found;
+    const auto all = DatabaseInternals::engine(database).new_cursor({.heads = true}, nullptr);
+    for (; all->valid(); all->next()) {
+      if (!marks_head(all->expires_at_ms())) continue;
+      found += to_hexadecimal(all->entry().key) + ' ' + to_hexadecimal(all->entry().value) + '\n';
+    }
+    ASSERT_OK(all->status());
+    const std::string listed = folder_ / (name_ + ".heads");
+    ASSERT_EQ(found, fs::exists(listed) ? file_bytes(listed) : "");
   }
 
   TemporaryFolder folder_;
@@ -78,6 +93,7 @@ TEST_P(FormatCorpus, TakesWritesAndMergesThemIn) {
 INSTANTIATE_TEST_SUITE_P(Version1, FormatCorpus,
                          testing::Values("v1/none", "v1/lz4", "v1/lz4_packed", "v1/snappy",
                                          "v1/zstd"));
+INSTANTIATE_TEST_SUITE_P(Version3, FormatCorpus, testing::Values("v3/collections"));
 
 }  // namespace
 }  // namespace ashlar::format_test

@@ -4,6 +4,7 @@
 //   make_format_corpus FOLDER        makes FOLDER/none, FOLDER/none.entries, FOLDER/lz4, …
 //
 // Each line of an .entries file is a key and its value in hexadecimal; an empty value is "-".
+// FOLDER/collections has format version 3, and a .heads file of the same form beside it.
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
@@ -14,6 +15,7 @@
 #include "support/hexadecimal.h"
 #include "support/recipe.h"
 #include "support/sample_database.h"
+#include "support/stored_entries.h"
 #include "support/write_script.h"
 
 namespace ashlar {
@@ -87,6 +89,38 @@ void make(const std::string& folder, Compression compression) {
   std::filesystem::remove_all(living);
 }
 
+// Adds the lines of the heads that are live to `heads`.
+void write_heads(Database& database, const std::string& prefix, std::ofstream& heads) {
+  constexpr uint64_t kYear2100Ms = 4'102'444'800'000;
+  const auto put = [&](const std::string& key, const std::string& value, uint64_t deadline_ms) {
+    require(put_head(database, key, value, deadline_ms));
+    heads << to_hexadecimal(key) << ' ' << to_hexadecimal(value) << '\n';
+  };
+  put(prefix + "expiring", "in the year 2100", kYear2100Ms);
+  put(prefix + "inline", "head", 0);
+  put(prefix + "large", Recipe{1, 2'000}.make(), 0);
+  require(put_head(database, prefix + "expired", "x", 1));
+  require(put_stored(database, "\xff\xff\x02" + prefix, "member"));
+  for (int i = 0; i < 40; ++i) require(database.set(prefix + "f" + std::to_string(i), "plain"));
+}
+
+void make_collections(const std::string& folder) {
+  const std::string living = folder + ".living";
+  auto database = Database::open(living, {.memory_budget = Options::kMinimumMemoryBudget});
+  require(status_of(database));
+  std::ofstream heads(folder + ".heads");
+  write_heads(**database, "1 settled:", heads);
+  require((*database)->compact());
+  write_heads(**database, "2 young:", heads);
+  require((*database)->flush());
+  require((*database)->wait_for_background());
+  write_heads(**database, "3 logged:", heads);
+  copy_as_killed(**database, folder);
+  write_entries(**database, folder + ".entries");
+  database->reset();
+  std::filesystem::remove_all(living);
+}
+
 }  // namespace
 }  // namespace ashlar
 
@@ -102,5 +136,6 @@ int main(int argument_count, char** arguments) {
   ashlar::make(folder + "/lz4", Compression::kLz4);
   ashlar::make(folder + "/snappy", Compression::kSnappy);
   ashlar::make(folder + "/zstd", Compression::kZstd);
+  ashlar::make_collections(folder + "/collections");
   return 0;
 }
