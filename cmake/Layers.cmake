@@ -9,11 +9,13 @@ set_property(GLOBAL PROPERTY ASHLAR_LAYERS "")
 set(ASHLAR_SYSTEM_LIBRARIES ashlar_dep_isal ashlar_dep_xxhash ashlar_dep_lz4 ashlar_dep_zstd
   ashlar_dep_snappy ashlar_dep_simdjson ashlar_dep_re2 ashlar_dep_icu Threads::Threads)
 
-# ashlar_layer(NAME DEPS below... [ONE_THREAD] [HOT]): every .cc in src/NAME, and NAME_test from every
-# _test.cc. ONE_THREAD: the tests start no threads, and are left out under ThreadSanitizer.
+# ashlar_layer(NAME DEPS below... [ONE_THREAD] [HOT] [PROGRAMS_ONLY]): every .cc in src/NAME, and
+# NAME_test from every _test.cc.
+# ONE_THREAD: the tests start no threads, and are left out under ThreadSanitizer.
 # HOT: sets, gets or range scans run through the layer.
+# PROGRAMS_ONLY: it is left out of the installed library.
 function(ashlar_layer name)
-  cmake_parse_arguments(LAYER "ONE_THREAD;HOT" "" "DEPS" ${ARGN})
+  cmake_parse_arguments(LAYER "ONE_THREAD;HOT;PROGRAMS_ONLY" "" "DEPS" ${ARGN})
   set(folder ${PROJECT_SOURCE_DIR}/src/${name})
   set(root ${PROJECT_BINARY_DIR}/include-roots/${name})
   file(MAKE_DIRECTORY ${root})
@@ -52,6 +54,7 @@ function(ashlar_layer name)
   set_target_properties(ashlar_${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
 
   set_property(GLOBAL APPEND PROPERTY ASHLAR_LAYERS ${name})
+  set_property(GLOBAL PROPERTY ASHLAR_LAYER_${name}_PROGRAMS_ONLY ${LAYER_PROGRAMS_ONLY})
   list(JOIN LAYER_DEPS ", " deps)
   set_property(GLOBAL PROPERTY ASHLAR_LAYER_${name}_DEPS "${deps}")
 
@@ -80,7 +83,10 @@ function(ashlar_library)
   set(table "")
   add_library(ashlar STATIC)
   foreach(layer IN LISTS layers)
-    target_sources(ashlar PRIVATE $<TARGET_OBJECTS:ashlar_${layer}>)
+    get_property(programs_only GLOBAL PROPERTY ASHLAR_LAYER_${layer}_PROGRAMS_ONLY)
+    if(NOT programs_only)
+      target_sources(ashlar PRIVATE $<TARGET_OBJECTS:ashlar_${layer}>)
+    endif()
     get_property(deps GLOBAL PROPERTY ASHLAR_LAYER_${layer}_DEPS)
     string(APPEND table "${layer}: ${deps}\n")
   endforeach()

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/status.h"
 #include "commands/core/effects.h"
 #include "commands/core/watch_table.h"
 #include "resp/reply.h"

@@ -1,0 +1,44 @@
+# The server: in this process on a simulated disk, and as a process of its own (tests/server/).
+if(NOT ASHLAR_SERVER)
+  list(APPEND tests_left_out server_crash_test.cc)
+  return()
+endif()
+
+ashlar_test(server_crash)
+target_sources(server_crash_test PRIVATE support/history_checker.cc)
+target_link_libraries(server_crash_test PRIVATE ashlar_server)
+ashlar_sanitize(server server_crash)
+
+# The distribution's Python has pytest and the clients; the first one on PATH may not.
+find_program(ASHLAR_SYSTEM_PYTHON python3 HINTS /usr/bin)
+set(server_environment ASHLAR_SERVER=$<TARGET_FILE:ashlar_server_program> PYTHONDONTWRITEBYTECODE=1)
+if(ASHLAR_TOOLS)
+  list(APPEND server_environment ASHLAR_PROGRAM=$<TARGET_FILE:ashlar_program>)
+endif()
+if(ASHLAR_SANITIZE)
+  list(APPEND server_environment ASHLAR_SANITIZED=1)
+endif()
+
+# Each tests/server/test_NAME.py is the CTest entry server-NAME, and with its long tests and more
+# steps server-NAME-long. Pytest exits with 5 if a file has only long tests.
+file(GLOB server_tests CONFIGURE_DEPENDS server/test_*.py)
+foreach(file IN LISTS server_tests)
+  string(REGEX REPLACE ".*/test_(.*)\\.py$" "server-\\1" name ${file})
+  set(pytest ${ASHLAR_SYSTEM_PYTHON} -m pytest -q -p no:cacheprovider --tb=short ${file})
+  if(NOT name STREQUAL "server-applications")
+    add_test(NAME ${name} COMMAND ${pytest} -m "not long")
+    set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${server_environment}"
+      ASHLAR_PROGRAM ashlar_server_program)
+    ashlar_sanitize(server ${name})
+  endif()
+  add_test(NAME ${name}-long COMMAND ${pytest})
+  set_tests_properties(${name}-long PROPERTIES TIMEOUT 3000 LABELS long
+    ENVIRONMENT "${server_environment};ASHLAR_STEPS=50000;ASHLAR_SEED=2")
+endforeach()
+if(ASHLAR_SANITIZE AND ASHLAR_TOOLS)
+  add_dependencies(sanitize-server ashlar_program)
+endif()
+
+add_test(NAME server-redis_suite COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/server/redis_suite)
+set_tests_properties(server-redis_suite PROPERTIES TIMEOUT 3000 LABELS long
+  ENVIRONMENT "${server_environment}")
