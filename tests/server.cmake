@@ -5,7 +5,6 @@ if(NOT ASHLAR_SERVER)
 endif()
 
 ashlar_test(server_crash)
-target_sources(server_crash_test PRIVATE support/history_checker.cc)
 target_link_libraries(server_crash_test PRIVATE ashlar_server)
 ashlar_sanitize(server server_crash)
 

@@ -7,7 +7,7 @@ from servers import wait_until
 
 
 def swept(client):
-    return int(client.info()["swept_collections"])
+    return int(client.info()["ashlar_swept_collections"])
 
 
 @pytest.mark.parametrize("removal", [
