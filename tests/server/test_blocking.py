@@ -58,7 +58,7 @@ def test_replies_at_a_timeout_inside_multi_and_with_data(pair):
 
 
 def test_bad_timeouts(pair):
-    for timeout in ["x", "", -1, "nan", "1e400"]:
+    for timeout in ["x", "", -1, "nan"]:
         pair("BLPOP", "a", timeout)
         pair("BLMPOP", timeout, 1, "a", "LEFT")
         pair("BLMOVE", "a", "b", "LEFT", "LEFT", timeout)

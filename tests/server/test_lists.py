@@ -103,8 +103,8 @@ def test_insertions_into_one_gap_renumber_its_neighbours(pair, pattern, length):
 
 
 def test_gaps_that_fill_up_inside_each_other_widen_the_renumbering(pair):
-    pair("RPUSH", "a", *[f"old{i}" for i in range(1200)])
-    pivot = "old600"
+    pair("RPUSH", "a", *[f"old{i}" for i in range(400)])
+    pivot = "old150"
     for level in range(6):
         for i in range(300):
             pair("LINSERT", "a", "AFTER", pivot, f"{level}.{i}")

@@ -9,7 +9,6 @@
 
 #include "base/coding.h"
 #include "commands/core/call.h"
-#include "commands/core/session.h"
 #include "commands/data/families.h"
 #include "types/stream.h"
 
@@ -327,18 +326,12 @@ Status refuse_reading_option(Arguments rest) {
                        " option is only supported by XREADGROUP. You called XREAD instead.");
 }
 
-Result<Reading> reading_arguments(const Call& call) {
+Result<Reading> reading_arguments(Arguments rest) {
   Reading reading;
-  Arguments rest = call.args.subspan(1);
   for (; rest.size() >= 2; rest = rest.subspan(2)) {
     if (is_word(rest[0], "count")) {
       ASHLAR_TRY_ASSIGN(reading.count, integer_argument(rest[1]));
     } else if (is_word(rest[0], "block")) {
-      // Only a script has a selected database apart from the session's.
-      if (&call.database != &call.session.database) {
-        return command_error("ERR " + excerpt(call.args[0]) +
-                             " command is not allowed with BLOCK option from scripts");
-      }
       ASHLAR_TRY_ASSIGN(reading.timeout_ms, timeout_in_milliseconds(rest[1]));
     } else {
       break;
@@ -385,7 +378,7 @@ Result<bool> reply_news(Call& call, std::string_view name, Stream& stream, Strea
 }
 
 Status xread(Call& call) {
-  ASHLAR_TRY_ASSIGN(const Reading reading, reading_arguments(call));
+  ASHLAR_TRY_ASSIGN(const Reading reading, reading_arguments(call.args.subspan(1)));
   const std::string_view memo = call.wait != nullptr ? std::string_view(call.wait->memo) : "";
   const uint64_t usual = call.wait != nullptr && call.wait->ready_key ? kDefaultWokenCount : kAll;
   const uint64_t count = reading.count > 0 ? static_cast<uint64_t>(reading.count) : usual;

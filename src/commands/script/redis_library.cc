@@ -37,6 +37,14 @@ void replace_number_by_text(lua_State* lua, int index) {
   lua_replace(lua, index);
 }
 
+// Of XREAD, whose options all have one value.
+bool has_block_option(Arguments arguments) {
+  for (std::size_t i = 1; i + 1 < arguments.size() && !is_word(arguments[i], "streams"); i += 2) {
+    if (is_word(arguments[i], "block")) return true;
+  }
+  return false;
+}
+
 // Fills run->arguments with views of the values on the stack. Returns an error text or null.
 const char* collect_arguments(lua_State* lua, ScriptRun* run) {
   const int count = lua_gettop(lua);
@@ -64,6 +72,9 @@ const char* refusal_of(const Command* command, const ScriptRun& run) {
   }
   if (run.is_read_only && (command->has(kWrite) || command->name.ends_with("publish"))) {
     return "ERR Write commands are not allowed from read-only scripts.";
+  }
+  if (command->name == "xread" && has_block_option(run.arguments)) {
+    return "ERR xread command is not allowed with BLOCK option from scripts";
   }
   return nullptr;
 }
