@@ -70,7 +70,7 @@ class Commands:
         return self.maybe("LIMIT", self.pick([-1, 0, 0, 1, 2, 9]), self.pick([-2, -1, 0, 1, 3, 50]))
 
     def operands(self):
-        keys = self.random.choices(KEYS + ["absent", "set"], [4, 4, 4, 1, 2], k=self.pick([1, 2, 3]))
+        keys = self.random.choices(KEYS * 4 + ["absent", "set", "set"], k=self.pick([1, 2, 3]))
         return [len(keys), *keys]
 
     def add(self):
@@ -80,8 +80,8 @@ class Commands:
         return ["ZADD", self.pick(KEYS), *options, *itertools.chain(*pairs)]
 
     def increment(self):
-        options = self.maybe(self.pick(["NX", "XX", "GT", "LT"]))
-        start = self.pick([["ZINCRBY", self.pick(KEYS)], ["ZADD", self.pick(KEYS), "INCR", *options]])
+        key, options = self.pick(KEYS), self.maybe(self.pick(["NX", "XX", "GT", "LT"]))
+        start = self.pick([["ZINCRBY", key], ["ZADD", key, "INCR", *options]])
         return [*start, self.score(), self.pick(self.names)]
 
     def member(self):
@@ -175,7 +175,8 @@ def test_a_queue_with_adds_among_popped_scores_agrees_with_redis(both):
     def step(run):
         wanted = 400 - run("ZCARD", "a")
         for _ in range(random.choice([0, 1, 12])):
-            run("ZADD", "a", commands.score(), f"job:{next(serial)}" + "x" * random.choice([0, 150]))
+            name = f"job:{next(serial)}" + "x" * random.choice([0, 150])
+            run("ZADD", "a", commands.score(), name)
         if wanted > 300:
             run("ZADD", "a", *members_of(wanted, lambda _: random.randint(-50, 50)))
         run(random.choice(["ZPOPMIN", "ZPOPMAX"]), "a", random.choice([1, 1, 5, 40]))
