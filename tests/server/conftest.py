@@ -4,6 +4,8 @@ import pytest
 from differential import Pair
 from servers import Ashlar, Redis
 
+pytest_plugins = ["programs"]
+
 
 @pytest.fixture
 def start_server(tmp_path):

@@ -1,0 +1,91 @@
+"""Real applications, unmodified: BullMQ, redlock, connect-redis, RQ and Celery."""
+import contextlib
+import datetime
+import subprocess
+import sys
+
+import pytest
+import redis
+
+from programs import CLIENTS, bare_environment, run_program
+from servers import wait_until
+
+pytestmark = pytest.mark.long
+
+JOB_SECONDS = 120
+
+
+def url_of(server):
+    return f"redis://127.0.0.1:{server.port}/0"
+
+
+def environment_for(server):
+    return bare_environment(PYTHONPATH=CLIENTS, ASHLAR_URL=url_of(server))
+
+
+@contextlib.contextmanager
+def worker(server, *arguments):
+    """Runs Python with the jobs of clients/ on its path. It must exit with 0 after SIGTERM."""
+    log = server.folder / "worker.txt"
+    with log.open("w") as output:
+        process = subprocess.Popen(
+            [sys.executable, *arguments], cwd=server.folder, stdin=subprocess.DEVNULL,
+            stdout=output, stderr=output, env=environment_for(server))
+    try:
+        yield
+        process.terminate()
+        assert process.wait(JOB_SECONDS) == 0
+    finally:
+        process.terminate()
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(10)
+        process.kill()
+        print(log.read_text())
+
+
+def test_bullmq(run_node):
+    run_node("use_bullmq.js", ["bullmq", "ioredis"])
+
+
+def test_redlock(run_node):
+    run_node("use_redlock.js", ["redlock", "ioredis"])
+
+
+def test_connect_redis(run_node):
+    run_node("use_connect_redis.js", ["connect-redis", "express", "express-session", "redis"])
+
+
+def test_rq(server):
+    import rq  # only the long suite installs it
+
+    connection = redis.Redis(host="127.0.0.1", port=server.port)
+    queue = rq.Queue("work", connection=connection)
+    sums = [queue.enqueue("operator.add", number, 1) for number in range(10)]
+    dependent = queue.enqueue("operator.mul", 6, 7, depends_on=sums[-1])
+    delayed = queue.enqueue_in(datetime.timedelta(seconds=1), "operator.neg", 5)
+    retried = queue.enqueue("rq_jobs.fail_twice", retry=rq.Retry(max=2))
+    failing = queue.enqueue("operator.truediv", 1, 0)
+    # The queue outlives the server.
+    server.kill()
+    server.start()
+    connection.connection_pool.disconnect()
+
+    with worker(server, "-m", "rq.cli", "worker", "work", "--with-scheduler",
+                "--url", url_of(server)):
+        jobs = [*sums, dependent, delayed, retried]
+        wait_until(lambda: failing.is_failed and all(job.is_finished for job in jobs), JOB_SECONDS)
+        assert [job.return_value() for job in jobs] == [*range(1, 11), 42, -5, 3]
+        assert "ZeroDivisionError" in failing.latest_result().exc_string
+        assert queue.failed_job_registry.get_job_ids() == [failing.id]
+        assert rq.Worker.count(connection=connection) == 1
+        late = queue.enqueue("operator.add", "wakes ", "the worker")
+        wait_until(lambda: late.is_finished, JOB_SECONDS)
+    assert (queue.count, rq.Worker.count(connection=connection)) == (0, 0)
+
+
+def test_celery(server, client):
+    with worker(server, "-m", "celery", "--app", "celery_tasks", "worker", "--concurrency", "2"):
+        output = run_program(sys.executable, "-c", "import celery_tasks; celery_tasks.submit()",
+                             env=environment_for(server))
+    assert "passed\n" in output
+    assert client("EXISTS", "celery", "unacked", "unacked_index") == 0
