@@ -309,7 +309,7 @@ QUEUE_STEPS = {
                           ["ZREM", "q", f"member:{n}", f"job:{n - 1000}"]],
     "before_popped": lambda n: [["ZADD", "q", 1e6 + n, f"job:{n}", -1, "urgent"],
                                 ["ZPOPMIN", "q"], ["ZPOPMIN", "q"]],
-    "among_popped": lambda n: [["ZADD", "q", 1e6 + n, f"job:{n}", 1e6 + n // 2 - 1000, "retry"],
+    "among_popped": lambda n: [["ZADD", "q", 1e6 + n, f"job:{n}", 1e6 + n // 2 - 1000, n],
                                ["ZPOPMIN", "q", 2]],
 }
 
