@@ -8,11 +8,12 @@ import statistics
 
 from serving.engines import ENGINES, VALUE_BYTES, Engine, Setup, temporary_engine
 from serving.report import print_table, progress
-from serving.wire import Answer
+from serving.wire import Answer, Failure
 
 LOADED_VALUE = random.Random(1).randbytes(VALUE_BYTES // 2).hex().encode()
 KEYS_PER_MSET = 100
 SAMPLE_KEYS = 1000
+LONGEST_SECONDS = 60
 
 
 @dataclasses.dataclass(frozen=True)
@@ -55,8 +56,11 @@ def check_strings(engine: Engine, share_written: float) -> None:
     engine.expect(changed == 0 or share_written > 0, "a value is not the one that was loaded")
 
 
-def check(engine: Engine, test: Test, requests: float) -> None:
-    """Checks a sample. `requests` is an estimate, so sizes are only checked to a factor of two."""
+def check(engine: Engine, test: Test, requests: float, abandoned: float) -> None:
+    """Checks a sample. `requests` is an estimate, so sizes are only checked to a factor of two.
+
+    The server may also have run up to `abandoned` requests whose replies were not awaited.
+    """
     keys = engine.setup.keys
     share_written = 1 - math.exp(-requests / keys)
     if test.command in ("get", "set"):
@@ -77,17 +81,24 @@ def check(engine: Engine, test: Test, requests: float) -> None:
         scores = [float(score) for score in page[1::2] if isinstance(score, bytes)]
         is_right = bool(scores) and scores == sorted(scores)
     engine.expect(is_right, f"the contents after {test.command}")
-    in_flight = test.connections * test.pipeline
-    engine.expect(isinstance(size, int) and expected / 2 <= size <= 2 * expected + in_flight,
+    engine.expect(isinstance(size, int) and expected / 2 <= size <= 2 * expected + abandoned,
                   f"{size!r} elements after {test.command}, instead of about {expected:.0f}")
 
 
 def measure(engine: Engine, test: Test) -> float:
-    setup = engine.setup
-    rate = engine.benchmark("-t", test.command, "-c", test.connections, "-P", test.pipeline,
-                            "-r", setup.keys, "--duration", setup.seconds)
-    check(engine, test, rate * setup.seconds)
-    return rate
+    """Measures for longer if too few pipelines were answered, as on a disk with slow syncs."""
+    seconds = engine.setup.seconds
+    requests = abandoned = 0.0
+    while seconds <= max(engine.setup.seconds, LONGEST_SECONDS):
+        rate = engine.benchmark("-t", test.command, "-c", test.connections, "-P", test.pipeline,
+                                "-r", engine.setup.keys, "--duration", seconds)
+        requests += rate * seconds
+        abandoned += test.connections * test.pipeline
+        if rate * seconds >= 3 * test.connections * test.pipeline:
+            check(engine, test, requests, abandoned)
+            return rate
+        seconds *= 3
+    raise Failure(f"{engine.title} answers too few requests to measure {test.command}")
 
 
 def row(test: Test, durability: str, rates: dict[str, list[float]]) -> list[str]:
