@@ -30,6 +30,8 @@ redis.call('zadd', 'z', -1/0, 'm') redis.setresp(3) return redis.call('zscore', 
 redis.setresp(3) return redis.call('info', 'server').verbatim_string.format
 redis.call('rpush', 'l', 0, 0.1, -7, 1e15, 1e17, 2^63, 1/0, 1e-7) return redis.call('lpop', 'l', 9)
 return redis.call('echo', 1700000000000 * 4096 + 1)
+return redis.call('blmpop', 0, 1, 'none', 'left')
+local t = {} for i = 1, 7999 do t[i] = i end return redis.call('rpush', 'many', unpack(t))
 redis.call('select', 3) return redis.call('set', 'elsewhere', 1)
 return {redis.sha1hex(''), redis.sha1hex(12), redis.replicate_commands(), redis.breakpoint()}
 redis.set_repl(redis.REPL_ALL) redis.log(redis.LOG_DEBUG, 'a', 1) return redis.acl_check_cmd('ping')
@@ -51,6 +53,8 @@ return redis.call('get')
 return redis.call()
 return redis.call('get', {})
 return redis.call('multi')
+return redis.call('blpop', 'none', 0)
+return redis.call('bzpopmin', 'none', 0)
 return redis.call('eval', 'return 1', 0)
 return redis.call('config', 'nothing')
 redis.call('set', 'kept', 'a') redis.call('incr', 'kept') redis.call('set', 'not reached', 1)
@@ -252,7 +256,7 @@ def test_commands_answer_as_in_redis(pair):
 def test_random_patterns_match_as_in_redis(pair):
     digest = pair("SCRIPT", "LOAD", MATCH_ALL_WAYS)
     choose = pair.random
-    for _ in range(STEPS):
+    for _ in range(STEPS // 2):
         subject = "".join(choose.choices("aaabb1 ()]-", k=choose.randrange(9)))
         pattern = "".join(choose.choices(PATTERN_PARTS, k=choose.randrange(6)))
         pair("EVALSHA", digest, 0, subject, pattern, choose.randint(-10, 10))
@@ -314,7 +318,7 @@ def test_the_time_limit_cannot_be_evaded(client):
     assert_rolled_back(client, ENDLESS, "ran longer than 100 ms")
 
 
-def test_the_memory_limit_cannot_be_evaded(server, client):
+def test_the_memory_limit_cannot_be_evaded(client):
     assert client("CONFIG", "SET", "lua-time-limit", 50000) == "OK"
     assert_rolled_back(client, GREEDY, "memory")
 

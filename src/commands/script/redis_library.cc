@@ -60,6 +60,12 @@ const char* collect_arguments(lua_State* lua, ScriptRun* run) {
   return nullptr;
 }
 
+// Redis 7.0 refuses the blocking commands, except these, which return at once.
+bool is_refused_for_blocking(const Command& command) {
+  return command.has(kBlocking) && command.name != "blmpop" && command.name != "bzmpop" &&
+         command.name != "xread";
+}
+
 // Why the script may not call the command, or null.
 const char* refusal_of(const Command* command, const ScriptRun& run) {
   if (command == nullptr) return "ERR Unknown Redis command called from script";
@@ -67,6 +73,7 @@ const char* refusal_of(const Command* command, const ScriptRun& run) {
     return "ERR Wrong number of args calling Redis command from script";
   }
   if (command->has(kNoScript | kNoMulti | kLoopThread | kOwnCommit) ||
+      is_refused_for_blocking(*command) ||
       (command->has(kNoTransaction) && run.call.session.transaction != nullptr)) {
     return "ERR This Redis command is not allowed from script";
   }
@@ -120,6 +127,7 @@ bool call_from_script(lua_State* lua) {
   }
   const std::size_t earlier_messages = run.call.effects.messages.size();
   if (!run_script_command(&vm, &run, *command)) vm.stop();
+  lua_settop(lua, 0);  // the arguments may have filled the stack
   hold_messages(lua, run.call.effects.messages, earlier_messages);
   vm.require(lua, run.reply.size());
   push_reply(lua, run.reply);

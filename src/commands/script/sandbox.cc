@@ -18,13 +18,14 @@ constexpr const char* kGlobals = "globals";
 constexpr const char* kViews = "views";  // from each view to its real table
 constexpr const char* kRandomState = "random";
 
+constexpr const char* kReadOnlyMessage = "Attempt to modify a readonly table";
 // The compiler is given so much at a time, and can be stopped in between.
 constexpr std::size_t kSourcePieceBytes = 1024;
 
 // --- Read-only views ---
 
 int refuse_change(lua_State* lua) {
-  raise_error(lua, "Attempt to modify a readonly table");
+  raise_error(lua, "%s", kReadOnlyMessage);
 }
 
 int refuse_unknown_global(lua_State* lua) {
@@ -66,7 +67,9 @@ bool push_real_table(lua_State* lua) {
 }
 
 void check_writable(lua_State* lua) {
-  if (push_real_table(lua)) refuse_change(lua);
+  if (!push_real_table(lua)) return;
+  lua_pushstring(lua, kReadOnlyMessage);  // without a position, as in Redis
+  lua_error(lua);
 }
 
 int base_rawget(lua_State* lua) {
