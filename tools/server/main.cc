@@ -57,6 +57,9 @@ Status serve(const Configuration& configuration, const Log& log) {
     for (const auto& [spec, value] : configuration.tunables) spec->set(tunables, value);
   };
   ASHLAR_TRY_ASSIGN(const auto server, Server::start(configuration.settings, log, tune));
+  const Settings& settings = server->state().settings;
+  log(LogLevel::kInfo, "server ready",
+      {{"dir", settings.dir}, {"port", std::to_string(settings.port.value_or(0))}});
   wait_for_stop(*server, signals);
   return server->stop();
 }
