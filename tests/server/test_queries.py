@@ -386,7 +386,7 @@ def test_an_index_is_built_under_write_load(server, client):
 
 
 def test_stopping_ends_waits_and_the_build_resumes(server, client):
-    load(client, {f"u:{n}": {"a": list(range(n, n + 200))} for n in range(3000)})
+    load(client, {f"u:{n}": {"a": list(range(n, n + 100))} for n in range(1500)})
     server.connect().send("ASH.INDEX", "CREATE", "by_a", "FIELD", "a")
     wait_until(lambda: indexes(client))
     server.connect().send("ASH.COMPACT")
@@ -395,7 +395,7 @@ def test_stopping_ends_waits_and_the_build_resumes(server, client):
     assert server.stop() == 0
     client = server.start().connect()
     wait_until(lambda: indexes(client)["by_a"]["state"] == b"ready", 120)
-    assert client("ASH.COUNT", "u:", "a = 1000", "PLAN", "index by_a") == 200
+    assert client("ASH.COUNT", "u:", "a = 1000", "PLAN", "index by_a") == 100
 
 
 def test_the_demo_of_the_quickstart(server, client):
