@@ -1,11 +1,12 @@
 // The head of a collection from any bytes: refused, or decoded so that it can be encoded again, and
-// so that each of its members and items can be found.
+// so that each of its members and items can be found. A sorted set's spans cover each item added.
 #include <string>
 
 #include "base/check.h"
 #include "fuzz.h"
 #include "types/head.h"
 #include "types/inline_pairs.h"
+#include "types/live_spans.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar::redis;
@@ -17,6 +18,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const std::string* pairs : {&head.members, &head.items}) {
     for (const ashlar::Entry& pair : range_of_pairs(*pairs)) {
       ASHLAR_CHECK(find_pair(*pairs, pair.key, false).is_found());
+    }
+  }
+  if (auto spans = LiveSpans::decode(head.metadata); spans.ok()) {
+    for (const ashlar::Entry& item : range_of_pairs(head.items)) {
+      if (item.key.empty()) continue;
+      spans->note_put(item.key);
+      ASHLAR_CHECK(spans->covers(item.key));
     }
   }
   return 0;

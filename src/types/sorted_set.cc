@@ -398,7 +398,7 @@ Status SortedSet::verify() {
     ASHLAR_TRY_ASSIGN(const double ordered_by, decode_score(item.key.substr(0, kScoreBytes)));
     const std::string_view name = name_of_item(item);
     if (item.key != scored_item_key(name, ordered_by) ||
-        (!has_stem(item.key) && item.value != "")) {
+        (!has_stem(item.key) && !item.value.empty())) {
       return damaged_sorted_set("an item does not match its name");
     }
     ASHLAR_TRY_ASSIGN(const std::optional<double> stored, score(name));

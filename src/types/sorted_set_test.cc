@@ -1,0 +1,111 @@
+#include "types/sorted_set.h"
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "env/sim/sim_env.h"
+#include "txn/transaction_state.h"
+
+namespace ashlar::redis::sorted_set_test {
+namespace {
+
+constexpr Key kKey{0, "z"};
+constexpr std::string_view kScoreOne{"\xbf\xf0\0\0\0\0\0\0", 8};
+
+class SortedSetTest : public testing::Test {
+ protected:
+  SortedSet open() { return SortedSet::open(store_, kKey).value(); }
+
+  // Replaces the set by the members "0", "1" and so on, with those scores.
+  void fill(int members) {
+    SortedSet set = SortedSet::replace(store_, kKey).value();
+    for (int i = 0; i < members; ++i) ASSERT_TRUE(set.add(std::to_string(i), i).ok());
+    ASSERT_TRUE(set.save().ok());
+  }
+  void add(std::string_view name, double score) {
+    SortedSet set = open();
+    ASSERT_TRUE(set.add(name, score).ok() && set.save().ok());
+  }
+  void pop(int members) {
+    SortedSet set = open();
+    ASSERT_TRUE(set.remove({RankRange{0, members - 1}}).ok() && set.save().ok());
+  }
+  std::string item_key_of(const std::string& name) {
+    std::string score;
+    EXPECT_TRUE(open().collection().get_member(name, &score).value());
+    return score + name;
+  }
+  bool is_scanned(std::string_view item_key) {
+    return LiveSpans::decode(open().collection().metadata()).value().covers(item_key);
+  }
+
+  SimEnv env_{1};
+  std::unique_ptr<Engine> engine_ =
+      Engine::open("/db", {.memory_budget = std::size_t{64} << 20, .env = &env_}).value();
+  CollectionIds ids_{1};
+  TransactionState transaction_{*engine_, TransactionOptions{}};
+  Store store_{transaction_, ids_};
+};
+
+TEST_F(SortedSetTest, StoresTheDocumentedRecords) {
+  add("a", 1);
+  const std::string key = std::string(kScoreOne) + "a";
+  EXPECT_EQ(item_key_of("a"), key);
+  EXPECT_TRUE(open().collection().get_item(key, nullptr).value());
+}
+
+TEST_F(SortedSetTest, ScansSkipPoppedItemsAroundLaterAdds) {
+  fill(300);
+  const std::string below = item_key_of("10");
+  const std::string above = item_key_of("150");
+  pop(200);
+  for (int round = 0; round < 3; ++round) {
+    add("first", -1);
+    for (int i = 0; i < 20; ++i) add("retry" + std::to_string(i), 50 + i / 100.0);
+    EXPECT_FALSE(is_scanned(below));
+    EXPECT_FALSE(is_scanned(above));
+    EXPECT_TRUE(open().verify().ok());
+    pop(21);
+  }
+  EXPECT_EQ(open().rank("200").value(), 0U);
+}
+
+TEST_F(SortedSetTest, VerifyFindsEachKindOfDisagreement) {
+  const std::string one(kScoreOne);
+  const std::function<bool(Collection&)> damages[] = {
+      [&](Collection& set) { return set.erase_item(one + "1").ok(); },
+      [&](Collection& set) { return set.erase_member("1").ok(); },
+      [&](Collection& set) { return set.put_item(one + "extra", "").ok(); },
+      [&](Collection& set) { return set.put_item(one + "1", "value").ok(); },
+      [&](Collection& set) { return set.put_item("short", "").ok(); },
+      [&](Collection& set) { return set.put_member("extra", one).ok(); },
+      [&](Collection& set) { return set.put_member("2", one).ok(); },
+      [&](Collection& set) { return set.put_member("2", "short").ok(); },
+      [&](Collection& set) {
+        set.set_metadata({"\0\0\1a\0", 5});
+        return true;
+      },
+  };
+  for (const int members : {5, 100}) {
+    for (const auto& damage : damages) {
+      fill(members);
+      ASSERT_TRUE(open().verify().ok());
+      Collection collection = open().collection();
+      ASSERT_TRUE(damage(collection) && collection.save().ok());
+      EXPECT_TRUE(open().verify().is(StatusCode::kCorruption)) << &damage - damages;
+    }
+  }
+}
+
+TEST_F(SortedSetTest, RefusesMalformedBounds) {
+  using std::string_view_literals::operator""sv;
+  for (const auto bytes : {"\0"sv, "\0\0\5a"sv, "\0\0\1b\1a"sv, "\0\0\1a\1c\0\1b\0"sv}) {
+    EXPECT_TRUE(LiveSpans::decode(bytes).status().is(StatusCode::kCorruption));
+  }
+}
+
+}  // namespace
+}  // namespace ashlar::redis::sorted_set_test
