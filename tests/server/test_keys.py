@@ -107,7 +107,7 @@ def test_scan_finds_what_redis_finds(server, redis_server, database):
 def sort_step(pair):
     rng = pair.random
     element = rng.choice([*range(-3, 12), "1.5", " 2", "", "1e1"])
-    weight = rng.choice([*range(5), "2.5", "-inf"] * 20 + ["x", "nan", "1e999"])
+    weight = rng.choice([*range(5), "2.5", "-inf"] * 20 + ["x", "nan"])
     pair(*rng.choice([
         ["RPUSH", "list", element], ["SADD", "set", element],
         ["ZADD", "zset", rng.randrange(4), element],
@@ -132,6 +132,9 @@ def sort_step(pair):
 
 def test_sort_matches_redis(pair):
     pair.run(sort_step, STEPS // 2)
+    # This comes last, because Redis keeps the range error and fails later sorts with it.
+    pair("RPUSH", "huge", "1e999")
+    assert isinstance(pair("SORT", "huge"), Error)
 
 
 def test_sort_of_large_collections_matches_redis(pair):
