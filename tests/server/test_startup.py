@@ -36,7 +36,7 @@ def check(tmp_path):
 
 @pytest.fixture
 def launch(tmp_path):
-    """Starts the program with exactly these flags, and returns its "ready" event."""
+    """Starts the program with exactly these flags, and returns its "server ready" event."""
     processes = []
     log = tmp_path / "log.txt"
 
@@ -45,7 +45,8 @@ def launch(tmp_path):
             processes.append(subprocess.Popen(
                 [os.environ["ASHLAR_SERVER"], "--log-format", "json", *map(str, flags)],
                 stderr=output, cwd=tmp_path))
-        return json.loads(wait_until(lambda: re.search(r'.*"ready".*\n', log.read_text()))[0])
+        line = wait_until(lambda: re.search(r'.*"server ready".*\n', log.read_text()))
+        return json.loads(line[0])
 
     yield start
     for process in processes:

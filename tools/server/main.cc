@@ -1,5 +1,6 @@
 // The `ashlar-server` program. A failure's exit code is the number of its StatusCode, as in
 // `ashlar`.
+#include <malloc.h>
 #include <pthread.h>
 #include <sys/resource.h>
 
@@ -24,6 +25,27 @@ void raise_descriptor_limit() {
   if (getrlimit(RLIMIT_NOFILE, &files) != 0) return;
   files.rlim_cur = files.rlim_max;
   (void)setrlimit(RLIMIT_NOFILE, &files);
+}
+
+// By default glibc raises its thresholds to the largest block that was freed, and each thread's
+// arena then keeps tens of MiB after one large reply.
+void return_large_blocks_to_the_system() {
+  constexpr int kLargeBlockBytes = 1 << 20;
+  mallopt(M_MMAP_THRESHOLD, kLargeBlockBytes);
+  mallopt(M_TRIM_THRESHOLD, 2 * kLargeBlockBytes);
+}
+
+void log_ready(const Settings& settings, const Log& log) {
+  std::string bind;
+  for (const std::string& address : settings.bind) bind += (bind.empty() ? "" : ",") + address;
+  log(LogLevel::kInfo, "server ready",
+      {{"version", ASHLAR_VERSION},
+       {"dir", settings.dir},
+       {"bind", settings.port ? bind : ""},
+       {"port", std::to_string(settings.port.value_or(0))},
+       {"unix_socket", settings.unix_socket},
+       {"durability", settings.durability == Durability::kDisk ? "disk" : "process"},
+       {"memory", std::to_string(settings.memory.value_or(0))}});
 }
 
 // Threads that start later inherit the mask, so only sigwait() receives these signals.
@@ -53,15 +75,17 @@ Status serve(const Configuration& configuration, const Log& log) {
   for (const int ignored : {SIGPIPE, SIGHUP, SIGXFSZ}) std::signal(ignored, SIG_IGN);
   const sigset_t signals = block_stop_signals();
   raise_descriptor_limit();
+  return_large_blocks_to_the_system();
   const auto tune = [&](Tunables& tunables) {
     for (const auto& [spec, value] : configuration.tunables) spec->set(tunables, value);
   };
   ASHLAR_TRY_ASSIGN(const auto server, Server::start(configuration.settings, log, tune));
-  const Settings& settings = server->state().settings;
-  log(LogLevel::kInfo, "server ready",
-      {{"dir", settings.dir}, {"port", std::to_string(settings.port.value_or(0))}});
+  log_ready(server->state().settings, log);
   wait_for_stop(*server, signals);
-  return server->stop();
+  log(LogLevel::kInfo, "server stopping", {});
+  ASHLAR_TRY(server->stop());
+  log(LogLevel::kInfo, "server stopped", {});
+  return {};
 }
 
 Result<Configuration> read_configuration(const Flags& flags) {

@@ -143,7 +143,7 @@ void reply_docs(Reply& reply, const Command& command) {
   reply.bulk(command.name);
   reply.map(command.subcommands.empty() ? 2 : 3);
   reply.bulk("summary");
-  reply.bulk(command.summary);
+  reply.bulk(command.summary.empty() ? "Has subcommands, which its HELP lists." : command.summary);
   reply.bulk("group");
   reply.bulk(command.group);
   if (command.subcommands.empty()) return;

@@ -2,6 +2,7 @@
 #include <initializer_list>
 #include <string>
 
+#include "base/check.h"
 #include "server/admin/admin_families.h"
 
 namespace ashlar::redis::unsupported_commands {
@@ -12,6 +13,7 @@ using Names = std::initializer_list<std::string_view>;
 // kNoMulti makes EXEC fail as a whole, as it does after an unknown command.
 void add(CommandTable& table, Names names, const Handler& handler) {
   for (const std::string_view name : names) {
+    ASHLAR_CHECK(table.find(name) == nullptr);
     table.add(kUnsupportedGroup, {{name, -1, kNoMulti | kSecret, kNoKeys, handler}});
   }
 }
@@ -44,6 +46,8 @@ void add_unsupported_commands(ServerState* state) {
   run::add_missing(table, "Ashlar compacts its files by itself; see ASH.COMPACT", {"bgrewriteaof"});
   run::add_missing(table, "Ashlar does not read or write the RDB format",
                    {"dump", "restore", "migrate"});
+  run::add_missing(table, "Ashlar cannot swap databases", {"swapdb"});
+  run::add_missing(table, "Ashlar has no bit fields", {"bitfield", "bitfield_ro"});
   run::add_missing(table, "Ashlar has no HyperLogLogs", {"pfadd", "pfcount", "pfmerge"});
   run::add_missing(table, "Ashlar has no geospatial commands",
                    {"geoadd", "geodist", "geohash", "geopos", "georadius", "georadius_ro",
