@@ -16,6 +16,9 @@ constexpr uint64_t kReaderSteps = 100'000;
 // After this long a client lets the others of its thread have a turn.
 constexpr uint64_t kTurnNs = 1'000'000;
 constexpr std::size_t kPrefetchedKeys = 64;
+// Many workers run at once, so each starts with this fraction of the memory that a command may use.
+constexpr std::size_t kReaderMemoryDivisor = 32;
+constexpr std::size_t kScannerMemoryDivisor = 8;
 constexpr uint32_t kDataFlags = kRead | kWrite | kWriterThread;
 
 // EXEC is routed like its commands. Only the writer can check watches.
@@ -136,6 +139,7 @@ void Executor::run(Client& client, Place place) {
     return;
   }
   Venue venue(database(), ids_, place, false);
+  if (place == Place::kReader) venue.memory_divisor = kReaderMemoryDivisor;
   thread_local std::vector<std::string_view> keys;
   for (std::size_t done = 0; client.has_request() && !client.is_closing; ++done) {
     if (done % kPrefetchedKeys == 0 && place == Place::kLoop) {
@@ -143,12 +147,28 @@ void Executor::run(Client& client, Place place) {
       collect_keys(client, kPrefetchedKeys, &keys);
       if (keys.size() > 1) venue.transaction.engine().prefetch(keys);
     }
-    if (step(client, venue) != Step::kDone) break;
+    const Step result =
+        place == Place::kScanner ? step_on_scanner(client, venue) : step(client, venue);
+    if (result != Step::kDone) break;
     pubsub_.deliver(&venue.effects);
     if (place == Place::kScanner) break;
     if (place == Place::kLoop && venue.now_ns - venue.begun_ns > kTurnNs) break;
     if (client.output.size() > kOutputPerTurn || client.is_cancelled) break;
   }
+}
+
+Executor::Step Executor::step_on_scanner(Client& client, Venue& venue) {
+  // Others, such as the building of an index, cannot be run a second time.
+  const Command* const command = client.request().command;
+  if (command != nullptr && (routing_flags(client, *command) & (kRead | kWrite)) != 0) {
+    venue.memory_divisor = kScannerMemoryDivisor;
+  }
+  const Step result = step(client, venue);
+  if (!venue.lacked_memory) return result;
+  const Locked lock(large_command_mutex_);
+  venue.memory_divisor = 1;
+  venue.lacked_memory = false;
+  return step(client, venue);
 }
 
 bool Executor::runs_alone(const Client& client) {
@@ -187,7 +207,7 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
   const Command* const command = client.request().command;
   const Arguments arguments = client.arguments_of(client.request());
   const std::size_t begin = client.output.size();
-  Reply reply(&client.output, client.protocol, command_bytes_);
+  Reply reply(&client.output, client.protocol, command_bytes_ / venue.memory_divisor);
   if (Status refusal = admit(client, command, arguments); !refusal.ok()) {
     if (command != nullptr) command->counters.rejected.fetch_add(1, std::memory_order_relaxed);
     client.queue_has_error = client.is_in_multi();
@@ -232,7 +252,7 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   return Step::kDone;
 }
 
-// *must_move: the command was undone because it needs the disk or more steps.
+// *must_move: the command was undone because it needs the disk, more steps or more memory.
 Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply,
                          bool* must_move) {
   const Command& command = *client.request().command;
@@ -241,8 +261,9 @@ Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* re
   if (open != nullptr && command.has(kDataFlags)) own_store.emplace(*open->state, ids_);
   Store& store = own_store ? *own_store : venue.store;
   // A write that the writer has taken is finished even if its client is gone.
-  store.allowance() = Allowance(step_limit(client, flags, venue.place), command_bytes_,
-                                venue.is_batch ? nullptr : &client.is_cancelled);
+  store.allowance() =
+      Allowance(step_limit(client, flags, venue.place), command_bytes_ / venue.memory_divisor,
+                venue.is_batch ? nullptr : &client.is_cancelled);
   client.wait.keys.clear();
   Call call{command, client.arguments_of(client.request()), *reply, store, client.database, client,
             // A command that ends the transaction must not refer to it.
@@ -257,7 +278,11 @@ Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* re
     return store.allowance().is_exhausted() || (no_wait && no_wait->was_refused());
   };
   Status status = run_atomically(call, was_cut_short);
-  *must_move = was_cut_short();
+  // EXEC does not pass on the code of its failure.
+  const bool is_too_large =
+      status.is(StatusCode::kTooLarge) || (!status.ok() && command.name == "exec");
+  venue.lacked_memory = is_too_large && venue.memory_divisor > 1;
+  *must_move = was_cut_short() || venue.lacked_memory;
   return status;
 }
 

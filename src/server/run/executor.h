@@ -25,6 +25,9 @@ struct Venue {
   Effects effects;
   const uint64_t begun_ns;
   uint64_t now_ns;  // when the last request ended
+  // A command may use this fraction of the memory that is allowed for one.
+  std::size_t memory_divisor = 1;
+  bool lacked_memory = false;  // a command was undone because that fraction was too small
 };
 
 // Threads: any, each with a client that it holds.
@@ -62,6 +65,7 @@ class Executor {
 
  private:
   Status admit(const Client& client, const Command* command, Arguments arguments) const;
+  Step step_on_scanner(Client& client, Venue& venue);
   Step execute(Client& client, Venue& venue, const Command& command, Reply* reply);
   Status attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply, bool* must_move);
   void account(const Client& client, Venue& venue, const Command& command, const Status& status);
@@ -72,6 +76,7 @@ class Executor {
   PubSub& pubsub_;
   // For the reply of one command, and for its other memory.
   const std::size_t command_bytes_;
+  Mutex large_command_mutex_;  // held by the one worker that may use all of them
 };
 
 }  // namespace ashlar::redis
