@@ -22,7 +22,7 @@ def pop_from_both(pair, key, *count):
     pair.theirs("DEL", "scratch")
     actual = pair.ours("SPOP", key, *count)
     assert shape(actual) == shape(expected)
-    if actual and not isinstance(actual, Error):
+    if actual is not None and not isinstance(actual, Error):
         popped = elements(actual) if count else [actual]
         assert not popped or pair.theirs("SREM", key, *popped) == len(popped)
 
