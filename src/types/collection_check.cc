@@ -1,0 +1,138 @@
+#include "types/collection_check.h"
+
+#include <utility>
+
+#include "api/database_internals.h"
+#include "base/key_prefix.h"
+#include "base/try.h"
+#include "txn/transaction_state.h"
+#include "types/bulk_writer.h"
+#include "types/list.h"
+#include "types/server_keys.h"
+#include "types/sorted_set.h"
+
+namespace ashlar::redis {
+namespace collection_check {
+namespace {
+
+// The newest commit, for reading.
+struct View {
+  explicit View(const Database& database)
+      : transaction(DatabaseInternals::engine(database), {.read_only = true}) {}
+
+  TransactionState transaction;
+  CollectionIds unused_ids{0};
+  Store store{transaction, unused_ids};
+};
+
+Status check_owner(Store& store, Key key, uint64_t id) {
+  std::string owner;
+  ASHLAR_TRY_ASSIGN(const bool found, store.read(collection_prefix(kOwnerPrefix, id), &owner));
+  if (!found) return Status::corruption("its owner record is missing");
+  if (owner == static_cast<char>(key.database) + std::string(key.name)) return {};
+  return Status::corruption("its owner record names another key");
+}
+
+template <typename Type>
+Status check_as(Collection collection) {
+  ASHLAR_TRY_ASSIGN(Type typed, Type::open(std::move(collection)));
+  return typed.verify();
+}
+
+// kCorruption says what is wrong with the key's collection.
+Status check_key(Store& store, Key key) {
+  Object object;
+  ASHLAR_TRY(store.describe(key, &object));
+  if (object.type == KeyType::kString) return {};
+  ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(store, key, object));
+  if (!collection.is_inline()) ASHLAR_TRY(check_owner(store, key, collection.id()));
+  if (object.type == KeyType::kStream) return check_as<Stream>(std::move(collection));
+  if (collection.size() == 0) return Status::corruption("its size is 0");
+  if (object.type == KeyType::kList) return check_as<List>(std::move(collection));
+  if (object.type == KeyType::kSortedSet) return check_as<SortedSet>(std::move(collection));
+  return for_each_element(std::move(collection), [](const Element&) { return Status(); }).status();
+}
+
+// Appends what handle(key, fault) says about each collection that is not sound.
+using HandleFault = std::function<Result<std::string>(Key key, const Status& fault)>;
+Status for_each_fault(Store& store, const std::function<bool()>& go_on, const HandleFault& handle,
+                      std::vector<std::string>* lines) {
+  if (!store.transaction().engine().has_collection_format()) return {};
+  uint64_t faults = 0;
+  ASHLAR_TRY(for_each_server_key(store, {}, {}, [&](Key key) -> Result<bool> {
+    if (!go_on()) return Status::aborted("the check of the collections was stopped");
+    Status checked = check_key(store, key);
+    if (checked.ok()) return true;
+    if (!checked.is(StatusCode::kCorruption)) return checked;
+    ASHLAR_TRY_ASSIGN(const std::string text, handle(key, checked));
+    if (++faults <= kMaximumCollectionsListed) lines->push_back(key_text(key) + ": " + text);
+    return true;
+  }));
+  if (faults > kMaximumCollectionsListed) {
+    lines->push_back(std::to_string(faults - kMaximumCollectionsListed) +
+                     " more collections did not agree with their heads");
+  }
+  return {};
+}
+
+Result<std::string> rebuild(Store& store, Key key, BulkWriter& writer) {
+  Object object;
+  Status described = store.describe(key, &object);
+  Result<Collection> old = described.ok() ? Collection::open(store, key, object)
+                                          : Result<Collection>(std::move(described));
+  if (old.status().is(StatusCode::kCorruption)) {
+    ASHLAR_TRY(writer.erase(key));
+    return std::string("the head of its collection is malformed; the key was deleted");
+  }
+  ASHLAR_TRY(old.status());
+  const uint64_t old_size = old->size();
+  ASHLAR_TRY(writer.begin(key, object.type, object.expires_at_ms));
+  // salvage_elements() passes over kCorruption, which must not hide a failed write.
+  Status written;
+  const auto add = [&](const Element& element) {
+    if (written.ok()) written = writer.add(element);
+    return written;
+  };
+  ASHLAR_TRY_ASSIGN(const auto history, salvage_elements(std::move(*old), add));
+  ASHLAR_TRY(written);
+  ASHLAR_TRY_ASSIGN(const uint64_t size, writer.finish(history));
+  return "the " + std::string(to_string(object.type)) + " was rebuilt with " +
+         std::to_string(size) + " elements; its head counted " + std::to_string(old_size);
+}
+
+Status remove_ownerless(Store& store, std::string_view prefix, BulkWriter& writer) {
+  const std::string end = end_of_prefix(prefix);
+  for (std::string from(prefix); from < end;) {
+    const EntryRange rest = store.range(from, end);
+    if (rest.begin() == rest.end()) return rest.status();
+    const uint64_t id = collection_id_of((*rest.begin()).key);
+    ASHLAR_TRY_ASSIGN(const bool owned, store.read(collection_prefix(kOwnerPrefix, id), nullptr));
+    if (!owned) ASHLAR_TRY(writer.remove_prefix(collection_prefix(prefix, id)));
+    from = end_of_prefix(collection_prefix(prefix, id));
+  }
+  return {};
+}
+
+}  // namespace
+}  // namespace collection_check
+
+Status verify_collections(const Database& database, const std::function<bool()>& go_on,
+                          std::vector<std::string>* problems) {
+  collection_check::View view(database);
+  const auto describe = [](Key, const Status& fault) { return std::string(fault.message()); };
+  return collection_check::for_each_fault(view.store, go_on, describe, problems);
+}
+
+Status mend_collections(Database& database, std::vector<std::string>* notes) {
+  using namespace collection_check;
+  View view(database);
+  ASHLAR_TRY_ASSIGN(BulkWriter writer, BulkWriter::open(database));
+  const auto mend = [&](Key key, const Status&) { return rebuild(view.store, key, writer); };
+  ASHLAR_TRY(for_each_fault(view.store, [] { return true; }, mend, notes));
+  // A head without an owner record has been rebuilt under another id by now.
+  ASHLAR_TRY(remove_ownerless(view.store, kMemberPrefix, writer));
+  ASHLAR_TRY(remove_ownerless(view.store, kItemPrefix, writer));
+  return writer.commit();
+}
+
+}  // namespace ashlar::redis

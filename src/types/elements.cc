@@ -1,0 +1,114 @@
+#include "types/elements.h"
+
+#include <utility>
+
+#include "base/try.h"
+#include "types/list.h"
+#include "types/sorted_set.h"
+
+namespace ashlar::redis {
+namespace element_walks {
+namespace {
+
+using History = std::optional<StreamHistory>;
+
+Status walk_members(Collection& collection, const VisitElement& visit) {
+  const EntryRange members = collection.members();
+  for (const auto& [name, value] : members) {
+    Element element{{std::string(name)}};
+    if (collection.type() == KeyType::kHash) element.texts.emplace_back(value);
+    if (collection.type() == KeyType::kSortedSet) {
+      ASHLAR_TRY_ASSIGN(element.score, SortedSet::decode_score(value));
+    }
+    ASHLAR_TRY(visit(element));
+  }
+  return members.status();
+}
+
+Status walk_list(Collection collection, const VisitElement& visit) {
+  ASHLAR_TRY_ASSIGN(List list, List::open(std::move(collection)));
+  return list.for_each([&](std::string_view text) -> Result<bool> {
+    ASHLAR_TRY(visit({{std::string(text)}}));
+    return true;
+  });
+}
+
+Status walk_item_values(Collection& collection, const VisitElement& visit) {
+  const EntryRange items = collection.items({}, {});
+  for (const Entry& item : items) ASHLAR_TRY(visit({{std::string(item.value)}}));
+  return items.status();
+}
+
+Status walk_scores(Collection collection, const VisitElement& visit) {
+  ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(std::move(collection)));
+  return set.for_each(
+      [&](std::string_view name, double score) { return visit({{std::string(name)}, score}); });
+}
+
+// Also visits entries beyond the last id, which an outdated head does not know of.
+Status walk_stream(Collection collection, const VisitElement& visit, History* history) {
+  ASHLAR_TRY_ASSIGN(Stream stream, Stream::open(std::move(collection)));
+  *history = stream.history();
+  stream.set_history({.last_id = kGreatestStreamId, .max_deleted_id = {}});
+  return stream.for_each([&](StreamId id, Stream::Fields fields) -> Result<bool> {
+    ASHLAR_TRY(visit({.texts = {fields.begin(), fields.end()}, .id = id}));
+    return true;
+  });
+}
+
+Status walk(Collection collection, const VisitElement& visit, History* history) {
+  switch (collection.type()) {
+    case KeyType::kList:
+      return walk_list(std::move(collection), visit);
+    case KeyType::kSortedSet:
+      return walk_scores(std::move(collection), visit);
+    case KeyType::kStream:
+      return walk_stream(std::move(collection), visit, history);
+    default:
+      return walk_members(collection, visit);
+  }
+}
+
+Status unless_corruption(Status status) {
+  return status.is(StatusCode::kCorruption) ? Status() : std::move(status);
+}
+
+}  // namespace
+}  // namespace element_walks
+
+Result<std::optional<StreamHistory>> for_each_element(Collection collection,
+                                                      const VisitElement& visit) {
+  const uint64_t size = collection.size();
+  uint64_t found = 0;
+  std::optional<StreamHistory> history;
+  const auto count_and_visit = [&](const Element& element) {
+    ++found;
+    return visit(element);
+  };
+  ASHLAR_TRY(element_walks::walk(std::move(collection), count_and_visit, &history));
+  if (found == size) return history;
+  return Status::corruption("its size is " + std::to_string(size) + ", but it has " +
+                            std::to_string(found) + " elements");
+}
+
+Result<std::optional<StreamHistory>> salvage_elements(Collection collection,
+                                                      const VisitElement& visit) {
+  using namespace element_walks;
+  History history;
+  if (collection.type() == KeyType::kList) {
+    ASHLAR_TRY(walk_item_values(collection, visit));
+    return history;
+  }
+  // The head may be outdated, so its size and a sorted set's bounds must not limit the walk.
+  collection.set_size(INT64_MAX);
+  if (collection.type() == KeyType::kSortedSet) {
+    collection.set_metadata({});
+    ASHLAR_TRY(unless_corruption(walk_scores(collection, visit)));
+    ASHLAR_TRY(unless_corruption(walk_members(collection, visit)));
+  } else {
+    ASHLAR_TRY(unless_corruption(walk(std::move(collection), visit, &history)));
+  }
+  return history;
+}
+
+}  // namespace ashlar::redis
