@@ -12,6 +12,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     ASHLAR_CHECK(!line.status().message().empty());
     return 0;
   }
+  if (line->database || line->part) {
+    const std::string text = tools::format_json_line(*line);
+    const auto again = tools::parse_json_line(text);
+    ASHLAR_CHECK(again.ok() && again->key == line->key && again->database == line->database);
+    ASHLAR_CHECK(again->part.has_value() == line->part.has_value());
+    ASHLAR_CHECK(tools::format_json_line(*again) == text);
+    return 0;
+  }
   const std::string text = tools::format_json_line(line->key, line->value, line->expires_at_ms);
   std::string key = tools::format_json_key(line->key);
   key.pop_back();  // the brace

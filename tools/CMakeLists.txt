@@ -24,7 +24,7 @@ list(REMOVE_ITEM sources ${io_sources})
 # io/ is a library of its own, so that its fuzz target does not need the rest of the program.
 add_library(ashlar_tools_io STATIC ${io_sources})
 target_include_directories(ashlar_tools_io PUBLIC ${root})
-target_link_libraries(ashlar_tools_io PRIVATE ashlar_flags PUBLIC ashlar_api
+target_link_libraries(ashlar_tools_io PRIVATE ashlar_flags PUBLIC ashlar_api ashlar_types
   ashlar_dep_nlohmann_json ashlar_dep_fmt ashlar_dep_icu)
 ashlar_precompile(ashlar_tools_io)
 

@@ -1,5 +1,6 @@
 #include "ashlar/repair.h"
 
+#include "api/repair_with.h"
 #include "ashlar/database.h"
 #include "base/try.h"
 #include "care/repair.h"
@@ -19,7 +20,8 @@ Status rebuild_indexes(Database& database, RepairReport* report) {
   return database.wait_for_background();
 }
 
-Status finish(const std::string& folder, const RepairOptions& options, RepairReport* report) {
+Status finish(const std::string& folder, const RepairOptions& options, const MendRepaired& mend,
+              RepairReport* report) {
   Options opening;
   opening.memory_budget = options.memory_budget;
   opening.compression = options.compression;
@@ -29,6 +31,7 @@ Status finish(const std::string& folder, const RepairOptions& options, RepairRep
   ASHLAR_TRY_ASSIGN(const auto database, Database::open(folder, opening));
   const bool sound = report->complete() && report->manifest == RepairReport::Manifest::kSound;
   if (!sound) ASHLAR_TRY(rebuild_indexes(*database, report));
+  if (mend) ASHLAR_TRY(mend(*database, report));
   ASHLAR_TRY_ASSIGN(const VerifyReport verified, database->verify());
   if (verified.problems.empty()) return {};
   return Status::corruption("the repaired database does not verify: " + verified.problems.front());
@@ -38,10 +41,15 @@ Status finish(const std::string& folder, const RepairOptions& options, RepairRep
 
 Status repair(std::string_view path, std::string_view destination, const RepairOptions& options,
               RepairReport* report) {
+  return repair_with(path, destination, options, nullptr, report);
+}
+
+Status repair_with(std::string_view path, std::string_view destination,
+                   const RepairOptions& options, const MendRepaired& mend, RepairReport* report) {
   return repair_and_finish(
       path, destination, options,
       [&](const std::string& folder, RepairReport* so_far) {
-        return finish(folder, options, so_far);
+        return finish(folder, options, mend, so_far);
       },
       report);
 }

@@ -58,11 +58,20 @@ std::string described(std::string_view prefix, const Record& record) {
   return out;
 }
 
+std::string explained(std::string_view prefix, const Record& record, ExplainRecord explain) {
+  if (explain == nullptr) return {};
+  const bool has_value = record.kind == EntryKind::kSet && !record.value_is_pointer;
+  const std::string text =
+      explain(std::string(prefix).append(record.suffix),
+              has_value ? std::optional(record.value) : std::nullopt, record.expires_at_ms);
+  return text.empty() ? text : " (" + text + ")";
+}
+
 // Threads: one at a time.
 class TableDescriber {
  public:
-  TableDescriber(const TableFile& file, bool entries, const Line& line)
-      : file_(file), header_(file.header()), entries_(entries), line_(line) {}
+  TableDescriber(const TableFile& file, bool entries, const Line& line, ExplainRecord explain)
+      : file_(file), header_(file.header()), entries_(entries), line_(line), explain_(explain) {}
 
   Status run() {
     describe_header();
@@ -98,6 +107,7 @@ class TableDescriber {
   const TableHeader& header_;
   const bool entries_;
   const Line& line_;
+  const ExplainRecord explain_;
   Status first_;
 };
 
@@ -147,7 +157,8 @@ void TableDescriber::describe_data_page(uint32_t page, const char* bytes) {
         quoted(leaf.prefix()));
   for (uint32_t slot = 0; entries_ && slot < leaf.count(); ++slot) {
     line_("  " + number(leaf.record_offset(slot)) + ": " +
-          described(leaf.prefix(), leaf.record(slot)));
+          described(leaf.prefix(), leaf.record(slot)) +
+          explained(leaf.prefix(), leaf.record(slot), explain_));
   }
 }
 
@@ -219,9 +230,10 @@ Status describe_segment(const File& file, std::string_view block, uint64_t bytes
 
 }  // namespace
 
-Status describe_table(Env& env, const std::string& path, bool entries, const Line& line) {
+Status describe_table(Env& env, const std::string& path, bool entries, const Line& line,
+                      ExplainRecord explain) {
   ASHLAR_TRY_ASSIGN(const std::unique_ptr<TableFile> file, TableFile::open(env, path, nullptr));
-  return TableDescriber(*file, entries, line).run();
+  return TableDescriber(*file, entries, line, explain).run();
 }
 
 Status describe_value_file(Env& env, const std::string& path, const Line& line) {

@@ -6,6 +6,7 @@
 #include <ctime>
 #include <thread>
 
+#include "api/repair_with.h"
 #include "ashlar/backup.h"
 #include "ashlar/repair.h"
 #include "base/json_object.h"
@@ -15,6 +16,7 @@
 #include "tools/io/interrupt.h"
 #include "tools/io/progress_bar.h"
 #include "tools/io/units.h"
+#include "types/collection_check.h"
 
 namespace ashlar::tools {
 
@@ -168,7 +170,10 @@ Outcome repair_database(Session& session, const Arguments& arguments) {
   options.memory_budget = session.options().memory_budget;
   options.env = session.options().env;
   RepairReport report;
-  ASHLAR_TRY(repair(session.path(), arguments[0], options, &report));
+  const auto mend = [](Database& database, RepairReport* so_far) {
+    return redis::mend_collections(database, &so_far->notes);
+  };
+  ASHLAR_TRY(repair_with(session.path(), arguments[0], options, mend, &report));
   if (session.out().json()) {
     session.out().line(report.to_json());
   } else {
@@ -232,7 +237,7 @@ std::vector<Command> backup_commands() {
        .summary = "Save what can be saved of a damaged database into a new folder.",
        .details =
            "Says what is lost, by key range; the exit code is 1 if anything is. The damaged\n"
-           "database is not changed.",
+           "database is not changed. A collection that lost records is rebuilt from the rest.",
        .minimum_words = 1,
        .maximum_words = 1,
        .options = {{"--leave-out-doubtful", "", "leave out what may be an older value"}},

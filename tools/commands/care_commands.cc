@@ -3,12 +3,14 @@
 
 #include "base/try.h"
 #include "tools/commands/command.h"
+#include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/json_text.h"
 #include "tools/io/progress_bar.h"
 #include "tools/io/statistics_table.h"
 #include "tools/io/units.h"
+#include "types/collection_check.h"
 
 namespace ashlar::tools {
 
@@ -21,6 +23,7 @@ Outcome stats(Session& session, const Arguments&) {
   } else {
     session.out().bytes(statistics_table(statistics));
   }
+  note_server_keys(session, {}, {});
   return true;
 }
 
@@ -43,6 +46,11 @@ Outcome verify(Session& session, const Arguments&) {
     });
   }
   ASHLAR_TRY(report.status());
+  // Damaged files would only be reported again, for each collection in them.
+  if (report->problems.empty()) {
+    const auto go_on = [] { return !interrupted(); };
+    ASHLAR_TRY(redis::verify_collections(session.db(), go_on, &report->problems));
+  }
   const Output& out = session.out();
   if (out.json()) {
     out.line(json_of(*report));
@@ -87,7 +95,8 @@ std::vector<Command> care_commands() {
       {.name = "verify",
        .group = kGroup,
        .summary = "Read every byte; check every checksum and the order of all keys.",
-       .details = "Problems are printed one a line; the exit code is 9 if there are any.",
+       .details = "It also checks that collections agree with their heads.\n"
+                  "Problems are printed one a line; the exit code is 9 if there are any.",
        .run = verify},
       {.name = "compact",
        .group = kGroup,

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/key_prefix.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
+#include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/units.h"
@@ -25,6 +27,10 @@ Result<RangeOptions> range_options(const Arguments& arguments) {
 
 std::string_view argument_or_empty(const Arguments& arguments, std::size_t index) {
   return index < arguments.size() ? std::string_view(arguments[index]) : std::string_view();
+}
+
+void note_server_keys_with(Session& session, std::string_view prefix) {
+  note_server_keys(session, prefix, end_of_prefix(prefix));
 }
 
 // False when there was nothing to print.
@@ -49,17 +55,20 @@ Outcome keys(Session& session, const Arguments& arguments) {
     any = true;
   }
   ASHLAR_TRY(found.status());
+  note_server_keys_with(session, argument_or_empty(arguments, 0));
   return any;
 }
 
 Outcome range(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
+  note_server_keys(session, arguments[0], argument_or_empty(arguments, 1));
   return print_entries(session.out(),
                        session.db().range(arguments[0], argument_or_empty(arguments, 1), options));
 }
 
 Outcome prefix(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
+  note_server_keys_with(session, arguments[0]);
   return print_entries(session.out(), session.db().prefix(arguments[0], options));
 }
 
@@ -68,6 +77,7 @@ Result<uint64_t> count_of(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("count", argument_or_empty(arguments, 0)));
   if (!query.has_filter && query.options.plan.empty()) {
     ASHLAR_TRY_ASSIGN(const uint64_t keys, session.db().count(query.prefix));
+    note_server_keys_with(session, query.prefix);
     return std::min(keys - std::min(keys, query.options.skip), query.options.limit);
   }
   QueryWatch watch("count");
@@ -135,6 +145,16 @@ std::vector<Command> range_commands() {
        .maximum_words = 1,
        .completes_keys = true,
        .run = count_keys},
+      {.name = "serverkeys",
+       .group = kGroup,
+       .synopsis = "[PREFIX]",
+       .summary = "List the keys that only ashlar-server reads.",
+       .details =
+           "These are collections, the keys of databases 1 to 15, and the empty key. Each line\n"
+           "is database, type, size and key, with tabs between them.",
+       .maximum_words = 1,
+       .options = {{"--limit", "N", "at most N of them"}},
+       .run = list_server_keys},
       {.name = "delrange",
        .group = kGroup,
        .synopsis = "FROM TO",

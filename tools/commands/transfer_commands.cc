@@ -8,6 +8,7 @@
 
 #include "base/try.h"
 #include "tools/commands/command.h"
+#include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
 #include "tools/io/importer.h"
 #include "tools/io/interrupt.h"
@@ -96,6 +97,11 @@ Result<uint64_t> export_entries(const Session& session, const Database& db, std:
     bar.update(done, total, done);
   }
   ASHLAR_TRY(entries.status());
+  // The same snapshot: a read-only view never advances, and a writer has no one writing beside it.
+  ASHLAR_TRY(export_server_keys(db, prefix, output, [&] {
+    ++done;
+    bar.update(done, std::max(done, total), done);
+  }));
   return done;
 }
 
@@ -138,7 +144,8 @@ std::vector<Command> transfer_commands() {
            "\"value_text\" (a string, stored without quotes) or \"value_base64\", in place of\n"
            "\"key\" there may be \"key_base64\"; \"expires_at_ms\" is the time of expiry. A bad\n"
            "line, or one that a unique index refuses, ends the import with its number; everything\n"
-           "before it is stored.",
+           "before it is stored. Lines with \"db\" or \"type\" hold the keys of ashlar-server's\n"
+           "other databases and its collections; the manual page has their form.",
        .minimum_words = 1,
        .maximum_words = 1,
        .options = {{"--batch", "N", "write N entries in one step (1000)"},
@@ -152,7 +159,8 @@ std::vector<Command> transfer_commands() {
        .summary = "Write all entries as JSON Lines; - is standard output.",
        .details =
            "The entries are those of one moment, or of the open transaction, less what expires\n"
-           "meanwhile, in the form that import reads. FILE appears when it is complete.",
+           "meanwhile, in the form that import reads. FILE appears when it is complete.\n"
+           "Collections and the keys of ashlar-server's other databases follow the plain entries.",
        .maximum_words = 1,
        .options = {{"--prefix", "P", "only keys that begin with P"}},
        .run = export_to},

@@ -11,6 +11,7 @@
 #include "table/table_description.h"
 #include "tools/inspect/log_inspection.h"
 #include "tools/inspect/manifest_inspection.h"
+#include "tools/inspect/server_records.h"
 #include "tools/io/text.h"
 #include "tools/io/units.h"
 #include "version/current_file.h"
@@ -51,7 +52,7 @@ Status inspect_table(Env& env, const std::string& path, const InspectionOptions&
   ASHLAR_TRY_ASSIGN(const TableHeader header, decode_table_header(page.data(), path));
   print(fmt::format("magic 0x{:04X}, version {}, number of entries {}, index offset {}",
                     kTableMagic, kTableVersion, header.entry_count, header.index_offset));
-  return describe_table(env, path, options.entries, print);
+  return describe_table(env, path, options.entries, print, server_record_text);
 }
 
 std::string role_of(std::string_view name, const std::vector<NumberedFile>& own) {

@@ -14,6 +14,7 @@
 #include "tools/inspect/inspection.h"
 #include "tools/inspect/log_inspection.h"
 #include "tools/inspect/manifest_inspection.h"
+#include "tools/inspect/server_records.h"
 #include "version/file_names.h"
 #include "wal/log_format.h"
 #include "wal/log_reader.h"
@@ -138,11 +139,15 @@ class KeyLocator {
     return {};
   }
 
-  static std::string record_text(const Record& record) {
+  std::string record_text(const Record& record) const {
     if (record.kind == EntryKind::kDelete) return "delete";
     std::string text = "set " + (record.value_is_pointer ? pointer_text(record.value)
                                                          : quoted_bytes(record.value, false));
-    if (marks_head(record.expires_at_ms)) text += ", head of a collection";
+    if (marks_head(record.expires_at_ms)) {
+      text += ", head of a collection";
+      if (!record.value_is_pointer)
+        text += ": " + server_record_text(key_, record.value, record.expires_at_ms);
+    }
     if (const uint64_t deadline = deadline_of(record.expires_at_ms); deadline != 0) {
       text += ", expires at " + moment_text(deadline * 1000);
     }

@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "base/value_pointer.h"
 #include "tools/inspect/manifest_inspection.h"
+#include "tools/inspect/server_records.h"
 #include "version/file_names.h"
 #include "wal/log_dump.h"
 #include "wal/log_reader.h"
@@ -74,15 +75,19 @@ std::string operation_text(const Operation& operation, bool whole) {
   if (const uint64_t deadline = deadline_of(operation.expires_at_ms); deadline != 0) {
     expiry += fmt::format(" | expires at {}", moment_text(deadline * 1000));
   }
+  const bool has_value = operation.kind == EntryKind::kSet && !operation.value_is_pointer;
+  const std::string meaning =
+      server_record_text(operation.key, has_value ? std::optional(operation.value) : std::nullopt,
+                         operation.expires_at_ms);
   return fmt::format(
       "timestamp {} | operation {} | key length {} | key {}{} | value length {} | {} {} | "
-      "checksum {:08x}",
+      "checksum {:08x}{}",
       moment_text(operation.timestamp_us), name_of(operation.kind), operation.key.size(),
       quoted_bytes(operation.key, whole), expiry, operation.value.size(),
       operation.kind == EntryKind::kDeleteRange ? "end" : "value",
       operation.value_is_pointer ? pointer_text(operation.value)
                                  : quoted_bytes(operation.value, whole),
-      operation.checksum);
+      operation.checksum, meaning.empty() ? "" : " | " + meaning);
 }
 
 Status inspect_segment(Env& env, const std::string& path, const InspectionOptions& options,

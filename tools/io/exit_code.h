@@ -12,11 +12,13 @@ inline constexpr int kExitIoError = static_cast<int>(StatusCode::kIoError);
 inline constexpr int kExitOutOfMemory = static_cast<int>(StatusCode::kOutOfMemory);
 inline constexpr int kExitNoDatabase = 13;
 inline constexpr int kExitDuplicate = 14;
+inline constexpr int kExitWrongType = 15;
 
 // The status code's own number: 1 for kNotFound, 2 for kInvalidArgument, … 12 for kAborted; but 14
-// for kDuplicate.
+// for kDuplicate and 15 for kWrongType.
 inline int exit_code(const Status& status) {
   if (status.is(StatusCode::kDuplicate)) return kExitDuplicate;
+  if (status.is(StatusCode::kWrongType)) return kExitWrongType;
   return static_cast<int>(status.code());
 }
 

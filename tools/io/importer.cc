@@ -48,7 +48,9 @@ bool is_blank(const std::string& line) {
 
 // What the engine would refuse, found here so that the line can be named.
 Status check_limits(const JsonLine& entry) {
-  if (entry.key.empty()) return Status::invalid_argument("the key is empty");
+  if (entry.key.empty() && !entry.is_server_key()) {
+    return Status::invalid_argument("the key is empty");
+  }
   if (entry.key.size() > kMaximumKeyBytes) {
     return Status::too_large(
         fmt::format("the key has {} bytes; 65536 are allowed", entry.key.size()));
@@ -68,7 +70,8 @@ Importer::Importer(Database* db, InputFile& input, const ImportOptions& options,
       input_(input),
       options_(options),
       on_bad_line_(std::move(on_bad_line)),
-      most_batch_bytes_(most_batch_bytes(db)) {}
+      most_batch_bytes_(most_batch_bytes(db)),
+      server_keys_(db) {}
 
 Status Importer::run(const OnProgress& on_progress) {
   std::string line;
@@ -82,10 +85,14 @@ Status Importer::run(const OnProgress& on_progress) {
     }
     if (is_blank(line)) continue;
     failure = import_line(line);
-    if (batch_.size() >= options_.batch_entries || batch_bytes_ >= most_batch_bytes_) {
+    if (batch_.size() + server_keys_.pending_keys() >= options_.batch_entries ||
+        batch_bytes_ >= most_batch_bytes_) {
       ASHLAR_TRY(write_batch());
       on_progress(report_);
     }
+  }
+  if (failure.ok() && !interrupted() && server_keys_.is_unfinished()) {
+    failure = abandon_collection();
   }
   ASHLAR_TRY(write_batch());
   on_progress(report_);
@@ -95,7 +102,27 @@ Status Importer::run(const OnProgress& on_progress) {
 Status Importer::import_line(const std::string& line) {
   const auto entry = parse_json_line(line);
   const Status problem = entry.ok() ? check_limits(*entry) : entry.status();
-  return problem.ok() ? add(*entry) : refuse(report_.lines, problem);
+  if (!problem.ok()) return refuse(report_.lines, problem);
+  if (server_keys_.is_unfinished() && !server_keys_.is_continued_by(*entry)) {
+    ASHLAR_TRY(abandon_collection());
+  }
+  return entry->is_server_key() ? add_server_key(*entry) : add(*entry);
+}
+
+Status Importer::add_server_key(const JsonLine& entry) {
+  if (const Status problem = server_keys_.check(entry); !problem.ok()) {
+    ASHLAR_TRY(refuse(report_.lines, problem));
+    return server_keys_.is_unfinished() ? abandon_collection() : Status();
+  }
+  if (!batch_.empty()) ASHLAR_TRY(write_batch());
+  server_key_line_ = report_.lines;
+  const bool has_expired = entry.expires_at_ms && *entry.expires_at_ms <= now_ms();
+  Status added = server_keys_.add(entry, has_expired);
+  return added.is(StatusCode::kTooLarge) ? refuse(report_.lines, added) : std::move(added);
+}
+
+Status Importer::abandon_collection() {
+  return refuse(server_key_line_, server_keys_.abandon());
 }
 
 Status Importer::refuse(uint64_t line, const Status& problem) {
@@ -122,7 +149,9 @@ Status Importer::add(const JsonLine& entry) {
   }
   warn_if_unqueryable(entry.value);
   const uint64_t bytes = entry.key.size() + entry.value.size();
-  if (batch_bytes_ + bytes > most_batch_bytes_) ASHLAR_TRY(write_batch());
+  if (batch_bytes_ + bytes > most_batch_bytes_ || server_keys_.pending_keys() > 0) {
+    ASHLAR_TRY(write_batch());
+  }
   add_entry(entry.key, entry.value, entry.expires_at_ms, &batch_);
   batch_lines_.push_back(report_.lines);
   batch_bytes_ += bytes;
@@ -154,7 +183,8 @@ Status Importer::write_batch() {
   batch_.clear();
   batch_lines_.clear();
   batch_bytes_ = 0;
-  return written;
+  ASHLAR_TRY(written);
+  return server_keys_.commit(&report_.imported, &report_.expired);
 }
 
 }  // namespace ashlar::tools

@@ -10,6 +10,7 @@
 #include "ashlar/database.h"
 #include "tools/io/input_file.h"
 #include "tools/io/json_lines.h"
+#include "tools/io/server_key_importer.h"
 
 namespace ashlar::tools {
 
@@ -53,6 +54,10 @@ class Importer {
   void warn_if_unqueryable(std::string_view value);
   // Writes the batch first if the entry makes it too large.
   Status add(const JsonLine& entry);
+  Status add_server_key(const JsonLine& entry);
+  // Refuses the unfinished collection, at the last of its lines.
+  Status abandon_collection();
+  // At most one of batch_ and server_keys_ has entries, so that lines take effect in their order.
   Status write_batch();
   // `lines` has the number of each entry's line. In two parts if it is refused as a whole, and so
   // on to the entry that is at fault: what the engine and indexes add or find is not known before.
@@ -67,6 +72,8 @@ class Importer {
   Batch batch_;
   std::vector<uint64_t> batch_lines_;
   uint64_t batch_bytes_ = 0;
+  ServerKeyImporter server_keys_;
+  uint64_t server_key_line_ = 0;  // the last that it was given
 };
 
 }  // namespace ashlar::tools

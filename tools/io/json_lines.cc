@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "document/json_string.h"
+#include "tools/io/collection_json.h"
 #include "tools/io/json_text.h"
 #include "tools/io/text.h"
 #include "tools/io/units.h"
@@ -29,7 +30,7 @@ std::string string_of(std::string_view token) {
 // Reads the members of one object.
 class LineReader {
  public:
-  explicit LineReader(std::string_view line) : line_(line) {}
+  explicit LineReader(std::string_view line) : line_(line), collection_(line) {}
 
   Result<JsonLine> run() {
     skip_space();
@@ -45,7 +46,10 @@ class LineReader {
       ASHLAR_TRY(read_member());
     }
     if (!has_key_) return form_error_at(at_ + 1, "\"key\" or \"key_base64\" is missing");
-    if (!has_value_) {
+    if (!collection_.is_empty()) {
+      if (has_value_) return form_error_at(at_ + 1, "a collection has no value");
+      ASHLAR_TRY_ASSIGN(entry_.part, collection_.read());
+    } else if (!has_value_) {
       return form_error_at(at_ + 1, "\"value\", \"value_text\" or \"value_base64\" is missing");
     }
     return std::move(entry_);
@@ -76,6 +80,8 @@ class LineReader {
     if (name == "value_text") return read_text(token, &entry_.value, &has_value_);
     if (name == "value_base64") return read_base64(token, &entry_.value, &has_value_);
     if (name == "expires_at_ms") return read_expiry(token);
+    if (name == "db") return read_database(token);
+    if (CollectionReader::has_member(name)) return collection_.take(name, token);
     return form_error_at(name_column, fmt::format("unknown member {}", json_string(name)));
   }
 
@@ -116,7 +122,18 @@ class LineReader {
     return {};
   }
 
+  Status read_database(std::string_view token) {
+    if (entry_.database) return error_at(value_column_, "a second \"db\"");
+    const auto number = parse_count(token);
+    if (!number.ok() || *number >= redis::kDatabaseCount) {
+      return error_at(value_column_, "a database from 0 to 15 is expected");
+    }
+    entry_.database = static_cast<int>(*number);
+    return {};
+  }
+
   std::string_view line_;
+  CollectionReader collection_;
   std::size_t at_ = 0;
   std::size_t value_column_ = 0;
   bool has_key_ = false;
@@ -146,6 +163,14 @@ std::string format_json_line(std::string_view key, std::string_view value,
   std::string line = fmt::format("{{{}, {}", key_member(key), value_member(value));
   if (expires_at_ms) line += fmt::format(", \"expires_at_ms\": {}", *expires_at_ms);
   return line + "}";
+}
+
+std::string format_json_line(const JsonLine& line) {
+  std::string text = line.database ? fmt::format("{{\"db\": {}, ", *line.database) : "{";
+  text += key_member(line.key) + ", ";
+  text += line.part ? collection_members(*line.part) : value_member(line.value);
+  if (line.expires_at_ms) text += fmt::format(", \"expires_at_ms\": {}", *line.expires_at_ms);
+  return text + "}";
 }
 
 std::string format_json_key(std::string_view key) {

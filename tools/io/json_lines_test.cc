@@ -73,6 +73,34 @@ TEST(JsonLines, ErrorsNameTheColumn) {
   EXPECT_THAT(error_of("\xff"), StartsWith("column 1: "));
 }
 
+TEST(JsonLines, ServerKeysAreWrittenAsTheyAreRead) {
+  for (const char* const line : {
+           R"({"db": 15, "key": "", "value_text": "v", "expires_at_ms": 5})",
+           R"({"key": "l", "type": "list", "elements": ["", {"base64": "/w=="}], "more": true})",
+           R"({"key": "s", "type": "set", "offset": 2, "elements": ["a,]"]})",
+           R"({"key": "h", "type": "hash", "elements": [["", ""], ["f", "v"]]})",
+           R"({"key": "z", "type": "zset", "elements": [["a", 0.1], ["b", 5e-324], ["", "-inf"]]})",
+           R"({"key": "x", "type": "stream", "elements": [["5-1", "f", "v"]], "last_id": "7-0", )"
+           R"("max_deleted_id": "6-0", "entries_added": 3})",
+       }) {
+    const auto entry = parse_json_line(line);
+    ASSERT_TRUE(entry.ok()) << line << " " << entry.status().to_string();
+    EXPECT_TRUE(entry->is_server_key());
+    EXPECT_EQ(format_json_line(*entry), line);
+  }
+}
+
+TEST(JsonLines, ErrorsInACollectionNameTheColumn) {
+  const auto error_in = [](const std::string& rest) { return error_of(R"({"key": "k", )" + rest); };
+  EXPECT_THAT(error_in(R"("db": 16, "value": 1})"), StartsWith("column 20: a database"));
+  EXPECT_THAT(error_in(R"("type": "tree", "elements": []})"), StartsWith("column 22: \"type\""));
+  EXPECT_THAT(error_in(R"("type": "set"})"), StartsWith("column 27: \"elements\""));
+  EXPECT_THAT(error_in(R"("type": "set", "elements": [1]})"), StartsWith("column 42: a string"));
+  EXPECT_THAT(error_in(R"("type": "hash", "elements": ["f"]})"), StartsWith("column 43: [field"));
+  EXPECT_THAT(error_in(R"("type": "zset", "elements": [["a", 1e999]]})"),
+              StartsWith("column 49: a score"));
+}
+
 TEST(JsonLines, LinesOfAnotherFormAreToldTheForm) {
   for (const char* const line : {"[", "name,age", R"({"name": "Tom"})", "{}", R"({"key": "a"})"}) {
     EXPECT_THAT(error_of(line), EndsWith(R"(; a line is {"key": …, "value": …})")) << line;

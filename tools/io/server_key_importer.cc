@@ -1,0 +1,89 @@
+#include "tools/io/server_key_importer.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/try.h"
+#include "types/server_keys.h"
+
+namespace ashlar::tools {
+
+bool ServerKeyImporter::is_continued_by(const JsonLine& line) const {
+  return open_ && line.part && line.part->offset == open_->elements &&
+         line.part->type == open_->type && line.database.value_or(0) == open_->database &&
+         line.key == open_->key && line.expires_at_ms == open_->expires_at_ms;
+}
+
+Status ServerKeyImporter::abandon() {
+  const OpenCollection open = std::exchange(open_, {}).value_or(OpenCollection());
+  return Status::invalid_argument(
+      fmt::format("no line continues the {} at {} with \"offset\": {}; the key is left as it was",
+                  to_string(open.type), redis::key_text({open.database, open.key}), open.elements));
+}
+
+Status ServerKeyImporter::check(const JsonLine& line) const {
+  if (!line.part) return {};
+  const CollectionPart& part = *line.part;
+  if (part.offset != 0 && !open_) {
+    return Status::invalid_argument(
+        fmt::format("the {} elements before this \"offset\" are missing", part.offset));
+  }
+  if (part.type != redis::KeyType::kStream) return {};
+  redis::StreamId last_id = open_ ? open_->last_id : redis::StreamId();
+  for (const redis::Element& element : part.elements) {
+    if (element.id <= last_id) {
+      return Status::invalid_argument(
+          fmt::format("the id {} is not above {}", to_string(element.id), to_string(last_id)));
+    }
+    last_id = element.id;
+  }
+  if (!part.history || part.history->last_id >= last_id) return {};
+  return Status::invalid_argument("\"last_id\" is below the id " + to_string(last_id));
+}
+
+Status ServerKeyImporter::add(const JsonLine& line, bool has_expired) {
+  std::optional<OpenCollection> open = std::exchange(open_, {});
+  if (open) has_expired = open->has_expired;
+  if (!has_expired && db_ != nullptr) ASHLAR_TRY(write(line));
+  if (line.part && line.part->has_more) {
+    open_ = {.database = line.database.value_or(0),
+             .key = line.key,
+             .type = line.part->type,
+             .expires_at_ms = line.expires_at_ms,
+             .has_expired = has_expired,
+             .elements = line.part->offset + line.part->elements.size(),
+             .last_id = line.part->elements.back().id};
+  } else if (has_expired) {
+    ++expired_keys_;
+  } else if (db_ == nullptr) {
+    ++checked_keys_;
+  }
+  return {};
+}
+
+Status ServerKeyImporter::write(const JsonLine& line) {
+  if (!writer_) {
+    ASHLAR_TRY_ASSIGN(redis::BulkWriter opened, redis::BulkWriter::open(*db_));
+    writer_.emplace(std::move(opened));
+  }
+  const redis::Key key{line.database.value_or(0), line.key};
+  const uint64_t expires_at_ms = line.expires_at_ms.value_or(0);
+  if (!line.part) return writer_->put_string(key, line.value, expires_at_ms);
+  const CollectionPart& part = *line.part;
+  if (part.offset == 0) ASHLAR_TRY(writer_->begin(key, part.type, expires_at_ms));
+  for (const redis::Element& element : part.elements) ASHLAR_TRY(writer_->add(element));
+  return part.has_more ? Status() : writer_->finish(part.history).status();
+}
+
+Status ServerKeyImporter::commit(uint64_t* imported, uint64_t* expired) {
+  *imported += std::exchange(checked_keys_, 0);
+  *expired += std::exchange(expired_keys_, 0);
+  if (!writer_) return {};
+  Status status = writer_->commit();
+  if (!status.ok()) open_.reset();
+  *imported += writer_->committed_keys() - std::exchange(reported_keys_, writer_->committed_keys());
+  return status;
+}
+
+}  // namespace ashlar::tools

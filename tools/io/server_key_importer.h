@@ -1,0 +1,60 @@
+// The lines of an import that hold collections, keys of other databases, or the empty key.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "ashlar/database.h"
+#include "tools/io/json_lines.h"
+#include "types/bulk_writer.h"
+
+namespace ashlar::tools {
+
+// Joins the lines of a collection. A key is replaced only when its last line has been added.
+//
+// Threads: one.
+class ServerKeyImporter {
+ public:
+  // With a null `db` the lines are only checked.
+  explicit ServerKeyImporter(Database* db) : db_(db) {}
+
+  // Whether the last line had "more".
+  bool is_unfinished() const { return open_.has_value(); }
+  bool is_continued_by(const JsonLine& line) const;
+  // Forgets the unfinished collection, and returns the kInvalidArgument that says so.
+  Status abandon();
+
+  // kInvalidArgument if the line cannot follow those before it. Call it before add().
+  Status check(const JsonLine& line) const;
+  // `has_expired` counts only in a key's first line. After an error the collection is abandoned.
+  //   kTooLarge  the line's content does not fit into a commit.
+  Status add(const JsonLine& line, bool has_expired);
+
+  // The keys that are not committed yet.
+  uint64_t pending_keys() const { return writer_ ? writer_->pending_keys() : checked_keys_; }
+  // Commits, and adds to the counts what was stored and what had expired since the last call.
+  Status commit(uint64_t* imported, uint64_t* expired);
+
+ private:
+  struct OpenCollection {
+    int database = 0;
+    std::string key;
+    redis::KeyType type = redis::KeyType::kNone;
+    std::optional<uint64_t> expires_at_ms;
+    bool has_expired = false;
+    uint64_t elements = 0;
+    redis::StreamId last_id{};
+  };
+
+  Status write(const JsonLine& line);
+
+  Database* const db_;
+  std::optional<redis::BulkWriter> writer_;  // opened by the first line that needs it
+  std::optional<OpenCollection> open_;
+  uint64_t checked_keys_ = 0;
+  uint64_t expired_keys_ = 0;
+  uint64_t reported_keys_ = 0;  // of the writer's committed ones
+};
+
+}  // namespace ashlar::tools
