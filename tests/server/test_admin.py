@@ -45,7 +45,7 @@ AS_IN_REDIS = """
     COMMAND GETKEYS ZUNION 9 a; COMMAND GETKEYS XREAD COUNT 1 STREAMS a b 0 0
     COMMAND GETKEYSANDFLAGS GET a; CONFIG GET x; CONFIG GET databases; CONFIG GET maxmemory-policy
     CONFIG SET x 1; CONFIG SET timeout x; CONFIG SET timeout -1; CONFIG SET timeout 1 hz
-    CONFIG SET timeout 1 timeout 2; CONFIG SET databases 3; CONFIG SET proto-max-bulk-len x
+    CONFIG SET timeout x timeout 2; CONFIG SET databases 3; CONFIG SET proto-max-bulk-len x
     CONFIG SET proto-max-bulk-len 2m; CONFIG GET proto-max-bulk-len
     CONFIG SET proto-max-bulk-len 2MB; CONFIG GET proto-max-bulk-len
     CONFIG SET list-max-ziplist-size -3; CONFIG GET list-max-listpack-size; CONFIG RESETSTAT

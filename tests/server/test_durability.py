@@ -1,4 +1,4 @@
-"""Acknowledged writes survive kill -9, SIGTERM and a full disk. Power cuts: server_crash_test.cc."""
+"""Acknowledged writes survive kill -9, SIGTERM and a full disk."""
 import json
 import os
 import random

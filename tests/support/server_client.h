@@ -40,7 +40,9 @@ class ServerClient {
     address.sin_port = htons(port);
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     // After a failure every reply has the type 0.
-    (void)connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof(address));
+    if (connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0) {
+      shutdown(socket_, SHUT_RDWR);
+    }
   }
   ~ServerClient() { close(socket_); }
   ServerClient(const ServerClient&) = delete;

@@ -155,7 +155,7 @@ class Configuration {
   // Changes all or none.
   Status set(Call& call) {
     if (call.args.size() % 2 != 0) return syntax_error();
-    std::map<const Parameter*, Change> changes;
+    std::vector<const Parameter*> named;
     for (std::size_t i = 2; i < call.args.size(); i += 2) {
       const std::string name = excerpt(call.args[i]);
       const Parameter* parameter = find(name);
@@ -163,13 +163,17 @@ class Configuration {
         return command_error("ERR Unknown option or number of arguments for CONFIG SET - '" + name +
                              "'");
       }
-      if (changes.contains(parameter)) return refusal(name, "duplicate parameter");
-      Result<Change> change = parameter->prepare(call.args[i + 1]);
-      if (!change.ok()) return refusal(name, change.status().message());
-      changes[parameter] = std::move(*change);
+      if (std::ranges::count(named, parameter) > 0) return refusal(name, "duplicate parameter");
+      named.push_back(parameter);
+    }
+    std::vector<Change> changes;
+    for (std::size_t i = 0; i < named.size(); ++i) {
+      Result<Change> change = named[i]->prepare(call.args[3 + 2 * i]);
+      if (!change.ok()) return refusal(excerpt(call.args[2 + 2 * i]), change.status().message());
+      changes.push_back(std::move(*change));
     }
     const Locked lock(mutex_);
-    for (const auto& [parameter, change] : changes) change();
+    for (const Change& change : changes) change();
     call.reply.ok();
     return {};
   }

@@ -22,8 +22,9 @@ std::optional<double> bytes_per_unit(std::string_view unit, Units units) {
 
 std::optional<int64_t> size_in_bytes(std::string_view text, Units units) {
   double number = 0;
-  const char* end = text.data() + text.size();
-  const auto [unit, error] = std::from_chars(text.data(), end, number, std::chars_format::fixed);
+  const char* begin = text.data();
+  const char* end = begin + text.size();
+  const auto [unit, error] = std::from_chars(begin, end, number, std::chars_format::fixed);
   if (error != std::errc()) return std::nullopt;
   const std::optional<double> factor = bytes_per_unit({unit, end}, units);
   if (!factor || !(number >= 0 && number * *factor < 0x1p63)) return std::nullopt;
