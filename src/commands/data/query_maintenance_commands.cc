@@ -9,6 +9,7 @@
 #include "commands/core/call.h"
 #include "commands/data/query_clauses.h"
 #include "commands/data/query_commands.h"
+#include "types/collection_check.h"
 
 namespace ashlar::redis::query_commands {
 namespace {
@@ -112,11 +113,14 @@ Status list_indexes(const Call& call, Database& database) {
 
 Status verify(const Call& call, Database& database) {
   Status refusal;
-  Result<VerifyReport> report = database.verify([&](uint64_t, uint64_t) {
-    refusal = call.allowance().spend(0);
-    return refusal.ok();
-  });
-  if (!report.ok()) return refusal.ok() ? report.status() : refusal;
+  const auto go_on = [&] { return (refusal = call.allowance().spend(0)).ok(); };
+  Result<VerifyReport> report = database.verify([&](uint64_t, uint64_t) { return go_on(); });
+  Status checked = report.status();
+  // A damaged file would be reported again for each collection in it.
+  if (checked.ok() && report->problems.empty()) {
+    checked = verify_collections(database, go_on, &report->problems);
+  }
+  if (!checked.ok()) return refusal.ok() ? checked : refusal;
   call.reply.map(4);
   reply_number(call.reply, "files", report->files);
   reply_number(call.reply, "bytes", report->bytes);
