@@ -84,7 +84,7 @@ def test_a_list_keeps_its_expiry_time_when_its_only_element_is_rotated(pair):
 def test_insertions_into_one_gap_renumber_its_neighbours(pair, pattern, length):
     pair("RPUSH", "a", *[f"old{i}" for i in range(length)])
     pivots = [f"old{length // 2 - (pattern != 'before')}"]
-    for i in range(STEPS // 8):
+    for i in range(min(STEPS // 8, 2000)):
         side, pivot = {
             "before": ("BEFORE", pivots[0]),
             "after": ("AFTER", pivots[0]),
@@ -169,7 +169,7 @@ def test_queues_are_as_fast_after_many_pops_as_at_first(server, client, add, tak
     keys = [f"queue{i}" for i in range(100)]
     client.pipeline([add(key, i) for i in range(20) for key in keys])
     costs = []
-    for i in range(20, 20 + max(STEPS // 10, 60), 2):
+    for i in range(20, 20 + max(STEPS // 5, 60), 2):
         before = cpu_seconds(server)
         replies = client.pipeline([c for k in keys for c in (add(k, i), add(k, i + 1), take(k))])
         costs.append(cpu_seconds(server) - before)

@@ -4,7 +4,6 @@ import time
 import pytest
 
 from client import Error, Typed
-from differential import STEPS
 
 TOP = 2**64 - 1
 ODD_IDS = ["-", "+", "0", "0-0", "x", "", "1-", "-1", "1-2-3", "1-2-*", "007", "+3", "(", "(-",
