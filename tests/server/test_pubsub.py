@@ -67,3 +67,11 @@ def test_disconnecting_and_reset_unsubscribe(server, client):
 def test_names_over_the_limit_are_refused(client):
     assert "at most" in client("PSUBSCRIBE", "*a" * 1000)
     assert "at most" in client("PUBLISH", "c" * 20000, "m")
+
+
+def test_subscriptions_are_confirmed_while_replies_are_off(server):
+    subscriber = server.connect(3)
+    subscriber.send("CLIENT", "REPLY", "OFF")
+    subscriber.send("SUBSCRIBE")
+    subscriber.send("PING")
+    assert subscriber("SUBSCRIBE", "a") == Typed(">", [b"subscribe", b"a", 1])

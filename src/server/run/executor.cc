@@ -80,12 +80,15 @@ void enqueue(Client& client, const Command& command, Arguments arguments) {
 
 // `begin` is where the request's reply starts in the output.
 void finish_request(Client& client, std::size_t begin) {
+  const Command* const command = client.request().command;
   if (client.reply_mode != ReplyMode::kOn) {
-    client.output.resize(begin);
+    // Confirmations of subscriptions are pushes, which CLIENT REPLY does not suppress.
+    const bool is_push = command != nullptr && command->name.ends_with("subscribe") &&
+                         client.output.find_first_of("*>", begin) == begin;
+    if (!is_push) client.output.resize(begin);
     if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
     if (client.reply_mode == ReplyMode::kSkipNext) client.reply_mode = ReplyMode::kSkipThis;
   }
-  const Command* const command = client.request().command;
   client.record->last_command.store(command, std::memory_order_relaxed);
   if (command != nullptr && command->has(kBlocking)) {
     client.wait = {};
