@@ -205,7 +205,7 @@ TEST_F(Simulated, ACommitDoesNotStallUnlessThatWasForecast) {
   const std::string value(500, 'v');
   int calm = 0;
   for (uint32_t i = 0; i < 40'000; ++i) {
-    const bool may_stall = engine().may_stall_writer();
+    const bool may_stall = engine().may_stall_writer(16384);
     const uint64_t time = sim_.monotonic_ns();
     const uint64_t syncs = sim_.calls(SimCall::kSync);
     ASSERT_OK(db_->set(numbered(i * 7919 % 40'000), value));
@@ -219,21 +219,21 @@ TEST_F(Simulated, ACommitDoesNotStallUnlessThatWasForecast) {
 }
 
 TEST_F(Simulated, AFullDiskOrAFailedLogForecastsAStall) {
-  EXPECT_FALSE(engine().may_stall_writer());
+  EXPECT_FALSE(engine().may_stall_writer(16384));
   EXPECT_FALSE(engine().is_out_of_space());
   sim_.set_capacity(sim_.used_bytes());
   Status written;
   for (uint32_t i = 0; written.ok(); ++i) written = db_->set(numbered(i), value_of(i));
   EXPECT_CODE(written, kNoSpace);
   EXPECT_TRUE(engine().is_out_of_space());
-  EXPECT_TRUE(engine().may_stall_writer());
+  EXPECT_TRUE(engine().may_stall_writer(16384));
   sim_.set_capacity(UINT64_MAX);
   ASSERT_OK(db_->wait_for_background());
   ASSERT_OK(db_->set("again", "1"));
   EXPECT_FALSE(engine().is_out_of_space());
   sim_.inject({.lasting = true, .path_part = ".log"});
   EXPECT_FALSE(db_->sync().ok());
-  EXPECT_TRUE(engine().may_stall_writer());
+  EXPECT_TRUE(engine().may_stall_writer(16384));
 }
 
 // --- The commit turn -----------------------------------------------------------------------------

@@ -106,7 +106,9 @@ class Engine {
   Status write_through(CommitGate* gate, Commit* commit, std::optional<Durability> durability) {
     return commits_.write_through(gate, commit, durability);
   }
-  bool may_stall_writer() const { return commits_.may_stall_writer(); }
+  bool may_stall_writer(std::size_t commit_bytes) const {
+    return commits_.may_stall_writer(commit_bytes);
+  }
   // Whether a write found the disk full, and no set has succeeded since.
   bool is_out_of_space() const { return health_.is_out_of_space(); }
   // False if the folder has never had a head or another key of the server.

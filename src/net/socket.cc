@@ -48,9 +48,9 @@ void Socket::wait_until_writable(std::shared_ptr<SocketEvents> events) {
                       });
 }
 
-std::optional<std::size_t> Socket::write(std::string_view bytes) {
-  const ssize_t sent =
-      ::send(stream_->native_handle(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+std::optional<std::size_t> Socket::write(std::string_view bytes, bool has_more) {
+  const int flags = MSG_DONTWAIT | MSG_NOSIGNAL | (has_more ? MSG_MORE : 0);
+  const ssize_t sent = ::send(stream_->native_handle(), bytes.data(), bytes.size(), flags);
   if (sent >= 0) return static_cast<std::size_t>(sent);
   if (errno == EAGAIN || errno == EINTR) return 0;
   return std::nullopt;

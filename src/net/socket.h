@@ -38,7 +38,8 @@ class Socket {
   // Reads what is there without waiting, which may be nothing. Nullopt if the connection is broken.
   std::optional<Received> read(std::span<char> buffer);
   // Writes what fits without waiting, which may be nothing. Nullopt if the connection is broken.
-  std::optional<std::size_t> write(std::string_view bytes);
+  // `has_more`: another write follows at once, so a partial packet may wait for it.
+  std::optional<std::size_t> write(std::string_view bytes, bool has_more = false);
   // Tells the peer that nothing more is sent. Unlike close(), this cannot make the peer lose what
   // was sent before.
   void end_output();

@@ -45,6 +45,7 @@ void ReadSet::add_key(std::string_view key) {
   }
   if (keys_.empty()) keys_.reserve(kFewKeys / 2);
   keys_.push_back({sought.hash, bytes_.keep(key)});
+  key_bytes_ += key.size() + kBytesPerKey;
   if (many_keys_) {
     many_keys_->insert(keys_.back());
   } else if (keys_.size() == kFewKeys) {

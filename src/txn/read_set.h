@@ -26,7 +26,13 @@ class ReadSet {
  public:
   void add_key(std::string_view key);
   // For a cursor to widen while it moves; stays valid as long as the set.
-  ReadRange* add_range() { return ranges_.emplace_back(std::make_unique<ReadRange>()).get(); }
+  // `bound_bytes`: of the cursor's bounds.
+  ReadRange* add_range(std::size_t bound_bytes = 0) {
+    key_bytes_ += bound_bytes;
+    return ranges_.emplace_back(std::make_unique<ReadRange>()).get();
+  }
+  // About how much memory it takes.
+  std::size_t bytes() const { return key_bytes_ + ranges_.size() * kBytesPerRange; }
   // Where ranges have looked, each key in one of them only. Valid until a cursor moves.
   KeyRanges joined_ranges() const;
 
@@ -46,12 +52,17 @@ class ReadSet {
   // So many keys are compared one by one; a set is made for more.
   static constexpr std::size_t kFewKeys = 16;
 
+  // Besides its bytes; and with bounds of a usual length.
+  static constexpr std::size_t kBytesPerKey = 96;
+  static constexpr std::size_t kBytesPerRange = 256;
+
   using KeySet = std::unordered_set<Key, HashOfKey>;
 
   ByteArena bytes_;                      // of the keys
   std::pmr::vector<Key> keys_{&bytes_};  // distinct
   std::unique_ptr<KeySet> many_keys_;    // the same, once they are many
   std::vector<std::unique_ptr<ReadRange>> ranges_;
+  std::size_t key_bytes_ = 0;
 };
 
 // kConflict if a commit later than `since` changed the key, or one in the range.

@@ -276,8 +276,9 @@ std::unique_ptr<Cursor> TransactionState::new_stored_cursor(std::unique_ptr<User
   auto open_rest = [this, kept = keep()](const CursorBoundsView& rest) {
     return is_open() ? open_base(rest) : nullptr;
   };
-  return std::make_unique<TransactionCursor>(std::move(base), std::move(open_rest), &writes_,
-                                             records_reads() ? reads_.add_range() : nullptr,
+  ReadRange* const read =
+      records_reads() ? reads_.add_range(bounds.from.size() + bounds.to.size()) : nullptr;
+  return std::make_unique<TransactionCursor>(std::move(base), std::move(open_rest), &writes_, read,
                                              std::move(bounds), hold_.clock_ms);
 }
 

@@ -90,6 +90,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // The memory that all its writes take, undone ones too. Never less than commit_bytes(), and
   // quicker to get.
   std::size_t held_bytes() const { return writes_.held_bytes(); }
+  // About what the record of its reads takes.
+  std::size_t read_bytes() const { return reads_.bytes(); }
   const WriteSet& writes() const { return writes_; }
   std::size_t commit_limit() const { return ashlar::commit_limit(engine_.memory_budget().total()); }
 

@@ -68,9 +68,11 @@ Status Store::find(Key key, bool wants_string, Object* object) {
   object->value.clear();
   if (key.name.size() > kMaximumKeyBytes) return {};
   uint64_t expiry = 0;
-  Status found =
-      transaction_.get_entry(stored_key(key, &key_buffer_), wants_string, &object->value, &expiry);
+  const std::string_view stored = stored_key(key, &key_buffer_);
+  Status found = transaction_.get_entry(stored, wants_string, &object->value, &expiry);
   if (!found.ok() && !found.is(StatusCode::kNotFound)) return found;
+  ASHLAR_TRY(check_reads());
+  if (!found.ok() && doubted_after_ms_ < now_ms()) check_recent_expiry(stored);
   if (found.ok()) {
     object->type = KeyType::kString;
     object->expires_at_ms = deadline_of(expiry);
@@ -142,6 +144,7 @@ Status Store::for_each_key(int database, std::string_view from, std::string_view
 Result<bool> Store::read(std::string_view stored, std::string* value) {
   Status found = transaction_.get(stored, value, nullptr);
   if (!found.ok() && !found.is(StatusCode::kNotFound)) return found;
+  ASHLAR_TRY(check_reads());
   const std::size_t bytes = found.ok() && value != nullptr ? value->size() : 0;
   ASHLAR_TRY(allowance_.spend(kStepsPerLookup + bytes / kBytesPerStep));
   return found.ok();
@@ -166,9 +169,25 @@ Status Store::remove_range(std::string_view from, std::string_view to) {
 }
 
 EntryRange Store::range(std::string from, std::string to, bool reverse, std::size_t strip) {
+  if (Status refusal = check_reads(); !refusal.ok()) return EntryRange(std::move(refusal));
   auto cursor =
       transaction_.new_cursor({.from = std::move(from), .to = std::move(to), .reverse = reverse});
   return EntryRange(std::make_unique<MeteredCursor>(std::move(cursor), strip, &allowance_));
+}
+
+void Store::check_recent_expiry(std::string_view stored) {
+  const Snapshot snapshot(transaction_.sequence(), nullptr);
+  const EpochGuard guard;
+  FoundEntry entry;
+  entry.wants_value = false;
+  if (transaction_.engine().find(stored, &snapshot, &entry, doubted_after_ms_).ok()) {
+    has_met_recent_expiry_ = true;
+  }
+}
+
+Status Store::check_reads() const {
+  if (transaction_.read_bytes() <= allowance_.memory_limit()) return {};
+  return Status::too_large("the transaction has read too many keys for half of client-memory");
 }
 
 Status Store::check_size() {

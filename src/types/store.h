@@ -47,6 +47,12 @@ class Store {
   TransactionState& transaction() { return transaction_; }
   CollectionIds& ids() { return ids_; }
 
+  // A batch that began at `time_ms` may be open. It still sees the keys that have expired since,
+  // and may extend their lives. From now on, a lookup that misses such a key sets
+  // has_met_recent_expiry(): only the writer can tell whether the key is gone.
+  void doubt_expiries_after(uint64_t time_ms) { doubted_after_ms_ = time_ms; }
+  bool has_met_recent_expiry() const { return has_met_recent_expiry_; }
+
   // --- Keys ---
   // The type is kNone for an absent key. Reuses the capacity of object->value.
   Status load(Key key, Object* object);
@@ -85,11 +91,15 @@ class Store {
   Status find(Key key, bool wants_string, Object* object);
   Status put_entry(Key key, std::string_view value, uint64_t expiry);
   Status check_size();
+  Status check_reads() const;
+  void check_recent_expiry(std::string_view stored);
 
   TransactionState& transaction_;
   CollectionIds& ids_;
   Allowance allowance_;
   std::string key_buffer_;
+  uint64_t doubted_after_ms_ = UINT64_MAX;
+  bool has_met_recent_expiry_ = false;
 };
 
 }  // namespace ashlar::redis

@@ -75,3 +75,20 @@ def test_subscriptions_are_confirmed_while_replies_are_off(server):
     subscriber.send("SUBSCRIBE")
     subscriber.send("PING")
     assert subscriber("SUBSCRIBE", "a") == Typed(">", [b"subscribe", b"a", 1])
+
+
+def test_a_large_message_is_not_copied_for_each_subscriber(server, client):
+    subscribers = [server.connect() for _ in range(100)]
+    for subscriber in subscribers:
+        subscriber("SUBSCRIBE", "c")
+    before = server.memory_bytes()
+    payload = b"m" * (4 << 20)
+    assert client("PUBLISH", "c", payload) == 100
+    assert all(subscriber.read()[2] == payload for subscriber in subscribers)
+    assert server.memory_bytes("VmHWM") - before < 128 << 20
+
+
+def test_patterns_that_take_too_long_fail_the_publisher_and_stall_no_one(server, client):
+    server.connect()("PSUBSCRIBE", *(f"*{'a' * 1000}b{i}" for i in range(200)))
+    assert "too long" in client("PUBLISH", "a" * 16000, "m")
+    assert client("PUBLISH", "short", "m") == 0

@@ -3,6 +3,7 @@ import os
 
 import pytest
 
+from client import encode
 from servers import wait_until
 
 
@@ -45,3 +46,21 @@ def test_the_space_comes_back(server, client):
     client("DEL", "k")
     wait_until(lambda: swept(client) == 1)
     assert table_bytes() < 100_000
+
+
+def test_a_busy_key_does_not_starve_the_sweeper(start_server):
+    server = start_server("--durability", "disk")
+    client, writers = server.connect(), [server.connect() for _ in range(4)]
+    client("SADD", "k", *range(1000))
+    client("SET", "k", 0)
+
+    def write_and_look():
+        for writer in writers:
+            writer.socket.sendall(encode("INCR", "k") * 2000)
+        result = swept(client)
+        for writer in writers:
+            for _ in range(2000):
+                writer.read()
+        return result
+
+    wait_until(write_and_look)

@@ -166,3 +166,22 @@ def test_concurrent_increments_of_every_kind_are_all_counted(start_server, durab
     for thread in threads:
         thread.join()
     assert server.connect()("GET", "n") == b"600"
+
+
+def test_the_keys_that_a_transaction_has_read_are_limited(start_server):
+    client = start_server("--client-memory", "8M").connect()
+    client("ASH.BEGIN")
+    replies = [client("MGET", "a", *(f"{i}:{j}" + "k" * 60000 for j in range(10))) for i in range(9)]
+    assert "read too many keys" in replies[-1]
+
+
+def test_a_key_that_one_client_saw_expire_is_not_revived_by_a_running_script(server, client):
+    scripted = server.connect()
+    script = """local kept = redis.call('PERSIST', 'k') local t = os.clock()
+                while os.clock() - t < 0.6 do end return kept"""
+    scripted("SET", "k", "v", "PX", 200)
+    scripted.send("EVAL", script, 0)
+    time.sleep(0.3)
+    during = client("GET", "k")
+    scripted.read()
+    assert during == client("GET", "k")

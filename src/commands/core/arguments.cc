@@ -17,6 +17,7 @@ namespace {
 
 // A deadline this far away does not overflow in nanoseconds.
 constexpr uint64_t kLongestTimeoutMs = uint64_t{1} << 42;
+constexpr std::size_t kComparisonsPerStep = 64;
 
 char lower_case(char c) {
   return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
@@ -54,6 +55,37 @@ bool matches_element(std::string_view pattern, std::size_t* at, char c, bool ign
   }
   if (i < pattern.size()) ++i;
   return is_listed != is_negated;
+}
+
+// Every element but a star takes one character, so only the last star ever has to take more.
+Result<bool> match(std::string_view pattern, std::string_view text, bool ignore_case,
+                   Allowance& allowance) {
+  std::size_t compared = kComparisonsPerStep;
+  std::size_t in_pattern = 0;
+  std::size_t in_text = 0;
+  std::optional<std::pair<std::size_t, std::size_t>> after_star;
+  while (in_text < text.size()) {
+    if (compared >= kComparisonsPerStep) {
+      ASHLAR_TRY(allowance.spend(std::exchange(compared, 0) / kComparisonsPerStep));
+    }
+    const std::size_t before = in_pattern;
+    ++compared;
+    if (in_pattern < pattern.size() && pattern[in_pattern] == '*') {
+      if (++in_pattern == pattern.size()) return true;
+      after_star = {in_pattern, in_text};
+    } else if (in_pattern < pattern.size() &&
+               matches_element(pattern, &in_pattern, text[in_text], ignore_case)) {
+      compared += in_pattern - before;
+      ++in_text;
+    } else if (after_star) {
+      compared += in_pattern - before;
+      in_pattern = after_star->first;
+      in_text = ++after_star->second;
+    } else {
+      return false;
+    }
+  }
+  return pattern.find_first_not_of('*', in_pattern) == std::string_view::npos;
 }
 
 }  // namespace
@@ -113,26 +145,14 @@ Result<uint64_t> timeout_in_milliseconds(std::string_view text) {
   return std::min(static_cast<uint64_t>(ms), kLongestTimeoutMs);
 }
 
-// Every element but a star takes one character, so only the last star ever has to take more.
 bool matches_pattern(std::string_view pattern, std::string_view text, bool ignore_case) {
-  std::size_t in_pattern = 0;
-  std::size_t in_text = 0;
-  std::optional<std::pair<std::size_t, std::size_t>> after_star;
-  while (in_text < text.size()) {
-    if (in_pattern < pattern.size() && pattern[in_pattern] == '*') {
-      if (++in_pattern == pattern.size()) return true;
-      after_star = {in_pattern, in_text};
-    } else if (in_pattern < pattern.size() &&
-               matches_element(pattern, &in_pattern, text[in_text], ignore_case)) {
-      ++in_text;
-    } else if (after_star) {
-      in_pattern = after_star->first;
-      in_text = ++after_star->second;
-    } else {
-      return false;
-    }
-  }
-  return pattern.find_first_not_of('*', in_pattern) == std::string_view::npos;
+  Allowance unlimited;
+  return match(pattern, text, ignore_case, unlimited).value();
+}
+
+Result<bool> matches_pattern(std::string_view pattern, std::string_view text,
+                             Allowance& allowance) {
+  return match(pattern, text, false, allowance);
 }
 
 Result<uint64_t> cursor_argument(std::string_view text) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "ashlar/result.h"
+#include "types/allowance.h"
 
 namespace ashlar::redis {
 
@@ -33,6 +34,8 @@ Result<uint64_t> timeout_in_milliseconds(std::string_view text);
 
 // Redis's glob patterns: * ? [a-z] [^a] and \ to quote. Takes at most the product of the lengths.
 bool matches_pattern(std::string_view pattern, std::string_view text, bool ignore_case = false);
+// The same for a client's pattern and data of any length: it spends from the allowance as it goes.
+Result<bool> matches_pattern(std::string_view pattern, std::string_view text, Allowance& allowance);
 
 // The arguments of SCAN, HSCAN, SSCAN and ZSCAN.
 struct ScanArguments {
@@ -41,8 +44,8 @@ struct ScanArguments {
   uint64_t count = 10;
   std::string_view type;  // empty: any
 
-  bool matches(std::string_view name) const {
-    return pattern == "*" || matches_pattern(pattern, name);
+  Result<bool> matches(std::string_view name, Allowance& allowance) const {
+    return pattern == "*" ? true : matches_pattern(pattern, name, allowance);
   }
 };
 Result<uint64_t> cursor_argument(std::string_view text);

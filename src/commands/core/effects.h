@@ -8,11 +8,14 @@
 namespace ashlar::redis {
 
 struct Message {
-  std::size_t bytes() const { return sizeof(Message) + channel.size() + payload.size(); }
+  std::size_t bytes() const {
+    return sizeof(Message) + channel.size() + payload.size() + fan_out_bytes;
+  }
 
   std::string channel;
   std::string payload;
-  bool is_sharded = false;  // from SPUBLISH
+  bool is_sharded = false;        // from SPUBLISH
+  std::size_t fan_out_bytes = 0;  // what handing it to its subscribers takes
 };
 
 struct Effects {

@@ -15,14 +15,9 @@ Status OpenTransaction::check_age() {
       "ASH.ROLLBACK");
 }
 
-void OpenTransaction::note_reads(std::span<const std::string_view> arguments) {
-  constexpr std::size_t kBytesPerKey = 64;
-  if (arguments.size() > 1)
-    read_bytes += arguments[1].size() + kBytesPerKey * (arguments.size() - 1);
-}
-
 std::size_t OpenTransaction::memory_bytes() const {
-  return (state == nullptr ? 0 : state->held_bytes()) + effects.bytes + read_bytes;
+  return (state == nullptr ? 0 : state->held_bytes() + state->read_bytes()) + effects.bytes +
+         savepoint_bytes;
 }
 
 void Session::discard() {

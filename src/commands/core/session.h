@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,12 +44,11 @@ struct BatchState {
 struct OpenTransaction {
   // TXABORTED once it is too old, in which case its snapshot and writes are released.
   Status check_age();
-  void note_reads(std::span<const std::string_view> arguments);
   std::size_t memory_bytes() const;
 
   std::shared_ptr<TransactionState> state;  // null once it was rolled back for its age
   Effects effects;
-  std::size_t read_bytes = 0;  // an estimate of the memory of its read set
+  std::size_t savepoint_bytes = 0;
   // Names, and the number of messages in `effects` at each.
   std::vector<std::pair<std::string, std::size_t>> savepoints;
 };

@@ -18,7 +18,6 @@ namespace {
 
 // SCAN ends a page at this size, whatever its COUNT.
 constexpr std::size_t kMaximumPageBytes = std::size_t{16} << 20;
-constexpr std::size_t kComparisonsPerStep = 256;
 
 // The range of names that can match a pattern, from the literal text that it begins with.
 StoredRange names_matching(std::string_view pattern) {
@@ -34,8 +33,8 @@ StoredRange names_matching(std::string_view pattern) {
 }
 
 Result<bool> is_wanted(const Call& call, const ScanArguments& filter, std::string_view name) {
-  ASHLAR_TRY(call.allowance().spend(filter.pattern.size() * name.size() / kComparisonsPerStep));
-  if (!filter.matches(name)) return false;
+  ASHLAR_TRY_ASSIGN(const bool matches, filter.matches(name, call.allowance()));
+  if (!matches) return false;
   if (filter.type.empty()) return true;
   Object object;
   ASHLAR_TRY(call.store.describe({call.database, name}, &object));
@@ -143,13 +142,14 @@ void add_database_commands(CommandTable* table) {
                  {"scan", -2, kRead, kNoKeys, scan_with_cursors, "Returns the next page of keys."},
                  {"randomkey", 1, kRead, kNoKeys, randomkey, "Returns a random key."},
              });
-  table->add(
-      "server",
-      {
-          {"dbsize", 1, kRead, kNoKeys, dbsize_with_counter, "Counts the keys of the database."},
-          {"flushdb", -1, kWrite, kNoKeys, flush<false>, "Deletes all keys of the database."},
-          {"flushall", -1, kWrite, kNoKeys, flush<true>, "Deletes all keys of all databases."},
-      });
+  table->add("server", {
+                           {"dbsize", 1, kRead, kNoKeys, dbsize_with_counter,
+                            "Counts the keys of the database."},
+                           {"flushdb", -1, kWrite | kSlow, kNoKeys, flush<false>,
+                            "Deletes all keys of the database."},
+                           {"flushall", -1, kWrite | kSlow, kNoKeys, flush<true>,
+                            "Deletes all keys of all databases."},
+                       });
 }
 
 }  // namespace ashlar::redis::key_commands

@@ -176,7 +176,8 @@ Status scan_page(Call& call, KeyType type) {
   if (collection.exists()) {
     ASHLAR_TRY_ASSIGN(const ScanArguments scan, scan_arguments(call.args.subspan(2), false));
     const Visit visit = [&](std::string_view name, std::string_view value) -> Status {
-      if (!scan.matches(name)) return {};
+      ASHLAR_TRY_ASSIGN(const bool matches, scan.matches(name, call.allowance()));
+      if (!matches) return {};
       if (type == KeyType::kSet) {
         set_members.add(name);
       } else {

@@ -187,7 +187,8 @@ Status zscan(Call& call) {
   if (set.size() > 0) {
     ASHLAR_TRY_ASSIGN(const ScanArguments scan, scan_arguments(call.args.subspan(2), false));
     const SortedSet::Visit visit = [&](std::string_view name, double score) -> Status {
-      if (!scan.matches(name)) return {};
+      ASHLAR_TRY_ASSIGN(const bool matches, scan.matches(name, call.allowance()));
+      if (!matches) return {};
       ++members;
       elements.bulk(name);
       elements.bulk(format_double(score));

@@ -24,9 +24,6 @@ constexpr std::size_t kItemsAtOnce = 32;
 constexpr int kMostWaitsForBallast = 32;
 // A log that is mostly padding may be so long in the smallest database.
 constexpr uint64_t kPaddedLogBytes = uint64_t{8} << 20;
-// The commit that may_stall_writer() answers for.
-constexpr std::size_t kSmallCommitBytes = std::size_t{16} << 10;
-constexpr std::size_t kSmallCommitOperations = 128;
 
 [[gnu::cold]] Status refuse_commit(const Commit& commit, std::size_t bytes, std::size_t limit) {
   return Status::too_large("commit of " + std::to_string(commit.count()) + " operations takes " +
@@ -307,15 +304,15 @@ void CommitPipeline::go_first(std::chrono::milliseconds time) {
   (void)show(newest());  // whoever writes next is told of an error
 }
 
-bool CommitPipeline::may_stall_writer() const {
+bool CommitPipeline::may_stall_writer(std::size_t commit_bytes) const {
   if (log_ == nullptr || health_.is_inherited() || health_.has_failed()) return true;
   if (health_.is_out_of_space() || throttle_.is_active() || write_turn_.is_taken()) return true;
   if (views_.immutable_count() >= kMaximumImmutableMemtables) return true;
   const std::unique_lock lock(mutex_, std::try_to_lock);
   // After a commit that is not visible yet, the next one waits for the same sync [ENG-2].
   return !lock.owns_lock() || views_.visible() < last_sequence_ ||
-         !active_->fits(kSmallCommitBytes, kSmallCommitOperations) ||
-         log_->may_wait(kSmallCommitBytes);
+         !active_->fits(commit_bytes, commit_bytes / (2 * kMemtableBytesPerRecord)) ||
+         log_->may_wait(commit_bytes);
 }
 
 Status CommitPipeline::check_log_files() {

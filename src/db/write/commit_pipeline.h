@@ -96,9 +96,9 @@ class CommitPipeline {
   void go_first(std::chrono::milliseconds time);
   // That ends now, if the calling thread is the one who goes first.
   void end_turn() noexcept { write_turn_.end(); }
-  // True if a kProcess commit of up to 16 KiB, made now by the calling thread, might sleep or fail.
+  // True if a kProcess commit of this size, made now by the calling thread, might sleep or fail.
   // Never waits. The answer holds only while no other thread commits.
-  bool may_stall_writer() const ASHLAR_UNCHECKED_LOCKING;
+  bool may_stall_writer(std::size_t commit_bytes) const ASHLAR_UNCHECKED_LOCKING;
   // Makes every commit so far durable and visible.
   Status sync();
   // Like Health::writable(), and fails the database if the WAL has lost an open file.

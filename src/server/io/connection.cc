@@ -47,28 +47,31 @@ void Connection::on_readable() {
 void Connection::on_writable() {
   awaits_writable_ = false;
   is_stalled_ = false;
+  client_->record->active_ns.store(steady_ns(), std::memory_order_relaxed);
   advance();
 }
 
 void Connection::receive(Notice& notice) {
   if (notice.kind == Notice::Kind::kReturned) {
+    if (is_waiting_) client_->record->active_ns.store(steady_ns(), std::memory_order_relaxed);
     is_away_ = is_waiting_ = false;
     if (is_closed_) end();
   } else if (notice.kind == Notice::Kind::kWaiting) {
     is_waiting_ = true;
-    output_.add(&notice.text);
+    output_.add(&notice.replies);
     if (client_->has_hung_up) note_hang_up();
   } else if (!is_closed_ && !is_lingering_) {
+    // It may have unsubscribed since the message was sent.
+    if (!client_->subscriptions[notice.delivery->kind].contains(notice.delivery->topic)) return;
     // Replies come first: the one to SUBSCRIBE may be among them.
     if (!is_away_) output_.add(&client_->output);
-    std::string frame = message_frame(*client_, notice);
     if (output_.bytes() > kSubscriberOutputBytes) {
       ++context_.server.counters.evicted_clients;
       context_.server.log(LogLevel::kWarning, "client closed: it does not read its messages",
                           {{"address", client_->record->address}});
       return abort();
     }
-    output_.add(&frame);
+    output_.add(client_->protocol, std::move(notice.delivery));
   }
 }
 
@@ -194,7 +197,7 @@ void Connection::describe_session() {
   record.queued_commands.store(
       client.is_in_multi() ? static_cast<int64_t>(client.queued_count) : -1, kRelaxed);
   record.is_in_transaction.store(client.transaction != nullptr, kRelaxed);
-  session_bytes_ = client.queued_bytes + client.subscription_bytes + resident_bytes(client.output) +
+  session_bytes_ = client.queued_bytes + client.subscription_bytes +
                    client.arguments.capacity() * sizeof(std::string_view) +
                    client.requests.capacity() * sizeof(Request) +
                    (client.transaction == nullptr ? 0 : client.transaction->memory_bytes());
@@ -206,8 +209,8 @@ void Connection::account() {
   record.input_bytes.store(input_.unparsed_bytes(), std::memory_order_relaxed);
   record.output_bytes.store(output_.bytes(), std::memory_order_relaxed);
   const std::size_t waiting_bytes = is_waiting_ ? argument_count_ * kBytesPerAwaitedKey : 0;
-  context_.memory.update(record,
-                         session_bytes_ + waiting_bytes + input_.memory_bytes() + output_.bytes());
+  context_.memory.update(
+      record, session_bytes_ + waiting_bytes + input_.memory_bytes() + output_.memory_bytes());
 }
 
 void Connection::tick(uint64_t now_ns) {

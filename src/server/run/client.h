@@ -58,6 +58,8 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   Place destination = Place::kLoop;
   std::string output;
 
+  uint64_t batch_number = 0;  // of the last batch that it took part in
+
   // Of a blocking command.
   Wait wait;
   uint64_t wait_ticket = 0;       // its place in line; 0 before it first waits

@@ -7,7 +7,7 @@
 namespace ashlar::redis {
 namespace {
 
-// A batch takes no further request after this time, or with this many bytes of writes.
+// A batch takes no further request after this time, or with this many bytes of writes and replies.
 constexpr uint64_t kBatchNs = 4'000'000;
 constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
 // The rest of a commit's limit is left for the batch's last command.
@@ -21,14 +21,21 @@ CommandBatch::CommandBatch(Executor* executor, WriterState* state, Place place,
       state_(*state),
       venue_(executor->database(), executor->ids(), place, true),
       most_requests_(most_requests),
-      most_bytes_(std::min(kBatchBytes, venue_.transaction.commit_limit() / kBatchShareOfCommit)) {}
+      most_bytes_(std::min(place == Place::kWriter ? kBatchBytes : kLoopBatchBytes,
+                           venue_.transaction.commit_limit() / kBatchShareOfCommit)),
+      number_(++state->batch_count) {}
 
 bool CommandBatch::is_full() const {
   return request_count_ >= most_requests_ || venue_.now_ns - venue_.begun_ns > kBatchNs ||
-         venue_.transaction.held_bytes() + venue_.effects.bytes > most_bytes_;
+         has_much_data();
+}
+
+bool CommandBatch::has_much_data() const {
+  return venue_.transaction.held_bytes() + venue_.effects.bytes + reply_bytes_ > most_bytes_;
 }
 
 void CommandBatch::join(const ClientPointer& client) {
+  client->batch_number = number_;
   Participant& joined = participants_.emplace_back();
   joined.client = client;
   joined.state = *client;
@@ -52,6 +59,7 @@ Executor::Step CommandBatch::step(Client& client) {
   const Executor::Step result = executor_.step(client, venue_);
   if (uses_data && client.output.size() > begin) {
     data_replies_.push_back({&client, begin, client.output.size()});
+    reply_bytes_ += client.output.size() - begin;
   }
   state_.note_writes(venue_.transaction, first_write);
   return result;
@@ -71,16 +79,13 @@ void CommandBatch::run(const ClientPointer& client) {
 
 void CommandBatch::serve_waiters() {
   // Serving a BLMOVE makes another key ready.
-  while (!state_.ready_keys.empty()) {
-    const std::string key = std::move(state_.ready_keys.front());
+  while (!state_.ready_keys.empty() && serve(state_.ready_keys.front()))
     state_.ready_keys.pop_front();
-    serve(key);
-  }
 }
 
-void CommandBatch::serve(const std::string& key) {
+bool CommandBatch::serve(const std::string& key) {
   const std::optional<Key> ready = key_of_stored(key);
-  if (!ready) return;
+  if (!ready) return true;
   Object object;
   uint64_t ticket = 0;
   while (const ClientPointer client = state_.waiters.next_for(key, ticket)) {
@@ -88,14 +93,15 @@ void CommandBatch::serve(const std::string& key) {
     venue_.store.allowance() = Allowance();
     // If the key cannot be read, the waiter runs and gets that error.
     const bool is_known = venue_.store.describe(*ready, &object).ok();
-    if (is_known && !object.exists()) return;
+    if (is_known && !object.exists()) return true;
     if (client->has_hung_up || (is_known && object.type != client->wait.type)) continue;
-    const auto is_client = [&](const Participant& other) { return other.client == client; };
-    if (std::ranges::none_of(participants_, is_client)) join(client);
+    if (has_much_data()) return false;
+    if (client->batch_number != number_) join(client);
     state_.waiters.remove(*client);
     client->wait.ready_key = *std::ranges::find(client->wait.keys, ready->name);
     if (step(*client) == Executor::Step::kWaits) state_.waiters.add(client);
   }
+  return true;
 }
 
 Status CommandBatch::commit() {

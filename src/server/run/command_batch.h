@@ -17,12 +17,16 @@ namespace ashlar::redis {
 // Threads:   the writer.
 class CommandBatch {
  public:
+  // An event loop's batch is full at this size.
+  static constexpr std::size_t kLoopBatchBytes = std::size_t{256} << 10;
+
   CommandBatch(Executor* executor, WriterState* state, Place place, std::size_t most_requests);
 
   bool is_full() const;
   // Runs the client's requests until one must move or waits, or the batch is full. After each, the
   // clients that wait for what it has written are served.
   void run(const ClientPointer& client);
+  // Leaves keys in the state's `ready_keys` if the batch becomes full.
   void serve_waiters();
 
   // As WriterState::commit(). After an uncertain commit, the replies that depend on the data are
@@ -58,7 +62,9 @@ class CommandBatch {
 
   void join(const ClientPointer& client);
   Executor::Step step(Client& client);
-  void serve(const std::string& key);
+  // False if the batch became full first.
+  bool serve(const std::string& key);
+  bool has_much_data() const;
   void roll_back();
   void replace_data_replies(const Status& error);
 
@@ -67,7 +73,9 @@ class CommandBatch {
   Venue venue_;
   const std::size_t most_requests_;
   const std::size_t most_bytes_;
+  const uint64_t number_;
   std::size_t request_count_ = 0;
+  std::size_t reply_bytes_ = 0;
   std::vector<Participant> participants_;
   std::vector<DataReply> data_replies_;
 };

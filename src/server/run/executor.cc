@@ -115,6 +115,7 @@ Venue::Venue(const Database& database, CollectionIds& ids, Place at, bool may_wr
 
 Executor::Executor(ServerState* state, CollectionIds* ids, PubSub* pubsub)
     : state_(*state),
+      engine_(DatabaseInternals::engine(*state->database)),
       ids_(*ids),
       pubsub_(*pubsub),
       command_bytes_(state->settings.client_memory.value_or(0) / 2) {}
@@ -141,14 +142,18 @@ void Executor::run(Client& client, Place place) {
     client.destination = first->has(kWriterThread | kSlow) ? Place::kWriter : Place::kLoopWriter;
     return;
   }
+  // In this order: a batch that is not open yet begins after `now_ms`.
+  const uint64_t now_ms = engine_.now_ms();
+  const uint64_t oldest_batch_ms = std::min(now_ms, batch_begun_ms_.load());
   Venue venue(database(), ids_, place, false);
   if (place == Place::kReader) venue.memory_divisor = kReaderMemoryDivisor;
+  if (place != Place::kScanner) venue.store.doubt_expiries_after(oldest_batch_ms);
   thread_local std::vector<std::string_view> keys;
   for (std::size_t done = 0; client.has_request() && !client.is_closing; ++done) {
     if (done % kPrefetchedKeys == 0 && place == Place::kLoop) {
       keys.clear();
       collect_keys(client, kPrefetchedKeys, &keys);
-      if (keys.size() > 1) venue.transaction.engine().prefetch(keys);
+      if (keys.size() > 1) engine_.prefetch(keys);
     }
     const Step result =
         place == Place::kScanner ? step_on_scanner(client, venue) : step(client, venue);
@@ -242,7 +247,9 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   const Status status = attempt(client, venue, flags, reply, &must_move);
   if (must_move) {
     if (before_exec) static_cast<BatchState&>(client) = std::move(*before_exec);
-    client.destination = next_resort(client, flags, venue.place);
+    client.destination = venue.store.has_met_recent_expiry()
+                             ? Place::kWriter
+                             : next_resort(client, flags, venue.place);
     return Step::kMoved;
   }
   if (status.ok() && !client.wait.keys.empty()) {
@@ -272,13 +279,13 @@ Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* re
             // A command that ends the transaction must not refer to it.
             open != nullptr && !command.has(kNoMulti) ? open->effects : venue.effects,
             open == nullptr && command.has(kBlocking) ? &client.wait : nullptr};
-  if (own_store) open->note_reads(call.args);
 
   std::optional<NoWaitScope> no_wait;
   if (venue.place == Place::kLoop || venue.place == Place::kLoopWriter) no_wait.emplace();
   // A handler may have swallowed the refusal of a read, so its result is not trusted after one.
   const auto was_cut_short = [&] {
-    return store.allowance().is_exhausted() || (no_wait && no_wait->was_refused());
+    return store.allowance().is_exhausted() || store.has_met_recent_expiry() ||
+           (no_wait && no_wait->was_refused());
   };
   Status status = run_atomically(call, was_cut_short);
   // EXEC does not pass on the code of its failure.

@@ -1,6 +1,7 @@
 // Runs a client's requests: admission, the choice of a thread, execution and accounting.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -60,6 +61,10 @@ class Executor {
   static void collect_keys(const Client& client, std::size_t most,
                            std::vector<std::string_view>* keys);
 
+  // Around each batch, from before its transaction begins until its commit is visible.
+  void begin_batch() { batch_begun_ms_ = engine_.now_ms(); }
+  void end_batch() { batch_begun_ms_ = UINT64_MAX; }
+
   const Database& database() const { return *state_.database; }
   CollectionIds& ids() const { return ids_; }
 
@@ -72,11 +77,13 @@ class Executor {
   void reply_error(const Status& status, Reply* reply);
 
   ServerState& state_;
+  const Engine& engine_;
   CollectionIds& ids_;
   PubSub& pubsub_;
   // For the reply of one command, and for its other memory.
   const std::size_t command_bytes_;
   Mutex large_command_mutex_;  // held by the one worker that may use all of them
+  std::atomic<uint64_t> batch_begun_ms_{UINT64_MAX};
 };
 
 }  // namespace ashlar::redis

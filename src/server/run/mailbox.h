@@ -4,28 +4,35 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
-#include "commands/core/effects.h"
+#include "server/run/client.h"
 
 namespace ashlar::redis {
+
+// A published message for the subscribers of one channel or pattern.
+struct Delivery {
+  SubscriptionKind kind = kChannel;
+  std::string topic;
+  // Without its first byte, in which alone RESP2 and RESP3 differ.
+  std::string frame;
+  std::size_t receivers = 0;
+};
 
 struct Notice {
   enum class Kind : unsigned char {
     kReturned,  // the event loop holds the client again
-    kWaiting,   // the writer keeps the client; `text` has its replies so far
-    kMessage,   // published on a channel that it subscribes to
-    kMatch,     // the same for the pattern in `text`
+    kWaiting,   // the writer keeps the client; `replies` are those so far
+    kMessage,
   };
 
   uint64_t client_id = 0;
   Kind kind = Kind::kReturned;
-  std::string text{};
-  std::shared_ptr<const Message> message{};
+  std::string replies{};
+  std::shared_ptr<const Delivery> delivery{};
 };
 
 // Threads: any puts and rings; the event loop takes.

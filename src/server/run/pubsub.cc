@@ -10,6 +10,26 @@ namespace {
 // The nodes and copies of a subscription, besides its name.
 constexpr std::size_t kBytesPerSubscription = 256;
 
+// A notice, and an entry in an output queue.
+constexpr std::size_t kBytesPerReceiver = 192;
+// About 10 ms.
+constexpr uint64_t kMatchingSteps = 100'000;
+
+Status matching_too_long() {
+  return command_error("ERR matching the channels and patterns takes too long");
+}
+
+std::string message_frame(const Message& message, SubscriptionKind kind, std::string_view topic) {
+  std::string frame;
+  Reply reply(&frame, Protocol::kResp3);
+  reply.raw(kind == kPattern ? "4\r\n" : "3\r\n");
+  reply.bulk(kind == kPattern ? "pmessage" : kind == kChannel ? "message" : "smessage");
+  if (kind == kPattern) reply.bulk(topic);
+  reply.bulk(message.channel);
+  reply.bulk(message.payload);
+  return frame;
+}
+
 std::size_t subscription_bytes(std::string_view name) {
   return kBytesPerSubscription + 2 * name.size();
 }
@@ -56,23 +76,32 @@ void PubSub::publish_counts(Client& client) {
 }
 
 template <typename Visit>
-void PubSub::for_each_topic(const Message& message, const Visit& visit) const {
-  const Topics& channels = topics_[message.is_sharded ? kShardChannel : kChannel];
-  if (const auto topic = channels.find(message.channel); topic != channels.end()) {
-    visit(topic->second, nullptr);
+Status PubSub::for_each_topic(const Message& message, uint64_t steps, const Visit& visit) const {
+  const SubscriptionKind kind = message.is_sharded ? kShardChannel : kChannel;
+  if (const auto topic = topics_[kind].find(message.channel); topic != topics_[kind].end()) {
+    visit(kind, topic->first, topic->second);
   }
-  if (message.is_sharded) return;
+  if (message.is_sharded) return {};
+  Allowance allowance(steps);
   for (const auto& [pattern, subscribers] : topics_[kPattern]) {
-    if (matches_pattern(pattern, message.channel)) visit(subscribers, &pattern);
+    const Result<bool> matches = matches_pattern(pattern, message.channel, allowance);
+    if (!matches.ok()) return matching_too_long();
+    if (*matches) visit(kPattern, pattern, subscribers);
   }
+  return {};
 }
 
-std::size_t PubSub::count_receivers(const Message& message) const {
+Result<std::size_t> PubSub::count_receivers(Message* message) const {
   std::size_t receivers = 0;
-  const Locked lock(mutex_);
-  for_each_topic(message, [&](const Subscribers& subscribers, const std::string*) {
+  const auto count = [&](SubscriptionKind, const std::string&, const Subscribers& subscribers) {
+    // One topic's frame takes the place of the message itself.
+    const std::size_t frame_bytes =
+        receivers == 0 ? 0 : message->channel.size() + message->payload.size();
+    message->fan_out_bytes += frame_bytes + subscribers.size() * kBytesPerReceiver;
     receivers += subscribers.size();
-  });
+  };
+  const Locked lock(mutex_);
+  ASHLAR_TRY(for_each_topic(*message, kMatchingSteps, count));
   return receivers;
 }
 
@@ -82,11 +111,15 @@ std::size_t PubSub::count_subscribers(SubscriptionKind kind, std::string_view na
   return topic == topics_[kind].end() ? 0 : topic->second.size();
 }
 
-std::vector<std::string> PubSub::names(SubscriptionKind kind, std::string_view pattern) const {
+Result<std::vector<std::string>> PubSub::names(SubscriptionKind kind,
+                                               std::string_view pattern) const {
   std::vector<std::string> found;
   const Locked lock(mutex_);
+  Allowance allowance(kMatchingSteps + topics_[kind].size());
   for (const auto& [name, subscribers] : topics_[kind]) {
-    if (matches_pattern(pattern, name)) found.push_back(name);
+    const Result<bool> matches = matches_pattern(pattern, name, allowance);
+    if (!matches.ok()) return matching_too_long();
+    if (*matches) found.push_back(name);
   }
   return found;
 }
@@ -97,39 +130,22 @@ void PubSub::deliver(Effects* effects) {
   {
     // Held for all of them, so that every subscriber sees messages in the same order.
     const Locked lock(mutex_);
-    for (Message& own : effects->messages) {
-      const auto message = std::make_shared<const Message>(std::move(own));
-      for_each_topic(*message, [&](const Subscribers& subscribers, const std::string* pattern) {
+    for (const Message& message : effects->messages) {
+      const auto send = [&](SubscriptionKind kind, const std::string& topic,
+                            const Subscribers& subscribers) {
+        const auto delivery = std::make_shared<const Delivery>(
+            Delivery{kind, topic, message_frame(message, kind, topic), subscribers.size()});
         for (const auto& [id, home] : subscribers) {
-          home->put(pattern == nullptr ? Notice{id, Notice::Kind::kMessage, {}, message}
-                                       : Notice{id, Notice::Kind::kMatch, *pattern, message});
+          home->put({id, Notice::Kind::kMessage, {}, delivery});
           homes.insert(home);
         }
-      });
+      };
+      // PUBLISH has matched within half of this. Only patterns added since can exceed it.
+      static_cast<void>(for_each_topic(message, 2 * kMatchingSteps, send));
     }
   }
   for (Mailbox* home : homes) home->ring();
   *effects = {};
-}
-
-std::string message_frame(const Client& client, const Notice& notice) {
-  const Message& message = *notice.message;
-  std::string frame;
-  Reply reply(&frame, client.protocol);
-  if (notice.kind == Notice::Kind::kMatch) {
-    if (!client.subscriptions[kPattern].contains(notice.text)) return frame;
-    reply.push(4);
-    reply.bulk("pmessage");
-    reply.bulk(notice.text);
-  } else {
-    const SubscriptionKind kind = message.is_sharded ? kShardChannel : kChannel;
-    if (!client.subscriptions[kind].contains(message.channel)) return frame;
-    reply.push(3);
-    reply.bulk(message.is_sharded ? "smessage" : "message");
-  }
-  reply.bulk(message.channel);
-  reply.bulk(message.payload);
-  return frame;
 }
 
 }  // namespace ashlar::redis

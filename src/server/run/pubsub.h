@@ -25,10 +25,12 @@ class PubSub {
   void unsubscribe(Client& client, SubscriptionKind kind, std::string_view name);
   void unsubscribe_all(Client& client);
 
-  std::size_t count_receivers(const Message& message) const;
-  std::size_t count_subscribers(SubscriptionKind kind, std::string_view name) const;
+  // Matching patterns holds the lock, so it is limited: these two fail if it takes too long.
+  // Also sets message->fan_out_bytes.
+  Result<std::size_t> count_receivers(Message* message) const;
   // Of the channels or patterns that have subscribers.
-  std::vector<std::string> names(SubscriptionKind kind, std::string_view pattern) const;
+  Result<std::vector<std::string>> names(SubscriptionKind kind, std::string_view pattern) const;
+  std::size_t count_subscribers(SubscriptionKind kind, std::string_view name) const;
 
   // Hands the messages to the subscribers' event loops, and leaves `effects` empty.
   void deliver(Effects* effects);
@@ -37,18 +39,16 @@ class PubSub {
   using Subscribers = std::map<uint64_t, Mailbox*>;  // by client id
   using Topics = std::map<std::string, Subscribers, std::less<>>;
 
-  // Calls visit(subscribers, pattern) for each topic that gets the message; pattern may be null.
+  // Calls visit(kind, name, subscribers) for each topic that gets the message.
   template <typename Visit>
-  void for_each_topic(const Message& message, const Visit& visit) const ASHLAR_REQUIRES(mutex_);
+  Status for_each_topic(const Message& message, uint64_t steps, const Visit& visit) const
+      ASHLAR_REQUIRES(mutex_);
   void publish_counts(Client& client) ASHLAR_REQUIRES(mutex_);
 
   ServerGauges& gauges_;
   mutable Mutex mutex_;
   std::array<Topics, kSubscriptionKinds> topics_ ASHLAR_GUARDED_BY(mutex_);
 };
-
-// The frame for a notice of a message. Empty if the client has unsubscribed since it was sent.
-std::string message_frame(const Client& client, const Notice& notice);
 
 void add_pubsub_commands(CommandTable* table, PubSub* pubsub);
 

@@ -56,10 +56,11 @@ Status unsubscribe(PubSub* pubsub, SubscriptionKind kind, Call& call) {
 Status publish(PubSub* pubsub, SubscriptionKind kind, Call& call) {
   ASHLAR_TRY(check_name(kind, call.args[1]));
   Message message{std::string(call.args[1]), std::string(call.args[2]), kind == kShardChannel};
+  ASHLAR_TRY_ASSIGN(const std::size_t receivers, pubsub->count_receivers(&message));
   if (call.effects.bytes + message.bytes() > call.allowance().memory_limit()) {
     return Status::too_large("the messages of one commit may take half of client-memory");
   }
-  call.reply.integer(static_cast<int64_t>(pubsub->count_receivers(message)));
+  call.reply.integer(static_cast<int64_t>(receivers));
   call.effects.bytes += message.bytes();
   call.effects.messages.push_back(std::move(message));
   return {};
@@ -69,7 +70,7 @@ Status list_channels(PubSub* pubsub, SubscriptionKind kind, Call& call) {
   if (call.args.size() > 3) return arity_error(call.command.name);
   const std::string_view pattern = call.args.size() == 3 ? call.args[2] : "*";
   ASHLAR_TRY(check_name(kPattern, pattern));
-  const std::vector<std::string> names = pubsub->names(kind, pattern);
+  ASHLAR_TRY_ASSIGN(const std::vector<std::string> names, pubsub->names(kind, pattern));
   call.reply.array(names.size());
   for (const std::string& name : names) call.reply.bulk(name);
   return {};
@@ -85,7 +86,8 @@ Status count_subscribers(PubSub* pubsub, SubscriptionKind kind, Call& call) {
 }
 
 Status count_patterns(PubSub* pubsub, SubscriptionKind kind, Call& call) {
-  call.reply.integer(static_cast<int64_t>(pubsub->names(kind, "*").size()));
+  ASHLAR_TRY_ASSIGN(const std::vector<std::string> names, pubsub->names(kind, "*"));
+  call.reply.integer(std::ssize(names));
   return {};
 }
 

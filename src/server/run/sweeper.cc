@@ -68,8 +68,9 @@ Status Sweeper::walk() {
       Store store(snapshot, ids_);
       ASHLAR_TRY_ASSIGN(survey, survey_owners(store, next_id, kOwnersPerSurvey));
     }
-    Status removed = remove(survey.orphans);
-    // After a conflict with a client's write, the next walk tries again.
+    Status removed = remove(survey.orphans, false);
+    if (removed.is(StatusCode::kConflict)) removed = remove(survey.orphans, true);
+    // An ASH.COMMIT can conflict even then; the next walk tries again.
     if (!removed.ok() && !removed.is(StatusCode::kConflict)) return removed;
     if (!removed.ok()) sequence = UINT64_MAX;
     first_expiry_ms = std::min(first_expiry_ms, survey.first_expiry_ms);
@@ -82,9 +83,11 @@ Status Sweeper::walk() {
   return {};
 }
 
-Status Sweeper::remove(std::span<const uint64_t> orphans) {
+Status Sweeper::remove(std::span<const uint64_t> orphans, bool excludes_batches) {
   IndexCatalogue& indexes = DatabaseInternals::indexes(*server_.database);
   while (!orphans.empty()) {
+    std::unique_lock turn(indexes.commit_turn(), std::defer_lock);
+    if (excludes_batches) turn.lock();
     // A crash may undo it, and then it is done again.
     TransactionState transaction(engine_, {.durability = Durability::kProcess}, &indexes);
     Store store(transaction, ids_);
@@ -94,7 +97,7 @@ Status Sweeper::remove(std::span<const uint64_t> orphans) {
       if (was_orphan) ++removed;
       orphans = orphans.subspan(1);
     }
-    const std::lock_guard turn(indexes.commit_turn());
+    if (!excludes_batches) turn.lock();
     ASHLAR_TRY(transaction.commit());
     server_.counters.swept_collections += removed;
   }

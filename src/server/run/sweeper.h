@@ -24,7 +24,8 @@ class Sweeper {
   void work();
   bool is_due() const;
   Status walk();
-  Status remove(std::span<const uint64_t> orphans);
+  // `excludes_batches`: the writer waits while it reads, so that a busy key cannot starve it.
+  Status remove(std::span<const uint64_t> orphans, bool excludes_batches);
   // False if it is to stop.
   bool pause(std::chrono::nanoseconds time);
 

@@ -117,7 +117,7 @@ Status savepoint(Call& call) {
   ASHLAR_TRY(open.check_age());
   ASHLAR_TRY(open.state->savepoint(call.args[1]));
   open.savepoints.emplace_back(call.args[1], open.effects.messages.size());
-  open.read_bytes += kBytesPerSavepoint + 2 * call.args[1].size();
+  open.savepoint_bytes += kBytesPerSavepoint + 2 * call.args[1].size();
   call.reply.ok();
   return {};
 }

@@ -37,7 +37,8 @@ void Writer::stop() {
 // With the role. Serving a waiter may need the disk, and cannot be moved to another thread.
 bool Writer::may_run_on_loop() const {
   return server_.settings.durability == Durability::kProcess && state_.waiters.empty() &&
-         single_requests_ == 0 && state_.unsettled.ok() && !engine_.may_stall_writer();
+         single_requests_ == 0 && state_.unsettled.ok() &&
+         !engine_.may_stall_writer(CommandBatch::kLoopBatchBytes);
 }
 
 void Writer::submit(std::vector<ClientPointer>* clients) {
@@ -86,8 +87,8 @@ void Writer::work() {
     const std::vector<Unblocking> unblockings = std::exchange(unblockings_, {});
     lock.unlock();
 
-    while (!queue.empty()) {
-      if (Executor::runs_alone(*queue.front())) {
+    while (!queue.empty() || !state_.ready_keys.empty()) {
+      if (state_.ready_keys.empty() && Executor::runs_alone(*queue.front())) {
         run_alone(queue.front());
         queue.pop_front();
       } else {
@@ -112,15 +113,13 @@ void Writer::work() {
 
 void Writer::run_alone(const ClientPointer& client) {
   state_.settle(engine_);
-  {
-    Venue venue(executor_.database(), executor_.ids(), Place::kWriter, false);
-    executor_.step(*client, venue);
-    pubsub_.deliver(&venue.effects);
-  }
-  if (!state_.ready_keys.empty()) {
-    Queue none;
-    run_batch(&none, Place::kWriter);
-  }
+  Venue venue(executor_.database(), executor_.ids(), Place::kWriter, false);
+  executor_.step(*client, venue);
+  pubsub_.deliver(&venue.effects);
+  venue.transaction.rollback();
+  // The client must not hear of its commit while a waiter's element can still be seen.
+  Queue none;
+  if (!state_.ready_keys.empty()) run_batch(&none, Place::kWriter);
   hand_back({client});
 }
 
@@ -148,9 +147,12 @@ void Writer::run_batch(Queue* queue, Place place) {
   if (single_requests_ > 0) --single_requests_;
   prefetch(*queue);
 
+  executor_.begin_batch();
   CommandBatch batch(&executor_, &state_, place, is_single ? 1 : SIZE_MAX);
+  // Waiters that an earlier batch had no room for get a batch of their own, before any request.
+  const bool only_serves = !state_.ready_keys.empty();
   batch.serve_waiters();
-  while (!queue->empty()) {
+  while (!only_serves && !queue->empty()) {
     const Client& next = *queue->front();
     if (place == Place::kWriter ? Executor::runs_alone(next) : next.destination == Place::kWriter)
       break;
@@ -159,6 +161,7 @@ void Writer::run_batch(Queue* queue, Place place) {
     if (is_single || batch.is_full()) break;
   }
   const Status committed = batch.commit();
+  executor_.end_batch();
   turn.unlock();
 
   std::vector<ClientPointer> clients = batch.clients();
@@ -167,6 +170,7 @@ void Writer::run_batch(Queue* queue, Place place) {
     server_.counters.writes.fetch_add(batch.write_count(), std::memory_order_relaxed);
     pubsub_.deliver(&batch.effects());  // [SRV-2]
   } else if (!WriterState::is_uncertain(committed)) {
+    if (only_serves) return fail_waiters(clients, committed);
     recover(batch, committed, &clients, queue);
   }
   hand_back(clients);
@@ -183,6 +187,15 @@ void Writer::recover(const CommandBatch& batch, const Status& failure,
   single_requests_ = std::max(batch.request_count(), clients->size());
   queue->insert(queue->begin(), clients->begin(), clients->end());
   clients->clear();
+}
+
+// Their elements are there, so no later write would wake them.
+void Writer::fail_waiters(const std::vector<ClientPointer>& clients, const Status& failure) {
+  for (const ClientPointer& client : clients) {
+    state_.waiters.remove(*client);
+    executor_.answer(*client, failure);
+  }
+  hand_back(clients);
 }
 
 void Writer::end_wait(const ClientPointer& client, bool with_error) {

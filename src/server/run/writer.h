@@ -49,6 +49,7 @@ class Writer {
   void prefetch(const Queue& queue);
   void recover(const CommandBatch& batch, const Status& failure,
                std::vector<ClientPointer>* clients, Queue* queue);
+  void fail_waiters(const std::vector<ClientPointer>& clients, const Status& failure);
   void end_wait(const ClientPointer& client, bool with_error);
   // Returns the next deadline; UINT64_MAX for none.
   uint64_t expire_waits();

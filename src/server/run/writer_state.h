@@ -25,6 +25,7 @@ struct WriterState {
   // visible yet, so a batch must not build on what it reads; this tries the sync again.
   void settle(Engine& engine);
 
+  uint64_t batch_count = 0;
   WatchTable watches;
   Waiters waiters;
   // Written since their waiters were last served.
