@@ -53,7 +53,7 @@ ashlar_layer(simulation DEPS api)
 # The layers from here on are linked into the programs, and are no part of the installed library.
 if(ASHLAR_TOOLS OR ASHLAR_SERVER)
   ashlar_dependency(crypto libcrypto)
-  ashlar_layer(types DEPS api PROGRAMS_ONLY ONE_THREAD)
+  ashlar_layer(types DEPS api PROGRAMS_ONLY ONE_THREAD HOT)
   target_link_libraries(ashlar_types PUBLIC ashlar_dep_crypto)
 endif()
 if(ASHLAR_SERVER)

@@ -6,6 +6,7 @@ endif()
 
 ashlar_test(server_crash)
 target_link_libraries(server_crash_test PRIVATE ashlar_server)
+ashlar_long_test(server_crash ASHLAR_SERVER_STEPS=400)
 ashlar_sanitize(server server_crash)
 
 # The distribution's Python has pytest and the clients; the first one on PATH may not.

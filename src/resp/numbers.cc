@@ -45,9 +45,13 @@ std::optional<int64_t> parse_integer(std::string_view text) {
 }
 
 std::optional<double> parse_double(std::string_view text) {
-  if (const std::optional<int64_t> whole = parse_integer(text)) return static_cast<double>(*whole);
+  // from_chars() is quicker, and reads all but a plus sign and hexadecimal numbers.
+  double value = 0;
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, value);
+  if (error == std::errc() && stop == end && std::isfinite(value)) return value;
   return parse_real<double>(text,
-                            [](const char* from, char** end) { return std::strtod(from, end); });
+                            [](const char* from, char** rest) { return std::strtod(from, rest); });
 }
 
 std::optional<long double> parse_long_double(std::string_view text) {

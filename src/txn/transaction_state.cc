@@ -332,6 +332,7 @@ Status TransactionState::validate_writes(const LatestState& latest) const {
   Status status;
   if (ASHLAR_MUTANT("writes-not-validated")) return status;
   const SequenceNumber since = snapshot_->sequence();
+  if (!latest.has_commits_since(since)) return status;
   writes_.for_each_written(
       [&](std::string_view key) {
         if (status.ok()) status = check_unchanged(latest, key, hash_key(key), since);

@@ -1,11 +1,12 @@
 #include "txn/write_set.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <new>
-#include <unordered_set>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/key_space.h"
 #include "base/range_tombstones.h"
 #include "base/try.h"
@@ -194,9 +195,15 @@ std::vector<bool> WriteSet::deciding() const {
     return decides;
   }
   // Nobody needed an order so far, and to make one takes several times as long as the commit.
-  std::unordered_set<std::string_view> written(journal_.size());
+  // An open-addressing table of places in the journal allocates once, not for each key.
+  std::vector<std::size_t> written(std::bit_ceil(2 * journal_.size()), kNone);
+  const std::size_t mask = written.size() - 1;
   for (std::size_t at = journal_.size(); at-- > 0;) {
-    decides[at] = written.insert(journal_[at].key).second;
+    const std::string_view key = journal_[at].key;
+    std::size_t slot = hash_key(key) & mask;
+    while (written[slot] != kNone && journal_[written[slot]].key != key) slot = (slot + 1) & mask;
+    decides[at] = written[slot] == kNone;
+    if (decides[at]) written[slot] = at;
   }
   return decides;
 }

@@ -185,3 +185,11 @@ def test_a_key_that_one_client_saw_expire_is_not_revived_by_a_running_script(ser
     during = client("GET", "k")
     scripted.read()
     assert during == client("GET", "k")
+
+
+def test_a_duplicate_in_a_unique_index_undoes_the_whole_exec(client):
+    assert client("ASH.INDEX", "CREATE", "mail", "FIELD", "mail", "UNIQUE") == "OK"
+    client("SET", "a", '{"mail": "x"}')
+    replies = client.pipeline([["MULTI"], ["INCR", "n"], ["SET", "b", '{"mail": "x"}'], ["EXEC"]])
+    assert replies[-1].startswith("DUPLICATE")
+    assert client("KEYS", "*") == [b"a"]
