@@ -111,15 +111,16 @@ Status Engine::write_collection_format() {
   return written;
 }
 
-Status Engine::compact() {
+Status Engine::compact(const std::atomic<bool>* abandoned) {
   ASHLAR_TRY(scheduler_.flush());
   damage_.look_at_damage_again();
-  ASHLAR_TRY(scheduler_.merge_everything());
+  ASHLAR_TRY(scheduler_.merge_everything(abandoned));
   ASHLAR_TRY(health_.writable());
   if (context_.options.compression != Compression::kNone &&
       !versions_.current()->value_files.empty()) {
     scheduler_.schedule_settling(true);  // large values, a partition at a time
-    ASHLAR_TRY(scheduler_.wait_for_merges(2 * versions_.current()->partitions.size() + 1));
+    ASHLAR_TRY(
+        scheduler_.wait_for_merges(2 * versions_.current()->partitions.size() + 1, abandoned));
   }
   jobs_.drop_unneeded_values();
   log_maintenance_.drop_unused_segments();

@@ -141,7 +141,10 @@ class Engine {
 
   // --- Background ---
   Status flush() { return scheduler_.flush(); }
-  Status compact();
+  // Once *abandoned is set and wake_waiters() is called, it ends with kAborted, and the compaction
+  // goes on in the background.
+  Status compact(const std::atomic<bool>* abandoned = nullptr);
+  void wake_waiters() { scheduler_.wake(); }
   Status wait_for_background();
   // Lets a layer above work in the background, between the engine's own maintenance. Tasks that
   // have not begun when the engine is closed are dropped.

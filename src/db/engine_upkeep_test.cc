@@ -163,6 +163,19 @@ TEST_F(EngineUpkeep, CompactingDropsWhatASnapshotHadKept) {
   for (const TierStatistics& tier : engine->statistics().tiers) EXPECT_EQ(tier.entries, 0u);
 }
 
+TEST_F(EngineUpkeep, AnAbandonedCompactionGoesOnWithoutItsCaller) {
+  const auto engine = open();
+  fill(*engine, "k", 500);
+  ASSERT_TRUE(engine->flush().ok());
+  Commit commit;
+  commit.del_range("", "");
+  ASSERT_TRUE(engine->write(&commit, {}).ok());
+  const std::atomic<bool> abandoned{true};
+  EXPECT_TRUE(engine->compact(&abandoned).is(StatusCode::kAborted));
+  ASSERT_TRUE(engine->wait_for_background().ok());
+  for (const TierStatistics& tier : engine->statistics().tiers) EXPECT_EQ(tier.entries, 0u);
+}
+
 // The simulated system has no memory for a cache of files.
 TEST_F(EngineUpkeep, ALogAllOfWhichIsInTablesIsShortWhileNobodyWrites) {
   options_.memory_budget = std::size_t{256} << 20;

@@ -344,10 +344,10 @@ Status IndexCatalogue::drop_within_change(std::string_view name) {
   return {};
 }
 
-Status IndexCatalogue::rebuild(std::string_view name) {
+Status IndexCatalogue::rebuild(std::string_view name, bool wait) {
   IndexId id = 0;
   ASHLAR_TRY(make_change(true, [&] { return rebuild_within_change(name, &id); }));
-  return wait_until_ready(name, id);
+  return wait ? wait_until_ready(name, id) : Status();
 }
 
 Status IndexCatalogue::rebuild_within_change(std::string_view name, IndexId* id) {

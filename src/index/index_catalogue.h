@@ -44,7 +44,7 @@ class IndexCatalogue : public WriteCompanionSource {
   // Errors of Database::create_index and drop_index.
   Status create(std::string_view name, const IndexOptions& options);
   Status drop(std::string_view name);
-  Status rebuild(std::string_view name);
+  Status rebuild(std::string_view name, bool wait = true);
   Result<std::vector<IndexInfo>> list() const;
 
   // The set as it is now. The reference is valid under the caller's EpochGuard.

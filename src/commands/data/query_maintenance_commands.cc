@@ -1,7 +1,9 @@
 // ASH.INDEX, ASH.VERIFY and ASH.COMPACT. They call the database outside any transaction and may
 // wait long, so they run on a worker, and stop waiting when they are cancelled.
 #include <algorithm>
+#include <atomic>
 #include <chrono>
+#include <future>
 #include <thread>
 #include <utility>
 
@@ -61,7 +63,7 @@ Status create_index(const Call& call, Database& database) {
 
 Status rebuild_index(const Call& call, Database& database) {
   ASHLAR_TRY_ASSIGN(const Clauses clauses, index_clauses(call, kRebuildSyntax));
-  ASHLAR_TRY(database.rebuild_index(call.args[2]));
+  ASHLAR_TRY(DatabaseInternals::indexes(database).rebuild(call.args[2], false));
   return reply_when_built(call, database, clauses.index.wait);
 }
 
@@ -131,8 +133,18 @@ Status verify(const Call& call, Database& database) {
   return {};
 }
 
+// The engine's wait has no timeout, so a second thread waits while this one polls.
 Status compact(const Call& call, Database& database) {
-  ASHLAR_TRY(database.compact());
+  Engine& engine = DatabaseInternals::engine(database);
+  std::atomic<bool> abandoned{false};
+  std::future<Status> compacted =
+      std::async(std::launch::async, [&] { return engine.compact(&abandoned); });
+  while (compacted.wait_for(kLongestPoll) != std::future_status::ready) {
+    if (call.allowance().spend(0).ok()) continue;
+    abandoned.store(true);
+    engine.wake_waiters();
+  }
+  ASHLAR_TRY(compacted.get());
   call.reply.ok();
   return {};
 }

@@ -66,6 +66,7 @@ TEST_F(QueryMaintenanceTest, CancelledCommandsEndWithoutTheirWork) {
   EXPECT_THAT(run({"ASH.COUNT", "", "a = 1"}), HasSubstr("cancelled"));
   EXPECT_THAT(run({"ASH.VERIFY"}), HasSubstr("cancelled"));
   EXPECT_THAT(run({"ASH.INDEX", "CREATE", "by_a", "FIELD", "a"}), HasSubstr("cancelled"));
+  EXPECT_THAT(run({"ASH.INDEX", "REBUILD", "by_a"}), HasSubstr("cancelled"));
   EXPECT_THAT(run({"ASH.INDEX", "LIST"}), HasSubstr("building"));
 }
 

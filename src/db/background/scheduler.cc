@@ -162,16 +162,17 @@ Status Scheduler::wait_for_flush(const std::function<bool()>& done) {
 }
 
 // Until there are none, nor flushes, or `most` were done: beside writers there are always more.
-Status Scheduler::wait_for_merges(uint64_t most) {
+Status Scheduler::wait_for_merges(uint64_t most, const std::atomic<bool>* abandoned) {
   const uint64_t before = counters_.merges.load();
   {
     const Locked lock(mutex_);
     const uint64_t failed_flushes = flush_results_.failures;
-    ASHLAR_TRY(wait_for_jobs(Job::kMerge, merge_results_.failures, [&]() ASHLAR_REQUIRES(mutex_) {
+    const auto done = [&]() ASHLAR_REQUIRES(mutex_) {
       return (!merge_.is_scheduled() && !flush_.is_scheduled()) ||
              counters_.merges.load() - before >= most ||
              flush_results_.failures != failed_flushes || health_.has_failed();
-    }));
+    };
+    ASHLAR_TRY(wait_for_jobs(Job::kMerge, merge_results_.failures, done, abandoned));
     ASHLAR_TRY(flush_results_.error);
   }
   return health_.writable();  // a log that failed ends the wait too
@@ -188,12 +189,15 @@ bool Scheduler::wait_for_ballast() {
 
 // Until `done()`, or until such a job fails after the first `failures`: what made those fail may be
 // mended, and nobody has tried since. The last error, unless a job has succeeded behind it.
-Status Scheduler::wait_for_jobs(Job job, uint64_t failures, const std::function<bool()>& done) {
+Status Scheduler::wait_for_jobs(Job job, uint64_t failures, const std::function<bool()>& done,
+                                const std::atomic<bool>* abandoned) {
   const JobResults& results = results_of(job);
+  const auto is_abandoned = [abandoned] { return abandoned != nullptr && abandoned->load(); };
   tasks_.wait(mutex_, changed_, [&]() ASHLAR_REQUIRES(mutex_) {
     const bool has_error = !results.error.ok() || !memory_error_.ok();
-    return done() || (results.failures != failures && has_error);
+    return done() || (results.failures != failures && has_error) || is_abandoned();
   });
+  if (is_abandoned()) return Status::aborted("the caller stopped waiting for the compaction");
   return results.error.ok() ? memory_error_ : results.error;
 }
 

@@ -73,8 +73,9 @@ class Scheduler {
   Status flush();
   // Runs flushes until `done()` or until the database has failed.
   Status wait_for_flush(const std::function<bool()>& done);
-  Status merge_everything();
-  Status wait_for_merges(uint64_t most = UINT64_MAX);
+  // These two end with kAborted once *abandoned is set and wake() is called.
+  Status merge_everything(const std::atomic<bool>* abandoned = nullptr);
+  Status wait_for_merges(uint64_t most = UINT64_MAX, const std::atomic<bool>* abandoned = nullptr);
   bool wait_for_ballast();
   // Makes waiting threads check their condition again.
   void wake() noexcept;
@@ -101,8 +102,8 @@ class Scheduler {
   void forget_out_of_memory() ASHLAR_REQUIRES(mutex_);
   JobResults& results_of(Job job) ASHLAR_REQUIRES(mutex_);
   uint64_t failures_of(Job job);
-  Status wait_for_jobs(Job job, uint64_t failures, const std::function<bool()>& done)
-      ASHLAR_REQUIRES(mutex_);
+  Status wait_for_jobs(Job job, uint64_t failures, const std::function<bool()>& done,
+                       const std::atomic<bool>* abandoned = nullptr) ASHLAR_REQUIRES(mutex_);
 
   // --- scheduler_merges.cc ---
   bool ask_for_merge() ASHLAR_REQUIRES(mutex_);

@@ -51,7 +51,7 @@ void Scheduler::ask_for_distribution() {
   demand_.runs_are_scanned = true;
 }
 
-Status Scheduler::merge_everything() {
+Status Scheduler::merge_everything(const std::atomic<bool>* abandoned) {
   uint64_t wanted = 0;
   const uint64_t failures = failures_of(Job::kMerge);
   {
@@ -61,9 +61,10 @@ Status Scheduler::merge_everything() {
   }
   schedule_merge();
   const Locked lock(mutex_);
-  return wait_for_jobs(Job::kMerge, failures, [&]() ASHLAR_REQUIRES(mutex_) {
+  const auto done = [&]() ASHLAR_REQUIRES(mutex_) {
     return demand_.full_ended >= wanted || health_.has_failed();
-  });
+  };
+  return wait_for_jobs(Job::kMerge, failures, done, abandoned);
 }
 
 void Scheduler::run_merges() {
