@@ -22,6 +22,9 @@ endif()
 # Each tests/server/test_NAME.py is the CTest entry server-NAME, and with its long tests and more
 # steps server-NAME-long. Pytest exits with 5 if a file has only long tests.
 file(GLOB server_tests CONFIGURE_DEPENDS server/test_*.py)
+if(NOT ASHLAR_TOOLS)
+  list(FILTER server_tests EXCLUDE REGEX "test_folder_tools")
+endif()
 foreach(file IN LISTS server_tests)
   string(REGEX REPLACE ".*/test_(.*)\\.py$" "server-\\1" name ${file})
   set(pytest ${ASHLAR_SYSTEM_PYTHON} -m pytest -q -p no:cacheprovider --tb=short ${file})
@@ -35,6 +38,12 @@ foreach(file IN LISTS server_tests)
   set_tests_properties(${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${server_environment};ASHLAR_STEPS=50000;ASHLAR_SEED=2")
 endforeach()
+# In CI, the sanitizers see the paths on which clients move between threads.
+ashlar_sanitize(ci server_crash server-blocking server-connections server-pubsub
+  server-transactions)
+if(ASHLAR_SANITIZE STREQUAL "address")
+  ashlar_sanitize(ci server-scripts)
+endif()
 if(ASHLAR_SANITIZE AND ASHLAR_TOOLS)
   add_dependencies(sanitize-server ashlar_program)
 endif()

@@ -9,7 +9,7 @@ pytest_plugins = ["programs"]
 
 @pytest.fixture
 def start_server(tmp_path):
-    """start_server(FLAG…) gives a running server. One that still runs at the end must exit with 0."""
+    """start_server(FLAG…) gives a running server. If it runs to the end, it must exit with 0."""
     started = []
 
     def start(*flags, **popen_options):

@@ -87,7 +87,8 @@ class Ashlar(Process):
     def command(self):
         defaults = {"--dir": self.dir, "--port": self.port, "--durability": "process",
                     "--memory": "128M"}
-        kept = [str(part) for pair in defaults.items() if pair[0] not in self.flags for part in pair]
+        kept = [str(part) for pair in defaults.items() if pair[0] not in self.flags
+                for part in pair]
         return [os.environ["ASHLAR_SERVER"], *kept, *self.flags]
 
 

@@ -12,7 +12,8 @@ def swept(client):
 
 
 @pytest.mark.parametrize("removal", [
-    ["DEL", "k"], ["SET", "k", "plain"], ["PEXPIRE", "k", 1], ["FLUSHDB"], ["RENAME", "small", "k"]])
+    ["DEL", "k"], ["SET", "k", "plain"], ["PEXPIRE", "k", 1], ["FLUSHDB"],
+    ["RENAME", "small", "k"]])
 def test_a_recreated_collection_has_none_of_the_old_members(client, removal):
     client("SADD", "k", *range(3000))
     client("SADD", "small", "one")

@@ -78,8 +78,9 @@ def test_a_transaction_reads_its_writes_and_hides_them_until_the_commit(server, 
 
 
 @pytest.mark.parametrize("read, write", [
-    (["GET", "k"], ["SET", "k", 1]), (["KEYS", "k*"], ["SET", "k2", 1]), (["DBSIZE"], ["SET", "x", 1]),
-    (["HGET", "h", 0], ["HSET", "h", 0, "new"]), (["SCARD", "s"], ["SADD", "s", 1])])
+    (["GET", "k"], ["SET", "k", 1]), (["KEYS", "k*"], ["SET", "k2", 1]),
+    (["DBSIZE"], ["SET", "x", 1]), (["HGET", "h", 0], ["HSET", "h", 0, "new"]),
+    (["SCARD", "s"], ["SADD", "s", 1])])
 def test_a_write_to_what_was_read_is_a_conflict(server, client, read, write):
     client("HSET", "h", *range(400))
     client(*read)
@@ -171,7 +172,8 @@ def test_concurrent_increments_of_every_kind_are_all_counted(start_server, durab
 def test_the_keys_that_a_transaction_has_read_are_limited(start_server):
     client = start_server("--client-memory", "8M").connect()
     client("ASH.BEGIN")
-    replies = [client("MGET", "a", *(f"{i}:{j}" + "k" * 60000 for j in range(10))) for i in range(9)]
+    replies = [client("MGET", "a", *(f"{i}:{j}" + "k" * 60000 for j in range(10)))
+               for i in range(9)]
     assert "read too many keys" in replies[-1]
 
 
