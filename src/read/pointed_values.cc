@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/limits.h"
 #include "base/try.h"
 #include "read/value_reader.h"
+#include "read/value_size_limit.h"
 
 namespace ashlar {
 namespace {
@@ -53,6 +55,8 @@ Status PointedValues::read(std::string_view key, std::string_view encoded_pointe
   if (left_out_) return {};
   ValuePointer pointer;
   ASHLAR_TRY(decode_pointer(encoded_pointer, &pointer));
+  if (pointer.length >= kHugeValueBytes) [[unlikely]]
+    ASHLAR_TRY(ValueSizeLimit::check(pointer.length));
   const Place* const place = place_of(pointer.file_number);
   if (place == nullptr) return missing_value_file(pointer);
   ASHLAR_TRY_ASSIGN(*value, place->image != nullptr

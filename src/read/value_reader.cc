@@ -1,6 +1,8 @@
 #include "read/value_reader.h"
 
+#include "base/limits.h"
 #include "base/try.h"
+#include "read/value_size_limit.h"
 
 namespace ashlar {
 namespace {
@@ -30,6 +32,8 @@ Result<std::string_view> view_pointed_value(const Version& version, std::string_
                                             std::string_view encoded_pointer, std::string* buffer) {
   ValuePointer pointer;
   ASHLAR_TRY_ASSIGN(const ValueFile* file, file_of(version, encoded_pointer, &pointer));
+  if (pointer.length >= kHugeValueBytes) [[unlikely]]
+    ASHLAR_TRY(ValueSizeLimit::check(pointer.length));
   if (file->resident()) {
     if (auto view = file->view(pointer, key); view.ok()) return view;
   }

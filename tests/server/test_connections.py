@@ -1,4 +1,5 @@
 """How connections end, and what counts against their memory and idle time."""
+import os
 import socket
 import time
 
@@ -38,3 +39,14 @@ def test_waiters_whose_replies_exceed_a_batch_are_all_served(server, client):
     client("XADD", "s", "1-1", "f", value)
     assert all(waiter.read() == [[b"s", [[b"1-1", [b"f", value]]]]] for waiter in waiters)
     assert int(client.info()["ashlar_batches"]) > 5
+
+
+def test_many_readers_of_one_large_value_stay_within_the_memory_bound(start_server):
+    server = start_server("--memory", "32M", "--client-memory", "32M", "--threads", 16)
+    server.connect()("SET", "k", b"v" * (14 << 20))
+    readers = [server.connect() for _ in range(32)]
+    for reader in readers:
+        reader.socket.sendall(encode("BITCOUNT", "k"))
+    assert all(reader.read() == 5 * (14 << 20) for reader in readers)
+    if "ASHLAR_SANITIZED" not in os.environ:
+        assert server.memory_bytes("VmHWM") < (32 + 2 * 32 + 64) << 20

@@ -6,6 +6,7 @@
 
 #include "api/database_internals.h"
 #include "base/no_wait.h"
+#include "read/value_size_limit.h"
 
 namespace ashlar::redis {
 namespace {
@@ -281,16 +282,23 @@ Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* re
             open == nullptr && command.has(kBlocking) ? &client.wait : nullptr};
 
   std::optional<NoWaitScope> no_wait;
-  if (venue.place == Place::kLoop || venue.place == Place::kLoopWriter) no_wait.emplace();
+  std::optional<ValueSizeLimit> value_limit;
+  if (venue.place == Place::kLoop || venue.place == Place::kLoopWriter) {
+    no_wait.emplace();
+    value_limit.emplace(0);
+  } else if (venue.memory_divisor > 1) {
+    value_limit.emplace(store.allowance().memory_limit());
+  }
+  const auto met_large_value = [&] { return value_limit && value_limit->was_exceeded(); };
   // A handler may have swallowed the refusal of a read, so its result is not trusted after one.
   const auto was_cut_short = [&] {
     return store.allowance().is_exhausted() || store.has_met_recent_expiry() ||
-           (no_wait && no_wait->was_refused());
+           (no_wait && no_wait->was_refused()) || met_large_value();
   };
   Status status = run_atomically(call, was_cut_short);
   // EXEC does not pass on the code of its failure.
-  const bool is_too_large =
-      status.is(StatusCode::kTooLarge) || (!status.ok() && command.name == "exec");
+  const bool is_too_large = status.is(StatusCode::kTooLarge) || met_large_value() ||
+                            (!status.ok() && command.name == "exec");
   venue.lacked_memory = is_too_large && venue.memory_divisor > 1;
   *must_move = was_cut_short() || venue.lacked_memory;
   return status;
