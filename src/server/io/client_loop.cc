@@ -106,7 +106,9 @@ void ClientLoop::dispatch(const ClientPointer& client) {
 }
 
 void ClientLoop::submit_writes() {
-  parts_.writer.submit(&writes_);
+  // With several loops, the writer's thread gathers their clients into one sync.
+  const bool is_alone = connections_.size() == 1 && parts_.server.clients.size() == 1;
+  parts_.writer.submit(&writes_, is_alone);
   read_mail();  // this thread may have run the batch
 }
 

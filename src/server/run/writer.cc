@@ -35,17 +35,17 @@ void Writer::stop() {
 }
 
 // With the role. Serving a waiter may need the disk, and cannot be moved to another thread.
-bool Writer::may_run_on_loop() const {
-  return server_.settings.durability == Durability::kProcess && state_.waiters.empty() &&
-         single_requests_ == 0 && state_.unsettled.ok() &&
+bool Writer::may_run_on_loop(bool may_sync) const {
+  return (may_sync || server_.settings.durability == Durability::kProcess) &&
+         state_.waiters.empty() && single_requests_ == 0 && state_.unsettled.ok() &&
          !engine_.may_stall_writer(CommandBatch::kLoopBatchBytes);
 }
 
-void Writer::submit(std::vector<ClientPointer>* clients) {
+void Writer::submit(std::vector<ClientPointer>* clients, bool may_sync) {
   Queue own(std::make_move_iterator(clients->begin()), std::make_move_iterator(clients->end()));
   clients->clear();
   std::unique_lock lock(mutex_);
-  if (!is_taken_ && queue_.empty() && may_run_on_loop()) {
+  if (!is_taken_ && queue_.empty() && may_run_on_loop(may_sync)) {
     is_taken_ = true;
     lock.unlock();
     run_batch(&own, Place::kLoopWriter);

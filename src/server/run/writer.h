@@ -30,7 +30,8 @@ class Writer {
   WriterState& state() { return state_; }
 
   // Takes the clients, and leaves `clients` empty. Each comes back through its mailbox.
-  void submit(std::vector<ClientPointer>* clients);
+  // `may_sync`: the calling event loop has no other client, so it can wait for the disk itself.
+  void submit(std::vector<ClientPointer>* clients, bool may_sync);
   // Ends a client's wait, if it waits: as its timeout does, or with an error.
   void unblock(uint64_t client_id, bool with_error);
 
@@ -41,7 +42,7 @@ class Writer {
     bool with_error;
   };
 
-  bool may_run_on_loop() const;
+  bool may_run_on_loop(bool may_sync) const;
   void work();
   // With the role.
   void run_alone(const ClientPointer& client);
