@@ -18,7 +18,7 @@ namespace ashlar::redis {
 class CommandBatch {
  public:
   // An event loop's batch is full at this size.
-  static constexpr std::size_t kLoopBatchBytes = std::size_t{256} << 10;
+  static constexpr std::size_t kLoopBatchBytes = std::size_t{16} << 10;
 
   CommandBatch(Executor* executor, WriterState* state, Place place, std::size_t most_requests);
 
