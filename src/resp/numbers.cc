@@ -7,6 +7,7 @@
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
+#include <memory>
 
 namespace ashlar::redis {
 namespace {
@@ -38,18 +39,17 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   const std::size_t first_digit = text.starts_with('-') ? 1 : 0;
   if (text.size() <= first_digit || text[first_digit] == '0') return std::nullopt;
   int64_t value = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value);
-  if (error != std::errc() || stop != end) return std::nullopt;
+  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || stop != std::to_address(text.end())) return std::nullopt;
   return value;
 }
 
 std::optional<double> parse_double(std::string_view text) {
   // from_chars() is quicker, and reads all but a plus sign and hexadecimal numbers.
   double value = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value);
-  if (error == std::errc() && stop == end && std::isfinite(value)) return value;
+  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error == std::errc() && stop == std::to_address(text.end()) && std::isfinite(value))
+    return value;
   return parse_real<double>(text,
                             [](const char* from, char** rest) { return std::strtod(from, rest); });
 }

@@ -27,7 +27,8 @@ Parsed parse_all(std::string_view text, std::size_t piece, const RequestLimits& 
   RequestParser parser;
   std::string pending;
   for (std::size_t at = 0; at < text.size(); at += piece) {
-    pending = pending + std::string(text.substr(at, piece));
+    std::string moved = pending;
+    pending.swap(moved.append(text.substr(at, piece)));
     std::vector<std::string_view> arguments;
     std::size_t consumed = 0;
     while (parser.parse(pending, limits, &arguments, &consumed) ==

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <memory>
 #include <optional>
 #include <random>
 #include <utility>
@@ -160,9 +161,9 @@ Result<uint64_t> cursor_argument(std::string_view text) {
   const bool is_negative = text.starts_with('-');
   if (is_negative || text.starts_with('+')) text.remove_prefix(1);
   uint64_t cursor = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, cursor);
-  if (error != std::errc() || stop != end) return command_error("ERR invalid cursor");
+  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
+  if (error != std::errc() || stop != std::to_address(text.end()))
+    return command_error("ERR invalid cursor");
   return is_negative ? 0 - cursor : cursor;
 }
 
