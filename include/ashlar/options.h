@@ -108,6 +108,13 @@ struct Options {
   // The world to run in; null means the real one. The simulator passes its own. Must outlive the
   // database.
   Env* env = nullptr;
+
+  // How long open() waits for another process to close the database before it returns kBusy.
+  std::chrono::milliseconds lock_wait{0};
+
+  // Bytes of old WAL to keep on disk after a flush, so that a change feed or a replica that is
+  // behind can resume; see ashlar/changes.h. The oldest part is removed first.
+  uint64_t log_retention = 0;
 };
 
 struct WriteOptions {
