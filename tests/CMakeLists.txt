@@ -110,6 +110,7 @@ include(checks.cmake OPTIONAL)
 include(transactions.cmake OPTIONAL)
 include(indexes.cmake)
 include(queries.cmake)
+include(program.cmake)
 include(server.cmake)
 ashlar_finish_tests(EXCEPT ${tests_left_out})
 
