@@ -212,8 +212,8 @@ class Database {
   Result<std::string> get_path(std::string_view key, std::string_view path,
                                const ReadOptions& options = {}) const;
   // Changes parts of a document, as one atomic step. A remaining time to live is kept, whatever
-  // `options.ttl` says, as this makes no key.
-  //   kNotFound         no such key.
+  // `options.ttl` says.
+  //   kNotFound         no such key, unless the update is an upsert.
   //   kInvalidArgument  the value is no JSON, or a change is wrong or does not fit the document, or
   //                     a negative ttl.
   Status update(std::string_view key, const Update& update, const WriteOptions& options = {});
@@ -255,8 +255,8 @@ class Database {
   JsonRange group(std::string_view prefix, const Grouping& grouping, std::string_view filter = {},
                   const QueryOptions& options = {}) const;
   // Changes the documents found, all of them in one transaction, and returns their number. `update`
-  // is a merge patch, {"city": "Rome", "old": null}, or has the operators $set, $unset, $inc and
-  // $push. Times to live stay.
+  // is a merge patch, {"city": "Rome", "old": null}, or has MongoDB's operators, such as $set,
+  // $inc and $pull (docs/QUERIES.md). Times to live stay. See also QueryOptions::upsert.
   //   kTooLarge  more than fits into one commit; nothing was changed.
   //   kConflict  others changed documents among them during each of a hundred attempts.
   Result<uint64_t> update_where(std::string_view prefix, std::string_view filter,

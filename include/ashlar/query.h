@@ -66,6 +66,17 @@ struct QueryOptions {
   // Called every now and then while the query runs, with the number of documents and index entries
   // looked at so far; false ends it with kAborted.
   std::function<bool(uint64_t looked_at)> progress{};
+  // Sorts strings by the rules of this ICU locale: "en", "sv", "de-u-co-phonebk", "en-u-kn" (digits
+  // as numbers). Empty: by their bytes. It applies to `sort` only, not to the filter.
+  std::string collation{};
+  // For update_where: if nothing matches, inserts one document and returns 1. The document holds
+  // the filter's equalities, with the update applied to them.
+  bool upsert = false;
+  // The key of that document, which must start with the prefix. Empty: the prefix followed by the
+  // document's _id, or by 24 generated hexadecimal digits if it has none. kDuplicate if it exists.
+  std::string upsert_key{};
+  // If not null, a successful update_where stores the inserted key here, or "" if it inserted none.
+  std::string* upserted_key = nullptr;
 };
 
 // Where a query's documents come from.

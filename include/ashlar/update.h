@@ -26,10 +26,26 @@ namespace ashlar {
 // Digits after a dot select an element of an array, and otherwise a member: items.0, sales.2023.
 // unset("items.0") leaves null in the array, while unset("items[0]") removes the element.
 //
+// $[] in a path selects every element of an array: increment("items.$[].count").
+//
 // Threads: as a plain value.
 class Update {
  public:
-  enum class Kind : unsigned char { kSet, kUnset, kIncrement, kAppend, kMerge };
+  enum class Kind : unsigned char {
+    kSet,
+    kUnset,
+    kIncrement,
+    kAppend,
+    kMerge,
+    kAddToSet,
+    kPull,
+    kPop,
+    kRename,
+    kMinimum,
+    kMaximum,
+    kMultiply,
+    kOperators,
+  };
   struct Change {
     Kind kind;
     std::string path;
@@ -52,7 +68,45 @@ class Update {
   // JSON Merge Patch (RFC 7386) of the whole document.
   Update& merge(std::string_view patch) { return add(Kind::kMerge, {}, patch); }
 
+  // The following calls are MongoDB's operators and take the same operands (docs/QUERIES.md).
+
+  // $addToSet: appends a value, or each of {"$each": [...]}, unless the array holds an equal one.
+  Update& add_to_set(std::string_view path, std::string_view json) {
+    return add(Kind::kAddToSet, path, json);
+  }
+  // $pull: removes the elements that equal a value or match a condition such as {"$lt": 5}.
+  Update& pull(std::string_view path, std::string_view json) {
+    return add(Kind::kPull, path, json);
+  }
+  // $pop: removes the first or the last element of an array.
+  Update& pop_first(std::string_view path) { return add(Kind::kPop, path, "-1"); }
+  Update& pop_last(std::string_view path) { return add(Kind::kPop, path, "1"); }
+  // $rename: moves a member to another path, replacing what is there.
+  Update& rename(std::string_view path, std::string_view new_path) {
+    return add(Kind::kRename, path, new_path);
+  }
+  // $min and $max: store the value if it is smaller, or larger, than the current one.
+  Update& minimum(std::string_view path, std::string_view json) {
+    return add(Kind::kMinimum, path, json);
+  }
+  Update& maximum(std::string_view path, std::string_view json) {
+    return add(Kind::kMaximum, path, json);
+  }
+  // $mul: multiplies a number; a missing one becomes 0.
+  Update& multiply(std::string_view path, std::string_view factor) {
+    return add(Kind::kMultiply, path, factor);
+  }
+  // Any update that update_where takes: {"$push": {"log": {"$each": [1, 2], "$slice": -10}}}.
+  Update& operators(std::string_view json) { return add(Kind::kOperators, {}, json); }
+
+  // If the key is missing, applies the changes to {} and stores the result without an expiry.
+  Update& upsert(bool enabled = true) {
+    upsert_ = enabled;
+    return *this;
+  }
+
   const std::vector<Change>& changes() const { return changes_; }
+  bool is_upsert() const { return upsert_; }
 
  private:
   Update& add(Kind kind, std::string_view path, std::string_view json) {
@@ -61,6 +115,7 @@ class Update {
   }
 
   std::vector<Change> changes_;
+  bool upsert_ = false;
 };
 
 }  // namespace ashlar

@@ -61,8 +61,8 @@ Status add_change(const Update::Change& change, JsonUpdate* update) {
     case Update::Kind::kAppend:
       update->append(std::move(path), std::move(value));
       break;
-    case Update::Kind::kMerge:
-      break;
+    default:
+      return Status::invalid_argument("this kind of change is not supported");
   }
   return {};
 }
