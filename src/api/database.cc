@@ -4,6 +4,7 @@
 
 #include "api/back_off.h"
 #include "api/database_parts.h"
+#include "api/lock_wait.h"
 #include "api/plain_batch.h"
 #include "api/read_modify_write.h"
 #include "api/thread_transactions.h"
@@ -46,6 +47,16 @@ CursorBoundsView keys_of(std::string_view from, std::string_view to, const Range
   return bounds;
 }
 
+Result<std::unique_ptr<Engine>> open_engine(const std::string& path, const Options& options) {
+  if (options.lock_wait.count() < 0) return Status::invalid_argument("lock_wait is negative");
+  if (options.lock_wait.count() == 0) return Engine::open(path, options);
+  LockWait wait(path, options);
+  while (true) {
+    auto opened = Engine::open(path, options);
+    if (!wait.should_retry(opened.status())) return opened;
+  }
+}
+
 }  // namespace
 
 Database::Database(std::unique_ptr<Parts> parts)
@@ -65,7 +76,7 @@ Status Database::close(std::unique_ptr<Database> database) {
 }
 
 Result<std::unique_ptr<Database>> Database::open(std::string_view path, const Options& options) {
-  ASHLAR_TRY_ASSIGN(auto engine, Engine::open(std::string(path), options));
+  ASHLAR_TRY_ASSIGN(auto engine, open_engine(std::string(path), options));
   auto parts = std::make_unique<Parts>(std::move(engine));
   ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger));
   return std::unique_ptr<Database>(new Database(std::move(parts)));
