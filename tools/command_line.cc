@@ -6,6 +6,9 @@
 #include <map>
 
 #include "tools/commands/command.h"
+#include "tools/commands/habits.h"
+#include "tools/commands/suggestions.h"
+#include "tools/io/backslashes.h"
 #include "tools/io/exit_code.h"
 #include "tools/io/units.h"
 
@@ -29,12 +32,13 @@ struct Typed {
   std::string memory;
   std::string durability = "disk";
   std::string compression = "lz4";
+  std::string wait;
   bool no_create = false;
 };
 
 void declare(CLI::App& app, CommandLine& line, Typed& typed) {
   app.set_version_flag("--version", "ashlar " ASHLAR_VERSION, "print the version");
-  app.set_help_flag("--help", "print this help");
+  app.set_help_flag("-h,--help", "print this help");
   app.add_option("DB", line.path, "folder of the database");
   app.add_option("--memory", typed.memory,
                  "memory that the engine may use: 64M, 4G (a quarter of the machine's)")
@@ -49,6 +53,9 @@ void declare(CLI::App& app, CommandLine& line, Typed& typed) {
   app.add_option("--log-archive", line.options.log_archive,
                  "keep the log there, to restore any moment")
       ->type_name("FOLDER");
+  app.add_option("--wait", typed.wait, "wait so long for another writer to finish: 500ms, 30s (0)")
+      ->type_name("TIME")
+      ->check(readable_by(parse_duration));
   app.add_flag("--read-only", line.options.read_only, "write nothing; works beside a live writer");
   app.add_flag("--no-create", typed.no_create, "fail when there is no database");
   app.add_flag("--json", line.json, "print results as JSON");
@@ -66,6 +73,8 @@ void apply(const Typed& typed, Options* options) {
   options->durability = typed.durability == "disk" ? Durability::kDisk : Durability::kProcess;
   options->compression = compressions.at(typed.compression);
   options->create_if_missing = !typed.no_create;
+  if (!typed.wait.empty()) options->lock_wait = *parse_duration(typed.wait);
+  options->log_archive = expand_home(options->log_archive);
 }
 
 // `ashlar help set` and `ashlar inspect FILE` name no database; a folder that has a command's name
@@ -101,10 +110,13 @@ std::optional<CommandLine> parse_command_line(int argc, const char* const* argv,
   }
   line.words = app.remaining();
   take_command_from_path(&line);
+  line.path = expand_home(line.path);
   // Where a command is expected; its own options stand behind it.
   if (!line.words.empty() && line.words.front().starts_with('-')) {
-    fmt::print(stderr, "ashlar: unknown option {}\n'ashlar --help' lists them\n",
-               line.words.front());
+    const std::string& option = line.words.front();
+    fmt::print(stderr, "ashlar: unknown option {}{}\n'ashlar --help' lists them\n", excerpt(option),
+               did_you_mean(option.substr(0, option.find('=')),
+                            {std::begin(kProgramOptions), std::end(kProgramOptions)}));
     *exit_code = kExitUsage;
     return std::nullopt;
   }

@@ -4,10 +4,29 @@
 
 #include <algorithm>
 
+#include "tools/commands/suggestions.h"
+#include "tools/io/backslashes.h"
 #include "tools/io/units.h"
 #include "tools/query/query_scanner.h"
 
 namespace ashlar::tools {
+
+namespace {
+
+Status unknown_option(std::string_view name, const std::vector<CommandOption>& known) {
+  if (std::ranges::find(kProgramOptions, name) != std::end(kProgramOptions)) {
+    return Status::invalid_argument(fmt::format(
+        "unknown option {0}; it belongs before the command: ashlar {0} ... DB COMMAND", name));
+  }
+  std::vector<std::string_view> names(known.size());
+  std::ranges::transform(known, names.begin(), &CommandOption::name);
+  const std::string meant = did_you_mean(name, names);
+  return Status::invalid_argument(
+      fmt::format("unknown option {}{} (write -- before arguments that begin with dashes)",
+                  excerpt(name), meant));
+}
+
+}  // namespace
 
 Result<Arguments> Arguments::parse(const std::vector<std::string>& words,
                                    const std::vector<CommandOption>& known) {
@@ -26,10 +45,7 @@ Result<Arguments> Arguments::parse(const std::vector<std::string>& words,
     const std::size_t equals = word.find('=');
     const std::string name = word.substr(0, equals);
     const auto option = std::ranges::find(known, name, &CommandOption::name);
-    if (option == known.end()) {
-      return Status::invalid_argument(fmt::format(
-          "unknown option {} (write -- before arguments that begin with dashes)", name));
-    }
+    if (option == known.end()) return unknown_option(name, known);
     std::string value;
     if (option->value.empty()) {
       if (equals != std::string::npos) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ashlar/result.h"
@@ -16,6 +17,11 @@ struct CommandOption {
   std::string_view value;  // what follows it: "N"; empty for a switch
   std::string_view help;
 };
+
+// The options that stand before the command; tools/command_line.cc defines them.
+inline constexpr std::string_view kProgramOptions[] = {
+    "--memory",    "--durability", "--compression", "--log-archive", "--read-only",
+    "--no-create", "--wait",       "--json",        "--help",        "--version"};
 
 // `words` in order. Options may stand anywhere, as "--limit 5" or "--limit=5"; behind a word "--"
 // everything is an argument.
@@ -39,6 +45,11 @@ class Arguments {
   std::string_view value(std::string_view option) const;
   // `otherwise` if the option was not given; kInvalidArgument if its value is no whole number.
   Result<uint64_t> count(std::string_view option, uint64_t otherwise) const;
+
+  void replace(std::size_t index, std::string word) { words_[index] = std::move(word); }
+  void set(std::string_view option, std::string value) {
+    options_.insert_or_assign(std::string(option), std::move(value));
+  }
 
  private:
   std::vector<std::string> words_;

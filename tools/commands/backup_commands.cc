@@ -6,6 +6,7 @@
 #include <ctime>
 #include <thread>
 
+#include "api/lock_wait.h"
 #include "api/repair_with.h"
 #include "ashlar/backup.h"
 #include "ashlar/repair.h"
@@ -173,7 +174,12 @@ Outcome repair_database(Session& session, const Arguments& arguments) {
   const auto mend = [](Database& database, RepairReport* so_far) {
     return redis::mend_collections(database, &so_far->notes);
   };
-  ASHLAR_TRY(repair_with(session.path(), arguments[0], options, mend, &report));
+  LockWait wait(session.path(), session.options());
+  Status repaired;
+  do {
+    repaired = repair_with(session.path(), arguments[0], options, mend, &report);
+  } while (wait.should_retry(repaired));
+  ASHLAR_TRY(repaired);
   if (session.out().json()) {
     session.out().line(report.to_json());
   } else {

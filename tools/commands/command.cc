@@ -3,6 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
+
+#include "tools/commands/suggestions.h"
 
 namespace ashlar::tools {
 
@@ -36,12 +39,29 @@ const Command* find_command(std::string_view name) {
   return found == all_commands().end() ? nullptr : &*found;
 }
 
+const Command* resolve_command(std::string_view typed) {
+  constexpr std::pair<std::string_view, std::string_view> kAliases[] = {
+      {"incr", "increment"}, {".help", "help"}, {"-h", "help"},
+      {"--help", "help"},    {".quit", "quit"}, {".exit", "exit"}};
+  const std::string name = in_lower_case(typed);
+  for (const auto& [alias, command] : kAliases) {
+    if (name == alias) return find_command(command);
+  }
+  return find_command(name);
+}
+
 const std::vector<CommandOption>& common_options() {
   static const std::vector<CommandOption> options = {
       {"--json", "", "print the result as JSON"},
       {"--help", "", "describe the command"},
   };
   return options;
+}
+
+std::vector<CommandOption> known_options(const Command& command) {
+  std::vector<CommandOption> known = command.options;
+  known.insert(known.end(), common_options().begin(), common_options().end());
+  return known;
 }
 
 std::string usage_of(const Command& command) {

@@ -41,6 +41,8 @@ struct Command {
 const std::vector<Command>& all_commands();
 // Null if there is none of that name.
 const Command* find_command(std::string_view name);
+// The same for a name as users type it: in any case, or an alias such as incr or .quit.
+const Command* resolve_command(std::string_view typed);
 
 // "range FROM [TO] [--reverse] [--limit N]"
 std::string usage_of(const Command& command);
@@ -51,6 +53,8 @@ std::string help_overview();
 
 // Options that every command takes.
 const std::vector<CommandOption>& common_options();
+// Those and the command's own.
+std::vector<CommandOption> known_options(const Command& command);
 
 // One per file in commands/.
 std::vector<Command> key_commands();

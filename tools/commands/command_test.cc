@@ -58,7 +58,8 @@ TEST(Commands, EachHasANameOfItsOwnAndADescription) {
 }
 
 TEST(Commands, UsageHasArgumentsAndOptions) {
-  EXPECT_EQ(usage_of(*find_command("range")), "range FROM [TO] [--reverse] [--limit N]");
+  EXPECT_EQ(usage_of(*find_command("range")),
+            "range FROM [TO] [--reverse] [--limit N] [--inclusive]");
 }
 
 }  // namespace

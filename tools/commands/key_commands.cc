@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "document/json_reader.h"
 #include "tools/commands/command.h"
+#include "tools/commands/hints.h"
 #include "tools/commands/session.h"
 #include "tools/commands/value_argument.h"
 #include "tools/io/json_lines.h"
@@ -74,6 +75,7 @@ Outcome del(Session& session, const Arguments& arguments) {
     batch.del(key);
   }
   ASHLAR_TRY(session.db().write(batch));
+  if (found == 0) hint_why_nothing(session, "del", arguments);
   session.out().result(fmt::format("{} deleted", found), fmt::format("{{\"deleted\": {}}}", found));
   return true;
 }
@@ -166,7 +168,8 @@ std::vector<Command> key_commands() {
        .group = kGroup,
        .synopsis = "KEY [DELTA]",
        .summary = "Add to a decimal number, and print the sum.",
-       .details = "A missing key counts as 0. DELTA is 1 unless given, and may be negative.",
+       .details = "A missing key counts as 0. DELTA is 1 unless given, and may be negative.\n"
+                  "incr is short for increment.",
        .minimum_words = 1,
        .maximum_words = 2,
        .access = Access::kWrite,

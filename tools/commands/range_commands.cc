@@ -7,6 +7,7 @@
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
+#include "tools/commands/hints.h"
 #include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
@@ -27,6 +28,13 @@ Result<RangeOptions> range_options(const Arguments& arguments) {
 
 std::string_view argument_or_empty(const Arguments& arguments, std::size_t index) {
   return index < arguments.size() ? std::string_view(arguments[index]) : std::string_view();
+}
+
+// The exclusive bound for the argument TO. The next key after any key is that key with a zero byte.
+std::string range_end(const Arguments& arguments) {
+  std::string end(argument_or_empty(arguments, 1));
+  if (!end.empty() && arguments.has("--inclusive")) end += '\0';
+  return end;
 }
 
 void note_server_keys_with(Session& session, std::string_view prefix) {
@@ -61,9 +69,9 @@ Outcome keys(Session& session, const Arguments& arguments) {
 
 Outcome range(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
-  note_server_keys(session, arguments[0], argument_or_empty(arguments, 1));
-  return print_entries(session.out(),
-                       session.db().range(arguments[0], argument_or_empty(arguments, 1), options));
+  const std::string end = range_end(arguments);
+  note_server_keys(session, arguments[0], end);
+  return print_entries(session.out(), session.db().range(arguments[0], end, options));
 }
 
 Outcome prefix(Session& session, const Arguments& arguments) {
@@ -89,12 +97,13 @@ Outcome count_keys(Session& session, const Arguments& arguments) {
   const auto counted = count_of(session, arguments);
   if (!counted.ok() && interrupted()) return interrupted_error();
   ASHLAR_TRY_ASSIGN(const uint64_t found, counted);
+  if (found == 0) hint_why_nothing(session, "count", arguments);
   session.out().result(std::to_string(found), fmt::format("{{\"count\": {}}}", found));
   return true;
 }
 
 Outcome delrange(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY(session.db().del_range(arguments[0], arguments[1]));
+  ASHLAR_TRY(session.db().del_range(arguments[0], range_end(arguments)));
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
 }
@@ -103,6 +112,7 @@ const std::vector<CommandOption> kListingOptions = {
     {"--reverse", "", "from the last key to the first"},
     {"--limit", "N", "at most N of them"},
 };
+const CommandOption kInclusiveOption = {"--inclusive", "", "include the key TO"};
 
 }  // namespace
 
@@ -124,7 +134,7 @@ std::vector<Command> range_commands() {
        .details = "Without TO, or with \"\", up to the last key. Each line is key, tab, value.",
        .minimum_words = 1,
        .maximum_words = 2,
-       .options = kListingOptions,
+       .options = {kListingOptions[0], kListingOptions[1], kInclusiveOption},
        .completes_keys = true,
        .run = range},
       {.name = "prefix",
@@ -162,6 +172,7 @@ std::vector<Command> range_commands() {
        .details = "An empty TO, \"\", means up to the last key.",
        .minimum_words = 2,
        .maximum_words = 2,
+       .options = {kInclusiveOption},
        .access = Access::kWrite,
        .completes_keys = true,
        .run = delrange},

@@ -3,12 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <memory>
 #include <new>
 #include <thread>
+#include <utility>
 
+#include "api/lock_wait.h"
 #include "base/try.h"
+#include "tools/commands/hints.h"
+#include "tools/commands/statement.h"
 #include "tools/io/exit_code.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/words.h"
@@ -17,17 +22,12 @@ namespace ashlar::tools {
 
 namespace {
 
-constexpr std::string_view kBlanks = " \t\r\n";
+// How often the shell looks for Control-C while it waits for a lock.
+constexpr std::chrono::milliseconds kLockWaitSlice{200};
 
 Status usage_error(const Command& command, std::string_view reason) {
   return Status::invalid_argument(
       fmt::format("{}: {}\nusage: {}", command.name, reason, usage_of(command)));
-}
-
-std::vector<CommandOption> known_options(const Command& command) {
-  std::vector<CommandOption> known = command.options;
-  known.insert(known.end(), common_options().begin(), common_options().end());
-  return known;
 }
 
 }  // namespace
@@ -93,13 +93,26 @@ Status Session::open(Access access) {
     if (level != LogLevel::kWarning || std::this_thread::get_id() != opener || !*is_opening) return;
     out_.note(fmt::format("warning: {}", message));
   };
-  auto opened = Database::open(path_, options);
+  auto opened = open_database(std::move(options));
   *is_opening = false;
   database_missing_ = opened.status().is(StatusCode::kNotFound);
   if (!opened.ok()) return std::move(opened).status();
   database_ = std::move(opened).value();
-  read_only_view_ = options.read_only;
+  read_only_view_ = options_.read_only || access == Access::kRead;
   return {};
+}
+
+Result<std::unique_ptr<Database>> Session::open_database(Options options) {
+  // Outside the interactive shell a signal ends the process, and with it the wait.
+  for (auto left = options_.lock_wait;;) {
+    options.lock_wait = follows_others_ ? std::min(left, kLockWaitSlice) : left;
+    left -= options.lock_wait;
+    auto opened = Database::open(path_, options);
+    if (!is_locked_out(opened.status())) return opened;
+    if (options_.lock_wait.count() == 0) hint("'ashlar --wait 30s DB ...' waits for the lock");
+    if (left.count() == 0) return opened;
+    if (interrupted()) return interrupted_error();
+  }
 }
 
 Status Session::reopen() {
@@ -107,7 +120,7 @@ Status Session::reopen() {
   return open(Access::kRead);
 }
 
-Outcome Session::dispatch(const Command& command, const Result<Arguments>& parsed) {
+Outcome Session::execute(const Command& command, const Result<Arguments>& parsed) {
   if (!parsed.ok()) return usage_error(command, parsed.status().message());
   const Arguments& arguments = *parsed;
   if (arguments.has("--json")) out_.set_json(true);
@@ -118,60 +131,49 @@ Outcome Session::dispatch(const Command& command, const Result<Arguments>& parse
   if (arguments.size() < command.minimum_words) return usage_error(command, "too few arguments");
   if (arguments.size() > command.maximum_words) return usage_error(command, "too many arguments");
   ASHLAR_TRY(open(command.access));
-  return command.run(*this, arguments);
+  Outcome outcome = command.run(*this, arguments);
+  if (outcome.ok() ? !*outcome || prints_without_matches(command.name)
+                   : outcome.status().is(StatusCode::kNotFound)) {
+    if (is_open()) hint_why_nothing(*this, command.name, arguments);
+  } else if (!outcome.ok() && command.takes_text && arguments.size() > 0) {
+    hint_missing_where(*this, command.name, arguments[0]);
+  }
+  return outcome;
 }
 
 int Session::run(const std::vector<std::string>& words) {
-  const std::string name = decode_argument(words.front());
-  const Command* command = find_command(name);
-  if (command == nullptr) return run_command(name, Status(), {});
-  std::vector<std::string> arguments;
-  std::string text;
-  for (std::size_t i = 1; i < words.size(); ++i) {
-    arguments.push_back(decode_argument(words[i]));
-    text += (text.empty() ? "" : " ") + (words[i].empty() ? "\"\"" : words[i]);
+  if (resolve_command(decode_argument(words.front())) == nullptr) {
+    if (resolve_command(path_) != nullptr) hint("the database comes first: ashlar DB COMMAND");
+    // A call, or a command with its arguments in one word.
+    if (words.size() == 1 && !is_blank_line(words.front())) return run_line(words.front());
   }
-  const auto known = known_options(*command);
-  return run_command(
-      name,
-      command->takes_text ? Arguments::parse_text(text, known) : Arguments::parse(arguments, known),
-      {});
+  return report([&] { return run_words(*this, words); }, {});
 }
 
 int Session::run_line(std::string_view line, std::string_view where) {
-  const std::size_t begin = line.find_first_not_of(kBlanks);
-  const std::size_t end = std::min(line.find_first_of(kBlanks, begin), line.size());
-  const Command* command = find_command(line.substr(begin, end - begin));
-  if (command != nullptr && command->takes_text) {
-    return run_command(command->name,
-                       Arguments::parse_text(line.substr(end), known_options(*command)), where);
-  }
-  const auto words = split_words(line);
-  if (!words.ok()) {
-    out_.failure(words.status(), where);
-    return exit_code(words.status());
-  }
-  command = find_command(words->front());
-  if (command == nullptr) return run_command(words->front(), Status(), where);
-  return run_command(words->front(),
-                     Arguments::parse({words->begin() + 1, words->end()}, known_options(*command)),
-                     where);
+  int code = kExitOk;
+  do {
+    code = report([&] { return run_statement(*this, &line); }, where);
+  } while (code <= kExitNo && !leaving_ && !is_blank_line(line));
+  return code;
 }
 
-int Session::run_command(std::string_view name, const Result<Arguments>& arguments,
-                         std::string_view where) {
+int Session::report(const std::function<Outcome()>& statement, std::string_view where) {
   const bool json = out_.json();
-  const Command* command = find_command(name);
-  Outcome outcome =
-      Status::invalid_argument(fmt::format("there is no command '{}'; 'help' lists them", name));
+  Outcome outcome = true;
   try {
-    if (command != nullptr) outcome = dispatch(*command, arguments);
+    outcome = statement();
   } catch (const std::bad_alloc&) {
     outcome = Status::out_of_memory("not enough memory for this command");
   }
   const Status shown = out_.flush();
   if (outcome.ok() && !shown.ok() && !interrupted()) outcome = shown;
   if (!outcome.ok()) out_.failure(name_interrupt(outcome.status()), where);
+  for (const std::string& text : std::exchange(hints_, {})) {
+    // An error in JSON is for a program, which expects nothing after it.
+    if (!outcome.ok() && out_.json()) break;
+    out_.note(fmt::format("hint: {}{}{}", where, where.empty() ? "" : ": ", text));
+  }
   out_.set_json(json);
   if (outcome.ok()) return *outcome ? kExitOk : kExitNo;
   return database_missing_ ? kExitNoDatabase : exit_code(outcome.status());

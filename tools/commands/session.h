@@ -1,6 +1,7 @@
 // What commands work on: the database, opened when it is first needed, and the output.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -8,6 +9,7 @@
 
 #include "ashlar/database.h"
 #include "tools/commands/command.h"
+#include "tools/commands/dialect.h"
 #include "tools/io/output.h"
 
 namespace ashlar::tools {
@@ -53,6 +55,11 @@ class Session {
   // them; the second a line as it was typed, which is not blank.
   int run(const std::vector<std::string>& words);
   int run_line(std::string_view line, std::string_view where = {});
+  // For those two: checks the arguments, opens the database and runs the command.
+  Outcome execute(const Command& command, const Result<Arguments>& parsed);
+  // Prints advice on standard error after the current command's result or error.
+  void hint(std::string_view text) { hints_.emplace_back(text); }
+  Dialect& dialect() { return dialect_; }
   // From now on each command sees what others have written before it, which takes another opening
   // if they have. Otherwise all of them see one moment, until one writes.
   void follow_others() { follows_others_ = true; }
@@ -66,14 +73,16 @@ class Session {
 
  private:
   void abandon_transaction();
-  int run_command(std::string_view name, const Result<Arguments>& arguments,
-                  std::string_view where);
-  Outcome dispatch(const Command& command, const Result<Arguments>& parsed);
+  // Runs one statement, prints its error and hints, and returns the exit code.
+  int report(const std::function<Outcome()>& statement, std::string_view where);
+  Result<std::unique_ptr<Database>> open_database(Options options);
 
   std::string path_;
   Options options_;
   Output out_;
   std::unique_ptr<Database> database_;
+  Dialect dialect_;
+  std::vector<std::string> hints_;
   bool follows_others_ = false;
   bool read_only_view_ = false;
   bool database_missing_ = false;

@@ -4,6 +4,7 @@
 #include "tools/commands/command.h"
 #include "tools/commands/query_completion.h"
 #include "tools/commands/session.h"
+#include "tools/commands/suggestions.h"
 
 namespace ashlar::tools {
 
@@ -14,14 +15,16 @@ constexpr std::string_view kProgramHelp =
     "ashlar DB COMMAND …    run one command\n"
     "ashlar --help          options of the program\n\n";
 
+constexpr std::string_view kClosingHelp =
+    "help COMMAND describes one. Commands may be in capitals, and library calls work too:\n"
+    "  db.set(\"user:1\", {\"name\": \"Alice\"}, ttl=3600)\n";
+
 Outcome help(Session& session, const Arguments& arguments) {
   const Output& out = session.out();
   const Command* command = nullptr;
   if (arguments.size() > 0) {
-    command = find_command(arguments[0]);
-    if (command == nullptr) {
-      return Status::invalid_argument(fmt::format("there is no command '{}'", arguments[0]));
-    }
+    command = resolve_command(arguments[0]);
+    if (command == nullptr) return unknown_command(arguments[0]);
   }
   if (arguments.has("--commands")) {
     for (const Command& each : all_commands()) out.line(each.name);
@@ -37,7 +40,7 @@ Outcome help(Session& session, const Arguments& arguments) {
   } else if (command != nullptr) {
     out.bytes(help_for(*command));
   } else {
-    out.bytes(fmt::format("{}{}\nhelp COMMAND describes one.\n", kProgramHelp, help_overview()));
+    out.bytes(fmt::format("{}{}\n{}", kProgramHelp, help_overview(), kClosingHelp));
   }
   return true;
 }

@@ -2,6 +2,7 @@
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
+#include "tools/commands/suggestions.h"
 
 namespace ashlar::tools {
 
@@ -28,10 +29,12 @@ Outcome commit(Session& session, const Arguments&) {
 
 Outcome rollback(Session& session, const Arguments& arguments) {
   if (arguments.size() > 0) {
-    ASHLAR_TRY(session.db().rollback_to(arguments[0]));
-  } else {
-    ASHLAR_TRY(session.rollback());
+    Status status = session.db().rollback_to(arguments[0]);
+    if (status.ok()) return transaction_done(session);
+    // SQL's ROLLBACK TRANSACTION, as no savepoint has that name.
+    if (in_lower_case(arguments[0]) != "transaction") return status;
   }
+  ASHLAR_TRY(session.rollback());
   return transaction_done(session);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/limits.h"
 #include "base/try.h"
+#include "tools/commands/habits.h"
 #include "tools/io/input_file.h"
 #include "tools/io/json_text.h"
 
@@ -31,7 +32,7 @@ Result<std::string> read_whole(const std::string& path) {
 
 Result<std::string> read_value_argument(const std::string& word) {
   if (word.starts_with("@@")) return word.substr(1);
-  if (word.starts_with('@') && word.size() > 1) return read_whole(word.substr(1));
+  if (word.starts_with('@') && word.size() > 1) return read_whole(expand_home(word.substr(1)));
   const bool brackets = word.starts_with('{') || word.starts_with('[');
   return brackets && is_json(word) ? compact_json(word) : word;
 }

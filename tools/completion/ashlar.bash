@@ -1,7 +1,7 @@
 # Completion for bash. Commands and options come from the program itself.
 _ashlar() {
   local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} index positional=()
-  local options='--memory --durability --compression --log-archive --read-only --no-create --json --help --version'
+  local options='--memory --durability --compression --log-archive --wait --read-only --no-create --json --help --version'
   COMPREPLY=()
 
   # --option=value is three words to bash.
@@ -11,7 +11,7 @@ _ashlar() {
   case $previous in
     --durability) mapfile -t COMPREPLY < <(compgen -W 'disk process' -- "$word"); return ;;
     --compression) mapfile -t COMPREPLY < <(compgen -W 'none lz4 snappy zstd' -- "$word"); return ;;
-    --memory) return ;;
+    --memory | --wait) return ;;
     --log-archive)
       compopt -o filenames
       mapfile -t COMPREPLY < <(compgen -d -- "$word")
@@ -21,7 +21,7 @@ _ashlar() {
   # positional: the database, the command, …
   for ((index = 1; index < COMP_CWORD; index++)); do
     case ${COMP_WORDS[index]} in
-      --memory | --durability | --compression | --log-archive)
+      --memory | --durability | --compression | --log-archive | --wait)
         [[ ${COMP_WORDS[++index]} == = ]] && ((index++))
         ;;
       -*) ;;

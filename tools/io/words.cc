@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/try.h"
+#include "tools/io/backslashes.h"
 #include "tools/io/json_text.h"
 #include "tools/io/text.h"
 
@@ -40,6 +43,7 @@ class Splitter {
   }
   // Whether run() met the end of the line within a word.
   bool is_open() const { return is_open_; }
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   bool skip_blanks() {
@@ -67,6 +71,7 @@ class Splitter {
 
   bool take_word() {
     word_.clear();
+    typed_.clear();
     while (at_ < line_.size() && !is_blank(line_[at_])) {
       const char character = line_[at_];
       if (character == '\'' || character == '"') {
@@ -76,12 +81,23 @@ class Splitter {
         take_character();
       }
     }
+    check_backslashes();
     return true;
+  }
+
+  void check_backslashes() {
+    if (typed_ == word_ || unescape(typed_) != word_) return;
+    if (is_windows_path(typed_)) {
+      word_ = typed_;
+    } else if (std::string warning = backslash_warning(typed_); !warning.empty()) {
+      warnings_.push_back(std::move(warning));
+    }
   }
 
   bool take_quoted(char quote) {
     while (at_ < line_.size() && line_[at_] != quote) {
       if (quote == '\'') {
+        typed_ += line_[at_];
         word_ += line_[at_++];
       } else {
         take_character();
@@ -96,15 +112,18 @@ class Splitter {
       if (const std::string byte = unescape(rest.substr(0, 4));
           rest[1] == 'x' && byte.size() == 1) {
         word_ += byte;
+        typed_ += rest.substr(0, 4);
         at_ += 4;
         return;
       }
       if (std::string_view("\\\"' ").find(rest[1]) != std::string_view::npos) {
         word_ += rest[1];
+        typed_ += rest[1] == '\\' ? rest.substr(0, 2) : rest.substr(1, 1);
         at_ += 2;
         return;
       }
     }
+    typed_ += line_[at_];
     word_ += line_[at_++];
   }
 
@@ -113,14 +132,25 @@ class Splitter {
   std::size_t at_ = 0;
   bool is_open_ = false;
   std::string word_;
+  std::string typed_;  // word_ before \xNN and double backslashes are resolved
   std::vector<std::string> words_;
+  std::vector<std::string> warnings_;
 };
 
 }  // namespace
 
-Result<std::vector<std::string>> split_words(std::string_view line) {
+Result<std::vector<std::string>> split_words(std::string_view line,
+                                             std::vector<std::string>* warnings) {
   while (!line.empty() && (line.back() == '\n' || line.back() == '\r')) line.remove_suffix(1);
-  return Splitter(line).run();
+  Splitter splitter(line);
+  auto words = splitter.run();
+  if (warnings != nullptr) *warnings = splitter.warnings();
+  return words;
+}
+
+std::string_view first_word(std::string_view line) {
+  line.remove_prefix(std::min(line.find_first_not_of(" \t\r\n"), line.size()));
+  return line.substr(0, line.find_first_of(" \t\r\n;"));
 }
 
 bool has_open_word(std::string_view line) {
@@ -135,7 +165,7 @@ bool is_blank_line(std::string_view line) {
 }
 
 std::string decode_argument(std::string_view word) {
-  return looks_like_json(word) ? std::string(word) : unescape(word);
+  return looks_like_json(word) || is_windows_path(word) ? std::string(word) : unescape(word);
 }
 
 std::string encode_argument(std::string_view bytes) {

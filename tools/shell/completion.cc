@@ -59,14 +59,14 @@ std::vector<std::string> candidates(std::string_view line, std::string_view word
   const std::size_t first = line.find_first_not_of(' ');
   if (first == std::string_view::npos || word.data() == line.data() + first) return commands();
   const std::string_view rest = line.substr(first);
-  const Command* command = find_command(rest.substr(0, rest.find(' ')));
+  const std::string_view name = rest.substr(0, rest.find(' '));
+  const Command* command = resolve_command(name);
   if (command == nullptr) return {};
   if (command->name == "help") return commands();
   if (word.starts_with("--")) return options_of(*command);
   if (!session.is_open()) return {};
   std::vector<std::string> choices;
-  const auto text_begin =
-      static_cast<std::size_t>(rest.data() - line.data()) + command->name.size();
+  const auto text_begin = static_cast<std::size_t>(rest.data() - line.data()) + name.size();
   const std::string_view before = line.substr(text_begin, line.size() - word.size() - text_begin);
   if (command->takes_text) choices = query_candidates(command->name, before, session);
   const bool is_prefix = !command->takes_text || before.find_first_not_of(' ') == before.npos;

@@ -43,6 +43,12 @@ TEST_F(CompletionTest, WhatIsInsertedIsCommonToAllKeys) {
   EXPECT_EQ(listed.choices.back(), "…");
 }
 
+TEST_F(CompletionTest, AliasesAndCapitalsCompleteKeysToo) {
+  add("visits");
+  EXPECT_EQ(complete("incr v", *session_).insert, "isits ");
+  EXPECT_EQ(complete("GET v", *session_).insert, "isits ");
+}
+
 TEST_F(CompletionTest, CharactersAndEscapesStayWhole) {
   add("café");
   add("cafè");

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "tools/commands/calls.h"
 #include "tools/commands/command.h"
+#include "tools/io/call_syntax.h"
 #include "tools/io/words.h"
 #include "tools/query/query_scanner.h"
 
@@ -26,10 +28,11 @@ bool is_unfinished_query(std::string_view text) {
 }  // namespace
 
 bool is_unfinished(std::string_view command) {
+  if (is_call(command)) return bracket_balance(command) > 0;
   constexpr std::string_view kSpaces = " \t\r\n";
   command.remove_prefix(std::min(command.find_first_not_of(kSpaces), command.size()));
   const std::string_view name = command.substr(0, command.find_first_of(kSpaces));
-  const Command* known = find_command(name);
+  const Command* known = resolve_command(name);
   if (known == nullptr) return false;
   return known->takes_text ? is_unfinished_query(command.substr(name.size()))
                            : has_open_word(command);
