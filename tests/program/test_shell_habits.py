@@ -53,7 +53,8 @@ def test_delete_takes_a_key(people):
 
 
 @pytest.mark.parametrize("words", [
-    ["u:"], [""], ["u:*"], ["u:1", "u:2"], ["u:1 age > 3"], ["u:1", "limit", "1"], ["u:1", "where"]])
+    ["u:"], [""], ["u:*"], ["u:1", "u:2"], ["u:1 age > 3"], ["u:1", "limit", "1"],
+    ["u:1", "where"]])
 def test_delete_without_a_filter_deletes_no_documents(people, words):
     people("delete", *words, code=2)
     assert people("count").out == "3\n"

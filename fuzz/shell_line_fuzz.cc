@@ -1,0 +1,54 @@
+// A line of the shell, as a library call and as the words of a command. What the call parser
+// accepts has balanced brackets and valid scalars. Any bytes survive being printed and typed back.
+#include <string>
+#include <vector>
+
+#include "fuzz.h"
+#include "tools/io/backslashes.h"
+#include "tools/io/call_syntax.h"
+#include "tools/io/json_text.h"
+#include "tools/io/text.h"
+#include "tools/io/words.h"
+
+namespace ashlar::shell_line_fuzz {
+namespace {
+
+using Kind = tools::Expression::Kind;
+
+void check_expression(const tools::Expression& expression) {
+  ASHLAR_CHECK(expression.kind != Kind::kScalar || tools::is_json(expression.text));
+  ASHLAR_CHECK(expression.kind != Kind::kDict || expression.items.size() % 2 == 0);
+  for (const tools::Expression& item : expression.items) check_expression(item);
+}
+
+void check_call(std::string_view text) {
+  const auto statement = tools::parse_call(text);
+  if (!statement.ok()) {
+    ASHLAR_CHECK(statement.status().is(StatusCode::kInvalidArgument) ||
+                 statement.status().is(StatusCode::kTooLarge));
+    return;
+  }
+  ASHLAR_CHECK(statement->length > 0 && statement->length <= text.size());
+  ASHLAR_CHECK(tools::bracket_balance(text.substr(0, statement->length)) == 0);
+  check_expression(statement->value);
+  for (const std::string& warning : statement->warnings) ASHLAR_CHECK(tools::is_printable(warning));
+}
+
+void check_words(std::string_view text) {
+  std::vector<std::string> warnings;
+  static_cast<void>(tools::split_words(text, &warnings));
+  warnings.push_back(tools::backslash_warning(text));
+  for (const std::string& warning : warnings) ASHLAR_CHECK(tools::is_printable(warning));
+  ASHLAR_CHECK(tools::decode_argument(tools::encode_argument(text)) == text);
+  ASHLAR_CHECK(tools::split_words(tools::quote_word(text)).value() ==
+               std::vector<std::string>{std::string(text)});
+}
+
+}  // namespace
+}  // namespace ashlar::shell_line_fuzz
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  ashlar::shell_line_fuzz::check_call(ashlar::fuzz_input(data, size));
+  ashlar::shell_line_fuzz::check_words(ashlar::fuzz_input(data, size));
+  return 0;
+}
