@@ -12,6 +12,12 @@ _ashlar() {
     --durability) mapfile -t COMPREPLY < <(compgen -W 'disk process' -- "$word"); return ;;
     --compression) mapfile -t COMPREPLY < <(compgen -W 'none lz4 snappy zstd' -- "$word"); return ;;
     --memory | --wait) return ;;
+    --encoding) mapfile -t COMPREPLY < <(compgen -W 'utf-8 utf-16 windows-1252' -- "$word"); return ;;
+    --decimal) mapfile -t COMPREPLY < <(compgen -W 'point comma' -- "$word"); return ;;
+    --output)
+      compopt -o filenames
+      mapfile -t COMPREPLY < <(compgen -f -- "$word")
+      return ;;
     --log-archive)
       compopt -o filenames
       mapfile -t COMPREPLY < <(compgen -d -- "$word")
@@ -33,7 +39,12 @@ _ashlar() {
   local alone='@(inspect|backups|restore|sim)' command=${positional[1]-}
   [[ ${positional[0]-} == $alone ]] && command=${positional[0]}
 
-  if ((${#positional[@]} == 0)); then
+  if [[ $previous == --format ]]; then
+    local formats='jsonl csv tsv table'
+    [[ $command == import ]] && formats='json jsonl csv tsv entries'
+    [[ $command == export ]] && formats='jsonl csv tsv'
+    mapfile -t COMPREPLY < <(compgen -W "$formats" -- "$word")
+  elif ((${#positional[@]} == 0)); then
     if [[ $word == -* ]]; then
       mapfile -t COMPREPLY < <(compgen -W "$options" -- "$word")
     else
