@@ -1,6 +1,8 @@
 #include "base/json_object.h"
 
+#include <charconv>
 #include <cstdio>
+#include <iterator>
 
 namespace ashlar {
 
@@ -22,8 +24,9 @@ std::string json_quoted(std::string_view text) {
 
 void JsonObject::add(std::string_view name, double value) {
   char text[32];
-  std::snprintf(text, sizeof(text), "%.4g", value);
-  raw(name, text);
+  // Unlike printf, to_chars ignores the locale's decimal separator.
+  char* const end = std::to_chars(text, std::end(text), value, std::chars_format::general, 4).ptr;
+  raw(name, std::string_view(text, end));
 }
 
 void JsonObject::raw(std::string_view name, std::string_view json) {
