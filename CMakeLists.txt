@@ -51,6 +51,8 @@ target_link_libraries(ashlar_filter PRIVATE ashlar_dep_pegtl)
 ashlar_layer(index DEPS txn filter)
 ashlar_layer(query DEPS index ONE_THREAD)
 ashlar_layer(api DEPS query care HOT)
+ashlar_layer(c DEPS api)
+target_compile_definitions(ashlar_c PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
 ashlar_layer(simulation DEPS api)
 # The layers from here on are linked into the programs, and are no part of the installed library.
 if(ASHLAR_TOOLS OR ASHLAR_SERVER)
@@ -71,6 +73,7 @@ if(ASHLAR_SERVER)
 endif()
 
 ashlar_library()
+include(cmake/Shared.cmake)
 
 # What `./test --all` builds under a sanitizer: the whole library, and for ThreadSanitizer the unit
 # tests of the lock-free structures. tests/ and fuzz/ add their own.

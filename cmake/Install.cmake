@@ -1,20 +1,29 @@
-# What `cmake --install` and CPack hand out: the library, its headers, and what lets CMake and
+# What `cmake --install` and CPack hand out: the libraries, their headers, and what lets CMake and
 # pkg-config find them. The programs' own files are installed by tools/CMakeLists.txt.
 #
-# The library is static, so whoever links it links what it uses; both ways of finding Ashlar name
-# these libraries by their pkg-config modules.
+# A program that links the static library also links its dependencies; both ways of finding Ashlar
+# name these by their pkg-config modules.
 include(CMakePackageConfigHelpers)
 
 set(ASHLAR_PKGCONFIG_MODULES libisal libxxhash liblz4 libzstd snappy simdjson re2 icu-i18n)
 set(ASHLAR_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/Ashlar)
 
 target_link_libraries(ashlar INTERFACE
-  $<INSTALL_INTERFACE:PkgConfig::ashlar_libraries> $<INSTALL_INTERFACE:Threads::Threads>)
+  $<INSTALL_INTERFACE:PkgConfig::ashlar_libraries> $<INSTALL_INTERFACE:Threads::Threads>
+  $<$<LINK_LANGUAGE:C>:stdc++> $<$<LINK_LANGUAGE:C>:m>)
 
 install(TARGETS ashlar EXPORT AshlarTargets
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
   FILE_SET HEADERS DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(EXPORT AshlarTargets NAMESPACE Ashlar:: DESTINATION ${ASHLAR_CMAKE_DIR})
+install(TARGETS ashlar_shared EXPORT AshlarSharedTargets
+  LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(EXPORT AshlarSharedTargets NAMESPACE Ashlar:: DESTINATION ${ASHLAR_CMAKE_DIR})
+
+# -lashlar finds the shared library first, so ashlar.pc needs a name that only the static one has.
+# CMake's pkg_check_modules() mishandles the alternatives, -l:libashlar.a and a full path.
+file(CREATE_LINK libashlar.a ${PROJECT_BINARY_DIR}/libashlar-static.a SYMBOLIC)
+install(FILES ${PROJECT_BINARY_DIR}/libashlar-static.a DESTINATION ${CMAKE_INSTALL_LIBDIR})
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/AshlarConfig.cmake.in
   ${PROJECT_BINARY_DIR}/AshlarConfig.cmake INSTALL_DESTINATION ${ASHLAR_CMAKE_DIR})
@@ -28,7 +37,9 @@ install(FILES ${PROJECT_BINARY_DIR}/AshlarConfig.cmake ${CMAKE_CURRENT_LIST_DIR}
 file(RELATIVE_PATH ASHLAR_PC_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 string(REGEX REPLACE "/$" "" ASHLAR_PC_PREFIX ${ASHLAR_PC_PREFIX})
 list(JOIN ASHLAR_PKGCONFIG_MODULES ", " ASHLAR_PC_REQUIRES)
-configure_file(${CMAKE_CURRENT_LIST_DIR}/ashlar.pc.in ${PROJECT_BINARY_DIR}/ashlar.pc @ONLY)
-install(FILES ${PROJECT_BINARY_DIR}/ashlar.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+foreach(module ashlar ashlar-shared)
+  configure_file(${CMAKE_CURRENT_LIST_DIR}/${module}.pc.in ${PROJECT_BINARY_DIR}/${module}.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/${module}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+endforeach()
 
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})

@@ -12,4 +12,6 @@ if(ASHLAR_SHLIBDEPS)
 endif()
 set(CPACK_DEBIAN_PACKAGE_DEPENDS
   "libisal-dev, libxxhash-dev, liblz4-dev, libzstd-dev, libsnappy-dev, libsimdjson-dev, libre2-dev, libicu-dev, pkg-config")
+# Makes dpkg run ldconfig for libashlar.so, and lets other packages compute their dependency on it.
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 include(CPack)

@@ -7,11 +7,13 @@ if(NOT ASHLAR_SANITIZE AND NOT ASHLAR_FUZZ)
   add_test(NAME documents COMMAND ${CMAKE_CURRENT_LIST_DIR}/documents_test ${PROJECT_SOURCE_DIR})
   add_test(NAME install COMMAND ${CMAKE_CURRENT_LIST_DIR}/install_test ${PROJECT_SOURCE_DIR}
     ${PROJECT_BINARY_DIR} ${PROJECT_BINARY_DIR}/install-test)
-  set_tests_properties(install PROPERTIES TIMEOUT 300)
+  set_tests_properties(install PROPERTIES TIMEOUT 600)
   add_test(NAME subproject COMMAND ${CMAKE_CURRENT_LIST_DIR}/subproject_test ${PROJECT_SOURCE_DIR}
     ${PROJECT_BINARY_DIR}/subproject-test)
   set_tests_properties(subproject PROPERTIES TIMEOUT 300)
 endif()
+
+add_subdirectory(c)
 
 if(ASHLAR_TOOLS AND NOT ASHLAR_SANITIZE)
   add_test(NAME tour COMMAND ${CMAKE_CURRENT_LIST_DIR}/tour_test $<TARGET_FILE:ashlar_program>

@@ -1,0 +1,99 @@
+// Opening, closing, snapshots and statistics.
+#include <array>
+#include <string>
+#include <utility>
+
+#include "c/arguments.h"
+#include "c/boundary.h"
+
+namespace ashlar::c {
+namespace {
+
+static_assert(ASHLAR_LOG_ERROR == static_cast<int>(LogLevel::kError));
+
+Result<Options> open_options(const ashlar_options& given) {
+  static constexpr std::array kCompressions{Compression::kLz4, Compression::kNone,
+                                            Compression::kLz4, Compression::kSnappy,
+                                            Compression::kZstd};
+  Options options;
+  if (given.memory_budget != 0) options.memory_budget = given.memory_budget;
+  ASHLAR_TRY_ASSIGN(const auto chosen, durability(given.durability));
+  options.durability = chosen.value_or(options.durability);
+  ASHLAR_TRY(check_constant(given.compression, ASHLAR_COMPRESSION_ZSTD, "compression"));
+  options.compression = kCompressions[given.compression];
+  options.create_if_missing = !given.must_exist;
+  options.read_only = given.read_only;
+  ASHLAR_TRY_ASSIGN(options.lock_wait, duration(given.lock_wait_ms, "lock_wait_ms"));
+  options.log_retention = given.log_retention;
+  options.log_archive = optional_text(given.log_archive);
+  if (given.log != nullptr) {
+    options.logger = [log = given.log, context = given.log_context](LogLevel level,
+                                                                    std::string_view message) {
+      log(context, static_cast<int>(level), message.data(), message.size());
+    };
+  }
+  return options;
+}
+
+Status check_unused(const ashlar_db& db) {
+  const std::size_t cursors = db.cursors, snapshots = db.snapshots, transactions = db.transactions;
+  if (cursors + snapshots + transactions == 0) return {};
+  return Status::busy("free the database's handles before closing it; cursors: " +
+                      std::to_string(cursors) + ", snapshots: " + std::to_string(snapshots) +
+                      ", transactions: " + std::to_string(transactions));
+}
+
+}  // namespace
+
+extern "C" {
+
+ashlar_status ashlar_open(const char* path, const ashlar_options* options, ashlar_db** db) {
+  return produce(db, [&]() -> Result<ashlar_db*> {
+    auto handle = std::make_unique<ashlar_db>();
+    ASHLAR_TRY_ASSIGN(handle->database,
+                      call(Database::open, text(path, "path"), open_options(or_defaults(options))));
+    return handle.release();
+  });
+}
+
+ashlar_status ashlar_close(ashlar_db* db) {
+  if (db == nullptr || db->is_inherited()) return ASHLAR_OK;
+  // The code must be ASHLAR_BUSY even if there is no memory for the message, and only then.
+  if (guarded([&] { return check_unused(*db); }) != ASHLAR_OK) return ASHLAR_BUSY;
+  const std::unique_ptr<ashlar_db> handle(db);
+  const ashlar_status code = guarded([&] { return Database::close(std::move(handle->database)); });
+  return code == ASHLAR_BUSY ? ASHLAR_IO_ERROR : code;
+}
+
+ashlar_status ashlar_snapshot_new(ashlar_db* db, ashlar_snapshot** snapshot) {
+  return produce(snapshot, [&]() -> Result<ashlar_snapshot*> {
+    ASHLAR_TRY_ASSIGN(const Database* database, use(db));
+    auto shared = std::make_shared<const Snapshot>(database->snapshot());
+    return new ashlar_snapshot{{db, &ashlar_db::snapshots}, std::move(shared)};
+  });
+}
+
+uint64_t ashlar_snapshot_sequence(const ashlar_snapshot* snapshot) {
+  return snapshot != nullptr ? snapshot->snapshot->sequence() : 0;
+}
+
+void ashlar_snapshot_free(ashlar_snapshot* snapshot) {
+  if (can_free(snapshot)) delete snapshot;
+}
+
+ashlar_status ashlar_is_outdated(ashlar_db* db, bool* outdated) {
+  return produce(outdated, [&]() -> Result<bool> {
+    ASHLAR_TRY_ASSIGN(const Database* database, use(db));
+    return database->is_outdated();
+  });
+}
+
+ashlar_status ashlar_statistics(ashlar_db* db, char** json) {
+  return produce_bytes(json, nullptr, [&]() -> Result<std::string> {
+    ASHLAR_TRY_ASSIGN(const Database* database, use(db));
+    return database->statistics().to_json();
+  });
+}
+
+}  // extern "C"
+}  // namespace ashlar::c
