@@ -1,0 +1,84 @@
+// Builds the addon into build/addon/, where the package loads it from. npm runs it before packing,
+// and with --if-needed when installing: a tarball's binary is kept if it loads on this machine.
+//
+// ASHLAR_NODE_ADDON names an addon that is already built. ASHLAR_JOBS limits the compilers.
+"use strict";
+
+const { spawnSync } = require("node:child_process");
+const fs = require("node:fs");
+const os = require("node:os");
+const path = require("node:path");
+const { LIBRARIES, PREBUILT, installLine } = require("./lib/system");
+
+const ROOT = path.resolve(__dirname, "../..");
+const BUILD = path.join(ROOT, "build/npm");
+const BYTES_PER_JOB = 1.5 * 2 ** 30;
+
+function fail(message) {
+  console.error(`ashlar: ${message}`);
+  process.exit(1);
+}
+
+function succeeds(program, args, input) {
+  return spawnSync(program, args, { input, stdio: ["pipe", "ignore", "ignore"] }).status === 0;
+}
+
+// Returns the Debian packages that a build needs and this machine lacks.
+function missingPackages() {
+  const compiler = process.env.CXX || "c++";
+  const nodeHeaders = path.resolve(process.execPath, "../../include/node");
+  const hasProgram = (program) => succeeds(program, ["--version"]);
+  const hasHeader = (header) =>
+    succeeds("sh", ["-c", `${compiler} -I"$0" -I/usr/include/node -E -x c++ -`, nodeHeaders],
+      `#if !__has_include(<${header}>)\n#error\n#endif\n`);
+  const present = {
+    "g++": succeeds("sh", ["-c", `${compiler} --version`]),
+    "cmake": hasProgram("cmake"),
+    "ninja-build": hasProgram("ninja") || hasProgram("make"),
+    "pkg-config": hasProgram("pkg-config"),
+    "tao-pegtl-dev": hasHeader("tao/pegtl.hpp"),
+  };
+  for (const [module, name] of Object.entries(LIBRARIES)) {
+    present[name] = succeeds("pkg-config", ["--exists", module]);
+  }
+  // Other distributions of Node have their headers beside the program.
+  if (!fs.existsSync(`${nodeHeaders}/node_api.h`)) present["libnode-dev"] = hasHeader("node_api.h");
+  return Object.keys(present).filter((name) => !present[name]);
+}
+
+// Writes to standard error, because `npm pack` prints the tarball's name on standard output.
+function cmake(...args) {
+  const env = { CCACHE_BASEDIR: ROOT, CCACHE_NOHASHDIR: "1", ...process.env };
+  if (spawnSync("cmake", args, { env, stdio: ["ignore", 2, 2] }).status !== 0) {
+    fail("the build failed; see the output above.");
+  }
+}
+
+function compile() {
+  const missing = missingPackages();
+  if (missing.length > 0) fail(`system packages are missing. ${installLine(missing)}`);
+  const jobs = process.env.ASHLAR_JOBS ||
+    Math.max(1, Math.min(os.cpus().length, Math.floor(os.totalmem() / BYTES_PER_JOB)));
+  const unwanted = ["TESTS", "TOOLS", "SERVER", "PYTHON", "EXAMPLES", "INSTALL"];
+  cmake("-S", ROOT, "-B", BUILD, "-G", succeeds("ninja", ["--version"]) ? "Ninja" : "Unix Makefiles",
+    "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_UNITY_BUILD_BATCH_SIZE=0",
+    "-DASHLAR_PRECOMPILE=ON", "-DASHLAR_NODE=ON", `-DASHLAR_NODE_PROGRAM=${process.execPath}`,
+    ...unwanted.map((part) => `-DASHLAR_${part}=OFF`));
+  cmake("--build", BUILD, "--target", "ashlar_node", "--parallel", String(jobs));
+  return path.join(BUILD, "bindings/node/ashlar.node");
+}
+
+function main() {
+  const loads = () => succeeds(process.execPath, ["-e", "require(process.argv[1])", PREBUILT]);
+  if (process.argv.includes("--if-needed") && loads()) return;
+  const addon = process.env.ASHLAR_NODE_ADDON || compile();
+  fs.mkdirSync(path.dirname(PREBUILT), { recursive: true });
+  // A running process may have the old file mapped.
+  fs.copyFileSync(addon, `${PREBUILT}.new`);
+  fs.renameSync(`${PREBUILT}.new`, PREBUILT);
+  if (path.basename(path.dirname(ROOT)) === "node_modules") {
+    fs.rmSync(BUILD, { recursive: true, force: true });
+  }
+}
+
+main();

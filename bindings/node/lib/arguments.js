@@ -1,0 +1,78 @@
+// Validates the user's arguments and converts them to what the addon takes.
+"use strict";
+
+const { fileURLToPath } = require("node:url");
+
+function failure(code, message) {
+  return Object.assign(new Error(message), { code });
+}
+
+function invalid(message) {
+  return Object.assign(new TypeError(message), { code: "ASHLAR_INVALID_ARGUMENT" });
+}
+
+function text(value, name) {
+  if (typeof value !== "string") throw invalid(`${name} must be a string`);
+  return value;
+}
+
+function textOrBytes(value, name) {
+  if (typeof value === "string") return value;
+  if (value instanceof Uint8Array) return Buffer.from(value);
+  throw invalid(`${name} must be a string, Buffer or Uint8Array`);
+}
+
+// A string or an array of strings, as an array.
+function texts(value, name) {
+  return [value ?? []].flat().map((item) => text(item, `each of ${name}`));
+}
+
+function wholeNumber(value, name) {
+  if (Number.isSafeInteger(value) && value >= 0) return value;
+  throw invalid(`${name} must be an integer of at least 0`);
+}
+
+// Returns the entry of `choices` that `value` names.
+function choice(value, name, choices) {
+  if (Object.hasOwn(choices, value)) return choices[value];
+  throw invalid(`${name} must be one of: ${Object.keys(choices).join(", ")}`);
+}
+
+function folder(value, name) {
+  const location = value instanceof URL ? fileURLToPath(value) : value;
+  if (typeof location === "string" && location !== "" && !location.includes("\0")) return location;
+  throw invalid(`${name} must be a path or a file URL`);
+}
+
+// Refuses a misspelt option, which could widen a query or weaken an index.
+function knownOptions(options, names) {
+  if (options === undefined || options === null) return {};
+  if (typeof options !== "object") throw invalid("options must be an object");
+  for (const [name, value] of Object.entries(options)) {
+    if (value !== undefined && !names.includes(name)) {
+      throw invalid(`unknown option '${name}'; this call takes ${names.join(", ")}`);
+    }
+  }
+  return options;
+}
+
+// Whether a write must reach the disk; undefined leaves it to the database.
+function onDisk(options) {
+  if (options?.sync) return true;
+  const durability = options?.durability ?? undefined;
+  return durability === undefined
+    ? undefined
+    : choice(durability, "durability", { disk: true, process: false });
+}
+
+// Milliseconds, with 0 for no expiry.
+function ttlOf(ttl) {
+  if (ttl === undefined || ttl === null || ttl === Infinity) return 0;
+  if (typeof ttl === "number" && ttl > 0 && ttl <= Number.MAX_SAFE_INTEGER) return Math.ceil(ttl);
+  throw invalid("ttl must be a positive number of milliseconds");
+}
+
+module.exports = {
+  choice, failure, folder, invalid, knownOptions, onDisk, text, textOrBytes, texts, ttlOf,
+  wholeNumber,
+};

@@ -1,0 +1,216 @@
+// The database: opening and closing, transactions, indexes and maintenance.
+"use strict";
+
+const fs = require("node:fs/promises");
+const path = require("node:path");
+const { setTimeout: sleep } = require("node:timers/promises");
+const native = require("./native");
+const { choice, failure, folder, invalid, knownOptions, onDisk, text, wholeNumber } =
+  require("./arguments");
+const { Snapshot, kDatabase, kHandle, whenOpen } = require("./level");
+const { indexOptionsOf } = require("./query");
+const { Store, methodsOf } = require("./store");
+const { Transaction, kEndedByCaller } = require("./transaction");
+
+// Compression in include/ashlar/options.h. The booleans are classic-level's.
+const COMPRESSIONS = { none: 0, lz4: 1, snappy: 2, zstd: 3, false: 0, true: 1 };
+const DEFAULT_RETRIES = 100;
+const MAXIMUM_RETRY_PAUSE_MS = 20;
+const MAXIMUM_TURN_MS = 100;
+
+function openOptionsOf(options) {
+  const { memoryBudget, logArchive } = options;
+  return {
+    createIfMissing: options.createIfMissing && !options.readOnly,
+    readOnly: Boolean(options.readOnly),
+    onDisk: onDisk(options),
+    compression: choice(options.compression ?? "lz4", "compression", COMPRESSIONS),
+    memoryBudget: memoryBudget === undefined ? undefined : wholeNumber(memoryBudget, "memoryBudget"),
+    lockWait: wholeNumber(options.lockWait ?? 0, "lockWait"),
+    logArchive: logArchive === undefined ? "" : folder(logArchive, "logArchive"),
+  };
+}
+
+// Gives an error the code and words that software built on level looks for.
+function asOpenError(error, location) {
+  if (error.code === "ASHLAR_BUSY" && /locked by/.test(error.message)) error.code = "LEVEL_LOCKED";
+  if (error.code === "ASHLAR_NOT_FOUND") {
+    error.message = `Database ${location} does not exist (${error.message})`;
+  }
+  return error;
+}
+
+const exists = (file) => fs.access(file).then(() => true, () => false);
+const backupOf = (backup) => ({ ...backup, takenAt: new Date(backup.takenAt) });
+
+class AshlarLevel extends Store {
+  #location;
+  #lastRetry = Promise.resolve();
+
+  constructor(location, options) {
+    const checked = folder(location, "the location");
+    super({
+      createIfMissing: true,
+      errorIfExists: true,
+      explicitSnapshots: true,
+      additionalMethods: methodsOf(Store, AshlarLevel),
+    }, options);
+    this.#location = checked;
+    this[kDatabase] = this;
+  }
+
+  get location() {
+    return this.#location;
+  }
+
+  async _open(options) {
+    const settings = openOptionsOf(options);
+    const location = path.resolve(this.#location);
+    if (options.errorIfExists && await exists(path.join(location, "CURRENT"))) {
+      throw failure("ASHLAR_INVALID_ARGUMENT", `Database ${location} already exists`);
+    }
+    if (settings.createIfMissing) await fs.mkdir(path.dirname(location), { recursive: true });
+    const handle = native.create();
+    try {
+      await native.open(handle, location, settings);
+    } catch (error) {
+      await native.close(handle);
+      throw asOpenError(error, location);
+    }
+    this[kHandle] = handle;
+  }
+
+  // If the engine reports lost writes, it has closed all the same, but abstract-level takes the
+  // database to be open again. Calls then fail, and a second close() succeeds.
+  async _close() {
+    const handle = this[kHandle];
+    this[kHandle] = 0;
+    if (handle !== 0) await native.close(handle);
+  }
+
+  _snapshot(options) {
+    return new Snapshot(this, options);
+  }
+
+  begin(options) {
+    return whenOpen(this, async () => {
+      const transaction = new Transaction(this, options);
+      await transaction.open();
+      return transaction;
+    });
+  }
+
+  async transaction(body, options) {
+    if (typeof body !== "function") throw invalid("the transaction's body must be a function");
+    const { retries = DEFAULT_RETRIES, ...settings } =
+      knownOptions(options, [...Transaction.OPTIONS, "retries"]);
+    wholeNumber(retries, "retries");
+    let endTurn;
+    try {
+      for (let conflicts = 0; ; conflicts++) {
+        try {
+          return await this.#attempt(body, settings);
+        } catch (error) {
+          if (error?.code !== "ASHLAR_CONFLICT" || conflicts === retries) throw error;
+        }
+        if (endTurn) await sleep(Math.random() * Math.min(2 ** conflicts, MAXIMUM_RETRY_PAUSE_MS));
+        endTurn ??= await this.#turnToRetry();
+      }
+    } finally {
+      endTurn?.();
+    }
+  }
+
+  createIndex(name, options) {
+    return whenOpen(this, () =>
+      native.createIndex(this[kHandle], text(name, "the name"), indexOptionsOf(options)));
+  }
+
+  dropIndex(name) {
+    return whenOpen(this, () => native.dropIndex(this[kHandle], text(name, "the name")));
+  }
+
+  rebuildIndex(name) {
+    return whenOpen(this, () => native.rebuildIndex(this[kHandle], text(name, "the name")));
+  }
+
+  indexes() {
+    return whenOpen(this, () => native.indexes(this[kHandle]));
+  }
+
+  sync() {
+    return whenOpen(this, () => native.sync(this[kHandle]));
+  }
+
+  flush() {
+    return whenOpen(this, () => native.flush(this[kHandle]));
+  }
+
+  compact() {
+    return whenOpen(this, () => native.compact(this[kHandle]));
+  }
+
+  verify() {
+    return whenOpen(this, () => native.verify(this[kHandle]));
+  }
+
+  statistics() {
+    return whenOpen(this, () => native.statistics(this[kHandle])).then(JSON.parse);
+  }
+
+  checkpoint(destination) {
+    return whenOpen(this, () =>
+      native.checkpoint(this[kHandle], folder(destination, "the destination")));
+  }
+
+  backup(backups) {
+    return whenOpen(this, () =>
+      native.backup(this[kHandle], folder(backups, "the folder"))).then(backupOf);
+  }
+
+  async #attempt(body, settings) {
+    const transaction = await this.begin(settings);
+    try {
+      const result = await body(transaction);
+      // Closing the database also ends the transaction, and then commit() must fail.
+      if (!transaction[kEndedByCaller]) await transaction.commit();
+      return result;
+    } finally {
+      await transaction.close();
+    }
+  }
+
+  // Transactions that conflicted retry one at a time. Otherwise n of them on one key would take
+  // n * n / 2 attempts, and run out of retries. Returns the function that ends the turn.
+  async #turnToRetry() {
+    const previous = this.#lastRetry;
+    let endTurn;
+    this.#lastRetry = new Promise((resolve) => (endTurn = resolve));
+    await previous;
+    // A body may wait for another transaction, so a turn has a time limit.
+    const timer = setTimeout(endTurn, MAXIMUM_TURN_MS);
+    return () => {
+      clearTimeout(timer);
+      endTurn();
+    };
+  }
+}
+
+async function open(location, options) {
+  const db = new AshlarLevel(location, options);
+  await db.open();
+  return db;
+}
+
+async function restoreBackup(backups, destination, options) {
+  const number = wholeNumber(knownOptions(options, ["number"]).number ?? 0, "number");
+  const folders = [folder(backups, "the folder"), folder(destination, "the destination")];
+  const handle = native.create();
+  try {
+    return backupOf(await native.restoreBackup(handle, ...folders, number));
+  } finally {
+    await native.close(handle);
+  }
+}
+
+module.exports = { AshlarLevel, open, restoreBackup };

@@ -1,0 +1,4 @@
+import * as ashlar from "./index.js";
+
+export * from "./index.js";
+export default ashlar;

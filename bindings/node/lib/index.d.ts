@@ -1,0 +1,295 @@
+import {
+  AbstractBatchOperation,
+  AbstractBatchOptions,
+  AbstractChainedBatch,
+  AbstractChainedBatchPutOptions,
+  AbstractChainedBatchWriteOptions,
+  AbstractClearOptions,
+  AbstractDatabaseHooks,
+  AbstractDatabaseOptions,
+  AbstractDelOptions,
+  AbstractHasOptions,
+  AbstractIterator,
+  AbstractIteratorOptions,
+  AbstractLevel,
+  AbstractOpenOptions,
+  AbstractPutOptions,
+  AbstractSnapshot,
+  Transcoder,
+} from "abstract-level";
+
+/** "disk" survives a power loss; "process" survives the end of the process. */
+export type Durability = "disk" | "process";
+export type Location = string | URL;
+/** The first bytes of the keys that a query or index covers. */
+export type Prefix = string | Uint8Array;
+/** Text such as "age > 30", or an object such as { age: { $gt: 30 } }. */
+export type Filter = string | object;
+/** A merge patch, or operators such as { $inc: { visits: 1 } }. */
+export type Update = string | object;
+/** "age", "-age" for descending order, or { age: -1 }. */
+export type OrderedField = string | Record<string, 1 | -1 | "asc" | "desc">;
+
+export type ErrorCode =
+  | `LEVEL_${string}`
+  | "ASHLAR_BUSY"
+  | "ASHLAR_CONFLICT"
+  | "ASHLAR_DUPLICATE"
+  | "ASHLAR_ERROR"
+  | "ASHLAR_INVALID_ARGUMENT"
+  | "ASHLAR_NO_SPACE"
+  | "ASHLAR_NOT_FOUND"
+  | "ASHLAR_NOT_LOADED"
+  | "ASHLAR_OUT_OF_MEMORY"
+  | "ASHLAR_TOO_LARGE"
+  | "ASHLAR_WRONG_TYPE";
+
+export interface OpenOptions extends AbstractOpenOptions {
+  /** The default is "disk". */
+  durability?: Durability | undefined;
+  /** Bytes; at least 16 MiB. The default is a quarter of the machine's memory. */
+  memoryBudget?: number | undefined;
+  compression?: "none" | "lz4" | "snappy" | "zstd" | boolean | undefined;
+  /** Reads the state at the time of opening, also beside a writer. */
+  readOnly?: boolean | undefined;
+  /** Milliseconds to wait for another writer to close the database. */
+  lockWait?: number | undefined;
+  /** A folder that keeps the WAL for point-in-time recovery. */
+  logArchive?: Location | undefined;
+}
+
+export interface DatabaseOptions<K, V>
+  extends AbstractDatabaseOptions<K, V>, Omit<OpenOptions, "passive"> {}
+
+export interface WriteOptions {
+  durability?: Durability | undefined;
+  /** True means durability "disk". */
+  sync?: boolean | undefined;
+}
+
+export interface TtlOptions {
+  /** Milliseconds until the entry expires. */
+  ttl?: number | undefined;
+}
+
+export interface PutOptions<K, V> extends AbstractPutOptions<K, V>, WriteOptions, TtlOptions {}
+export interface DelOptions<K> extends AbstractDelOptions<K>, WriteOptions {}
+export interface BatchOptions<K, V> extends AbstractBatchOptions<K, V>, WriteOptions, TtlOptions {}
+export type BatchOperation<TDatabase, K, V> = AbstractBatchOperation<TDatabase, K, V> & TtlOptions;
+
+export interface ChainedBatch<TDatabase, KDefault, VDefault>
+  extends AbstractChainedBatch<TDatabase, KDefault, VDefault> {
+  put(key: KDefault, value: VDefault): this;
+  put<K = KDefault, V = VDefault>(
+    key: K, value: V, options: AbstractChainedBatchPutOptions<TDatabase, K, V> & TtlOptions): this;
+  write(options?: AbstractChainedBatchWriteOptions & WriteOptions & TtlOptions): Promise<void>;
+}
+
+export interface QueryOptions {
+  sort?: OrderedField | OrderedField[] | undefined;
+  limit?: number | undefined;
+  skip?: number | undefined;
+  /** Overrules the planner: "scan", "index NAME", "intersect NAME NAME" or "union". */
+  plan?: string | undefined;
+  /** The ICU locale that sorts strings. */
+  collation?: string | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+export interface ReadQueryOptions extends QueryOptions {
+  snapshot?: AbstractSnapshot | undefined;
+}
+
+export interface ExplainOptions extends ReadQueryOptions {
+  /** Returns only these fields. */
+  fields?: string | string[] | undefined;
+  /** Returns all but these fields. */
+  without?: string | string[] | undefined;
+  /** Continues after the page that returned this token. */
+  after?: string | undefined;
+}
+
+export interface FindOptions<K, V> extends ExplainOptions {
+  keyEncoding?: string | Transcoder.PartialEncoding<K> | undefined;
+  /** The default is "json", whatever the database's encoding. */
+  valueEncoding?: string | Transcoder.PartialDecoder<V> | undefined;
+}
+
+export interface UpdateWhereOptions extends QueryOptions {
+  /** Inserts a document if none matches. */
+  upsert?: boolean | undefined;
+  upsertKey?: Prefix | undefined;
+}
+
+export interface Page<K, V> {
+  entries: Array<[K, V]>;
+  /** The `after` option for the next page; undefined if this page was not full. */
+  after: string | undefined;
+}
+
+export type Aggregate =
+  | { $count: object }
+  | { $sum: string }
+  | { $avg: string }
+  | { $min: string }
+  | { $max: string };
+
+export interface Grouping {
+  by?: string | string[] | undefined;
+  /** The members of each result. The default is { count: { $count: {} } }. */
+  values?: Record<string, Aggregate> | undefined;
+}
+
+export interface IndexOptions {
+  prefix?: Prefix | undefined;
+  fields: OrderedField | OrderedField[];
+  unique?: boolean | undefined;
+  /** Leaves out documents that have none of the fields. */
+  sparse?: boolean | undefined;
+  /** Indexes only the documents that match. */
+  where?: Filter | undefined;
+  /** The ICU locale that orders and compares strings. */
+  collation?: string | undefined;
+  /** False resolves once the build has started. */
+  wait?: boolean | undefined;
+}
+
+export interface IndexInfo {
+  name: string;
+  prefix: string;
+  fields: Array<{ path: string; descending: boolean }>;
+  unique: boolean;
+  sparse: boolean;
+  where: string;
+  collation: string;
+  state: "building" | "ready" | "failed";
+  documentsDone: number;
+  documentsTotal: number;
+  entries: number;
+  /** Why the build failed. */
+  message: string;
+}
+
+export interface TransactionOptions extends WriteOptions {
+  isolation?: "serializable" | "snapshot" | undefined;
+  readOnly?: boolean | undefined;
+  /** Milliseconds after which every call fails with LEVEL_ABORTED. */
+  timeout?: number | undefined;
+}
+
+export interface BackupInfo {
+  number: number;
+  takenAt: Date;
+  files: number;
+  bytes: number;
+}
+
+export interface VerifyReport {
+  files: number;
+  bytes: number;
+  entries: number;
+  problems: string[];
+}
+
+/** What databases and transactions have in common. */
+declare class Store<KDefault, VDefault>
+  extends AbstractLevel<Buffer | Uint8Array | string, KDefault, VDefault> {
+  /** Not tied to this class, so that it can be assigned to AbstractLevel. */
+  hooks: AbstractDatabaseHooks<any>;
+
+  put(key: KDefault, value: VDefault): Promise<void>;
+  put<K = KDefault, V = VDefault>(key: K, value: V, options: PutOptions<K, V>): Promise<void>;
+  del(key: KDefault): Promise<void>;
+  del<K = KDefault>(key: K, options: DelOptions<K>): Promise<void>;
+  batch(operations: Array<BatchOperation<typeof this, KDefault, VDefault>>): Promise<void>;
+  batch<K = KDefault, V = VDefault>(
+    operations: Array<BatchOperation<typeof this, K, V>>, options: BatchOptions<K, V>): Promise<void>;
+  batch(): ChainedBatch<typeof this, KDefault, VDefault>;
+  clear(): Promise<void>;
+  clear<K = KDefault>(options: AbstractClearOptions<K> & WriteOptions): Promise<void>;
+
+  /** These block the thread while they wait for the disk, as getSync() does. */
+  putSync(key: KDefault, value: VDefault): void;
+  putSync<K = KDefault, V = VDefault>(key: K, value: V, options: PutOptions<K, V>): void;
+  delSync(key: KDefault): void;
+  delSync<K = KDefault>(key: K, options: DelOptions<K>): void;
+  entriesSync<K = KDefault, V = VDefault>(
+    options?: Omit<AbstractIteratorOptions<K, V>, "signal">): IterableIterator<[K, V]>;
+
+  /** Milliseconds left; Infinity if the key never expires, undefined if there is no such key. */
+  ttl<K = KDefault>(key: K, options?: AbstractHasOptions<K>): Promise<number | undefined>;
+  /** `when` is a Date or milliseconds from now. Resolves to whether the key exists. */
+  expire<K = KDefault>(key: K, when: Date | number, options?: DelOptions<K>): Promise<boolean>;
+  /** Removes the expiry. Resolves to whether the key exists. */
+  persist<K = KDefault>(key: K, options?: DelOptions<K>): Promise<boolean>;
+  /** The sum is a BigInt if the delta is one, or if it is not a safe integer. */
+  increment<K = KDefault>(
+    key: K, delta?: number | bigint, options?: DelOptions<K> & TtlOptions): Promise<number | bigint>;
+  /** Changes one document atomically. Resolves to false if there is no such key. */
+  update<K = KDefault>(
+    key: K, update: Update, options?: DelOptions<K> & { upsert?: boolean }): Promise<boolean>;
+  /** Counts keys, whatever their values. */
+  count(prefix?: Prefix, options?: { snapshot?: AbstractSnapshot }): Promise<number>;
+
+  find<V = any, K = KDefault>(prefix: Prefix, filter?: Filter, options?: FindOptions<K, V>):
+    AbstractIterator<typeof this, K, V>;
+  findPage<V = any, K = KDefault>(
+    prefix: Prefix, filter: Filter, options: FindOptions<K, V> & { limit: number }): Promise<Page<K, V>>;
+  countWhere(prefix: Prefix, filter?: Filter, options?: ReadQueryOptions): Promise<number>;
+  distinct<T = any>(
+    prefix: Prefix, field: string, filter?: Filter, options?: ReadQueryOptions): Promise<T[]>;
+  group<T = any>(
+    prefix: Prefix, grouping: Grouping, filter?: Filter, options?: ReadQueryOptions): Promise<T[]>;
+  explain(prefix: Prefix, filter?: Filter, options?: ExplainOptions):
+    Promise<{ text: string; plan: any }>;
+  /** These change all matches in one commit, and resolve to their number. */
+  updateWhere(
+    prefix: Prefix, filter: Filter, update: Update, options?: UpdateWhereOptions): Promise<number>;
+  deleteWhere(prefix: Prefix, filter: Filter, options?: QueryOptions): Promise<number>;
+}
+
+export interface Transaction<KDefault = string, VDefault = string> extends Store<KDefault, VDefault> {
+  /** Rejects with ASHLAR_CONFLICT if another commit changed what the transaction read. */
+  commit(): Promise<void>;
+  /** Does nothing if the transaction has ended. */
+  rollback(): Promise<void>;
+  savepoint(name: string): Promise<void>;
+  rollbackTo(name: string): Promise<void>;
+}
+
+export declare class AshlarLevel<KDefault = string, VDefault = string>
+  extends Store<KDefault, VDefault> {
+  constructor(location: Location, options?: DatabaseOptions<KDefault, VDefault>);
+  get location(): string;
+  open(options?: OpenOptions): Promise<void>;
+
+  begin(options?: TransactionOptions): Promise<Transaction<KDefault, VDefault>>;
+  /** Runs `body` and commits. After a conflict it runs again, by default up to 100 times. */
+  transaction<T>(
+    body: (transaction: Transaction<KDefault, VDefault>) => T | Promise<T>,
+    options?: TransactionOptions & { retries?: number }): Promise<T>;
+
+  createIndex(name: string, options: IndexOptions): Promise<void>;
+  dropIndex(name: string): Promise<void>;
+  rebuildIndex(name: string): Promise<void>;
+  indexes(): Promise<IndexInfo[]>;
+
+  /** Resolves once all earlier writes are on disk. */
+  sync(): Promise<void>;
+  flush(): Promise<void>;
+  compact(): Promise<void>;
+  verify(): Promise<VerifyReport>;
+  statistics(): Promise<Record<string, any>>;
+  checkpoint(destination: Location): Promise<void>;
+  backup(folder: Location): Promise<BackupInfo>;
+}
+
+/** Creates an AshlarLevel and waits until it is open. */
+export declare function open<K = string, V = string>(
+  location: Location, options?: DatabaseOptions<K, V>): Promise<AshlarLevel<K, V>>;
+
+/** Restores the latest backup, or the one with this number, into a new folder. */
+export declare function restoreBackup(
+  folder: Location, destination: Location, options?: { number?: number }): Promise<BackupInfo>;
+
+export {};

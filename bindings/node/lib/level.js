@@ -1,0 +1,185 @@
+// The abstract-level interface on a native source, which is a database or a transaction.
+"use strict";
+
+const { markAsUntransferable } = require("node:worker_threads");
+const { AbstractChainedBatch, AbstractLevel, AbstractSnapshot } = require("abstract-level");
+const native = require("./native");
+const { failure, invalid, onDisk, ttlOf } = require("./arguments");
+const { BufferView, Cursor, boundsOf } = require("./cursor");
+const { EntryIterator, KeyIterator, ValueIterator } = require("./iterators");
+const { Query } = require("./query");
+
+// The native handle of a database, transaction or snapshot.
+const kHandle = Symbol("handle");
+// The database that a transaction or snapshot belongs to, or the database itself.
+const kDatabase = Symbol("database");
+
+// Small values of synchronous gets share slabs, like the Buffers of Node's own pool.
+const SLAB_BYTES = 16384;
+const SLAB_RESERVE_BYTES = 512;
+let slab;
+let slabMemory;
+let slabUsed = SLAB_BYTES;
+
+function getBytesSync(source, key) {
+  if (slabUsed > SLAB_BYTES - SLAB_RESERVE_BYTES) {
+    slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
+    slabMemory = slab.buffer;
+    slabUsed = 0;
+    markAsUntransferable(slabMemory);
+  }
+  const size = native.getBytesSync(source, key, slab, slabUsed);
+  if (typeof size !== "number") return size;
+  const value = new BufferView(slabMemory, slabUsed, size);
+  slabUsed += (size + 7) & ~7;
+  return value;
+}
+
+class Snapshot extends AbstractSnapshot {
+  constructor(db, options) {
+    super(options);
+    this[kDatabase] = db;
+    this[kHandle] = native.snapshot(db[kHandle]);
+  }
+
+  async _close() {
+    native.releaseSnapshot(this[kHandle]);
+  }
+}
+
+// Returns the handle that a read with these options goes to.
+function sourceOf(level, options) {
+  const snapshot = options?.snapshot;
+  if (snapshot === undefined || snapshot === null) return level[kHandle];
+  if (snapshot[kDatabase] !== level) {
+    throw invalid("the snapshot belongs to another database, or was passed to a transaction");
+  }
+  // Throws if the snapshot is closed.
+  snapshot.ref();
+  snapshot.unref();
+  return snapshot[kHandle];
+}
+
+// Copies Buffers, so that the caller may reuse them before write().
+class ChainedBatch extends AbstractChainedBatch {
+  #operations = [];
+
+  constructor(db) {
+    super(db, { add: true });
+  }
+
+  _add(operation) {
+    if (operation.type === "put") ttlOf(operation.ttl);
+    const copy = (data) => (data instanceof Uint8Array ? Buffer.from(data) : data);
+    operation.key = copy(operation.key);
+    operation.value = copy(operation.value);
+    this.#operations.push(operation);
+  }
+
+  _clear() {
+    this.#operations = [];
+  }
+
+  async _write(options) {
+    return this.db._batch(this.#operations, options);
+  }
+}
+
+class Level extends AbstractLevel {
+  constructor(manifest, options) {
+    super({
+      encodings: { buffer: true, utf8: true, view: true },
+      has: true,
+      getSync: true,
+      signals: { iterators: true },
+      ...manifest,
+    }, options);
+  }
+
+  _get(key, options) {
+    return native.get(sourceOf(this, options), key, options.valueEncoding === "utf8");
+  }
+
+  _getSync(key, options) {
+    const source = sourceOf(this, options);
+    if (options.valueEncoding === "utf8") return native.getTextSync(source, key);
+    return getBytesSync(source, key);
+  }
+
+  _getMany(keys, options) {
+    return native.getMany(sourceOf(this, options), keys, options.valueEncoding === "utf8");
+  }
+
+  async _has(key, options) {
+    return (await this._hasMany([key], options))[0];
+  }
+
+  _hasMany(keys, options) {
+    return native.hasMany(sourceOf(this, options), keys);
+  }
+
+  _put(key, value, options) {
+    return native.write(this[kHandle], onDisk(options), key, value, ttlOf(options.ttl));
+  }
+
+  _del(key, options) {
+    return native.write(this[kHandle], onDisk(options), key);
+  }
+
+  _batch(operations, options) {
+    const writes = [];
+    for (const operation of operations) {
+      const ttl = operation.type === "put" ? ttlOf(operation.ttl ?? options.ttl) : undefined;
+      writes.push(this.#keyOf(operation), operation.value, ttl);
+    }
+    return native.writeMany(this[kHandle], onDisk(options), writes);
+  }
+
+  _chainedBatch() {
+    return new ChainedBatch(this);
+  }
+
+  _clear(options) {
+    const { from, to } = boundsOf(options);
+    const { reverse, limit } = options;
+    return native.clear(sourceOf(this, options), onDisk(options), from, to, reverse, limit);
+  }
+
+  _iterator(options) {
+    const query = options.query instanceof Query ? options.query : undefined;
+    return new EntryIterator(this, options, new Cursor(sourceOf(this, options), options, query));
+  }
+
+  _keys(options) {
+    const cursor = new Cursor(sourceOf(this, options), { ...options, keys: true, values: false });
+    return new KeyIterator(this, options, cursor);
+  }
+
+  _values(options) {
+    const cursor = new Cursor(sourceOf(this, options), { ...options, keys: false, values: true });
+    return new ValueIterator(this, options, cursor);
+  }
+
+  // abstract-level prefixes only the keys of its own sublevels. A transaction's batch may also name
+  // those of its database.
+  #keyOf({ key, keyEncoding, sublevel }) {
+    if (sublevel === undefined || sublevel === null) return key;
+    if ((sublevel.db ?? sublevel)[kDatabase] !== this[kDatabase]) {
+      throw invalid("the sublevel belongs to another database");
+    }
+    return sublevel.prefixKey(key, keyEncoding, false);
+  }
+}
+
+function requireOpen(level) {
+  if (level.status !== "open") throw failure("LEVEL_DATABASE_NOT_OPEN", "Database is not open");
+}
+
+// Runs `action` now, or once the database has opened.
+async function whenOpen(level, action) {
+  if (level.status === "opening") return level.deferAsync(() => whenOpen(level, action));
+  requireOpen(level);
+  return action();
+}
+
+module.exports = { Level, Snapshot, kDatabase, kHandle, requireOpen, sourceOf, whenOpen };

@@ -1,0 +1,166 @@
+// What databases and transactions offer beyond abstract-level: synchronous writes and scans, TTL,
+// counters, updates and queries.
+"use strict";
+
+const native = require("./native");
+const { failure, invalid, onDisk, text, textOrBytes, ttlOf } = require("./arguments");
+const { throwIfAborted, watchSignal } = require("./cursor");
+const { SyncIterator } = require("./iterators");
+const { Level, kHandle, requireOpen, sourceOf, whenOpen } = require("./level");
+const { Query, groupingOf, updateText } = require("./query");
+
+const FIND_OPTIONS = [...Query.FIND_OPTIONS, "keyEncoding", "valueEncoding"];
+const UPDATE_OPTIONS = [...Query.WRITE_OPTIONS, "upsert", "upsertKey"];
+
+// The `additionalMethods` of a manifest: the public methods that these classes define.
+function methodsOf(...classes) {
+  const names = classes.flatMap(({ prototype }) =>
+    Object.entries(Object.getOwnPropertyDescriptors(prototype))
+      .filter(([name, { value }]) => value && name !== "constructor" && !name.startsWith("_"))
+      .map(([name]) => [name, true]));
+  return Object.fromEntries(names);
+}
+
+class Store extends Level {
+  putSync(key, value, options) {
+    this.#requireSyncWrites();
+    this._assertValidValue(value);
+    const encodedKey = this.#encodeKey(key, options);
+    const valueEncoding = this.valueEncoding(options?.valueEncoding);
+    const encodedValue = valueEncoding.encode(value);
+    native.writeSync(this[kHandle], onDisk(options), encodedKey, encodedValue, ttlOf(options?.ttl));
+    if (this.listenerCount("write") === 0) return;
+    this.#emitWrite({ type: "put", key, encodedKey, value, valueEncoding, encodedValue }, options);
+  }
+
+  delSync(key, options) {
+    this.#requireSyncWrites();
+    const encodedKey = this.#encodeKey(key, options);
+    native.writeSync(this[kHandle], onDisk(options), encodedKey);
+    if (this.listenerCount("write") > 0) this.#emitWrite({ type: "del", key, encodedKey }, options);
+  }
+
+  entriesSync(options) {
+    requireOpen(this);
+    return new SyncIterator(this, sourceOf(this, options), options ?? {});
+  }
+
+  ttl(key, options) {
+    return whenOpen(this, () => native.ttl(sourceOf(this, options), this.#encodeKey(key, options)));
+  }
+
+  expire(key, when, options) {
+    return whenOpen(this, () => {
+      const time = when instanceof Date ? when.getTime() : Date.now() + when;
+      if (when === null || !Number.isFinite(time)) {
+        throw invalid("the expiry must be a Date or a number of milliseconds from now");
+      }
+      return native.expire(this[kHandle], onDisk(options), this.#encodeKey(key, options), time);
+    });
+  }
+
+  persist(key, options) {
+    return whenOpen(this, () =>
+      native.persist(this[kHandle], onDisk(options), this.#encodeKey(key, options)));
+  }
+
+  increment(key, delta = 1, options) {
+    return whenOpen(this, async () => {
+      if (typeof delta !== "bigint" && !Number.isSafeInteger(delta)) {
+        throw invalid("the delta must be a safe integer or a BigInt");
+      }
+      const sum = await native.increment(this[kHandle], onDisk(options),
+        this.#encodeKey(key, options), BigInt(delta), ttlOf(options?.ttl));
+      return typeof delta === "number" && Number.isSafeInteger(Number(sum)) ? Number(sum) : sum;
+    });
+  }
+
+  update(key, update, options) {
+    return whenOpen(this, () => native.update(this[kHandle], onDisk(options),
+      this.#encodeKey(key, options), updateText(update), Boolean(options?.upsert)));
+  }
+
+  count(prefix = "", options) {
+    return whenOpen(this, () =>
+      native.count(sourceOf(this, options), textOrBytes(prefix, "the prefix")));
+  }
+
+  find(prefix, filter = "", options) {
+    return this.#documents(new Query(prefix, filter, options, FIND_OPTIONS), options);
+  }
+
+  async findPage(prefix, filter, options) {
+    const query = new Query(prefix, filter ?? "", options, FIND_OPTIONS);
+    if (query.limit < 1) throw invalid("findPage needs a limit of at least 1");
+    const entries = await this.#documents(query, options).all();
+    return { entries, after: entries.length === query.limit ? query.resumeToken : undefined };
+  }
+
+  countWhere(prefix, filter = "", options) {
+    return this.#run(prefix, filter, options, Query.READ_OPTIONS, native.countWhere);
+  }
+
+  distinct(prefix, field, filter = "", options) {
+    return this.#run(prefix, filter, options, Query.READ_OPTIONS,
+      (reader) => native.distinct(reader, text(field, "the field"))).then(JSON.parse);
+  }
+
+  group(prefix, grouping, filter = "", options) {
+    return this.#run(prefix, filter, options, Query.READ_OPTIONS,
+      (reader) => native.group(reader, groupingOf(grouping))).then(JSON.parse);
+  }
+
+  async explain(prefix, filter = "", options) {
+    const plan = await this.#run(prefix, filter, options, Query.FIND_OPTIONS, native.explain);
+    return { text: plan.text, plan: JSON.parse(plan.json) };
+  }
+
+  updateWhere(prefix, filter, update, options) {
+    return this.#run(prefix, filter, options, UPDATE_OPTIONS,
+      (reader) => native.updateWhere(reader, updateText(update)));
+  }
+
+  deleteWhere(prefix, filter, options) {
+    return this.#run(prefix, filter, options, Query.WRITE_OPTIONS, native.deleteWhere);
+  }
+
+  #encodeKey(key, options) {
+    this._assertValidKey(key);
+    return this.keyEncoding(options?.keyEncoding).encode(key);
+  }
+
+  #requireSyncWrites() {
+    requireOpen(this);
+    if (this.hooks.prewrite.noop) return;
+    throw failure("LEVEL_NOT_SUPPORTED", "Synchronous writes cannot run prewrite hooks");
+  }
+
+  #emitWrite(operation, options) {
+    const keyEncoding = this.keyEncoding(options?.keyEncoding);
+    this.emit("write", [{ ...options, ...operation, keyEncoding }]);
+  }
+
+  #documents(query, options) {
+    const { keyEncoding, valueEncoding = "json", signal, snapshot } = options ?? {};
+    return this.iterator({ query, keyEncoding, valueEncoding, signal, snapshot });
+  }
+
+  // Runs a query that has one result, which `call` gets from the native reader.
+  #run(prefix, filter, options, optionNames, call) {
+    return whenOpen(this, async () => {
+      const query = new Query(prefix, filter, options, optionNames);
+      throwIfAborted(options?.signal);
+      const reader = native.openQuery(sourceOf(this, options), query);
+      let stopWatching;
+      try {
+        stopWatching = watchSignal(options?.signal, () => native.abort(reader));
+        return await call(reader);
+      } finally {
+        stopWatching?.();
+        native.releaseReader(reader, true);
+      }
+    });
+  }
+}
+
+module.exports = { Store, methodsOf };

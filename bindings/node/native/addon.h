@@ -1,0 +1,90 @@
+// The addon's state in one JavaScript thread, and the form of the functions that it exports.
+//
+// Only the modules in lib/ call these functions, and they validate the user's arguments first.
+// JavaScript refers to native objects by numbered handles, which are never reused: a call on a
+// closed object finds no handle and throws. No lifetime depends on the garbage collector.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "js.h"
+#include "reader.h"
+#include "source.h"
+
+namespace ashlar::node {
+
+using Handle = int64_t;
+
+// Threads: its JavaScript thread only.
+struct Addon {
+  Handle add(Source source) {
+    sources.emplace(++last_handle, std::move(source));
+    return last_handle;
+  }
+  Handle add(std::shared_ptr<Reader> reader) {
+    readers.emplace(++last_handle, std::move(reader));
+    return last_handle;
+  }
+
+  Handle last_handle = 0;
+  std::vector<std::weak_ptr<Store>> stores;  // includes those that are closing
+  std::unordered_map<Handle, Source> sources;
+  std::unordered_map<Handle, std::shared_ptr<Reader>> readers;
+  std::string value;  // reused by synchronous gets
+};
+
+// One call from JavaScript. Its first argument is the handle of a source or a reader.
+struct Call {
+  Value operator[](std::size_t index) const { return {js.env, arguments[index]}; }
+  Handle handle() const { return (*this)[0].integer(); }
+  const Source& source() const { return find(addon.sources); }
+  const std::shared_ptr<Reader>& reader() const { return find(addon.readers); }
+
+  template <typename Map>
+  const typename Map::mapped_type& find(const Map& objects) const {
+    const auto position = objects.find(handle());
+    if (position == objects.end()) require(Status::invalid_argument("the handle is closed"));
+    return position->second;
+  }
+
+  Addon& addon;
+  Js js;
+  std::array<napi_value, 6> arguments;
+};
+
+struct Export {
+  const char* name;
+  napi_value (*function)(const Call&);
+};
+
+std::span<const Export> database_exports();
+std::span<const Export> key_exports();
+std::span<const Export> query_exports();
+
+inline Reply boolean_reply(bool value) {
+  return [value](Js js) { return js.boolean(value); };
+}
+
+inline Reply count_reply(uint64_t value) {
+  return [value](Js js) { return js.count(value); };
+}
+
+inline Reply text_reply(std::string value) {
+  return [value = std::move(value)](Js js) { return js.text(value); };
+}
+
+// Throws an error, or replies with undefined.
+inline Reply status_reply(Status status) {
+  require(std::move(status));
+  return {};
+}
+
+}  // namespace ashlar::node

@@ -1,0 +1,176 @@
+// Exported functions for opening and closing, snapshots, transactions and maintenance.
+#include <chrono>
+#include <utility>
+
+#include "addon.h"
+
+namespace ashlar::node {
+namespace {
+
+// () -> the handle of a database that is not open yet
+napi_value create_store(const Call& call) {
+  auto store = std::make_shared<Store>(Store{std::make_shared<Scheduler>(call.js.env)});
+  std::erase_if(call.addon.stores, [](const auto& weak) { return weak.expired(); });
+  call.addon.stores.push_back(store);
+  return call.js.count(call.addon.add(Source{std::move(store)}));
+}
+
+// (database, path, options)
+napi_value open_store(const Call& call) {
+  const Value given = call[2];
+  Options options;
+  if (!given["memoryBudget"].is_undefined())
+    options.memory_budget = given["memoryBudget"].integer();
+  options.durability = durability_of(given["onDisk"]).value_or(options.durability);
+  options.compression = static_cast<Compression>(given["compression"].integer());
+  options.create_if_missing = given["createIfMissing"].boolean();
+  options.read_only = given["readOnly"].boolean();
+  options.log_archive = given["logArchive"].bytes();
+  options.lock_wait = std::chrono::milliseconds(given["lockWait"].integer());
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source, path = call[1].bytes(), options] {
+    source.store->database = require(Database::open(path, options));
+    return Reply();
+  });
+}
+
+// (database). Pending calls finish first. Readers and transactions have been released.
+napi_value close_store(const Call& call) {
+  const std::shared_ptr<Store> store = call.source().store;
+  std::erase_if(call.addon.sources, [&](const auto& entry) { return entry.second.store == store; });
+  return store->scheduler->submit_last(
+      [store] { return status_reply(Database::close(std::move(store->database))); });
+}
+
+// (database) -> handle
+napi_value take_snapshot(const Call& call) {
+  return call.js.count(call.addon.add(call.source().pinned()));
+}
+
+// (snapshot)
+napi_value release_snapshot(const Call& call) {
+  call.addon.sources.erase(call.handle());
+  return nullptr;
+}
+
+// (database, serializable, readOnly, onDisk, ageLimit) -> handle
+napi_value begin_transaction(const Call& call) {
+  const TransactionOptions options{
+      .isolation = call[1].boolean() ? Isolation::kSerializable : Isolation::kSnapshot,
+      .read_only = call[2].boolean(),
+      .durability = durability_of(call[3]),
+      .age_limit = std::chrono::milliseconds(call[4].integer())};
+  Source source = call.source();
+  source.transaction = std::make_shared<Transaction>(source.database().begin(options));
+  const Handle handle = call.addon.add(std::move(source));
+  call.addon.sources[handle].transaction_queue = handle;
+  return call.js.count(handle);
+}
+
+// (transaction, commit)
+napi_value end_transaction(const Call& call) {
+  const Source source = call.source();
+  call.addon.sources.erase(call.handle());
+  return source.submit(kSlowQueue, [source, commit = call[1].boolean()] {
+    if (commit) return status_reply(source.transaction->commit());
+    source.transaction->rollback();
+    return Reply();
+  });
+}
+
+// (transaction, name)
+template <Status (Transaction::*Function)(std::string_view)>
+napi_value call_with_savepoint(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source, name = call[1].bytes()] {
+    return status_reply((*source.transaction.*Function)(name));
+  });
+}
+
+// (database)
+template <Status (Database::*Function)(), QueueId Queue>
+napi_value maintain(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(Queue, [source] { return status_reply((source.database().*Function)()); });
+}
+
+// (database, folder)
+napi_value make_checkpoint(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source, folder = call[1].bytes()] {
+    return status_reply(source.database().checkpoint(folder));
+  });
+}
+
+Reply backup_reply(const BackupInfo& backup) {
+  return [backup](Js js) {
+    return js.object({{"number", js.count(backup.number)},
+                      {"takenAt", js.count(backup.taken_us / 1000)},
+                      {"files", js.count(backup.files)},
+                      {"bytes", js.count(backup.bytes)}});
+  };
+}
+
+// (database, folder)
+napi_value make_backup(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source, folder = call[1].bytes()] {
+    return backup_reply(require(source.database().backup(folder)));
+  });
+}
+
+// (database that is not open, folder, destination, number)
+napi_value restore_from_backup(const Call& call) {
+  const RestoreOptions options{.number = static_cast<uint64_t>(call[3].integer())};
+  return call.source().submit(kSlowQueue, [from = call[1].bytes(), to = call[2].bytes(), options] {
+    return backup_reply(require(restore_backup(from, to, options)).backup);
+  });
+}
+
+// (database)
+napi_value verify_files(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source]() -> Reply {
+    return [report = require(source.database().verify())](Js js) {
+      const auto text = [&](const std::string& problem) { return js.text(problem); };
+      return js.object({{"files", js.count(report.files)},
+                        {"bytes", js.count(report.bytes)},
+                        {"entries", js.count(report.entries)},
+                        {"problems", js.array(report.problems, text)}});
+    };
+  });
+}
+
+// (database) -> JSON
+napi_value read_statistics(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue,
+                       [source] { return text_reply(source.database().statistics().to_json()); });
+}
+
+}  // namespace
+
+std::span<const Export> database_exports() {
+  static constexpr Export kExports[] = {
+      {"create", create_store},
+      {"open", open_store},
+      {"close", close_store},
+      {"snapshot", take_snapshot},
+      {"releaseSnapshot", release_snapshot},
+      {"begin", begin_transaction},
+      {"end", end_transaction},
+      {"savepoint", call_with_savepoint<&Transaction::savepoint>},
+      {"rollbackTo", call_with_savepoint<&Transaction::rollback_to>},
+      {"sync", maintain<&Database::sync, kWriteQueue>},
+      {"flush", maintain<&Database::flush, kSlowQueue>},
+      {"compact", maintain<&Database::compact, kSlowQueue>},
+      {"checkpoint", make_checkpoint},
+      {"backup", make_backup},
+      {"restoreBackup", restore_from_backup},
+      {"verify", verify_files},
+      {"statistics", read_statistics},
+  };
+  return kExports;
+}
+
+}  // namespace ashlar::node

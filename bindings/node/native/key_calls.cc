@@ -1,0 +1,283 @@
+// Exported functions that read and write keys and ranges.
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <optional>
+#include <utility>
+
+#include "addon.h"
+#include "keys.h"
+
+namespace ashlar::node {
+namespace {
+
+using std::chrono::milliseconds;
+
+// A larger buffer is freed after a synchronous get.
+constexpr std::size_t kMaximumReusedValueBytes = std::size_t{1} << 20;
+// An upper bound on what a write takes in a commit besides its key and value.
+constexpr std::size_t kWriteOverheadBytes = 32;
+constexpr std::size_t kDeletionsPerCommit = 4096;
+
+std::vector<std::string> engine_keys(const Value& keys) {
+  std::vector<std::string> result;
+  for (const Value& key : keys.elements()) result.push_back(engine_key(key));
+  return result;
+}
+
+// (source, key, asText)
+napi_value get_value(const Call& call) {
+  const Source source = call.source().pinned();
+  const bool as_text = call[2].boolean();
+  return source.submit(kGetQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
+    std::string value;
+    if (!source.get(key, &value)) return {};
+    return [value = std::move(value), as_text](Js js) { return js.value(value, as_text); };
+  });
+}
+
+// Runs a synchronous get of (source, key), and returns what `convert` makes of the value.
+template <typename Convert>
+napi_value get_now(const Call& call, Convert convert) {
+  const Source& source = call.source();
+  source.require_idle();
+  std::string& value = call.addon.value;
+  if (!source.get(engine_key(Bytes(call[1]).view()), &value)) return nullptr;
+  napi_value result = convert(value);
+  if (value.capacity() > kMaximumReusedValueBytes) std::string().swap(value);
+  return result;
+}
+
+// (source, key)
+napi_value get_text_now(const Call& call) {
+  return get_now(call, [&](std::string_view value) { return call.js.text(value); });
+}
+
+// (source, key, slab, offset) -> the size of the value, which was copied into the slab at that
+// offset, or a Buffer if it does not fit. Creating a Buffer here costs more than the get.
+napi_value get_bytes_now(const Call& call) {
+  return get_now(call, [&](std::string_view value) {
+    const std::span<char> slab = call[2].memory();
+    const auto offset = static_cast<std::size_t>(call[3].integer());
+    if (offset > slab.size() || value.size() > slab.size() - offset) return call.js.buffer(value);
+    std::copy(value.begin(), value.end(), slab.subspan(offset).begin());
+    return call.js.count(value.size());
+  });
+}
+
+// (source, keys, asText)
+napi_value get_values(const Call& call) {
+  const Source source = call.source().pinned();
+  const bool as_text = call[2].boolean();
+  return source.submit(kSlowQueue, [source, keys = engine_keys(call[1]), as_text]() -> Reply {
+    const std::vector<std::string_view> views(keys.begin(), keys.end());
+    auto values =
+        require(source.transaction ? source.transaction->get_many(views)
+                                   : source.database().get_many(views, source.read_options()));
+    return [values = std::move(values), as_text](Js js) {
+      return js.array(values, [&](const std::optional<std::string>& value) {
+        return value ? js.value(*value, as_text) : js.undefined();
+      });
+    };
+  });
+}
+
+// (source, keys)
+napi_value have_keys(const Call& call) {
+  const Source source = call.source().pinned();
+  return source.submit(kGetQueue, [source, keys = engine_keys(call[1])]() -> Reply {
+    std::vector<bool> answers;
+    answers.reserve(keys.size());
+    for (const std::string& key : keys) {
+      answers.push_back(require(source.transaction
+                                    ? source.transaction->exists(key)
+                                    : source.database().exists(key, source.read_options())));
+    }
+    return
+        [answers](Js js) { return js.array(answers, [&](bool has) { return js.boolean(has); }); };
+  });
+}
+
+// A write is a key, a value and a TTL, which is 0 for none and undefined for a deletion.
+void add_write(const Value& key, const Value& value, const Value& ttl, Write* write) {
+  const Bytes key_bytes(key);
+  write->bytes += key_bytes.view().size() + kWriteOverheadBytes;
+  if (ttl.is_undefined()) {
+    write->batch.del(engine_key(key_bytes.view()));
+    return;
+  }
+  const Bytes value_bytes(value);
+  write->bytes += value_bytes.view().size();
+  write->batch.set(engine_key(key_bytes.view()), value_bytes.view(), milliseconds(ttl.integer()));
+}
+
+napi_value submit_write(const Source& source, Write write, const Value& on_disk) {
+  if (source.transaction) {
+    return source.submit(kWriteQueue, [source, batch = std::move(write.batch)] {
+      return status_reply(source.transaction->write(batch));
+    });
+  }
+  write.database = &source.database();
+  write.durability = durability_of(on_disk);
+  return source.store->scheduler->submit(std::move(write));
+}
+
+// (source, onDisk, key, value, ttl)
+napi_value write_one(const Call& call) {
+  Write write;
+  add_write(call[2], call[3], call[4], &write);
+  return submit_write(call.source(), std::move(write), call[1]);
+}
+
+// (source, onDisk, [key, value, ttl, key, value, ttl, ...])
+napi_value write_many(const Call& call) {
+  const std::vector<Value> items = call[2].elements();
+  Write write;
+  for (std::size_t i = 0; i + 2 < items.size(); i += 3) {
+    add_write(items[i], items[i + 1], items[i + 2], &write);
+  }
+  return submit_write(call.source(), std::move(write), call[1]);
+}
+
+// (source, onDisk, key, value, ttl)
+napi_value write_now(const Call& call) {
+  const Source& source = call.source();
+  source.require_idle();
+  const Bytes key_bytes(call[2]);
+  const std::string_view key = engine_key(key_bytes.view());
+  WriteOptions options{.durability = durability_of(call[1])};
+  if (call[4].is_undefined()) {
+    require(source.transaction ? source.transaction->del(key)
+                               : source.database().del(key, options));
+    return nullptr;
+  }
+  const Bytes value(call[3]);
+  options.ttl = milliseconds(call[4].integer());
+  require(source.transaction ? source.transaction->set(key, value.view(), options.ttl)
+                             : source.database().set(key, value.view(), options));
+  return nullptr;
+}
+
+void delete_each_key(Reader& reader, uint64_t limit, std::optional<Durability> durability) {
+  while (limit > 0) {
+    const Chunk chunk =
+        reader.read(std::min<uint64_t>(limit, kDeletionsPerCommit), Format::kBuffer, Format::kSkip);
+    Batch batch;
+    std::size_t start = 0;
+    for (const uint32_t end : chunk.keys.ends) {
+      batch.del(engine_key(std::string_view(chunk.keys.bytes).substr(start, end - start)));
+      start = end;
+    }
+    if (!batch.empty()) require(reader.source().write(batch, durability));
+    limit = chunk.is_last ? 0 : limit - chunk.count;
+  }
+}
+
+// (source, onDisk, from, to, reverse, limit); a limit of -1 means none.
+napi_value clear_range(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kWriteQueue, [source, durability = durability_of(call[1]),
+                                     bounds = Bounds::of(call[2], call[3]),
+                                     reverse = call[4].boolean(), limit = call[5].integer()] {
+    if (limit < 0 && !source.snapshot) {
+      Batch batch;
+      bounds.delete_in(&batch);
+      Status status = source.write(batch, durability);
+      // The index entries of the range may not fit into one commit.
+      if (!status.is(StatusCode::kTooLarge)) return status_reply(std::move(status));
+    }
+    Reader reader(source, bounds, reverse);
+    delete_each_key(reader, static_cast<uint64_t>(limit), durability);
+    return Reply();
+  });
+}
+
+// (source, onDisk, key, delta, ttl) -> BigInt
+napi_value increment_value(const Call& call) {
+  const Source& source = call.source();
+  const WriteOptions options{durability_of(call[1]), milliseconds(call[4].integer())};
+  return source.submit(
+      kWriteQueue,
+      [source, options, key = engine_key(call[2]), delta = call[3].bigint()]() -> Reply {
+        const int64_t sum =
+            require(source.transaction ? source.transaction->increment(key, delta, options.ttl)
+                                       : source.database().increment(key, delta, options));
+        return [sum](Js js) { return js.bigint(sum); };
+      });
+}
+
+// (source, onDisk, key, update, upsert) -> whether there was a document to change
+napi_value update_document(const Call& call) {
+  const Source& source = call.source();
+  const WriteOptions options{.durability = durability_of(call[1])};
+  Update update;
+  update.operators(call[3].bytes()).upsert(call[4].boolean());
+  return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]), update] {
+    return boolean_reply(found(source.transaction
+                                   ? source.transaction->update(key, update)
+                                   : source.database().update(key, update, options)));
+  });
+}
+
+// (source, key) -> milliseconds, Infinity without an expiry, or undefined without the key
+napi_value read_ttl(const Call& call) {
+  const Source source = call.source().pinned();
+  return source.submit(kGetQueue, [source, key = engine_key(call[1])]() -> Reply {
+    const auto result = source.transaction ? source.transaction->ttl(key)
+                                           : source.database().ttl(key, source.read_options());
+    if (!found(result.status())) return {};
+    return [left = *result](Js js) {
+      return left ? js.count(left->count()) : js.number(std::numeric_limits<double>::infinity());
+    };
+  });
+}
+
+// (source, onDisk, key, milliseconds since 1970) -> whether the key exists
+napi_value expire_key(const Call& call) {
+  using Clock = std::chrono::system_clock;
+  const milliseconds time(std::max<int64_t>(call[3].integer(), 0));
+  if (time >= std::chrono::duration_cast<milliseconds>(Clock::duration::max())) {
+    require(Status::invalid_argument("the expiry time is after the year 2262"));
+  }
+  const Source& source = call.source();
+  const WriteOptions options{.durability = durability_of(call[1])};
+  return source.submit(kWriteQueue, [source, options, key = engine_key(call[2]),
+                                     at = Clock::time_point(time)] {
+    return boolean_reply(found(source.transaction ? source.transaction->expire(key, at)
+                                                  : source.database().expire(key, at, options)));
+  });
+}
+
+// (source, onDisk, key) -> whether the key exists
+napi_value persist_key(const Call& call) {
+  const Source& source = call.source();
+  const WriteOptions options{.durability = durability_of(call[1])};
+  return source.submit(kWriteQueue, [source, options, key = engine_key(call[2])] {
+    return boolean_reply(found(source.transaction ? source.transaction->persist(key)
+                                                  : source.database().persist(key, options)));
+  });
+}
+
+}  // namespace
+
+std::span<const Export> key_exports() {
+  static constexpr Export kExports[] = {
+      {"get", get_value},
+      {"getTextSync", get_text_now},
+      {"getBytesSync", get_bytes_now},
+      {"getMany", get_values},
+      {"hasMany", have_keys},
+      {"write", write_one},
+      {"writeMany", write_many},
+      {"writeSync", write_now},
+      {"clear", clear_range},
+      {"increment", increment_value},
+      {"update", update_document},
+      {"ttl", read_ttl},
+      {"expire", expire_key},
+      {"persist", persist_key},
+  };
+  return kExports;
+}
+
+}  // namespace ashlar::node

@@ -1,0 +1,244 @@
+// Exported functions for range scans, queries and indexes.
+#include <utility>
+
+#include "addon.h"
+#include "keys.h"
+
+namespace ashlar::node {
+namespace {
+
+// (source, from, to, reverse) -> handle
+napi_value open_range(const Call& call) {
+  return call.js.count(call.addon.add(
+      std::make_shared<Reader>(call.source(), Bounds::of(call[1], call[2]), call[3].boolean())));
+}
+
+std::vector<IndexField> fields_of(const Value& list) {
+  std::vector<IndexField> fields;
+  for (const Value& field : list.elements()) {
+    fields.emplace_back(field["path"].bytes()).descending = field["descending"].boolean();
+  }
+  return fields;
+}
+
+// (source, query) -> handle
+napi_value open_query(const Call& call) {
+  const Value given = call[1];
+  Query query{given["prefix"].bytes(), given["filter"].bytes(), {}};
+  QueryOptions& options = query.options;
+  options.sort = fields_of(given["sort"]);
+  options.limit = static_cast<uint64_t>(given["limit"].integer());
+  options.skip = static_cast<uint64_t>(given["skip"].integer());
+  options.fields = given["fields"].byte_strings();
+  options.without = given["without"].byte_strings();
+  options.after = given["after"].bytes();
+  options.plan = given["plan"].bytes();
+  options.collation = given["collation"].bytes();
+  options.upsert = given["upsert"].boolean();
+  options.upsert_key = given["upsertKey"].bytes();
+  return call.js.count(call.addon.add(std::make_shared<Reader>(call.source(), std::move(query))));
+}
+
+// The read that (reader, limit, key format, value format) asks for.
+auto chunk_read(const Call& call) {
+  return [reader = call.reader(), limit = static_cast<std::size_t>(call[1].integer()),
+          keys = static_cast<Format>(call[2].integer()),
+          values = static_cast<Format>(call[3].integer())] {
+    return reader->read(limit, keys, values);
+  };
+}
+
+napi_value read_chunk(const Call& call) {
+  return call.reader()->source().submit(kSlowQueue, [read = chunk_read(call)]() -> Reply {
+    return [chunk = read()](Js js) { return chunk.to_js(js); };
+  });
+}
+
+napi_value read_chunk_now(const Call& call) {
+  call.reader()->source().require_idle();
+  return chunk_read(call)().to_js(call.js);
+}
+
+// (reader, from, to)
+napi_value seek_reader(const Call& call) {
+  call.reader()->seek(Bounds::of(call[1], call[2]));
+  return nullptr;
+}
+
+// (reader)
+napi_value abort_reader(const Call& call) {
+  call.reader()->abort();
+  return nullptr;
+}
+
+// (reader, synchronous). Destroying a cursor may remove files, so by default the pool does it.
+napi_value release_reader(const Call& call) {
+  const std::shared_ptr<Reader> reader = call.reader();
+  call.addon.readers.erase(call.handle());
+  if (!reader->has_cursor() || (call[1].boolean() && reader->source().is_idle())) return nullptr;
+  return reader->source().submit(kSlowQueue, [reader] {
+    reader->close();
+    return Reply();
+  });
+}
+
+// Runs `function(database or transaction, query)` for the query of the call's reader.
+template <typename Function>
+napi_value run_query(const Call& call, QueueId queue, Function function) {
+  const std::shared_ptr<Reader>& reader = call.reader();
+  return reader->source().submit(queue, [reader, queue, function = std::move(function)] {
+    Query query = reader->query();
+    // A write applies to the newest state.
+    if (queue == kWriteQueue) query.options.snapshot = nullptr;
+    return reader->source().visit([&](auto& target) { return function(target, query); });
+  });
+}
+
+Reply json_array_reply(const JsonRange& range) {
+  std::string json = "[";
+  for (const std::string_view element : range)
+    json.append(json.size() > 1 ? "," : "").append(element);
+  require(range.status());
+  return text_reply(json + "]");
+}
+
+// (reader)
+napi_value count_documents(const Call& call) {
+  return run_query(call, kSlowQueue, [](auto& target, const Query& query) {
+    return count_reply(require(target.count_where(query.prefix, query.filter, query.options)));
+  });
+}
+
+// (reader, field) -> JSON
+napi_value distinct_values(const Call& call) {
+  return run_query(call, kSlowQueue, [field = call[1].bytes()](auto& target, const Query& query) {
+    return json_array_reply(target.distinct(query.prefix, field, query.filter, query.options));
+  });
+}
+
+// (reader, {by, values}) -> JSON
+napi_value group_documents(const Call& call) {
+  Grouping grouping{.by = call[1]["by"].byte_strings()};
+  for (const Value& value : call[1]["values"].elements()) {
+    grouping.values.push_back({static_cast<Aggregate::Kind>(value["kind"].integer()),
+                               value["field"].bytes(), value["name"].bytes()});
+  }
+  return run_query(call, kSlowQueue, [grouping](auto& target, const Query& query) {
+    return json_array_reply(target.group(query.prefix, grouping, query.filter, query.options));
+  });
+}
+
+// (reader)
+napi_value explain_query(const Call& call) {
+  return run_query(call, kSlowQueue, [](auto& target, const Query& query) -> Reply {
+    return [plan = require(target.explain(query.prefix, query.filter, query.options))](Js js) {
+      return js.object({{"text", js.text(plan.text)}, {"json", js.text(plan.json)}});
+    };
+  });
+}
+
+// (reader, update)
+napi_value update_documents(const Call& call) {
+  return run_query(call, kWriteQueue, [update = call[1].bytes()](auto& target, const Query& query) {
+    return count_reply(
+        require(target.update_where(query.prefix, query.filter, update, query.options)));
+  });
+}
+
+// (reader)
+napi_value delete_documents(const Call& call) {
+  return run_query(call, kWriteQueue, [](auto& target, const Query& query) {
+    return count_reply(require(target.delete_where(query.prefix, query.filter, query.options)));
+  });
+}
+
+// (source, prefix)
+napi_value count_keys(const Call& call) {
+  const Source source = call.source().pinned();
+  return source.submit(kSlowQueue, [source, prefix = call[1].bytes()] {
+    return count_reply(require(source.transaction
+                                   ? source.transaction->count(prefix)
+                                   : source.database().count(prefix, source.read_options())));
+  });
+}
+
+// (database, name, options)
+napi_value create_index(const Call& call) {
+  const Value given = call[2];
+  const IndexOptions options{.prefix = given["prefix"].bytes(),
+                             .fields = fields_of(given["fields"]),
+                             .unique = given["unique"].boolean(),
+                             .sparse = given["sparse"].boolean(),
+                             .where = given["where"].bytes(),
+                             .collation = given["collation"].bytes(),
+                             .wait = given["wait"].boolean()};
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source, name = call[1].bytes(), options] {
+    return status_reply(source.database().create_index(name, options));
+  });
+}
+
+// (database, name)
+template <Status (Database::*Function)(std::string_view)>
+napi_value call_with_index(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source, name = call[1].bytes()] {
+    return status_reply((source.database().*Function)(name));
+  });
+}
+
+napi_value index_to_js(Js js, const IndexInfo& index) {
+  const auto field_to_js = [&](const IndexField& field) {
+    return js.object({{"path", js.text(field.path)}, {"descending", js.boolean(field.descending)}});
+  };
+  return js.object({{"name", js.text(index.name)},
+                    {"prefix", js.text(index.options.prefix)},
+                    {"fields", js.array(index.options.fields, field_to_js)},
+                    {"unique", js.boolean(index.options.unique)},
+                    {"sparse", js.boolean(index.options.sparse)},
+                    {"where", js.text(index.options.where)},
+                    {"collation", js.text(index.options.collation)},
+                    {"state", js.text(to_string(index.state))},
+                    {"documentsDone", js.count(index.documents_done)},
+                    {"documentsTotal", js.count(index.documents_total)},
+                    {"entries", js.count(index.entries)},
+                    {"message", js.text(index.message)}});
+}
+
+// (database)
+napi_value list_indexes(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source]() -> Reply {
+    return [indexes = require(source.database().indexes())](Js js) {
+      return js.array(indexes, [&](const IndexInfo& index) { return index_to_js(js, index); });
+    };
+  });
+}
+
+}  // namespace
+
+std::span<const Export> query_exports() {
+  static constexpr Export kExports[] = {
+      {"openRange", open_range},
+      {"openQuery", open_query},
+      {"read", read_chunk},
+      {"readSync", read_chunk_now},
+      {"seek", seek_reader},
+      {"abort", abort_reader},
+      {"releaseReader", release_reader},
+      {"count", count_keys},
+      {"countWhere", count_documents},
+      {"distinct", distinct_values},
+      {"group", group_documents},
+      {"explain", explain_query},
+      {"updateWhere", update_documents},
+      {"deleteWhere", delete_documents},
+      {"createIndex", create_index},
+      {"dropIndex", call_with_index<&Database::drop_index>},
+      {"rebuildIndex", call_with_index<&Database::rebuild_index>},
+      {"indexes", list_indexes},
+  };
+  return kExports;
+}
+
+}  // namespace ashlar::node

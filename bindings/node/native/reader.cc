@@ -1,0 +1,120 @@
+#include "reader.h"
+
+#include <utility>
+
+namespace ashlar::node {
+namespace {
+
+// A chunk ends with the entry that reaches this size. A key or value in JavaScript may share its
+// chunk's memory, so this also bounds what one retained entry keeps alive.
+constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
+
+bool is_ascii(std::string_view bytes) {
+  unsigned char all = 0;
+  for (const char byte : bytes) all |= static_cast<unsigned char>(byte);
+  return all < 0x80;
+}
+
+void add_entry(std::string_view key, std::string_view value, Chunk* chunk) {
+  chunk->keys.add(key);
+  chunk->values.add(value);
+  ++chunk->count;
+}
+
+}  // namespace
+
+void Column::add(std::string_view item) {
+  if (format == Format::kSkip) return;
+  bytes.append(item);
+  ends.push_back(static_cast<uint32_t>(bytes.size()));
+}
+
+napi_value Column::to_js(Js js) const {
+  const bool as_string =
+      format == Format::kText && bytes.size() <= 2 * kChunkBytes && is_ascii(bytes);
+  return as_string ? js.ascii(bytes) : js.buffer(bytes);
+}
+
+napi_value Chunk::to_js(Js js) const {
+  std::vector<uint32_t> ends = keys.ends;
+  ends.insert(ends.end(), values.ends.begin(), values.ends.end());
+  return js.object({{"count", js.count(count)},
+                    {"keys", keys.to_js(js)},
+                    {"values", values.to_js(js)},
+                    {"ends", js.uint32_array(ends)},
+                    {"isLast", js.boolean(is_last)},
+                    {"resumeToken", js.text(resume_token)}});
+}
+
+Reader::Reader(const Source& source, Bounds bounds, bool reverse)
+    : source_(source.pinned()), bounds_(std::move(bounds)), reverse_(reverse) {}
+
+Reader::Reader(const Source& source, Query query)
+    : source_(source.pinned()), query_(std::move(query)), is_query_(true) {
+  query_.options.snapshot = source_.snapshot.get();
+  query_.options.progress = [this](uint64_t) { return !aborted_; };
+}
+
+void Reader::seek(Bounds bounds) {
+  bounds_ = std::move(bounds);
+  must_open_ = true;
+}
+
+void Reader::close() {
+  entries_ = EntryRange();
+  documents_.reset();
+  has_cursor_ = false;
+}
+
+void Reader::open() {
+  close();
+  empty_key_is_due_ = !is_query_ && bounds_.contains("");
+  if (is_query_) {
+    documents_ = std::make_unique<DocumentRange>(source_.visit(
+        [&](auto& target) { return target.find(query_.prefix, query_.filter, query_.options); }));
+  } else if (!bounds_.is_empty()) {
+    const std::string to = bounds_.to.value_or("");
+    const RangeOptions options{.reverse = reverse_, .snapshot = source_.snapshot.get()};
+    entries_ = source_.transaction ? source_.transaction->range(bounds_.from, to, reverse_)
+                                   : source_.database().range(bounds_.from, to, options);
+  }
+  has_cursor_ = true;
+  must_open_ = false;
+}
+
+void Reader::add_empty_key(Chunk* chunk) {
+  std::string value;
+  if (source_.get(kStoredEmptyKey, &value)) add_entry("", value, chunk);
+  empty_key_is_due_ = false;
+}
+
+Chunk Reader::read(std::size_t limit, Format keys, Format values) {
+  if (must_open_) open();
+  Chunk chunk{{keys}, {values}};
+  const auto is_full = [&] {
+    return chunk.count >= limit ||
+           chunk.keys.bytes.size() + chunk.values.bytes.size() >= kChunkBytes;
+  };
+  if (empty_key_is_due_ && !reverse_) add_empty_key(&chunk);
+  const EntryRange& range = documents_ ? *documents_ : entries_;
+  for (auto position = range.begin(); position != range.end(); ++position) {
+    if (is_full()) return chunk;
+    const auto [key, value] = *position;
+    if (key != kStoredEmptyKey) {
+      add_entry(key, value, &chunk);
+    } else if (is_query_) {
+      add_entry("", value, &chunk);
+    }
+  }
+  // The entries before an error are delivered first.
+  if (!range.status().ok() && chunk.count > 0) return chunk;
+  require(range.status());
+  if (empty_key_is_due_ && is_full()) return chunk;
+  if (empty_key_is_due_) add_empty_key(&chunk);
+  chunk.is_last = true;
+  if (documents_) chunk.resume_token = documents_->resume_token();
+  close();
+  return chunk;
+}
+
+}  // namespace ashlar::node

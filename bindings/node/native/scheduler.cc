@@ -1,0 +1,177 @@
+#include "scheduler.h"
+
+#include <algorithm>
+#include <iterator>
+#include <mutex>
+#include <utility>
+
+namespace ashlar::node {
+namespace {
+
+constexpr QueueId kLastQueue = -3;
+constexpr std::size_t kMaximumJobTasks = 1024;
+// The default size of Node's thread pool.
+constexpr std::size_t kParallelGetJobs = 4;
+// Fits into one commit under the smallest memory budget.
+constexpr std::size_t kMaximumSharedCommitBytes = std::size_t{1} << 20;
+
+std::size_t job_limit(QueueId queue) {
+  if (queue == kSlowQueue) return SIZE_MAX;
+  return queue == kGetQueue ? kParallelGetJobs : 1;
+}
+
+template <typename Function>
+Status status_of_call(Function function) {
+  try {
+    function();
+    return {};
+  } catch (...) {
+    return current_failure();
+  }
+}
+
+void append_writes(const Batch& from, Batch* to) {
+  from.for_each_write([&](const Batch::Write& write) {
+    if (write.operation == Batch::Operation::kSet) {
+      to->set(write.key, write.value, write.ttl);
+    } else {
+      to->del(write.key);
+    }
+  });
+}
+
+Status commit_batch(const Write& write, const Batch& batch) {
+  return write.database->write(batch, {.durability = write.durability});
+}
+
+}  // namespace
+
+napi_value Scheduler::submit(QueueId queue, Work work) {
+  return enqueue(queue, {.work = std::move(work)});
+}
+
+napi_value Scheduler::submit(Write write) {
+  return enqueue(kWriteQueue, {.write = std::move(write)});
+}
+
+napi_value Scheduler::submit_last(Work work) {
+  return submit(kLastQueue, std::move(work));
+}
+
+void Scheduler::abandon() {
+  const std::unique_lock lock(running_);
+  abandoned_ = true;
+  queues_.clear();
+  for (Job& job : jobs_) job.tasks.clear();
+}
+
+napi_value Scheduler::enqueue(QueueId queue, Task task) {
+  napi_value promise = nullptr;
+  check(napi_create_promise(js_.env, &task.deferred, &promise));
+  queues_[queue].waiting.push_back(std::move(task));
+  dispatch(queue);
+  return promise;
+}
+
+void Scheduler::dispatch(QueueId id) {
+  const auto position = queues_.find(id);
+  if (position == queues_.end() || (id == kLastQueue && queues_.size() > 1)) return;
+  auto& [waiting, running_jobs] = position->second;
+  while (!waiting.empty() && running_jobs < job_limit(id)) {
+    const std::size_t share = 1 + (waiting.size() - 1) / (job_limit(id) - running_jobs);
+    const auto end = waiting.begin() + static_cast<long>(std::min(share, kMaximumJobTasks));
+    Job job{shared_from_this(), id};
+    job.tasks.assign(std::make_move_iterator(waiting.begin()), std::make_move_iterator(end));
+    waiting.erase(waiting.begin(), end);
+    start(std::move(job));
+    ++running_jobs;
+  }
+  if (running_jobs == 0) queues_.erase(position);
+}
+
+void Scheduler::start(Job job) {
+  const auto execute = [](napi_env, void* data) {
+    Job& own = *static_cast<Job*>(data);
+    const std::shared_lock lock(own.scheduler->running_);
+    if (!own.scheduler->abandoned_) run(own.tasks);
+  };
+  const auto complete = [](napi_env, napi_status, void* data) {
+    Job& own = *static_cast<Job*>(data);
+    const std::shared_ptr<Scheduler> scheduler = own.scheduler;
+    // This fails only without memory, or while the JavaScript thread is being terminated.
+    static_cast<void>(status_of_call([&] { scheduler->finish(own); }));
+  };
+  const auto position = jobs_.insert(jobs_.end(), std::move(job));
+  position->position = position;
+  check(napi_create_async_work(js_.env, nullptr, js_.ascii("ashlar"), execute, complete, &*position,
+                               &position->handle));
+  check(napi_queue_async_work(js_.env, position->handle));
+}
+
+void Scheduler::finish(Job& job) {
+  const QueueId queue = job.queue;
+  std::vector<Task> tasks = std::move(job.tasks);
+  napi_delete_async_work(js_.env, job.handle);
+  jobs_.erase(job.position);
+  if (abandoned_) return;
+  --queues_[queue].running_jobs;
+  for (const Task& task : tasks) settle(task);
+  tasks.clear();
+  dispatch(queue);
+  dispatch(kLastQueue);
+}
+
+void Scheduler::settle(const Task& task) const {
+  napi_value result = nullptr;
+  Status status = task.status;
+  if (status.ok()) {
+    status = status_of_call([&] { result = task.reply ? task.reply(js_) : js_.undefined(); });
+  }
+  if (status.ok()) {
+    napi_resolve_deferred(js_.env, task.deferred, result);
+  } else {
+    // A conversion that failed may have left an exception, which would block the rejection.
+    napi_get_and_clear_last_exception(js_.env, &result);
+    napi_reject_deferred(js_.env, task.deferred, js_.error(status));
+  }
+}
+
+void Scheduler::run(std::span<Task> tasks) {
+  while (!tasks.empty()) {
+    Task& first = tasks.front();
+    std::size_t count = 1;
+    if (first.work) {
+      first.status = status_of_call([&] { first.reply = first.work(); });
+    } else {
+      for (std::size_t bytes = first.write.bytes; count < tasks.size(); ++count) {
+        const Task& next = tasks[count];
+        bytes += next.write.bytes;
+        if (next.work || next.write.durability != first.write.durability) break;
+        if (bytes > kMaximumSharedCommitBytes) break;
+      }
+      commit_together(tasks.first(count));
+    }
+    tasks = tasks.subspan(count);
+  }
+}
+
+void Scheduler::commit_together(std::span<Task> tasks) {
+  if (tasks.size() > 1) {
+    const Status status = status_of_call([&] {
+      Batch all;
+      for (const Task& task : tasks) append_writes(task.write.batch, &all);
+      require(commit_batch(tasks.front().write, all));
+    });
+    // After an I/O error the commit may be in the WAL. After other errors each write is tried
+    // alone, so that only the one at fault fails.
+    if (status.ok() || status.is(StatusCode::kIoError)) {
+      for (Task& task : tasks) task.status = status;
+      return;
+    }
+  }
+  for (Task& task : tasks) {
+    task.status = status_of_call([&] { require(commit_batch(task.write, task.write.batch)); });
+  }
+}
+
+}  // namespace ashlar::node

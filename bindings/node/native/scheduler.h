@@ -1,0 +1,96 @@
+// Runs the asynchronous calls of one database on Node's thread pool.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <shared_mutex>
+#include <span>
+#include <vector>
+
+#include "ashlar/database.h"
+#include "js.h"
+
+namespace ashlar::node {
+
+// Converts a result on the JavaScript thread. An empty one gives undefined.
+using Reply = std::function<napi_value(Js)>;
+// Runs on a pool thread.
+using Work = std::function<Reply()>;
+
+// A positive number is the queue of the transaction with that handle, which runs in order.
+using QueueId = int64_t;
+inline constexpr QueueId kWriteQueue = 0;  // in order
+inline constexpr QueueId kGetQueue = -1;   // point reads, in parallel
+inline constexpr QueueId kSlowQueue = -2;  // each task is a job of its own
+
+// An atomic write that may share a commit with its neighbours in the write queue.
+struct Write {
+  Database* database = nullptr;
+  Batch batch;
+  std::size_t bytes = 0;
+  std::optional<Durability> durability;
+};
+
+// Each call is a task with a promise. Tasks that wait in a queue go to the pool together as one
+// job, which saves thread switches, and lets any number of concurrent writes share one sync.
+//
+// Ownership: shared by its Store and its running jobs. Tasks are destroyed on the JavaScript
+// thread. Threads:   all public functions are for the JavaScript thread.
+class Scheduler : public std::enable_shared_from_this<Scheduler> {
+ public:
+  explicit Scheduler(napi_env env) : js_{env} {}
+
+  // These return a promise.
+  napi_value submit(QueueId queue, Work work);
+  napi_value submit(Write write);
+  // Runs `work` once all other tasks have ended and been destroyed.
+  napi_value submit_last(Work work);
+
+  bool is_idle(QueueId queue) const { return !queues_.contains(queue); }
+
+  // Waits for running jobs and drops all tasks, whose promises never settle. For the end of the
+  // thread or process.
+  void abandon();
+
+ private:
+  struct Task {
+    Work work{};
+    Write write{};  // used if there is no `work`
+    napi_deferred deferred = nullptr;
+    Reply reply{};
+    Status status{};
+  };
+  struct Queue {
+    std::deque<Task> waiting;
+    std::size_t running_jobs = 0;
+  };
+  struct Job {
+    std::shared_ptr<Scheduler> scheduler;
+    QueueId queue = 0;
+    std::vector<Task> tasks{};
+    napi_async_work handle = nullptr;
+    std::list<Job>::iterator position{};
+  };
+
+  napi_value enqueue(QueueId queue, Task task);
+  void dispatch(QueueId id);
+  void start(Job job);
+  void finish(Job& job);
+  void settle(const Task& task) const;
+  static void run(std::span<Task> tasks);
+  static void commit_together(std::span<Task> tasks);
+
+  Js js_;
+  std::map<QueueId, Queue> queues_;  // only those with tasks
+  std::list<Job> jobs_;
+  std::shared_mutex running_;  // shared by jobs while they run
+  bool abandoned_ = false;     // written under the exclusive lock
+};
+
+}  // namespace ashlar::node

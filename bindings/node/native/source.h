@@ -1,0 +1,77 @@
+// What a call works on: a database, a snapshot of it, or a transaction in it.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "ashlar/database.h"
+#include "js.h"
+#include "scheduler.h"
+
+namespace ashlar::node {
+
+// One opening of a database. `database` is null before it has opened and after it has closed.
+struct Store {
+  std::shared_ptr<Scheduler> scheduler;
+  std::unique_ptr<Database> database{};
+};
+
+// Tasks copy the source, which keeps its snapshot or transaction alive while they run.
+//
+// Threads: a transaction is used only by the tasks of its queue, or by the JavaScript thread while
+//          that queue is idle.
+struct Source {
+  Database& database() const { return *store->database; }
+
+  // The same source, fixed at the present point in time.
+  Source pinned() const {
+    if (snapshot || transaction) return *this;
+    return {store, std::make_shared<Snapshot>(database().snapshot())};
+  }
+
+  // Runs `work` on the pool and returns a promise. A transaction uses its own queue instead.
+  napi_value submit(QueueId queue, Work work) const {
+    return store->scheduler->submit(transaction ? transaction_queue : queue, std::move(work));
+  }
+
+  // Whether the JavaScript thread may use the source.
+  bool is_idle() const { return !transaction || store->scheduler->is_idle(transaction_queue); }
+  void require_idle() const {
+    if (!is_idle()) require(Status::busy("await the transaction's calls before a synchronous one"));
+  }
+
+  // For the functions that Database and Transaction declare alike.
+  template <typename Function>
+  auto visit(Function function) const {
+    return transaction ? function(*transaction) : function(database());
+  }
+
+  ReadOptions read_options() const { return {snapshot.get()}; }
+
+  // Returns whether the key exists.
+  bool get(std::string_view key, std::string* value) const {
+    return found(transaction ? transaction->get(key, value)
+                             : database().get(key, value, read_options()));
+  }
+
+  Status write(const Batch& batch, std::optional<Durability> durability) const {
+    return transaction ? transaction->write(batch)
+                       : database().write(batch, {.durability = durability});
+  }
+
+  std::shared_ptr<Store> store;
+  std::shared_ptr<Snapshot> snapshot{};
+  std::shared_ptr<Transaction> transaction{};
+  QueueId transaction_queue = 0;
+};
+
+// Undefined: the database's setting. Otherwise whether the write must reach the disk.
+inline std::optional<Durability> durability_of(const Value& on_disk) {
+  if (on_disk.is_undefined()) return std::nullopt;
+  return on_disk.boolean() ? Durability::kDisk : Durability::kProcess;
+}
+
+}  // namespace ashlar::node

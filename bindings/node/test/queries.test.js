@@ -1,0 +1,135 @@
+"use strict";
+
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { AshlarLevel } = require("../lib");
+const { SMALL, newFolder, withDatabase } = require("./support");
+
+const INVALID = { code: "ASHLAR_INVALID_ARGUMENT" };
+const USERS = {
+  "user:1": { name: "Alice", age: 30, city: "Paris" },
+  "user:2": { name: "Bob", age: 17, city: "Rome" },
+  "user:3": { name: "Zoë", age: 45, city: "Paris" },
+};
+
+const keysOf = async (found) => (await found.all()).map(([key]) => key);
+
+function withUsers(name, body) {
+  test(name, withDatabase(async (db) => {
+    await db.batch(Object.entries(USERS).map(([key, value]) => ({ type: "put", key, value })));
+    await db.put("other", { age: 99 });
+    await body(db);
+  }, { valueEncoding: "json" }));
+}
+
+withUsers("find takes text and objects", async (db) => {
+  for (const filter of ["age > 18", { age: { $gt: 18 } }, { age: { $gt: 18n } }, { name: /^[az]/gi },
+    { name: { $regex: /^[az]/i } }, { name: { $not: /^B/ } }]) {
+    assert.deepEqual(await keysOf(db.find("user:", filter)), ["user:1", "user:3"]);
+  }
+  assert.deepEqual(await db.find("user:").all(), Object.entries(USERS));
+});
+
+withUsers("find sorts, skips, limits and projects", async (db) => {
+  for (const sort of ["-age", { age: -1 }, ["missing", { age: "desc" }]]) {
+    assert.deepEqual(await db.find("user:", {}, { sort, skip: 1, limit: 1, fields: ["name"] }).all(),
+      [["user:1", { name: "Alice" }]]);
+  }
+  const options = { without: ["city", "name"], valueEncoding: "utf8" };
+  assert.deepEqual(await db.find("user:2", "", options).all(), [["user:2", '{"age":17}']]);
+});
+
+withUsers("pages continue where the last one ended", async (db) => {
+  for (const limit of [1, 2, 3]) {
+    const keys = [];
+    let page = {};
+    do {
+      page = await db.findPage("user:", "", { sort: "age", limit, after: page.after });
+      keys.push(...page.entries.map(([key]) => key));
+    } while (page.after);
+    assert.deepEqual(keys, ["user:2", "user:1", "user:3"]);
+  }
+});
+
+withUsers("counts, distinct values and groups", async (db) => {
+  const snapshot = db.snapshot();
+  await db.put("user:4", { city: "Paris", age: 15 });
+  assert.equal(await db.countWhere("user:", { city: "Paris" }), 3);
+  assert.equal(await db.countWhere("user:", { city: "Paris" }, { snapshot }), 2);
+  assert.deepEqual(await db.distinct("user:", "city"), ["Paris", "Rome"]);
+  assert.deepEqual(await db.distinct("nothing", "city"), []);
+  const values = { n: { $count: {} }, sum: { $sum: "age" }, mean: { $avg: "age" },
+    least: { $min: "age" }, most: { $max: "age" } };
+  assert.deepEqual(await db.group("user:", { by: "city", values }, "age != 17"),
+    [{ city: "Paris", n: 3, sum: 90, mean: 30, least: 15, most: 45 }]);
+});
+
+withUsers("updateWhere and deleteWhere change the matches", async (db) => {
+  assert.equal(await db.updateWhere("user:", { city: "Paris" }, { $inc: { age: 1 } }), 2);
+  assert.equal(await db.deleteWhere("user:", "age < 18"), 1);
+  assert.deepEqual(await db.distinct("user:", "age"), [31, 46]);
+});
+
+withUsers("a filter that would lose a condition is refused", async (db) => {
+  const circular = {};
+  circular.self = circular;
+  for (const filter of [undefined, null, 1, [], new Map(), { name: undefined }, { age: NaN },
+    { name: () => {} }, { at: new Date(NaN) }, { name: { $in: new Set() } }, circular, "age > and"]) {
+    await assert.rejects(db.deleteWhere("user:", filter), INVALID);
+  }
+  await assert.rejects(db.deleteWhere("user:", "", { limt: 1 }), INVALID);
+  await assert.rejects(db.find("user:", "age > and").all(), /column 7/);
+  assert.equal(await db.count("user:"), 3);
+});
+
+withUsers("indexes are listed, used and dropped", async (db) => {
+  await db.createIndex("by_city", { prefix: "user:", fields: ["city", "-age"], where: { age: { $gt: 0 } } });
+  await db.rebuildIndex("by_city");
+  const [{ name, state, fields }] = await db.indexes();
+  assert.deepEqual([name, state, fields.map(({ descending }) => descending)],
+    ["by_city", "ready", [false, true]]);
+  const query = ["user:", "city = 'Paris' and age > 1", { plan: "index by_city" }];
+  assert.match((await db.explain(...query)).text, /by_city/);
+  assert.deepEqual(await keysOf(db.find(...query)), ["user:3", "user:1"]);
+  await db.clear({ gte: "user:3" });
+  assert.deepEqual(await keysOf(db.find(...query)), ["user:1"]);
+  await db.dropIndex("by_city");
+  await assert.rejects(db.dropIndex("by_city"), { code: "ASHLAR_NOT_FOUND" });
+});
+
+withUsers("a unique index refuses only the duplicate among concurrent writes", async (db) => {
+  await db.createIndex("by_name", { prefix: "user:", fields: "name", unique: true });
+  const puts = ["Dan", "Eve", "Eve", "Fay"].map((name, i) => db.put(`user:1${i}`, { name }));
+  assert.deepEqual((await Promise.allSettled(puts)).map(({ reason }) => reason?.code),
+    [undefined, undefined, "ASHLAR_DUPLICATE", undefined]);
+});
+
+withUsers("queries in a transaction see its writes", async (db) => {
+  await db.transaction(async (tx) => {
+    await tx.put("user:4", { age: 50 });
+    assert.deepEqual(await keysOf(tx.find("user:", "age > 40")), ["user:3", "user:4"]);
+    assert.equal(await tx.deleteWhere("user:", "age > 40"), 2);
+    assert.equal(await db.count("user:"), 3);
+  });
+  assert.equal(await db.count("user:"), 2);
+});
+
+withUsers("a signal ends a query", async (db) => {
+  await Promise.all(Array.from({ length: 20000 }, (_, n) => db.put(`many:${n}`, { n })));
+  const controller = new AbortController();
+  const options = { signal: controller.signal };
+  // The second write waits behind the first, so it has not started when the signal fires.
+  const first = db.put("a", 1);
+  const queries = [db.deleteWhere("many:", "n >= 0", options), db.find("many:", "n < 0", options).all()];
+  controller.abort();
+  queries.push(db.countWhere("many:", "", options));
+  await Promise.all([first, ...queries.map((query) => assert.rejects(query, { name: "AbortError" }))]);
+  assert.equal(await db.count("many:"), 20000);
+});
+
+test("calls wait for the database to open", async () => {
+  const db = new AshlarLevel(newFolder(), SMALL);
+  const results = [db.find("").all(), db.countWhere(""), db.indexes(), db.transaction(() => 1)];
+  assert.deepEqual(await Promise.all(results), [[], 0, [], 1]);
+  await db.close();
+});

@@ -1,0 +1,129 @@
+"use strict";
+
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { withDatabase } = require("./support");
+
+const CONFLICT = { code: "ASHLAR_CONFLICT" };
+const NOT_OPEN = { code: "LEVEL_DATABASE_NOT_OPEN" };
+const inDatabase = (name, body) => test(name, withDatabase(body, { valueEncoding: "json" }));
+
+inDatabase("writes are visible to others only after the commit", async (db) => {
+  const tx = await db.begin();
+  await tx.put("a", { n: 1 });
+  assert.deepEqual([await tx.get("a"), tx.getSync("a")], [{ n: 1 }, { n: 1 }]);
+  assert.equal(await db.get("a"), undefined);
+  await tx.commit();
+  assert.deepEqual(await db.get("a"), { n: 1 });
+});
+
+inDatabase("a body that throws or rolls back writes nothing", async (db) => {
+  await assert.rejects(db.transaction(async (tx) => {
+    await tx.put("a", 1);
+    throw new Error("no");
+  }), /no/);
+  assert.equal(await db.transaction(async (tx) => {
+    await tx.put("a", 1);
+    await tx.rollback();
+    return "result";
+  }), "result");
+  assert.equal(await db.count(), 0);
+  assert.equal((await db.statistics()).open_transactions, 0);
+});
+
+inDatabase("an ended transaction refuses every call", async (db) => {
+  for (const end of ["commit", "rollback"]) {
+    const tx = await db.begin();
+    const iterator = tx.iterator();
+    await tx[end]();
+    for (const call of [tx.put("a", 1), tx.get("a"), tx.countWhere(""), tx.commit(), tx.open()]) {
+      await assert.rejects(call, NOT_OPEN);
+    }
+    await assert.rejects(iterator.next(), { code: "LEVEL_ITERATOR_NOT_OPEN" });
+    await tx.rollback();
+  }
+});
+
+inDatabase("a changed key or range conflicts, unless only writes are compared", async (db) => {
+  const commitAfter = async (read, options) => {
+    const tx = await db.begin(options);
+    await read(tx);
+    await db.increment("a");
+    await tx.put("b", 1);
+    return tx.commit();
+  };
+  await assert.rejects(commitAfter((tx) => tx.keys({ lt: "b" }).all()), CONFLICT);
+  await assert.rejects(commitAfter((tx) => tx.get("a")), CONFLICT);
+  assert.equal(await db.has("b"), false);
+  await commitAfter((tx) => tx.get("a"), { isolation: "snapshot" });
+});
+
+inDatabase("many transactions on one key all succeed", async (db) => {
+  const add = (tx) => tx.get("n").then((n = 0) => tx.put("n", n + 1));
+  await Promise.all(Array.from({ length: 500 }, () => db.transaction(add)));
+  assert.equal(await db.get("n"), 500);
+});
+
+inDatabase("retries are limited, also when a body waits for another retry", async (db) => {
+  let attempts = 0;
+  const conflicting = (inner) => async (tx) => {
+    attempts++;
+    await inner?.();
+    await tx.increment("n");
+    await db.increment("n");
+  };
+  const nested = () => assert.rejects(db.transaction(conflicting(), { retries: 1 }), CONFLICT);
+  await assert.rejects(db.transaction(conflicting(nested), { retries: 2 }), CONFLICT);
+  assert.equal(attempts, 3 + 3 * 2);
+});
+
+inDatabase("calls that are not awaited run in order, before the commit", async (db) => {
+  const tx = await db.begin();
+  const calls = Array.from({ length: 2000 }, () => tx.increment("n"));
+  assert.throws(() => tx.getSync("n"), { code: "ASHLAR_BUSY" });
+  await tx.commit();
+  assert.deepEqual(await Promise.all(calls), calls.map((_, i) => i + 1));
+  assert.equal(await db.get("n"), 2000);
+});
+
+inDatabase("rollbackTo undoes the writes since a savepoint", async (db) => {
+  await db.transaction(async (tx) => {
+    await tx.put("a", 1);
+    await tx.savepoint("first");
+    await tx.put("b", 2);
+    await tx.rollbackTo("first");
+    await assert.rejects(tx.rollbackTo("other"), { code: "ASHLAR_NOT_FOUND" });
+  });
+  assert.deepEqual(await db.keys().all(), ["a"]);
+});
+
+inDatabase("a transaction reaches the keys of the database's sublevels", async (db) => {
+  const sublevel = db.sublevel("outer").sublevel("inner");
+  await db.transaction(async (tx) => {
+    await tx.sublevel(["outer", "inner"]).put("a", "1");
+    await tx.batch([{ type: "put", key: "b", value: "2", sublevel }]);
+    await tx.batch().put("c", "3", { sublevel }).put("d", "4", { sublevel }).write();
+    await tx.batch().del("d", { sublevel }).write();
+  });
+  assert.deepEqual(await sublevel.keys().all(), ["a", "b", "c"]);
+  assert.equal(await db.count(), 3);
+});
+
+inDatabase("options are enforced", async (db) => {
+  const invalid = { code: "ASHLAR_INVALID_ARGUMENT" };
+  await assert.rejects(db.transaction((tx) => tx.put("a", 1), { readOnly: true }), invalid);
+  await assert.rejects(db.begin({ isolation: "none" }), invalid);
+  await assert.rejects(db.begin({ readonly: true }), invalid);
+  await assert.rejects(db.transaction((tx) => sleep(50).then(() => tx.get("a")), { timeout: 1 }),
+    { code: "LEVEL_ABORTED" });
+});
+
+inDatabase("closing the database rolls back, and the body's caller is told", async (db) => {
+  await assert.rejects(db.transaction(async (tx) => {
+    await tx.put("a", 1);
+    await db.close();
+  }), NOT_OPEN);
+  await db.open();
+  assert.equal(await db.has("a"), false);
+});

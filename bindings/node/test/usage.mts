@@ -1,0 +1,36 @@
+// Must compile under tsc --strict, as an ES module and as CommonJS. It is not run.
+import type { AbstractLevel } from "abstract-level";
+import { AshlarLevel, open, restoreBackup, type Transaction } from "ashlar";
+
+interface User {
+  name: string;
+  age: number;
+}
+
+export async function use(): Promise<unknown[]> {
+  const db = await open<string, User>("shop", { valueEncoding: "json", durability: "process" });
+  const level: AbstractLevel<any, string, User> = db;
+  const alice = { name: "Alice", age: 30 };
+  await db.put("user:1", alice, { ttl: 1000, sync: true });
+  await db.batch([{ type: "put", key: "user:2", value: alice, ttl: 5 }, { type: "del", key: "a" }]);
+  await db.batch().put("user:3", alice, { ttl: 5 }).del("a").write({ sync: true });
+  await db.sublevel("names").put("a", "b");
+  const user: User | undefined = db.getSync("user:1");
+  const age: number | undefined = await db.transaction(
+    async (tx: Transaction<string, User>) => (await tx.get("user:1"))?.age, { retries: 3 });
+  await db.createIndex("by_age", { prefix: "user:", fields: ["-age", { name: 1 }] });
+  for await (const [key, found] of db.find<User>("user:", { age: { $gt: 1 } }, { sort: "age" })) {
+    db.putSync(key.toUpperCase(), found);
+  }
+  const entries: Array<[string, User]> = [...db.entriesSync({ gte: "user:" })];
+  const groups = await db.group("user:", { by: "name", values: { mean: { $avg: "age" } } });
+  const taken: Date = (await restoreBackup("backups", "restored")).takenAt;
+
+  // @ts-expect-error: the value is not a User
+  db.putSync("user:1", 5);
+  // @ts-expect-error: there is no such durability
+  new AshlarLevel("shop", { durability: "none" });
+  // @ts-expect-error: a deletion needs a filter
+  await db.deleteWhere("user:");
+  return [level, user, age, entries, groups, taken];
+}
