@@ -136,14 +136,22 @@ void check_update(std::string_view bytes) {
   const std::size_t split = bytes.find('\0');
   const auto update = parse_update(bytes.substr(0, split));
   if (!update.ok()) {
-    ASHLAR_CHECK(update.status().is(StatusCode::kInvalidArgument));
+    ASHLAR_CHECK(update.status().is(StatusCode::kInvalidArgument) ||
+                 update.status().is(StatusCode::kTooLarge));
     return;
   }
   if (split == std::string_view::npos) return;
   auto document = parse_json(bytes.substr(split + 1));
   if (!document.ok()) return;
   const std::string before = to_json(*document);
-  if (!update->apply(&*document).ok()) ASHLAR_CHECK(to_json(*document) == before);
+  if (!update->apply(&*document).ok()) {
+    ASHLAR_CHECK(to_json(*document) == before);
+    return;
+  }
+  // Parsing only the routes gives the same document.
+  auto routed = update->routes().parse(bytes.substr(split + 1));
+  ASHLAR_CHECK(routed.ok() && update->apply(&*routed).ok());
+  ASHLAR_CHECK(to_json(*routed) == to_json(*document));
 }
 
 }  // namespace

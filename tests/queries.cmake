@@ -1,5 +1,5 @@
 # Queries.
-add_library(ashlar_query_model STATIC support/query_model.cc)
+add_library(ashlar_query_model STATIC support/query_model.cc support/update_model.cc)
 target_include_directories(ashlar_query_model PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(ashlar_query_model PRIVATE ashlar_test_flags ashlar_test_support)
 ashlar_test(commit_state IN feature_tests)

@@ -752,8 +752,8 @@ TEST_F(QueriesTest, AnUpdateHasOperatorsOrFieldsNotBoth) {
   const std::string mixed = "update: field \"b\" beside operators; it goes into $set";
   EXPECT_EQ(error_of(R"({"b":2,"$set":{"a":5}})"), mixed);
   EXPECT_EQ(error_of(R"({"$set":{"a":5},"b":2})"), mixed);
-  EXPECT_EQ(error_of(R"({"$rename":{}})"), "update: unknown operator $rename");
-  EXPECT_EQ(error_of(R"({"$rename":5})"), "update: unknown operator $rename");
+  EXPECT_EQ(error_of(R"({"$move":{}})"), "update: unknown operator $move");
+  EXPECT_EQ(error_of(R"({"$move":5})"), "update: unknown operator $move");
   EXPECT_EQ(error_of(R"({"$set":5})"), "update: $set takes an object of fields");
   EXPECT_EQ(database_->get("a").value(), R"({"a":1})");
 }

@@ -16,6 +16,7 @@
 #include "env/sim/sim_env.h"
 #include "support/expect.h"
 #include "support/random.h"
+#include "support/update_model.h"
 
 namespace ashlar::query_model_test {
 namespace {
@@ -87,8 +88,12 @@ class QueryModel {
       case 8:
         del_range();
         break;
+      case 9:
+      case 10:
+        upsert();
+        break;
       default:
-        write();
+        random_.one_in(3) ? update() : write();
     }
   }
 
@@ -112,6 +117,51 @@ class QueryModel {
     }
     ASSERT_OK(database_->set(key, entry.document.dump(), {.durability = {}, .ttl = ttl}));
     model_[key] = entry;
+  }
+
+  // All matches change, or none does.
+  void update() {
+    const ModelUpdate update = random_update(&random_);
+    const ModelFilter filter = random_filter(&random_, 1);
+    const std::string prefix = random_key().substr(0, random_.between(5, 6));
+    SCOPED_TRACE(prefix + " where " + filter.to_text() + " " + update.to_json());
+    auto changed = matching(prefix, filter);
+    bool fits = true;
+    for (auto& [key, document] : changed) fits = fits && update.apply(&document);
+    const auto count = database_->update_where(prefix, filter.to_text(), update.to_json());
+    if (fits) {
+      ASSERT_OK(count);
+      ASSERT_EQ(*count, changed.size());
+    } else {
+      EXPECT_CODE(count, kInvalidArgument);
+    }
+    for (const auto& [key, document] : changed) {
+      if (fits) model_[key].document = document;
+      ASSERT_EQ(ModelJson::parse(database_->get(key).value()), model_[key].document) << key;
+    }
+  }
+
+  void upsert() {
+    const ModelUpdate update = random_update(&random_);
+    const ModelFilter filter{ModelFilter::Kind::kEqual, "s", random_model_scalar(&random_), {}};
+    const std::string key = random_key();
+    SCOPED_TRACE(key + " where " + filter.to_text() + " " + update.to_json() + " upsert");
+    auto changed = matching(key, filter);
+    const bool inserts = changed.empty();
+    if (inserts) changed[key] = {{"s", filter.operand}};
+    bool fits = true;
+    for (auto& [each, document] : changed) fits = fits && update.apply(&document);
+    if (inserts && database_->exists(key).value()) fits = false;
+    const auto count = database_->update_where(key, filter.to_json(), update.to_json(),
+                                               {.upsert = true, .upsert_key = key});
+    ASSERT_EQ(count.ok(), fits) << count.status().to_string();
+    if (!fits) return;
+    ASSERT_EQ(*count, changed.size());
+    if (inserts) model_.erase(key);
+    for (const auto& [each, document] : changed) {
+      model_[each].document = document;
+      ASSERT_EQ(ModelJson::parse(database_->get(each).value()), document) << each;
+    }
   }
 
   void del_range() {
@@ -139,6 +189,9 @@ class QueryModel {
         {.fields = {"c.d"}, .sparse = true},
         {.fields = {"b"}, .where = "c.d in (null, 1, 2)"},
         {.fields = {"a"}, .where = "a is not null"},
+        {.fields = {"e-mail"}},
+        {.fields = {"s", descending("b")}, .collation = "en-u-ks-level1"},
+        {.fields = {"tags"}, .where = "b % 2 = 0"},
     };
     const std::size_t kind = random_.below(kinds.size());
     const std::string name = "i" + std::to_string(kind);
@@ -209,6 +262,8 @@ class QueryModel {
       field.descending = random_.one_in(2);
       options.sort.push_back(field);
     }
+    // On the model's strings it only ignores case.
+    if (random_.one_in(3)) options.collation = "en-u-ks-level1";
     if (random_.one_in(3)) options.limit = random_.below(20);
     if (random_.one_in(4)) options.skip = random_.below(10);
     return options;
@@ -217,7 +272,8 @@ class QueryModel {
   std::vector<ModelJson> sort_values(const ModelJson& document, const QueryOptions& options) {
     std::vector<ModelJson> values;
     for (const SortField& field : options.sort) {
-      values.push_back(model_sort_value(document, field.path, field.descending));
+      values.push_back(
+          model_sort_value(document, field.path, field.descending, !options.collation.empty()));
     }
     return values;
   }

@@ -95,5 +95,26 @@ TEST_F(UpdateTest, ConcurrentUpdatesAreAllMade) {
   EXPECT_EQ(db_->verify().value().problems, std::vector<std::string>());
 }
 
+TEST_F(UpdateTest, ConcurrentUpsertsInsertEachDocumentOnce) {
+  constexpr int kThreads = 4;
+  constexpr uint64_t kNames = 30;
+  for (const std::string prefix : {"plain:", "indexed:"}) {
+    if (prefix == "indexed:") {
+      EXPECT_OK(db_->create_index("by_name", {.fields = {"name"}}));
+    }
+    const auto upsert_all = [&] {
+      for (uint64_t name = 0; name < kNames; ++name) {
+        EXPECT_OK(db_->update_where(prefix, "name = " + std::to_string(name), R"({"$inc":{"n":1}})",
+                                    {.upsert = true}));
+      }
+    };
+    std::vector<std::thread> threads;
+    for (int i = 0; i < kThreads; ++i) threads.emplace_back(upsert_all);
+    for (std::thread& thread : threads) thread.join();
+    EXPECT_EQ(db_->count(prefix).value(), kNames);
+    EXPECT_EQ(db_->count_where(prefix, "n = " + std::to_string(kThreads)).value(), kNames);
+  }
+}
+
 }  // namespace
 }  // namespace ashlar::update_test

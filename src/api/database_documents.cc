@@ -12,7 +12,11 @@
 #include "document/json_routes.h"
 #include "document/json_text.h"
 #include "document/json_update.h"
+#include "filter/path_text.h"
+#include "filter/pattern.h"
 #include "index/stored_document.h"
+#include "query/update_operators.h"
+#include "query/update_text.h"
 
 namespace ashlar {
 namespace {
@@ -29,7 +33,7 @@ Result<JsonValue> parse_at(std::string_view key, std::string_view value, const J
 }
 
 Result<std::string> text_at(std::string_view key, std::string_view value, std::string_view path) {
-  ASHLAR_TRY_ASSIGN(const SingularPath parsed, SingularPath::parse_with_digits(path));
+  ASHLAR_TRY_ASSIGN(const SingularPath parsed, parse_path_or_names(path));
   JsonRoutes routes;
   routes.add_parents_of(parsed);
   ASHLAR_TRY_ASSIGN(const JsonValue document, parse_at(key, value, routes));
@@ -38,39 +42,59 @@ Result<std::string> text_at(std::string_view key, std::string_view value, std::s
   return to_json(*found);
 }
 
+// Of the changes that are operators.
+std::string_view operator_of(Update::Kind kind) {
+  switch (kind) {
+    case Update::Kind::kAddToSet:
+      return "$addToSet";
+    case Update::Kind::kPull:
+      return "$pull";
+    case Update::Kind::kPop:
+      return "$pop";
+    case Update::Kind::kRename:
+      return "$rename";
+    case Update::Kind::kMinimum:
+      return "$min";
+    case Update::Kind::kMaximum:
+      return "$max";
+    case Update::Kind::kMultiply:
+      return "$mul";
+    case Update::Kind::kUnset:
+      return "$unset";
+    default:
+      return "$set";
+  }
+}
+
 Status add_change(const Update::Change& change, JsonUpdate* update) {
+  if (change.kind == Update::Kind::kOperators) return add_update_text(change.json, update);
   JsonValue value;
-  if (change.kind != Update::Kind::kUnset) {
+  if (change.kind == Update::Kind::kRename) {
+    value = JsonValue::string(change.json);
+  } else if (change.kind != Update::Kind::kUnset) {
     ASHLAR_TRY_ASSIGN(value, parse_json(change.json));
   }
   if (change.kind == Update::Kind::kMerge) {
     update->merge(std::move(value));
     return {};
   }
-  ASHLAR_TRY_ASSIGN(SingularPath path, SingularPath::parse_with_digits(change.path));
-  switch (change.kind) {
-    case Update::Kind::kSet:
-      update->set(std::move(path), std::move(value));
-      break;
-    case Update::Kind::kUnset:
-      update->unset(std::move(path));
-      break;
-    case Update::Kind::kIncrement:
-      update->increment(std::move(path), std::move(value));
-      break;
-    case Update::Kind::kAppend:
-      update->append(std::move(path), std::move(value));
-      break;
-    default:
-      return Status::invalid_argument("this kind of change is not supported");
+  ASHLAR_TRY_ASSIGN(UpdatePath path, parse_update_path(change.path, parse_path_or_names));
+  if (change.kind == Update::Kind::kIncrement) {
+    update->increment(std::move(path), std::move(value));
+  } else if (change.kind == Update::Kind::kAppend) {
+    update->append(std::move(path), std::move(value));  // has no modifiers, unlike $push
+  } else {
+    return add_update_operation(operator_of(change.kind), std::move(path), value, update);
   }
   return {};
 }
 
 Result<JsonUpdate> parse_changes(const Update& update) {
+  PatternBudget budget;  // NOLINT(misc-const-correctness): compiling patterns changes it
   JsonUpdate parsed;
   for (std::size_t i = 0; i < update.changes().size(); ++i) {
     const Status added = add_change(update.changes()[i], &parsed);
+    ASHLAR_TRY(budget.status());
     if (!added.ok()) return with_front("change " + std::to_string(i + 1), added);
   }
   return parsed;
@@ -103,10 +127,14 @@ Status Transaction::update(std::string_view key, const Update& update) {
   const StoredKey stored(key);
   std::string value;
   uint64_t expires_at_ms = 0;
-  ASHLAR_TRY(state_->get(stored, &value, &expires_at_ms));
+  const Status found = state_->get(stored, &value, &expires_at_ms);
+  const bool is_insert = update.is_upsert() && found.is(StatusCode::kNotFound);
+  if (!is_insert) ASHLAR_TRY(found);
+  if (is_insert) value = "{}";
   ASHLAR_TRY_ASSIGN(JsonValue document, parse_at(key, value, changes.routes()));
-  ASHLAR_TRY(changes.apply(&document));
-  return state_->set_until(stored, to_json(document, KeptSpelling::kAll), expires_at_ms);
+  ASHLAR_TRY(changes.apply(&document, is_insert));
+  return state_->set_until(stored, to_json(document, KeptSpelling::kAll),
+                           is_insert ? 0 : expires_at_ms);
 }
 
 }  // namespace ashlar

@@ -47,7 +47,7 @@ class SingularPath {
   //   offset.
   static Result<SingularPath> parse(std::string_view text);
   // Like parse(), but an unquoted name may start with a digit (sales.2023, items.0.price, 404),
-  // except directly after "$.".
+  // except directly after "$.", and may hold hyphens (e-mail).
   static Result<SingularPath> parse_with_digits(std::string_view text);
 
   // The value meant; null if there is none.

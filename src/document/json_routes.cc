@@ -22,12 +22,14 @@ WantedParts::Node* route_to_member(const std::string& name, WantedParts::Node* n
   return &node->members.back();
 }
 
-void route_steps(std::span<const PathStep> steps, WantedParts::Node* node) {
+// The last node; null if it is parsed anyway.
+WantedParts::Node* route_steps(std::span<const PathStep> steps, WantedParts::Node* node) {
   // No document is deeper.
   for (const PathStep& step : steps.first(std::min<std::size_t>(steps.size(), kMaximumJsonDepth))) {
     node = route_to_member(step.name, node);
-    if (node == nullptr) return;
+    if (node == nullptr) break;
   }
+  return node;
 }
 
 void route_patch(const JsonValue& patch, WantedParts::Node* node) {
@@ -46,6 +48,10 @@ void JsonRoutes::add_parents_of(const SingularPath& path) {
 
 void JsonRoutes::add(const SingularPath& path) {
   route_steps(path.steps(), &root_);
+}
+
+void JsonRoutes::add_whole(const SingularPath& path) {
+  if (WantedParts::Node* const node = route_steps(path.steps(), &root_)) node->whole = true;
 }
 
 void JsonRoutes::add_patch(const JsonValue& patch) {

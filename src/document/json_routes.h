@@ -21,6 +21,8 @@ class JsonRoutes {
   void add_parents_of(const SingularPath& path);
   // The value too.
   void add(const SingularPath& path);
+  // The value and everything in it.
+  void add_whole(const SingularPath& path);
   // The objects that a merge patch descends into.
   void add_patch(const JsonValue& patch);
 

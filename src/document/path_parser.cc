@@ -73,9 +73,10 @@ Status PathParser::take_unquoted_name(PathSelector* selector) {
   const bool follows_root = text_.substr(0, scanner_.offset()) == "$.";
   selector->kind = PathSelector::Kind::kName;
   selector->is_unquoted = true;
-  ASHLAR_TRY_ASSIGN(selector->name, is_redis_json()
-                                        ? scanner_.take_loose_name()
-                                        : scanner_.take_name(allow_digits_ && !follows_root));
+  ASHLAR_TRY_ASSIGN(selector->name,
+                    is_redis_json()
+                        ? scanner_.take_loose_name()
+                        : scanner_.take_name(allow_digits_ && !follows_root, allow_digits_));
   return {};
 }
 

@@ -39,11 +39,11 @@ bool PathScanner::skip_blanks() {
   return at_ > start;
 }
 
-Result<std::string> PathScanner::take_name(bool may_start_with_digit) {
+Result<std::string> PathScanner::take_name(bool may_start_with_digit, bool may_have_hyphens) {
   const std::size_t start = at_;
   const bool starts = is_name_start(peek()) || (may_start_with_digit && is_digit(peek()));
   if (at_end() || !starts) return error("a name is missing");
-  while (!at_end() && (is_name_start(peek()) || is_digit(peek()))) ++at_;
+  while (is_name_start(peek()) || is_digit(peek()) || (may_have_hyphens && peek() == '-')) ++at_;
   return std::string(text_.substr(start, at_ - start));
 }
 

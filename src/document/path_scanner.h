@@ -29,7 +29,7 @@ class PathScanner {
   void move_to(std::size_t offset) { at_ = offset; }
 
   // A name without quotes: .name
-  Result<std::string> take_name(bool may_start_with_digit);
+  Result<std::string> take_name(bool may_start_with_digit, bool may_have_hyphens);
   // The same, of any characters but blanks, control characters and the signs of the grammar.
   Result<std::string> take_loose_name();
   // A string in single or double quotes.

@@ -5,6 +5,7 @@
 
 #include "document/json_order.h"
 #include "filter/json_spelling.h"
+#include "filter/operands.h"
 #include "filter/simple_spelling.h"
 #include "filter/text_spelling.h"
 
@@ -51,6 +52,18 @@ bool any_compares(FilterOperator op, const FilterNode& node, const JsonValue& op
 bool has_size(const JsonValue& value, const JsonValue& size) {
   return value.is_array() &&
          compare_json(JsonValue::integer(static_cast<int64_t>(value.as_array().size())), size) == 0;
+}
+
+bool leaves_remainder(const JsonValue& value, const JsonValue::Array& operands) {
+  const int64_t divisor = operands[0].as_int();
+  const int64_t remainder = operands[1].as_int();
+  if (value.kind() == JsonValue::Kind::kUint) {
+    const auto bits = static_cast<uint64_t>(divisor);
+    return std::cmp_equal(value.as_uint() % (divisor < 0 ? 0 - bits : bits), remainder);
+  }
+  const auto number = truncated_integer(value);
+  // INT64_MIN % -1 overflows.
+  return number && (divisor == -1 ? 0 : *number % divisor) == remainder;
 }
 
 bool any_element_matches(const JsonValue& value, const FilterNode& node) {
@@ -141,6 +154,10 @@ bool matches(const FilterNode& node, const JsonValue& document, PathRoot root) {
     case FilterOperator::kSize:
       return any_value(node, document, root,
                        [&](const JsonValue& value) { return has_size(value, node.operand); });
+    case FilterOperator::kModulo:
+      return any_compared_value(node, document, root, [&](const JsonValue& value) {
+        return leaves_remainder(value, node.operand.as_array());
+      });
     case FilterOperator::kAnyElement:
       return any_value(node, document, root,
                        [&](const JsonValue& value) { return any_element_matches(value, node); });

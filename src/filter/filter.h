@@ -24,6 +24,7 @@
 //           A filter without $ is tried only on elements that are objects or arrays.
 // matches   RE2 finds the expression somewhere in a string; of an array, in any element.
 // size      An array at the path has so many elements.
+// %         A number, truncated to a 64-bit integer, leaves this remainder, which has its sign.
 // is TYPE   The value has the type; of an array, also if any element has it. `is not null`
 //           needs a value that exists; every other `is not TYPE` is a plain negation.
 #pragma once

@@ -31,6 +31,7 @@ enum class FilterOperator : unsigned char {
   kType,
   kMatches,     // a string in which the pattern is found
   kSize,        // an array of so many elements
+  kModulo,      // a number that leaves a remainder; the operand is [divisor, remainder]
   kAnyElement,  // an array one element of which matches another filter as a whole
 };
 
@@ -89,7 +90,7 @@ FilterNodePtr make_and(std::vector<FilterNodePtr> children);
 // Of no children: matches nothing.
 FilterNodePtr make_or(std::vector<FilterNodePtr> children);
 FilterNodePtr make_not(FilterNodePtr child);
-// kEqual, kLess, kLessEqual, kGreater, kGreaterEqual, kSize; kIn and kAll with an array.
+// kEqual, kLess, kLessEqual, kGreater, kGreaterEqual, kSize; kIn, kAll and kModulo with an array.
 FilterNodePtr make_comparison(FilterOperator op, SingularPath path, JsonValue operand);
 FilterNodePtr make_exists(SingularPath path);
 FilterNodePtr make_type(SingularPath path, ValueType type);

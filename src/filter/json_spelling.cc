@@ -148,6 +148,14 @@ Result<FilterNodePtr> read_size(const SingularPath& path, const JsonValue& opera
   return make_comparison(FilterOperator::kSize, path, std::move(*size));
 }
 
+Result<FilterNodePtr> read_modulo(const SingularPath& path, const JsonValue& operand) {
+  if (!operand.is_array() || operand.as_array().size() != 2) {
+    return Status::invalid_argument("$mod takes [divisor, remainder]");
+  }
+  ASHLAR_TRY_ASSIGN(JsonValue both, modulo_operand(operand.as_array()[0], operand.as_array()[1]));
+  return make_comparison(FilterOperator::kModulo, path, std::move(both));
+}
+
 Result<FilterNodePtr> read_negation(const SingularPath& path, const JsonValue& operand, int depth) {
   if (!has_operators(operand)) return Status::invalid_argument("$not takes operators");
   ASHLAR_TRY_ASSIGN(auto child, read_operators(path, operand, depth + 1));
@@ -171,6 +179,7 @@ Result<FilterNodePtr> read_operator(const SingularPath& path, std::string_view n
   if (name == "$type") return read_type(path, operand);
   if (name == "$regex") return read_regex(path, operand, beside.find("$options"));
   if (name == "$size") return read_size(path, operand);
+  if (name == "$mod") return read_modulo(path, operand);
   if (name == "$elemMatch") return read_any_element(path, operand, depth);
   if (name == "$not") return read_negation(path, operand, depth);
   if (!name.starts_with('$')) {

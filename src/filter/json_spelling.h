@@ -9,6 +9,7 @@
 //   {"age": {"$type": "number"}}                   or a list; the names are those of ValueType
 //   {"name": {"$regex": "^A", "$options": "i"}}
 //   {"tags": {"$size": 2}}
+//   {"n": {"$mod": [4, 1]}}                        divisor and remainder
 //   {"scores": {"$elemMatch": {"$gt": 5, "$lt": 9}}}
 //   {"items": {"$elemMatch": {"sku": "x", "n": {"$gt": 2}}}}
 //   {"age": {"$not": {"$gt": 30}}}

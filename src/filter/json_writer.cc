@@ -41,6 +41,8 @@ std::string_view comparison_name(FilterOperator op) {
       return "$all";
     case FilterOperator::kSize:
       return "$size";
+    case FilterOperator::kModulo:
+      return "$mod";
     default:
       return {};
   }

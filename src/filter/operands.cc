@@ -28,4 +28,21 @@ std::optional<JsonValue> size_operand(const JsonValue& operand) {
   return JsonValue::integer(static_cast<int64_t>(size));
 }
 
+std::optional<int64_t> truncated_integer(const JsonValue& value) {
+  if (value.kind() == JsonValue::Kind::kInt) return value.as_int();
+  if (value.kind() != JsonValue::Kind::kDouble) return std::nullopt;
+  if (value.as_double() < -0x1p63 || value.as_double() >= 0x1p63) return std::nullopt;
+  return static_cast<int64_t>(value.as_double());
+}
+
+Result<JsonValue> modulo_operand(const JsonValue& divisor, const JsonValue& remainder) {
+  const auto by = truncated_integer(divisor);
+  const auto left = truncated_integer(remainder);
+  if (!by || !left) {
+    return Status::invalid_argument("divisor and remainder must be numbers that fit 64 bits");
+  }
+  if (*by == 0) return Status::invalid_argument("the divisor must not be 0");
+  return JsonValue::array({JsonValue::integer(*by), JsonValue::integer(*left)});
+}
+
 }  // namespace ashlar

@@ -1,10 +1,11 @@
 // Checks of operands that both filter syntaxes share.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string_view>
 
-#include "ashlar/status.h"
+#include "ashlar/result.h"
 #include "document/json_value.h"
 
 namespace ashlar {
@@ -18,5 +19,12 @@ Status check_list_item(const JsonValue& item);
 
 // The operand of a size test as an integer, if it is a whole number that is not negative.
 std::optional<JsonValue> size_operand(const JsonValue& operand);
+
+// A number without its fraction, if that fits int64.
+std::optional<int64_t> truncated_integer(const JsonValue& value);
+
+// The operand of FilterOperator::kModulo.
+//   kInvalidArgument  one of both is not a number within int64, or the divisor is 0.
+Result<JsonValue> modulo_operand(const JsonValue& divisor, const JsonValue& remainder);
 
 }  // namespace ashlar

@@ -43,6 +43,13 @@ bool is_plain_name(const std::string& name) {
                      [](char character) { return is_letter(character) || is_digit(character); });
 }
 
+// MongoDB's items.$.n, items.$[].n and items.$[name].n. Quoted names are not searched.
+bool has_positional_operator(std::string_view field) {
+  if (field.starts_with('$')) field = field.substr(0, field.find_first_of("'\""));
+  return field.ends_with(".$") || field.find(".$.") != field.npos ||
+         field.find(".$[") != field.npos;
+}
+
 }  // namespace
 
 Result<SingularPath> parse_dotted_path(std::string_view text) {
@@ -74,6 +81,27 @@ std::string to_dotted_path(const SingularPath& path) {
     text.append(step.name);
   }
   return text.empty() ? "$" : text;
+}
+
+Result<SingularPath> parse_field(std::string_view text) {
+  if (has_positional_operator(text)) {
+    return Status::invalid_argument(
+        "field \"" + std::string(text) +
+        "\": the positional operators $ and $[name] are not supported, and $[] only where an "
+        "update changes values");
+  }
+  // items[0].price, of which a filter would take items[0] for a name; and * is refused.
+  const bool has_selectors = !text.starts_with('$') && text.find_first_of("[*") != text.npos;
+  auto path = has_selectors ? SingularPath::parse_with_digits(text) : parse_dotted_path(text);
+  if (path.ok()) return path;
+  return Status::invalid_argument("field \"" + std::string(text) +
+                                  "\": " + std::string(path.status().message()));
+}
+
+Result<SingularPath> parse_path_or_names(std::string_view text) {
+  auto path = SingularPath::parse_with_digits(text);
+  if (path.ok() || text.starts_with('$') || text.find_first_of("[]*") != text.npos) return path;
+  return parse_field(text);
 }
 
 bool has_plain_names(const SingularPath& path) {

@@ -17,6 +17,14 @@ Result<SingularPath> parse_dotted_path(std::string_view text);
 // Reading it gives the path again.
 std::string to_dotted_path(const SingularPath& path);
 
+// A field in the options of a query or in an update: a dotted path, which may also have brackets
+// (items[0].price).
+//   kInvalidArgument  it is no path, or has a positional operator.
+Result<SingularPath> parse_field(std::string_view text);
+// A field of an index, or the path of get_path() and Update: as SingularPath::parse_with_digits()
+// reads it, or else as names of any characters between dots (first name, @type).
+Result<SingularPath> parse_path_or_names(std::string_view text);
+
 // Whether dots alone do: each name is of letters, digits and "_", and does not begin with a digit.
 bool has_plain_names(const SingularPath& path);
 

@@ -18,7 +18,7 @@ struct blank : star<space> {};
 struct letter : sor<alpha, one<'_'>, range<static_cast<char>(0x80), static_cast<char>(0xff)>> {};
 struct name_end : not_at<sor<letter, digit>> {};
 template <char... kLetters>
-struct word : seq<istring<kLetters...>, name_end, blank> {};
+struct word : seq<istring<kLetters...>, name_end, not_at<one<'-'>, letter>, blank> {};
 template <char... kCharacters>
 struct sign : seq<string<kCharacters...>, blank> {};
 
@@ -40,6 +40,10 @@ struct word_with : word<'w', 'i', 't', 'h'> {};
 struct word_exists : word<'e', 'x', 'i', 's', 't', 's'> {};
 struct word_missing : word<'m', 'i', 's', 's', 'i', 'n', 'g'> {};
 struct word_size : word<'s', 'i', 'z', 'e'> {};
+struct word_like : word<'l', 'i', 'k', 'e'> {};
+struct word_ilike : word<'i', 'l', 'i', 'k', 'e'> {};
+struct word_escape : word<'e', 's', 'c', 'a', 'p', 'e'> {};
+struct word_mod : word<'m', 'o', 'd'> {};
 struct reserved
     : sor<word_and, word_or, word_not, word_in, word_is, word_true, word_false, word_null,
           word_between, word_contains, word_matches, word_starts, word_exists> {};
@@ -71,9 +75,10 @@ struct value_list : seq<open, opt<list_must<value, comma>>, must<close>> {};
 struct required_list : sor<value_list> {};
 
 // --- Fields ----------------------------------------------------------------------------------
-struct name : seq<letter, star<sor<letter, digit>>> {};
+struct hyphenated : seq<one<'-'>, plus<sor<letter, digit>>> {};
+struct name : seq<letter, star<sor<letter, digit>>, star<hyphenated>> {};
 struct element_number : plus<digit> {};
-struct dotted_name : seq<one<'.'>, name> {};
+struct dotted_name : seq<one<'.'>, sor<name, seq<plus<digit>, plus<hyphenated>>>> {};
 struct dotted_number : seq<one<'.'>, element_number, name_end> {};
 struct bracket_content : sor<seq<opt<one<'-'>>, plus<digit>>, string_value> {};
 struct bracketed : if_must<one<'['>, bracket_content, one<']'>> {};
@@ -99,15 +104,19 @@ struct expression_text : sor<slashed, string_value> {};
 struct matches : if_must<word_matches, expression_text, flags, blank> {};
 struct prefix_text : sor<string_value> {};
 struct starts : if_must<word_starts, word_with, prefix_text, blank> {};
+struct escape : if_must<word_escape, prefix_text, blank> {};
+struct like : if_must<word_like, prefix_text, blank, opt<escape>> {};
+struct ilike : if_must<word_ilike, prefix_text, blank, opt<escape>> {};
+struct modulo : if_must<sor<sign<'%'>, word_mod>, value, comparison> {};
 struct exists : sor<word_exists> {};
 struct type_name : seq<plus<letter>, blank> {};
 struct missing : sor<word_missing> {};
 struct is_not : sor<word_not> {};
 struct is_operand : seq<opt<is_not>, sor<missing, type_name>> {};
 struct is : if_must<word_is, is_operand> {};
-struct can_be_negated : sor<in_list, between, contains, matches, starts, exists> {};
+struct can_be_negated : sor<in_list, between, contains, matches, starts, like, ilike, exists> {};
 struct negated : if_must<word_not, can_be_negated> {};
-struct test : sor<comparison, is, negated, can_be_negated> {};
+struct test : sor<comparison, modulo, is, negated, can_be_negated> {};
 
 struct expression;
 struct required_field : sor<field> {};
@@ -142,7 +151,7 @@ template <>
 inline constexpr const char* kMessage<test> = "expected a comparison, such as = or in";
 template <>
 inline constexpr const char* kMessage<can_be_negated> =
-    "expected in, between, contains, matches, starts or exists";
+    "expected in, between, contains, matches, starts, like or exists";
 template <>
 inline constexpr const char* kMessage<value> = "expected a value";
 template <>

@@ -10,6 +10,7 @@
 #include "filter/caret.h"
 #include "filter/filter.h"
 #include "filter/filter_depth.h"
+#include "filter/like_pattern.h"
 #include "filter/operands.h"
 #include "filter/text_grammar.h"
 
@@ -29,10 +30,11 @@ using Kept = tao::pegtl::parse_tree::selector<
         grammar::first_number, grammar::dotted_name, grammar::dotted_number, grammar::bracketed,
         grammar::comparison_sign, grammar::comparison, grammar::in_list, grammar::between,
         grammar::contains_all, grammar::contains, grammar::slashed, grammar::flags,
-        grammar::matches, grammar::starts, grammar::exists, grammar::type_name, grammar::missing,
-        grammar::is_not, grammar::is, grammar::negated, grammar::nothing, grammar::everything,
-        grammar::size_call, grammar::exists_call, grammar::any_element, grammar::condition,
-        grammar::negation, grammar::conjunction, grammar::expression>>;
+        grammar::matches, grammar::starts, grammar::like, grammar::ilike, grammar::modulo,
+        grammar::exists, grammar::type_name, grammar::missing, grammar::is_not, grammar::is,
+        grammar::negated, grammar::nothing, grammar::everything, grammar::size_call,
+        grammar::exists_call, grammar::any_element, grammar::condition, grammar::negation,
+        grammar::conjunction, grammar::expression>>;
 
 // Turns the parse tree into a filter.
 class Reader {
@@ -64,6 +66,10 @@ class Reader {
       return error(
           first, "expected a field, not a number; write a field of digits as $." + first.string());
     }
+    if (looks_like_subtraction(first) && has_number(second)) {
+      return error(
+          first, "filters have no subtraction; write a field of this name as $." + first.string());
+    }
     return read_test(path, second);
   }
 
@@ -87,6 +93,16 @@ class Reader {
   static bool looks_like_number(const node& field) {
     return field.string_view().find_first_not_of("0123456789.") == std::string_view::npos;
   }
+  // Nor must `age-1 > 17` be taken for one on a field named "age-1".
+  static bool looks_like_subtraction(const node& field) {
+    const std::string_view text = field.string_view();
+    const std::size_t hyphen = text.find_last_not_of("0123456789");
+    if (text.starts_with('$') || hyphen == std::string_view::npos || text[hyphen] != '-') {
+      return false;
+    }
+    const char initial = text[text.rfind('.') + 1];
+    return initial < '0' || initial > '9';
+  }
   static bool has_number(const node& at) {
     return at.is_type<grammar::number>() ||
            std::any_of(at.children.begin(), at.children.end(),
@@ -107,6 +123,10 @@ class Reader {
     }
     if (test.is_type<grammar::between>()) return read_between(path, test);
     if (test.is_type<grammar::contains>()) return read_contains(path, test);
+    if (test.is_type<grammar::modulo>()) return read_remainder(path, test);
+    if (test.is_type<grammar::like>() || test.is_type<grammar::ilike>()) {
+      return read_like(path, test);
+    }
     return read_pattern(path, test);
   }
 
@@ -136,6 +156,50 @@ class Reader {
     if (!size) return error(operand, "a size is an integer that is not negative");
     auto filter = make_comparison(FilterOperator::kSize, path, std::move(*size));
     return is_negated ? make_not(std::move(filter)) : filter;
+  }
+
+  Result<FilterNodePtr> read_remainder(const SingularPath& path, const node& test) const {
+    const node& comparison = *test.children.at(1);
+    const node& sign = *comparison.children.front();
+    const bool is_negated = sign.string_view() == "!=" || sign.string_view() == "<>";
+    if (!is_negated && sign.string_view().front() != '=') {
+      return error(sign, "a remainder is compared with = or !=");
+    }
+    ASHLAR_TRY_ASSIGN(const JsonValue divisor, read_value(*test.children.front()));
+    ASHLAR_TRY_ASSIGN(const JsonValue remainder, read_value(*comparison.children.at(1)));
+    auto operand = modulo_operand(divisor, remainder);
+    if (!operand.ok()) return error(*test.children.front(), operand.status());
+    auto filter = make_comparison(FilterOperator::kModulo, path, std::move(operand).value());
+    return is_negated ? make_not(std::move(filter)) : filter;
+  }
+
+  Result<FilterNodePtr> read_like(const SingularPath& path, const node& test) const {
+    const node& source = *test.children.front();
+    ASHLAR_TRY_ASSIGN(const std::string text, read_like_string(source));
+    std::string escape = "\\";
+    if (test.children.size() > 1) {
+      ASHLAR_TRY_ASSIGN(escape, read_like_string(*test.children.back()));
+    }
+    const auto pattern = compile_like(text, escape, test.is_type<grammar::ilike>());
+    if (!pattern.ok()) return error(source, pattern.status());
+    return make_matches(path, *pattern);
+  }
+
+  // A string in which \% and \_ keep their backslash, as in SQL.
+  Result<std::string> read_like_string(const node& at) const {
+    std::string quoted;
+    append_value(at, &quoted);
+    std::string json;
+    for (std::size_t next = 0; next < quoted.size(); ++next) {
+      json.push_back(quoted[next]);
+      if (quoted[next] != '\\') continue;
+      const char escaped = quoted[++next];
+      if (escaped == '%' || escaped == '_') json.push_back('\\');
+      json.push_back(escaped);
+    }
+    const auto value = parse_json(json);
+    if (!value.ok()) return error(at, value.status());
+    return value->as_text();
   }
 
   Result<FilterNodePtr> read_between(const SingularPath& path, const node& test) const {
@@ -211,7 +275,9 @@ class Reader {
     std::string path = "$";
     for (const auto& step : field.children) {
       if (step->is_type<grammar::first_name>()) {
-        path.append(".").append(step->string_view());
+        path.append("['").append(step->string_view()).append("']");
+      } else if (step->is_type<grammar::dotted_name>()) {
+        path.append("['").append(step->string_view().substr(1)).append("']");
       } else if (step->is_type<grammar::first_number>()) {
         append_digits(step->string_view(), &path);
       } else if (step->is_type<grammar::dotted_number>()) {

@@ -13,14 +13,16 @@
 //   size(tags) = 2
 //   name matches /^A/i                or matches "^A"i; flags i, m, s; \/ is a slash
 //   name starts with "A"
+//   name like "A%"                    or ilike, for either case; like "5!%" escape "!"
+//   n % 4 = 1                         or n mod 4 = 1; also with !=
 //   email exists                      or exists(email); email is missing
 //   age is number                     is null, bool, number, integer, string, array, object; is not
 //   … true, false                       every document, none; no text at all means every document
 //
-// `not` may stand before in, between, contains, matches, starts, exists. Key words may be in
-// capitals. Values are JSON; strings may also stand in single quotes. A field: name, address.city,
-// items[0].price or items.0.price, $['any name']; a name that is a key word needs the last form. `x
-// = null` holds for a missing field, too; `x is null` does not.
+// `not` may stand before in, between, contains, matches, starts, like, exists. Key words may be in
+// capitals. Values are JSON; strings may also stand in single quotes. A field: name, e-mail,
+// address.city, items[0].price or items.0.price, $['any name']; a name that is a key word needs the
+// last form. `x = null` holds for a missing field, too; `x is null` does not.
 #pragma once
 
 #include <string>

@@ -173,6 +173,10 @@ void append_filter(const FilterNode& filter, std::string* out) {
       out->append("size(").append(path).append(") = ");
       append_json(filter.operand, out);
       break;
+    case FilterOperator::kModulo:
+      out->append(path).append(" % ").append(to_json(filter.operand.as_array()[0]));
+      out->append(" = ").append(to_json(filter.operand.as_array()[1]));
+      break;
     case FilterOperator::kAnyElement:
       out->append("any ").append(path).append(" (");
       append_filter(*filter.children.front(), out);

@@ -21,7 +21,7 @@ bool has_name_of_digits(const SingularPath& path) {
 
 // May say yes for a filter that means the same in both versions.
 bool differs_in_version_1(const FilterNode& node) {
-  if (has_name_of_digits(node.path)) return true;
+  if (has_name_of_digits(node.path) || node.op == FilterOperator::kModulo) return true;
   // Scalar elements matched negative conditions on fields, and {"$elemMatch": {}}, which is
   // parsed as an `or` of types.
   if (node.op == FilterOperator::kAnyElement &&

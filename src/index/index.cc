@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
+#include "filter/path_text.h"
 #include "filter/path_values.h"
 #include "index/definition_version.h"
 
@@ -85,7 +86,7 @@ Status Index::compile() {
     return Status::invalid_argument("the prefix is longer than any key");
   }
   for (const IndexField& field : wanted.fields) {
-    ASHLAR_TRY_ASSIGN(SingularPath path, SingularPath::parse_with_digits(field.path));
+    ASHLAR_TRY_ASSIGN(SingularPath path, parse_path_or_names(field.path));
     paths_.push_back(std::move(path));
   }
   Result<Filter> filter = Filter::parse(wanted.where);
@@ -93,6 +94,10 @@ Status Index::compile() {
   if (!filter.ok()) filter_error_ = with_name(name(), filter.status());
   filter_ = filter.ok() ? std::move(filter).value() : Filter(make_not(make_true()));
   needed_version_ = needed_definition_version(paths_, filter_.root());
+  for (const IndexField& field : wanted.fields) {
+    // Version 1 could not read e-mail or a.0.
+    if (!SingularPath::parse(field.path).ok()) needed_version_ = 2;
+  }
   if (!wanted.collation.empty()) {
     ASHLAR_TRY_ASSIGN(collation_, Collation::open(wanted.collation));
   }

@@ -15,15 +15,6 @@
 namespace ashlar {
 namespace {
 
-bool is_within(const std::vector<IndexBounds>& all, std::string_view values) {
-  const auto behind = std::upper_bound(
-      all.begin(), all.end(), values,
-      [](std::string_view place, const IndexBounds& bounds) { return place < bounds.from; });
-  if (behind == all.begin()) return false;
-  const IndexBounds& bounds = *std::prev(behind);
-  return bounds.to.empty() || values < bounds.to;
-}
-
 class FetchSource : public RowSource {
  public:
   FetchSource(PlanNode& node, const RunContext& context)

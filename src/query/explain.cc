@@ -45,7 +45,7 @@ std::string describe_sort(const QuerySpec& spec) {
     text += (text.empty() ? "" : ", ") + field.path.to_string();
     if (field.descending) text += " descending";
   }
-  return text;
+  return spec.locale.empty() ? text : text + ", collation " + spec.locale;
 }
 
 std::string describe_limit(const QuerySpec& spec) {

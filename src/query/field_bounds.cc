@@ -73,6 +73,10 @@ bool condition_values(const FilterNode& node, ValueSet* values, bool* exact) {
       *exact = node.type != ValueType::kNull && node.type != ValueType::kInteger &&
                !is_number_format(node.type);
       return true;
+    case FilterOperator::kModulo:
+      *values = values_of_type(ValueType::kNumber);
+      *exact = false;
+      return true;
     case FilterOperator::kMatches:
       *values = values_of_pattern(*node.pattern);
       *exact = false;
@@ -250,6 +254,27 @@ bool implies_part(const FilterNode& filter, const FilterNode& part) {
 
 ValueSet field_bounds(const FilterNode& filter, const SingularPath& field, bool single_valued) {
   return Bounds(field.steps(), single_valued, false).of(filter);
+}
+
+std::vector<ValueSet> required_points(const FilterNode& filter, const SingularPath& field) {
+  std::vector<const FilterNode*> conjuncts;
+  collect_conjuncts(filter, &conjuncts);
+  conjuncts.resize(std::min(conjuncts.size(), kConsideredConditions));
+  std::vector<ValueSet> points;
+  const auto add = [&](ValueSet values) {
+    if (points.size() < kConsideredConditions && values.intervals().size() == 1 &&
+        values.is_points() && !values.overlaps_arrays()) {
+      points.push_back(std::move(values));
+    }
+  };
+  for (const FilterNode* one : conjuncts) {
+    if (one->op == FilterOperator::kAll && is_path(one->path, field.steps())) {
+      for (const JsonValue& value : one->sorted) add(ValueSet::point(value));
+    } else {
+      add(field_bounds(*one, field, false));
+    }
+  }
+  return points;
 }
 
 bool matches_nothing(const FilterNode& filter) {

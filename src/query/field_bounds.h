@@ -21,6 +21,10 @@ inline constexpr std::size_t kConsideredConditions = 200;
 // for one and the same value, else only one of them can be used.
 ValueSet field_bounds(const FilterNode& filter, const SingularPath& field, bool single_valued);
 
+// Single values, other than arrays, each of which every matching document has at `field`: those of
+// $all, and of equalities joined by `and`. Each of them can serve as the bounds.
+std::vector<ValueSet> required_points(const FilterNode& filter, const SingularPath& field);
+
 // Whether no document at all matches. May say no where it is so.
 bool matches_nothing(const FilterNode& filter);
 

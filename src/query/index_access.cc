@@ -1,6 +1,7 @@
 #include "query/index_access.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/key_prefix.h"
@@ -153,6 +154,33 @@ Result<double> estimate(IndexReader& reader, const std::vector<IndexBounds>& bou
   }
   if (asked == 0) return 0.0;
   return entries * static_cast<double>(bounds.size()) / static_cast<double>(asked);
+}
+
+// If the last of `sets` is one of several values that every match has, replaces it by the one with
+// the fewest entries. A resumed scan keeps its value, although another may be rarer by now.
+Status choose_rarest(const IndexAccess& access, const FilterNode& filter, std::string_view resumed,
+                     IndexReader& reader, std::vector<ValueSet>* sets) {
+  if (sets->back().intervals().size() != 1 || !std::ranges::all_of(*sets, &ValueSet::is_points)) {
+    return {};
+  }
+  const auto points = required_points(filter, access.index->path(sets->size() - 1));
+  if (points.size() < 2) return {};
+  std::vector<ValueSet> tried = *sets;
+  double fewest = std::numeric_limits<double>::infinity();
+  for (const ValueSet& point : points) {
+    tried.back() = point;
+    IndexAccess trial;
+    trial.index = access.index;
+    BoundsBuilder(&trial).build(tried);
+    if (!resumed.empty()) {
+      if (is_within(trial.bounds, resumed)) sets->back() = point;
+      continue;
+    }
+    ASHLAR_TRY_ASSIGN(const double entries, estimate(reader, trial.bounds));
+    if (entries < fewest) sets->back() = point;
+    fewest = std::min(fewest, entries);
+  }
+  return {};
 }
 
 // Where there are few entries, reading them takes no longer than estimating how many there are.
@@ -324,7 +352,7 @@ Result<bool> rules_out(const std::shared_ptr<const Index>& index, const std::str
 }
 
 Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const FilterNode& filter,
-                                      ReadMoment& moment) {
+                                      ReadMoment& moment, std::string_view resumed) {
   IndexAccess access;
   access.index = std::move(index);
   IndexReader reader(access.index, moment);
@@ -339,6 +367,7 @@ Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const 
       if (long_arrays) values = ValueSet::all();
     }
     sets.push_back(std::move(values));
+    if (many) ASHLAR_TRY(choose_rarest(access, filter, resumed, reader, &sets));
   }
   BoundsBuilder(&access).build(sets);
   access.exact = says_all(access, filter);
@@ -364,18 +393,18 @@ Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMom
   return std::optional(entries);
 }
 
-std::optional<IndexOrder> order_of(const IndexAccess& access, const std::vector<SortPath>& sort) {
+std::optional<IndexOrder> order_of(const IndexAccess& access, const QuerySpec& spec) {
   const Index& index = *access.index;
   std::optional<bool> reverse;
   std::size_t merged_fields = 0;
   std::size_t field = 0;
-  for (const SortPath& wanted : sort) {
+  for (const SortPath& wanted : spec.sort) {
     const std::size_t passed = reverse ? access.fixed_fields : fields_before_order(access);
     while (field < passed && !same_path(index.path(field), wanted.path)) ++field;
     if (field == index.field_count() || !same_path(index.path(field), wanted.path)) {
       return std::nullopt;
     }
-    if (access.many_values[field] || index.collation() != nullptr) return std::nullopt;
+    if (access.many_values[field] || index.options().collation != spec.locale) return std::nullopt;
     const bool opposite = index.descending(field) != wanted.descending;
     if (field >= access.fixed_fields && reverse.value_or(opposite) != opposite) {
       return std::nullopt;

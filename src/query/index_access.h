@@ -23,16 +23,17 @@ bool may_help(const Index& index, const QuerySpec& spec);
 Result<bool> rules_out(const std::shared_ptr<const Index>& index, const std::string& prefix,
                        const FilterNode& filter, ReadMoment& moment);
 
-// The part of a usable index that holds all documents that match. Errors of reading.
+// The part of a usable index that holds all documents that match. `resumed` holds the values of the
+// entry after which a scan of the index continues, if any. Errors of reading.
 Result<IndexAccess> make_index_access(std::shared_ptr<const Index> index, const FilterNode& filter,
-                                      ReadMoment& moment);
+                                      ReadMoment& moment, std::string_view resumed = {});
 
 // Entries of this part, if there are no more than `most`. Errors of reading.
 Result<std::optional<uint64_t>> count_entries(const IndexAccess& access, ReadMoment& moment,
                                               uint64_t most);
 
 // How entries of this part come in the order of sorting, if they do.
-std::optional<IndexOrder> order_of(const IndexAccess& access, const std::vector<SortPath>& sort);
+std::optional<IndexOrder> order_of(const IndexAccess& access, const QuerySpec& spec);
 
 // Whether entries alone answer the query: each document has one entry, and the values that it reads
 // are in it.

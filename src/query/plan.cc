@@ -1,6 +1,7 @@
 #include "query/plan.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace ashlar {
@@ -21,6 +22,15 @@ std::string IndexAccess::condition() const {
             bounded_values[field].describe();
   }
   return text;
+}
+
+bool is_within(const std::vector<IndexBounds>& all, std::string_view values) {
+  const auto behind = std::upper_bound(
+      all.begin(), all.end(), values,
+      [](std::string_view place, const IndexBounds& bounds) { return place < bounds.from; });
+  if (behind == all.begin()) return false;
+  const IndexBounds& bounds = *std::prev(behind);
+  return bounds.to.empty() || values < bounds.to;
 }
 
 bool are_matches(const PlanNode& node) {

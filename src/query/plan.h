@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "index/index_reader.h"
@@ -40,6 +41,9 @@ struct IndexAccess {
   std::string condition() const;
   bool may_repeat() const;
 };
+
+// Whether the values of an entry lie within one of the ascending bounds.
+bool is_within(const std::vector<IndexBounds>& all, std::string_view values);
 
 // How the entries of a part of an index are to be read for the order of a query.
 struct IndexOrder {

@@ -90,10 +90,13 @@ class Planner {
 
   // --- What is known ---
   Status prepare() {
+    std::string_view resumed;
+    if (spec_.after && !spec_.after->plan.empty()) resumed = spec_.after->order;
     for (const auto& index : indexes_) {
       if (!is_usable(*index, spec_.prefix, spec_.filter.root())) continue;
       if (forced().empty() && !may_help(*index, spec_)) continue;
-      ASHLAR_TRY_ASSIGN(IndexAccess access, make_index_access(index, spec_.filter.root(), moment_));
+      ASHLAR_TRY_ASSIGN(IndexAccess access,
+                        make_index_access(index, spec_.filter.root(), moment_, resumed));
       accesses_.push_back(std::make_shared<const IndexAccess>(std::move(access)));
     }
     finds_few_ =
@@ -258,7 +261,7 @@ class Planner {
 
   Status add_index_scan(const AccessPtr& access) {
     const bool covered = ashlar::covers(*access, spec_);
-    const auto order = order_of(*access, spec_.sort);
+    const auto order = order_of(*access, spec_);
     auto source = make_plan_node(covered ? Kind::kCovered : Kind::kFetch, access->entries,
                                  make_index_scan_node(access, order.value_or(IndexOrder())));
     source->access = access;
@@ -468,7 +471,7 @@ class Planner {
   }
 
   void add_sorted_scan(const AccessPtr& access) {
-    if (!order_of(*access, spec_.sort)) return;
+    if (!order_of(*access, spec_)) return;
     auto source = make_plan_node(Kind::kFetch, access->entries, make_index_scan_node(access));
     source->access = access;
     add("index " + access->index->name(), std::move(source),

@@ -11,6 +11,7 @@
 #include "query/group_cursor.h"
 #include "query/query_cursor.h"
 #include "query/update_text.h"
+#include "query/upsert.h"
 #include "txn/change_limit.h"
 
 namespace ashlar {
@@ -95,13 +96,12 @@ Result<uint64_t> change_documents(TransactionState& transaction, std::string_vie
   return keys.size();
 }
 
-Status update_one(TransactionState& transaction, const std::string& key, const JsonUpdate& update,
-                  const JsonRoutes& routes) {
+Status update_one(TransactionState& transaction, const std::string& key, const JsonUpdate& update) {
   const StoredKey stored(key);
   std::string text;
   uint64_t expires_at_ms = 0;
   ASHLAR_TRY(transaction.get(stored, &text, &expires_at_ms));
-  Result<JsonValue> document = routes.parse(text);
+  Result<JsonValue> document = update.routes().parse(text);
   const Status status = document.ok() ? update.apply(&*document) : document.status();
   if (!status.ok()) return Status(status.code(), key + ": " + std::string(status.message()));
   return transaction.set_until(stored, to_json(*document, KeptSpelling::kAll), expires_at_ms);
@@ -159,10 +159,17 @@ Result<uint64_t> update_documents(TransactionState& transaction, std::string_vie
                                   std::string_view filter, std::string_view update,
                                   const QueryOptions& options) {
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_update(update));
-  const JsonRoutes routes = changes.routes();
-  return change_documents(transaction, prefix, filter, options, [&](const std::string& key) {
-    return update_one(transaction, key, changes, routes);
-  });
+  ASHLAR_TRY(check_upsert(prefix, options));
+  if (options.upserted_key != nullptr) options.upserted_key->clear();
+  const auto change = [&](const std::string& key) { return update_one(transaction, key, changes); };
+  ASHLAR_TRY_ASSIGN(const uint64_t count,
+                    change_documents(transaction, prefix, filter, options, change));
+  if (count > 0 || !options.upsert) return count;
+  ASHLAR_TRY_ASSIGN(UpsertedDocument document,
+                    prepare_upsert(transaction, prefix, filter, changes, options));
+  ASHLAR_TRY(transaction.set_until(StoredKey(document.key), document.json, 0));
+  if (options.upserted_key != nullptr) *options.upserted_key = std::move(document.key);
+  return 1;
 }
 
 Result<uint64_t> delete_documents(TransactionState& transaction, std::string_view prefix,

@@ -1,5 +1,6 @@
 #include "query/query_spec.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/coding.h"
@@ -35,28 +36,16 @@ Result<Projection> make_projection(const QueryOptions& options) {
   return projection;
 }
 
-// MongoDB's items.$.n, items.$[].n and items.$[name].n. Quoted names are not searched.
-bool has_positional_operator(std::string_view field) {
-  if (field.starts_with('$')) field = field.substr(0, field.find_first_of("'\""));
-  return field.ends_with(".$") || field.find(".$.") != field.npos ||
-         field.find(".$[") != field.npos;
+// Also takes MongoDB's forms: "simple" for none, and en_US.
+Status set_collation(std::string locale, QuerySpec* spec) {
+  if (locale.empty() || locale == "simple") return {};
+  std::ranges::replace(locale, '_', '-');
+  ASHLAR_TRY_ASSIGN(spec->collation, Collation::open(locale));
+  spec->locale = std::move(locale);
+  return {};
 }
 
 }  // namespace
-
-Result<SingularPath> parse_field(std::string_view text) {
-  if (has_positional_operator(text)) {
-    return Status::invalid_argument(
-        "field \"" + std::string(text) +
-        "\": the positional operators $, $[] and $[name] are not supported");
-  }
-  // items[0].price, of which a filter would take items[0] for a name; and * is refused.
-  const bool has_selectors = !text.starts_with('$') && text.find_first_of("[*") != text.npos;
-  auto path = has_selectors ? SingularPath::parse_with_digits(text) : parse_dotted_path(text);
-  if (path.ok()) return path;
-  return Status::invalid_argument("field \"" + std::string(text) +
-                                  "\": " + std::string(path.status().message()));
-}
 
 Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filter,
                                   const QueryOptions& options) {
@@ -74,6 +63,7 @@ Result<QuerySpec> QuerySpec::make(std::string_view prefix, std::string_view filt
     ASHLAR_TRY_ASSIGN(SingularPath path, parse_field(field.path));
     spec.sort.push_back({std::move(path), field.descending});
   }
+  ASHLAR_TRY(set_collation(options.collation, &spec));
   spec.limit = options.limit;
   spec.skip = options.skip;
   ASHLAR_TRY_ASSIGN(spec.projection, make_projection(options));
@@ -104,6 +94,7 @@ uint64_t QuerySpec::fingerprint() const {
     append_prefixed(&text, field.path.to_string());
     text.push_back(field.descending ? 'd' : 'a');
   }
+  if (collation != nullptr) append_prefixed(&text, locale + " " + collation->version());
   return hash_key(text);
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +13,8 @@
 #include "document/json_parts.h"
 #include "document/json_path.h"
 #include "filter/filter.h"
+#include "filter/path_text.h"
+#include "index/collation.h"
 #include "query/resume_token.h"
 
 namespace ashlar {
@@ -32,6 +35,9 @@ struct QuerySpec {
   std::string prefix;  // of users' keys
   Filter filter;
   std::vector<SortPath> sort;
+  // Of the strings in `sort`; empty and null: by bytes.
+  std::string locale;
+  std::shared_ptr<const Collation> collation;
   uint64_t limit = UINT64_MAX;
   uint64_t skip = 0;
   Projection projection;
@@ -53,8 +59,5 @@ struct QuerySpec {
   static Result<QuerySpec> make(std::string_view prefix, std::string_view filter,
                                 const QueryOptions& options);
 };
-
-// A field's name in options.
-Result<SingularPath> parse_field(std::string_view text);
 
 }  // namespace ashlar

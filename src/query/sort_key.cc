@@ -1,20 +1,30 @@
 #include "query/sort_key.h"
 
+#include <utility>
+
 #include "document/json_order.h"
 #include "filter/path_values.h"
 
 namespace ashlar {
 
-void append_sort_key(const std::vector<SortPath>& sort, const JsonValue& document,
-                     std::string* out) {
+void append_sort_key(const QuerySpec& spec, const JsonValue& document, std::string* out) {
   static const JsonValue& null = *new JsonValue;  // static objects may still query
-  for (const SortPath& field : sort) {
+  for (const SortPath& field : spec.sort) {
     const JsonValue* first = nullptr;
+    JsonValue collated;  // *first, if that is the sort key of a string
+    const auto is_first = [&](const JsonValue& value) {
+      return first == nullptr ||
+             (field.descending ? compare_json(*first, value) : compare_json(value, *first)) < 0;
+    };
     const auto consider = [&](const JsonValue& value) {
-      if (first == nullptr ||
-          (field.descending ? compare_json(*first, value) : compare_json(value, *first)) < 0) {
-        first = &value;
+      if (spec.collation == nullptr || !value.is_string()) {
+        if (is_first(value)) first = &value;
+        return;
       }
+      JsonValue key = JsonValue::string(spec.collation->sort_key(value.as_text()));
+      if (!is_first(key)) return;
+      collated = std::move(key);
+      first = &collated;
     };
     visit_path_values(document, field.path, [&](const JsonValue* found) {
       if (found != nullptr && found->is_array() && !found->as_array().empty()) {

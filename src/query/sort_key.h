@@ -2,7 +2,6 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "document/json_value.h"
 #include "query/query_spec.h"
@@ -11,7 +10,6 @@ namespace ashlar {
 
 // Appends bytes that sort as the query asks for. Of several values of a field, or the elements of
 // an array that has any, the smallest counts; descending, the largest. A missing one is null.
-void append_sort_key(const std::vector<SortPath>& sort, const JsonValue& document,
-                     std::string* out);
+void append_sort_key(const QuerySpec& spec, const JsonValue& document, std::string* out);
 
 }  // namespace ashlar

@@ -46,7 +46,7 @@ class SortSource : public RowSource {
       ASHLAR_TRY_ASSIGN(const bool is_document, row.parse_parts(wanted_));
       if (!is_document) continue;
       row.order.clear();
-      append_sort_key(spec_.sort, row.document, &row.order);
+      append_sort_key(spec_, row.document, &row.order);
       if (!sorter_.may_be_kept(row.order, row.key)) continue;
       SortRecord record{std::move(row.order), std::move(row.key), {}};
       if (spec_.after && !is_behind(record)) continue;

@@ -17,6 +17,9 @@ namespace ashlar {
 
 //   kInvalidArgument  no JSON, no object, an operator or path in it is wrong, or it has both
 //                     operators and fields.
+//   kTooLarge         the regular expressions of $pull exceed a PatternBudget.
 Result<JsonUpdate> parse_update(std::string_view text);
+// The same, appended to `update`. The caller provides the PatternBudget.
+Status add_update_text(std::string_view text, JsonUpdate* update);
 
 }  // namespace ashlar

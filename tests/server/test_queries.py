@@ -272,6 +272,30 @@ def test_queries_join_multi_scripts_and_transactions(server, client):
         assert not isinstance(client.pipeline([["SET", "k", "v"], command, ["DEL", "k"]])[1], Error)
 
 
+def test_an_upsert_replies_with_the_inserted_key(client):
+    create_index(client, "by_mail", "FIELD", "e-mail", "UNIQUE")
+    upsert = ["ASH.UPDATE", "u:", 'e-mail = "a@b.org"',
+              '{"$push": {"log": {"$each": [1, 2.50], "$slice": -3}}}', "UPSERT"]
+    count, key = client(*upsert)
+    assert count == 1 and key.startswith(b"u:")
+    assert client(*upsert) == [1, None]
+    assert client("GET", key) == b'{"e-mail":"a@b.org","log":[2.50,1,2.50]}'
+    assert client("ASH.UPDATE", "u:", "n = 4", '{"$mul": {"n": 2}}', "UPSERT", "KEY", "u:4") == [
+        1, b"u:4"]
+    assert find_keys(client, "u:", "n % 8 = 0 or e-mail like '%.com'") == ["u:4"]
+    client("HSET", "u:hash", "a", "b")
+    assert_error(client("ASH.UPDATE", "u:", "false", "{}", "UPSERT", "KEY", "u:hash"), "DUPLICATE")
+    assert client("TYPE", "u:hash") == "hash"
+    assert_sound(client)
+
+
+def test_pages_follow_a_collation(client):
+    load(client, {f"u:{name}": {"name": name} for name in ["Zoe", "adam", "Émile", "Eva"]})
+    assert find_keys(client, "u:", "", "SORTBY", "name", "COLLATION", "en", "LIMIT", 1) == [
+        "u:adam", "u:Émile", "u:Eva", "u:Zoe"]
+    assert_error(client("ASH.FIND", "u:", "", "COLLATION", "?"), "collation")
+
+
 def test_changes_abort_a_watch_and_keep_the_expiry(server, client):
     for change in [["ASH.UPDATE", "u:", "", '{"b":1}'], ["ASH.DELETE", "u:", ""]]:
         client("SET", "u:1", '{"a":1.50}', "EX", 1000)

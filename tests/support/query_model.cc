@@ -127,6 +127,22 @@ bool any_element(const ModelFilter& filter, const ModelJson& document) {
   return false;
 }
 
+bool is_like(std::string_view text, std::string_view pattern) {
+  if (pattern.empty()) return text.empty();
+  if (pattern.front() == '%') {
+    return is_like(text, pattern.substr(1)) || (!text.empty() && is_like(text.substr(1), pattern));
+  }
+  return !text.empty() && (pattern.front() == '_' || pattern.front() == text.front()) &&
+         is_like(text.substr(1), pattern.substr(1));
+}
+
+std::string like_as_regex(const std::string& pattern) {
+  std::string regex = "^";
+  for (const char each : pattern)
+    regex += each == '%' ? ".*" : std::string(1, each == '_' ? '.' : each);
+  return regex + "$";
+}
+
 std::string list_text(const ModelJson& list) {
   std::string text = "(";
   for (const ModelJson& value : list) text += (text.size() > 1 ? ", " : "") + value.dump();
@@ -182,6 +198,10 @@ ModelJson spell(const ModelFilter& filter) {
       return condition("$type", filter.operand);
     case Kind::kPrefix:
       return condition("$regex", "^" + filter.operand.get<std::string>());
+    case Kind::kModulo:
+      return condition("$mod", filter.operand);
+    case Kind::kLike:
+      return condition("$regex", like_as_regex(filter.operand));
     case Kind::kSize:
       return condition("$size", filter.operand);
     case Kind::kAnyValue:
@@ -201,7 +221,8 @@ ModelJson spell(const ModelFilter& filter) {
 
 // --- At random ---------------------------------------------------------------------------------
 
-const std::vector<std::string> kFields{"a", "b", "tags", "c.d", "s", "c.0", "c.0.d", "tags.1"};
+const std::vector<std::string> kFields{"a",   "b",     "tags",   "c.d",   "s",
+                                       "c.0", "c.0.d", "tags.1", "e-mail"};
 
 ModelJson random_scalar(Random* random) {
   switch (random->below(8)) {
@@ -213,7 +234,7 @@ ModelJson random_scalar(Random* random) {
       return static_cast<double>(random->below(10)) / 2;
     case 3:
     case 4:
-      return std::string(1, static_cast<char>('p' + random->below(5))) +
+      return std::string(1, static_cast<char>((random->one_in(4) ? 'P' : 'p') + random->below(5))) +
              (random->one_in(2) ? "x" : "");
     default:
       return random->below(10);
@@ -237,7 +258,7 @@ ModelJson random_value(Random* random) {
 ModelFilter random_condition(Random* random, const std::string& field, bool in_element) {
   ModelFilter filter;
   filter.field = field;
-  filter.kind = static_cast<Kind>(random->below(in_element ? 9 : 17));
+  filter.kind = static_cast<Kind>(random->below(in_element ? 9 : 19));
   filter.operand = random_value(random);
   switch (filter.kind) {
     case Kind::kIn:
@@ -254,6 +275,16 @@ ModelFilter random_condition(Random* random, const std::string& field, bool in_e
     case Kind::kPrefix:
       filter.operand = std::string(1, static_cast<char>('p' + random->below(5)));
       break;
+    case Kind::kModulo:
+      filter.operand = {random->between(1, 4), static_cast<int>(random->below(4)) - 1};
+      break;
+    case Kind::kLike: {
+      std::string pattern;
+      for (uint64_t left = random->below(4); left > 0; --left)
+        pattern += "%%_pqx"[random->below(6)];
+      filter.operand = pattern;
+      break;
+    }
     case Kind::kSize:
       filter.operand = random->below(3);
       break;
@@ -336,6 +367,15 @@ bool ModelFilter::matches(const ModelJson& document) const {
         return value.is_string() &&
                value.get<std::string>().starts_with(operand.get<std::string>());
       });
+    case Kind::kModulo:
+      return any_compared(*this, document, [&](const ModelJson& value) {
+        return value.is_number() && std::fmod(std::trunc(value.get<double>()),
+                                              operand[0].get<double>()) == operand[1].get<double>();
+      });
+    case Kind::kLike:
+      return any_compared(*this, document, [&](const ModelJson& value) {
+        return value.is_string() && is_like(value.get<std::string>(), operand.get<std::string>());
+      });
     case Kind::kSize: {
       const auto all = values_at(document, field);
       return std::any_of(all.begin(), all.end(), [&](const MaybeValue& value) {
@@ -390,6 +430,10 @@ std::string ModelFilter::to_text() const {
       return path + " is " + operand.get<std::string>();
     case Kind::kPrefix:
       return path + " starts with " + operand.dump();
+    case Kind::kModulo:
+      return path + " % " + operand[0].dump() + " = " + operand[1].dump();
+    case Kind::kLike:
+      return path + " like " + operand.dump();
     case Kind::kSize:
       return "size(" + path + ") = " + operand.dump();
     case Kind::kAnyValue:
@@ -423,6 +467,10 @@ ModelFilter random_filter(Random* random, int depth) {
   return filter;
 }
 
+ModelJson random_model_scalar(Random* random) {
+  return random_scalar(random);
+}
+
 ModelJson random_document(Random* random) {
   if (random->one_in(30)) return random_value(random);
   ModelJson document = ModelJson::object();
@@ -430,6 +478,7 @@ ModelJson random_document(Random* random) {
   if (!random->one_in(6)) document["b"] = random_scalar(random);
   if (!random->one_in(3)) document["tags"] = random_list(random, 4);
   if (random->one_in(5)) document["s"] = random_scalar(random);
+  if (random->one_in(3)) document["e-mail"] = random_value(random);
   if (random->one_in(3)) return document;
   if (random->one_in(2)) {
     document["c"] = {{"d", random_value(random)}};
@@ -460,7 +509,8 @@ std::vector<ModelJson> model_single_values(const ModelJson& document, const std:
   return all;
 }
 
-ModelJson model_sort_value(const ModelJson& document, const std::string& field, bool descending) {
+ModelJson model_sort_value(const ModelJson& document, const std::string& field, bool descending,
+                           bool ignores_case) {
   std::vector<ModelJson> all;
   for (const MaybeValue& value : values_at(document, field)) {
     if (value && value->is_array() && !value->empty()) {
@@ -468,6 +518,11 @@ ModelJson model_sort_value(const ModelJson& document, const std::string& field, 
     } else {
       all.push_back(value.value_or(nullptr));
     }
+  }
+  for (ModelJson& value : all) {
+    if (!ignores_case || !value.is_string()) continue;
+    for (char& letter : value.get_ref<std::string&>())
+      letter = static_cast<char>(std::tolower(letter));
   }
   const auto is_less = [](const ModelJson& a, const ModelJson& b) {
     return compare_model(a, b) < 0;

@@ -32,6 +32,8 @@ struct ModelFilter {
     kAnyValue,
     kAnyObject,
     kNotNull,
+    kModulo,
+    kLike,
     kAnd,
     kOr,
     kNot
@@ -48,9 +50,11 @@ struct ModelFilter {
 
 ModelFilter random_filter(Random* random, int depth = 2);
 ModelJson random_document(Random* random);
+ModelJson random_model_scalar(Random* random);
 
 // The value that a document is sorted by, and its order.
-ModelJson model_sort_value(const ModelJson& document, const std::string& field, bool descending);
+ModelJson model_sort_value(const ModelJson& document, const std::string& field, bool descending,
+                           bool ignores_case = false);
 int compare_model(const ModelJson& a, const ModelJson& b);
 // Every value that a field has, the elements of arrays in their place; null for a missing one.
 std::vector<ModelJson> model_single_values(const ModelJson& document, const std::string& field);

@@ -71,7 +71,7 @@ std::vector<std::string> query_words(std::string_view command) {
     words.emplace_back("desc");
     return words;
   }
-  for (const auto* word : {"and", "or", "not", "in", "contains", "exists"})
+  for (const auto* word : {"and", "or", "not", "in", "contains", "exists", "like"})
     words.emplace_back(word);
   if (command == "explain") words.emplace_back("find");
   if (command == "group") {

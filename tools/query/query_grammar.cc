@@ -24,20 +24,36 @@ bool is_one_of(const QueryToken& token, const Words& words) {
   return std::ranges::any_of(words, [&](std::string_view word) { return token.is_word(word); });
 }
 
+// These words are not reserved: each may also be a prefix, or the name of an index or a field.
+const Words kUnreservedWords = {"collation", "collate",  "upsert", "setoninsert",
+                                "push",      "addtoset", "pull",   "pop",
+                                "rename",    "min",      "max",    "multiply"};
+
+bool is_reserved_clause(const QueryToken& token, const Words& clauses) {
+  return is_one_of(token, clauses) && !is_one_of(token, kUnreservedWords);
+}
+
 // Behind these, and behind an opening bracket, a filter goes on.
 bool wants_more(const QueryToken& token) {
   static const Words kWords = {"where", "and", "or", "not", "any"};
   return token.kind == Kind::kOpen || is_one_of(token, kWords);
 }
 
-// Up to the first clause. `where` has been taken.
-std::string take_filter(QueryScanner& scanner, const Words& clauses) {
+bool wants_value(const QueryToken& token) {
+  return token.kind == Kind::kSign || token.is_word("contains") || token.is_word("between");
+}
+
+// Up to the first clause, or to a JSON object that is no operand. `where` has been taken.
+std::string take_filter(QueryScanner& scanner, const Words& clauses, bool ends_at_object = false) {
   const std::size_t begin = scanner.peek().at;
   std::size_t end = begin;
   int depth = 0;
+  bool is_operand = false;
   for (bool more = true; scanner.peek().kind != Kind::kEnd;) {
-    if (depth == 0 && !more && is_one_of(scanner.peek(), clauses)) break;
+    const bool is_object = ends_at_object && !is_operand && scanner.peek().text == "{";
+    if (depth == 0 && !more && (is_object || is_one_of(scanner.peek(), clauses))) break;
     const QueryToken token = scanner.take();
+    is_operand = wants_value(token);
     if (token.kind == Kind::kOpen) ++depth;
     if (token.kind == Kind::kClose) --depth;
     more = wants_more(token);
@@ -52,7 +68,9 @@ Result<std::string> take_field(QueryScanner& scanner) {
   }
   const QueryToken token = scanner.take();
   // Brackets are the business of JSONPath, which begins with a $.
-  const bool has_brackets = token.text.find('[') != std::string_view::npos;
+  const std::size_t bracket = token.text.find('[');
+  const bool has_brackets =
+      bracket != std::string_view::npos && !token.text.substr(0, bracket).ends_with(".$");
   return (has_brackets && !token.text.starts_with('$') ? "$." : "") + std::string(token.text);
 }
 
@@ -85,7 +103,10 @@ Status take_number(QueryScanner& scanner, uint64_t* number) {
 
 // Words up to the next clause, with one blank between them.
 Status take_plan(QueryScanner& scanner, const Words& clauses, std::string* plan) {
-  while (scanner.peek().kind != Kind::kEnd && !is_one_of(scanner.peek(), clauses)) {
+  while (scanner.peek().kind != Kind::kEnd && !is_reserved_clause(scanner.peek(), clauses)) {
+    const bool lacks_name =
+        *plan == "index" || (plan->starts_with("intersect") && std::ranges::count(*plan, ' ') < 2);
+    if (!lacks_name && is_one_of(scanner.peek(), clauses)) break;
     ASHLAR_TRY_ASSIGN(const std::string word, scanner.take_shell_word("a plan"));
     *plan += (plan->empty() ? "" : " ") + word;
   }
@@ -141,54 +162,101 @@ struct Changes {
   }
 };
 
-const Words kVerbs = {"set", "unset", "increment", "append", "merge"};
+// What follows the field of a change.
+enum class Operand : unsigned char { kNone, kAssigned, kValue, kAmount, kFactor, kEnd, kField };
 
-Status take_change(QueryScanner& scanner, std::string_view verb, Changes* changes) {
-  if (verb == "merge") {
+struct Verb {
+  std::string_view word;
+  std::string_view name;  // of its operator; empty for merge
+  Operand operand;
+};
+constexpr std::array<Verb, 14> kVerbs = {{{"set", "$set", Operand::kAssigned},
+                                          {"unset", "$unset", Operand::kNone},
+                                          {"increment", "$inc", Operand::kAmount},
+                                          {"append", "$push", Operand::kValue},
+                                          {"merge", "", Operand::kValue},
+                                          {"push", "$push", Operand::kValue},
+                                          {"addtoset", "$addToSet", Operand::kValue},
+                                          {"pull", "$pull", Operand::kValue},
+                                          {"pop", "$pop", Operand::kEnd},
+                                          {"rename", "$rename", Operand::kField},
+                                          {"min", "$min", Operand::kValue},
+                                          {"max", "$max", Operand::kValue},
+                                          {"multiply", "$mul", Operand::kFactor},
+                                          {"setoninsert", "$setOnInsert", Operand::kAssigned}}};
+
+const Verb* find_verb(const QueryToken& token) {
+  const auto* found =
+      std::ranges::find_if(kVerbs, [&](const Verb& verb) { return token.is_word(verb.word); });
+  return found == kVerbs.end() ? nullptr : found;
+}
+
+// As JSON.
+Result<std::string> take_operand(QueryScanner& scanner, const Verb& verb) {
+  switch (verb.operand) {
+    case Operand::kNone:
+      return std::string("true");
+    case Operand::kAssigned:
+      if (scanner.peek().text != "=") return scanner.expected("=");
+      scanner.take();
+      return scanner.take_json("what to set");
+    case Operand::kValue:
+      return scanner.take_json(verb.word == "append" ? "what to append" : "a value");
+    case Operand::kAmount:
+      return scanner.take_word("by") ? scanner.take_json("a number") : std::string("1");
+    case Operand::kFactor:
+      ASHLAR_TRY(scanner.expect_word("by"));
+      return scanner.take_json("a number");
+    case Operand::kEnd:
+      if (scanner.take_word("first")) return std::string("-1");
+      scanner.take_word("last");
+      return std::string("1");
+    case Operand::kField:
+      break;
+  }
+  ASHLAR_TRY(scanner.expect_word("to"));
+  ASHLAR_TRY_ASSIGN(const std::string field, take_field(scanner));
+  return json_string(field);
+}
+
+Status take_change(QueryScanner& scanner, const Verb& verb, Changes* changes) {
+  const std::size_t at = scanner.peek().at;
+  const bool is_merge = verb.name.empty();
+  if (!changes->merge.empty() || (is_merge && !changes->members.empty())) {
+    return scanner.error_at(at, "merge stands alone, and so does a JSON update");
+  }
+  if (is_merge) {
     if (scanner.peek().text != "{") return scanner.expected("a JSON object");
     ASHLAR_TRY_ASSIGN(changes->merge, scanner.take_json("an object"));
     return {};
   }
   ASHLAR_TRY_ASSIGN(const std::string field, take_field(scanner));
-  std::string value = "true";
-  if (verb == "set") {
-    if (scanner.peek().text != "=") return scanner.expected("=");
-    scanner.take();
-    ASHLAR_TRY_ASSIGN(value, scanner.take_json("what to set"));
-    changes->add("$set", field, value);
-  } else if (verb == "unset") {
-    changes->add("$unset", field, value);
-  } else if (verb == "append") {
-    ASHLAR_TRY_ASSIGN(value, scanner.take_json("what to append"));
-    changes->add("$push", field, value);
-  } else {
-    value = "1";
-    if (scanner.take_word("by")) {
-      ASHLAR_TRY_ASSIGN(value, scanner.take_json("a number"));
-    }
-    changes->add("$inc", field, value);
-  }
+  ASHLAR_TRY_ASSIGN(const std::string operand, take_operand(scanner, verb));
+  changes->add(verb.name, field, operand);
   return {};
 }
 
-// Changes from a verb on, as long as commas or verbs follow.
-Status take_changes(QueryScanner& scanner, Changes* changes) {
-  std::string_view verb;
-  for (bool more = true; more;) {
-    const std::size_t at = scanner.peek().at;
-    if (is_one_of(scanner.peek(), kVerbs)) {
-      const QueryToken word = scanner.take();
-      verb = *std::ranges::find_if(kVerbs, [&](auto name) { return word.is_word(name); });
-    }
-    const bool follows_merge = !changes->merge.empty();
-    ASHLAR_TRY(take_change(scanner, verb, changes));
-    if (follows_merge || (verb == "merge" && !changes->members.empty())) {
-      return scanner.error_at(at, "merge stands alone");
-    }
-    more = scanner.peek().kind == Kind::kComma || is_one_of(scanner.peek(), kVerbs);
-    if (scanner.peek().kind == Kind::kComma) scanner.take();
+// Whether a verb's word after a comma is one more field for `verb`, as in `set low = 1, max = 9`.
+bool continues_verb(QueryScanner scanner, const Verb& verb) {
+  if (!is_one_of(scanner.peek(), kUnreservedWords)) return false;
+  Changes ignored;
+  if (!take_change(scanner, verb, &ignored).ok()) return false;
+  const QueryToken& next = scanner.peek();
+  return next.kind == Kind::kEnd || next.kind == Kind::kComma ||
+         is_reserved_clause(next, clause_words("update")) || next.is_word("upsert");
+}
+
+// Changes from a verb on, as long as commas follow.
+Status take_changes(QueryScanner& scanner, const Verb* verb, Changes* changes) {
+  for (;;) {
+    ASHLAR_TRY(take_change(scanner, *verb, changes));
+    if (scanner.peek().kind != Kind::kComma) return {};
+    scanner.take();
+    const Verb* const next = find_verb(scanner.peek());
+    if (next == nullptr || continues_verb(scanner, *verb)) continue;
+    verb = next;
+    scanner.take();
   }
-  return {};
 }
 
 // --- Values of groups --------------------------------------------------------------------------
@@ -254,7 +322,8 @@ class QueryParser {
   bool is_change() const { return command_ == "update" || command_ == "delete"; }
 
   Status take_prefix() {
-    const bool absent = scanner_.peek().kind == Kind::kEnd || is_one_of(scanner_.peek(), clauses_);
+    const bool absent =
+        scanner_.peek().kind == Kind::kEnd || is_reserved_clause(scanner_.peek(), clauses_);
     if (absent && (is_change() || command_ == "distinct")) {
       return scanner_.expected("the prefix of the keys; \"\" means all");
     }
@@ -265,24 +334,26 @@ class QueryParser {
 
   Status take_clause() {
     const QueryToken word = scanner_.peek();
+    if (command_ == "update" && word.text == "{") {
+      return take_change(scanner_, *std::ranges::find(kVerbs, "merge", &Verb::word), &changes_);
+    }
     const auto clause =
         std::ranges::find_if(clauses_, [&](std::string_view name) { return word.is_word(name); });
     if (clause == clauses_.end()) return scanner_.expected(choices());
-    const bool is_verb = is_one_of(word, kVerbs);
-    if (std::ranges::find(seen_, *clause) != seen_.end() && !is_verb) {
+    const Verb* const verb = find_verb(word);
+    if (std::ranges::find(seen_, *clause) != seen_.end() && verb == nullptr) {
       return scanner_.error_at(word.at, fmt::format("{} stands here a second time", *clause));
     }
     seen_.push_back(*clause);
-    if (is_verb) return take_changes(scanner_, &changes_);
     scanner_.take();
-    return take_operands(*clause);
+    return verb != nullptr ? take_changes(scanner_, verb, &changes_) : take_operands(*clause);
   }
 
   Status take_operands(std::string_view clause) {
     QueryOptions& options = query_.options;
     if (clause == "where") {
       query_.has_filter = true;
-      query_.filter = take_filter(scanner_, clauses_);
+      query_.filter = take_filter(scanner_, clauses_, command_ == "update");
       return query_.filter.empty() ? scanner_.expected("a condition") : Status();
     }
     if (clause == "order") {
@@ -296,7 +367,18 @@ class QueryParser {
     if (clause == "by") return take_fields(scanner_, &query_.grouping.by);
     if (clause == "compute") return take_aggregates(scanner_, &query_.grouping.values);
     if (clause == "plan") return take_plan(scanner_, clauses_, &options.plan);
-    ASHLAR_TRY_ASSIGN(options.after, scanner_.take_shell_word("a token, as find --token shows it"));
+    if (clause == "collation" || clause == "collate") {
+      return take_text("a locale, such as en", &options.collation);
+    }
+    if (clause == "upsert") {
+      options.upsert = true;
+      return scanner_.take_word("key") ? take_text("a key", &options.upsert_key) : Status();
+    }
+    return take_text("a token, as find --token shows it", &options.after);
+  }
+
+  Status take_text(std::string_view what, std::string* text) {
+    ASHLAR_TRY_ASSIGN(*text, scanner_.take_shell_word(what));
     return {};
   }
 
@@ -346,14 +428,19 @@ Status take_index_clause(QueryScanner& scanner, const Words& clauses, IndexOptio
 
 std::vector<std::string_view> clause_words(std::string_view command) {
   if (command == "find" || command == "explain") {
-    return {"where", "select", "without", "order", "limit", "skip", "after", "plan"};
+    return {"where", "select", "without", "order",     "limit",
+            "skip",  "after",  "plan",    "collation", "collate"};
   }
   if (command == "count" || command == "distinct") return {"where", "limit", "skip", "plan"};
   if (command == "group") return {"by", "compute", "where", "limit", "skip", "plan"};
-  if (command == "delete") return {"where", "order", "limit", "skip", "plan"};
+  if (command == "delete") {
+    return {"where", "order", "limit", "skip", "plan", "collation", "collate"};
+  }
   if (command == "update") {
-    return {"where", "set",   "unset", "increment", "append",
-            "merge", "order", "limit", "skip",      "plan"};
+    Words words = {"where"};
+    for (const Verb& verb : kVerbs) words.push_back(verb.word);
+    words.insert(words.end(), {"upsert", "order", "limit", "skip", "plan", "collation", "collate"});
+    return words;
   }
   if (command == "index") return {"on", "fields", "unique", "sparse", "where", "collation"};
   return {};

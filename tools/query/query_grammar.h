@@ -3,7 +3,7 @@
 //   find, count, explain   [PREFIX] [where FILTER] CLAUSE...
 //   distinct               PREFIX FIELD [where FILTER] CLAUSE...
 //   group                  [PREFIX] [by FIELD, …] [compute VALUE, …] [where FILTER] CLAUSE...
-//   update                 PREFIX where FILTER CHANGE, … CLAUSE...
+//   update                 PREFIX where FILTER CHANGE, … [upsert [key KEY]] CLAUSE...
 //   delete                 PREFIX where FILTER CLAUSE...
 //   index                  create NAME on PREFIX fields FIELD [desc], … [unique] [sparse]
 //                            [where FILTER] [collation LOCALE]
@@ -11,9 +11,13 @@
 //
 //   CLAUSE   select FIELD, …   without FIELD, …   order by FIELD [asc|desc], …   limit N   skip N
 //            after TOKEN   plan scan|index NAME|intersect NAME NAME …|union
+//            collation LOCALE, or collate LOCALE
 //   VALUE    count | sum FIELD | avg FIELD | min FIELD | max FIELD   each with [as NAME]
 //   CHANGE   set FIELD = JSON | unset FIELD | increment FIELD [by N] | append FIELD JSON |
-//            merge {…}; a verb need not be repeated: set a = 1, b = 2
+//            push FIELD JSON | addtoset FIELD JSON | pull FIELD JSON | pop FIELD [first|last] |
+//            rename FIELD to FIELD | min FIELD JSON | max FIELD JSON | multiply FIELD by N |
+//            setoninsert FIELD = JSON | [merge] {…}
+//            A verb need not be repeated: set a = 1, b = 2
 //
 // Clauses stand in any order, each once. FILTER: docs/QUERIES.md; it ends at a word that begins a
 // clause, unless that stands behind where, and, or, not or any, or in brackets. A PREFIX with

@@ -122,6 +122,39 @@ TEST(QueryGrammar, ChangesKeepTheirOrder) {
             R"({"$sequence": [{"$set": {"a": 1}, "$unset": {"b": true}}, {"$set": {"b": 2}}]})");
 }
 
+TEST(QueryGrammar, EveryOperatorHasAVerb) {
+  const auto update = [](std::string_view changes) {
+    return parse_query("update", "user: where true " + std::string(changes)).value().update;
+  };
+  EXPECT_EQ(update("addtoset t 1, pull t {\"$gt\": 5} pop t first, u, rename a to b"),
+            R"({"$addToSet": {"t": 1}, "$pull": {"t": {"$gt":5}}, "$pop": {"t": -1, "u": 1}, )"
+            R"("$rename": {"a": "b"}})");
+  EXPECT_EQ(update("min a 1, max b 2, multiply e-mail.$[].n by 3"),
+            R"({"$min": {"a": 1}, "$max": {"b": 2}, "$mul": {"e-mail.$[].n": 3}})");
+  EXPECT_EQ(update(R"(and a = {} {"$pop": {"t": 1}})"), R"({"$pop":{"t":1}})");
+  const auto query =
+      parse_query("update",
+                  "u: where a = 1 set b = 2 order by c collate de plan scan upsert key u:1")
+          .value();
+  EXPECT_TRUE(query.options.upsert);
+  EXPECT_EQ(query.options.upsert_key, "u:1");
+  EXPECT_EQ(query.options.collation, "de");
+  EXPECT_EQ(query.options.plan, "scan");
+}
+
+TEST(QueryGrammar, UnreservedWordsAreAlsoNames) {
+  const auto query = parse_query("update",
+                                 "pop where max > 1 set a = 1, min = 2 unset b, pull increment c, "
+                                 "max by 2 plan index rename")
+                         .value();
+  EXPECT_EQ(query.prefix, "pop");
+  EXPECT_EQ(query.filter, "max > 1");
+  EXPECT_EQ(query.update, R"({"$set": {"a": 1, "min": 2}, "$unset": {"b": true, "pull": true}, )"
+                          R"("$inc": {"c": 1, "max": 2}})");
+  EXPECT_EQ(query.options.plan, "index rename");
+  EXPECT_EQ(parse_query("find", "collation limit 1")->prefix, "collation");
+}
+
 TEST(QueryGrammar, ChangesAndDeletionsNeedAFilter) {
   EXPECT_THAT(error_of("update", "user: set a = 1"), HasSubstr("expected where"));
   EXPECT_THAT(error_of("delete", "user:"), HasSubstr("expected where"));

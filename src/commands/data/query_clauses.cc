@@ -43,6 +43,8 @@ class ClauseParser {
     if (take(kReverse, "rev")) return set_flag(&clauses_.reverse, true);
     if (take(kKeysOnly, "keysonly")) return set_flag(&query.keys_only, true);
     if (take(kSortBy, "sortby")) return take_ordered_field(&query.sort.emplace_back());
+    if (take(kSortBy, "collation")) return take_text(&query.collation);
+    if (take(kUpsert, "upsert")) return take_upsert();
     if (take(kSelect, "field")) return take_text(&query.fields.emplace_back());
     if (take(kSelect, "without")) return take_text(&query.without.emplace_back());
     if (take(kPlan, "plan")) return take_text(&query.plan);
@@ -103,6 +105,11 @@ class ClauseParser {
     ASHLAR_TRY(take_text(&field->path));
     field->descending = !take("asc") && take("desc");
     return {};
+  }
+
+  Status take_upsert() {
+    clauses_.query.upsert = true;
+    return take("key") ? take_text(&clauses_.query.upsert_key) : Status();
   }
 
   Status take_aggregate(Aggregate::Kind kind) {

@@ -17,7 +17,7 @@ enum Clause : uint32_t {
   kAfter = 1U << 2,      // AFTER token
   kReverse = 1U << 3,    // REV
   kKeysOnly = 1U << 4,   // KEYSONLY
-  kSortBy = 1U << 5,     // SORTBY field [ASC|DESC] …
+  kSortBy = 1U << 5,     // SORTBY field [ASC|DESC] …, COLLATION locale
   kSelect = 1U << 6,     // FIELD field …, WITHOUT field …
   kPlan = 1U << 7,       // PLAN plan
   kGroupBy = 1U << 8,    // BY field …
@@ -25,6 +25,7 @@ enum Clause : uint32_t {
   kAsJson = 1U << 10,    // JSON
   kIndex = 1U << 11,     // the options of ASH.INDEX CREATE, but for NOWAIT
   kNoWait = 1U << 12,    // NOWAIT
+  kUpsert = 1U << 13,    // UPSERT [KEY key]
 };
 
 struct Syntax {

@@ -9,6 +9,7 @@
 #include "document/json_text.h"
 #include "query/query_calls.h"
 #include "query/update_text.h"
+#include "query/upsert.h"
 
 namespace ashlar::redis::query_commands {
 namespace {
@@ -26,7 +27,8 @@ struct QuerySyntax : Syntax {
 };
 constexpr QuerySyntax kFindSyntax{
     {kFindClauses,
-     "ASH.FIND prefix [filter [SORTBY field [ASC|DESC]]... [FIELD field]... [WITHOUT field]... "
+     "ASH.FIND prefix [filter [SORTBY field [ASC|DESC]]... [COLLATION locale] [FIELD field]... "
+     "[WITHOUT field]... "
      "[KEYSONLY] [SKIP count] [LIMIT count] [AFTER token] [PLAN plan]]"}};
 constexpr QuerySyntax kExplainSyntax{
     {kFindClauses | kAsJson, "ASH.EXPLAIN prefix [filter [JSON] [option of ASH.FIND]...]"}};
@@ -42,16 +44,18 @@ constexpr QuerySyntax kDistinctSyntax{
     1,
     true};
 constexpr QuerySyntax kUpdateSyntax{
-    {kChoiceClauses,
-     "ASH.UPDATE prefix filter update [SORTBY field [ASC|DESC]]... [SKIP count] [LIMIT count] "
+    {kChoiceClauses | kUpsert,
+     "ASH.UPDATE prefix filter update [UPSERT [KEY key]] [SORTBY field [ASC|DESC]]... [COLLATION "
+     "locale] [SKIP count] [LIMIT count] "
      "[PLAN plan]"},
     1,
     true};
-constexpr QuerySyntax kDeleteSyntax{{kChoiceClauses,
-                                     "ASH.DELETE prefix filter [SORTBY field [ASC|DESC]]... [SKIP "
-                                     "count] [LIMIT count] [PLAN plan]"},
-                                    0,
-                                    true};
+constexpr QuerySyntax kDeleteSyntax{
+    {kChoiceClauses,
+     "ASH.DELETE prefix filter [SORTBY field [ASC|DESC]]... [COLLATION locale] [SKIP "
+     "count] [LIMIT count] [PLAN plan]"},
+    0,
+    true};
 
 struct Query : Clauses {
   std::string_view prefix;
@@ -187,15 +191,30 @@ Result<std::vector<std::string>> matching_keys(const Call& call, Query& query) {
   return keys;
 }
 
-Status update_document(Store& store, Key key, const JsonUpdate& update, const JsonRoutes& routes) {
+Status update_document(Store& store, Key key, const JsonUpdate& update) {
   Object object;
   ASHLAR_TRY(store.load(key, &object));
-  Result<JsonValue> document = routes.parse(object.value);
+  Result<JsonValue> document = update.routes().parse(object.value);
   const Status status = document.ok() ? update.apply(&*document) : document.status();
   if (!status.ok())
     return {status.code(), excerpt(key.name) + ": " + std::string(status.message())};
   const std::string json = to_json(*document, KeptSpelling::kAll);
   return json == object.value ? Status() : store.put_string(key, json, object.expires_at_ms);
+}
+
+// Replies with the number of documents written, and the inserted key or null.
+Status finish_upsert(const Call& call, const Query& query, const JsonUpdate& update,
+                     std::size_t matches) {
+  UpsertedDocument document;
+  if (matches == 0) {
+    ASHLAR_TRY_ASSIGN(document, prepare_upsert(call.store.transaction(), query.prefix, query.filter,
+                                               update, query.query));
+    ASHLAR_TRY(call.store.put_string({0, document.key}, document.json));
+  }
+  call.reply.array(2);
+  call.reply.integer(matches == 0 ? 1 : static_cast<int64_t>(matches));
+  matches == 0 ? call.reply.bulk(document.key) : call.reply.null();
+  return {};
 }
 
 // update_documents() limits only the size of the commit, in which a value of 1 MiB or more takes no
@@ -205,12 +224,13 @@ Status update_matches(const Call& call, Query& query) {
   constexpr std::size_t kMemoryPerUpdateByte = 32;
   ASHLAR_TRY(call.allowance().charge(kMemoryPerUpdateByte * query.operand.size()));
   ASHLAR_TRY_ASSIGN(const JsonUpdate update, parse_update(query.operand));
-  const JsonRoutes routes = update.routes();
+  ASHLAR_TRY(check_upsert(query.prefix, query.query));
   ASHLAR_TRY_ASSIGN(const std::vector<std::string> keys, matching_keys(call, query));
   for (const std::string& key : keys) {
-    ASHLAR_TRY(update_document(call.store, {0, key}, update, routes));
+    ASHLAR_TRY(update_document(call.store, {0, key}, update));
   }
-  return reply_count(call, keys.size());
+  return query.query.upsert ? finish_upsert(call, query, update, keys.size())
+                            : reply_count(call, keys.size());
 }
 
 Status delete_matches(const Call& call, Query& query) {
