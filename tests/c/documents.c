@@ -127,6 +127,27 @@ static void queries_run_in_a_transaction(ashlar_db* db) {
   CHECK(count == 2);
 }
 
+static void upserts_insert_absent_documents(ashlar_db* db) {
+  const ashlar_change changes[] = {{ASHLAR_CHANGE_UPSERT, NULL, NULL},
+                                   {ASHLAR_CHANGE_OPERATORS, NULL, "{\"$inc\":{\"n\":2}}"}};
+  const ashlar_query_options upsert = {.upsert = true, .upsert_key = "u2", .upsert_key_size = 2};
+  RETURNS(ASHLAR_NOT_FOUND, ashlar_update(db, BYTES("u1"), &changes[1], 1, NULL));
+  OK(ashlar_update(db, BYTES("u1"), changes, 2, NULL));
+  OK(ashlar_update_where(db, BYTES("u"), "n = 5", "{\"$inc\":{\"n\":1}}", &upsert, NULL));
+  EQUALS("u1={\"n\":2} u2={\"n\":6}", contents(db));
+}
+
+static void a_collation_orders_the_results(ashlar_db* db) {
+  const ashlar_field name = {"name", false};
+  const ashlar_query_options options = {
+      .sort = &name, .sort_count = 1, .keys_only = true, .collation = "en"};
+  ashlar_cursor* cursor;
+  OK(ashlar_set(db, BYTES("u1"), BYTES("{\"name\":\"Zoe\"}"), NULL));
+  OK(ashlar_set(db, BYTES("u2"), BYTES("{\"name\":\"adam\"}"), NULL));
+  OK(ashlar_find(db, NULL, BYTES("u"), NULL, &options, &cursor));
+  EQUALS("u2= u1=", drain(cursor));
+}
+
 static bool stop(void* calls, uint64_t examined) {
   (void)examined;
   ++*(int*)calls;
@@ -158,5 +179,7 @@ void run_document_tests(void) {
   RUN(find_sorts_projects_and_resumes);
   RUN(queries_count_group_and_change_documents);
   RUN(queries_run_in_a_transaction);
+  RUN(upserts_insert_absent_documents);
+  RUN(a_collation_orders_the_results);
   RUN(a_progress_callback_stops_a_query);
 }
