@@ -87,8 +87,8 @@ Result<SingularPath> parse_field(std::string_view text) {
   if (has_positional_operator(text)) {
     return Status::invalid_argument(
         "field \"" + std::string(text) +
-        "\": the positional operators $ and $[name] are not supported, and $[] only where an "
-        "update changes values");
+        "\": the positional operators $ and $[name] are not supported; $[] works only in "
+        "the fields of an update");
   }
   // items[0].price, of which a filter would take items[0] for a name; and * is refused.
   const bool has_selectors = !text.starts_with('$') && text.find_first_of("[*") != text.npos;
