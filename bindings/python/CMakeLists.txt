@@ -1,1 +1,62 @@
-# The Python binding.
+# The Python binding. The target ashlar_python puts the importable package in this build folder:
+#   PYTHONPATH=build/dev/bindings/python python3 -c 'import ashlar'
+
+# The distribution's Python has pytest and Hypothesis; the first one on PATH may not.
+find_program(Python3_EXECUTABLE python3 HINTS /usr/bin)
+find_package(Python3 3.11 COMPONENTS Interpreter Development.Module)
+if(NOT Python3_FOUND)
+  set(reason "The Python binding needs Python 3.11 or later with its headers: apt-get install python3-dev")
+  # Building the tests turns ASHLAR_PYTHON on by default; otherwise it was asked for.
+  if(NOT ASHLAR_TESTS)
+    message(FATAL_ERROR ${reason})
+  endif()
+  message(WARNING "${reason}. It is left out of this build.")
+  add_test(NAME python COMMAND ${CMAKE_COMMAND} -E echo "${reason}")
+  set_tests_properties(python PROPERTIES SKIP_REGULAR_EXPRESSION "needs Python")
+  return()
+endif()
+
+set(package ${CMAKE_CURRENT_BINARY_DIR}/ashlar)
+file(MAKE_DIRECTORY ${package})
+file(GLOB package_files CONFIGURE_DEPENDS ashlar/*.py ashlar/*.pyi ashlar/py.typed)
+file(GLOB old_links ${package}/*.py ${package}/*.pyi)
+file(REMOVE ${package}/py.typed ${old_links})
+foreach(file IN LISTS package_files)
+  cmake_path(GET file FILENAME name)
+  file(CREATE_LINK ${file} ${package}/${name} SYMBOLIC)
+endforeach()
+
+file(GLOB sources CONFIGURE_DEPENDS native/*.cc)
+Python3_add_library(ashlar_python MODULE WITH_SOABI ${sources})
+set_target_properties(ashlar_python PROPERTIES OUTPUT_NAME _native
+  LIBRARY_OUTPUT_DIRECTORY ${package} CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
+# NDEBUG turns off the assertions in CPython's inline functions, as every extension module does.
+target_compile_definitions(ashlar_python PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}"
+  $<$<CONFIG:Release>:NDEBUG>)
+target_link_libraries(ashlar_python PRIVATE ashlar ashlar_flags)
+# The engine's symbols stay private, so that a libashlar.so in the same process cannot replace them.
+target_link_options(ashlar_python PRIVATE LINKER:--exclude-libs,ALL LINKER:--as-needed)
+
+if(NOT ASHLAR_TESTS)
+  return()
+endif()
+
+set(environment PYTHONPATH=${CMAKE_CURRENT_BINARY_DIR} PYTHONDONTWRITEBYTECODE=1
+  ASHLAR_BUILD=${PROJECT_BINARY_DIR})
+set(pytest ${Python3_EXECUTABLE} -m pytest -q -p no:cacheprovider --tb=short -rs)
+
+# Each tests/test_NAME.py is the CTest entry python-NAME.
+file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py)
+foreach(file IN LISTS tests)
+  string(REGEX REPLACE ".*/test_(.*)\\.py$" "python-\\1" name ${file})
+  add_test(NAME ${name} COMMAND ${pytest} ${file} -m "not long")
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${environment}")
+endforeach()
+
+# More examples and rounds, and packaging from source.
+foreach(name json model processes packaging)
+  add_test(NAME python-${name}-long
+    COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_${name}.py)
+  set_tests_properties(python-${name}-long PROPERTIES TIMEOUT 3000 LABELS long
+    ENVIRONMENT "${environment};ASHLAR_SCALE=20")
+endforeach()

@@ -1,0 +1,38 @@
+"""Ashlar, an embedded key-value and JSON database.
+
+    import ashlar
+
+    with ashlar.open("shop") as db:
+        db.set("user:1", {"name": "Alice", "age": 30})
+        for key, user in db.find("user:", "age >= 18"):
+            print(key, user["name"])
+"""
+from ._libraries import explaining_missing_libraries as _explaining_missing_libraries
+
+with _explaining_missing_libraries():
+    from ._native import VERSION as _VERSION, Cursor
+
+from ._backups import list_backups, restore_backup, verify_backups
+from ._database import Database, Snapshot, Transaction, open
+from ._documents import Documents
+from ._errors import (
+    AbortedError, BusyError, ClosedError, ConflictError, CorruptionError, DecodeError,
+    DuplicateError, Error, ForkError, InvalidArgumentError, NoSpaceError, NotFoundError,
+    OutOfMemoryError, ReadOnlyError, StorageError, TooLargeError, UnsupportedError, WrongTypeError)
+from ._records import BackupInfo, Explanation, IndexInfo
+from ._store import MISSING, Batch, Store
+
+__version__ = _VERSION
+__all__ = [
+    "AbortedError", "BackupInfo", "Batch", "BusyError", "ClosedError", "ConflictError",
+    "CorruptionError", "Cursor", "Database", "DecodeError", "Documents", "DuplicateError", "Error",
+    "Explanation", "ForkError", "IndexInfo", "InvalidArgumentError", "MISSING", "NoSpaceError",
+    "NotFoundError", "OutOfMemoryError", "ReadOnlyError", "Snapshot", "StorageError", "Store",
+    "TooLargeError", "Transaction", "UnsupportedError", "WrongTypeError", "list_backups", "open",
+    "restore_backup", "verify_backups",
+]
+
+# Tracebacks then say ashlar.ConflictError, not ashlar._errors.ConflictError.
+for _error in map(globals().get, __all__):
+    if isinstance(_error, type) and issubclass(_error, Error):
+        _error.__module__ = __name__

@@ -1,0 +1,243 @@
+"""Databases and transactions."""
+from __future__ import annotations
+
+import os
+import pathlib
+import random
+import threading
+import time
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any, TypeVar
+
+from ._documents import Documents, paths
+from ._errors import BusyError, ConflictError, InvalidArgumentError
+from ._records import BackupInfo, IndexInfo
+from ._types import (
+    Compression, Durability, Duration, Fields, Filter, Isolation, Key, Path, encode_path)
+
+T = TypeVar("T")
+TransactionT = TypeVar("TransactionT", bound="Transaction")
+
+LOCK_POLL_SECONDS = 0.02
+FIRST_RETRY_PAUSE_SECONDS = 0.0001
+LONGEST_RETRY_PAUSE_SECONDS = 0.02
+
+
+def open(path: Path, *, durability: Durability = "disk", memory_budget: int | None = None,
+         compression: Compression = "lz4", create: bool = True, read_only: bool = False,
+         lock_wait: Duration = 0, log_archive: Path | None = None) -> Database:
+    """Open the database in the folder `path`, and create it if there is none.
+
+    With durability="disk" a write survives power loss; with "process" it survives the death of this
+    process. `memory_budget` is in bytes. If another writer has the database open, BusyError is
+    raised after `lock_wait`.
+    """
+    seconds = lock_wait.total_seconds() if isinstance(lock_wait, timedelta) else lock_wait
+    deadline = time.monotonic() + seconds
+    database = Database()
+    database.path = pathlib.Path(os.fsdecode(path))
+    database._local = threading.local()
+    while True:
+        try:
+            database._open(encode_path(path), durability, memory_budget, compression, create,
+                           read_only, encode_path(log_archive or ""))
+            return database
+        except BusyError:
+            if not time.monotonic() < deadline:
+                raise
+        time.sleep(LOCK_POLL_SECONDS)  # here rather than in the engine, so that Control-C works
+
+
+class Transaction(Documents):
+    """Reads one snapshot plus its own writes, and commits all of them or none.
+
+    A `with` block commits at its end, or rolls back after an exception.
+    """
+
+    def __enter__(self: TransactionT) -> TransactionT:
+        return self
+
+    def __exit__(self, exception_type: object, *_: object) -> None:
+        if not self._has_ended():
+            self._end(exception_type is None)
+
+    def commit(self) -> None:
+        """End the transaction. ConflictError means that nothing was written."""
+        self._end(True)
+
+    def rollback(self) -> None:
+        """End the transaction without writing. Does nothing if it has ended."""
+        self._end(False)
+
+    def savepoint(self, name: str) -> None:
+        self._savepoint(name)
+
+    def rollback_to(self, name: str) -> None:
+        """Undo the writes since the savepoint."""
+        self._rollback_to(name)
+
+
+class Snapshot(Transaction):
+    """A read-only view of one point in time. It holds disk space until it is closed."""
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        self.rollback()
+
+
+class Database(Documents):
+    """An open database, from ashlar.open(). Any number of threads may share it."""
+
+    path: pathlib.Path
+    # Owns each thread's begin_transaction(), which therefore rolls back when the thread ends.
+    _local: threading.local
+
+    def __repr__(self) -> str:
+        state = "closed" if self.closed else "open"
+        return f"<ashlar.Database {str(getattr(self, 'path', ''))!r}, {state}>"
+
+    def __enter__(self) -> Database:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def closed(self) -> bool:
+        return self._is_closed()
+
+    def close(self) -> None:
+        """Stop queries, roll back open transactions, sync and release the folder."""
+        self._close()
+
+    def transaction(self, *, isolation: Isolation = "serializable", read_only: bool = False,
+                    durability: Durability | None = None,
+                    timeout: Duration | None = None) -> Transaction:
+        """Begin a transaction. Only calls on the returned object are part of it."""
+        transaction = Transaction()
+        transaction._begin(self, isolation, read_only, durability, timeout, False)
+        return transaction
+
+    def transact(self, body: Callable[[Transaction], T], *, retries: int = 100,
+                 isolation: Isolation = "serializable", durability: Durability | None = None,
+                 timeout: Duration | None = None) -> T:
+        """Return body(transaction) after committing it. After a conflict, `body` runs again."""
+        self._require_no_transaction()
+        pause = FIRST_RETRY_PAUSE_SECONDS
+        while True:
+            try:
+                with self.transaction(isolation=isolation, durability=durability,
+                                      timeout=timeout) as transaction:
+                    return body(transaction)
+            except ConflictError:
+                if retries <= 0:
+                    raise
+            retries -= 1
+            # SystemRandom leaves the sequence of a seeded program alone.
+            time.sleep(random.SystemRandom().uniform(0, pause))
+            pause = min(2 * pause, LONGEST_RETRY_PAUSE_SECONDS)
+
+    def snapshot(self) -> Snapshot:
+        snapshot = Snapshot()
+        snapshot._begin(self, "snapshot", True, None, None, False)
+        return snapshot
+
+    def begin_transaction(self, *, isolation: Isolation = "serializable",
+                          durability: Durability | None = None,
+                          timeout: Duration | None = None) -> None:
+        """Make this thread's calls on the database a transaction, until commit() or rollback()."""
+        self._require_no_transaction()
+        transaction = Transaction()
+        transaction._begin(self, isolation, False, durability, timeout, True)
+        self._local.transaction = transaction
+
+    @property
+    def in_transaction(self) -> bool:
+        """Whether this thread is between begin_transaction() and commit() or rollback()."""
+        transaction: Transaction | None = getattr(self._local, "transaction", None)
+        return transaction is not None and not transaction._has_ended() and not self.closed
+
+    def commit(self) -> None:
+        """End this thread's transaction. ConflictError means that nothing was written."""
+        self._own_transaction().commit()
+
+    def rollback(self) -> None:
+        """End this thread's transaction without writing.
+
+        Does nothing if there is none, so it is safe in a handler for a failed commit().
+        """
+        if self.in_transaction:
+            self._own_transaction().rollback()
+        else:
+            self._require_open()
+
+    def savepoint(self, name: str) -> None:
+        self._savepoint(name)
+
+    def rollback_to(self, name: str) -> None:
+        """Undo the writes of this thread's transaction since the savepoint."""
+        self._rollback_to(name)
+
+    def _own_transaction(self) -> Transaction:
+        if not self.in_transaction:
+            self._require_open()
+            raise InvalidArgumentError("this thread has no transaction open")
+        transaction: Transaction = self._local.transaction
+        return transaction
+
+    def _require_no_transaction(self) -> None:
+        if self.in_transaction:
+            raise InvalidArgumentError("this thread has a transaction open already")
+
+    def create_index(self, name: str, prefix: Key, fields: Fields, *, unique: bool = False,
+                     sparse: bool = False, where: Filter | None = None, collation: str = "",
+                     wait: bool = True) -> None:
+        """Index the documents whose key has the prefix. A field such as "-age" is descending."""
+        self._require_no_transaction()
+        self._create_index(name, prefix, paths(fields), unique, sparse, self._text(where),
+                           collation, wait)
+
+    def drop_index(self, name: str) -> None:
+        self._require_no_transaction()
+        self._drop_index(name)
+
+    def rebuild_index(self, name: str) -> None:
+        self._require_no_transaction()
+        self._rebuild_index(name)
+
+    def indexes(self) -> list[IndexInfo]:
+        return [IndexInfo(*fields) for fields in self._indexes()]
+
+    def backup(self, folder: Path) -> BackupInfo:
+        """Add an incremental backup to the folder. See ashlar.restore_backup()."""
+        return BackupInfo(*self._backup(encode_path(folder)))
+
+    def checkpoint(self, destination: Path) -> None:
+        """Make a copy that can be opened as a database."""
+        self._checkpoint(encode_path(destination))
+
+    def sync(self) -> None:
+        """Wait until every write so far is on stable storage."""
+        self._sync()
+
+    def flush(self) -> None:
+        """Write the memtables to SSTables."""
+        self._flush()
+
+    def compact(self) -> None:
+        """Compact everything, which frees the space of deleted entries."""
+        self._compact()
+
+    def verify(self) -> list[str]:
+        """Check every file and index, and return the problems found."""
+        return self._verify()
+
+    def statistics(self) -> dict[str, Any]:
+        return self._statistics()
+
+    def is_outdated(self) -> bool:
+        """Whether a read-only database must be reopened to see the writer's newest commits."""
+        return self._is_outdated()

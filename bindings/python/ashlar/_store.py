@@ -1,0 +1,209 @@
+"""Keys and values: what databases, transactions and their raw views have in common."""
+from __future__ import annotations
+
+import enum
+import operator
+import time
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import datetime, timedelta
+from typing import Any, Final, Generic, TypeVar, overload
+
+from ._native import Cursor, Handle
+from ._types import Durability, Duration, Key
+
+K = TypeVar("K")
+V = TypeVar("V")
+T = TypeVar("T")
+
+# Batch::Operation in ashlar/batch.h.
+SET, DELETE, DELETE_RANGE = 1, 2, 3
+
+
+class Missing(enum.Enum):
+    MISSING = enum.auto()
+
+    def __repr__(self) -> str:
+        return "ashlar.MISSING"
+
+
+# Stands for an absent key, where None would be JSON's null.
+MISSING: Final = Missing.MISSING
+
+
+def frozen(key: Key) -> Key:
+    return bytes(key) if isinstance(key, (bytearray, memoryview)) else key
+
+
+def bound(key: Key | None) -> Key:
+    return b"" if key is None else frozen(key)
+
+
+class Store(Handle[K, V]):
+    """An ordered mapping: of str to JSON values, or in a raw view of bytes to bytes."""
+
+    __slots__ = ()
+
+    def _raw_view(self) -> Store[bytes, bytes]:
+        view: Store[bytes, bytes] = Store()
+        view._view(self)
+        return view
+
+    def __len__(self) -> int:
+        return self._count(b"")
+
+    def __bool__(self) -> bool:
+        return bool(self.keys(limit=1))
+
+    def __iter__(self) -> Cursor[K]:
+        return self._prefix(b"", False, None, True)
+
+    def __reversed__(self) -> Cursor[K]:
+        return self._prefix(b"", True, None, True)
+
+    def count(self, prefix: Key = "") -> int:
+        """Return the number of keys with the prefix. Like len(), it scans them."""
+        return self._count(prefix)
+
+    def keys(self, prefix: Key = "", *, reverse: bool = False, limit: int | None = None) -> list[K]:
+        """Return the keys with the prefix, in the order of their bytes."""
+        return list(self._prefix(prefix, reverse, limit, True))
+
+    def items(self, prefix: Key = "", *, reverse: bool = False,
+              limit: int | None = None) -> Cursor[tuple[K, V]]:
+        """Iterate over the pairs whose key has the prefix, as of this call."""
+        return self._prefix(prefix, reverse, limit, False)
+
+    def values(self, prefix: Key = "", *, reverse: bool = False,
+               limit: int | None = None) -> Iterator[V]:
+        """Iterate over the values of items()."""
+        return map(operator.itemgetter(1), self.items(prefix, reverse=reverse, limit=limit))
+
+    def range(self, start: Key | None = None, stop: Key | None = None, *, reverse: bool = False,
+              limit: int | None = None) -> Cursor[tuple[K, V]]:
+        """Iterate over the pairs with start <= key < stop. None or "" means no bound."""
+        return self._range(bound(start), bound(stop), reverse, limit)
+
+    @overload
+    def get_many(self, keys: Iterable[Key]) -> list[V | None]: ...
+    @overload
+    def get_many(self, keys: Iterable[Key], default: T) -> list[V | T]: ...
+
+    def get_many(self, keys: Iterable[Key], default: Any = None) -> list[Any]:
+        """Return the values of the keys, all from one snapshot."""
+        if isinstance(keys, (str, bytes)):
+            raise TypeError("get_many() takes several keys; use get() for one")
+        return self._get_many(tuple(keys), default)
+
+    def batch(self, *, durability: Durability | None = None) -> Batch[V]:
+        """Collect writes, to be applied atomically at the end of a `with` block."""
+        return Batch(self, durability)
+
+    def update(self, entries: Mapping[Any, V] | Store[Any, V] | Iterable[tuple[Key, V]], *,
+               ttl: Duration | None = None) -> None:
+        """Store all entries atomically."""
+        pairs = entries.items() if isinstance(entries, (Mapping, Store)) else entries
+        with self.batch() as batch:
+            for key, value in pairs:
+                batch.set(key, value, ttl)
+
+    def delete_range(self, start: Key | None, stop: Key | None) -> None:
+        """Delete the keys of range(start, stop) atomically."""
+        with self.batch() as batch:
+            batch.delete_range(start, stop)
+
+    def clear(self) -> None:
+        """Delete every key."""
+        self.delete_range(None, None)
+
+    def increment(self, key: Key, amount: int = 1, *, ttl: Duration | None = None) -> int:
+        """Add to a 64-bit integer atomically. A new key starts at 0 and gets the `ttl`."""
+        return self._increment(key, amount, ttl)
+
+    def compare_and_set(self, key: Key, expected: V | Missing, desired: V | Missing, *,
+                        ttl: Duration | None = None) -> bool:
+        """Store `desired` if the value equals `expected`. MISSING stands for an absent key."""
+        wanted = MISSING if expected is MISSING else self._decode(key, self._encode(expected))
+        replacement = None if desired is MISSING else self._encode(desired)
+        while True:
+            # Equal values can differ as text, in white space or in the order of members.
+            stored, value = self._read(key)
+            if value != wanted:
+                return False
+            if self._compare_and_set(key, stored, replacement, ttl):
+                return True
+
+    @overload
+    def pop(self, key: Key) -> V: ...
+    @overload
+    def pop(self, key: Key, default: T) -> V | T: ...
+
+    def pop(self, key: Key, default: Any = MISSING) -> Any:
+        """Delete the key and return its value, atomically."""
+        while True:
+            stored, value = self._read(key)
+            if stored is None:
+                if default is MISSING:
+                    raise KeyError(key)
+                return default
+            if self._compare_and_set(key, stored, None, None):
+                return value
+
+    def setdefault(self, key: Key, default: V, *, ttl: Duration | None = None) -> V:
+        """Return the value of the key, after storing `default` if it has none, atomically."""
+        while (value := self._read(key)[1]) is MISSING:
+            if self._compare_and_set(key, None, self._encode(default), ttl):
+                return default
+        return value
+
+    def _read(self, key: Key) -> tuple[bytes | None, V | Missing]:
+        stored = self._raw_view().get(key)
+        return stored, MISSING if stored is None else self._decode(key, stored)
+
+    def ttl(self, key: Key) -> float | None:
+        """Return the seconds until the key expires, or None if it never does."""
+        return self._ttl(key)
+
+    def expire(self, key: Key, when: Duration | datetime) -> None:
+        """Let the key expire after a duration or at a time. A time in the past deletes it."""
+        if isinstance(when, timedelta):
+            when = when.total_seconds()
+        self._expire(key, when.timestamp() if isinstance(when, datetime) else time.time() + when)
+
+    def persist(self, key: Key) -> None:
+        """Remove the key's expiry."""
+        self._persist(key)
+
+
+class Batch(Generic[V]):
+    """Writes that take effect together. Values are encoded as they are added."""
+
+    def __init__(self, store: Store[Any, V], durability: Durability | None) -> None:
+        self._store = store
+        self._durability = durability
+        self._writes: list[tuple[int, Key, Key, Duration | None]] = []
+
+    def __len__(self) -> int:
+        return len(self._writes)
+
+    def __enter__(self) -> Batch[V]:
+        return self
+
+    def __exit__(self, exception_type: object, *_: object) -> None:
+        if exception_type is None:
+            self.write()
+        else:
+            self._writes.clear()
+
+    def set(self, key: Key, value: V, ttl: Duration | None = None) -> None:
+        self._writes.append((SET, frozen(key), self._store._encode(value), ttl))
+
+    def delete(self, key: Key) -> None:
+        self._writes.append((DELETE, frozen(key), b"", None))
+
+    def delete_range(self, start: Key | None, stop: Key | None) -> None:
+        self._writes.append((DELETE_RANGE, bound(start), bound(stop), None))
+
+    def write(self) -> None:
+        """Apply the writes and, if that succeeds, empty the batch."""
+        self._store._write(tuple(self._writes), self._durability)
+        self._writes.clear()

@@ -1,0 +1,21 @@
+"""The types of arguments, and the conversion of paths."""
+import os
+from collections.abc import Iterable, Mapping
+from datetime import timedelta
+from typing import Any, Literal, TypeAlias
+
+Key: TypeAlias = str | bytes | bytearray | memoryview
+Path: TypeAlias = str | bytes | os.PathLike[str] | os.PathLike[bytes]
+Duration: TypeAlias = float | timedelta  # a number is seconds
+Filter: TypeAlias = str | Mapping[str, Any]
+Fields: TypeAlias = str | Iterable[str]  # one path, or several
+Durability: TypeAlias = Literal["disk", "process"]
+Isolation: TypeAlias = Literal["serializable", "snapshot"]
+Compression: TypeAlias = Literal["none", "lz4", "snappy", "zstd"]
+
+
+def encode_path(path: Path) -> bytes:
+    encoded = os.fsencode(path)
+    if b"\0" in encoded:
+        raise ValueError("embedded null byte")
+    return encoded

@@ -1,0 +1,190 @@
+#include "connection.h"
+
+#include <pthread.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <thread>
+
+namespace ashlar::python {
+namespace {
+
+// Each poll takes the GIL, which can take 5 ms beside a busy thread.
+constexpr std::chrono::milliseconds kSignalPollInterval{50};
+constexpr std::chrono::milliseconds kClosePollInterval{1};
+
+// Never destroyed, because an embedding program may finalize Python from a static destructor.
+std::unordered_set<Connection*>& all_connections() {
+  static auto* const connections = new std::unordered_set<Connection*>();
+  return *connections;
+}
+
+// Destructors call this, so it must not throw.
+Status close_database(std::unique_ptr<Database> database) {
+  try {
+    return Database::close(std::move(database));
+  } catch (const std::bad_alloc&) {
+    return Status::out_of_memory("out of memory");
+  }
+}
+
+// There is no caller to raise an exception to.
+void report_implicit_close(const Status& status) {
+  if (status.ok()) return;
+  std::fprintf(stderr, "ashlar: closing a database failed: %s\n", status.to_string().c_str());
+}
+
+}  // namespace
+
+void Connection::watch_process() {
+  // Py_AtExit runs after atexit handlers and finalizers, so these can still use a database.
+  if (pthread_atfork(nullptr, nullptr, [] { ++process_forks_; }) != 0 ||
+      Py_AtExit(close_all_at_exit) != 0) {
+    fail(PyExc_ImportError, "ashlar cannot register its fork and exit handlers");
+  }
+}
+
+Connection::Connection() {
+  all_connections().insert(this);
+}
+
+Connection::~Connection() {
+  if (is_inherited()) {
+    [[maybe_unused]] const Database* const leaked = database.release();  // [PY-3]
+  } else if (database != nullptr) {
+    report_implicit_close(close());
+  }
+  all_connections().erase(this);
+}
+
+void Connection::refuse() const {
+  if (!is_inherited()) fail("ClosedError", "the database is closed");
+  fail("ForkError", "the database was opened before fork(); open it again in this process");
+}
+
+Status Connection::close() {
+  if (is_inherited()) return {};
+  closed_ = true;
+  close_is_deferred_ = Call::is_nested_in(*this);
+  if (close_is_deferred_) return {};
+  while (calls_ != 0) {
+    const WithoutGil unlocked;
+    wait_for_calls();
+  }
+  std::unique_ptr<Database> detached = detach();
+  ++calls_;  // another close(), or the exit, waits for this one
+  const WithoutGil unlocked;
+  Status closed = close_database(std::move(detached));
+  --calls_;
+  return closed;
+}
+
+void Connection::wait_for_calls() const {
+  while (calls_ != 0) std::this_thread::sleep_for(kClosePollInterval);
+}
+
+std::unique_ptr<Database> Connection::detach() {
+  for (Dependent* dependent : dependents_) dependent->release();
+  return std::move(database);
+}
+
+// The interpreter is gone, but daemon threads may still be in the engine.
+void Connection::close_all_at_exit() {
+  for (Connection* connection : all_connections()) {
+    if (connection->is_inherited()) continue;
+    connection->closed_ = true;
+    connection->wait_for_calls();
+    report_implicit_close(close_database(connection->detach()));
+  }
+}
+
+Dependent::Dependent(std::shared_ptr<Connection> connection) : connection_(std::move(connection)) {
+  connection_->dependents_.insert(this);
+}
+
+Dependent::~Dependent() {
+  connection_->dependents_.erase(this);
+}
+
+OpenTransaction::~OpenTransaction() {
+  if (!connection().is_inherited()) return;
+  // [PY-3]
+  [[maybe_unused]] const void* leaked = transaction.release();
+  for (auto& cursor : discarded_) leaked = cursor.release();
+}
+
+void OpenTransaction::release() {
+  discarded_.clear();
+  transaction.reset();
+}
+
+void OpenTransaction::discard(std::unique_ptr<Resource> cursor) {
+  if (calls_ == 0) {
+    discarded_.clear();
+  } else {
+    discarded_.push_back(std::move(cursor));
+  }
+}
+
+Call::Call(const Scope& scope) : scope_(scope) {
+  scope.connection.require_open();
+  for (const Call* call = outer_; call != nullptr && scope.transaction; call = call->outer_) {
+    if (call->scope_.transaction != scope.transaction) continue;
+    fail("BusyError", "a signal handler cannot use the transaction whose query it interrupted");
+  }
+}
+
+bool Call::is_nested_in(const Connection& connection) {
+  for (const Call* call = innermost_; call != nullptr; call = call->outer_) {
+    if (&call->scope_.connection == &connection) return true;
+  }
+  return false;
+}
+
+Call::Inside::Inside(Call& call) : call_(call) {
+  OpenTransaction* const transaction = call.scope_.transaction.get();
+  ++call.scope_.connection.calls_;
+  if (transaction != nullptr) ++transaction->calls_;
+  innermost_ = &call;
+  call.thread_ = PyEval_SaveThread();
+  if (transaction != nullptr) transaction->turn_.lock();
+}
+
+Call::Inside::~Inside() {
+  if (OpenTransaction* const transaction = call_.scope_.transaction.get()) {
+    transaction->turn_.unlock();
+    --transaction->calls_;
+  }
+  innermost_ = call_.outer_;
+  --call_.scope_.connection.calls_;  // [PY-2]
+  restore_thread(call_.thread_);
+}
+
+bool Call::poll() {
+  const auto now = std::chrono::steady_clock::now();
+  if (next_poll_ == decltype(next_poll_)()) next_poll_ = now + kSignalPollInterval;
+  if (now >= next_poll_ && !handler_raised_) {
+    next_poll_ = now + kSignalPollInterval;
+    // Python runs signal handlers on the main thread only.
+    if (gettid() == getpid()) {
+      restore_thread(thread_);
+      handler_raised_ = PyErr_CheckSignals() < 0;
+      thread_ = PyEval_SaveThread();
+    }
+  }
+  stopped_by_close_ = !scope_.connection.is_open();
+  return !handler_raised_ && !stopped_by_close_;
+}
+
+void Call::finish() {
+  Connection& connection = scope_.connection;
+  if (stopped_by_close_ && connection.close_is_deferred_) report_implicit_close(connection.close());
+  if (handler_raised_) throw PythonError();
+  if (stopped_by_close_) connection.refuse();
+}
+
+bool keep_going() {
+  return Call::innermost_ == nullptr || Call::innermost_->poll();
+}
+
+}  // namespace ashlar::python

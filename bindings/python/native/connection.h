@@ -1,0 +1,183 @@
+// An open database, and the rules by which Python threads enter it.
+//
+// [PY-1] Code that runs in the engine touches no Python object. Arguments are converted before a
+//        call and results after it, so no finalizer can close the database during one. The only
+//        Python code that runs during a call is a signal handler, from keep_going().
+// [PY-2] A call starts with the GIL held and only on an open connection. It is counted until it has
+//        left the engine, which is before it takes the GIL again. close() waits for that count.
+// [PY-3] A forked child never enters or destroys what its parent opened.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <unordered_set>
+#include <vector>
+
+#include "ashlar/database.h"
+#include "python.h"
+
+namespace ashlar::python {
+
+class Dependent;
+class OpenTransaction;
+
+// Ownership: shared by the handles, transactions and iterators of one database.
+// Threads:   any, with the GIL.
+class Connection {
+ public:
+  // Arranges for [PY-3], and for connections that are still open to be closed at exit.
+  static void watch_process();
+
+  Connection();
+  ~Connection();
+
+  bool is_inherited() const { return forks_ != process_forks_; }
+  bool is_open() const { return !closed_.load(std::memory_order_relaxed) && !is_inherited(); }
+  void require_open() const {
+    if (!is_open()) refuse();
+  }
+  // Stops running queries, waits for all calls, and releases the dependents and the database. In a
+  // signal handler that interrupted a call, the interrupted call does this when it returns.
+  Status close();
+
+  std::unique_ptr<Database> database;
+  // The transactions of begin_transaction(), by PyThreadState_GetID().
+  std::map<uint64_t, std::weak_ptr<OpenTransaction>> bound;
+
+ private:
+  friend class Call;
+  friend class Dependent;
+
+  [[noreturn]] void refuse() const;
+  void wait_for_calls() const;
+  std::unique_ptr<Database> detach();
+  static void close_all_at_exit();
+
+  static inline unsigned process_forks_ = 0;
+  const unsigned forks_ = process_forks_;
+  std::atomic<bool> closed_{false};
+  std::atomic<int> calls_{0};
+  bool close_is_deferred_ = false;
+  std::unordered_set<Dependent*> dependents_;
+};
+
+// Holds engine objects that must be destroyed before their database.
+class Dependent {
+ public:
+  explicit Dependent(std::shared_ptr<Connection> connection);
+  virtual ~Dependent();
+  Dependent(const Dependent&) = delete;
+  Dependent& operator=(const Dependent&) = delete;
+
+  // Destroys the engine objects. No call is using them.
+  virtual void release() = 0;
+  Connection& connection() const { return *connection_; }
+
+ private:
+  const std::shared_ptr<Connection> connection_;
+};
+
+// An engine object of any type.
+struct Resource {
+  virtual ~Resource() = default;
+};
+
+// A transaction that several Python threads may share; their calls take turns.
+class OpenTransaction final : public Dependent {
+ public:
+  using Dependent::Dependent;
+  ~OpenTransaction() override;
+
+  void release() override;
+  // Destroys a cursor of this transaction; later, if a call is using the transaction now.
+  void discard(std::unique_ptr<Resource> cursor);
+
+  std::unique_ptr<Transaction> transaction;
+  bool read_only = false;
+  bool has_ended = false;
+
+ private:
+  friend class Call;
+
+  std::mutex turn_;            // taken without the GIL
+  std::atomic<int> calls_{0};  // that hold or wait for turn_
+  std::vector<std::unique_ptr<Resource>> discarded_;
+};
+
+// What a call runs on: a transaction, or the database itself if `transaction` is null.
+struct Scope {
+  Connection& connection;
+  std::shared_ptr<OpenTransaction> transaction{};
+};
+
+// For the engine's progress callbacks. Runs signal handlers from time to time, and returns false if
+// one of them raised an exception or if the database is being closed.
+bool keep_going();
+
+// One call into the engine without the GIL.
+class Call {
+ public:
+  template <typename Work>
+  static auto run(const Scope& scope, Work&& work) {
+    Call call(scope);
+    auto result = [&] {
+      const Inside inside(call);
+      return work();
+    }();
+    call.finish();
+    return result;
+  }
+
+  // Whether the calling thread is in a signal handler that interrupted a call.
+  static bool is_nested() { return innermost_ != nullptr; }
+  static bool is_nested_in(const Connection& connection);
+
+ private:
+  friend bool keep_going();
+
+  class Inside {
+   public:
+    explicit Inside(Call& call);
+    ~Inside();
+
+   private:
+    Call& call_;
+  };
+
+  explicit Call(const Scope& scope);
+  bool poll();
+  void finish();
+
+  static inline thread_local Call* innermost_ = nullptr;
+  const Scope& scope_;
+  Call* const outer_ = innermost_;
+  PyThreadState* thread_ = nullptr;
+  std::chrono::steady_clock::time_point next_poll_{};
+  bool handler_raised_ = false;
+  bool stopped_by_close_ = false;
+};
+
+// Returns work(Database&) or work(Transaction&), run without the GIL.
+template <typename Work>
+auto run(const Scope& scope, Work&& work) {
+  return Call::run(scope, [&] {
+    return scope.transaction ? work(*scope.transaction->transaction)
+                             : work(*scope.connection.database);
+  });
+}
+
+// The same for work on one key, which has no progress callback. It keeps the GIL if the interpreter
+// has no other thread that could use it.
+template <typename Work>
+auto run_briefly(const Scope& scope, Work&& work) {
+  const PyThreadState* const thread = PyThreadState_Get();
+  if (thread->prev != nullptr || thread->next != nullptr) return run(scope, work);
+  scope.connection.require_open();
+  if (!scope.transaction) return work(*scope.connection.database);
+  return Call::is_nested() ? run(scope, work) : work(*scope.transaction->transaction);
+}
+
+}  // namespace ashlar::python

@@ -1,0 +1,133 @@
+#include "convert.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "json.h"
+
+namespace ashlar::python {
+namespace {
+
+// About 3,000 years.
+constexpr double kMaximumDurationSeconds = 1e11;
+
+bool is_bytes_like(PyObject* object) {
+  return PyBytes_Check(object) || PyByteArray_Check(object) || PyMemoryView_Check(object);
+}
+
+bool equals(PyObject* object, const char* ascii) {
+  return PyUnicode_Check(object) && PyUnicode_CompareWithASCIIString(object, ascii) == 0;
+}
+
+double seconds_of(PyObject* duration, const char* name) {
+  const bool is_number = PyNumber_Check(duration) && !PyBool_Check(duration);
+  if (!is_number && !PyObject_HasAttrString(duration, "total_seconds")) {
+    fail(PyExc_TypeError, "%s must be seconds or a timedelta, not %s", name,
+         Py_TYPE(duration)->tp_name);
+  }
+  const Ref number =
+      is_number ? Ref::to(duration) : Ref(PyObject_CallMethod(duration, "total_seconds", nullptr));
+  const double seconds = PyFloat_AsDouble(number.get());
+  if (seconds == -1 && PyErr_Occurred()) throw PythonError();
+  return seconds;
+}
+
+}  // namespace
+
+Bytes Bytes::of_other_key(PyObject* key) {
+  if (!PyUnicode_Check(key)) {
+    if (is_bytes_like(key)) return of_value(key);
+    fail(PyExc_TypeError, "expected str or bytes, not %s", Py_TYPE(key)->tp_name);
+  }
+  if (!PyUnicode_IS_COMPACT_ASCII(key)) {
+    return Bytes(Ref(PyUnicode_AsEncodedString(key, "utf-8", "surrogateescape")));
+  }
+  Bytes ascii;
+  ascii.view_ =
+      std::string_view(static_cast<const char*>(PyUnicode_DATA(key)), PyUnicode_GET_LENGTH(key));
+  return ascii;
+}
+
+Bytes Bytes::of_value(PyObject* value) {
+  if (PyBytes_Check(value)) return Bytes(value);
+  // Copied, because another thread could change it during the call.
+  if (PyObject_CheckBuffer(value)) return Bytes(Ref(PyBytes_FromObject(value)));
+  fail(PyExc_TypeError, "a raw value must be bytes-like, not %s", Py_TYPE(value)->tp_name);
+}
+
+std::string to_string(PyObject* text) {
+  return std::string(Bytes::of_key(text).view());
+}
+
+std::vector<std::string> to_strings(PyObject* list) {
+  const Ref items(PySequence_Tuple(list));
+  std::vector<std::string> strings;
+  strings.reserve(PyTuple_GET_SIZE(items.get()));
+  for (Py_ssize_t i = 0; i < PyTuple_GET_SIZE(items.get()); ++i) {
+    strings.push_back(to_string(PyTuple_GET_ITEM(items.get(), i)));
+  }
+  return strings;
+}
+
+std::vector<IndexField> to_fields(PyObject* list) {
+  std::vector<IndexField> fields;
+  for (const std::string& path : to_strings(list)) {
+    fields.push_back(path.starts_with('-') ? descending(path.substr(1)) : IndexField(path));
+  }
+  return fields;
+}
+
+uint64_t to_count(PyObject* count, const char* name) {
+  if (count == Py_None) return UINT64_MAX;
+  const Py_ssize_t number = PyNumber_AsSsize_t(count, nullptr);  // clips instead of overflowing
+  if (number >= 0) return static_cast<uint64_t>(number);
+  if (PyErr_Occurred()) throw PythonError();
+  fail("InvalidArgumentError", std::string(name) + " must not be negative");
+}
+
+std::chrono::milliseconds to_duration(PyObject* duration, const char* name) {
+  if (duration == nullptr || duration == Py_None) return {};
+  const double seconds = seconds_of(duration, name);
+  if (!(seconds > 0 && seconds <= kMaximumDurationSeconds)) {
+    fail("InvalidArgumentError",
+         std::string(name) + " must be positive and at most 1e11 seconds, or None for no limit");
+  }
+  return std::chrono::milliseconds(static_cast<int64_t>(std::ceil(seconds * 1000)));
+}
+
+std::optional<Durability> to_durability(PyObject* durability) {
+  if (durability == nullptr || durability == Py_None) return std::nullopt;
+  if (equals(durability, "disk")) return Durability::kDisk;
+  if (equals(durability, "process")) return Durability::kProcess;
+  fail("InvalidArgumentError", "durability must be 'disk' or 'process'");
+}
+
+Ref make_bytes(std::string_view bytes) {
+  return Ref(PyBytes_FromStringAndSize(bytes.data(), static_cast<Py_ssize_t>(bytes.size())));
+}
+
+Ref make_str(std::string_view utf8) {
+  return Ref(
+      PyUnicode_DecodeUTF8(utf8.data(), static_cast<Py_ssize_t>(utf8.size()), "surrogateescape"));
+}
+
+Ref make_value(std::string_view value, std::string_view key, bool raw) {
+  return raw ? make_bytes(value) : decode_json(value, key);
+}
+
+void match_keywords(const char* function, std::span<const char* const> names, PyObject* keywords,
+                    PyObject* const* values, PyObject** matched) {
+  for (Py_ssize_t i = 0; i < PyTuple_GET_SIZE(keywords); ++i) {
+    PyObject* const keyword = PyTuple_GET_ITEM(keywords, i);
+    const auto name = std::find_if(names.begin(), names.end(),
+                                   [&](const char* each) { return equals(keyword, each); });
+    if (name == names.end()) {
+      fail(PyExc_TypeError, "%s() got an unexpected keyword argument %R", function, keyword);
+    }
+    if (std::exchange(matched[name - names.begin()], values[i]) != nullptr) {
+      fail(PyExc_TypeError, "%s() got multiple values for the argument %R", function, keyword);
+    }
+  }
+}
+
+}  // namespace ashlar::python

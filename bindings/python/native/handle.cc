@@ -1,0 +1,184 @@
+// The type Handle, and the methods that open and end databases and transactions.
+#include "handle.h"
+
+#include "convert.h"
+
+namespace ashlar::python {
+namespace {
+
+PyTypeObject* handle_type = nullptr;
+
+Ref new_handle(PyTypeObject* type, PyObject*, PyObject*) {
+  return Object<Handle>::make(type);
+}
+
+// Running calls rely on a handle keeping its connection.
+Handle& attach(PyObject* self, std::shared_ptr<Connection> connection) {
+  Handle& handle = handle_of(self);
+  if (handle.connection != nullptr) fail(PyExc_TypeError, "the object is already initialized");
+  handle.connection = std::move(connection);
+  return handle;
+}
+
+Compression to_compression(std::string_view name) {
+  if (name == "none") return Compression::kNone;
+  if (name == "lz4") return Compression::kLz4;
+  if (name == "snappy") return Compression::kSnappy;
+  if (name == "zstd") return Compression::kZstd;
+  fail("InvalidArgumentError", "compression must be 'none', 'lz4', 'snappy' or 'zstd'");
+}
+
+Isolation to_isolation(std::string_view name) {
+  if (name == "serializable") return Isolation::kSerializable;
+  if (name == "snapshot") return Isolation::kSnapshot;
+  fail("InvalidArgumentError", "isolation must be 'serializable' or 'snapshot'");
+}
+
+Ref open_database(PyObject* self, PyObject* arguments) {
+  const char *path, *compression, *log_archive;
+  PyObject *durability, *memory_budget;
+  int create, read_only;
+  parse(arguments, "yOOsppy:open", &path, &durability, &memory_budget, &compression, &create,
+        &read_only, &log_archive);
+  Options options;
+  options.durability = to_durability(durability).value_or(options.durability);
+  if (memory_budget != Py_None) options.memory_budget = to_count(memory_budget, "memory_budget");
+  options.compression = to_compression(compression);
+  options.create_if_missing = create != 0;
+  options.read_only = read_only != 0;
+  options.log_archive = log_archive;
+
+  auto connection = std::make_shared<Connection>();
+  check(Call::run({*connection}, [&] {
+    auto opened = Database::open(path, options);
+    if (!opened.ok()) return opened.status();
+    connection->database = *std::move(opened);
+    return Status();
+  }));
+  attach(self, std::move(connection));
+  return Ref::none();
+}
+
+Ref close_handle(PyObject* self, PyObject*) {
+  if (const auto& connection = handle_of(self).connection) check(connection->close());
+  return Ref::none();
+}
+
+Ref is_closed(PyObject* self, PyObject*) {
+  const auto& connection = handle_of(self).connection;
+  return Ref::boolean(connection == nullptr || !connection->is_open());
+}
+
+Ref require_open(PyObject* self, PyObject*) {
+  handle_of(self).open_connection();
+  return Ref::none();
+}
+
+Ref become_raw_view(PyObject* self, PyObject* arguments) {
+  PyObject* parent;
+  parse(arguments, "O!", handle_type, &parent);
+  Handle& view = attach(self, handle_of(parent).connection);
+  view.transaction = handle_of(parent).transaction;
+  view.raw = true;
+  return Ref::none();
+}
+
+Ref begin_transaction(PyObject* self, PyObject* arguments) {
+  PyObject *parent, *durability, *timeout;
+  const char* isolation;
+  int read_only, binds;
+  parse(arguments, "O!spOOp:transaction", handle_type, &parent, &isolation, &read_only, &durability,
+        &timeout, &binds);
+  const TransactionOptions options{.isolation = to_isolation(isolation),
+                                   .read_only = read_only != 0,
+                                   .durability = to_durability(durability),
+                                   .age_limit = to_duration(timeout, "timeout"),
+                                   .owner = "python"};
+  Connection& connection = handle_of(parent).open_connection();
+  auto begun = std::make_shared<OpenTransaction>(handle_of(parent).connection);
+  begun->read_only = options.read_only;
+  // Beginning takes a snapshot and never waits, so it keeps the GIL.
+  begun->transaction = std::make_unique<Transaction>(connection.database->begin(options));
+  Handle& handle = attach(self, handle_of(parent).connection);
+  handle.transaction = std::move(begun);
+  if (binds != 0) {
+    const uint64_t thread = PyThreadState_GetID(PyThreadState_Get());
+    if (connection.bound.emplace(thread, handle.transaction).second) handle.bound_thread = thread;
+  }
+  return Ref::none();
+}
+
+// Returns work(Transaction&).
+template <typename Work>
+Status run_on_transaction(const Handle& handle, Work&& work) {
+  const Scope scope = handle.scope();
+  if (!scope.transaction) fail("InvalidArgumentError", "this thread has no transaction open");
+  return Call::run(scope, [&] { return work(*scope.transaction->transaction); });
+}
+
+Ref end_transaction(PyObject* self, PyObject* arguments) {
+  int commits;
+  parse(arguments, "p", &commits);
+  Handle& handle = handle_of(self);
+  if (handle.transaction == nullptr) fail(PyExc_TypeError, "the object is not a transaction");
+  Status status;
+  // Closing the database has rolled it back already.
+  if (commits != 0 || handle.connection->is_open()) {
+    status = run_on_transaction(handle, [&](Transaction& transaction) {
+      Status committed = commits != 0 ? transaction.commit() : Status();
+      transaction.rollback();
+      return committed;
+    });
+  }
+  handle.transaction->has_ended = true;
+  handle.unbind();
+  check(status);
+  return Ref::none();
+}
+
+Ref has_ended(PyObject* self, PyObject*) {
+  const auto& transaction = handle_of(self).transaction;
+  return Ref::boolean(transaction == nullptr || transaction->has_ended);
+}
+
+template <Status (Transaction::*Function)(std::string_view)>
+Ref with_savepoint(PyObject* self, PyObject* name) {
+  const std::string text = to_string(name);
+  check(run_on_transaction(
+      handle_of(self), [&](Transaction& transaction) { return (transaction.*Function)(text); }));
+  return Ref::none();
+}
+
+}  // namespace
+
+Ref make_handle_type() {
+  static Methods methods = {
+      {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},
+      method<open_database>("_open"),
+      method<close_handle>("_close", METH_NOARGS),
+      method<is_closed>("_is_closed", METH_NOARGS),
+      method<require_open>("_require_open", METH_NOARGS),
+      method<become_raw_view>("_view"),
+      method<begin_transaction>("_begin"),
+      method<end_transaction>("_end"),
+      method<has_ended>("_has_ended", METH_NOARGS),
+      method<with_savepoint<&Transaction::savepoint>>("_savepoint", METH_O),
+      method<with_savepoint<&Transaction::rollback_to>>("_rollback_to", METH_O),
+  };
+  for (const Methods& more : {key_value_methods(), query_methods(), maintenance_methods()}) {
+    methods.insert(methods.end(), more.begin(), more.end());
+  }
+  methods.push_back({});
+
+  std::vector<PyType_Slot> slots = key_value_slots();
+  slots.push_back(slot<new_handle>(Py_tp_new));
+  slots.push_back({Py_tp_dealloc, reinterpret_cast<void*>(&Object<Handle>::destroy)});
+  slots.push_back({Py_tp_methods, methods.data()});
+  slots.push_back({});
+  PyType_Spec spec{"ashlar._native.Handle", sizeof(Object<Handle>), 0,
+                   Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, slots.data()};
+  handle_type = reinterpret_cast<PyTypeObject*>(Ref(PyType_FromSpec(&spec)).release());
+  return Ref::to(reinterpret_cast<PyObject*>(handle_type));
+}
+
+}  // namespace ashlar::python

@@ -1,0 +1,176 @@
+#include "iterator.h"
+
+#include <algorithm>
+
+#include "convert.h"
+
+namespace ashlar::python {
+namespace {
+
+// A range scan reads ahead, twice as far each time, to release the GIL less often.
+constexpr std::size_t kMaximumRowsAhead = 256;
+
+using CursorObject = Object<std::unique_ptr<Iteration>>;
+PyTypeObject* cursor_type = nullptr;
+
+Ref cursor_next(PyObject* self) {
+  return CursorObject::of(self)->next();
+}
+
+Ref cursor_resume_token(PyObject* self, PyObject*) {
+  return CursorObject::of(self)->resume_token();
+}
+
+Ref cursor_close(PyObject* self, PyObject*) {
+  CursorObject::of(self)->close();
+  return Ref::none();
+}
+
+Ref cursor_enter(PyObject* self, PyObject*) {
+  return Ref::to(self);
+}
+
+}  // namespace
+
+void Rows::clear() {
+  if (bytes_.size() > 4 * kEnoughBytes) std::string().swap(bytes_);
+  ends_.clear();
+  taken_ = 0;
+}
+
+// Covers conversions too: they can run finalizers, and so let other threads in.
+class Iteration::Turn {
+ public:
+  explicit Turn(Iteration& iteration) : is_running_(iteration.is_running_) {
+    if (is_running_) fail("BusyError", "the iterator is already running");
+    is_running_ = true;
+  }
+  ~Turn() { is_running_ = false; }
+
+ private:
+  bool& is_running_;
+};
+
+Iteration::Iteration(const Handle& handle, Shape shape)
+    : Dependent(handle.connection), scope_(handle.scope()), shape_(shape), raw_(handle.raw) {}
+
+Iteration::~Iteration() {
+  drop_source();
+}
+
+void Iteration::drop_source() {
+  if (connection().is_inherited()) {
+    [[maybe_unused]] const Source* const leaked = source_.release();  // [PY-3]
+  } else if (scope_.transaction && source_) {
+    scope_.transaction->discard(std::move(source_));
+  } else {
+    source_.reset();
+  }
+}
+
+Ref Iteration::next() {
+  if (is_finished_) return {};
+  connection().require_open();
+  const Turn turn(*this);
+  if ((!failure_.ok() || rows_.is_used_up()) && !refill()) return {};
+  const std::string_view first = rows_.take();
+  if (shape_ == Shape::kKeys) return make_key(first);
+  if (shape_ == Shape::kValues) return make_value(first, {}, false);
+  Ref value = make_value(rows_.take(), first, raw_);
+  return make_pair(make_key(first), std::move(value));
+}
+
+// A loop that unpacks each pair has dropped the last one, so it is filled again, as in zip(). Only
+// for bytes: the garbage collector would have to know of a pair that holds a container.
+Ref Iteration::make_pair(Ref key, Ref value) {
+  const bool reuses = last_pair_.get() != nullptr && Py_REFCNT(last_pair_.get()) == 1;
+  Ref pair = reuses ? Ref::to(last_pair_.get()) : Ref(PyTuple_New(2));
+  PyObject** const items = &PyTuple_GET_ITEM(pair.get(), 0);
+  Py_XDECREF(std::exchange(items[0], key.release()));
+  Py_XDECREF(std::exchange(items[1], value.release()));
+  // From Python 3.14 on, a tuple caches its hash.
+  if (raw_ && !reuses && PY_VERSION_HEX < 0x030e0000) last_pair_ = Ref::to(pair.get());
+  return pair;
+}
+
+Ref Iteration::make_key(std::string_view key) const {
+  return raw_ ? make_bytes(key) : make_str(key);
+}
+
+bool Iteration::refill() {
+  check(failure_);
+  // list(iterator) runs no bytecode, so nothing else would look for Control-C.
+  check(PyErr_CheckSignals());
+  rows_.clear();
+  try {
+    failure_ = Call::run(scope_, [&] {
+      Status status = source_->read(rows_to_read_, &rows_);
+      if (rows_.is_used_up()) last_token_ = source_->resume_token();
+      return status;
+    });
+  } catch (const PythonError&) {
+    failure_ = Status::aborted("the iterator was interrupted");
+    throw;
+  } catch (const std::bad_alloc&) {
+    failure_ = Status::out_of_memory("out of memory");
+  }
+  check(failure_);
+  // The next result of a query may be far away, and a transaction may yet write to the next key.
+  const bool reads_ahead = (shape_ == Shape::kEntries || shape_ == Shape::kKeys) &&
+                           (!scope_.transaction || scope_.transaction->read_only);
+  if (reads_ahead) rows_to_read_ = std::min(2 * rows_to_read_, kMaximumRowsAhead);
+  is_finished_ = rows_.is_used_up();
+  if (is_finished_) drop_source();
+  return !is_finished_;
+}
+
+Ref Iteration::resume_token() {
+  const Turn turn(*this);
+  if (!is_finished_) {
+    // The engine's range is on its first document before the caller has seen that.
+    if (rows_.size_bytes() == 0) return Ref::none();
+    last_token_ = Call::run(scope_, [&] { return source_->resume_token(); });
+  }
+  return last_token_.empty() ? Ref::none() : make_str(last_token_);
+}
+
+void Iteration::close() {
+  if (shape_ == Shape::kDocuments && failure_.ok() && connection().is_open()) resume_token();
+  const Turn turn(*this);
+  is_finished_ = true;
+  drop_source();
+}
+
+Ref wrap_iteration(std::unique_ptr<Iteration> iteration) {
+  Ref cursor = CursorObject::make(cursor_type);
+  CursorObject::of(cursor.get()) = std::move(iteration);
+  return cursor;
+}
+
+Ref make_cursor_type() {
+  static PyMethodDef methods[] = {
+      method<cursor_resume_token>("resume_token", METH_NOARGS,
+                                  "resume_token($self)\n--\n\n"
+                                  "Return the `after` argument that continues find() after the "
+                                  "last document yielded, or None if there was none."),
+      method<cursor_close>("close", METH_NOARGS,
+                           "close($self)\n--\n\nEnd the iteration and release its snapshot."),
+      method<cursor_enter>("__enter__", METH_NOARGS),
+      method<cursor_close>("__exit__"),
+      {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},
+      {},
+  };
+  PyType_Slot slots[] = {
+      slot<cursor_next>(Py_tp_iternext),
+      {Py_tp_iter, reinterpret_cast<void*>(&PyObject_SelfIter)},
+      {Py_tp_dealloc, reinterpret_cast<void*>(&CursorObject::destroy)},
+      {Py_tp_methods, methods},
+      {},
+  };
+  PyType_Spec spec{"ashlar.Cursor", sizeof(CursorObject), 0,
+                   Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, slots};
+  cursor_type = reinterpret_cast<PyTypeObject*>(Ref(PyType_FromSpec(&spec)).release());
+  return Ref::to(reinterpret_cast<PyObject*>(cursor_type));
+}
+
+}  // namespace ashlar::python

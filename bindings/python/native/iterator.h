@@ -1,0 +1,144 @@
+// The type _native.Cursor: a Python iterator over a range scan or a query.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "handle.h"
+
+namespace ashlar::python {
+
+// What an iterator yields.
+enum class Shape : unsigned char {
+  kEntries,    // (key, value)
+  kKeys,       // key
+  kDocuments,  // (key, value) of a query
+  kValues,     // a query's JSON value
+};
+
+// Keys and values that were copied out of the engine [PY-1], as a queue of byte strings.
+class Rows {
+ public:
+  static constexpr std::size_t kEnoughBytes = std::size_t{32} << 10;
+
+  void clear();
+  void add(std::string_view bytes) {
+    const std::size_t start = size_bytes();
+    if (bytes_.size() < start + bytes.size()) bytes_.resize(2 * start + bytes.size());
+    bytes.copy(bytes_.data() + start, bytes.size());
+    ends_.push_back(start + bytes.size());
+  }
+  void add(const Entry& entry) {
+    add(entry.key);
+    add(entry.value);
+  }
+  std::size_t size_bytes() const { return ends_.empty() ? 0 : ends_.back(); }
+
+  bool is_used_up() const { return taken_ == ends_.size(); }
+  // Valid until the next clear().
+  std::string_view take() {
+    const std::size_t start = taken_ == 0 ? 0 : ends_[taken_ - 1];
+    return {bytes_.data() + start, ends_[taken_++] - start};
+  }
+
+ private:
+  std::string bytes_;
+  std::vector<std::size_t> ends_;
+  std::size_t taken_ = 0;
+};
+
+// One of the engine's ranges.
+class Source : public Resource {
+ public:
+  // Adds up to `count` rows, and none at the end. It stays on the last one, so that a transaction
+  // has read no more than was asked for.
+  virtual Status read(std::size_t count, Rows* rows) = 0;
+  virtual std::string resume_token() const = 0;
+};
+
+template <typename Range>
+class RangeSource final : public Source {
+ public:
+  explicit RangeSource(Range range) : range_(std::move(range)) {}
+
+  Status read(std::size_t count, Rows* rows) override {
+    auto at = range_.begin();
+    for (; count > 0 && at != range_.end() && rows->size_bytes() < Rows::kEnoughBytes; --count) {
+      if (std::exchange(has_started_, true) && ++at == range_.end()) break;
+      rows->add(*at);
+    }
+    // An error is reported after the rows that precede it.
+    return rows->is_used_up() ? range_.status() : Status();
+  }
+
+  std::string resume_token() const override {
+    if constexpr (std::is_same_v<Range, DocumentRange>) return range_.resume_token();
+    return {};
+  }
+
+ private:
+  Range range_;
+  bool has_started_ = false;
+};
+
+// The state of one iterator.
+//
+// Threads: any, with the GIL. Like a generator, it refuses a thread while another one is inside.
+class Iteration final : public Dependent {
+ public:
+  Iteration(const Handle& handle, Shape shape);
+  ~Iteration() override;
+
+  // `open` takes a Database or a Transaction, and returns a range.
+  template <typename Open>
+  void start(Open&& open) {
+    check(run(scope_, [&](auto& target) {
+      auto range = open(target);
+      Status status = range.status();
+      source_ = std::make_unique<RangeSource<decltype(range)>>(std::move(range));
+      return status;
+    }));
+  }
+  // Returns no reference at the end.
+  Ref next();
+  Ref resume_token();
+  void close();
+  void release() override { source_.reset(); }
+
+ private:
+  class Turn;
+
+  bool refill();
+  void drop_source();
+  Ref make_key(std::string_view key) const;
+  Ref make_pair(Ref key, Ref value);
+
+  const Scope scope_;
+  const Shape shape_;
+  const bool raw_;
+  std::unique_ptr<Source> source_;  // null after the last row
+  Rows rows_;
+  std::size_t rows_to_read_ = 1;
+  Ref last_pair_;
+  Status failure_;
+  std::string last_token_;
+  bool is_running_ = false;
+  bool is_finished_ = false;
+};
+
+Ref wrap_iteration(std::unique_ptr<Iteration> iteration);
+
+template <typename Open>
+Ref make_iterator(const Handle& handle, Shape shape, Open&& open) {
+  handle.open_connection();
+  auto iteration = std::make_unique<Iteration>(handle, shape);
+  iteration->start(open);
+  return wrap_iteration(std::move(iteration));
+}
+
+// Returns the type; to be called once.
+Ref make_cursor_type();
+
+}  // namespace ashlar::python

@@ -1,0 +1,255 @@
+#include <array>
+#include <charconv>
+#include <cstring>
+
+#include "json.h"
+
+namespace ashlar::python {
+namespace {
+
+// sys.set_int_max_str_digits() cannot restrict conversions of up to 640 digits.
+constexpr std::size_t kDirectlyParsedDigits = 600;
+constexpr std::size_t kMaximumCachedNameBytes = 32;
+constexpr std::size_t kMaximumQuotedKeyBytes = 200;
+
+Ref ascii_string(std::string_view ascii) {
+  Ref string(PyUnicode_New(std::ssize(ascii), 127));
+  std::memcpy(PyUnicode_DATA(string.get()), ascii.data(), ascii.size());
+  return string;
+}
+
+// Documents repeat their member names. Reusing the str saves allocating and hashing it.
+Ref cached_name(std::string_view ascii) {
+  static std::array<PyObject*, 512> names{};
+  if (ascii.size() > kMaximumCachedNameBytes) return ascii_string(ascii);
+  std::size_t hash = 0;
+  for (const char byte : ascii) hash = hash * 31 + static_cast<unsigned char>(byte);
+  PyObject*& name = names[hash % names.size()];
+  if (name == nullptr || ascii != std::string_view(static_cast<const char*>(PyUnicode_DATA(name)),
+                                                   PyUnicode_GET_LENGTH(name))) {
+    PyObject* const fresh = ascii_string(ascii).release();
+    Py_XDECREF(std::exchange(name, fresh));
+  }
+  return Ref::to(name);
+}
+
+Ref natural_number(std::string_view digits) {
+  if (digits.size() <= kDirectlyParsedDigits) {
+    return Ref(PyLong_FromString(std::string(digits).c_str(), nullptr, 10));
+  }
+  const std::size_t high_digits = digits.size() / 2;
+  const Ref scale(PyNumber_Power(Ref(PyLong_FromLong(10)).get(),
+                                 Ref(PyLong_FromSize_t(digits.size() - high_digits)).get(),
+                                 Py_None));
+  const Ref high(
+      PyNumber_Multiply(natural_number(digits.substr(0, high_digits)).get(), scale.get()));
+  return Ref(PyNumber_Add(high.get(), natural_number(digits.substr(high_digits)).get()));
+}
+
+class Decoder {
+ public:
+  Decoder(std::string_view text, std::string_view key)
+      : begin_(text.data()), end_(begin_ + text.size()), at_(begin_), key_(key) {}
+
+  Ref document() {
+    Ref result = value(0);
+    skip_space();
+    if (at_ != end_) refuse("text after the value");
+    return result;
+  }
+
+ private:
+  [[noreturn]] void refuse(const char* problem) const {
+    const std::string of_key =
+        key_.empty() ? "" : " of key '" + std::string(key_.substr(0, kMaximumQuotedKeyBytes)) + "'";
+    fail("DecodeError", "the value" + of_key + " is not JSON (" + problem + " at offset " +
+                            std::to_string(at_ - begin_) + "); use db.raw to read its bytes");
+  }
+
+  char peek() const { return at_ == end_ ? '\0' : *at_; }
+  bool take(char wanted) {
+    if (peek() != wanted) return false;
+    ++at_;
+    return true;
+  }
+  bool take(std::string_view word) {
+    if (!std::string_view(at_, end_).starts_with(word)) return false;
+    at_ += word.size();
+    return true;
+  }
+  void skip_space() {
+    while (peek() <= ' ' && (take(' ') || take('\n') || take('\t') || take('\r'))) continue;
+  }
+  bool take_token(char wanted) {
+    skip_space();
+    return take(wanted);
+  }
+
+  Ref value(int depth) {
+    if (take_token('"')) return string(ascii_string);
+    if (peek() == '-' || is_digit(peek())) return number();
+    if (take('{')) return object(deeper(depth));
+    if (take('[')) return array(deeper(depth));
+    if (take("true")) return Ref::boolean(true);
+    if (take("false")) return Ref::boolean(false);
+    if (take("null")) return Ref::none();
+    refuse("expected a value");
+  }
+
+  int deeper(int depth) const {
+    if (depth == kMaximumJsonDepth) refuse("nested too deeply");
+    return depth + 1;
+  }
+
+  Ref array(int depth) {
+    Ref list(PyList_New(0));
+    if (take_token(']')) return list;
+    do {
+      check(PyList_Append(list.get(), value(depth).get()));
+    } while (take_token(','));
+    if (!take(']')) refuse("expected ',' or ']'");
+    return list;
+  }
+
+  Ref object(int depth) {
+    Ref dict(PyDict_New());
+    if (take_token('}')) return dict;
+    do {
+      if (!take_token('"')) refuse("expected a name");
+      const Ref name = string(cached_name);
+      if (!take_token(':')) refuse("expected ':'");
+      check(PyDict_SetItem(dict.get(), name.get(), value(depth).get()));
+    } while (take_token(','));
+    if (!take('}')) refuse("expected ',' or '}'");
+    return dict;
+  }
+
+  static bool is_digit(char byte) { return byte >= '0' && byte <= '9'; }
+  void take_digits() {
+    if (!is_digit(peek())) refuse("expected a digit");
+    while (is_digit(peek())) ++at_;
+  }
+
+  Ref number() {
+    const char* const start = at_;
+    take('-');
+    if (!take('0')) take_digits();
+    const char* const integer_end = at_;
+    if (take('.')) take_digits();
+    if (take('e') || take('E')) {
+      if (!take('+')) take('-');
+      take_digits();
+    }
+    return at_ == integer_end ? integer_from(start) : float_from(start);
+  }
+
+  Ref integer_from(const char* start) const {
+    long long small = 0;
+    if (std::from_chars(start, at_, small).ec == std::errc()) {
+      return Ref(PyLong_FromLongLong(small));
+    }
+    if (*start != '-') return natural_number({start, at_});
+    return Ref(PyNumber_Negative(natural_number({start + 1, at_}).get()));
+  }
+
+  Ref float_from(const char* start) const {
+    double number = 0;
+    if (std::from_chars(start, at_, number).ec == std::errc()) {
+      return Ref(PyFloat_FromDouble(number));
+    }
+    // Out of range: float() rounds to zero or an infinity.
+    return Ref(PyFloat_FromString(ascii_string({start, at_}).get()));
+  }
+
+  // Starts after the opening quote.
+  Ref string(Ref (*from_ascii)(std::string_view)) {
+    bool is_ascii = true;
+    const std::string_view run = take_unescaped(&is_ascii);
+    if (take('"')) return is_ascii ? from_ascii(run) : from_utf8(run);
+    std::u32string characters;
+    append(run, is_ascii, &characters);
+    while (!take('"')) {
+      if (!take('\\')) refuse(at_ == end_ ? "unterminated string" : "control character");
+      characters += escaped_character();
+      const std::string_view next = take_unescaped(&is_ascii);
+      append(next, is_ascii, &characters);
+    }
+    return Ref(
+        PyUnicode_FromKindAndData(PyUnicode_4BYTE_KIND, characters.data(), std::ssize(characters)));
+  }
+
+  std::string_view take_unescaped(bool* is_ascii) {
+    const char* const start = at_;
+    const char* at = start;
+    unsigned seen = 0;
+    for (; at != end_; ++at) {
+      const auto byte = static_cast<unsigned char>(*at);
+      if (byte == '"' || byte == '\\' || byte < 0x20) break;
+      seen |= byte;
+    }
+    *is_ascii = seen < 0x80;
+    at_ = at;
+    return {start, at};
+  }
+
+  Ref from_utf8(std::string_view utf8) const {
+    PyObject* const string =
+        PyUnicode_DecodeUTF8(utf8.data(), static_cast<Py_ssize_t>(utf8.size()), nullptr);
+    if (string == nullptr && PyErr_ExceptionMatches(PyExc_UnicodeDecodeError)) {
+      PyErr_Clear();
+      refuse("invalid UTF-8 in the string that ends");
+    }
+    return Ref(string);
+  }
+
+  void append(std::string_view run, bool is_ascii, std::u32string* characters) const {
+    if (is_ascii) {
+      for (const char byte : run) *characters += static_cast<unsigned char>(byte);
+      return;
+    }
+    const Ref string = from_utf8(run);
+    for (Py_ssize_t i = 0; i < PyUnicode_GET_LENGTH(string.get()); ++i) {
+      *characters += PyUnicode_READ_CHAR(string.get(), i);
+    }
+  }
+
+  // Starts after the backslash.
+  char32_t escaped_character() {
+    constexpr std::string_view kLetters = "\"\\/bfnrt", kCharacters = "\"\\/\b\f\n\r\t";
+    if (const std::size_t at = kLetters.find(peek()); at != std::string_view::npos) {
+      ++at_;
+      return static_cast<unsigned char>(kCharacters[at]);
+    }
+    if (!take('u')) refuse("unknown escape");
+    const Py_UCS4 first = code_unit();
+    const char* const after_first = at_;
+    if (Py_UNICODE_IS_HIGH_SURROGATE(first) && take("\\u")) {
+      const Py_UCS4 second = code_unit();
+      if (Py_UNICODE_IS_LOW_SURROGATE(second)) return Py_UNICODE_JOIN_SURROGATES(first, second);
+      at_ = after_first;
+    }
+    return first;
+  }
+
+  Py_UCS4 code_unit() {
+    Py_UCS4 unit = 0;
+    if (end_ - at_ < 4 || std::from_chars(at_, at_ + 4, unit, 16).ptr != at_ + 4) {
+      refuse("expected four hexadecimal digits");
+    }
+    at_ += 4;
+    return unit;
+  }
+
+  const char* const begin_;
+  const char* const end_;
+  const char* at_;
+  const std::string_view key_;
+};
+
+}  // namespace
+
+Ref decode_json(std::string_view text, std::string_view key) {
+  return Decoder(text, key).document();
+}
+
+}  // namespace ashlar::python

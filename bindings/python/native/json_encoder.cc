@@ -1,0 +1,183 @@
+#include <charconv>
+#include <cmath>
+#include <memory>
+
+#include "json.h"
+
+namespace ashlar::python {
+namespace {
+
+// A list that holds another list many times can be far larger as text than in memory.
+constexpr std::size_t kMaximumTextBytes = std::size_t{1} << 30;
+// 602 digits. sys.set_int_max_str_digits() cannot restrict conversions of up to 640.
+constexpr std::size_t kDirectlyFormattedBits = 2000;
+
+class Encoder {
+ public:
+  explicit Encoder(std::string* text) : text_(*text) {}
+
+  void add(PyObject* value, int depth) {
+    if (PyUnicode_Check(value)) {
+      add_string(value);
+    } else if (value == Py_None) {
+      text_ += "null";
+    } else if (PyBool_Check(value)) {
+      text_ += value == Py_True ? "true" : "false";
+    } else if (PyLong_Check(value)) {
+      add_integer(value);
+    } else if (PyDict_Check(value)) {
+      add_object(value, deeper(depth));
+    } else if (PyList_Check(value) || PyTuple_Check(value)) {
+      add_array(value, deeper(depth));
+    } else if (PyFloat_Check(value)) {
+      add_float(PyFloat_AS_DOUBLE(value));
+    } else {
+      fail(PyExc_TypeError, "a value of type %s cannot be stored as JSON%s",
+           Py_TYPE(value)->tp_name,
+           PyObject_CheckBuffer(value) ? "; use db.raw to store bytes" : "");
+    }
+    if (text_.size() > kMaximumTextBytes) fail("TooLargeError", "the JSON text exceeds 1 GiB");
+  }
+
+ private:
+  static int deeper(int depth) {
+    if (depth < kMaximumJsonDepth) return depth + 1;
+    fail("InvalidArgumentError", "the value contains itself, or is nested more than " +
+                                     std::to_string(kMaximumJsonDepth) + " deep");
+  }
+
+  // Elements are held while they are encoded: the items() of a dict subclass can run any code.
+  void add_array(PyObject* array, int depth) {
+    text_ += '[';
+    for (Py_ssize_t i = 0; i < PySequence_Fast_GET_SIZE(array); ++i) {
+      if (i > 0) text_ += ',';
+      add(Ref::to(PySequence_Fast_GET_ITEM(array, i)).get(), depth);
+    }
+    text_ += ']';
+  }
+
+  void add_object(PyObject* object, int depth) {
+    const Ref members = PyDict_CheckExact(object) ? Ref::to(object) : plain_copy(object);
+    text_ += '{';
+    PyObject* name = nullptr;
+    PyObject* value = nullptr;
+    bool is_first = true;
+    for (Py_ssize_t position = 0; PyDict_Next(members.get(), &position, &name, &value);) {
+      if (!PyUnicode_Check(name)) {
+        fail(PyExc_TypeError, "the keys of a JSON object must be str, not %s",
+             Py_TYPE(name)->tp_name);
+      }
+      if (!std::exchange(is_first, false)) text_ += ',';
+      const Ref held = Ref::to(value);
+      add_string(name);
+      text_ += ':';
+      add(value, depth);
+    }
+    text_ += '}';
+  }
+
+  // A subclass such as OrderedDict has its own order.
+  static Ref plain_copy(PyObject* object) {
+    Ref copy(PyDict_New());
+    check(PyDict_MergeFromSeq2(copy.get(), Ref(PyMapping_Items(object)).get(), 1));
+    return copy;
+  }
+
+  void add_string(PyObject* string) {
+    const Py_ssize_t length = PyUnicode_GetLength(string);
+    if (length < 0) throw PythonError();
+    const void* const data = PyUnicode_DATA(string);
+    text_ += '"';
+    if (PyUnicode_IS_ASCII(string)) {
+      add_ascii({static_cast<const char*>(data), static_cast<std::size_t>(length)});
+    } else {
+      const int kind = PyUnicode_KIND(string);
+      for (Py_ssize_t i = 0; i < length; ++i) add_character(PyUnicode_READ(kind, data, i));
+    }
+    text_ += '"';
+  }
+
+  static bool needs_escape(Py_UCS4 code) { return code < 0x20 || code == '"' || code == '\\'; }
+
+  void add_ascii(std::string_view ascii) {
+    std::size_t start = 0;
+    for (std::size_t i = 0; i < ascii.size(); ++i) {
+      const auto code = static_cast<unsigned char>(ascii[i]);
+      if (!needs_escape(code)) continue;
+      text_ += ascii.substr(start, i - start);
+      add_escape(code);
+      start = i + 1;
+    }
+    text_ += ascii.substr(start);
+  }
+
+  void add_character(Py_UCS4 code) {
+    if (needs_escape(code) || Py_UNICODE_IS_SURROGATE(code)) return add_escape(code);
+    static constexpr Py_UCS4 kLeadBits[] = {0x00, 0xc0, 0xe0, 0xf0};
+    int following = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
+    text_ += static_cast<char>(kLeadBits[following] | code >> (6 * following));
+    while (following-- > 0) text_ += static_cast<char>(0x80 | (code >> (6 * following) & 0x3f));
+  }
+
+  void add_escape(Py_UCS4 code) {
+    constexpr std::string_view kCharacters = "\"\\\b\f\n\r\t", kLetters = "\"\\bfnrt";
+    text_ += '\\';
+    const std::size_t at = kCharacters.find(static_cast<char>(code));
+    if (code < 0x80 && at != std::string_view::npos) {
+      text_ += kLetters[at];
+      return;
+    }
+    text_ += 'u';
+    for (int shift = 12; shift >= 0; shift -= 4) text_ += "0123456789abcdef"[code >> shift & 15];
+  }
+
+  void add_float(double number) {
+    if (!std::isfinite(number)) fail("InvalidArgumentError", "JSON has no NaN or infinity");
+    const std::unique_ptr<char, void (*)(void*)> digits(
+        PyOS_double_to_string(number, 'r', 0, Py_DTSF_ADD_DOT_0, nullptr), PyMem_Free);
+    if (digits == nullptr) throw PythonError();
+    text_ += digits.get();
+  }
+
+  void add_integer(PyObject* integer) {
+    int overflow = 0;
+    const long long small = PyLong_AsLongLongAndOverflow(integer, &overflow);
+    if (overflow == 0) {
+      char digits[24];
+      text_.append(digits, std::to_chars(digits, std::end(digits), small).ptr - digits);
+      return;
+    }
+    if (overflow < 0) text_ += '-';
+    // int.__abs__ returns a plain int, whatever a subclass overrides.
+    add_digits(Ref(PyLong_Type.tp_as_number->nb_absolute(integer)).get(), 0);
+  }
+
+  // Pads with zeros to `width` digits.
+  void add_digits(PyObject* natural, std::size_t width) {
+    const std::size_t bits =
+        PyLong_AsSize_t(Ref(PyObject_CallMethod(natural, "bit_length", nullptr)).get());
+    if (bits <= kDirectlyFormattedBits) {
+      const Ref string(PyObject_Str(natural));
+      const auto length = static_cast<std::size_t>(PyUnicode_GET_LENGTH(string.get()));
+      if (length < width) text_.append(width - length, '0');
+      text_.append(static_cast<const char*>(PyUnicode_DATA(string.get())), length);
+      return;
+    }
+    const std::size_t low_digits = bits * 3 / 20;  // just under half of all digits
+    const Ref scale(PyNumber_Power(Ref(PyLong_FromLong(10)).get(),
+                                   Ref(PyLong_FromSize_t(low_digits)).get(), Py_None));
+    const Ref halves(PyNumber_Divmod(natural, scale.get()));
+    add_digits(PyTuple_GET_ITEM(halves.get(), 0), width > low_digits ? width - low_digits : 0);
+    add_digits(PyTuple_GET_ITEM(halves.get(), 1), low_digits);
+  }
+
+  std::string& text_;
+};
+
+}  // namespace
+
+void encode_json(PyObject* value, std::string* text) {
+  Encoder(text).add(value, 0);
+}
+
+}  // namespace ashlar::python

@@ -1,0 +1,72 @@
+#include "python.h"
+
+#include <cxxabi.h>
+#include <unistd.h>
+
+namespace ashlar::python {
+namespace {
+
+PyObject* errors_module = nullptr;
+
+const char* class_name_of(StatusCode code) {
+  switch (code) {
+    case StatusCode::kNotFound:
+      return "NotFoundError";
+    case StatusCode::kInvalidArgument:
+      return "InvalidArgumentError";
+    case StatusCode::kTooLarge:
+      return "TooLargeError";
+    case StatusCode::kConflict:
+      return "ConflictError";
+    case StatusCode::kBusy:
+      return "BusyError";
+    case StatusCode::kNoSpace:
+      return "NoSpaceError";
+    case StatusCode::kReadOnly:
+      return "ReadOnlyError";
+    case StatusCode::kIoError:
+      return "StorageError";
+    case StatusCode::kCorruption:
+      return "CorruptionError";
+    case StatusCode::kUnsupported:
+      return "UnsupportedError";
+    case StatusCode::kOutOfMemory:
+      return "OutOfMemoryError";
+    case StatusCode::kAborted:
+      return "AbortedError";
+    case StatusCode::kDuplicate:
+      return "DuplicateError";
+    case StatusCode::kWrongType:
+      return "WrongTypeError";
+    default:
+      return "Error";
+  }
+}
+
+}  // namespace
+
+void import_errors() {
+  errors_module = Ref(PyImport_ImportModule("ashlar._errors")).release();
+}
+
+void fail(const char* class_name, std::string_view message) {
+  const Ref type(PyObject_GetAttrString(errors_module, class_name));
+  const Ref text(PyUnicode_DecodeUTF8(message.data(), static_cast<Py_ssize_t>(message.size()),
+                                      "backslashreplace"));
+  PyErr_SetObject(type.get(), text.get());
+  throw PythonError();
+}
+
+void fail(const Status& status) {
+  fail(class_name_of(status.code()), status.message());
+}
+
+void restore_thread(PyThreadState* thread) {
+  try {
+    PyEval_RestoreThread(thread);
+  } catch (const abi::__forced_unwind&) {
+    for (;;) pause();
+  }
+}
+
+}  // namespace ashlar::python

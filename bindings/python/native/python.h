@@ -1,0 +1,157 @@
+// Owned references, errors and the GIL, on top of the CPython API.
+//
+// Inside the module, a function that fails sets the Python exception and throws PythonError.
+// Boundary turns that into CPython's return values, so no C++ exception reaches the interpreter.
+#pragma once
+
+#define PY_SSIZE_T_CLEAN
+#include <Python.h>
+
+#include <exception>
+#include <new>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "ashlar/result.h"
+
+namespace ashlar::python {
+
+// The thread's Python exception is set.
+struct PythonError {};
+
+// One strong reference, or none.
+class Ref {
+ public:
+  Ref() = default;
+  // Takes over the result of a CPython call, and throws if the call failed.
+  explicit Ref(PyObject* result) : object_(result) {
+    if (result == nullptr) throw PythonError();
+  }
+  Ref(Ref&& other) noexcept : object_(other.release()) {}
+  Ref& operator=(Ref&& other) noexcept {
+    std::swap(object_, other.object_);
+    return *this;
+  }
+  ~Ref() { Py_XDECREF(object_); }
+
+  static Ref to(PyObject* borrowed) { return Ref(Py_NewRef(borrowed)); }
+  static Ref none() { return to(Py_None); }
+  static Ref boolean(bool value) { return to(value ? Py_True : Py_False); }
+
+  PyObject* get() const { return object_; }
+  PyObject* release() { return std::exchange(object_, nullptr); }
+
+ private:
+  PyObject* object_ = nullptr;
+};
+
+// Raises an exception of `type`, with a message in the format of PyErr_Format.
+template <typename... Values>
+[[noreturn]] void fail(PyObject* type, const char* format, Values... values) {
+  PyErr_Format(type, format, values...);
+  throw PythonError();
+}
+// Raises the exception of this name in the module ashlar._errors.
+[[noreturn]] void fail(const char* class_name, std::string_view message);
+[[noreturn]] void fail(const Status& status);
+// Must be called once before the two above.
+void import_errors();
+
+inline void check(const Status& status) {
+  if (!status.ok()) fail(status);
+}
+template <typename T>
+T check(Result<T> result) {
+  check(result.status());
+  return *std::move(result);
+}
+// For CPython calls that return a negative number on failure.
+inline void check(int result) {
+  if (result < 0) throw PythonError();
+}
+
+// PyArg_ParseTuple.
+template <typename... Targets>
+void parse(PyObject* arguments, const char* format, Targets*... targets) {
+  if (PyArg_ParseTuple(arguments, format, targets...) == 0) throw PythonError();
+}
+
+// Takes the GIL back. During finalization, CPython ends a daemon thread here by unwinding its
+// stack, which would run destructors without the GIL. Such a thread sleeps forever instead.
+void restore_thread(PyThreadState* thread);
+
+// Releases the GIL while it lives.
+class WithoutGil {
+ public:
+  WithoutGil() : thread_(PyEval_SaveThread()) {}
+  ~WithoutGil() { restore_thread(thread_); }
+  WithoutGil(const WithoutGil&) = delete;
+  WithoutGil& operator=(const WithoutGil&) = delete;
+
+ private:
+  PyThreadState* const thread_;
+};
+
+// Boundary<f>::call is f as CPython calls it. f returns a Ref or an int.
+template <auto Function>
+struct Boundary;
+template <typename Returned, typename... Parameters, Returned (*Function)(Parameters...)>
+struct Boundary<Function> {
+  static constexpr bool kReturnsObject = std::is_same_v<Returned, Ref>;
+
+  static std::conditional_t<kReturnsObject, PyObject*, int> call(Parameters... parameters) {
+    try {
+      if constexpr (kReturnsObject) {
+        return Function(parameters...).release();
+      } else {
+        return Function(parameters...);
+      }
+    } catch (const PythonError&) {  // NOLINT(bugprone-empty-catch): the exception is set
+    } catch (const std::bad_alloc&) {
+      PyErr_NoMemory();
+    } catch (const std::exception& error) {
+      PyErr_SetString(PyExc_SystemError, error.what());
+    }
+    if constexpr (kReturnsObject) {
+      return nullptr;
+    } else {
+      return -1;
+    }
+  }
+};
+
+template <auto Function>
+PyType_Slot slot(int id) {
+  return {id, reinterpret_cast<void*>(&Boundary<Function>::call)};
+}
+
+template <auto Function>
+PyMethodDef method(const char* name, int flags = METH_VARARGS, const char* doc = nullptr) {
+  // CPython casts it back according to `flags`.
+  const auto untyped = reinterpret_cast<void (*)()>(&Boundary<Function>::call);
+  return {name, reinterpret_cast<PyCFunction>(untyped), flags, doc};
+}
+
+// A Python object that holds a C++ object.
+template <typename State>
+struct Object {
+  PyObject base;
+  State state;
+
+  static Ref make(PyTypeObject* type) {
+    static_assert(std::is_nothrow_default_constructible_v<State>);
+    Ref object(type->tp_alloc(type, 0));
+    new (&of(object.get())) State();
+    return object;
+  }
+  static void destroy(PyObject* object) {
+    PyTypeObject* const type = Py_TYPE(object);
+    of(object).~State();
+    type->tp_free(object);
+    Py_DECREF(type);
+  }
+  static State& of(PyObject* object) { return reinterpret_cast<Object*>(object)->state; }
+};
+
+}  // namespace ashlar::python

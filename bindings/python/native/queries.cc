@@ -1,0 +1,150 @@
+// The methods of Handle that query and change JSON documents.
+#include "convert.h"
+#include "handle.h"
+#include "iterator.h"
+#include "json.h"
+
+namespace ashlar::python {
+namespace {
+
+// Converted from the tuple _documents.Query.
+struct Query {
+  explicit Query(PyObject* tuple) {
+    PyObject *prefix_object, *where, *sort, *limit, *skip, *fields, *without, *after, *plan;
+    PyObject *collation, *upsert_key;
+    int upsert;
+    if (!PyTuple_Check(tuple)) fail(PyExc_TypeError, "a query must be a tuple");
+    parse(tuple, "OOOOOOOOOOpO", &prefix_object, &where, &sort, &limit, &skip, &fields, &without,
+          &after, &plan, &collation, &upsert, &upsert_key);
+    prefix = to_string(prefix_object);
+    filter = to_string(where);
+    options.sort = to_fields(sort);
+    options.limit = to_count(limit, "limit");
+    options.skip = skip == Py_None ? 0 : to_count(skip, "skip");
+    options.fields = to_strings(fields);
+    options.without = to_strings(without);
+    options.after = to_string(after);
+    options.plan = to_string(plan);
+    options.collation = to_string(collation);
+    options.upsert = upsert != 0;
+    options.upsert_key = to_string(upsert_key);
+    options.progress = [](uint64_t) { return keep_going(); };
+  }
+
+  std::string prefix;
+  std::string filter;
+  QueryOptions options;
+};
+
+// `tuples` holds (Aggregate::Kind, field).
+std::vector<Aggregate> to_aggregates(PyObject* tuples) {
+  std::vector<Aggregate> aggregates;
+  for (Py_ssize_t i = 0; i < PyTuple_GET_SIZE(tuples); ++i) {
+    unsigned char kind;
+    PyObject* field;
+    parse(PyTuple_GET_ITEM(tuples, i), "bO", &kind, &field);
+    aggregates.push_back({static_cast<Aggregate::Kind>(kind), to_string(field)});
+  }
+  return aggregates;
+}
+
+template <typename Work>
+Ref run_for_count(PyObject* self, Work&& work) {
+  return Ref(PyLong_FromUnsignedLongLong(check(run(handle_of(self).scope(), work))));
+}
+
+Ref find(PyObject* self, PyObject* tuple) {
+  const Query query(tuple);
+  return make_iterator(handle_of(self), Shape::kDocuments, [&](auto& in) {
+    return in.find(query.prefix, query.filter, query.options);
+  });
+}
+
+Ref count_where(PyObject* self, PyObject* tuple) {
+  const Query query(tuple);
+  return run_for_count(
+      self, [&](auto& in) { return in.count_where(query.prefix, query.filter, query.options); });
+}
+
+Ref delete_where(PyObject* self, PyObject* tuple) {
+  const Query query(tuple);
+  return run_for_count(
+      self, [&](auto& in) { return in.delete_where(query.prefix, query.filter, query.options); });
+}
+
+Ref update_where(PyObject* self, PyObject* arguments) {
+  PyObject *tuple, *update_object;
+  parse(arguments, "OO", &tuple, &update_object);
+  const Query query(tuple);
+  const std::string update = to_string(update_object);
+  return run_for_count(self, [&](auto& in) {
+    return in.update_where(query.prefix, query.filter, update, query.options);
+  });
+}
+
+Ref distinct(PyObject* self, PyObject* arguments) {
+  PyObject *tuple, *field_object;
+  parse(arguments, "OO", &tuple, &field_object);
+  const Query query(tuple);
+  const std::string field = to_string(field_object);
+  return make_iterator(handle_of(self), Shape::kValues, [&](auto& in) {
+    return in.distinct(query.prefix, field, query.filter, query.options);
+  });
+}
+
+Ref group(PyObject* self, PyObject* arguments) {
+  PyObject *tuple, *by, *aggregates;
+  parse(arguments, "OOO!", &tuple, &by, &PyTuple_Type, &aggregates);
+  const Query query(tuple);
+  const Grouping grouping{to_strings(by), to_aggregates(aggregates)};
+  return make_iterator(handle_of(self), Shape::kValues, [&](auto& in) {
+    return in.group(query.prefix, grouping, query.filter, query.options);
+  });
+}
+
+Ref explain(PyObject* self, PyObject* tuple) {
+  const Query query(tuple);
+  const Explanation plan = check(run(handle_of(self).scope(), [&](auto& in) {
+    return in.explain(query.prefix, query.filter, query.options);
+  }));
+  return Ref(PyTuple_Pack(2, make_str(plan.text).get(), decode_json(plan.json).get()));
+}
+
+Ref get_path(PyObject* self, PyObject* arguments) {
+  PyObject *key_object, *path_object, *otherwise;
+  parse(arguments, "OOO", &key_object, &path_object, &otherwise);
+  const std::string key = to_string(key_object), path = to_string(path_object);
+  auto json =
+      run_briefly(handle_of(self).scope(), [&](auto& in) { return in.get_path(key, path); });
+  if (json.status().is(StatusCode::kNotFound)) return Ref::to(otherwise);
+  return decode_json(check(std::move(json)), key);
+}
+
+Ref patch(PyObject* self, PyObject* arguments) {
+  PyObject *key_object, *json;
+  int upsert;
+  parse(arguments, "OOp", &key_object, &json, &upsert);
+  const std::string key = to_string(key_object);
+  Update update;
+  update.operators(to_string(json)).upsert(upsert != 0);
+  check(run_briefly(handle_of(self).scope(), [&](auto& in) { return in.update(key, update); }));
+  return Ref::none();
+}
+
+}  // namespace
+
+Methods query_methods() {
+  return {
+      method<find>("_find", METH_O),
+      method<count_where>("_count_where", METH_O),
+      method<delete_where>("_delete_where", METH_O),
+      method<update_where>("_update_where"),
+      method<distinct>("_distinct"),
+      method<group>("_group"),
+      method<explain>("_explain", METH_O),
+      method<get_path>("_get_path"),
+      method<patch>("_patch"),
+  };
+}
+
+}  // namespace ashlar::python

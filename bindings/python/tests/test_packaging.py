@@ -1,0 +1,113 @@
+"""The package as pip installs it, outside the checkout."""
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+import zipfile
+
+import pytest
+
+import ashlar
+from support import BUILD, ROOT, run
+
+COMPILE_SECONDS = 2400
+# Without PYTHONPATH, which leads to the build folder.
+CLEAN = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+PIP = (sys.executable, "-m", "pip", "--disable-pip-version-check", "--no-cache-dir")
+
+
+def example_of(readme):
+    return re.search(r"```python\n(.*?)```", readme.read_text(), re.DOTALL)[1]
+
+
+def install(source, folder):
+    """Returns the Python of a new virtual environment that has only this package."""
+    run(sys.executable, "-m", "venv", "--without-pip", folder / "venv")
+    python = folder / "venv/bin/python"
+    run(*PIP, "--python", python, "install", "--no-index", source, env=CLEAN, cwd=folder,
+        timeout=COMPILE_SECONDS)
+    return python
+
+
+def check_example(python, folder):
+    example = example_of(ROOT / "bindings/python/README.md")
+    output = run(python, "-c", example, env=CLEAN, cwd=folder)
+    assert output.splitlines() == re.findall(r"print\(.*  # (.*)", example)
+
+
+def call_backend(hook, folder, **environment):
+    return subprocess.run(
+        [sys.executable, "-c", f"import ashlar_build; ashlar_build.{hook}({str(folder)!r})"],
+        env={**CLEAN, "PYTHONPATH": str(ROOT / "bindings/python/build_backend"), **environment},
+        capture_output=True, text=True, cwd=ROOT)
+
+
+@pytest.fixture(scope="module")
+def wheel(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("wheel")
+    run(*PIP, "wheel", "--no-index", "--no-build-isolation", "--config-settings",
+        f"prebuilt={BUILD}", ROOT, env=CLEAN, cwd=folder)
+    [built] = folder.glob("*.whl")
+    return built
+
+
+def test_the_wheel_runs_the_readmes_example(wheel, tmp_path):
+    python = install(wheel, tmp_path)
+    check_example(python, tmp_path)
+    assert run(python, "-c", "import importlib.metadata as m; print(m.version('ashlar'))",
+               env=CLEAN, cwd=tmp_path) == f"{ashlar.__version__}\n"
+    [extension] = tmp_path.glob("venv/**/site-packages/ashlar/_native*.so")
+    assert "libashlar" not in run("ldd", extension)
+    assert (extension.parent / "py.typed").exists() and (extension.parent / "_native.pyi").exists()
+
+
+def test_a_library_missing_at_import_gives_the_install_line(wheel, tmp_path):
+    with zipfile.ZipFile(wheel) as archive:
+        archive.extractall(tmp_path)
+    [extension] = tmp_path.glob("ashlar/_native*.so")
+    extension.write_bytes(extension.read_bytes().replace(b"libisal.so", b"libgone.so"))
+    result = subprocess.run([sys.executable, "-c", "import ashlar"], env=CLEAN, cwd=tmp_path,
+                            capture_output=True, text=True)
+    assert re.search(r"ImportError: ashlar .* libgone.so.*\n\n +sudo apt-get install libisal-dev ",
+                     result.stderr)
+
+
+def test_a_library_missing_at_build_gives_the_install_line(tmp_path):
+    shim = tmp_path / "pkg-config"
+    shim.write_text('#!/bin/sh\n[ "$2" != re2 ] && [ "$2" != snappy ]\n')
+    shim.chmod(0o755)
+    result = call_backend("build_wheel", tmp_path, PATH=f"{tmp_path}:{os.environ['PATH']}")
+    assert result.returncode == 1
+    assert "    sudo apt-get install libsnappy-dev libre2-dev\n" in result.stderr
+
+
+@pytest.mark.long
+def test_installing_the_sdists_files_from_a_git_url(tmp_path):
+    """One compilation checks both: the repository holds exactly the files of the sdist."""
+    assert call_backend("build_sdist", tmp_path).returncode == 0
+    [sdist] = tmp_path.glob("*.tar.gz")
+    with tarfile.open(sdist) as archive:
+        archive.extractall(tmp_path)
+    source = tmp_path / f"ashlar-{ashlar.__version__}"
+    git = ("git", "-C", source, "-c", "user.name=Test", "-c", "user.email=test@example.com")
+    for arguments in ["init"], ["add", "."], ["commit", "-m", "Import"]:
+        run(*git, *arguments)
+    python = install(f"git+file://{source}", tmp_path)
+    shutil.rmtree(source)
+    check_example(python, tmp_path)
+
+
+@pytest.mark.long
+def test_the_types_as_a_user_sees_them(wheel, tmp_path):
+    python = install(wheel, tmp_path)
+    (tmp_path / "use.py").write_text(example_of(ROOT / "bindings/python/README.md") + """
+reveal_type(db.keys())
+reveal_type(db.raw.get("k"))
+reveal_type(db.transact(lambda tx: tx.increment("n")))
+""")
+    output = run(sys.executable, "-m", "mypy", "--strict", "--python-executable", python, "use.py",
+                 env=CLEAN, cwd=tmp_path)
+    assert re.findall('type is "(.*)"', output.replace("builtins.", "")) in (
+        ["list[str]", optional, "int"] for optional in ("Union[bytes, None]", "bytes | None"))

@@ -1,0 +1,211 @@
+"""kill -9, fork, interpreter exit and signals."""
+import random
+import signal
+import subprocess
+import time
+
+import pytest
+
+import ashlar
+from support import SCALE, TIMEOUT_SECONDS, python_command, run_python
+
+
+@pytest.mark.parametrize("durability", ["process", "disk"])
+def test_acknowledged_writes_survive_kill_9(tmp_path, durability):
+    script = """
+        import ashlar, itertools, os, sys
+        db = ashlar.open(sys.argv[1], durability=sys.argv[2], memory_budget=16 << 20)
+        for number in itertools.count(db.get("last", 0) + 1):
+            entries = {f"entry:{number:09}": {"n": number, "pad": "x" * 300}, "last": number}
+            if number % 2:
+                db.update(entries)
+            else:
+                db.transact(lambda tx: tx.update(entries))
+            db.set("acknowledged", number)
+            os.write(1, b"%d\\n" % number)
+    """
+    for _ in range(3 * SCALE):
+        with subprocess.Popen(python_command(script, tmp_path, durability),
+                              stdout=subprocess.PIPE) as writer:
+            first = writer.stdout.readline()
+            time.sleep(random.uniform(0, 0.05))
+            writer.kill()
+            acknowledged = int((first + writer.stdout.read()).split()[-1])
+        assert writer.returncode == -signal.SIGKILL
+        with ashlar.open(tmp_path) as db:
+            assert acknowledged <= db["acknowledged"] <= db["last"] <= acknowledged + 1
+            assert [entry["n"] for entry in db.values("entry:")] == [*range(1, db["last"] + 1)]
+            assert db.verify() == []
+
+
+def test_a_forked_child_cannot_use_or_harm_the_parents_database(tmp_path):
+    assert run_python("""
+        import ashlar, os, sys, threading
+        db = ashlar.open(sys.argv[1] + "/parent", durability="process")
+        db.update({"a": 1, "b": 2})
+        tx, scan, done = db.transaction(), db.items(), threading.Event()
+        tx["c"] = 3
+
+        def write():
+            while not done.is_set():
+                db.set("busy", list(tx.find()))
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        for closes in False, True:
+            if os.fork() == 0:
+                for use in db.keys, tx.commit, scan.__next__, lambda: db.set("a", 0):
+                    try:
+                        use()
+                        sys.exit("no error")
+                    except ashlar.ForkError:
+                        pass
+                if closes:
+                    tx.rollback(), scan.close(), db.close()
+                ashlar.open(sys.argv[1] + "/child").increment("n")
+                sys.exit(0)
+            assert os.wait()[1] == 0
+        done.set()
+        writer.join()
+        print(db["a"], next(scan), db.verify(), ashlar.open(sys.argv[1] + "/child")["n"])
+    """, tmp_path) == "1 ('a', 1) [] 2\n"
+
+
+def test_a_child_can_open_the_folder_after_the_parent_closed_it(tmp_path):
+    assert run_python("""
+        import ashlar, multiprocessing, sys
+        db = ashlar.open(sys.argv[1])
+        child = multiprocessing.get_context("fork").Process(
+            target=lambda: ashlar.open(sys.argv[1], lock_wait=200).increment("n"))
+        child.start()
+        db.increment("n")
+        db.close()
+        child.join()
+        print(ashlar.open(sys.argv[1])["n"])
+    """, tmp_path) == "2\n"
+
+
+ENDINGS = {
+    "open objects": "tx = db.transaction(); tx['no'] = 1; scans = db.items(), tx.find()",
+    "open transaction": "db.begin_transaction(); db['no'] = 1",
+    "cycle": "db.cycle = db, db.snapshot(), db.items()",
+    "leak": "import ctypes; ctypes.pythonapi.Py_IncRef(ctypes.py_object((db, db.snapshot())))",
+    "index build": "db.create_index('by_n', '', 'n', wait=False)",
+    "daemon threads": """
+import threading
+shared = db.transaction()
+calls = [lambda: db.set("busy", 1), lambda: list(db.items()), lambda: shared.count_where("", "n>0"),
+         lambda: next(shared.items()), lambda: ashlar.open(db.path, read_only=True), db.compact]
+started = threading.Barrier(len(calls) + 1)
+def repeat(call):
+    started.wait()
+    while True:
+        try:
+            call()
+        except ashlar.BusyError:
+            pass
+for call in calls:
+    threading.Thread(target=repeat, args=[call], daemon=True).start()
+started.wait()
+db.sync()
+""",
+}
+
+
+@pytest.mark.parametrize("ending", ENDINGS)
+def test_exit_without_close(tmp_path, ending):
+    script = ("import ashlar, sys\n"
+              "db = ashlar.open(sys.argv[1], durability='process')\n"
+              "db.update({f'k{n}': {'n': n} for n in range(3000)})\n") + ENDINGS[ending]
+    for attempt in range(SCALE):
+        run_python(script, tmp_path / str(attempt))
+        with ashlar.open(tmp_path / str(attempt)) as db:
+            assert db.count("k") == 3000 and "no" not in db
+
+
+def test_exit_handlers_and_finalizers_can_still_write(tmp_path):
+    run_python("""
+        import atexit, sys
+        atexit.register(lambda: db.set("atexit", 1))
+        import ashlar
+
+        class Saver:
+            def __del__(self):
+                self.db.set("finalizer", 1)
+
+        saver = Saver()
+        db = saver.db = ashlar.open(sys.argv[1])
+    """, tmp_path)
+    assert ashlar.open(tmp_path).keys() == ["atexit", "finalizer"]
+
+
+@pytest.fixture(scope="module")
+def slow_folder(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("slow")
+    with ashlar.open(folder, durability="process") as db:
+        db.update({f"k{number}": {"a": [0] * 50} for number in range(50_000)})
+    return folder
+
+
+# Each document takes thousands of comparisons and none matches, so the query runs for seconds.
+SLOW_QUERY = """
+import ashlar, signal, sys
+db = ashlar.open(sys.argv[1])
+slow = " or ".join(f"any a ($ > {n} and $ < {n + 1})" for n in range(1, 40))
+"""
+
+
+@pytest.mark.parametrize("query", [
+    "list(db.find('k', slow, sort='a'))", "db.transaction().count_where('k', slow)",
+    "db.delete_where('k', slow)", "list(db.group('k', slow, by='a'))"])
+def test_an_exception_from_a_signal_handler_ends_a_long_query(slow_folder, query):
+    script = SLOW_QUERY + f"""
+places = []
+def interrupt(_, frame):
+    # It runs twice at one instruction only if the call itself looks for signals.
+    places.append((frame.f_code, frame.f_lasti))
+    if places.count(places[-1]) == 2:
+        raise KeyboardInterrupt
+    signal.setitimer(signal.ITIMER_REAL, 0.01)
+signal.signal(signal.SIGALRM, interrupt)
+signal.setitimer(signal.ITIMER_REAL, 0.01)
+try:
+    {query}
+except KeyboardInterrupt:
+    print(len(db))
+"""
+    assert run_python(script, slow_folder) == "50000\n"
+
+
+def test_control_c_ends_the_program_as_usual(slow_folder):
+    script = SLOW_QUERY + """
+signal.signal(signal.SIGINT, signal.default_int_handler)
+print(flush=True)
+while True:
+    db.count_where("k", slow)
+"""
+    with subprocess.Popen(python_command(script, slow_folder), stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE) as process:
+        process.stdout.readline()
+        process.send_signal(signal.SIGINT)
+        assert process.communicate(timeout=TIMEOUT_SECONDS)[1].endswith(b"KeyboardInterrupt\n")
+    assert process.returncode == -signal.SIGINT
+
+
+def test_a_signal_handler_may_close_the_database_during_a_query(slow_folder):
+    assert run_python(SLOW_QUERY + """
+tx = db.transaction()
+def handle(*_):
+    try:
+        tx.get("k1")
+        signal.setitimer(signal.ITIMER_REAL, 0.01)  # the query has not started yet
+    except ashlar.BusyError:
+        print(db.exists("k1"))
+        db.close()
+signal.signal(signal.SIGALRM, handle)
+signal.setitimer(signal.ITIMER_REAL, 0.01)
+try:
+    tx.count_where("k", slow)
+except ashlar.ClosedError:
+    print(len(ashlar.open(sys.argv[1])))
+""", slow_folder) == "True\n50000\n"

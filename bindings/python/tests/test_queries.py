@@ -1,0 +1,130 @@
+"""Queries, partial updates, indexes and backups."""
+import time
+from datetime import datetime, timedelta, timezone
+
+import pytest
+
+import ashlar
+
+
+def keys_of(cursor):
+    return [key for key, _ in cursor]
+
+
+@pytest.mark.parametrize("where", ["age > 18", {"age": {"$gt": 18}}, '{"age": {"$gt": 18}}'])
+def test_find_takes_text_or_a_dict(users, where):
+    assert list(users.find("user:", where, sort="-age", fields="name")) == [
+        ("user:3", {"name": "Carol"}), ("user:1", {"name": "Alice"})]
+    assert users.count_where("user:", where) == 2
+
+
+def test_find_options(users):
+    assert keys_of(users.find({"age": 40})) == ["pet:1"]
+    assert keys_of(users.find(where="age < 41", sort="age", skip=1, limit=1)) == ["user:1"]
+    assert keys_of(users.find("user:", sort=["city", "-name"])) == ["user:3", "user:1", "user:2"]
+    assert dict(users.find("pet:", without=["age"])) == {"pet:1": {"name": "Tom"}}
+    assert list(users.find(limit=0)) == []
+
+
+def test_a_wrong_query_raises_at_the_call(users):
+    with pytest.raises(ashlar.InvalidArgumentError, match="column 7"):
+        users.find("user:", "age > and")
+    for wrong in (lambda: users.find("user:", 5), lambda: users.find({}, {}),
+                  lambda: users.delete_where("user:", None)):
+        with pytest.raises(TypeError):
+            wrong()
+
+
+def test_pagination(users):
+    first = users.find("user:", sort="age", limit=1)
+    assert first.resume_token() is None and keys_of(first) == ["user:2"]
+    with users.find("user:", sort="age", after=first.resume_token()) as second:
+        assert next(second)[0] == "user:1"
+    assert keys_of(users.find("user:", sort="age", after=second.resume_token())) == ["user:3"]
+
+
+def test_distinct_and_group(users):
+    assert list(users.distinct("user:", "city")) == ["Paris", "Rome"]
+    assert list(users.group("user:", "age > 18", by="city", sum="age", avg="age", min="age",
+                            max=["name"])) == [
+        {"city": "Paris", "count": 2, "sum_age": 75, "avg_age": 37.5, "min_age": 30,
+         "max_name": "Carol"}]
+
+
+def test_update_where_and_delete_where(users):
+    assert users.update_where("user:", {"city": "Paris"}, {"$inc": {"age": 1}}) == 2
+    assert users.delete_where("user:", "age > 18", sort="-age", limit=1) == 1
+    assert [user["age"] for user in users.values("user:")] == [31, 17]
+
+
+def test_parts_of_a_document(users):
+    users.patch("user:1", {"city": None})
+    users.patch("user:1", {"$set": {"address.zip": "75001"}, "$inc": {"age": 1}})
+    assert users["user:1"] == {"name": "Alice", "age": 31, "address": {"zip": "75001"}}
+    assert users.get_path("user:1", "address.zip") == "75001"
+    assert users.get_path("user:1", "city", "unknown") == "unknown"
+    with pytest.raises(ashlar.NotFoundError):
+        users.patch("user:9", {"age": 1})
+
+
+def test_upserts(db):
+    db.patch("visits", {"$inc": {"n": 1}}, upsert=True)
+    assert db.update_where("user:", {"_id": "7"}, {"$set": {"age": 1}}, upsert=True) == 1
+    assert dict(db) == {"user:7": {"_id": "7", "age": 1}, "visits": {"n": 1}}
+
+
+def test_sorting_with_a_collation(db):
+    db.update({name: {"name": name} for name in ("Zoe", "adam", "Émile")})
+    assert keys_of(db.find(sort="name", collation="en")) == ["adam", "Émile", "Zoe"]
+
+
+def test_indexes(users):
+    users.create_index("by_name", "user:", ["name", "-age"], unique=True, where={"city": "Paris"})
+    users.rebuild_index("by_name")
+    [index] = users.indexes()
+    assert (index.name, index.prefix, index.state) == ("by_name", "user:", "ready")
+    assert index.unique and [field[0] == "-" for field in index.fields] == [False, True]
+    plan = users.explain("user:", {"name": "Alice", "city": "Paris"}, plan="index by_name")
+    assert "by_name" in str(plan) and "by_name" in str(plan.details)
+    with pytest.raises(ashlar.DuplicateError, match="user:1"):
+        users["user:4"] = users["user:1"]
+    assert users.verify() == []
+    users.drop_index("by_name")
+    with pytest.raises(ashlar.NotFoundError):
+        users.drop_index("by_name")
+
+
+def test_backup_and_restore(users, tmp_path):
+    backups, before = tmp_path / "backups", dict(users)
+    first = users.backup(backups)
+    assert abs(first.taken - datetime.now(timezone.utc)) < timedelta(hours=1)
+    users["later"] = 1
+    users.backup(backups)
+    users.checkpoint(tmp_path / "copy")
+    assert [backup.number for backup in ashlar.list_backups(backups)] == [1, 2]
+    assert ashlar.verify_backups(backups) == []
+    assert ashlar.restore_backup(backups, tmp_path / "first", number=first.number).number == 1
+    ashlar.restore_backup(backups, tmp_path / "latest")
+    for name, expected in ("first", before), ("latest", dict(users)), ("copy", dict(users)):
+        with ashlar.open(tmp_path / name) as restored:
+            assert dict(restored) == expected
+
+
+def test_restore_to_a_point_in_time(tmp_path):
+    with ashlar.open(tmp_path / "db", log_archive=tmp_path / "log") as db:
+        db.backup(tmp_path / "backups")
+        db["kept"] = 1
+        until = datetime.now()
+        time.sleep(0.01)
+        db["mistake"] = 1
+    ashlar.restore_backup(tmp_path / "backups", tmp_path / "restored", until=until,
+                          log_archive=tmp_path / "log")
+    assert ashlar.open(tmp_path / "restored").keys() == ["kept"]
+
+
+def test_a_reader_beside_the_writer(users):
+    users.sync()
+    with ashlar.open(users.path, read_only=True) as reader:
+        users["later"] = 1
+        assert len(reader) == len(reader.snapshot()) == 4 and reader.is_outdated()
+    assert users.statistics()["commits"] == 2
