@@ -1,7 +1,7 @@
 // Compares the Node binding with lmdb and classic-level, synchronous with synchronous calls and
 // asynchronous with asynchronous ones.
 //
-//   ASHLAR_NODE_ADDON=build/release/bindings/node/ashlar.node node bindings/node/bench.mjs --entries N
+//   ASHLAR_NODE_ADDON=build/dev/bindings/node/ashlar.node node bindings/node/bench.mjs --entries N
 //
 // Keys are strings of 16 bytes, and values 100 raw bytes. Writes survive the end of the process but
 // not a power loss. Each database runs in a process of its own, in a folder under TMPDIR.
@@ -34,7 +34,8 @@ function levelCalls(db) {
 
 const ENGINES = {
   async "ashlar"(folder) {
-    const db = await require("./lib").open(folder, { valueEncoding: "buffer", durability: "process" });
+    const db = await require("./lib").open(folder,
+      { valueEncoding: "buffer", durability: "process" });
     const putSync = (key, value) => db.putSync(key, value);
     const scanSync = (visit) => {
       for (const [key, value] of db.entriesSync()) visit(key, value);
@@ -42,8 +43,9 @@ const ENGINES = {
     return { ...levelCalls(db), putSync, scanSync };
   },
   async "lmdb"(folder) {
-    const db = require("lmdb").open(folder,
-      { encoding: "binary", noSync: true, useWritemap: true, overlappingSync: false, mapSize: 2 ** 33 });
+    const db = require("lmdb").open(folder, {
+      encoding: "binary", noSync: true, useWritemap: true, overlappingSync: false, mapSize: 2 ** 33,
+    });
     return {
       put: (key, value) => db.put(key, value),
       putSync: (key, value) => db.putSync(key, value),
@@ -140,8 +142,8 @@ async function runEngine(name, entries) {
 }
 
 function compare(entries) {
-  const output = (program, args, env) =>
-    execFileSync(program, args, { env, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] }).trim();
+  const output = (program, args, env) => execFileSync(program, args,
+    { env, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] }).trim();
   const here = path.dirname(SCRIPT);
   const NODE_PATH = output(`${here}/../../scripts/node_packages`, ["--optional", `${here}/peers`]);
   const names = Object.keys(ENGINES);

@@ -60,7 +60,8 @@ function compile() {
   const jobs = process.env.ASHLAR_JOBS ||
     Math.max(1, Math.min(os.cpus().length, Math.floor(os.totalmem() / BYTES_PER_JOB)));
   const unwanted = ["TESTS", "TOOLS", "SERVER", "PYTHON", "EXAMPLES", "INSTALL"];
-  cmake("-S", ROOT, "-B", BUILD, "-G", succeeds("ninja", ["--version"]) ? "Ninja" : "Unix Makefiles",
+  const generator = succeeds("ninja", ["--version"]) ? "Ninja" : "Unix Makefiles";
+  cmake("-S", ROOT, "-B", BUILD, "-G", generator,
     "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_UNITY_BUILD_BATCH_SIZE=0",
     "-DASHLAR_PRECOMPILE=ON", "-DASHLAR_NODE=ON", `-DASHLAR_NODE_PROGRAM=${process.execPath}`,
     ...unwanted.map((part) => `-DASHLAR_${part}=OFF`));

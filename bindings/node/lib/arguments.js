@@ -3,8 +3,8 @@
 
 const { fileURLToPath } = require("node:url");
 
-function failure(code, message) {
-  return Object.assign(new Error(message), { code });
+function failure(code, message, options) {
+  return Object.assign(new Error(message, options), { code });
 }
 
 function invalid(message) {

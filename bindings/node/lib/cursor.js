@@ -45,7 +45,7 @@ class Column {
     if (this.format === SKIP) return undefined;
     const start = index === 0 ? 0 : this.ends[index - 1];
     const end = this.ends[index];
-    if (this.format === BUFFER) return new BufferView(this.memory, this.offset + start, end - start);
+    if (this.memory) return new BufferView(this.memory, this.offset + start, end - start);
     if (typeof this.data === "string") return this.data.substring(start, end);
     return this.data.toString("utf8", start, end);
   }

@@ -3,20 +3,18 @@
 
 const fs = require("node:fs/promises");
 const path = require("node:path");
-const { setTimeout: sleep } = require("node:timers/promises");
 const native = require("./native");
 const { choice, failure, folder, invalid, knownOptions, onDisk, text, wholeNumber } =
   require("./arguments");
 const { Snapshot, kDatabase, kHandle, whenOpen } = require("./level");
 const { indexOptionsOf } = require("./query");
+const { Retries } = require("./retries");
 const { Store, methodsOf } = require("./store");
 const { Transaction, kEndedByCaller } = require("./transaction");
 
 // Compression in include/ashlar/options.h. The booleans are classic-level's.
 const COMPRESSIONS = { none: 0, lz4: 1, snappy: 2, zstd: 3, false: 0, true: 1 };
 const DEFAULT_RETRIES = 100;
-const MAXIMUM_RETRY_PAUSE_MS = 20;
-const MAXIMUM_TURN_MS = 100;
 
 function openOptionsOf(options) {
   const { memoryBudget, logArchive } = options;
@@ -25,7 +23,8 @@ function openOptionsOf(options) {
     readOnly: Boolean(options.readOnly),
     onDisk: onDisk(options),
     compression: choice(options.compression ?? "lz4", "compression", COMPRESSIONS),
-    memoryBudget: memoryBudget === undefined ? undefined : wholeNumber(memoryBudget, "memoryBudget"),
+    memoryBudget:
+      memoryBudget === undefined ? undefined : wholeNumber(memoryBudget, "memoryBudget"),
     lockWait: wholeNumber(options.lockWait ?? 0, "lockWait"),
     logArchive: logArchive === undefined ? "" : folder(logArchive, "logArchive"),
   };
@@ -45,7 +44,7 @@ const backupOf = (backup) => ({ ...backup, takenAt: new Date(backup.takenAt) });
 
 class AshlarLevel extends Store {
   #location;
-  #lastRetry = Promise.resolve();
+  #retries = new Retries();
 
   constructor(location, options) {
     const checked = folder(location, "the location");
@@ -104,21 +103,7 @@ class AshlarLevel extends Store {
     if (typeof body !== "function") throw invalid("the transaction's body must be a function");
     const { retries = DEFAULT_RETRIES, ...settings } =
       knownOptions(options, [...Transaction.OPTIONS, "retries"]);
-    wholeNumber(retries, "retries");
-    let endTurn;
-    try {
-      for (let conflicts = 0; ; conflicts++) {
-        try {
-          return await this.#attempt(body, settings);
-        } catch (error) {
-          if (error?.code !== "ASHLAR_CONFLICT" || conflicts === retries) throw error;
-        }
-        if (endTurn) await sleep(Math.random() * Math.min(2 ** conflicts, MAXIMUM_RETRY_PAUSE_MS));
-        endTurn ??= await this.#turnToRetry();
-      }
-    } finally {
-      endTurn?.();
-    }
+    return this.#retries.run(() => this.#attempt(body, settings), wholeNumber(retries, "retries"));
   }
 
   createIndex(name, options) {
@@ -178,21 +163,6 @@ class AshlarLevel extends Store {
     } finally {
       await transaction.close();
     }
-  }
-
-  // Transactions that conflicted retry one at a time. Otherwise n of them on one key would take
-  // n * n / 2 attempts, and run out of retries. Returns the function that ends the turn.
-  async #turnToRetry() {
-    const previous = this.#lastRetry;
-    let endTurn;
-    this.#lastRetry = new Promise((resolve) => (endTurn = resolve));
-    await previous;
-    // A body may wait for another transaction, so a turn has a time limit.
-    const timer = setTimeout(endTurn, MAXIMUM_TURN_MS);
-    return () => {
-      clearTimeout(timer);
-      endTurn();
-    };
   }
 }
 

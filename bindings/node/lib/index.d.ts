@@ -203,7 +203,8 @@ declare class Store<KDefault, VDefault>
   del<K = KDefault>(key: K, options: DelOptions<K>): Promise<void>;
   batch(operations: Array<BatchOperation<typeof this, KDefault, VDefault>>): Promise<void>;
   batch<K = KDefault, V = VDefault>(
-    operations: Array<BatchOperation<typeof this, K, V>>, options: BatchOptions<K, V>): Promise<void>;
+    operations: Array<BatchOperation<typeof this, K, V>>,
+    options: BatchOptions<K, V>): Promise<void>;
   batch(): ChainedBatch<typeof this, KDefault, VDefault>;
   clear(): Promise<void>;
   clear<K = KDefault>(options: AbstractClearOptions<K> & WriteOptions): Promise<void>;
@@ -224,7 +225,8 @@ declare class Store<KDefault, VDefault>
   persist<K = KDefault>(key: K, options?: DelOptions<K>): Promise<boolean>;
   /** The sum is a BigInt if the delta is one, or if it is not a safe integer. */
   increment<K = KDefault>(
-    key: K, delta?: number | bigint, options?: DelOptions<K> & TtlOptions): Promise<number | bigint>;
+    key: K, delta?: number | bigint,
+    options?: DelOptions<K> & TtlOptions): Promise<number | bigint>;
   /** Changes one document atomically. Resolves to false if there is no such key. */
   update<K = KDefault>(
     key: K, update: Update, options?: DelOptions<K> & { upsert?: boolean }): Promise<boolean>;
@@ -234,7 +236,8 @@ declare class Store<KDefault, VDefault>
   find<V = any, K = KDefault>(prefix: Prefix, filter?: Filter, options?: FindOptions<K, V>):
     AbstractIterator<typeof this, K, V>;
   findPage<V = any, K = KDefault>(
-    prefix: Prefix, filter: Filter, options: FindOptions<K, V> & { limit: number }): Promise<Page<K, V>>;
+    prefix: Prefix, filter: Filter,
+    options: FindOptions<K, V> & { limit: number }): Promise<Page<K, V>>;
   countWhere(prefix: Prefix, filter?: Filter, options?: ReadQueryOptions): Promise<number>;
   distinct<T = any>(
     prefix: Prefix, field: string, filter?: Filter, options?: ReadQueryOptions): Promise<T[]>;
@@ -248,7 +251,8 @@ declare class Store<KDefault, VDefault>
   deleteWhere(prefix: Prefix, filter: Filter, options?: QueryOptions): Promise<number>;
 }
 
-export interface Transaction<KDefault = string, VDefault = string> extends Store<KDefault, VDefault> {
+export interface Transaction<KDefault = string, VDefault = string>
+  extends Store<KDefault, VDefault> {
   /** Rejects with ASHLAR_CONFLICT if another commit changed what the transaction read. */
   commit(): Promise<void>;
   /** Does nothing if the transaction has ended. */

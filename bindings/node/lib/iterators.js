@@ -57,7 +57,8 @@ class SyncIterator {
   constructor(db, source, options) {
     const keyEncoding = db.keyEncoding(options.keyEncoding);
     const valueEncoding = db.valueEncoding(options.valueEncoding);
-    const encoded = { ...options, keyEncoding: keyEncoding.format, valueEncoding: valueEncoding.format };
+    const encoded = { ...options, keyEncoding: keyEncoding.format };
+    encoded.valueEncoding = valueEncoding.format;
     for (const bound of ["gt", "gte", "lt", "lte"]) {
       if (options[bound] !== undefined) encoded[bound] = keyEncoding.encode(options[bound]);
     }
@@ -65,7 +66,8 @@ class SyncIterator {
     this.#cursor = new Cursor(source, encoded);
     this.#keyEncoding = keyEncoding;
     this.#valueEncoding = valueEncoding;
-    this.#remaining = Number.isInteger(options.limit) && options.limit >= 0 ? options.limit : Infinity;
+    const { limit } = options;
+    this.#remaining = Number.isInteger(limit) && limit >= 0 ? limit : Infinity;
     db.attachResource(this);
   }
 
@@ -103,7 +105,7 @@ class SyncIterator {
       if (entry[1] !== undefined) entry[1] = this.#valueEncoding.decode(entry[1]);
       return entry;
     } catch (cause) {
-      throw Object.assign(failure("LEVEL_DECODE_ERROR", "Iterator could not decode data"), { cause });
+      throw failure("LEVEL_DECODE_ERROR", "Iterator could not decode data", { cause });
     }
   }
 }

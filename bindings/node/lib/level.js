@@ -37,9 +37,10 @@ function getBytesSync(source, key) {
 
 class Snapshot extends AbstractSnapshot {
   constructor(db, options) {
+    const handle = native.snapshot(db[kHandle]);
     super(options);
     this[kDatabase] = db;
-    this[kHandle] = native.snapshot(db[kHandle]);
+    this[kHandle] = handle;
   }
 
   async _close() {

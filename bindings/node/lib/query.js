@@ -9,6 +9,8 @@ const { choice, invalid, knownOptions, text, textOrBytes, texts, wholeNumber } =
 const MAXIMUM_DEPTH = 1000;
 const AGGREGATES = { $count: 0, $sum: 1, $avg: 2, $min: 3, $max: 4 };
 
+const tagOf = (value) => Object.prototype.toString.call(value);
+
 function patternOf(expression) {
   const flags = expression.flags.replace(/[^ims]/g, "");
   return JSON.stringify((flags && `(?${flags})`) + expression.source);
@@ -27,7 +29,7 @@ function toJson(given, isFilter, depth) {
   }
   const nested = (item) => toJson(item, isFilter, depth + 1);
   if (Array.isArray(value)) return `[${Array.from(value, nested).join(",")}]`;
-  const tag = Object.prototype.toString.call(value);
+  const tag = tagOf(value);
   if (tag !== "[object Object]") {
     const shown = typeof value === "number" || value === undefined ? value : tag;
     throw invalid(`a filter or update cannot contain ${shown}`);
@@ -41,7 +43,7 @@ function toJson(given, isFilter, depth) {
 
 function objectText(value, name, isFilter) {
   if (typeof value === "string") return value;
-  if (Object.prototype.toString.call(value) === "[object Object]") return toJson(value, isFilter, 0);
+  if (tagOf(value) === "[object Object]") return toJson(value, isFilter, 0);
   throw invalid(`${name} must be a string or an object`);
 }
 
@@ -93,7 +95,7 @@ function groupingOf(grouping) {
   const { by, values = { count: { $count: {} } } } = knownOptions(grouping, ["by", "values"]);
   const aggregates = Object.entries(values).map(([name, aggregate]) => {
     const members = Object.entries(aggregate ?? {});
-    if (members.length !== 1) throw invalid(`${name} must have one operator, as in { $sum: "age" }`);
+    if (members.length !== 1) throw invalid(`${name} needs one operator, as in { $sum: "age" }`);
     const [[operator, field]] = members;
     const kind = choice(operator, `the operator of ${name}`, AGGREGATES);
     return { name, kind, field: operator === "$count" ? "" : text(field, `the field of ${name}`) };

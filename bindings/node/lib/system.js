@@ -16,7 +16,8 @@ const LIBRARIES = {
   "icu-i18n": "libicu-dev",
 };
 
-const PREBUILT = path.join(__dirname, `../../../build/addon/${process.platform}-${process.arch}.node`);
+const PREBUILT =
+  path.join(__dirname, `../../../build/addon/${process.platform}-${process.arch}.node`);
 
 function installLine(packages) {
   return `On Debian or Ubuntu, run:\n\n    sudo apt-get install ${packages.join(" ")}\n`;

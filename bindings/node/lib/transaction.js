@@ -21,7 +21,8 @@ class Transaction extends Store {
   constructor(db, options) {
     const given = knownOptions(options, Transaction.OPTIONS);
     const settings = [
-      choice(given.isolation ?? "serializable", "isolation", { serializable: true, snapshot: false }),
+      choice(given.isolation ?? "serializable", "isolation",
+        { serializable: true, snapshot: false }),
       Boolean(given.readOnly),
       onDisk(given),
       wholeNumber(given.timeout ?? 0, "timeout"),

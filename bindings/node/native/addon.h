@@ -55,6 +55,14 @@ struct Call {
     return position->second;
   }
 
+  // Closes the handle and returns its object.
+  template <typename Map>
+  typename Map::mapped_type take(Map& objects) const {
+    typename Map::mapped_type object = find(objects);
+    objects.erase(handle());
+    return object;
+  }
+
   Addon& addon;
   Js js;
   std::array<napi_value, 6> arguments;

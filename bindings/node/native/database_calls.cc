@@ -34,9 +34,12 @@ napi_value open_store(const Call& call) {
   });
 }
 
-// (database). Pending calls finish first. Readers and transactions have been released.
+// (database). Pending calls finish first, and they hold the last references to readers, snapshots
+// and transactions.
 napi_value close_store(const Call& call) {
   const std::shared_ptr<Store> store = call.source().store;
+  std::erase_if(call.addon.readers,
+                [&](const auto& entry) { return entry.second->source().store == store; });
   std::erase_if(call.addon.sources, [&](const auto& entry) { return entry.second.store == store; });
   return store->scheduler->submit_last(
       [store] { return status_reply(Database::close(std::move(store->database))); });
@@ -69,8 +72,7 @@ napi_value begin_transaction(const Call& call) {
 
 // (transaction, commit)
 napi_value end_transaction(const Call& call) {
-  const Source source = call.source();
-  call.addon.sources.erase(call.handle());
+  const Source source = call.take(call.addon.sources);
   return source.submit(kSlowQueue, [source, commit = call[1].boolean()] {
     if (commit) return status_reply(source.transaction->commit());
     source.transaction->rollback();

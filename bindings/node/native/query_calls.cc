@@ -67,14 +67,14 @@ napi_value seek_reader(const Call& call) {
 
 // (reader)
 napi_value abort_reader(const Call& call) {
-  call.reader()->abort();
+  if (call.addon.readers.contains(call.handle())) call.reader()->abort();
   return nullptr;
 }
 
 // (reader, synchronous). Destroying a cursor may remove files, so by default the pool does it.
 napi_value release_reader(const Call& call) {
-  const std::shared_ptr<Reader> reader = call.reader();
-  call.addon.readers.erase(call.handle());
+  if (!call.addon.readers.contains(call.handle())) return nullptr;  // the database has closed
+  const std::shared_ptr<Reader> reader = call.take(call.addon.readers);
   if (!reader->has_cursor() || (call[1].boolean() && reader->source().is_idle())) return nullptr;
   return reader->source().submit(kSlowQueue, [reader] {
     reader->close();

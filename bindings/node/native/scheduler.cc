@@ -115,9 +115,9 @@ void Scheduler::finish(Job& job) {
   jobs_.erase(job.position);
   if (abandoned_) return;
   --queues_[queue].running_jobs;
+  dispatch(queue);
   for (const Task& task : tasks) settle(task);
   tasks.clear();
-  dispatch(queue);
   dispatch(kLastQueue);
 }
 

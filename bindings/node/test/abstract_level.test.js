@@ -59,7 +59,7 @@ test("abstract-level's suite passes", async (t) => {
     if (row.type === "end") removeFinished();
     if (row.type !== "assert") return;
     if (row.ok) passed++;
-    else failures.push({ test: names.get(row.test), name: row.name, actual: row.actual, at: row.at });
+    else failures.push({ test: names.get(row.test), actual: row.actual, at: row.at });
   });
   const finished = new Promise((resolve) => harness.onFinish(resolve));
   suite({

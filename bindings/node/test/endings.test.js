@@ -2,6 +2,7 @@
 "use strict";
 
 const assert = require("node:assert/strict");
+const { spawnSync } = require("node:child_process");
 const { once } = require("node:events");
 const fs = require("node:fs");
 const { test } = require("node:test");
@@ -49,7 +50,7 @@ test("close() waits for pending calls", withDatabase(async (db) => {
 
 test("close() beside begin() leaves no transaction behind", withDatabase(async (db) => {
   const [begun] = await Promise.allSettled([db.begin(), db.close()]);
-  await assert.rejects(begun.reason ? Promise.reject(begun.reason) : begun.value.get("a"), NOT_OPEN);
+  await assert.rejects(begun.value.get("a"), NOT_OPEN);
 }));
 
 test("close() reports a removed folder, and can be repeated", withDatabase(async (db) => {
@@ -100,7 +101,8 @@ for (const [ending, status] of Object.entries({ return: 0, exit: 7, throw: 1, te
     const folder = newFolder();
     const worker = new Worker(scriptOf(leaveHandlesOpen, folder, SMALL, ending), { eval: true });
     const errors = [];
-    worker.on("message", () => worker.terminate()).on("error", (error) => errors.push(error.message));
+    worker.on("message", () => worker.terminate());
+    worker.on("error", (error) => errors.push(error.message));
     assert.equal(await new Promise((resolve) => worker.on("exit", resolve)), status);
     assert.deepEqual(errors, ending === "throw" ? ["thrown on purpose"] : []);
     await assertIntact(folder);
@@ -112,7 +114,7 @@ test("a process exits cleanly while only its worker has loaded the addon", async
   const script = scriptOf(leaveHandlesOpen, folder, SMALL, "terminate");
   const start = `new (require("node:worker_threads").Worker)(process.argv[1], { eval: true })
     .on("message", () => process.exit(7))`;
-  const child = require("node:child_process").spawnSync(process.execPath, ["-e", start, script]);
+  const child = spawnSync(process.execPath, ["-e", start, script]);
   assert.deepEqual([child.signal, child.status], [null, 7], String(child.stderr));
   await assertIntact(folder);
 });
@@ -122,7 +124,8 @@ test("workers read beside the writer and write their own databases", withDatabas
   async function copy(ashlar, from, to, options) {
     const source = await ashlar.open(from, { ...options, readOnly: true });
     const target = await ashlar.open(to, options);
-    await Promise.all(Array.from({ length: 500 }, (_, i) => target.put(i, source.getSync("shared"))));
+    const put = (_, i) => target.put(i, source.getSync("shared"));
+    await Promise.all(Array.from({ length: 500 }, put));
     require("node:worker_threads").parentPort.postMessage(await target.values().all());
   }
   await Promise.all(Array.from({ length: 3 }, async () => {

@@ -196,7 +196,9 @@ test("expire and persist change the expiry", withDatabase(async (db) => {
   for (const when of [NaN, "1", null, undefined, new Date(NaN), 1e300]) {
     await assert.rejects(db.expire("a", when), INVALID);
   }
-  for (const ttl of [0, -1, NaN, "1", 1e300]) await assert.rejects(db.put("a", "2", { ttl }), INVALID);
+  for (const ttl of [0, -1, NaN, "1", 1e300]) {
+    await assert.rejects(db.put("a", "2", { ttl }), INVALID);
+  }
   assert.equal(await db.get("a"), "1");
   await db.expire("a", new Date(0));
   assert.equal(await db.has("a"), false);
@@ -214,7 +216,8 @@ test("increment is atomic and exact", withDatabase(async (db) => {
 test("a snapshot or sublevel of another database is refused", withDatabase(async (db) => {
   await withDatabase(async (other) => {
     await assert.rejects(db.get("a", { snapshot: other.snapshot() }), INVALID);
-    await assert.rejects(db.batch([{ type: "del", key: "a", sublevel: other.sublevel("s") }]), INVALID);
+    const sublevel = other.sublevel("s");
+    await assert.rejects(db.batch([{ type: "del", key: "a", sublevel }]), INVALID);
   })();
 }));
 
@@ -233,6 +236,16 @@ test("opening creates parent folders, and reports what is wrong", async () => {
   await assert.rejects(reader.put("key", "other"), { code: "LEVEL_READONLY" });
   await Promise.all([reader.close(), db.close()]);
 });
+
+test("the main thread runs while open() waits for the lock", withDatabase(async (db) => {
+  const waiting = open(db.location, { ...SMALL, lockWait: 600000 });
+  await sleep(50);
+  await db.put("key", "value");
+  await db.close();
+  const next = await waiting;
+  assert.equal(await next.get("key"), "value");
+  await next.close();
+}));
 
 test("backups and checkpoints hold the data", withDatabase(async (db) => {
   const [backups, restored, checkpoint] = [newFolder(), newFolder(), newFolder()];

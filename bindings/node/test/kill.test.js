@@ -9,10 +9,11 @@ const { test } = require("node:test");
 const { open } = require("../lib");
 const { SMALL, newFolder, scriptOf } = require("./support");
 
-// Runs in the child. Each way of writing counts up in its own keys, and prints what was acknowledged.
+// Runs in the child. Each writer counts up in its own keys, and prints what was acknowledged.
 async function writeForEver(ashlar, folder, options) {
   const db = await ashlar.open(folder, { ...options, valueEncoding: "json" });
-  const pair = (name, n) => ["", ":copy"].map((end) => ({ type: "put", key: name + end, value: n }));
+  const pair = (name, n) =>
+    ["", ":copy"].map((end) => ({ type: "put", key: name + end, value: n }));
   const writers = {
     put: (n) => db.put("put", n),
     putSync: (n) => db.get("put").then(() => db.putSync("putSync", n)),

@@ -40,11 +40,17 @@ function installAndRunExample(specifier, environment) {
   const project = newFolder();
   fs.mkdirSync(project);
   fs.writeFileSync(path.join(project, "package.json"), "{}");
-  run(project, environment, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund", specifier);
+  run(project, environment, "npm",
+    "install", "--prefer-offline", "--no-audit", "--no-fund", specifier);
   fs.writeFileSync(path.join(project, "example.mjs"), EXAMPLE);
   assert.equal(run(project, NO_ADDON, process.execPath, "example.mjs"), OUTPUT);
   return project;
 }
+
+test("the package has the project's version", () => {
+  const project = fs.readFileSync(path.join(ROOT, "CMakeLists.txt"), "utf8");
+  assert.equal(require(`${ROOT}/package.json`).version, project.match(/ashlar VERSION (\S+)/)[1]);
+});
 
 test("from a tarball", async (t) => {
   const sources = copySources();
@@ -64,8 +70,9 @@ test("from a tarball", async (t) => {
     const files = ["usage.mts", "usage.cts"];
     for (const file of files) fs.copyFileSync(`${__dirname}/usage.mts`, path.join(project, file));
     const typeRoots = path.resolve(require.resolve("@types/node/package.json"), "../..");
-    run(project, {}, process.execPath, require.resolve("typescript/bin/tsc"), "--strict", "--noEmit",
-      "--module", "node16", "--lib", "esnext", "--typeRoots", typeRoots, "--types", "node", ...files);
+    run(project, {}, process.execPath, require.resolve("typescript/bin/tsc"),
+      "--strict", "--noEmit", "--module", "node16", "--lib", "esnext", "--typeRoots", typeRoots,
+      "--types", "node", ...files);
   });
 
   await t.test("a missing library gives the line that installs it", () => {
@@ -86,7 +93,7 @@ test("from a tarball", async (t) => {
   });
 });
 
-test("from a git URL", () => {
+test("from a git URL", { skip: process.env.ASHLAR_NODE_ADDON && "in the long suite" }, () => {
   const sources = copySources();
   const git = (...args) => run(sources, {}, "git", "-c", "user.name=Test", "-c",
     "user.email=test@example.invalid", "-c", "commit.gpgSign=false", ...args);

@@ -23,8 +23,8 @@ function withUsers(name, body) {
 }
 
 withUsers("find takes text and objects", async (db) => {
-  for (const filter of ["age > 18", { age: { $gt: 18 } }, { age: { $gt: 18n } }, { name: /^[az]/gi },
-    { name: { $regex: /^[az]/i } }, { name: { $not: /^B/ } }]) {
+  for (const filter of ["age > 18", { age: { $gt: 18 } }, { age: { $gt: 18n } },
+    { name: /^[az]/gi }, { name: { $regex: /^[az]/i } }, { name: { $not: /^B/ } }]) {
     assert.deepEqual(await keysOf(db.find("user:", filter)), ["user:1", "user:3"]);
   }
   assert.deepEqual(await db.find("user:").all(), Object.entries(USERS));
@@ -32,8 +32,8 @@ withUsers("find takes text and objects", async (db) => {
 
 withUsers("find sorts, skips, limits and projects", async (db) => {
   for (const sort of ["-age", { age: -1 }, ["missing", { age: "desc" }]]) {
-    assert.deepEqual(await db.find("user:", {}, { sort, skip: 1, limit: 1, fields: ["name"] }).all(),
-      [["user:1", { name: "Alice" }]]);
+    const found = db.find("user:", {}, { sort, skip: 1, limit: 1, fields: ["name"] });
+    assert.deepEqual(await found.all(), [["user:1", { name: "Alice" }]]);
   }
   const options = { without: ["city", "name"], valueEncoding: "utf8" };
   assert.deepEqual(await db.find("user:2", "", options).all(), [["user:2", '{"age":17}']]);
@@ -74,7 +74,8 @@ withUsers("a filter that would lose a condition is refused", async (db) => {
   const circular = {};
   circular.self = circular;
   for (const filter of [undefined, null, 1, [], new Map(), { name: undefined }, { age: NaN },
-    { name: () => {} }, { at: new Date(NaN) }, { name: { $in: new Set() } }, circular, "age > and"]) {
+    { name: () => {} }, { at: new Date(NaN) }, { name: { $in: new Set() } }, circular,
+    "age > and"]) {
     await assert.rejects(db.deleteWhere("user:", filter), INVALID);
   }
   await assert.rejects(db.deleteWhere("user:", "", { limt: 1 }), INVALID);
@@ -83,7 +84,8 @@ withUsers("a filter that would lose a condition is refused", async (db) => {
 });
 
 withUsers("indexes are listed, used and dropped", async (db) => {
-  await db.createIndex("by_city", { prefix: "user:", fields: ["city", "-age"], where: { age: { $gt: 0 } } });
+  await db.createIndex("by_city",
+    { prefix: "user:", fields: ["city", "-age"], where: { age: { $gt: 0 } } });
   await db.rebuildIndex("by_city");
   const [{ name, state, fields }] = await db.indexes();
   assert.deepEqual([name, state, fields.map(({ descending }) => descending)],
@@ -120,10 +122,12 @@ withUsers("a signal ends a query", async (db) => {
   const options = { signal: controller.signal };
   // The second write waits behind the first, so it has not started when the signal fires.
   const first = db.put("a", 1);
-  const queries = [db.deleteWhere("many:", "n >= 0", options), db.find("many:", "n < 0", options).all()];
+  const queries = [db.deleteWhere("many:", "n >= 0", options),
+    db.find("many:", "n < 0", options).all()];
   controller.abort();
   queries.push(db.countWhere("many:", "", options));
-  await Promise.all([first, ...queries.map((query) => assert.rejects(query, { name: "AbortError" }))]);
+  await Promise.all(queries.map((query) => assert.rejects(query, { name: "AbortError" })));
+  await first;
   assert.equal(await db.count("many:"), 20000);
 });
 

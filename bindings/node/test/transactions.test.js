@@ -65,6 +65,13 @@ inDatabase("many transactions on one key all succeed", async (db) => {
   assert.equal(await db.get("n"), 500);
 });
 
+inDatabase("loops of transactions on one key do not starve each other", async (db) => {
+  await Promise.all(Array.from({ length: 4 }, async () => {
+    for (let i = 0; i < 300; i++) await db.transaction((tx) => tx.increment("n"), { retries: 20 });
+  }));
+  assert.equal(await db.get("n"), 1200);
+});
+
 inDatabase("retries are limited, also when a body waits for another retry", async (db) => {
   let attempts = 0;
   const conflicting = (inner) => async (tx) => {
