@@ -2,6 +2,7 @@
 "use strict";
 
 const { fileURLToPath } = require("node:url");
+const { types } = require("node:util");
 
 function failure(code, message, options) {
   return Object.assign(new Error(message, options), { code });
@@ -18,7 +19,7 @@ function text(value, name) {
 
 function textOrBytes(value, name) {
   if (typeof value === "string") return value;
-  if (value instanceof Uint8Array) return Buffer.from(value);
+  if (types.isUint8Array(value)) return Buffer.from(value);
   throw invalid(`${name} must be a string, Buffer or Uint8Array`);
 }
 

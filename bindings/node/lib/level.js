@@ -71,7 +71,7 @@ class ChainedBatch extends AbstractChainedBatch {
 
   _add(operation) {
     if (operation.type === "put") ttlOf(operation.ttl);
-    const copy = (data) => (data instanceof Uint8Array ? Buffer.from(data) : data);
+    const copy = (data) => (ArrayBuffer.isView(data) ? Buffer.from(data) : data);
     operation.key = copy(operation.key);
     operation.value = copy(operation.value);
     this.#operations.push(operation);

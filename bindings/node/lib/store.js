@@ -2,6 +2,7 @@
 // counters, updates and queries.
 "use strict";
 
+const { types } = require("node:util");
 const native = require("./native");
 const { failure, invalid, onDisk, text, textOrBytes, ttlOf } = require("./arguments");
 const { throwIfAborted, watchSignal } = require("./cursor");
@@ -51,7 +52,7 @@ class Store extends Level {
 
   expire(key, when, options) {
     return whenOpen(this, () => {
-      const time = when instanceof Date ? when.getTime() : Date.now() + when;
+      const time = types.isDate(when) ? when.getTime() : Date.now() + when;
       if (when === null || !Number.isFinite(time)) {
         throw invalid("the expiry must be a Date or a number of milliseconds from now");
       }

@@ -70,6 +70,22 @@ withUsers("updateWhere and deleteWhere change the matches", async (db) => {
   assert.deepEqual(await db.distinct("user:", "age"), [31, 46]);
 });
 
+withUsers("update changes or inserts one document", async (db) => {
+  assert.equal(await db.update("user:2", { $inc: { age: 1 } }), true);
+  assert.equal(await db.update("user:2", { city: null }), true);
+  assert.deepEqual(await db.get("user:2"), { name: "Bob", age: 18 });
+  assert.equal(await db.update("user:8", { age: 1 }), false);
+  await db.update("user:8", { $inc: { age: 1 } }, { upsert: true });
+  await db.updateWhere("user:", { name: "Eve" }, { age: 2 }, { upsert: true, upsertKey: "user:9" });
+  assert.deepEqual(await db.getMany(["user:8", "user:9"]), [{ age: 1 }, { name: "Eve", age: 2 }]);
+});
+
+withUsers("a collation orders strings by language", async (db) => {
+  await db.put("user:4", { name: "Émile" });
+  assert.deepEqual(await keysOf(db.find("user:", "", { sort: "name", collation: "en" })),
+    ["user:1", "user:2", "user:4", "user:3"]);
+});
+
 withUsers("a filter that would lose a condition is refused", async (db) => {
   const circular = {};
   circular.self = circular;
