@@ -87,7 +87,7 @@ folder_order(src/table format storage,cache values .)
 folder_order(src/db core memory log write background .)
 folder_order(src/commands core data,script)
 folder_order(src/server state run,admin io .)
-folder_order(tools io,server query,inspect commands shell .)
+folder_order(tools io,server query,inspect,import commands shell .)
 
 # "name: dep, dep" for each layer, in the build's order.
 file(STRINGS ${BUILD}/layers.txt built)

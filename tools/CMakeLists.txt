@@ -1,11 +1,14 @@
 # The `ashlar` program. All but main() is a library, so that its parts can be tested.
 #
 # CLI11 and nlohmann-json are headers; libedit reads lines; fmt prints; ICU knows how wide
-# a character is.
+# a character is, and converts encodings; zlib reads and writes gzip.
 ashlar_dependency(libedit libedit)
 ashlar_dependency(nlohmann_json nlohmann_json)
 ashlar_dependency(cli11 CLI11)
 ashlar_dependency(fmt fmt)
+ashlar_dependency(zlib zlib)
+ashlar_dependency(icu_common icu-uc)
+target_compile_definitions(ashlar_dep_zlib INTERFACE ZLIB_CONST)
 
 # Included as "tools/x.h", through a root of its own, as the layers are.
 set(root ${PROJECT_BINARY_DIR}/include-roots/tools)
@@ -19,18 +22,25 @@ list(FILTER tests INCLUDE REGEX "_test\\.cc$")
 list(FILTER sources EXCLUDE REGEX "(_test|main)\\.cc$")
 file(GLOB_RECURSE io_sources CONFIGURE_DEPENDS io/*.cc)
 list(FILTER io_sources EXCLUDE REGEX "_test\\.cc$")
-list(REMOVE_ITEM sources ${io_sources})
+file(GLOB_RECURSE import_sources CONFIGURE_DEPENDS import/*.cc)
+list(FILTER import_sources EXCLUDE REGEX "_test\\.cc$")
+list(REMOVE_ITEM sources ${io_sources} ${import_sources})
 
-# io/ is a library of its own, so that its fuzz target does not need the rest of the program.
+# io/ and import/ are separate libraries, so that their fuzz targets do not need the whole program.
 add_library(ashlar_tools_io STATIC ${io_sources})
 target_include_directories(ashlar_tools_io PUBLIC ${root})
 target_link_libraries(ashlar_tools_io PRIVATE ashlar_flags PUBLIC ashlar_api ashlar_types
-  ashlar_dep_nlohmann_json ashlar_dep_fmt ashlar_dep_icu)
+  ashlar_dep_nlohmann_json ashlar_dep_fmt ashlar_dep_icu ashlar_dep_zlib)
 ashlar_precompile(ashlar_tools_io)
+
+add_library(ashlar_tools_import STATIC ${import_sources})
+target_link_libraries(ashlar_tools_import PRIVATE ashlar_flags PUBLIC ashlar_tools_io
+  ashlar_dep_icu_common)
+ashlar_precompile(ashlar_tools_import)
 
 add_library(ashlar_tools STATIC ${sources})
 target_compile_definitions(ashlar_tools PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
-target_link_libraries(ashlar_tools PRIVATE ashlar_flags PUBLIC ashlar_tools_io ashlar_simulation
+target_link_libraries(ashlar_tools PRIVATE ashlar_flags PUBLIC ashlar_tools_import ashlar_simulation
   ashlar_dep_libedit ashlar_dep_cli11)
 ashlar_precompile(ashlar_tools)
 

@@ -2,14 +2,17 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <filesystem>
 
 #include "base/try.h"
 #include "query/query_spec.h"
 #include "tools/commands/command.h"
+#include "tools/commands/destination.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/row_printer.h"
 #include "tools/io/units.h"
+#include "tools/io/words.h"
 #include "tools/query/query_grammar.h"
 #include "tools/query/query_watch.h"
 
@@ -21,31 +24,61 @@ Result<QueryText> parse(std::string_view command, const Arguments& arguments) {
   return parse_query(command, arguments.size() == 0 ? std::string_view() : arguments[0]);
 }
 
+// The file that --output names; "-" is standard output.
+std::string output_path(const Arguments& arguments) {
+  if (!arguments.has("--output")) return "-";
+  // The options of a query keep their quotes.
+  const std::string_view typed = arguments.value("--output");
+  const auto words = split_words(typed);
+  return words.ok() && words->size() == 1 ? words->front() : std::string(typed);
+}
+
 Result<RowFormat> row_format(const Output& out, const Arguments& arguments) {
-  if (arguments.has("--format")) return parse_row_format(arguments.value("--format"));
+  const std::string path = output_path(arguments);
+  // A query is split at blanks, so this may be the first word of a longer name.
+  if (!arguments.has("--format") && path != "-" && !std::filesystem::path(path).has_extension()) {
+    return Status::invalid_argument(fmt::format(
+        "--output {} has no ending such as .csv or .jsonl; add one, or give --format. A name with "
+        "blanks or brackets needs quotes inside the query: '--output \"my list.csv\"'",
+        path));
+  }
+  if (arguments.has("--format") || path != "-") return destination_format(out, arguments, path);
   return out.is_terminal() && !out.json() ? RowFormat::kTable : RowFormat::kLines;
 }
 
 // Prints the rows of a query as they come. `begin` starts it. False when there were none.
 class RowListing {
  public:
-  RowListing(const Session& session, std::string_view command)
-      : out_(session.out()), watch_(std::string(command)) {}
+  RowListing(const Session& session, const Arguments& arguments, std::string_view command)
+      : session_(session),
+        arguments_(arguments),
+        out_(session.out()),
+        watch_(std::string(command)) {}
 
   std::function<bool(uint64_t)> progress() { return watch_.progress(); }
 
   template <typename Range, typename PrintRow>
-  Outcome print(const Range& rows, RowPrinter& printer, PrintRow&& print_row) {
+  Outcome print(const Range& rows, RowFormat format, RowShape shape, PrintRow&& print_row) {
+    std::unique_ptr<OutputFile> file;
+    if (const std::string path = output_path(arguments_); path != "-" || arguments_.has("--gzip")) {
+      // Asked before there is a file to remove.
+      if (interrupted()) return interrupted_error();
+      ASHLAR_TRY_ASSIGN(file, open_destination(session_, arguments_, path));
+    }
+    const Output to = file ? Output(*file) : out_;
+    shape.guards_formulas = !arguments_.has("--no-guard");
+    const auto printer = make_row_printer(to, format, std::move(shape));
     uint64_t count = 0;
     for (const auto& row : rows) {
       if (interrupted()) break;
-      if (count++ == 0 && out_.is_terminal()) watch_.quiet();
-      ASHLAR_TRY(print_row(row));
+      if (count++ == 0 && to.is_terminal()) watch_.quiet();
+      ASHLAR_TRY(print_row(*printer, row));
     }
     watch_.quiet();
-    printer.finish();
+    ASHLAR_TRY(printer->finish());
     if (interrupted()) return interrupted_error();
     ASHLAR_TRY(rows.status());
+    if (file) ASHLAR_TRY(file->finish());
     if (out_.is_terminal()) out_.note(summary(count));
     return count > 0;
   }
@@ -60,6 +93,8 @@ class RowListing {
                            std::chrono::duration_cast<std::chrono::nanoseconds>(elapsed).count())));
   }
 
+  const Session& session_;
+  const Arguments& arguments_;
   const Output& out_;
   const Clock::time_point begin_ = Clock::now();
   QueryWatch watch_;
@@ -80,13 +115,13 @@ Outcome find(Session& session, const Arguments& arguments) {
       ASHLAR_TRY(parse_field(field).status());
     }
   }
-  RowListing listing(session, "find");
+  RowListing listing(session, arguments, "find");
   query.options.progress = listing.progress();
   const DocumentRange found = session.db().find(query.prefix, query.filter, query.options);
   ASHLAR_TRY(found.status());
-  const auto printer = make_row_printer(session.out(), format, std::move(shape));
   const Outcome outcome = listing.print(
-      found, *printer, [&](const Entry& entry) { return printer->row(entry.key, entry.value); });
+      found, format, std::move(shape),
+      [](RowPrinter& printer, const Entry& entry) { return printer.row(entry.key, entry.value); });
   if (outcome.ok() && *outcome && arguments.has("--token")) {
     session.out().note("after " + found.resume_token());
   }
@@ -97,16 +132,16 @@ Outcome print_values(Session& session, const Arguments& arguments, RowListing& l
                      const JsonRange& values, RowShape shape) {
   ASHLAR_TRY_ASSIGN(const RowFormat format, row_format(session.out(), arguments));
   ASHLAR_TRY(values.status());
-  const auto printer = make_row_printer(session.out(), format, std::move(shape));
-  return listing.print(values, *printer,
-                       [&](std::string_view json) { return printer->row({}, json); });
+  return listing.print(
+      values, format, std::move(shape),
+      [](RowPrinter& printer, std::string_view json) { return printer.row({}, json); });
 }
 
 Outcome distinct(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse("distinct", arguments));
   RowShape shape{.has_key = false};
   shape.columns.push_back({.title = query.field, .is_whole = true});
-  RowListing listing(session, "distinct");
+  RowListing listing(session, arguments, "distinct");
   query.options.progress = listing.progress();
   return print_values(session, arguments, listing,
                       session.db().distinct(query.prefix, query.field, query.filter, query.options),
@@ -120,7 +155,7 @@ Outcome group(Session& session, const Arguments& arguments) {
   for (const Aggregate& value : query.grouping.values) {
     shape.columns.push_back(member_column(value.name));
   }
-  RowListing listing(session, "group");
+  RowListing listing(session, arguments, "group");
   query.options.progress = listing.progress();
   return print_values(session, arguments, listing,
                       session.db().group(query.prefix, query.grouping, query.filter, query.options),
@@ -143,8 +178,10 @@ Outcome explain(Session& session, const Arguments& arguments) {
   return true;
 }
 
-const CommandOption kFormatOption = {"--format", "HOW",
-                                     "jsonl (default in a pipe), table (on a terminal) or csv"};
+const CommandOption kFormatOption = {
+    "--format", "HOW", "jsonl (default in a pipe), table (on a terminal), csv or tsv"};
+const CommandOption kOutputOption = {"--output", "FILE",
+                                     "write to FILE, whose ending chooses the format"};
 
 }  // namespace
 
@@ -166,7 +203,10 @@ std::vector<Command> query_commands() {
        .maximum_words = 1,
        .options = {kFormatOption,
                    {"--keys", "", "only the keys"},
-                   {"--token", "", "say at the end how to go on: after TOKEN"}},
+                   {"--token", "", "say at the end how to go on: after TOKEN"},
+                   kOutputOption,
+                   kGzipOption,
+                   kNoGuardOption},
        .completes_keys = true,
        .run = find},
       {.name = "distinct",
@@ -180,7 +220,7 @@ std::vector<Command> query_commands() {
        .takes_text = true,
        .minimum_words = 1,
        .maximum_words = 1,
-       .options = {kFormatOption},
+       .options = {kFormatOption, kOutputOption, kGzipOption, kNoGuardOption},
        .completes_keys = true,
        .run = distinct},
       {.name = "group",
@@ -194,7 +234,7 @@ std::vector<Command> query_commands() {
            "all of the documents looked at.",
        .takes_text = true,
        .maximum_words = 1,
-       .options = {kFormatOption},
+       .options = {kFormatOption, kOutputOption, kGzipOption, kNoGuardOption},
        .completes_keys = true,
        .run = group},
       {.name = "explain",

@@ -1,16 +1,25 @@
-// import and export: JSON Lines in and out.
+// import and export: files in and out.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
+#include <functional>
 #include <optional>
 
+#include "base/key_prefix.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
+#include "tools/commands/destination.h"
+#include "tools/commands/import_options.h"
 #include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
+#include "tools/import/document_keys.h"
+#include "tools/import/open_source.h"
+#include "tools/io/csv_writer.h"
 #include "tools/io/importer.h"
+#include "tools/io/input_file.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/json_lines.h"
 #include "tools/io/output_file.h"
@@ -28,11 +37,36 @@ std::string rate_of(uint64_t entries, milliseconds elapsed) {
   return human_count(entries * 1000 / ms);
 }
 
+void report_replacements(const Output& out, const ImportReport& report) {
+  if (report.replaced > 0) {
+    std::string text = fmt::format("warning: {} with the same key",
+                                   human_count(report.replaced, "line replaced an earlier one",
+                                               "lines replaced earlier ones"));
+    if (report.replacing_line != 0) {
+      text += fmt::format(", such as line {} with the key {}", report.replacing_line,
+                          quoted_excerpt(report.replaced_key));
+    }
+    out.note(text);
+  }
+  if (report.overwritten > 0) {
+    out.note(
+        fmt::format("note: {} that the database had before {} overwritten; --prefix TEXT keeps "
+                    "the keys of different files apart",
+                    human_count(report.overwritten, "entry", "entries"),
+                    report.overwritten == 1 ? "was" : "were"));
+  }
+}
+
 void report_import(const Output& out, const ImportReport& report, const ImportOptions& options,
-                   milliseconds elapsed) {
+                   bool makes_keys, milliseconds elapsed) {
+  report_replacements(out, report);
   if (out.json()) {
-    out.line(fmt::format("{{\"imported\": {}, \"expired\": {}, \"bad\": {}}}", report.imported,
-                         report.expired, report.bad));
+    // Scripts compare the line for an export's entries as a whole, so it gets no more members.
+    const std::string more = makes_keys ? fmt::format(", \"replaced\": {}, \"overwritten\": {}",
+                                                      report.replaced, report.overwritten)
+                                        : "";
+    out.line(fmt::format("{{\"imported\": {}, \"expired\": {}, \"bad\": {}{}}}", report.imported,
+                         report.expired, report.bad, more));
     return;
   }
   std::string text =
@@ -49,33 +83,60 @@ void report_import(const Output& out, const ImportReport& report, const ImportOp
   out.note(text);
 }
 
-Outcome import(Session& session, const Arguments& arguments) {
+RawInput raw_input(InputFile& file) {
+  RawInput raw = {.name = file.name(),
+                  .read = [&file](char* to, std::size_t bytes) { return file.read(to, bytes); }};
+  if (file.size() > 0) raw.rewind = [&file] { return file.rewind(); };
+  return raw;
+}
+
+Result<ImportOptions> read_import_options(const Session& session, const Arguments& arguments) {
   ImportOptions options;
   ASHLAR_TRY_ASSIGN(options.batch_entries, arguments.count("--batch", options.batch_entries));
   if (options.batch_entries == 0) return Status::invalid_argument("--batch must be at least 1");
   options.skip_bad = arguments.has("--skip-bad");
   options.check_only = arguments.has("--check");
-  if (!options.check_only) ASHLAR_TRY(session.open(Access::kWrite));
+  options.syncs = session.options().durability == Durability::kDisk;
+  options.in_transaction = session.in_transaction();
+  return options;
+}
+
+Outcome import(Session& session, const Arguments& arguments) {
+  ASHLAR_TRY_ASSIGN(const ImportOptions options, read_import_options(session, arguments));
+  ASHLAR_TRY_ASSIGN(SourceOptions source_options, read_source_options(arguments));
+  const auto open_database = [&]() -> Result<Database*> {
+    ASHLAR_TRY(session.open(Access::kWrite));
+    return &session.db();
+  };
+  // Only the creation of a database waits for the first entry. Other failures to open come first.
+  std::error_code ignored;
+  const bool may_create = session.options().create_if_missing && !session.options().read_only &&
+                          !session.path().empty() &&
+                          !std::filesystem::exists(session.path() + "/CURRENT", ignored);
+  if (!options.check_only && !may_create) ASHLAR_TRY(open_database().status());
   ASHLAR_TRY_ASSIGN(const auto input, InputFile::open(arguments[0]));
-  Importer importer(options.check_only ? nullptr : &session.db(), *input, options,
-                    [&](const std::string& message) { session.out().note(message); });
-  Status status;
-  milliseconds elapsed;
-  {
-    ProgressBar bar(stderr, options.check_only ? "check" : "import", "entries");
-    status = importer.run([&](const ImportReport& report) {
-      bar.update(input->bytes_read(), input->size(), report.imported);
-    });
-    elapsed = bar.elapsed();
-  }
-  report_import(session.out(), importer.report(), options, elapsed);
+  const OnNote note = [&](const std::string& message) { session.out().note(message); };
+  std::optional<ProgressBar> bar(std::in_place, stderr, options.check_only ? "check" : "import",
+                                 "entries");
+  ASHLAR_TRY_ASSIGN(const auto source,
+                    open_source(raw_input(*input), std::move(source_options), note));
+  Importer importer(open_database, *source, input->name(), options, note);
+  const Status status = importer.run([&](const ImportReport& report) {
+    bar->update(input->bytes_read(), input->size(), report.imported);
+  });
+  const milliseconds elapsed = bar->elapsed();
+  bar.reset();
+  report_import(session.out(), importer.report(), options, source->makes_keys(), elapsed);
   ASHLAR_TRY(status);
   return importer.report().bad == 0;
 }
 
+using WriteEntry = std::function<Status(std::string_view key, std::string_view value,
+                                        std::optional<uint64_t> expires_at_ms)>;
+
 // Of one moment, or of the session's transaction.
 Result<uint64_t> export_entries(const Session& session, const Database& db, std::string_view prefix,
-                                OutputFile& output, ProgressBar& bar) {
+                                const WriteEntry& write_entry, ProgressBar& bar) {
   std::optional<Snapshot> moment;
   if (!session.in_transaction()) moment = db.snapshot();
   const Snapshot* const snapshot = moment ? &*moment : nullptr;
@@ -91,17 +152,46 @@ Result<uint64_t> export_entries(const Session& session, const Database& db, std:
     // Written without its expiry, what has expired since would come back for ever.
     if (expires_at_ms.status().is(StatusCode::kNotFound)) continue;
     ASHLAR_TRY(expires_at_ms.status());
-    ASHLAR_TRY(output.write(format_json_line(key, value, *expires_at_ms)));
-    ASHLAR_TRY(output.write("\n"));
+    ASHLAR_TRY(write_entry(key, value, *expires_at_ms));
     ++done;
     bar.update(done, total, done);
   }
   ASHLAR_TRY(entries.status());
+  return done;
+}
+
+Result<uint64_t> export_lines(Session& session, std::string_view prefix, OutputFile& output,
+                              ProgressBar& bar) {
+  const Database& db = session.db();
+  const auto write_line = [&](auto key, auto value, auto expires_at_ms) {
+    return output.write(format_json_line(key, value, expires_at_ms) + "\n");
+  };
+  ASHLAR_TRY_ASSIGN(uint64_t done, export_entries(session, db, prefix, write_line, bar));
   // The same snapshot: a read-only view never advances, and a writer has no one writing beside it.
   ASHLAR_TRY(export_server_keys(db, prefix, output, [&] {
     ++done;
-    bar.update(done, std::max(done, total), done);
+    bar.update(done, done, done);
   }));
+  return done;
+}
+
+Result<uint64_t> export_table(Session& session, std::string_view prefix, CsvStyle style,
+                              OutputFile& output, ProgressBar& bar) {
+  const Output out(output);
+  FieldTable table(out, style);
+  uint64_t expiring = 0;
+  const auto add_row = [&](auto key, auto value, auto expires_at_ms) {
+    if (expires_at_ms) ++expiring;
+    return table.add(key, value);
+  };
+  ASHLAR_TRY_ASSIGN(const uint64_t done,
+                    export_entries(session, session.db(), prefix, add_row, bar));
+  ASHLAR_TRY(table.finish());
+  if (expiring > 0) {
+    session.out().note(fmt::format("note: a table omits the expiry of {}; JSON Lines keep it",
+                                   human_count(expiring, "entry", "entries")));
+  }
+  note_server_keys(session, prefix, end_of_prefix(prefix));
   return done;
 }
 
@@ -109,13 +199,21 @@ Outcome export_to(Session& session, const Arguments& arguments) {
   const std::string path = arguments.size() > 0 ? arguments[0] : "-";
   // Asked before there is a file to remove.
   if (interrupted()) return interrupted_error();
-  ASHLAR_TRY_ASSIGN(const auto output, OutputFile::open(path, session.path()));
+  ASHLAR_TRY_ASSIGN(const RowFormat format, destination_format(session.out(), arguments, path));
+  if (format == RowFormat::kTable) {
+    return Status::invalid_argument("export writes jsonl, csv or tsv; find shows a table");
+  }
+  ASHLAR_TRY_ASSIGN(const auto output, open_destination(session, arguments, path));
+  const std::string_view prefix = arguments.value("--prefix");
+  const CsvStyle style = {.delimiter = format == RowFormat::kTsv ? '\t' : ',',
+                          .guards_formulas = !arguments.has("--no-guard")};
   uint64_t done = 0;
   milliseconds elapsed;
   {
     ProgressBar bar(stderr, "export", "entries");
-    ASHLAR_TRY_ASSIGN(
-        done, export_entries(session, session.db(), arguments.value("--prefix"), *output, bar));
+    ASHLAR_TRY_ASSIGN(done, format == RowFormat::kLines
+                                ? export_lines(session, prefix, *output, bar)
+                                : export_table(session, prefix, style, *output, bar));
     ASHLAR_TRY(output->finish());
     elapsed = bar.elapsed();
   }
@@ -137,32 +235,35 @@ std::vector<Command> transfer_commands() {
       {.name = "import",
        .group = kGroup,
        .synopsis = "FILE",
-       .summary = "Store the entries of a JSON Lines file; - is standard input.",
+       .summary = "Store the content of a JSON, JSON Lines or CSV file; - is standard input.",
        .details =
-           "Each line is {\"key\": \"…\", \"value\": any JSON}. In place of \"value\" there may "
-           "be\n"
-           "\"value_text\" (a string, stored without quotes) or \"value_base64\", in place of\n"
-           "\"key\" there may be \"key_base64\"; \"expires_at_ms\" is the time of expiry. A bad\n"
-           "line, or one that a unique index refuses, ends the import with its number; everything\n"
-           "before it is stored. Lines with \"db\" or \"type\" hold the keys of ashlar-server's\n"
-           "other databases and its collections; the manual page has their form.",
+           "  import people.csv --key email --prefix user:\n"
+           "The format is recognised by content: JSON Lines, a JSON array, indented JSON,\n"
+           "mongoexport's output, CSV or TSV, also gzipped or in UTF-16. Each object or row\n"
+           "becomes a document. The lines that export writes, {\"key\": \"…\", \"value\": …}, are\n"
+           "stored as the entries that they describe; the manual page has their forms.\n"
+           "A bad line, or one that a unique index refuses, ends the import with its number. JSON\n"
+           "before that line is stored; a table is checked before any row is stored.",
        .minimum_words = 1,
        .maximum_words = 1,
-       .options = {{"--batch", "N", "write N entries in one step (1000)"},
-                   {"--skip-bad", "", "report bad lines and go on; the exit code is 1 then"},
-                   {"--check", "", "read everything and write nothing"}},
+       .options = import_options(),
        .access = Access::kNone,  // --check needs none, as it would make one
        .run = import},
       {.name = "export",
        .group = kGroup,
        .synopsis = "[FILE]",
-       .summary = "Write all entries as JSON Lines; - is standard output.",
+       .summary = "Write all entries as JSON Lines or CSV; - is standard output.",
        .details =
            "The entries are those of one moment, or of the open transaction, less what expires\n"
            "meanwhile, in the form that import reads. FILE appears when it is complete.\n"
-           "Collections and the keys of ashlar-server's other databases follow the plain entries.",
+           "Collections and the keys of ashlar-server's other databases follow the plain entries.\n"
+           "The endings .csv and .tsv choose a table with a column for each field, which omits\n"
+           "expiry times and collections. The ending .gz compresses.",
        .maximum_words = 1,
-       .options = {{"--prefix", "P", "only keys that begin with P"}},
+       .options = {{"--prefix", "P", "only keys that begin with P"},
+                   {"--format", "FORMAT", "jsonl, csv or tsv (by the ending of FILE, else jsonl)"},
+                   kGzipOption,
+                   kNoGuardOption},
        .run = export_to},
   };
 }

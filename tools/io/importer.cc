@@ -20,13 +20,10 @@ namespace {
 constexpr uint64_t kMostBatchBytes = uint64_t{8} << 20;
 // Of the memory budget. One commit may take an eighth, with what the engine adds to each entry.
 constexpr uint64_t kShareOfBudget = 32;
-// Other programs begin a text with it.
-constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-
-uint64_t most_batch_bytes(const Database* db) {
-  if (db == nullptr) return kMostBatchBytes;
-  return std::min(kMostBatchBytes, db->statistics().memory_budget / kShareOfBudget);
-}
+// Every process that opens the database replays the entries that are only in the WAL. An import of
+// this size, counting kReplayBytesPerEntry more for each entry, therefore ends with a flush.
+constexpr uint64_t kFlushedImportBytes = uint64_t{1} << 20;
+constexpr uint64_t kReplayBytesPerEntry = 64;
 
 uint64_t now_ms() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -40,10 +37,6 @@ void add_entry(std::string_view key, std::string_view value, std::optional<uint6
   } else {
     batch->set(key, value);
   }
-}
-
-bool is_blank(const std::string& line) {
-  return line.find_first_not_of(" \t\r") == std::string::npos;
 }
 
 // What the engine would refuse, found here so that the line can be named.
@@ -64,27 +57,61 @@ Status check_limits(const JsonLine& entry) {
 
 }  // namespace
 
-Importer::Importer(Database* db, InputFile& input, const ImportOptions& options,
-                   OnBadLine on_bad_line)
-    : db_(db),
-      input_(input),
+Importer::Importer(OpenDatabase open_database, EntrySource& source, std::string name,
+                   const ImportOptions& options, OnNote on_note)
+    : open_database_(std::move(open_database)),
+      source_(source),
+      name_(std::move(name)),
       options_(options),
-      on_bad_line_(std::move(on_bad_line)),
-      most_batch_bytes_(most_batch_bytes(db)),
-      server_keys_(db) {}
+      on_note_(std::move(on_note)),
+      most_batch_bytes_(kMostBatchBytes) {}
 
 Status Importer::run(const OnProgress& on_progress) {
-  std::string line;
+  Status imported = import_all(on_progress);
+  // A sound file without entries yields an empty database.
+  if (imported.ok() && report_.bad == 0) imported = open_database();
+  Status finished = finish();
+  return imported.ok() ? std::move(finished) : std::move(imported);
+}
+
+Status Importer::open_database() {
+  if (db_ != nullptr || options_.check_only) return {};
+  ASHLAR_TRY_ASSIGN(db_, open_database_());
+  server_keys_.write_to(db_);
+  most_batch_bytes_ = std::min(kMostBatchBytes, db_->statistics().memory_budget / kShareOfBudget);
+  if (source_.makes_keys()) {
+    const KeyRange keys = db_->keys("", {.limit = 1});
+    counts_overwritten_ = keys.begin() != keys.end();
+  }
+  return {};
+}
+
+Status Importer::finish() {
+  if (const auto distant = keys_.count_distant_repeats(); distant.ok()) {
+    report_.replaced += *distant;
+    report_.overwritten -= std::min(report_.overwritten, *distant);
+  } else {
+    on_note_(fmt::format("not all repeated keys were counted: {}", distant.status().message()));
+  }
+  if (db_ == nullptr || report_.imported == 0 || options_.in_transaction) return {};
+  if (options_.syncs) ASHLAR_TRY(db_->sync());
+  const uint64_t replay_bytes = added_bytes_ + report_.imported * kReplayBytesPerEntry;
+  if (replay_bytes < kFlushedImportBytes || interrupted()) return {};
+  if (const Status flushed = db_->flush(); !flushed.ok()) {
+    on_note_(fmt::format("the entries are stored, but not flushed: {}", flushed.message()));
+  }
+  return {};
+}
+
+Status Importer::import_all(const OnProgress& on_progress) {
+  SourceEntry read;
   Status failure;
   while (failure.ok() && !interrupted()) {
-    auto more = input_.read_line(&line);
+    auto more = source_.next(&read);
     if (!more.ok()) failure = more.status();
     if (!more.ok() || !*more) break;
-    if (++report_.lines == 1 && line.starts_with(kByteOrderMark)) {
-      line.erase(0, kByteOrderMark.size());
-    }
-    if (is_blank(line)) continue;
-    failure = import_line(line);
+    line_ = read.line;
+    failure = import_entry(read);
     if (batch_.size() + server_keys_.pending_keys() >= options_.batch_entries ||
         batch_bytes_ >= most_batch_bytes_) {
       ASHLAR_TRY(write_batch());
@@ -99,26 +126,33 @@ Status Importer::run(const OnProgress& on_progress) {
   return failure.ok() && interrupted() ? interrupted_error() : failure;
 }
 
-Status Importer::import_line(const std::string& line) {
-  const auto entry = parse_json_line(line);
-  const Status problem = entry.ok() ? check_limits(*entry) : entry.status();
-  if (!problem.ok()) return refuse(report_.lines, problem);
-  if (server_keys_.is_unfinished() && !server_keys_.is_continued_by(*entry)) {
+Status Importer::import_entry(const SourceEntry& read) {
+  const JsonLine& entry = read.entry;
+  const Status problem = read.problem.ok() ? check_limits(entry) : read.problem;
+  if (!problem.ok()) return refuse(line_, problem);
+  if (server_keys_.is_unfinished() && !server_keys_.is_continued_by(entry)) {
     ASHLAR_TRY(abandon_collection());
   }
-  return entry->is_server_key() ? add_server_key(*entry) : add(*entry);
+  return entry.is_server_key() ? add_server_key(entry) : add(entry);
 }
 
 Status Importer::add_server_key(const JsonLine& entry) {
   if (const Status problem = server_keys_.check(entry); !problem.ok()) {
-    ASHLAR_TRY(refuse(report_.lines, problem));
+    ASHLAR_TRY(refuse(line_, problem));
     return server_keys_.is_unfinished() ? abandon_collection() : Status();
   }
   if (!batch_.empty()) ASHLAR_TRY(write_batch());
-  server_key_line_ = report_.lines;
+  server_key_line_ = line_;
   const bool has_expired = entry.expires_at_ms && *entry.expires_at_ms <= now_ms();
+  if (!has_expired) ASHLAR_TRY(open_database());
   Status added = server_keys_.add(entry, has_expired);
-  return added.is(StatusCode::kTooLarge) ? refuse(report_.lines, added) : std::move(added);
+  if (added.ok() && !has_expired) {
+    added_bytes_ +=
+        entry.part ? entry.part->elements.size() * kReplayBytesPerEntry : entry.value.size();
+    if (!server_keys_.is_unfinished())
+      count_key(entry.key, entry.database.value_or(0), line_, false);
+  }
+  return added.is(StatusCode::kTooLarge) ? refuse(line_, added) : std::move(added);
 }
 
 Status Importer::abandon_collection() {
@@ -127,10 +161,9 @@ Status Importer::abandon_collection() {
 
 Status Importer::refuse(uint64_t line, const Status& problem) {
   ++report_.bad;
-  const std::string message =
-      fmt::format("{}, line {}, {}", input_.name(), line, problem.message());
+  const std::string message = fmt::format("{}, line {}, {}", name_, line, problem.message());
   if (!options_.skip_bad) return Status(problem.code(), message);
-  on_bad_line_(message);
+  on_note_(message);
   return {};
 }
 
@@ -138,8 +171,8 @@ void Importer::warn_if_unqueryable(std::string_view value) {
   if (!value.starts_with('{') && !value.starts_with('[')) return;
   const Status document = check_json_document(value);
   if (document.ok() || !is_json(value) || ++report_.unqueryable > 1) return;
-  on_bad_line_(fmt::format("{}, line {}, stored as text, which queries skip: {}", input_.name(),
-                           report_.lines, document.message()));
+  on_note_(fmt::format("{}, line {}, stored as text, which queries skip: {}", name_, line_,
+                       document.message()));
 }
 
 Status Importer::add(const JsonLine& entry) {
@@ -147,20 +180,54 @@ Status Importer::add(const JsonLine& entry) {
     ++report_.expired;
     return {};
   }
-  warn_if_unqueryable(entry.value);
+  ASHLAR_TRY(open_database());
+  if (!entry.is_document) warn_if_unqueryable(entry.value);
   const uint64_t bytes = entry.key.size() + entry.value.size();
   if (batch_bytes_ + bytes > most_batch_bytes_ || server_keys_.pending_keys() > 0) {
     ASHLAR_TRY(write_batch());
   }
   add_entry(entry.key, entry.value, entry.expires_at_ms, &batch_);
-  batch_lines_.push_back(report_.lines);
+  batch_lines_.push_back(line_);
+  added_bytes_ += bytes;
   batch_bytes_ += bytes;
   return {};
 }
 
+void Importer::count_key(std::string_view key, int database, uint64_t line, bool existed) {
+  if (!keys_.add(key, database)) {
+    if (existed) ++report_.overwritten;
+  } else if (++report_.replaced == 1) {
+    report_.replacing_line = line;
+    report_.replaced_key = key;
+  }
+}
+
+Result<std::vector<bool>> Importer::find_existing(const Batch& batch) const {
+  std::vector<bool> existing;
+  if (!counts_overwritten_) return existing;
+  Status failure;
+  batch.for_each_write([&](const Batch::Write& write) {
+    const Result<bool> found = db_->exists(write.key);
+    if (!found.ok()) failure = found.status();
+    existing.push_back(found.ok() && *found);
+  });
+  ASHLAR_TRY(failure);
+  return existing;
+}
+
 Status Importer::write(const Batch& batch, const uint64_t* lines) {
-  const Status written = db_->write(batch);
-  if (written.ok()) report_.imported += batch.size();
+  ASHLAR_TRY_ASSIGN(const std::vector<bool> existing, find_existing(batch));
+  // One sync in finish() serves all batches.
+  const Status written =
+      options_.check_only ? Status() : db_->write(batch, {.durability = Durability::kProcess});
+  if (written.ok()) {
+    report_.imported += batch.size();
+    std::size_t at = 0;
+    batch.for_each_write([&](const Batch::Write& write) {
+      count_key(write.key, 0, lines[at], counts_overwritten_ && existing[at]);
+      ++at;
+    });
+  }
   if (!written.is(StatusCode::kTooLarge) && !written.is(StatusCode::kDuplicate)) return written;
   if (batch.size() == 1) return refuse(*lines, written);
   std::array<Batch, 2> halves;
@@ -174,12 +241,7 @@ Status Importer::write(const Batch& batch, const uint64_t* lines) {
 }
 
 Status Importer::write_batch() {
-  Status written;
-  if (options_.check_only) {
-    report_.imported += batch_.size();
-  } else if (!batch_.empty()) {
-    written = write(batch_, batch_lines_.data());
-  }
+  const Status written = batch_.empty() ? Status() : write(batch_, batch_lines_.data());
   batch_.clear();
   batch_lines_.clear();
   batch_bytes_ = 0;

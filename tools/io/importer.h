@@ -1,4 +1,4 @@
-// Entries from JSON Lines into a database, in batches.
+// Entries from a file into a database, in batches.
 #pragma once
 
 #include <chrono>
@@ -8,8 +8,9 @@
 #include <vector>
 
 #include "ashlar/database.h"
-#include "tools/io/input_file.h"
+#include "tools/io/entry_source.h"
 #include "tools/io/json_lines.h"
+#include "tools/io/repeated_keys.h"
 #include "tools/io/server_key_importer.h"
 
 namespace ashlar::tools {
@@ -18,25 +19,33 @@ struct ImportOptions {
   uint64_t batch_entries = 1000;  // written in one step
   bool skip_bad = false;          // go on behind a bad line
   bool check_only = false;        // write nothing
+  bool syncs = true;              // end with everything on stable storage
+  bool in_transaction = false;    // the thread has one open
 };
 
 struct ImportReport {
-  uint64_t lines = 0;
   uint64_t imported = 0;  // written, and as durable as the database's setting says
   uint64_t expired = 0;   // left out: they had expired already
   uint64_t bad = 0;
   uint64_t unqueryable = 0;  // imported, and JSON, but not documents to queries and indexes
+  uint64_t replaced = 0;     // imported over an earlier line with the same key
+  uint64_t overwritten = 0;  // imported over an older entry; counted if the source makes keys
+  // One of the lines that replaced another, and its key; 0 if none is known.
+  uint64_t replacing_line = 0;
+  std::string replaced_key;
 };
 
 // Reads a file once. Lives on the caller's stack. Threads: one.
 class Importer {
  public:
-  // Told of a bad line and of the first unqueryable one, and after each batch.
-  using OnBadLine = std::function<void(const std::string& message)>;
+  // Called once the first entry is to be stored, so that a refused file creates no database.
+  using OpenDatabase = std::function<Result<Database*>()>;
+  // Called after each batch.
   using OnProgress = std::function<void(const ImportReport& report)>;
 
-  // `db` may be null if options.check_only.
-  Importer(Database* db, InputFile& input, const ImportOptions& options, OnBadLine on_bad_line);
+  // `name` is the file's. `on_note` is told of skipped lines and of the first unqueryable one.
+  Importer(OpenDatabase open_database, EntrySource& source, std::string name,
+           const ImportOptions& options, OnNote on_note);
 
   // Blank lines are passed over. The first bad line ends it, unless they are skipped, with
   // "NAME, line L, column C: reason". Everything before that line is written in any case; report()
@@ -48,7 +57,15 @@ class Importer {
   const ImportReport& report() const { return report_; }
 
  private:
-  Status import_line(const std::string& line);
+  Status import_all(const OnProgress& on_progress);
+  Status import_entry(const SourceEntry& read);
+  Status open_database();
+  // Syncs and flushes what was written, and completes the report.
+  Status finish();
+  // `existed`: whether the database had the key before this line's batch.
+  void count_key(std::string_view key, int database, uint64_t line, bool existed);
+  // Which of the batch's keys the database has; empty if that is not of interest.
+  Result<std::vector<bool>> find_existing(const Batch& batch) const;
   // Counts and reports a bad line; ok if they are skipped.
   Status refuse(uint64_t line, const Status& problem);
   void warn_if_unqueryable(std::string_view value);
@@ -63,11 +80,17 @@ class Importer {
   // on to the entry that is at fault: what the engine and indexes add or find is not known before.
   Status write(const Batch& batch, const uint64_t* lines);
 
-  Database* const db_;
-  InputFile& input_;
+  const OpenDatabase open_database_;
+  Database* db_ = nullptr;
+  EntrySource& source_;
+  const std::string name_;
   const ImportOptions options_;
-  const OnBadLine on_bad_line_;
-  const uint64_t most_batch_bytes_;
+  const OnNote on_note_;
+  uint64_t most_batch_bytes_;
+  uint64_t line_ = 0;  // of the entry in hand
+  uint64_t added_bytes_ = 0;
+  RepeatedKeys keys_;
+  bool counts_overwritten_ = false;
   ImportReport report_;
   Batch batch_;
   std::vector<uint64_t> batch_lines_;

@@ -67,6 +67,13 @@ Result<std::size_t> InputFile::read(char* to, std::size_t bytes) {
   }
 }
 
+Status InputFile::rewind() {
+  if (lseek(descriptor_, 0, SEEK_SET) != 0) return system_error(name_, errno);
+  bytes_read_ = 0;
+  unread_ = {};
+  return {};
+}
+
 Result<bool> InputFile::read_line(std::string* line) {
   line->clear();
   buffer_.resize(kBufferBytes);

@@ -31,6 +31,9 @@ class InputFile {
   //   kAborted  interrupted from the keyboard.
   Result<std::size_t> read(char* to, std::size_t bytes);
 
+  // Starts again at the first byte. Only for a file whose size() is known.
+  Status rewind();
+
   // The next line into *line, without its end; false at the end of the file.
   //   kTooLarge  the line is longer than kMaximumLineBytes.
   Result<bool> read_line(std::string* line);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "document/json_reader.h"
 #include "document/json_string.h"
 #include "tools/io/collection_json.h"
 #include "tools/io/json_text.h"
@@ -36,7 +37,8 @@ class LineReader {
     skip_space();
     // Before the syntax, as an array that goes on in other lines is no JSON either.
     if (!line_.substr(at_).starts_with('{')) return form_error_at(at_ + 1, "an object is expected");
-    ASHLAR_TRY(check_json(line_));
+    line_is_document_ = check_json_document(line_).ok();
+    if (!line_is_document_) ASHLAR_TRY(check_json(line_));
     ++at_;
     for (skip_space(); line_[at_] != '}'; skip_space()) {
       if (line_[at_] == ',') {
@@ -111,6 +113,7 @@ class LineReader {
   Status read_json(std::string_view token) {
     ASHLAR_TRY(claim(&has_value_));
     entry_.value = compact_json(token);
+    entry_.is_document = line_is_document_;
     return {};
   }
 
@@ -136,6 +139,7 @@ class LineReader {
   CollectionReader collection_;
   std::size_t at_ = 0;
   std::size_t value_column_ = 0;
+  bool line_is_document_ = false;
   bool has_key_ = false;
   bool has_value_ = false;
   JsonLine entry_;

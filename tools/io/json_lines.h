@@ -47,6 +47,7 @@ struct JsonLine {
 
   std::string key;
   std::string value;
+  bool is_document = false;  // the value is known to be one that queries can read
   std::optional<uint64_t> expires_at_ms;
   std::optional<int> database;
   std::optional<CollectionPart> part;  // in place of the value

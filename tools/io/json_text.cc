@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "document/json_number.h"
+#include "document/json_reader.h"
 #include "document/json_string.h"
 #include "tools/io/text.h"
 
@@ -153,7 +155,7 @@ class Printer {
     empty_ = false;
     const bool is_name = token[0] == '"' && following.starts_with(':');
     const std::string_view color = style_.coloured ? color_of(token, is_name) : "";
-    out_.append(color).append(is_printable(token) ? token : escape_controls(token));
+    out_.append(color).append(escape_controls(token));
     if (!color.empty()) out_.append(kReset);
     if (is_open(token[0])) {
       ++depth_;
@@ -183,6 +185,8 @@ class Printer {
 }  // namespace
 
 Status check_json(std::string_view text) {
+  // The engine's parser is several times faster, but it also refuses JSON that is not a document.
+  if (check_json_document(text).ok()) return {};
   // The parser would skip a byte order mark, which is no part of JSON.
   if (text.starts_with("\xef\xbb\xbf")) {
     return Status::invalid_argument("column 1: a byte order mark; remove it");
@@ -234,7 +238,16 @@ std::size_t json_extent(std::string_view text) {
 std::string compact_json(std::string_view text) {
   std::string out;
   out.reserve(text.size());
-  for_each_token(text, [&](std::string_view token, std::string_view) { out.append(token); });
+  std::size_t copied = 0;
+  for (std::size_t at = 0; at < text.size();) {
+    if (text[at] == '"') {
+      at += std::max<std::size_t>(1, string_extent(text.substr(at)));
+    } else if (is_space(text[at++])) {
+      out.append(text.substr(copied, at - 1 - copied));
+      copied = at;
+    }
+  }
+  out.append(text.substr(copied));
   return out;
 }
 
@@ -242,16 +255,39 @@ bool is_compact_json(std::string_view text) {
   return is_json(text) && compact_json(text) == text;
 }
 
+bool JsonMembers::next() {
+  const auto take = [&](std::string_view separators) {
+    rest_.remove_prefix(std::min(rest_.size(), rest_.find_first_not_of(separators)));
+    const std::string_view token = rest_.substr(0, json_extent(rest_));
+    rest_.remove_prefix(token.size());
+    return token;
+  };
+  name_ = take("{, \t\r\n");
+  if (name_.empty()) return false;
+  value_ = take(": \t\r\n");
+  return true;
+}
+
+std::string JsonMembers::name() const {
+  return unescape_json(name_.substr(1, name_.size() - 2));
+}
+
 std::string escape_controls(std::string_view text) {
   std::string escaped;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const bool is_c1 = text[at] == '\xc2' && static_cast<unsigned char>(text[at + 1]) < 0xa0;
-    if (is_c1) ++at;
-    if (is_c1 || text[at] == '\x7f') {
-      escaped += fmt::format("\\u{:04x}", static_cast<unsigned char>(text[at]));
+  escaped.reserve(text.size());
+  while (!text.empty()) {
+    const bool is_c1 =
+        text[0] == '\xc2' && text.size() > 1 && static_cast<unsigned char>(text[1]) < 0xa0;
+    const std::size_t length = is_c1 ? 2 : text[0] == '\x7f' ? 1 : direction_character_bytes(text);
+    if (length == 0) {
+      escaped += text[0];
     } else {
-      escaped += text[at];
+      // The first byte of a UTF-8 sequence has 8 - length bits after its leading ones.
+      unsigned character = static_cast<unsigned char>(text[0]) & (0xffU >> length);
+      for (const char byte : text.substr(1, length - 1)) character = character << 6 | (byte & 0x3f);
+      escaped += fmt::format("\\u{:04x}", character);
     }
+    text.remove_prefix(std::max<std::size_t>(length, 1));
   }
   return escaped;
 }

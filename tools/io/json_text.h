@@ -22,8 +22,25 @@ std::size_t json_extent(std::string_view text);
 std::string compact_json(std::string_view text);
 bool is_compact_json(std::string_view text);
 
-// Valid JSON with DEL and C1 characters escaped, which it may have in strings, and which a terminal
-// would take for commands.
+// Steps through the members of a valid JSON object, which must outlive it.
+class JsonMembers {
+ public:
+  explicit JsonMembers(std::string_view object) : rest_(object) {}
+
+  // False after the last member.
+  bool next();
+  std::string name() const;
+  // As JSON text.
+  std::string_view value() const { return value_; }
+
+ private:
+  std::string_view rest_;
+  std::string_view name_;  // with its quotes
+  std::string_view value_;
+};
+
+// Valid JSON with DEL, C1 and direction characters escaped, which it may have in strings, and which
+// a terminal would take for commands.
 std::string escape_controls(std::string_view text);
 
 // Valid JSON for a terminal, without control characters: on several lines if `indented`, with

@@ -39,7 +39,7 @@ void flush_output() {
 
 // One that nobody can read changes nothing about what was done; fmt::print would throw.
 void write_message(std::string_view text) {
-  const std::string line = fmt::format("{}\n", text);
+  const std::string line = fmt::format("{}\n", for_terminal(text));
   std::fwrite(line.data(), 1, line.size(), stderr);
 }
 
@@ -50,13 +50,25 @@ Output::Output(bool json)
       terminal_(isatty(STDOUT_FILENO) != 0),
       coloured_(terminal_ && colours_wanted()) {}
 
+Output::Output(OutputFile& file)
+    : file_(&file), json_(false), terminal_(file.is_terminal()), coloured_(false) {}
+
 std::size_t Output::columns() const {
   return terminal_columns(STDOUT_FILENO);
 }
 
+void Output::put(std::string_view data) const {
+  file_ != nullptr ? (void)file_->write(data) : write(data);
+}
+
+void Output::put_line(std::string_view text) const {
+  put(text);
+  put("\n");
+}
+
 void Output::line(std::string_view text) const {
-  write(text);
-  write("\n");
+  if (!terminal_) return put_line(text);
+  put_line(json_ ? for_terminal(escape_controls(text)) : for_terminal(text));
 }
 
 void Output::json_line(std::string_view json) const {
@@ -64,7 +76,7 @@ void Output::json_line(std::string_view json) const {
 }
 
 void Output::bytes(std::string_view data) const {
-  write(data);
+  terminal_ ? put(for_terminal(data)) : put(data);
 }
 
 void Output::result(std::string_view text, std::string_view json) const {
@@ -79,19 +91,22 @@ void Output::entry(std::string_view key, std::string_view value) const {
   if (json_) {
     json_line(format_json_line(key, value));
   } else if (coloured_) {
-    line(fmt::format("\x1b[1m{}\x1b[0m\t{}", encode_argument(key), shown(value, true)));
+    put_line(fmt::format("\x1b[1m{}\x1b[0m\t{}", for_terminal(encode_argument(key)),
+                         shown(value, true)));
   } else {
     line(fmt::format("{}\t{}", encode_argument(key), shown(value, true)));
   }
 }
 
 void Output::value(std::string_view value) const {
-  terminal_ ? line(shown(value, false)) : line(value);
+  terminal_ ? put_line(shown(value, false)) : line(value);
 }
 
 std::string Output::shown(std::string_view value, bool on_one_line) const {
   if (terminal_ && is_json(value)) return show_json(value, {!on_one_line, coloured_});
-  return is_printable(value) ? std::string(value) : escape(value);
+  if (is_printable(value)) return terminal_ ? for_terminal(value) : std::string(value);
+  if (terminal_) return for_terminal(escape(value));
+  return is_json(value) ? escape_controls(compact_json(value)) : escape(value);
 }
 
 void Output::note(std::string_view text) const {
@@ -104,7 +119,7 @@ void Output::failure(const Status& status, std::string_view where) const {
   if (json_) {
     std::string text = status.to_string();
     if (!where.empty()) text = fmt::format("{}: {}", where, text);
-    write_message(fmt::format("{{\"error\": {}, \"code\": {}}}", json_string(text),
+    write_message(fmt::format("{{\"error\": {}, \"code\": {}}}", escape_controls(json_string(text)),
                               json_string(to_string(status.code()))));
   } else {
     // A code that only says that the call is at fault adds nothing to the message.

@@ -10,11 +10,16 @@
 
 namespace ashlar::tools {
 
+class OutputFile;
+
 // Data on standard output, messages on standard error. On a terminal values are shown escaped, JSON
-// in colours (unless NO_COLOR is set); elsewhere nothing is added to the data.
+// in colours (unless NO_COLOR is set); elsewhere nothing is added to the data. No control or
+// direction character of the data reaches a terminal or a message unescaped.
 class Output {
  public:
   explicit Output(bool json);
+  // Data goes to `file`, which must outlive it, and whose finish() reports any failure.
+  explicit Output(OutputFile& file);
 
   // Results as JSON instead of text.
   bool json() const { return json_; }
@@ -47,8 +52,12 @@ class Output {
   Status flush() const;
 
  private:
+  void put(std::string_view data) const;
+  // Without escaping, so that colours pass.
+  void put_line(std::string_view text) const;
   std::string shown(std::string_view value, bool on_one_line) const;
 
+  OutputFile* file_ = nullptr;
   bool json_;
   bool terminal_;
   bool coloured_;

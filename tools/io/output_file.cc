@@ -12,6 +12,7 @@
 
 #include "base/try.h"
 #include "tools/io/database_files.h"
+#include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 
@@ -80,7 +81,10 @@ Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path,
 }
 
 OutputFile::OutputFile(std::FILE* file, std::string path, std::string part)
-    : file_(file), path_(std::move(path)), part_(std::move(part)) {}
+    : file_(file),
+      terminal_(isatty(fileno(file)) != 0),
+      path_(std::move(path)),
+      part_(std::move(part)) {}
 
 OutputFile::~OutputFile() {
   if (file_ == nullptr || file_ == stdout) return;
@@ -89,11 +93,19 @@ OutputFile::~OutputFile() {
 }
 
 Status OutputFile::write(std::string_view bytes) {
-  if (std::fwrite(bytes.data(), 1, bytes.size(), file_) == bytes.size()) return {};
-  return write_error(path_);
+  if (gzip_) return put(gzip_->compress(bytes, false));
+  return terminal_ ? put(escape_controls(bytes)) : put(bytes);
+}
+
+Status OutputFile::put(std::string_view bytes) {
+  if (failure_.ok() && std::fwrite(bytes.data(), 1, bytes.size(), file_) != bytes.size()) {
+    failure_ = write_error(path_);
+  }
+  return failure_;
 }
 
 Status OutputFile::finish() {
+  ASHLAR_TRY(gzip_ ? put(gzip_->compress("", true)) : failure_);
   if (std::fflush(file_) != 0) return write_error(path_);
   if (part_.empty()) return {};
   if (fsync(fileno(file_)) != 0) return write_error(path_);

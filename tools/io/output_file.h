@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "ashlar/result.h"
+#include "tools/io/gzip_writer.h"
 
 namespace ashlar::tools {
 
@@ -27,6 +28,12 @@ class OutputFile {
   OutputFile(const OutputFile&) = delete;
   OutputFile& operator=(const OutputFile&) = delete;
 
+  bool is_terminal() const { return terminal_; }
+  // Writes gzip. Call it before the first write().
+  void compress() { gzip_ = std::make_unique<GzipWriter>(); }
+
+  // For a terminal, characters are escaped as in JSON (escape_controls()). After a failure, every
+  // later write() and finish() return it too.
   Status write(std::string_view bytes);
   // Returns when the file has its name and is on stable storage.
   Status finish();
@@ -34,7 +41,12 @@ class OutputFile {
  private:
   OutputFile(std::FILE* file, std::string path, std::string part);
 
+  Status put(std::string_view bytes);
+
   std::FILE* file_;
+  bool terminal_;
+  std::unique_ptr<GzipWriter> gzip_;
+  Status failure_;
   std::string path_;
   std::string part_;  // what is written to until then; empty: path_ itself
 };

@@ -86,41 +86,54 @@ class LinePrinter : public RowPrinter {
   const RowShape shape_;
 };
 
+// CSV or TSV whose columns are known before the first row.
 class CsvPrinter : public RowPrinter {
  public:
-  CsvPrinter(const Output& out, RowShape shape) : out_(out), shape_(std::move(shape)) {
-    if (shape_.has_value && shape_.columns.empty()) shape_.columns.push_back(whole_value());
+  CsvPrinter(const Output& out, RowShape shape, CsvStyle style)
+      : writer_(out, style), shape_(std::move(shape)) {
     std::vector<std::string> head;
     if (shape_.has_key) head.emplace_back("key");
-    for (const Column& column : shape_.columns) head.push_back(column.title);
-    print(std::move(head));
+    for (const Column& column : shape_.columns) head.push_back(writer_.text_cell(column.title));
+    writer_.print(writer_.line(head));
   }
 
   Status row(std::string_view key, std::string_view json) override {
     std::vector<std::string> cells;
-    if (shape_.has_key) cells.emplace_back(key);
+    if (shape_.has_key) cells.push_back(writer_.text_cell(key));
     if (shape_.has_value) {
-      ASHLAR_TRY_ASSIGN(const JsonValue value, parser_.parse(json));
+      ASHLAR_TRY_ASSIGN(const JsonValue document, parser_.parse(json));
       for (const Column& column : shape_.columns) {
-        cells.push_back(cell_text(cell_value(value, column)));
+        const JsonValue value = cell_value(document, column);
+        cells.push_back(value.is_number() ? cell_text(value) : writer_.text_cell(cell_text(value)));
       }
     }
-    print(std::move(cells));
+    writer_.print(writer_.line(cells));
     return {};
   }
 
  private:
-  void print(std::vector<std::string> cells) const {
-    if (out_.is_terminal()) {
-      for (std::string& cell : cells) cell = escape(cell);
-    }
-    out_.bytes(csv_line(cells) + "\r\n");
-  }
-
-  const Output& out_;
-  RowShape shape_;
+  const CsvWriter writer_;
+  const RowShape shape_;
   const RowParser parser_{shape_.columns};
 };
+
+// CSV or TSV with a column for each member that the rows turn out to have.
+class FieldPrinter : public RowPrinter {
+ public:
+  FieldPrinter(const Output& out, CsvStyle style) : table_(out, style) {}
+
+  Status row(std::string_view key, std::string_view json) override { return table_.add(key, json); }
+  Status finish() override { return table_.finish(); }
+
+ private:
+  FieldTable table_;
+};
+
+std::unique_ptr<RowPrinter> make_csv_printer(const Output& out, RowShape shape, char delimiter) {
+  const CsvStyle style = {.delimiter = delimiter, .guards_formulas = shape.guards_formulas};
+  if (shape.has_value && shape.columns.empty()) return std::make_unique<FieldPrinter>(out, style);
+  return std::make_unique<CsvPrinter>(out, std::move(shape), style);
+}
 
 // Collects a block of rows, and prints it as a table. The head is printed again when a block has
 // other columns than the one before.
@@ -133,20 +146,19 @@ class TablePrinter : public RowPrinter {
     if (shape_.has_value) {
       ASHLAR_TRY_ASSIGN(value, parser_.parse(json));
     }
-    keys_.push_back(escape(key));
+    keys_.push_back(shown(key));
     values_.push_back(std::move(value));
-    if (values_.size() == kBlockRows) finish();
-    return {};
+    return values_.size() == kBlockRows ? finish() : Status();
   }
 
-  void finish() override {
-    if (values_.empty()) return;
+  Status finish() override {
+    if (values_.empty()) return {};
     const std::vector<Column> columns =
         shape_.columns.empty() ? readable_members() : shape_.columns;
     std::vector<std::string> head;
     if (shape_.has_key) head.emplace_back("key");
     if (shape_.has_value) {
-      for (const Column& column : columns) head.push_back(escape(column.title));
+      for (const Column& column : columns) head.push_back(shown(column.title));
     }
     std::vector<bool> right(head.size(), true);
     std::vector<std::vector<std::string>> rows;
@@ -159,9 +171,15 @@ class TablePrinter : public RowPrinter {
     out_.bytes(text);
     keys_.clear();
     values_.clear();
+    return {};
   }
 
  private:
+  // Escaped before the layout, which depends on the widths.
+  std::string shown(std::string_view text) const {
+    return out_.is_terminal() ? for_terminal(escape(text)) : escape(text);
+  }
+
   // Documents with more members than a terminal's line can show are shown as their JSON text.
   std::vector<Column> readable_members() const {
     std::vector<Column> columns = members();
@@ -194,7 +212,7 @@ class TablePrinter : public RowPrinter {
     if (!shape_.has_value) return cells;
     for (const Column& column : columns) {
       const JsonValue value = cell_value(values_[number], column);
-      add(escape(cell_text(value)), value.is_number() || value.is_null());
+      add(shown(cell_text(value)), value.is_number() || value.is_null());
     }
     return cells;
   }
@@ -213,7 +231,9 @@ Result<RowFormat> parse_row_format(std::string_view text) {
   if (text == "jsonl") return RowFormat::kLines;
   if (text == "table") return RowFormat::kTable;
   if (text == "csv") return RowFormat::kCsv;
-  return Status::invalid_argument(fmt::format("--format is jsonl, table or csv, not '{}'", text));
+  if (text == "tsv") return RowFormat::kTsv;
+  return Status::invalid_argument(
+      fmt::format("--format is jsonl, table, csv or tsv, not '{}'", text));
 }
 
 Result<Column> field_column(const std::string& field) {
@@ -230,21 +250,6 @@ Column member_column(const std::string& member) {
   return column;
 }
 
-std::string csv_line(const std::vector<std::string>& cells) {
-  std::string line;
-  for (const std::string& cell : cells) {
-    if (&cell != &cells.front()) line += ',';
-    if (cell.find_first_of(",\"\r\n") == std::string::npos) {
-      line += cell;
-      continue;
-    }
-    line += '"';
-    for (const char byte : cell) line.append(byte == '"' ? 2 : 1, byte);
-    line += '"';
-  }
-  return line;
-}
-
 std::unique_ptr<RowPrinter> make_row_printer(const Output& out, RowFormat format, RowShape shape) {
   switch (format) {
     case RowFormat::kLines:
@@ -252,7 +257,9 @@ std::unique_ptr<RowPrinter> make_row_printer(const Output& out, RowFormat format
     case RowFormat::kTable:
       return std::make_unique<TablePrinter>(out, std::move(shape));
     case RowFormat::kCsv:
-      return std::make_unique<CsvPrinter>(out, std::move(shape));
+      return make_csv_printer(out, std::move(shape), ',');
+    case RowFormat::kTsv:
+      return make_csv_printer(out, std::move(shape), '\t');
   }
   return nullptr;
 }

@@ -10,13 +10,15 @@
 
 #include "ashlar/result.h"
 #include "document/json_path.h"
+#include "tools/io/csv_text.h"
+#include "tools/io/csv_writer.h"
 #include "tools/io/output.h"
 
 namespace ashlar::tools {
 
-enum class RowFormat : unsigned char { kLines, kTable, kCsv };
+enum class RowFormat : unsigned char { kLines, kTable, kCsv, kTsv };
 
-// kInvalidArgument for none of "jsonl", "table", "csv".
+// kInvalidArgument for none of "jsonl", "table", "csv", "tsv".
 Result<RowFormat> parse_row_format(std::string_view text);
 
 // What a column shows of a row's JSON value.
@@ -35,8 +37,9 @@ Column member_column(const std::string& member);
 struct RowShape {
   bool has_key = true;
   bool has_value = true;
-  // Empty: a table has a column for each member of the objects, CSV one for the whole value.
+  // Empty: there is a column for each member of the objects.
   std::vector<Column> columns{};
+  bool guards_formulas = true;  // in CSV and TSV
 };
 
 // Rows one after the other. Lives on the stack of a command. Threads: one.
@@ -46,13 +49,10 @@ class RowPrinter {
   // `json` is valid JSON; key or value are left out if the shape has none.
   virtual Status row(std::string_view key, std::string_view json) = 0;
   // Prints what was held back.
-  virtual void finish() {}
+  virtual Status finish() { return {}; }
 };
 
 std::unique_ptr<RowPrinter> make_row_printer(const Output& out, RowFormat format, RowShape shape);
-
-// A line of CSV (RFC 4180), without its end.
-std::string csv_line(const std::vector<std::string>& cells);
 
 // A table with its head, each column as wide as its widest cell. Lines that are longer than
 // `columns` have their widest columns cut, which … shows; 0: never. `right`: columns that are set

@@ -16,8 +16,8 @@ namespace ashlar::tools {
 // Threads: one.
 class ServerKeyImporter {
  public:
-  // With a null `db` the lines are only checked.
-  explicit ServerKeyImporter(Database* db) : db_(db) {}
+  // Until it has a database, the lines are only checked.
+  void write_to(Database* db) { db_ = db; }
 
   // Whether the last line had "more".
   bool is_unfinished() const { return open_.has_value(); }
@@ -49,7 +49,7 @@ class ServerKeyImporter {
 
   Status write(const JsonLine& line);
 
-  Database* const db_;
+  Database* db_ = nullptr;
   std::optional<redis::BulkWriter> writer_;  // opened by the first line that needs it
   std::optional<OpenCollection> open_;
   uint64_t checked_keys_ = 0;

@@ -91,6 +91,32 @@ std::string escape(std::string_view bytes) {
   return text;
 }
 
+std::size_t direction_character_bytes(std::string_view text) {
+  if (text.starts_with("\xd8\x9c")) return 2;
+  if (text.size() < 3 || text[0] != '\xe2') return 0;
+  const unsigned rest = byte_at(text, 1) << 8 | byte_at(text, 2);
+  const bool found = rest == 0x808e || rest == 0x808f || (rest >= 0x80a8 && rest <= 0x80ae) ||
+                     (rest >= 0x81a6 && rest <= 0x81a9);
+  return found ? 3 : 0;
+}
+
+std::string for_terminal(std::string_view text) {
+  std::string shown;
+  shown.reserve(text.size());
+  while (!text.empty()) {
+    const std::size_t length = character_bytes(text, 0);
+    const bool is_layout = text[0] == '\n' || text[0] == '\t' || text.starts_with("\r\n");
+    const std::string_view character = text.substr(0, length == 0 ? 1 : length);
+    if (is_layout || (length > 0 && !is_control(text, 0) && direction_character_bytes(text) == 0)) {
+      shown.append(character);
+    } else {
+      for (const char byte : character) append_hex(&shown, static_cast<unsigned char>(byte));
+    }
+    text.remove_prefix(character.size());
+  }
+  return shown;
+}
+
 std::string unescape(std::string_view text) {
   std::string bytes;
   bytes.reserve(text.size());

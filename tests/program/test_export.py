@@ -1,0 +1,142 @@
+"""CSV and gzip from `export` and `find`, and text that must stay text in any output."""
+
+import csv
+import gzip
+import io
+import json
+
+import pytest
+from imports import json_lines, load, stored
+
+DANGEROUS = "\x1b\x07\x7f\u009b\u202e\u2066\u200f\u061c"
+
+
+def fill(ashlar, values):
+    load(ashlar, json_lines({"key": key, "value": value} for key, value in values.items()))
+
+
+def rows_of(data, delimiter=","):
+    return list(csv.reader(io.StringIO(data.decode(), newline=""), delimiter=delimiter))
+
+
+@pytest.mark.parametrize("command", [["export"], ["find", "--output"]])
+@pytest.mark.parametrize("name", ["out.csv", "out.TSV", "out.csv.gz"])
+def test_the_ending_chooses_a_table_with_a_column_for_each_field(ashlar, command, name):
+    fill(ashlar, {"a": {"n": -1.5, "text": "x,\n\"y\""}, "b": {"tags": [1], "key": 2, "n": None},
+                  "c": "alone"})
+    assert ashlar(*command, name).out == ""
+    data = (ashlar.folder / name).read_bytes()
+    data = gzip.decompress(data) if name.endswith(".gz") else data
+    assert rows_of(data, "\t" if "TSV" in name else ",") == [
+        ["key", "n", "text", "tags", "value.key", "value"],
+        ["a", "-1.5", 'x,\n"y"', "", "", ""],
+        ["b", "", "", "[1]", "2", ""],
+        ["c", "", "", "", "", "alone"]]
+
+
+@pytest.mark.parametrize("command", ["export", "find"])
+def test_a_field_of_the_last_document_gets_its_column(ashlar, command):
+    fill(ashlar, {**{f"{n:04}": {"a": "x" * 3000} for n in range(1000)}, "last": {"b": 1}})
+    rows = rows_of(gzip.decompress(ashlar(command, "--format", "csv", "--gzip").stdout))
+    assert rows == [["key", "a", "b"], *[[f"{n:04}", "x" * 3000, ""] for n in range(1000)],
+                    ["last", "", "1"]]
+
+
+def test_a_document_with_too_many_fields_stays_whole(ashlar):
+    wide = {f"f{n}": n for n in range(1001)}
+    fill(ashlar, {"a": wide})
+    header, row = rows_of(ashlar("export", "--format", "csv").stdout)
+    assert header == ["key", "value"] and json.loads(row[1]) == wide
+
+
+def test_other_endings_keep_json_lines(ashlar):
+    fill(ashlar, {"a": 1})
+    lines = ashlar("export").stdout
+    assert "does not write .xlsx" in ashlar("export", "out.xlsx").err
+    assert "JSON Lines" in ashlar("export", "out.json").err
+    ashlar("export", "out.csv", "--format", "jsonl")
+    ashlar("export", "out.jsonl.gz")
+    for name in ("out.xlsx", "out.json", "out.csv"):
+        assert (ashlar.folder / name).read_bytes() == lines
+    assert gzip.decompress((ashlar.folder / "out.jsonl.gz").read_bytes()) == lines
+
+
+def test_a_table_says_what_it_omits(ashlar):
+    load(ashlar, json_lines([{"key": "a", "value": 1, "expires_at_ms": 4_000_000_000_000},
+                             {"key": "s", "type": "set", "elements": ["m"]}]))
+    message = ashlar("export", "out.csv").err
+    assert "expiry of 1 entry" in message and "collections" in message
+
+
+def test_a_script_quotes_the_name_of_a_file(ashlar):
+    fill(ashlar, {"a": {"n": 1}})
+    ashlar(stdin='find --output "my list (2).csv" where n = 1')
+    assert (ashlar.folder / "my list (2).csv").read_bytes() == b"key,n\r\na,1\r\n"
+
+
+def test_a_failed_query_leaves_no_file(ashlar):
+    fill(ashlar, {"a": 1})
+    ashlar("find", "where a >", "--output", "out.csv", code=2)
+    assert "is reserved" in ashlar("find", "--output", "db/CURRENT", "--format", "csv", code=2).err
+    assert "has no ending" in ashlar("find", "--output", "list", code=2).err
+    assert sorted(path.name for path in ashlar.folder.iterdir()) == ["db", "input"]
+    assert stored(ashlar) == {"a": 1}
+
+
+@pytest.mark.parametrize("command", [["export"], ["find"], ["find", "select t, n"]])
+def test_formulas_are_guarded(ashlar, command):
+    texts = ["=1+2", "+44 20 7946 0000", "-x", "@SUM(A1)", "\t=1", " =1", "'=1"]
+    fill(ashlar, {f"={at}": {"t": text, "n": -5} for at, text in enumerate(texts)})
+    for options, guard in (([], "'"), (["--no-guard"], "")):
+        assert rows_of(ashlar(*command, "--format", "csv", *options).stdout)[1:] == [
+            [f"{guard}={at}", guard + text, "-5"] for at, text in enumerate(texts)]
+
+
+def test_headers_and_other_queries_are_guarded(ashlar):
+    fill(ashlar, {"a": {"=h": 1, "t": "=1"}})
+    assert rows_of(ashlar("export", "--format", "csv").stdout)[0] == ["key", "'=h", "t"]
+    assert rows_of(ashlar("distinct", "a t", "--format", "csv").stdout)[1] == ["'=1"]
+    assert rows_of(ashlar("group", "a by t", "--format", "csv").stdout)[1] == ["'=1", "1"]
+
+
+def test_import_reads_back_what_export_wrote(ashlar):
+    values = {"u:1": {"id": 7, "t": "=1+2", "tags": ["a", 1], "ok": True},
+              "u:2": {"id": 8, "t": " '-a;b\n", "tags": {"k": None}, "ok": False}}
+    fill(ashlar, values)
+    ashlar("export", "out.csv.gz")
+    ashlar.run("copy", "import", "out.csv.gz")
+    assert stored(ashlar, "copy") == {key: {"key": key, **value} for key, value in values.items()}
+
+
+def test_json_stays_json_in_a_pipe(ashlar):
+    value = {"text": 'it\u0092s "so"\x7f \\ \u202e'}
+    fill(ashlar, {"a": value})
+    ashlar("set", "b", json.dumps(value, indent=2))
+    for command in (["prefix", ""], ["range", "a"]):
+        lines = ashlar(*command).out.splitlines()
+        assert [json.loads(line.split("\t")[1]) for line in lines] == [value, value]
+
+
+@pytest.mark.parametrize("command", [
+    "keys", "keys --json", "range a", "range a --json", "get j", "get j --json", "get t",
+    "get t --raw", "getpath j $ --json", "find", "find --format csv", "find --format jsonl",
+    "distinct j a", "group j by a", "export", "export --format csv", "export /dev/stdout",
+    "import hostile --check"])
+@pytest.mark.parametrize("colours", [False, True])
+def test_no_control_or_direction_character_reaches_a_terminal(ashlar, command, colours):
+    load(ashlar, json_lines([
+        {"key": "j", "value": {"a": "MARK" + DANGEROUS, DANGEROUS: 1}},
+        {"key": "kMARK" + DANGEROUS, "value": 1}, {"key": "t", "value_text": "MARK" + DANGEROUS},
+        {"key": "u\u202e", "value_text": "\u202e"}]))
+    (ashlar.folder / "hostile").write_text(f"MARK{DANGEROUS},b\n", encoding="utf-8")
+    if colours:
+        ashlar.environment.update(NO_COLOR="", TERM="xterm")
+    shown = ashlar.on_terminal(*command.split()).decode()
+    for own in ("0m", "1m", "32m", "33m", "34m", "35m", "K"):
+        shown = shown.replace("\x1b[" + own, "")
+    assert "MARK" in shown and not set(DANGEROUS) & set(shown)
+
+
+def test_gzip_is_not_written_to_a_terminal(ashlar):
+    fill(ashlar, {"a": 1})
+    assert b"not written to a terminal" in ashlar.on_terminal("export", "--gzip")

@@ -1,0 +1,161 @@
+"""`import` of CSV and TSV: layouts, quoting and column types."""
+
+import pytest
+from imports import load, refused, stored
+
+PARTS = {"1": {"id": 1, "name": "bolt", "price": 0.25},
+         "2": {"id": 2, "name": "nut", "price": 12.5}}
+
+
+@pytest.mark.parametrize("content", [
+    "Parts list\n\nid,name,price\n1,bolt,0.25\n2,nut,12.5",
+    "Parts list,,\n,,\nid,name,price\n1,bolt,0.25\n,,\n\n   \n2,nut,12.5\n,,\n",
+    "[Draft] Parts, spring, north\nid;name;price\n1;bolt;0,25\n2;nut;12,5\n",
+    "One\nTwo\nThree\nFour\nid,name,price\n1,bolt,0.25\n2,nut,12.5\n",
+    "# Exported: today, by me, here\nid,name,price\n1,bolt,0.25\n2,nut,12.5\n",
+    "Part,,Cost\nid,name,price\n1,bolt,0.25\n2,nut,12.5\n",
+    "sep=;\nid;name;price\n1;bolt;0,25\n2;nut;12,5\n",
+    'id , name, price \n1, "bolt" , 0.25\n 2,nut , 12.5\n',
+    '"id","name","price"\n"1","bolt","0,25"\n"2","nut","12,5"\n',
+    ",id,name,price,\n,1,bolt,0.25,\n,2,nut,12.5,,\n",
+    "id|name|price\n1|bolt|2.5E-01\n2|nut|1.25E+01\n",
+    "\ufeffid,name,price\n1,bolt,.25\n\ufeffid,name,price\n2,nut,12.5\n",
+])
+def test_layouts(ashlar, content):
+    load(ashlar, content)
+    assert stored(ashlar) == PARTS
+
+
+def test_skipped_titles_are_reported(ashlar):
+    assert "line 3 is the header" in load(ashlar, "Parts\n\nid,name\n1,bolt\n").err
+
+
+def test_a_title_as_wide_as_the_table_gets_a_hint(ashlar):
+    assert "--header 2" in refused(ashlar, "Source,stock\nid,name\n1,bolt\n")
+
+
+def test_the_csv_of_mongoexport(ashlar):
+    load(ashlar, f"_id,n\nObjectId({'ab' * 12}),1\n")
+    assert stored(ashlar) == {"ab" * 12: {"_id": "ab" * 12, "n": 1}}
+
+
+def test_a_table_without_a_header(ashlar):
+    content = "1,bolt,0.25\n2,nut,12.5\n"
+    assert "--columns" in refused(ashlar, content, "--number")
+    load(ashlar, content, "--columns", "id,name,price")
+    assert stored(ashlar) == PARTS
+
+
+def test_options_override_the_guesses(ashlar):
+    load(ashlar, "id:a:b\nid:name:price\n1:bolt:0.25\n2:nut:12.5\n", "--delimiter", ":",
+         "--header", "2")
+    assert stored(ashlar) == PARTS
+    load(ashlar, "{a},b\nx,y\n", "--format", "csv", "--key", "b")
+    assert stored(ashlar)["y"] == {"{a}": "x", "b": "y"}
+
+
+@pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
+def test_quoted_line_breaks(ashlar, end):
+    content = 'id,text\n1,"two\n\n""lines"", "\n2,5" nail\n'
+    load(ashlar, content.replace("\n", end))
+    assert [row["text"] for row in stored(ashlar).values()] == ['two\n\n"lines", ', '5" nail']
+    assert "line 6," in load(ashlar, (content + "3,a,b\n").replace("\n", end), code=2).err
+
+
+def test_tsv_needs_no_quoting(ashlar):
+    load(ashlar, 'id\ttext\n1\t"Stop" she said, twice\n2\t"open\n')
+    assert [row["text"] for row in stored(ashlar).values()] == ['"Stop" she said, twice', '"open']
+
+
+def test_column_types(ashlar):
+    columns = {
+        "agent": (["007", "12"], ["007", "12"]),
+        "contact": (["+4930123456", "4930123457"], ["+4930123456", "4930123457"]),
+        "Phone No": (["4155550100", "4155550101"], ["4155550100", "4155550101"]),
+        "zip": (["94110", "10115"], ["94110", "10115"]),
+        "order": (["1234567890123456789", "5"], ["1234567890123456789", "5"]),
+        "address": (["192.168.100.200", "110.120.130.140"], ["192.168.100.200", "110.120.130.140"]),
+        "code": (["12E3", "14E1"], ["12E3", "14E1"]),
+        "count": (["-3", ""], [-3, None]),
+        "balance": (['"1,234.50"', "−2"], [1234.5, -2]),
+        "ratio": (["1.234", "0"], [1.234, 0]),
+        "active": (["TRUE", "false"], [True, False]),
+        "day": (["01/02/2024", "2024-02-01"], ["01/02/2024", "2024-02-01"]),
+    }
+    rows = [",".join(cells[row] for cells, _ in columns.values()) for row in (0, 1)]
+    load(ashlar, "\n".join([",".join(columns), *rows]), "--key", "order")
+    assert list(stored(ashlar).items()) == [
+        (key, {name: values[row] for name, (_, values) in columns.items()})
+        for row, key in enumerate(columns["order"][1])]
+    assert '"balance":1234.50' in ashlar("get", "1234567890123456789").out
+
+
+def test_the_last_row_of_a_long_pipe_decides_the_type(ashlar):
+    rows = "".join(f"{n},{n},{'x' * 3000}\n" for n in range(1000))
+    ashlar("import", "-", stdin=f"id,code,filler\n{rows}1000,007,x\n")
+    assert [ashlar("getpath", key, "$.code").out for key in (5, 1000)] == ['"5"\n', '"007"\n']
+
+
+def test_a_word_among_numbers_gets_a_warning_and_a_remedy(ashlar):
+    content = "id,age,room\n1,30,1\n2,NaN,2\n3,50,3\n"
+    message = load(ashlar, content).err
+    assert '"NaN" in line 3' in message and "--null" in message
+    assert [row["age"] for row in stored(ashlar).values()] == ["30", "NaN", "50"]
+    load(ashlar, content, "--null", "n/a,NaN", "--text", "room")
+    assert [(row["age"], row["room"]) for row in stored(ashlar).values()] == [
+        (30, "1"), (None, "2"), (50, "3")]
+
+
+@pytest.mark.parametrize("amount", ["$12.50", "12,5 €", "3 kg", "40%", "(2.25)", "2.25-"])
+def test_amounts_stay_text_with_a_warning(ashlar, amount):
+    message = load(ashlar, f"id;n;street\na;{amount};12 Elm Row\n").err
+    assert f'"{amount}" in line 2 has a unit' in message and message.count("warning") == 1
+    assert stored(ashlar)["a"]["n"] == amount
+
+
+def test_mixed_decimal_marks_are_text(ashlar):
+    assert '"2,5" in line 3' in load(ashlar, "id;n\na;1.5\nb;2,5\n").err
+    assert [row["n"] for row in stored(ashlar).values()] == ["1.5", "2,5"]
+
+
+@pytest.mark.parametrize("content, as_point, as_comma", [
+    ("id;n\na;1.234\n", 1.234, 1234), ("id;n\na;1,234\n", 1234, 1.234),
+    ('id,n\na,"1,234"\n', 1234, 1.234), ('id,n,list\na,1.234,"3,7"\n', 1.234, 1234)])
+def test_an_ambiguous_number_needs_an_option(ashlar, content, as_point, as_comma):
+    message = refused(ashlar, content)
+    assert "line 2," in message and "--decimal" in message
+    for mark, number in (("point", as_point), ("comma", as_comma)):
+        load(ashlar, content, "--decimal", mark)
+        assert stored(ashlar)["a"]["n"] == number
+
+
+def test_another_column_settles_the_decimal_mark(ashlar):
+    load(ashlar, "id;stock;price;mass\na;1.234;1\u00a0234,5;1,234\n")
+    assert stored(ashlar)["a"] == {"id": "a", "stock": 1234, "price": 1234.5, "mass": 1.234}
+
+
+def test_no_column_is_lost_for_its_name(ashlar):
+    assert '"a_2"' in load(ashlar, "id,a,a,\nk,1,2,3\n").err
+    assert stored(ashlar)["k"] == {"id": "k", "a": 1, "a_2": 2, "column_4": 3}
+
+
+def test_short_rows_get_nulls_and_a_warning(ashlar):
+    assert "first in line 3" in load(ashlar, "id,a,b\n1,x,y\n2,x\n").err
+    assert stored(ashlar)["2"] == {"id": 2, "a": "x", "b": None}
+
+
+@pytest.mark.parametrize("row, words", [
+    ("3,a,1,5", "4 cells, but the header has 3"), ('3,"open,1', "not closed"),
+    (",a,1", 'the key column "id" is empty'), ("(2 rows)", "is not a row of 3 cells"),
+    ("Total,,12.75", "looks like totals")])
+def test_a_bad_row_stores_nothing_unless_it_is_skipped(ashlar, row, words):
+    content = f"id,name,price\n1,bolt,0.25\n{row}\n2,nut,12.5\n"
+    message = refused(ashlar, content)
+    assert "input, line 3, " in message and words in message
+    assert "1 bad line" in load(ashlar, content, "--skip-bad", code=1).err
+    assert stored(ashlar) == PARTS
+
+
+def test_an_unclosed_quote_does_not_take_all_memory(ashlar):
+    content = b'id,a\n1,x\n2,"' + b"y" * (65 << 20)
+    assert "line 3, the row has more than 64 MiB" in load(ashlar, content, code=3).err

@@ -1,0 +1,139 @@
+"""`import` of JSON documents, entries and mongoexport's output."""
+
+import json
+
+import pytest
+from imports import json_lines, load, refused, stored
+
+
+def test_long_ids_and_numbers_keep_their_digits(ashlar):
+    lines = [f'{{"id":912345678901234567{n},"rate":0.12345678901234567890,"price":5.10}}'
+             for n in range(3)]
+    load(ashlar, "\n".join(lines), "--prefix", "t:")
+    assert ashlar("prefix", "t:").out.splitlines() == [
+        f"t:912345678901234567{n}\t{line}" for n, line in enumerate(lines)]
+
+
+def test_a_rounded_id_gets_a_warning(ashlar):
+    assert '"9.12e+18" seems to have been rounded' in load(ashlar, '{"id": 9.12e+18}').err
+
+
+@pytest.mark.parametrize("document, options, key", [
+    ({"key": "c", "id": "b", "_id": "a"}, [], "a"),
+    ({"key": "c", "ID": "b"}, [], "b"),
+    ({"key": "c", "value": 1, "unit": "kg"}, [], "c"),
+    ({"key": "c", "value": 1, "type": "int"}, [], "c"),
+    ({"key": 5, "value": 1}, [], "5"),
+    ({"key": "c", "value": 1}, ["--key", "key"], "c"),
+    ({"user": {"mail": "é@x"}}, ["--key", "user.mail"], "é@x"),
+    ({"_id": {"a": 1}}, [], '{"a":1}'),
+])
+def test_the_key_of_a_document(ashlar, document, options, key):
+    load(ashlar, json.dumps(document), *options)
+    assert stored(ashlar) == {key: document}
+
+
+def test_entries_take_a_prefix(ashlar):
+    load(ashlar, '[{"key": "a", "value": 1}]', "--prefix", "p:")
+    assert stored(ashlar) == {"p:a": 1}
+
+
+def test_a_document_among_entries_is_refused(ashlar):
+    done = load(ashlar, '{"key": "a", "value": 1}\n{"key": "b", "valeu": 2}\n', code=2)
+    assert 'line 2, column 14: unknown member "valeu"' in done.err and "--key FIELD" in done.err
+    assert stored(ashlar) == {"a": 1}
+
+
+@pytest.mark.parametrize("first", [
+    "Exported today", '{"key": "x"}', '{"key": "x", "value": {', '{"key": "x", "value":', "{",
+    '{"key": "x", "value": "cut', '{"key": "x", "value": 1} more', "// note"])
+def test_a_bad_first_line_of_entries_can_be_skipped(ashlar, first):
+    entries = json_lines({"key": key, "value": 1} for key in "abc")
+    done = load(ashlar, f"{first}\n{entries}", "--skip-bad", "--json", code=1)
+    assert json.loads(done.out) == {"imported": 3, "expired": 0, "bad": 1}
+    assert "line 1," in done.err
+    assert stored(ashlar) == {"a": 1, "b": 1, "c": 1}
+
+
+@pytest.mark.parametrize("content, place, words", [
+    ('{"id": 1, "a": [1, 2,]}', "line 1, column 21", "trailing comma"),
+    ('[\r\n {\r\n  "id": 1,\r\n }\r\n]', "line 3, column 10", "trailing comma"),
+    ('{"id": 1},\n{"id": 2}', "line 1, column 10", "trailing comma"),
+    ('{"id": 1, "s": "NaN,]", "a": NaN}', "line 1, column 30", "NaN"),
+    ('\n{"id": 1, "a": -Infinity}', "line 2, column 16", "Infinity"),
+    ("{'id': 1}", "line 1, column 2", "single quotes"),
+    ("{“id”: 1}", "line 1, column 2", "typographic quotes"),
+    ('{"id": 007}', "line 1, column 8", "leading zero"),
+    ('{"id": 1, "a": None}', "line 1, column 16", "null"),
+    ('{"_id": ObjectId("65")}', "line 1, column 9", "mongoexport"),
+    ('// people\n[\n{"id": 1}\n]', "line 1, column 1", "comment"),
+    ('```json\n{\n"id": 1}\n```', "line 1, column 1", "code fence"),
+    ('{"id": 1, "a": ', "line 1, column 16", "cut short"),
+    ("[1, 2]", "line 1, column 2", "an object is expected"),
+    ('{"id": null}', "line 1", 'the key field "id" is empty'),
+    ('{"users": [{"id": 1}]}', "line 1", 'the elements of "users"'),
+])
+def test_faults_are_named_with_their_place(ashlar, content, place, words):
+    message = refused(ashlar, content)
+    assert place in message and words in message
+
+
+@pytest.mark.parametrize("content, words", [
+    ('[{"id": 1},\n]', "line 1, column 11: a trailing comma"),
+    ('[{"id": 1}\n', "line 2, column 1: the file ends before the ]"),
+    ('[{"id": 1}\n{"id": 2}]', "line 2, column 1: a comma is missing"),
+    ('{"id": 1}\r{"n": 2}', 'line 2, the key field "id" is missing'),
+])
+def test_what_precedes_a_fault_is_stored(ashlar, content, words):
+    assert words in load(ashlar, content, code=2).err
+    assert stored(ashlar) == {"1": {"id": 1}}
+
+
+def test_a_broken_element_of_an_indented_array_is_skipped_whole(ashlar):
+    people = [{"id": n, "name": f"n{n}", "pets": [{"id": 100 + n}]} for n in range(3)]
+    text = json.dumps(people, indent=2).replace('"n1"', '"n1')
+    assert "1 bad line" in load(ashlar, text, "--skip-bad", code=1).err
+    assert stored(ashlar) == {"0": people[0], "2": people[2]}
+
+
+def test_a_broken_one_line_array_is_not_skipped_in_silence(ashlar):
+    done = load(ashlar, '[{"id": 1}, {"id": 2, {"id": 3}]', "--skip-bad", code=2)
+    assert "the rest of the array cannot be read" in done.err
+
+
+def test_joined_files(ashlar):
+    load(ashlar, '\ufeff[{"id": 1}]\n\ufeff[]\n[{"id": 2}]{"id": 3}{"id": 4}')
+    assert list(stored(ashlar)) == ["1", "2", "3", "4"]
+
+
+def test_mongoexport_values_are_found_by_filters(ashlar):
+    load(ashlar, json_lines(
+        {"_id": {"$oid": f"{n:024x}"}, "seen": {"$date": f"2023-0{n}-05T08:00:00Z"},
+         "logins": {"$numberLong": str(n * 10)}} for n in (1, 2, 3)))
+    assert list(stored(ashlar)) == [f"{n:024x}" for n in (1, 2, 3)]
+    for condition in ("logins > 15", 'seen > "2023-02"'):
+        assert len(ashlar("find", "where", condition).out.splitlines()) == 2
+
+
+def test_mongoexport_types(ashlar):
+    kept = [{"$numberDouble": "NaN"}, {"$oid": "a", "b": 1}, {"$timestamp": {"t": 1, "i": 2}},
+            '{"$oid":"a"}', {"$date": 10**18}]
+    plain = [
+        ({"$numberInt": "-3"}, -3),
+        ({"$numberDecimal": "1.50"}, 1.5),
+        ({"$numberLong": "9123456789012345678"}, 9123456789012345678),
+        ({"$date": {"$numberLong": "1700000000123"}}, "2023-11-14T22:13:20.123Z"),
+        ({"$date": {"$numberLong": "-1"}}, "1969-12-31T23:59:59.999Z"),
+        ({"$date": 86_400_000}, "1970-01-02T00:00:00Z"),
+        ({"$date": "2024-03-01T01:00:00.000+0530"}, "2024-02-29T19:30:00Z"),
+        ({"$binary": {"base64": "AAECAwQFBgcICQoLDA0ODw==", "subType": "04"}},
+         "00010203-0405-0607-0809-0a0b0c0d0e0f"),
+        ({"$ref": "pets", "$id": {"$oid": "ab"}}, {"$ref": "pets", "$id": "ab"}),
+    ]
+    load(ashlar, json.dumps({"_id": 1, "kept": kept, "plain": [given for given, _ in plain]}))
+    assert stored(ashlar)["1"] == {"_id": 1, "kept": kept, "plain": [value for _, value in plain]}
+
+
+def test_entries_are_stored_as_written(ashlar):
+    load(ashlar, '{"key": "a", "value": {"n": {"$numberLong": "1"}}}')
+    assert stored(ashlar) == {"a": {"n": {"$numberLong": "1"}}}

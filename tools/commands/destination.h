@@ -1,0 +1,29 @@
+// Where export and the query commands write, and in which format.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "tools/commands/arguments.h"
+#include "tools/commands/session.h"
+#include "tools/io/output_file.h"
+#include "tools/io/row_printer.h"
+
+namespace ashlar::tools {
+
+inline constexpr CommandOption kGzipOption = {"--gzip", "", "compress, as the ending .gz does"};
+inline constexpr CommandOption kNoGuardOption = {
+    "--no-guard", "", "CSV: put no apostrophe before text that looks like a formula"};
+
+// The format that --format names, or else the ending of `path`; JSON Lines if neither does. An
+// ending that promises something else gets a note.
+Result<RowFormat> destination_format(const Output& out, const Arguments& arguments,
+                                     const std::string& path);
+
+// "-" is standard output. It is compressed with --gzip or the ending .gz. Errors are those of
+// OutputFile::open(), and kInvalidArgument for gzip on a terminal.
+Result<std::unique_ptr<OutputFile>> open_destination(const Session& session,
+                                                     const Arguments& arguments,
+                                                     const std::string& path);
+
+}  // namespace ashlar::tools

@@ -1,0 +1,117 @@
+#include "tools/commands/import_options.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "base/try.h"
+#include "tools/import/document_keys.h"
+#include "tools/io/text.h"
+
+namespace ashlar::tools {
+namespace {
+
+std::vector<std::string> split_at_commas(std::string_view list) {
+  std::vector<std::string> items;
+  while (!list.empty()) {
+    std::string_view item = list.substr(0, list.find(','));
+    list.remove_prefix(std::min(list.size(), item.size() + 1));
+    item.remove_prefix(std::min(item.size(), item.find_first_not_of(' ')));
+    items.emplace_back(item);
+  }
+  return items;
+}
+
+Status wrong_import_option(std::string_view option, std::string_view choices,
+                           std::string_view given) {
+  return Status::invalid_argument(fmt::format("{} is {}, not '{}'", option, choices, given));
+}
+
+Status read_source_format(std::string_view name, SourceOptions* options) {
+  const auto is = [&](std::string_view known) { return equal_ignoring_case(name, known); };
+  if (is("json") || is("jsonl") || is("ndjson") || is("mongoexport")) {
+    options->format = SourceFormat::kJson;
+  } else if (is("entries")) {
+    options->format = SourceFormat::kEntries;
+  } else if (is("csv") || is("tsv")) {
+    options->format = SourceFormat::kTable;
+    if (is("tsv")) options->delimiter = '\t';
+  } else {
+    return wrong_import_option("--format", "json, jsonl, csv, tsv or entries", name);
+  }
+  return {};
+}
+
+Result<char> read_delimiter(std::string_view text) {
+  if (text == "tab" || text == "\\t" || text == "\t") return '\t';
+  if (text.size() == 1 && is_printable(text) && text != "\"") return text[0];
+  return wrong_import_option("--delimiter", "one ASCII character or tab", text);
+}
+
+Result<char> read_decimal_mark(std::string_view text) {
+  if (text == "point" || text == ".") return '.';
+  if (text == "comma" || text == ",") return ',';
+  return wrong_import_option("--decimal", "point or comma", text);
+}
+
+Status read_table_options(const Arguments& arguments, SourceOptions* options) {
+  if (arguments.has("--delimiter")) {
+    ASHLAR_TRY_ASSIGN(options->delimiter, read_delimiter(arguments.value("--delimiter")));
+  }
+  if (arguments.has("--decimal")) {
+    ASHLAR_TRY_ASSIGN(options->decimal_mark, read_decimal_mark(arguments.value("--decimal")));
+  }
+  ASHLAR_TRY_ASSIGN(options->header_line, arguments.count("--header", 0));
+  if (!is_utf8(arguments.value("--columns"))) {
+    return Status::invalid_argument("the names in --columns are not UTF-8");
+  }
+  options->column_names = split_at_commas(arguments.value("--columns"));
+  options->text_columns = split_at_commas(arguments.value("--text"));
+  options->null_texts = split_at_commas(arguments.value("--null"));
+  const bool implies_table = options->delimiter != 0 || !options->column_names.empty();
+  if (implies_table && options->format == SourceFormat::kGuess) {
+    options->format = SourceFormat::kTable;
+  }
+  return {};
+}
+
+}  // namespace
+
+std::vector<CommandOption> import_options() {
+  return {{"--key", "FIELD", "take each key from this field or column (_id, id or key)"},
+          {"--prefix", "TEXT", "put TEXT before each key"},
+          {"--number", "", "use the keys 1, 2, 3 and so on"},
+          {"--format", "FORMAT", "json, jsonl, csv, tsv, or entries for the lines of an export"},
+          {"--encoding", "NAME", "such as windows-1252 (UTF-8 or UTF-16)"},
+          {"--delimiter", "CHARACTER", "CSV: the character between cells, or tab"},
+          {"--decimal", "MARK", "CSV: point or comma"},
+          {"--header", "LINE", "CSV: the line with the column names"},
+          {"--columns", "NAMES", "CSV: the column names if there is no header, as id,name"},
+          {"--text", "COLUMNS", "CSV: store these columns as text"},
+          {"--null", "TEXTS", "CSV: store these cells as null, as n/a,NULL"},
+          {"--batch", "N", "write N entries in one step (1000)"},
+          {"--skip-bad", "", "report bad lines and go on; the exit code is 1 then"},
+          {"--check", "", "read everything and write nothing"}};
+}
+
+Result<SourceOptions> read_source_options(const Arguments& arguments) {
+  SourceOptions options;
+  options.encoding = arguments.value("--encoding");
+  options.key_field = arguments.value("--key");
+  options.key_prefix = arguments.value("--prefix");
+  options.numbers_keys = arguments.has("--number");
+  options.skips_bad = arguments.has("--skip-bad");
+  if (arguments.has("--format")) {
+    ASHLAR_TRY(read_source_format(arguments.value("--format"), &options));
+  }
+  const std::array<bool, 3> key_sources = {arguments.has("--key"), options.numbers_keys,
+                                           options.format == SourceFormat::kEntries};
+  if (std::ranges::count(key_sources, true) > 1) {
+    return Status::invalid_argument("give only one of --key, --number and --format entries");
+  }
+  ASHLAR_TRY(read_table_options(arguments, &options));
+  return options;
+}
+
+}  // namespace ashlar::tools

@@ -1,0 +1,93 @@
+#include "tools/import/cell_number.h"
+
+#include <cstddef>
+
+namespace ashlar::tools {
+namespace {
+
+constexpr std::size_t kMostIntegerDigits = 15;
+constexpr std::size_t kGroupDigits = 3;
+constexpr std::size_t kMostExponentDigits = 3;
+
+std::size_t count_digits(std::string_view text) {
+  std::size_t count = 0;
+  while (count < text.size() && text[count] >= '0' && text[count] <= '9') ++count;
+  return count;
+}
+
+std::string_view take_front(std::string_view* rest, std::size_t length) {
+  const std::string_view front = rest->substr(0, length);
+  rest->remove_prefix(length);
+  return front;
+}
+
+bool take_prefix(std::string_view* rest, std::string_view prefix) {
+  if (!rest->starts_with(prefix)) return false;
+  rest->remove_prefix(prefix.size());
+  return true;
+}
+
+std::string_view group_mark_at(std::string_view rest, char decimal_mark) {
+  if (rest.empty() || rest[0] == decimal_mark) return {};
+  for (const std::string_view mark : {",", ".", " ", "'", "’", "\u00a0", "\u202f", "\u2009"}) {
+    if (rest.starts_with(mark)) return mark;
+  }
+  return {};
+}
+
+// Returns the number of digits.
+std::size_t take_integer(std::string_view* rest, char decimal_mark, CellNumber* number) {
+  std::size_t digits = count_digits(*rest);
+  std::size_t length = digits;
+  if (digits > 0 && digits <= kGroupDigits) {
+    const std::string_view mark = group_mark_at(rest->substr(length), decimal_mark);
+    while (!mark.empty() && rest->substr(length).starts_with(mark) &&
+           count_digits(rest->substr(length + mark.size())) == kGroupDigits) {
+      number->group_mark = mark;
+      length += mark.size() + kGroupDigits;
+      digits += kGroupDigits;
+    }
+  }
+  number->integer = take_front(rest, length);
+  return digits;
+}
+
+// A bare 12E3 is more likely to be a product code than a number.
+std::string_view take_exponent(std::string_view* rest, bool has_fraction) {
+  if (rest->size() < 2 || (rest->front() != 'e' && rest->front() != 'E')) return {};
+  const std::size_t lead = (*rest)[1] == '+' || (*rest)[1] == '-' ? 2 : 1;
+  const std::size_t digits = count_digits(rest->substr(lead));
+  if (digits == 0 || digits > kMostExponentDigits) return {};
+  if (lead == 1 && !has_fraction && rest->front() == 'E') return {};
+  return take_front(rest, lead + digits);
+}
+
+}  // namespace
+
+void CellNumber::append_json(std::string* out) const {
+  if (is_negative) *out += '-';
+  if (integer.empty()) *out += '0';
+  for (const char byte : integer) {
+    if (byte >= '0' && byte <= '9') *out += byte;
+  }
+  if (!fraction.empty()) out->append(".").append(fraction);
+  if (!exponent.empty()) out->append(exponent);
+}
+
+std::optional<CellNumber> read_cell_number(std::string_view cell, char decimal_mark) {
+  CellNumber number;
+  number.is_negative = take_prefix(&cell, "-") || take_prefix(&cell, "\u2212");
+  const std::size_t digits = take_integer(&cell, decimal_mark, &number);
+  if (digits > 1 && number.integer[0] == '0') return std::nullopt;
+  if (take_prefix(&cell, {&decimal_mark, 1})) {
+    number.fraction = take_front(&cell, count_digits(cell));
+    if (number.fraction.empty()) return std::nullopt;
+  } else if (digits == 0 || digits > kMostIntegerDigits) {
+    return std::nullopt;
+  }
+  number.exponent = take_exponent(&cell, !number.fraction.empty());
+  if (!cell.empty()) return std::nullopt;
+  return number;
+}
+
+}  // namespace ashlar::tools

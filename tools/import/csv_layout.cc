@@ -1,0 +1,197 @@
+#include "tools/import/csv_layout.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "base/try.h"
+#include "document/json_number.h"
+#include "document/utf8.h"
+#include "tools/import/csv_parser.h"
+#include "tools/import/document_keys.h"
+
+namespace ashlar::tools {
+namespace {
+
+constexpr std::size_t kSampleRows = 100;
+// In order of preference: a rarer character is less likely to split every row evenly by chance.
+constexpr std::string_view kDelimiters = "\t;,|";
+constexpr std::string_view kDelimiterHint = "sep=";  // Excel's, alone in the first line
+
+struct SampleRow {
+  uint64_t line = 0;
+  std::vector<std::string> cells;
+  std::size_t filled = 0;  // cells that are not empty
+  bool names_key = false;
+};
+
+// The first rows that are not empty, as one delimiter splits them.
+struct TableSample {
+  char delimiter = ',';
+  std::vector<SampleRow> rows;
+  std::size_t width = 0;  // the most frequent number of cells
+  std::size_t rows_of_width = 0;
+};
+
+void measure_width(TableSample* sample) {
+  std::map<std::size_t, std::size_t> rows_by_width;
+  for (const SampleRow& row : sample->rows) ++rows_by_width[row.cells.size()];
+  for (const auto& [width, rows] : rows_by_width) {
+    // Lines of one cell may be a long title.
+    if (rows < sample->rows_of_width && sample->width > 1) continue;
+    sample->width = width;
+    sample->rows_of_width = rows;
+  }
+}
+
+TableSample sample_table(const ReadBuffer& buffer, char delimiter, uint64_t first_line,
+                         std::string_view key_field) {
+  TableSample sample;
+  sample.delimiter = delimiter;
+  CsvParser parser(delimiter);
+  CsvRow row;
+  for (std::string_view text = buffer.view(); !text.empty() && sample.rows.size() < kSampleRows;) {
+    const std::size_t length = parser.parse(text, buffer.has_ended(), &row);
+    if (length == 0) break;
+    text.remove_prefix(length);
+    const auto empty = static_cast<std::size_t>(std::ranges::count(row.cells, std::string_view()));
+    if (row.line < first_line || empty == row.cells.size()) continue;
+    SampleRow& kept = sample.rows.emplace_back();
+    kept.line = row.line;
+    kept.cells.assign(row.cells.begin(), row.cells.end());
+    kept.filled = row.cells.size() - empty;
+    kept.names_key = find_key_field(kept.cells, key_field).has_value();
+  }
+  measure_width(&sample);
+  return sample;
+}
+
+auto plausibility(const TableSample& sample) {
+  const bool splits = sample.width > 1;
+  const bool names_key = std::ranges::any_of(
+      sample.rows, [](const SampleRow& row) { return row.names_key && row.cells.size() > 1; });
+  return std::tuple(names_key, splits ? sample.rows_of_width : 0,
+                    sample.delimiter == ',' && !splits);
+}
+
+char hinted_delimiter(std::string_view text) {
+  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+  return line.starts_with(kDelimiterHint) && line.size() == kDelimiterHint.size() + 1 ? line.back()
+                                                                                      : '\0';
+}
+
+TableSample best_sample(const ReadBuffer& buffer, const SourceOptions& options) {
+  const char hinted = hinted_delimiter(buffer.view());
+  const uint64_t first_line = std::max<uint64_t>(options.header_line, hinted != 0 ? 2 : 1);
+  const char known = options.delimiter != 0 ? options.delimiter : hinted;
+  std::vector<TableSample> samples;
+  for (const char delimiter : known != 0 ? std::string_view(&known, 1) : kDelimiters) {
+    samples.push_back(sample_table(buffer, delimiter, first_line, options.key_field));
+  }
+  return std::move(*std::ranges::max_element(samples, {}, plausibility));
+}
+
+std::size_t used_columns(const TableSample& sample) {
+  std::size_t used = 0;
+  for (std::size_t column = 0; column < sample.width; ++column) {
+    used += std::ranges::any_of(sample.rows, [&](const SampleRow& row) {
+      return column < row.cells.size() && !row.cells[column].empty();
+    });
+  }
+  return used;
+}
+
+// Titles, comments and group names have fewer cells than the table. The header is therefore no
+// later than the first full row; the name of the key column decides among those before.
+const SampleRow& find_header(const TableSample& sample) {
+  const std::size_t used = used_columns(sample);
+  const auto is_comment = [](const SampleRow& row) { return row.cells[0].starts_with("# "); };
+  const auto full = std::ranges::find_if(
+      sample.rows, [&](const SampleRow& row) { return row.filled >= used && !is_comment(row); });
+  const auto end = full == sample.rows.end() ? full : full + 1;
+  const auto rank = [&](const SampleRow& row) {
+    const bool is_wide = row.cells.size() >= sample.width &&
+                         row.filled >= std::min<std::size_t>(used, 2) && row.filled + 1 >= used;
+    return std::pair(row.names_key, is_wide && !is_comment(row));
+  };
+  return *std::ranges::max_element(sample.rows.begin(), end, {}, rank);
+}
+
+// Years are common as column names.
+bool looks_like_data(const std::string& cell) {
+  const bool is_year = cell.size() == 4 && (cell.starts_with("19") || cell.starts_with("20"));
+  return !is_year && spell_number(cell).has_value();
+}
+
+Status check_header(const SampleRow& header, const TextInput& input, const SourceOptions& options) {
+  for (const std::string& name : header.cells) {
+    if (const std::size_t bad = first_invalid_utf8(name); bad < name.size()) {
+      return input.error_at(header.line, input.encoding_problem(name[bad]));
+    }
+  }
+  if (options.header_line != 0 || header.names_key) return {};
+  if (std::ranges::none_of(header.cells, looks_like_data)) return {};
+  return input.error_at(
+      header.line,
+      "the row looks like data, not like a CSV header; name the columns with --columns "
+      "id,name,… or give the header's line with --header LINE");
+}
+
+Status read_header(const TableSample& sample, const TextInput& input, const SourceOptions& options,
+                   const OnNote& on_note, CsvLayout* layout) {
+  const uint64_t wanted = options.header_line;
+  if (sample.rows.empty() || (wanted != 0 && sample.rows[0].line != wanted)) {
+    return input.error_at(std::max<uint64_t>(wanted, 1),
+                          "no CSV header can be read here; check its quotes, or give its line "
+                          "with --header LINE");
+  }
+  const SampleRow& header = wanted != 0 ? sample.rows[0] : find_header(sample);
+  ASHLAR_TRY(check_header(header, input, options));
+  layout->header_line = header.line;
+  layout->header = header.cells;
+  if (wanted == 0 && header.line > 1 && &header != &sample.rows[0]) {
+    on_note(
+        fmt::format("line {} is the header, and the lines above it are skipped; --header LINE "
+                    "chooses another",
+                    header.line));
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<CsvLayout> find_csv_layout(TextInput& input, const SourceOptions& options,
+                                  const OnNote& on_note) {
+  ReadBuffer& buffer = input.buffer();
+  ASHLAR_TRY(buffer.fill(kSampleBytes));
+  CsvLayout layout;
+  if (buffer.has_ended() && buffer.view().find_first_not_of(" \t\r\n") == std::string_view::npos) {
+    return layout;
+  }
+  const TableSample sample = best_sample(buffer, options);
+  layout.delimiter = sample.delimiter;
+  if (options.column_names.empty()) {
+    ASHLAR_TRY(read_header(sample, input, options, on_note, &layout));
+  } else {
+    const uint64_t hint_lines = hinted_delimiter(buffer.view()) != 0 ? 1 : 0;
+    layout.header_line = std::max(options.header_line, hint_lines);
+    layout.header = options.column_names;
+  }
+  layout.is_export = layout.header[0] == "key";
+  if (options.numbers_keys) return layout;
+  layout.key_column = layout.is_export && options.key_field.empty()
+                          ? 0
+                          : find_key_field(layout.header, options.key_field);
+  if (layout.key_column) return layout;
+  std::string problem = missing_key_problem(layout.header, options.key_field, "column");
+  if (const auto later = std::ranges::find_if(sample.rows, &SampleRow::names_key);
+      later != sample.rows.end()) {
+    problem += fmt::format(". If line {0} is the header, give --header {0}", later->line);
+  }
+  return input.error_at(std::max<uint64_t>(layout.header_line, 1), problem);
+}
+
+}  // namespace ashlar::tools

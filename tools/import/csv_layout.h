@@ -1,0 +1,30 @@
+// Finds the delimiter, the header and the key column of a table from its first rows.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/import/source_options.h"
+#include "tools/import/text_input.h"
+#include "tools/io/entry_source.h"
+
+namespace ashlar::tools {
+
+struct CsvLayout {
+  char delimiter = ',';
+  uint64_t header_line = 0;         // the data rows start after it
+  std::vector<std::string> header;  // as written; a name may be empty or repeated
+  std::optional<std::size_t> key_column;
+  // The first column is "key", as in the tables that export and find write.
+  bool is_export = false;
+};
+
+// Consumes nothing. A text without rows has a layout without columns.
+//   kInvalidArgument  there is no header or no key column; the message says what to type.
+Result<CsvLayout> find_csv_layout(TextInput& input, const SourceOptions& options,
+                                  const OnNote& on_note);
+
+}  // namespace ashlar::tools

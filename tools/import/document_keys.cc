@@ -1,0 +1,98 @@
+#include "tools/import/document_keys.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "document/json_number.h"
+#include "tools/io/text.h"
+
+namespace ashlar::tools {
+namespace {
+
+constexpr std::size_t kExcerptBytes = 60;
+constexpr std::size_t kMostListedNames = 12;
+
+std::string name_list(const std::vector<std::string>& names) {
+  std::string list;
+  for (std::size_t at = 0; at < std::min(names.size(), kMostListedNames); ++at) {
+    list += (at == 0 ? "" : ", ") + quoted_excerpt(names[at]);
+  }
+  return names.size() > kMostListedNames ? list + ", …" : list;
+}
+
+// Such as 1.79E+18, which is what spreadsheets and jq 1.6 make of a long id.
+bool looks_rounded(std::string_view id) {
+  return id.find('+') != std::string_view::npos && spell_number(id).has_value();
+}
+
+}  // namespace
+
+bool equal_ignoring_case(std::string_view a, std::string_view b) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : +c; };
+  return std::ranges::equal(a, b, {}, lower, lower);
+}
+
+std::string quoted_excerpt(std::string_view text) {
+  std::size_t end = std::min(text.size(), kExcerptBytes);
+  while (end > 0 && end < text.size() && (text[end] & 0xc0) == 0x80) --end;
+  return fmt::format("\"{}{}\"", escape(text.substr(0, end)), end < text.size() ? "…" : "");
+}
+
+std::optional<std::size_t> find_name(const std::vector<std::string>& names,
+                                     std::string_view wanted) {
+  auto found = std::ranges::find(names, wanted);
+  if (found == names.end()) {
+    found = std::ranges::find_if(
+        names, [&](const std::string& name) { return equal_ignoring_case(name, wanted); });
+  }
+  if (found == names.end()) return std::nullopt;
+  return static_cast<std::size_t>(found - names.begin());
+}
+
+std::optional<std::size_t> find_key_field(const std::vector<std::string>& names,
+                                          std::string_view key_field) {
+  if (!key_field.empty()) return find_name(names, key_field);
+  for (const std::string_view usual : {"_id", "id", "key"}) {
+    if (const auto found = find_name(names, usual)) return found;
+  }
+  return std::nullopt;
+}
+
+std::string missing_key_problem(const std::vector<std::string>& names, std::string_view key_field,
+                                std::string_view noun) {
+  const std::string wanted = key_field.empty() ? "_id, id or key" : quoted_excerpt(key_field);
+  const std::string present =
+      names.empty() ? "" : fmt::format(" (the {}s are {})", noun, name_list(names));
+  return fmt::format(
+      "there is no {0} {1} to take the key from{2}; choose one with --key FIELD, or number the "
+      "documents with --number; --prefix TEXT puts text before each key",
+      noun, wanted, present);
+}
+
+KeyMaker::KeyMaker(const SourceOptions& options, OnNote on_note)
+    : options_(options), on_note_(std::move(on_note)) {}
+
+std::string KeyMaker::from_field(std::string_view field, std::string_view id) {
+  std::string key = options_.key_prefix;
+  key += id;
+  if (++count_ == 1 && options_.key_field.empty()) {
+    on_note_(fmt::format(
+        "keys come from the field {}, starting with {}; --key FIELD chooses another{}",
+        quoted_excerpt(field), quoted_excerpt(key),
+        options_.key_prefix.empty() ? ", and --prefix TEXT puts text before each key" : ""));
+  }
+  if (!has_warned_ && looks_rounded(id)) {
+    has_warned_ = true;
+    on_note_(fmt::format("warning: the id {} seems to have been rounded by another program",
+                         quoted_excerpt(id)));
+  }
+  return key;
+}
+
+std::string KeyMaker::next_number() {
+  return options_.key_prefix + std::to_string(++count_);
+}
+
+}  // namespace ashlar::tools

@@ -1,0 +1,142 @@
+#include "tools/import/open_source.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/try.h"
+#include "tools/import/csv_source.h"
+#include "tools/import/gunzip.h"
+#include "tools/import/json_source.h"
+#include "tools/io/json_text.h"
+
+namespace ashlar::tools {
+namespace {
+
+using namespace std::string_view_literals;
+
+constexpr std::string_view kWhiteSpace = " \t\r\n";
+
+struct ForeignFormat {
+  std::string_view magic;
+  std::string_view advice;
+  std::size_t offset = 0;
+};
+
+constexpr std::string_view kRedisDumpAdvice =
+    "a Redis dump (RDB), which import does not read; load it into redis-server, and copy its keys "
+    "to ashlar-server with a Redis client";
+constexpr std::string_view kRedisCommandsAdvice =
+    "Redis commands (AOF or RESP); start ashlar-server on the database, and send them with "
+    "redis-cli --pipe";
+constexpr std::string_view kMarkupAdvice = "XML or HTML; convert it to JSON or CSV";
+
+constexpr auto kForeignFormats = std::to_array<ForeignFormat>({
+    {"REDIS0", kRedisDumpAdvice},
+    {"VALKEY0", kRedisDumpAdvice},
+    {"PK\x03\x04",
+     "a zip archive or a workbook (xlsx, ods); save the sheet as CSV, or unpack the "
+     "archive with: unzip -p FILE | ashlar DB import -"},
+    {"\xd0\xcf\x11\xe0", "an Excel workbook (xls); save the sheet as CSV"},
+    {"SQLite format 3\0"sv,
+     "an SQLite database; import a table with: sqlite3 -json FILE "
+     "'select * from TABLE' | ashlar DB import -"},
+    {"\x28\xb5\x2f\xfd", "compressed with Zstandard; type: zstd -dc FILE | ashlar DB import -"},
+    {"\xfd\x37zXZ", "compressed with xz; type: xz -dc FILE | ashlar DB import -"},
+    {"1AY&SY", "compressed with bzip2; type: bzip2 -dc FILE | ashlar DB import -", 4},
+    {"\x04\x22\x4d\x18", "compressed with LZ4; type: lz4 -dc FILE | ashlar DB import -"},
+    {kGzipMagic, "compressed with gzip twice; type: gzip -dc FILE | ashlar DB import -"},
+    {"ustar\0"sv, "a tar archive; unpack it, and import each file", 257},
+    {"ustar  \0"sv, "a tar archive; unpack it, and import each file", 257},
+    {"PAR1\x15", "a Parquet file; convert it to JSON or CSV"},
+    {"%PDF-", "a PDF document; save its table as CSV"},
+    {"\x6d\xe2\x99\x81", "a mongodump archive; restore it, and write JSON with mongoexport"},
+    {"<?xml", kMarkupAdvice},
+    {"<!DOCTYPE", kMarkupAdvice},
+    {"<!doctype", kMarkupAdvice},
+    {"<html", kMarkupAdvice},
+});
+
+std::string_view first_line_of(std::string_view text) {
+  return text.substr(0, text.find_first_of("\r\n"));
+}
+
+std::string_view after_white_space(std::string_view text) {
+  return text.substr(std::min(text.size(), text.find_first_not_of(kWhiteSpace)));
+}
+
+std::string_view after_first_line(std::string_view text) {
+  return after_white_space(text.substr(first_line_of(text).size()));
+}
+
+// Empty if the sample is not of a format that is known to be unreadable.
+std::string_view foreign_format(std::string_view sample) {
+  for (const ForeignFormat& format : kForeignFormats) {
+    if (sample.substr(std::min(sample.size(), format.offset)).starts_with(format.magic)) {
+      return format.advice;
+    }
+  }
+  const bool is_resp = sample.starts_with('*') && after_first_line(sample).starts_with('$');
+  return is_resp ? kRedisCommandsAdvice : std::string_view();
+}
+
+// A title or a column name may start with a bracket too: [Draft], [2024] Sales.
+bool starts_like_json(std::string_view text) {
+  if (!text.starts_with('[')) return text.starts_with('{');
+  const std::string_view inside = after_white_space(text.substr(1));
+  return inside.empty() || std::string_view("{[]\"/").find(inside[0]) != std::string_view::npos ||
+         first_line_of(text) == "[" || is_json(first_line_of(text));
+}
+
+// JSON after a comment or a bad line is still JSON, so that the message or --skip-bad fits it.
+bool holds_json(std::string_view sample) {
+  bool is_start = true;
+  for (std::string_view rest = after_white_space(sample); !rest.empty();
+       rest = after_first_line(rest)) {
+    const std::string_view line = first_line_of(rest);
+    if (is_start && starts_like_json(rest)) return true;
+    if (line.starts_with("{\"") && is_json(line)) return true;
+    is_start =
+        is_start && (line.starts_with('/') || line.starts_with('#') || line.starts_with('`'));
+  }
+  return false;
+}
+
+Result<SourceFormat> guess_format(TextInput& input) {
+  ReadBuffer& buffer = input.buffer();
+  // JSON Lines from a live pipe must not wait for a whole sample.
+  while (after_white_space(buffer.view()).empty() && buffer.view().size() < kSampleBytes &&
+         !buffer.has_ended()) {
+    ASHLAR_TRY(buffer.more().status());
+  }
+  if (after_white_space(buffer.view()).starts_with('{')) return SourceFormat::kJson;
+  ASHLAR_TRY(buffer.fill(kSampleBytes));
+  const std::string_view sample = buffer.view().substr(0, kSampleBytes);
+  if (const std::string_view advice = foreign_format(sample); !advice.empty()) {
+    return input.error_at(1, fmt::format("the file is {}", advice));
+  }
+  if (after_white_space(sample).empty() || holds_json(sample)) return SourceFormat::kJson;
+  if (first_line_of(sample).find('\0') == std::string_view::npos) return SourceFormat::kTable;
+  return input.error_at(
+      1,
+      "the file is binary, not JSON or CSV; if it is UTF-16 text, give --encoding "
+      "utf-16; if it is BSON, convert it with bsondump");
+}
+
+}  // namespace
+
+Result<std::unique_ptr<EntrySource>> open_source(RawInput raw, SourceOptions options,
+                                                 OnNote on_note) {
+  ASHLAR_TRY_ASSIGN(auto input, TextInput::open(std::move(raw), options.encoding));
+  if (options.format == SourceFormat::kGuess) {
+    ASHLAR_TRY_ASSIGN(options.format, guess_format(*input));
+  }
+  if (options.format == SourceFormat::kTable) {
+    return open_csv_source(std::move(input), std::move(options), std::move(on_note));
+  }
+  return open_json_source(std::move(input), std::move(options), std::move(on_note));
+}
+
+}  // namespace ashlar::tools

@@ -1,0 +1,56 @@
+// The text of a file to import: decompressed, in UTF-8, and without a byte order mark.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "tools/import/read_buffer.h"
+#include "tools/io/spool.h"
+
+namespace ashlar::tools {
+
+inline constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
+// The start of a text from which its format and layout are guessed.
+inline constexpr std::size_t kSampleBytes = std::size_t{256} << 10;
+
+struct RawInput {
+  std::string name;
+  ReadBytes read;
+  std::function<Status()> rewind{};  // empty for a pipe
+};
+
+// The text is not validated; parsers do that, because they know the line.
+//
+// Threads: one.
+class TextInput {
+ public:
+  // An empty `encoding` means UTF-8 or, by its zero bytes, UTF-16. A byte order mark overrides it.
+  static Result<std::unique_ptr<TextInput>> open(RawInput raw, std::string encoding);
+
+  const std::string& name() const { return raw_.name; }
+  // Invalid after allow_rewind() and rewind().
+  ReadBuffer& buffer() { return *buffer_; }
+
+  // Call it before anything is consumed. It reads all of a pipe into a spool.
+  Status allow_rewind();
+  Status rewind();
+
+  // The cause and the remedy for a byte of the text that is not UTF-8.
+  std::string encoding_problem(char byte) const;
+  // kInvalidArgument with "NAME, line N, PROBLEM".
+  Status error_at(uint64_t line, std::string_view problem) const;
+
+ private:
+  TextInput(RawInput raw, std::string encoding);
+  Status start();
+
+  const RawInput raw_;
+  std::string encoding_;  // empty: UTF-8
+  std::unique_ptr<Spool> spool_;
+  std::unique_ptr<ReadBuffer> buffer_;
+};
+
+}  // namespace ashlar::tools

@@ -1,0 +1,17 @@
+// Cells and lines of CSV (RFC 4180) and TSV, as they are written.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ashlar::tools {
+
+// Whether a spreadsheet might run the text as a formula, so that it needs an apostrophe before it.
+// Leading apostrophes are ignored, which makes the guard reversible.
+bool needs_formula_guard(std::string_view text);
+
+// One line, without its end. Cells are quoted if any reader might split or trim them.
+std::string csv_line(const std::vector<std::string>& cells, char delimiter = ',');
+
+}  // namespace ashlar::tools

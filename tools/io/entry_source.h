@@ -1,0 +1,33 @@
+// What an import reads: the entries of a file in any format. See tools/import/open_source.h.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "ashlar/result.h"
+#include "tools/io/json_lines.h"
+
+namespace ashlar::tools {
+
+// Receives a message for the user.
+using OnNote = std::function<void(const std::string& message)>;
+
+struct SourceEntry {
+  uint64_t line = 0;  // where the entry begins, or where the problem is
+  Status problem;     // why this part of the file is not an entry
+  JsonLine entry;
+};
+
+// Threads: one.
+class EntrySource {
+ public:
+  virtual ~EntrySource() = default;
+
+  // Reads the next entry or problem; false at the end. After an error, nothing more can be read.
+  virtual Result<bool> next(SourceEntry* read) = 0;
+  // Whether keys are made from documents, as opposed to the lines of an export, which state them.
+  virtual bool makes_keys() const = 0;
+};
+
+}  // namespace ashlar::tools
