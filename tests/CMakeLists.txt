@@ -100,8 +100,8 @@ ashlar_long_test(values_in_log ASHLAR_IMAGES=200)
 
 add_executable(make_format_corpus make_format_corpus.cc)
 target_link_libraries(make_format_corpus PRIVATE ashlar_test_support ashlar_test_flags)
-find_program(ASHLAR_PYTHON python3)
-if(ASHLAR_PYTHON AND NOT ASHLAR_SANITIZE)
+find_program(ASHLAR_ANY_PYTHON python3)
+if(ASHLAR_ANY_PYTHON AND NOT ASHLAR_SANITIZE)
   add_test(NAME format_reader COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/format_reader_test
     ${PROJECT_SOURCE_DIR} $<TARGET_FILE:make_format_corpus>)
   set_tests_properties(format_reader PROPERTIES TIMEOUT 600)

@@ -86,7 +86,7 @@ folder_order(src/env . posix,sim)
 folder_order(src/table format storage,cache values .)
 folder_order(src/db core memory log write background .)
 folder_order(src/commands core data,script)
-folder_order(src/server state run,admin io .)
+folder_order(src/server state run,admin replica,io .)
 folder_order(tools io,server query,inspect,import commands shell .)
 
 # "name: dep, dep" for each layer, in the build's order.

@@ -52,7 +52,7 @@ class RunningServer {
   }
 
   uint16_t port() const { return server_->state().settings.port.value_or(0); }
-  Database& database() const { return *server_->state().database; }
+  Database& database() const { return server_->state().shard->database(); }
   void wait_for_blocked_client() const {
     while (server_->state().gauges.blocked_clients == 0) std::this_thread::sleep_for(1ms);
   }

@@ -41,6 +41,7 @@
 
 #include "ashlar/backup.h"
 #include "ashlar/batch.h"
+#include "ashlar/changes.h"
 #include "ashlar/index.h"
 #include "ashlar/options.h"
 #include "ashlar/query.h"
@@ -285,6 +286,13 @@ class Database {
   // --- Moments -----------------------------------------------------------------------------------
 
   Snapshot snapshot() const;
+
+  // The commits from now on, or after a token or snapshot; see ashlar/changes.h. The first feed of
+  // a database that is open for writing raises its format version, and starts
+  // Options::log_retention.
+  //   kNotFound         the token is too old: the WAL no longer has the commits after it.
+  //   kInvalidArgument  the token is malformed, or names a state that this database has never had.
+  Result<ChangeFeed> changes(const ChangeOptions& options = {}) const;
 
   // --- Care --------------------------------------------------------------------------------------
 

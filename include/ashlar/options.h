@@ -113,8 +113,9 @@ struct Options {
   std::chrono::milliseconds lock_wait{0};
 
   // Bytes of old WAL to keep on disk after a flush, so that a change feed or a replica that is
-  // behind can resume; see ashlar/changes.h. The oldest part is removed first.
-  uint64_t log_retention = 0;
+  // behind can resume; see ashlar/changes.h. It applies once the database has had a feed or a
+  // replica. At most a quarter of the file system is used, and nothing when the disk is full.
+  uint64_t log_retention = uint64_t{256} << 20;
 };
 
 struct WriteOptions {

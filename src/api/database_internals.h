@@ -6,6 +6,9 @@
 namespace ashlar {
 
 struct DatabaseInternals {
+  // As Database::open(), for a replica or a cluster's shard. The caller sets the engine's relay.
+  static Result<std::unique_ptr<Database>> open_follower(const std::string& path,
+                                                         const Options& options);
   static Engine& engine(const Database& database) { return *database.engine_; }
   static IndexCatalogue& indexes(const Database& database) { return *database.parts_->indexes; }
   // The transaction from begin_transaction() on the calling thread; null if there is none.

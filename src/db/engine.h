@@ -1,9 +1,11 @@
 // The engine: one open database folder, without transactions, documents or queries.
 //
 // Engine is a facade. engine_open.cc connects its parts and opens and closes the folder, engine.cc
-// has the calls that involve more than one part, and engine_statistics.cc collects statistics.
+// has the calls that involve more than one part, engine_history.cc keeps the epochs, and
+// engine_statistics.cc collects statistics.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -38,6 +40,7 @@
 #include "db/memory/memtable_supply.h"
 #include "db/verification.h"
 #include "db/write/commit_pipeline.h"
+#include "db/write/commit_relay.h"
 #include "db/write/huge_values.h"
 #include "db/write/write_throttle.h"
 #include "env/env.h"
@@ -56,7 +59,10 @@ namespace ashlar {
 // Threads:   any, except for open().
 class Engine {
  public:
-  static Result<std::unique_ptr<Engine>> open(const std::string& path, const Options& options);
+  // kFollower: it begins no epoch, and its clock follows; see ExpiryClock::follow().
+  enum class Role : unsigned char { kLeader, kFollower };
+  static Result<std::unique_ptr<Engine>> open(const std::string& path, const Options& options,
+                                              Role role = Role::kLeader);
   ~Engine();
   // Stops background work and closes the WAL; only the destructor may follow. An error means that
   // acknowledged commits may be lost; see Database::close().
@@ -104,6 +110,8 @@ class Engine {
     return commits_.write(commit, durability);
   }
   Status write_through(CommitGate* gate, Commit* commit, std::optional<Durability> durability) {
+    if (CommitRelay* const to = relay()) [[unlikely]]
+      return to->commit(gate, commit);
     return commits_.write_through(gate, commit, durability);
   }
   bool may_stall_writer(std::size_t commit_bytes) const {
@@ -126,7 +134,7 @@ class Engine {
   // have been checked and must outlive the commit, which is that of a BegunCommit.
   Status add_set(std::string_view key, std::string_view value, uint64_t expires_at_ms,
                  Commit* commit) {
-    if (value.size() >= kHugeValueBytes) {
+    if (value.size() >= kHugeValueBytes && (commit->is_copy() || relay() == nullptr)) {
       return huge_values_.add_huge_set(key, value, expires_at_ms, commit);
     }
     commit->set(key, value, expires_at_ms, false);
@@ -138,6 +146,29 @@ class Engine {
   Status sync() { return commits_.sync(); }
   // The moment at which something written now expires; 0 for a ttl of zero.
   Result<uint64_t> expiry_of(std::chrono::milliseconds ttl) const;
+
+  // --- Change feeds and replication ---
+  SequenceNumber last_visible() const { return views_.visible(); }
+  // The WAL position after the newest commit, visible or not. Not in a read-only database.
+  uint64_t log_end() const { return log_.writer()->end(); }
+  CommitSignal& commit_signal() const { return commits_.signal(); }
+  LogBacklog& backlog() const { return log_.backlog(); }
+  void set_log_retention(uint64_t bytes) { log_.set_backlog_limit(bytes); }
+  ExpiryClock& clock() const { return context_.clock; }
+  History history() const { return versions_.history(); }
+  // Begins the first epoch, and with it the backlog, unless there is one.
+  Status require_history();
+  // For a replica: takes its primary's history, which includes its own last state.
+  Status adopt_history(const History& history);
+  // For a promotion, while nothing commits. Does nothing without a history.
+  Status begin_epoch();
+  // From now on write_through() calls the relay; null ends that. No commit may be under way.
+  void set_relay(CommitRelay* to) { relay_.store(to, std::memory_order_release); }
+  CommitRelay* relay() const { return relay_.load(std::memory_order_acquire); }
+  // write_through() past the relay, with Durability::kProcess.
+  Status write_directly(CommitGate* gate, Commit* commit) {
+    return commits_.write_through(gate, commit, Durability::kProcess);
+  }
 
   // --- Background ---
   Status flush() { return scheduler_.flush(); }
@@ -205,7 +236,10 @@ class Engine {
   Status admit_range_deletion();
   Status write_collection_format();
 
-  Status open_folder(uint64_t log_limit);
+  Status write_history(History history);
+  Status begin_epoch_at_opening();
+
+  Status open_folder(uint64_t log_limit, Role role);
   Result<bool> claim_folder();
   void start_background_work();
   Status close_log();
@@ -235,6 +269,9 @@ class Engine {
   LogMaintenance log_maintenance_;
   CompactionTriggers triggers_;
   ScrubSchedule scrub_;
+
+  Mutex history_mutex_;  // one change of the history at a time; taken before the manifest's lock
+  std::atomic<CommitRelay*> relay_{nullptr};
 };
 
 }  // namespace ashlar

@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "db/engine.h"
+#include "db/folder_swap.h"
 #include "db/free_folder.h"
 #include "db/recovery.h"
 #include "env/posix/posix_env.h"
@@ -102,14 +103,17 @@ CommitPipeline::Hooks Engine::commit_hooks() {
       .free_disk_space =
           [this](bool by_flush) {
             static_cast<void>(by_flush ? scheduler_.flush() : scheduler_.wait_for_merges());
+            log_.drop_backlog();
             memory_.collect_retired();
           },
       .admit_range_deletion = [this] { return admit_range_deletion(); },
       .wait_for_job = [this] { return wait_for_job().value_or(false); },
+      .drop_backlog = [this] { return log_.drop_backlog(); },
   };
 }
 
-Result<std::unique_ptr<Engine>> Engine::open(const std::string& path, const Options& options) {
+Result<std::unique_ptr<Engine>> Engine::open(const std::string& path, const Options& options,
+                                             Role role) {
   ASHLAR_TRY(check_options(options));
   if (path.find('\0') != std::string::npos) {  // the system would take what is before it
     return Status::invalid_argument("the path has a NUL byte");
@@ -120,7 +124,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const std::string& path, const Opti
     std::unique_ptr<Engine> engine(new Engine(path, options, env));
     Status opened;
     try {
-      opened = engine->open_folder(log_limit);
+      opened = engine->open_folder(log_limit, role);
     } catch (const std::system_error& error) {  // the executor's begin here
       opened = Status::busy(path + ": can't start a thread: " + error.what());
     }
@@ -138,7 +142,8 @@ Result<std::unique_ptr<Engine>> Engine::open(const std::string& path, const Opti
   }
 }
 
-Status Engine::open_folder(uint64_t log_limit) {
+Status Engine::open_folder(uint64_t log_limit, Role role) {
+  if (role == Role::kFollower) context_.clock.follow();
   if (context_.options.memory_budget.value_or(0) > pools_.budget.total()) {
     context_.log(LogLevel::kWarning,
                  "memory_budget is taken as " + std::to_string(pools_.budget.total()) +
@@ -153,6 +158,7 @@ Status Engine::open_folder(uint64_t log_limit) {
                     log_limit);
   ASHLAR_TRY(exists ? recovery.recover_log() : recovery.create_database());
   views_.make_visible(commits_.last_sequence());
+  if (role == Role::kLeader && !read_only()) ASHLAR_TRY(begin_epoch_at_opening());
   start_background_work();
   return {};
 }
@@ -169,6 +175,12 @@ Result<bool> Engine::claim_folder() {
     ASHLAR_TRY(context_.env.sync_folder(parent.empty() ? "." : std::string(parent)));
   }
   Result<bool> exists = find_database(context_.env, context_.path);
+  // Without CURRENT, a replica may have been stopped while it replaced its files.
+  if (!exists.value_or(false) && folder_exists && !context_.options.read_only &&
+      context_.env.is_name_taken(join_path(context_.path, kIncomingFolderName))) {
+    ASHLAR_TRY(finish_swap(context_.env, context_.path));
+    exists = find_database(context_.env, context_.path);
+  }
   // The lock is a file, which nobody wants in a folder of something else.
   const bool is_refused =
       exists.ok() ? !*exists && !may_create : exists.status().is(StatusCode::kInvalidArgument);

@@ -108,6 +108,14 @@ void IndexBuilder::remove(IndexId id) {
   changed_.notify_all();
 }
 
+void IndexBuilder::clear() {
+  {
+    const std::lock_guard lock(mutex_);
+    jobs_.clear();
+  }
+  changed_.notify_all();
+}
+
 void IndexBuilder::stop() {
   std::unique_lock lock(mutex_);
   stopping_ = true;

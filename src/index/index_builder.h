@@ -37,6 +37,8 @@ class IndexBuilder : public std::enable_shared_from_this<IndexBuilder> {
   void add(std::shared_ptr<const Index> index, BuildProgress progress);
   // Gives up an index; a chunk of it may still be on its way.
   void remove(IndexId id);
+  // The same for all.
+  void clear();
   // Begins nothing more, and waits for the chunk that is being worked at.
   void stop();
 

@@ -13,13 +13,6 @@
 namespace ashlar {
 namespace {
 
-// [ENG-4]: another number than before, odd if something has to be written along.
-uint64_t next_rules(uint64_t rules, const std::vector<ListedIndex>& indexes) {
-  const bool any = std::any_of(indexes.begin(), indexes.end(),
-                               [](const ListedIndex& listed) { return listed.kept_up(); });
-  return (rules / 2 + 1) * 2 + (any ? 1 : 0);
-}
-
 IndexDefinition definition_now(const ListedIndex& listed) {
   IndexDefinition definition = listed.index->definition();
   definition.state = listed.state;
@@ -84,10 +77,11 @@ IndexCatalogue::~IndexCatalogue() {
 
 // --- Opening ---------------------------------------------------------------------------------
 
-Result<std::unique_ptr<IndexCatalogue>> IndexCatalogue::open(Engine& engine, const Logger& logger) {
+Result<std::unique_ptr<IndexCatalogue>> IndexCatalogue::open(Engine& engine, const Logger& logger,
+                                                             Engine::Role role) {
   std::unique_ptr<IndexCatalogue> catalogue(new IndexCatalogue(engine));
   ASHLAR_TRY(catalogue->load());
-  if (engine.read_only()) return catalogue;
+  if (engine.read_only() || role == Engine::Role::kFollower) return catalogue;
   const auto stored = catalogue->shared_set();
   ASHLAR_TRY(catalogue->update_stored_indexes());
   catalogue->finish_upgrades(*stored, logger);
@@ -219,6 +213,13 @@ Status IndexCatalogue::make_change(bool may_wait, const Make& make) {
   return make();
 }
 
+Status IndexCatalogue::lead() {
+  return make_change(true, [this] {
+    builder_->clear();
+    return update_stored_indexes();
+  });
+}
+
 void IndexCatalogue::end_change() {
   {
     const std::lock_guard lock(change_mutex_);
@@ -296,6 +297,8 @@ Status IndexCatalogue::create_within_change(std::string_view name, const IndexOp
     return Status::too_large("a database has at most " + std::to_string(kMaximumIndexes) +
                              " indexes");
   }
+  // Copied commits may have created indexes.
+  if (!set->indexes().empty()) next_id_ = std::max(next_id_, set->indexes().back().index->id() + 1);
   IndexDefinition definition;
   definition.id = next_id_;
   definition.name = name;

@@ -37,7 +37,9 @@ class IndexCatalogue : public WriteCompanionSource {
   // Reads the definitions, and goes on building what was being built. Unless the engine is
   // read-only, rebuilds the indexes of an older definition version before it returns, and warns
   // `logger` of those that fail.
-  static Result<std::unique_ptr<IndexCatalogue>> open(Engine& engine, const Logger& logger = {});
+  // A follower only reads the definitions; see follow().
+  static Result<std::unique_ptr<IndexCatalogue>> open(Engine& engine, const Logger& logger = {},
+                                                      Engine::Role role = Engine::Role::kLeader);
   // Stops building; it goes on when the database is opened again.
   ~IndexCatalogue() override;
 
@@ -46,6 +48,15 @@ class IndexCatalogue : public WriteCompanionSource {
   Status drop(std::string_view name);
   Status rebuild(std::string_view name, bool wait = true);
   Result<std::vector<IndexInfo>> list() const;
+
+  // For a database that gets definitions and entries from another; see index_catalogue_copies.cc.
+  // Stops all builds. Their progress is stored, and goes on with the copied commits.
+  void follow();
+  // Resumes the builds, once the engine takes commits of its own again.
+  Status lead();
+  // Writes a commit that is marked as a copy, with its changes of definitions. `sequence` is the
+  // one that it must get, or 0 for any; kConflict otherwise. From one thread at a time.
+  Status write_copy(Commit* commit, SequenceNumber sequence);
 
   // The set as it is now. The reference is valid under the caller's EpochGuard.
   const IndexSet& set() const { return *set_.load(std::memory_order_acquire); }
@@ -61,9 +72,11 @@ class IndexCatalogue : public WriteCompanionSource {
  private:
   friend class IndexBuilder;
   class ChangeGate;
+  class CopyGate;
 
   explicit IndexCatalogue(Engine& engine);
   Status load();
+  Result<std::vector<ListedIndex>> indexes_after(const Commit& commit);
   Status update_stored_indexes();
   void finish_upgrades(const IndexSet& stored, const Logger& logger);
   Status load_definition(std::string_view key, std::string_view text,

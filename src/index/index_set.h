@@ -1,6 +1,7 @@
 // The indexes of a database at one moment, and what writing a document writes along.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -31,6 +32,13 @@ struct ListedIndex {
            index->collation()->version() != index->definition().collation_version;
   }
 };
+
+// [ENG-4]: another number than before, odd if something has to be written along.
+inline uint64_t next_rules(uint64_t rules, const std::vector<ListedIndex>& indexes) {
+  const bool any = std::any_of(indexes.begin(), indexes.end(),
+                               [](const ListedIndex& listed) { return listed.kept_up(); });
+  return (rules / 2 + 1) * 2 + (any ? 1 : 0);
+}
 
 // Ownership: shared by the catalogue and by the transactions that write under it.
 // Threads:   any; never changes once others have it.

@@ -55,6 +55,10 @@ class Reply {
   void insert_array(std::size_t position, std::size_t elements);
   void insert_map(std::size_t position, std::size_t pairs);
   void insert_set(std::size_t position, std::size_t elements);
+  // The same for complete frames.
+  void insert(std::size_t position, std::string_view frames) {
+    if (admit(frames.size())) out_.insert(position, frames);
+  }
   // Discards what was written after `position`, and an overflow with it.
   void truncate(std::size_t position);
 

@@ -13,8 +13,11 @@
 #include "api/database_internals.h"
 #include "commands/data/families.h"
 #include "commands/script/script_commands.h"
+#include "replication/folder_transfer.h"
 #include "server/admin/admin_commands.h"
 #include "server/io/client_loop.h"
+#include "server/replica/replication_commands.h"
+#include "server/run/change_commands.h"
 #include "server/run/sweeper.h"
 #include "server/run/transaction_commands.h"
 
@@ -36,17 +39,6 @@ uint64_t descriptors_for_clients() {
   if (getrlimit(RLIMIT_NOFILE, &allowed) != 0) return UINT64_MAX;
   const uint64_t reserve = std::clamp<uint64_t>(allowed.rlim_cur / 8, kLeastReserve, kMostReserve);
   return allowed.rlim_cur > 2 * reserve ? allowed.rlim_cur - reserve : allowed.rlim_cur / 4;
-}
-
-Result<std::unique_ptr<Database>> open_database(const ServerState& state) {
-  Options options;
-  options.memory_budget = state.settings.memory;
-  options.durability = state.settings.durability;
-  options.env = state.settings.env;
-  options.logger = [log = state.log](LogLevel level, std::string_view message) {
-    log(level, "engine", {{"message", std::string(message)}});
-  };
-  return Database::open(state.settings.dir, options);
 }
 
 void fill_in_defaults(const Engine& engine, Settings* settings) {
@@ -73,19 +65,19 @@ struct Server::Parts {
   Status stop();
 
   ServerState state;
-  std::unique_ptr<CollectionIds> ids;
   PubSub pubsub{&state.gauges};
   std::unique_ptr<ClientMemory> memory;
+  std::unique_ptr<Parking> parking;
   std::unique_ptr<Executor> executor;
   std::unique_ptr<Writer> writer;
   std::unique_ptr<Workers> readers;
   std::unique_ptr<Workers> scanners;
   std::unique_ptr<Sweeper> sweeper;
+  std::unique_ptr<Replication> replication;
   std::vector<std::unique_ptr<ClientLoop>> loops;
   std::vector<std::unique_ptr<net::Listener>> listeners;  // on the first loop
 
   const uint64_t client_descriptors = descriptors_for_clients();
-  uint64_t last_client_id = 0;  // the first loop's
 
   std::mutex stop_mutex;
   std::condition_variable stop_requested;
@@ -93,25 +85,34 @@ struct Server::Parts {
 };
 
 Status Server::Parts::open() {
-  ASHLAR_TRY_ASSIGN(state.database, open_database(state));
-  Engine& engine = DatabaseInternals::engine(*state.database);
-  engine.stop_yielding_to_readers();
-  fill_in_defaults(engine, &state.settings);
-  ASHLAR_TRY_ASSIGN(const uint64_t first_id, first_free_collection_id(engine));
-  ids = std::make_unique<CollectionIds>(first_id);
+  Shard& shard = *state.shard;
+  const std::string& folder = state.settings.dir;
+  const Options options = database_options(state);
+  ASHLAR_TRY_ASSIGN(auto database, state.settings.primary
+                                       ? DatabaseInternals::open_follower(folder, options)
+                                       : Database::open(folder, options));
+  shard.open(std::move(database));
+  ASHLAR_TRY(replication::remove_transfer_leftovers(shard.engine().env(), shard.engine().path()));
+  fill_in_defaults(shard.engine(), &state.settings);
+  ASHLAR_TRY_ASSIGN(const uint64_t first_id, first_free_collection_id(shard.engine()));
+  shard.ids.restart_at(first_id);
   memory = std::make_unique<ClientMemory>(&state);
-  executor = std::make_unique<Executor>(&state, ids.get(), &pubsub);
-  writer = std::make_unique<Writer>(&state, executor.get(), &pubsub);
+  parking = std::make_unique<Parking>(&state.gauges);
+  executor = std::make_unique<Executor>(&state, &pubsub);
+  writer = std::make_unique<Writer>(&state, &shard, executor.get(), &pubsub, parking.get());
+  shard.writer = writer.get();
+  replication = std::make_unique<Replication>(&state, parking.get(), &pubsub);
   readers = std::make_unique<Workers>(executor.get(), Place::kReader, kReaderThreads);
   scanners = std::make_unique<Workers>(executor.get(), Place::kScanner, kScannerThreads);
   for (unsigned i = 0; i < state.settings.threads; ++i) {
     loops.push_back(std::make_unique<ClientLoop>(
-        ClientLoop::Parts{state, *executor, *writer, *readers, *scanners, pubsub, *memory}));
+        ClientLoop::Parts{state, *executor, *parking, *readers, *scanners, pubsub, *memory}));
   }
   connect_controls();
   ASHLAR_TRY(listen());
   add_commands();
-  sweeper = std::make_unique<Sweeper>(&state, ids.get());
+  if (state.settings.primary) ASHLAR_TRY(replication->follow(*state.settings.primary).status());
+  sweeper = std::make_unique<Sweeper>(&state, &shard);
   for (const auto& loop : loops) loop->start();
   return {};
 }
@@ -127,14 +128,17 @@ void Server::Parts::add_commands() {
   add_sorted_set_commands(table);
   add_stream_commands(table);
   add_json_commands(table);
-  add_query_commands(table, state.database.get());
+  add_query_commands(
+      table, [](const Call& call) -> Database& { return client_of(call).shard->database(); });
+  add_change_commands(table);
+  add_replication_commands(&state, replication.get());
   add_script_commands(table, &state.tunables.scripts, [this](int level, std::string_view message) {
     constexpr LogLevel kLevels[] = {LogLevel::kDebug, LogLevel::kDebug, LogLevel::kInfo,
                                     LogLevel::kWarning};
     state.log(kLevels[std::clamp(level, 0, 3)], "script", {{"message", std::string(message)}});
   });
   add_pubsub_commands(table, &pubsub);
-  add_transaction_commands(&state, &writer->state());
+  add_transaction_commands(&state);
   add_admin_commands(&state);
 }
 
@@ -148,6 +152,18 @@ void Server::Parts::connect_controls() {
   state.controls.unsubscribe = [this](uint64_t client_id) {
     for (const auto& loop : loops) loop->unsubscribe(client_id);
   };
+  state.controls.apply_tunables = [this] {
+    state.shard->engine().set_log_retention(state.tunables.backlog_bytes);
+    replication->replicas().wake();
+  };
+  state.controls.describe_replication = [this] {
+    return describe_replication(state, *replication);
+  };
+  state.controls.await_replicas = [this](uint64_t sequence) {
+    return replication->replicas().await_durable(sequence);
+  };
+  pubsub.set_forwarder(
+      [this](const Message& message) { replication->replicas().forward(message); });
   state.controls.request_stop = [this] { request_stop(); };
 }
 
@@ -182,7 +198,7 @@ void Server::Parts::accept(net::Accepted accepted) {
     return net::refuse(accepted, "-ERR max number of clients reached\r\n");
   }
   ++state.counters.connections;
-  const uint64_t id = ++last_client_id;
+  const uint64_t id = state.clients.new_id();
   loops[id % loops.size()]->adopt(std::move(accepted), id);
 }
 
@@ -204,15 +220,20 @@ Status Server::Parts::stop() {
     }
   }
   for (const auto& loop : loops) loop->join();
+  if (replication != nullptr) replication->stop();
   sweeper.reset();
   scanners.reset();
   readers.reset();
   if (writer != nullptr) writer->stop();
+  if (parking != nullptr) parking->stop();
   listeners.clear();
   loops.clear();
+  Status failure = replication == nullptr ? Status() : replication->failure();
+  replication.reset();
   writer.reset();
   state.commands.reset();
-  return Database::close(std::move(state.database));
+  ASHLAR_TRY(Database::close(state.shard->take_database()));
+  return failure;
 }
 
 Server::Server(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}

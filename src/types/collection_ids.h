@@ -29,6 +29,8 @@ Result<uint64_t> first_free_collection_id(Engine& engine);
 class CollectionIds {
  public:
   explicit CollectionIds(uint64_t first) : next_(first) {}
+  // While no transaction that takes ids can commit.
+  void restart_at(uint64_t first) { next_ = first; }
   uint64_t take() { return next_.fetch_add(1, std::memory_order_relaxed); }
 
  private:

@@ -24,6 +24,7 @@ enum class Tag : unsigned char {
   kAddedScatteredValueFile = 14,  // its values' neighbours in key order lie in other files
   kQuarterExpired = 15,           // of the table that was added last
   kFormatVersion = 16,
+  kHistory = 17,
 };
 
 void append_tagged(std::string* out, Tag tag, uint64_t value) {
@@ -132,6 +133,10 @@ Status read_field(uint64_t tag, ByteReader* in, VersionEdit* edit) {
   switch (static_cast<Tag>(tag)) {
     case Tag::kFormatVersion:
       return read_format_version(in, edit);
+    case Tag::kHistory: {
+      ASHLAR_TRY_ASSIGN(edit->history, History::decode(in->prefixed()));
+      return {};
+    }
     case Tag::kDatabaseId:
       edit->database_id = in->varint();
       return {};
@@ -210,6 +215,10 @@ void VersionEdit::append_to(std::string* out) const {
   append_if(out, Tag::kLastSequence, last_sequence);
   append_if(out, Tag::kLogStart, log_start);
   append_if(out, Tag::kLogSynced, log_synced);
+  if (history) {
+    append_varint(out, static_cast<uint64_t>(Tag::kHistory));
+    append_prefixed(out, history->encode());
+  }
   for (const uint64_t number : removed_partitions) {
     append_tagged(out, Tag::kRemovedPartition, number);
   }

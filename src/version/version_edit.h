@@ -8,6 +8,7 @@
 
 #include "table/format/table_summary.h"
 #include "table/values/value_file_builder.h"
+#include "version/history.h"
 
 namespace ashlar {
 
@@ -35,6 +36,9 @@ struct PartitionStart {
 // The format version of a folder that may hold collections or the server's other system keys.
 // Releases that do not know it refuse the folder. No manifest names versions 1 and 2.
 inline constexpr uint64_t kCollectionFormat = 3;
+// The format version of a folder whose manifest has a History. Its tag alone makes older releases
+// refuse it.
+inline constexpr uint64_t kHistoryFormat = 4;
 
 struct VersionEdit {
   bool has_collection_format = false;   // from this edit on, for ever
@@ -43,6 +47,7 @@ struct VersionEdit {
   std::optional<SequenceNumber> last_sequence;  // at least that of everything in tables
   std::optional<uint64_t> log_start;            // position from which on the log is not in tables
   std::optional<uint64_t> log_synced;  // position up to which the log was known to be on disk
+  std::optional<History> history;      // replaces the one before
   std::vector<uint64_t> removed_partitions;
   std::vector<PartitionStart> added_partitions;
   std::vector<uint64_t> removed_tables;

@@ -185,6 +185,10 @@ void VersionSet::note(const VersionEdit& edit) {
   const std::lock_guard lock(mutex_);
   if (edit.has_collection_format) has_collection_format_ = true;
   if (edit.database_id) database_id_ = *edit.database_id;
+  if (edit.history) {
+    history_ = *edit.history;
+    has_history_ = !history_.epochs.empty();
+  }
   if (edit.next_file_number && *edit.next_file_number > next_file_number_.load()) {
     next_file_number_ = *edit.next_file_number;
   }
@@ -203,13 +207,31 @@ Status VersionSet::create() {
 Status VersionSet::become_another() {
   const std::lock_guard apply_lock(apply_mutex_);
   database_id_ = env_.random();
+  // A restore replays commits without knowing their epochs.
+  VersionEdit forgetting;
+  forgetting.history.emplace();
+  note(forgetting);
   return start_manifest(state_);
+}
+
+History VersionSet::history() const {
+  const std::lock_guard lock(mutex_);
+  return history_.epochs.empty() ? History{database_id_, {}} : history_;
+}
+
+void VersionSet::defer_history(History history) {
+  const std::lock_guard apply_lock(apply_mutex_);
+  VersionEdit edit;
+  edit.history = std::move(history);
+  note(edit);
+  manifest_.reset();
 }
 
 VersionEdit VersionSet::describe(const State& state) const {
   VersionEdit whole = state.whole();
   whole.has_collection_format = has_collection_format();
   whole.database_id = database_id_;
+  if (has_history()) whole.history = history();
   whole.next_file_number = next_file_number_.load();
   whole.last_sequence = last_sequence_.load();
   const LogBounds log = log_bounds();

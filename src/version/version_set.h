@@ -50,6 +50,11 @@ class VersionSet {
   uint64_t database_id() const { return database_id_; }
   // Whether the manifest durably has kCollectionFormat.
   bool has_collection_format() const { return has_collection_format_.load(); }
+  // Whether history() has epochs. Without any, its origin is the database's id.
+  bool has_history() const { return has_history_.load(); }
+  History history() const;
+  // After an edit with this history has found the disk full: the next manifest has it.
+  void defer_history(History history);
   // From now on this is another database, in a new manifest: for one of several copies.
   Status become_another();
 
@@ -138,11 +143,13 @@ class VersionSet {
   std::shared_ptr<const Version> current_;
   uint64_t log_start_ = 0;
   uint64_t log_synced_ = 0;
+  History history_;
 
   uint64_t database_id_ = 0;
   std::atomic<uint64_t> next_file_number_{1};
   std::atomic<SequenceNumber> last_sequence_{0};
   std::atomic<bool> has_collection_format_{false};
+  std::atomic<bool> has_history_{false};
 };
 
 }  // namespace ashlar

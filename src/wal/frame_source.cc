@@ -106,10 +106,12 @@ Result<std::unique_ptr<RingSource>> RingSource::open(Env& env, const std::string
 }
 
 Result<std::string_view> RingSource::read(uint64_t position, std::size_t bytes) {
-  if (bytes > size_) return std::string_view();
+  if (bytes > size_ || position > limit_ || bytes > limit_ - position) return std::string_view();
   const uint64_t offset = position & (size_ - 1);
   const std::size_t first = size_ - offset;
-  if (bytes <= first) return window_.read(*file_, offset, position, bytes, first);
+  if (bytes <= first) {
+    return window_.read(*file_, offset, position, bytes, std::min(first, limit_ - position));
+  }
   around_the_end_.resize(bytes);
   ASHLAR_TRY(file_->read(offset, around_the_end_.data(), first));
   ASHLAR_TRY(file_->read(0, around_the_end_.data() + first, bytes - first));

@@ -92,6 +92,8 @@ class RingSource final : public FrameSource {
   Result<std::string_view> read(uint64_t position, std::size_t bytes) override;
   // The next read sees the file as it is then.
   void forget() { window_.forget(); }
+  // Nothing at or after this position is read, so that the window holds only finished frames.
+  void set_limit(uint64_t position) { limit_ = position; }
   uint64_t size() const { return size_; }
 
  private:
@@ -99,6 +101,7 @@ class RingSource final : public FrameSource {
 
   const std::unique_ptr<File> file_;
   const uint64_t size_;
+  uint64_t limit_ = UINT64_MAX;
   ReadWindow window_;
   std::string around_the_end_;
 };

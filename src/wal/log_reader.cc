@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "wal/frame_source.h"
+#include "wal/log_chain.h"
 #include "wal/log_segment.h"
 
 namespace ashlar {
@@ -12,12 +13,6 @@ namespace {
 
 constexpr uint64_t kRewrittenBytes = 256 << 10;  // at a time
 constexpr uint64_t kUncachedAtOnce = 1 << 20;
-
-// A segment and how far the log goes on in it: to its end, or to where a newer generation starts.
-struct ChainLink {
-  SegmentInfo info;
-  uint64_t end = 0;
-};
 
 // What a live writer has taken away since it was listed is no damage.
 Status busy_if_not_found(Status status) {
@@ -116,24 +111,16 @@ class Replay {
 
 // Keeps the segments that make up the log from `from` on [LOG-8].
 Status Replay::make_chain(const std::vector<SegmentInfo>& segments) {
-  uint64_t newer_start = UINT64_MAX;       // of the generations behind the one looked at
-  const SegmentInfo* following = nullptr;  // the one behind, in use or not
-  for (auto it = segments.rbegin(); it != segments.rend(); ++it) {
-    const bool same = following != nullptr && following->generation == it->generation;
-    if (following != nullptr && !same) newer_start = std::min(newer_start, following->start);
-    const bool superseded = same && following->start == it->start;
-    const bool is_void = it->start >= newer_start || superseded;
-    const ChainLink link{*it, std::min(it->end(), newer_start)};
-    const bool before_from = !chain_.empty() && link.end <= from_;
-    if (is_void || before_from) {
-      end_.leftovers.push_back(it->number);
-      if (!is_void) end_.finished.push_back(it->number);
-    } else {
+  LogChain chain = chain_segments(segments);
+  end_.leftovers.insert(end_.leftovers.end(), chain.unused.begin(), chain.unused.end());
+  for (const ChainLink& link : chain.links) {
+    if (link.end > from_ || &link == &chain.links.back()) {
       chain_.push_back(link);
+    } else {
+      end_.leftovers.push_back(link.info.number);
+      end_.finished.push_back(link.info);
     }
-    following = &*it;
   }
-  std::reverse(chain_.begin(), chain_.end());
   return check_chain();
 }
 

@@ -39,7 +39,7 @@ struct LogEnd {
   // Numbers of segment files that hold nothing of the log, to be removed when a LogWriter has been
   // created: made ahead of need and not used, wiped, left by a crash, or wholly before `from`.
   std::vector<uint64_t> leftovers;
-  std::vector<uint64_t> finished;         // of the leftovers, those that hold the log before `from`
+  std::vector<SegmentInfo> finished;      // of the leftovers, those that hold the log before `from`
   bool ended = false;                     // by whoever wrote it: nobody needs the ring
   uint64_t ring_bytes_used = 0;           // in frames that only the ring holds
   std::vector<LogRange> ring_ranges;      // where those are

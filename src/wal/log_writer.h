@@ -195,6 +195,8 @@ class LogWriter {
   // call.
   Status release(uint64_t position);
 
+  // Those that are not released, oldest first.
+  std::vector<SegmentInfo> segments() const;
   // The segments that may be shared: made by this object, and wholly within [from, to), which is at
   // most end(). They stay until they are released. None if links can't be made here.
   std::vector<SegmentInfo> segments_within(uint64_t from, uint64_t to) const;

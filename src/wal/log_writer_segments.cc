@@ -458,6 +458,14 @@ std::vector<SegmentInfo> LogWriter::take_released(uint64_t position) {
   return released;
 }
 
+std::vector<SegmentInfo> LogWriter::segments() const {
+  std::vector<SegmentInfo> all;
+  const std::lock_guard lock(segments_mutex_);
+  all.reserve(segments_.size());
+  for (const auto& segment : segments_) all.push_back(segment->info);
+  return all;
+}
+
 std::vector<SegmentInfo> LogWriter::segments_within(uint64_t from, uint64_t to) const {
   std::vector<SegmentInfo> within;
   const std::lock_guard lock(segments_mutex_);

@@ -89,13 +89,13 @@ Status take_socket_path(const std::string& text, Configuration& configuration) {
   return {};
 }
 
-Status take_password(const std::string& path, Configuration& configuration) {
+Status take_secret(const std::string& path, std::string* target) {
   ASHLAR_TRY_ASSIGN(std::string password, read_small_file(path, kMaximumPasswordFileBytes));
   password.erase(password.find_last_not_of("\r\n") + 1);
   if (password.empty() || password.find('\n') != std::string::npos) {
     return Status::invalid_argument("'" + path + "' must hold one line, the password");
   }
-  configuration.settings.password = std::move(password);
+  *target = std::move(password);
   return {};
 }
 
@@ -111,7 +111,17 @@ std::vector<SettingSpec> startup_specs() {
       {"bind", "ADDRESS", "addresses to listen on, separated by commas (127.0.0.1)", take_addresses,
        true},
       {"unix-socket", "PATH", "also listen on this Unix socket", take_socket_path},
-      {"password-file", "FILE", "require AUTH with the password in this file", take_password},
+      {"password-file", "FILE", "require AUTH with the password in this file",
+       [](Text text, Configuration& to) { return take_secret(text, &to.settings.password); }},
+      {"replicaof", "HOST:PORT", "be a read-only replica of that server",
+       [](Text text, Configuration& to) -> Status {
+         ASHLAR_TRY_ASSIGN(to.settings.primary, net::Address::parse(text));
+         return {};
+       }},
+      {"primary-password-file", "FILE", "the password of the primary (that of --password-file)",
+       [](Text text, Configuration& to) {
+         return take_secret(text, &to.settings.primary_password);
+       }},
       {"allow-remote-without-password", "", "listen beyond loopback even without a password",
        [](Text text, Configuration& to) {
          return choose(text, {{"true", true}, {"false", false}, {"1", true}, {"0", false}},

@@ -3,6 +3,7 @@
 #include <new>
 
 #include "commands/core/effects.h"
+#include "commands/core/session.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar::redis {
@@ -48,7 +49,9 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   ASHLAR_TRY(outer.allowance().spend());
   Call call{command, args, *reply, outer.store, *database, outer.session, outer.effects};
   const std::size_t memory_used = outer.allowance().memory_used();
-  Status status = run_atomically(call);
+  const Status* const refusal = outer.session.write_refusal;
+  const bool is_refused = refusal != nullptr && command.has(kWrite) && !command.has(kScript);
+  Status status = is_refused ? *refusal : run_atomically(call);
   outer.allowance().restore_memory_used(memory_used);
   command.counters.calls.fetch_add(1, std::memory_order_relaxed);
   if (status.ok()) return {};

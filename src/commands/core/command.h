@@ -41,8 +41,12 @@ enum CommandFlag : uint32_t {
   kNotQueued = 1U << 11,        // runs at once inside MULTI
   kAdmin = 1U << 12,
   kPubSub = 1U << 13,
-  kSecret = 1U << 14,     // its arguments are never logged
-  kOwnCommit = 1U << 15,  // runs on the writer's thread between batches, and commits by itself
+  kSecret = 1U << 14,        // its arguments are never logged
+  kOwnCommit = 1U << 15,     // runs on the writer's thread between batches, and commits by itself
+  kCommitsAside = 1U << 16,  // changes data from a worker, outside the writer
+  kScript = 1U << 17,        // has kWrite, but a replica runs it until it writes
+  kAfterBatch =
+      1U << 18,  // outside MULTI, runs only once the client's earlier writes are committed
 };
 
 // Which arguments are keys, as COMMAND reports it. A negative `last` counts from the end.

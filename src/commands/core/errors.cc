@@ -5,6 +5,7 @@ namespace {
 
 // Begins the message of a command_error(). No message of the engine has a control character.
 constexpr char kVerbatimMark = '\x01';
+constexpr std::string_view kUncertainCode = "UNCERTAIN ";
 constexpr std::size_t kExcerptBytes = 128;
 
 std::string_view code_of(StatusCode code) {
@@ -41,6 +42,19 @@ Status syntax_error() {
 
 Status arity_error(std::string_view name) {
   return command_error("ERR wrong number of arguments for '" + std::string(name) + "' command");
+}
+
+Status replica_refusal() {
+  return command_error("READONLY You can't write against a read only replica.");
+}
+
+Status uncertain_error(std::string_view reason) {
+  return command_error(std::string(kUncertainCode) +
+                       "the write may or may not have taken effect: " + std::string(reason));
+}
+
+bool is_uncertain(const Status& status) {
+  return !status.ok() && error_text(status).starts_with(kUncertainCode);
 }
 
 Status aborted_exec(const Status& reason) {

@@ -14,6 +14,12 @@ Status syntax_error();
 // `name` in lower case, such as "mset" or "client|kill".
 Status arity_error(std::string_view name);
 
+// READONLY.
+Status replica_refusal();
+// For a write that may or may not have taken effect.
+Status uncertain_error(std::string_view reason);
+bool is_uncertain(const Status& status);
+
 // For an EXEC of which nothing took effect.
 Status aborted_exec(const Status& reason);
 

@@ -9,6 +9,7 @@ namespace ashlar::redis {
 
 Status OpenTransaction::check_age() {
   if (state != nullptr && state->usable().ok()) return {};
+  state.reset();  // before its lease
   *this = {};
   return command_error(
       "TXABORTED the transaction was open for too long and was rolled back; end it with "

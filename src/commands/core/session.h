@@ -46,6 +46,7 @@ struct OpenTransaction {
   Status check_age();
   std::size_t memory_bytes() const;
 
+  std::shared_ptr<const void> lease;        // keeps the database open for `state`
   std::shared_ptr<TransactionState> state;  // null once it was rolled back for its age
   Effects effects;
   std::size_t savepoint_bytes = 0;
@@ -66,6 +67,8 @@ struct Session : BatchState {
   // Of channels, patterns and shard channels together.
   std::size_t subscription_count = 0;
   std::unique_ptr<OpenTransaction> transaction;
+  // The error of any command that writes, as of the running request; null if it may.
+  const Status* write_refusal = nullptr;
 
   bool is_in_multi() const { return queue != nullptr; }
   // Ends MULTI and WATCH.

@@ -21,6 +21,10 @@ void WatchTable::note_range_deletion(std::string_view from, std::string_view to)
   }
 }
 
+void WatchTable::violate_all() {
+  for (const auto& [key, watched] : keys_) ++watched->writes;
+}
+
 void WatchTable::prune() {
   std::erase_if(keys_, [](const auto& entry) { return entry.second.use_count() == 1; });
   prune_size_ = std::max(kFirstPruneSize, 2 * keys_.size());

@@ -40,6 +40,8 @@ class WatchTable {
   void note_write(std::string_view key);
   // An empty `to` means no end.
   void note_range_deletion(std::string_view from, std::string_view to);
+  // As if every key had been written.
+  void violate_all();
   // Forgets the keys that no client watches any more.
   void prune();
 

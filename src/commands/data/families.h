@@ -19,6 +19,8 @@ void add_sorted_set_commands(CommandTable* table);
 void add_stream_commands(CommandTable* table);
 void add_json_commands(CommandTable* table);
 // ASH.RANGE, ASH.FIND, ASH.INDEX and their relatives. The database must outlive the table.
-void add_query_commands(CommandTable* table, Database* database);
+// The database of the call's store.
+using DatabaseOfCall = std::function<Database&(const Call& call)>;
+void add_query_commands(CommandTable* table, const DatabaseOfCall& database);
 
 }  // namespace ashlar::redis

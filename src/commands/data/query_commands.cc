@@ -4,7 +4,7 @@
 
 namespace ashlar::redis {
 
-void add_query_commands(CommandTable* table, Database* database) {
+void add_query_commands(CommandTable* table, const DatabaseOfCall& database) {
   table->add("ashlar", query_commands::range_specs());
   table->add("ashlar", query_commands::document_specs());
   table->add("ashlar", query_commands::maintenance_specs(database));

@@ -4,16 +4,13 @@
 #include <vector>
 
 #include "commands/core/command.h"
-
-namespace ashlar {
-class Database;
-}
+#include "commands/data/families.h"
 
 namespace ashlar::redis::query_commands {
 
 std::vector<CommandSpec> range_specs();
 std::vector<CommandSpec> document_specs();
 // ASH.INDEX, ASH.VERIFY and ASH.COMPACT.
-std::vector<CommandSpec> maintenance_specs(Database* database);
+std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database);
 
 }  // namespace ashlar::redis::query_commands

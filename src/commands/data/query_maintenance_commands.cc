@@ -151,16 +151,16 @@ Status compact(const Call& call, Database& database) {
 
 }  // namespace
 
-std::vector<CommandSpec> maintenance_specs(Database* database) {
+std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database) {
   const auto on_database = [database](Status (*handler)(const Call&, Database&)) {
-    return [database, handler](Call& call) { return handler(call, *database); };
+    return [database, handler](Call& call) { return handler(call, database(call)); };
   };
   return {
-      {"ash.index|create", -2, kMaintenanceFlags, kNoKeys, on_database(create_index),
-       "Creates an index over fields of documents."},
-      {"ash.index|rebuild", -2, kMaintenanceFlags, kNoKeys, on_database(rebuild_index),
-       "Builds an index again."},
-      {"ash.index|drop", -2, kMaintenanceFlags, kNoKeys, on_database(drop_index),
+      {"ash.index|create", -2, kMaintenanceFlags | kCommitsAside, kNoKeys,
+       on_database(create_index), "Creates an index over fields of documents."},
+      {"ash.index|rebuild", -2, kMaintenanceFlags | kCommitsAside, kNoKeys,
+       on_database(rebuild_index), "Builds an index again."},
+      {"ash.index|drop", -2, kMaintenanceFlags | kCommitsAside, kNoKeys, on_database(drop_index),
        "Removes an index."},
       {"ash.index|list", 2, kSlow, kNoKeys, on_database(list_indexes),
        "Returns the definition and state of each index."},

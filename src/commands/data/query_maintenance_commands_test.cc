@@ -23,7 +23,7 @@ class QueryMaintenanceTest : public testing::Test {
  protected:
   void SetUp() override {
     db_ = Database::open("/db", {.memory_budget = std::size_t{64} << 20, .env = &env_}).value();
-    add_query_commands(&table_, db_.get());
+    add_query_commands(&table_, [this](const Call&) -> Database& { return *db_; });
   }
 
   // The reply, or the text of the error.

@@ -136,8 +136,8 @@ void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scriptin
   constexpr uint32_t kUsesLua = kWriterThread | kNoScript;
   table->add(
       "scripting",
-      {{"eval", -3, kUsesLua | kWrite, kCountedKeys, bound(eval), "Runs a Lua script."},
-       {"evalsha", -3, kUsesLua | kWrite, kCountedKeys, bound(evalsha),
+      {{"eval", -3, kUsesLua | kWrite | kScript, kCountedKeys, bound(eval), "Runs a Lua script."},
+       {"evalsha", -3, kUsesLua | kWrite | kScript, kCountedKeys, bound(evalsha),
         "Runs a cached script by its SHA-1."},
        {"eval_ro", -3, kUsesLua | kRead, kCountedKeys, bound(eval),
         "Runs a Lua script that may not write."},

@@ -128,7 +128,7 @@ bool CompactionTriggers::outdates_tables() const {
 void CompactionTriggers::schedule_expiry_check() {
   const uint64_t next = next_expiry_ms(*versions_.current());
   if (next == 0 || !expiry_check_.claim()) return;
-  const uint64_t now = context_.clock.now_ms();
+  const uint64_t now = context_.clock.settled_ms();
   // What has expired and is still there wasn't worth a merge.
   const uint64_t wait = next > now
                             ? std::clamp(next - now, kShortestExpiryWaitMs, kLongestExpiryWaitMs)
@@ -138,7 +138,7 @@ void CompactionTriggers::schedule_expiry_check() {
 
 void CompactionTriggers::check_expiry() {
   // A few that expire are no reason to merge all that writers leave.
-  if (has_expired_garbage(*versions_.current(), context_.clock.now_ms())) {
+  if (has_expired_garbage(*versions_.current(), context_.clock.settled_ms())) {
     scheduler_.tidy(Tidying::Reason::kGarbage);
   } else {
     schedule_expiry_check();

@@ -82,8 +82,8 @@ JobContext JobRunner::make_job_context() {
       // [TTL-2] A transaction's clock stands still: merges keep what it may still see.
       .now_ms =
           [this] {
-            const uint64_t now =
-                context_.clock.now_ms();  // first: who comes meanwhile has a later one
+            // First: who comes meanwhile has a later one.
+            const uint64_t now = context_.clock.settled_ms();
             return std::min(now,
                             snapshots_.registry().oldest_clock_ms(context_.env.monotonic_ns()));
           },

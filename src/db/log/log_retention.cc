@@ -18,6 +18,19 @@ constexpr int kLogAttempts = 100;
 
 }  // namespace
 
+LogRetention::LogRetention(const EngineContext& context, const Counters& counters,
+                           MemoryPools& pools, VersionSet& versions)
+    : context_(context),
+      counters_(counters),
+      pools_(pools),
+      versions_(versions),
+      backlog_(context.env, context.path) {}
+
+void LogRetention::set_backlog_limit(uint64_t bytes) {
+  constexpr uint64_t kShareOfVolume = 4;
+  backlog_.set_limit(std::min(bytes, context_.env.volume_bytes(context_.path) / kShareOfVolume));
+}
+
 LogRetention::Hold::Hold(LogRetention& retention) : retention_(retention) {
   const Locked lock(retention_.mutex_);
   ++retention_.holds_;
@@ -39,8 +52,32 @@ LogRetention::Hold::~Hold() {
 Status LogRetention::release(uint64_t position) {
   const Locked lock(mutex_);
   releasable_ = std::max(releasable_, position);
-  const bool held = holds_ > 0 && !ASHLAR_MUTANT("log-hold-ignored");
-  return held ? Status() : log_->release(releasable_);
+  return release_unneeded(true);
+}
+
+bool LogRetention::drop_backlog() {
+  if (!versions_.has_history()) return false;
+  const Locked lock(mutex_);
+  releasable_ = std::max(releasable_, versions_.log_bounds().start);
+  static_cast<void>(release_unneeded(false).ok());  // the next flush tries again
+  log_->drop_spares();
+  return true;
+}
+
+Status LogRetention::release_unneeded(bool keeps_backlog) {
+  if (holds_ > 0 && !ASHLAR_MUTANT("log-hold-ignored")) return {};
+  if (!versions_.has_history()) return log_->release(releasable_);
+  const std::vector<SegmentInfo> segments = log_->segments();
+  const uint64_t position =
+      std::min(releasable_, backlog_.prune(segments, log_->end(), keeps_backlog));
+  // The archive does not wait for the backlog.
+  for (std::size_t i = 1; i < segments.size() && segments[i].start <= releasable_; ++i) {
+    if (!archive_ || segments[i].start > log_->durable()) break;
+    if (segments[i].start <= archived_end_) continue;
+    ASHLAR_TRY(archive(versions_.path_of(FileType::kLog, segments[i - 1].number)));
+    archived_end_ = segments[i].start;
+  }
+  return log_->release(position);
 }
 
 Status LogRetention::read(uint64_t from, uint64_t to,
@@ -82,16 +119,24 @@ Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence) {
   first.position = end.position;
   first.next_sequence = next_sequence;
   // [ARCHIVE-1] A crash may have kept what is finished from the archive.
-  for (const uint64_t number : end.finished) {
-    ASHLAR_TRY(archive(versions_.path_of(FileType::kLog, number)));
+  for (const SegmentInfo& info : end.finished) {
+    ASHLAR_TRY(archive(versions_.path_of(FileType::kLog, info.number)));
   }
+  set_backlog_limit(context_.options.log_retention);
+  std::vector<SegmentInfo> kept;
+  if (versions_.has_history()) {
+    ASHLAR_TRY(backlog_.load());
+    kept = end.finished;
+  }
+  kept.insert(kept.end(), end.segments.begin(), end.segments.end());
   for (const uint64_t number : end.leftovers) {
+    if (std::ranges::count(kept, number, &SegmentInfo::number) > 0) continue;
     ASHLAR_TRY(context_.env.remove(versions_.path_of(FileType::kLog, number)));
   }
   ASHLAR_TRY_ASSIGN(
       log_, LogWriter::create(
                 context_.env, context_.path, log_options, first,
-                [this] { return versions_.new_file_number(); }, end.segments, &pools_.budget));
+                [this] { return versions_.new_file_number(); }, std::move(kept), &pools_.budget));
   if (!context_.options.log_archive.empty()) {
     log_->set_archive([this](const std::string& segment) { return archive_->add(segment); });
   }

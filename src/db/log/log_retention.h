@@ -12,6 +12,7 @@
 #include "db/core/counters.h"
 #include "db/core/engine_context.h"
 #include "db/log/log_archive.h"
+#include "db/log/log_backlog.h"
 #include "db/memory/memory_pools.h"
 #include "version/version_set.h"
 #include "wal/log_reader.h"
@@ -19,8 +20,8 @@
 
 namespace ashlar {
 
-// A segment is released once its commits are in SSTables and no Hold exists. With
-// Options::log_archive it goes to the archive first.
+// A segment is released once its commits are in SSTables, it is beyond the backlog and no Hold
+// exists. With Options::log_archive it goes to the archive first.
 //
 // Ownership: of the LogWriter and the archive.
 // Threads:   any, except for the calls that open and close the database.
@@ -45,8 +46,7 @@ class LogRetention {
   };
 
   LogRetention(const EngineContext& context, const Counters& counters, MemoryPools& pools,
-               VersionSet& versions)
-      : context_(context), counters_(counters), pools_(pools), versions_(versions) {}
+               VersionSet& versions);
 
   // Opening and closing.
   Status check_new_archive() const;
@@ -64,6 +64,12 @@ class LogRetention {
   // [ARCHIVE-1] Adds a file to the archive, if there is one.
   Status archive(const std::string& path) { return archive_ ? archive_->add(path) : Status(); }
 
+  LogBacklog& backlog() { return backlog_; }
+  // See Options::log_retention.
+  void set_backlog_limit(uint64_t bytes);
+  // For a full disk: gives up the backlog, which then grows again. False if none is kept.
+  bool drop_backlog();
+
   // Recovery no longer needs the WAL before `position`.
   Status release(uint64_t position);
   // Hands the commits in [from, to) to `take`, some of them perhaps more than once. The caller has
@@ -75,6 +81,7 @@ class LogRetention {
   LogArchive log_archive() const;  // as it is named in the options
   void archive_finished(const std::vector<SegmentInfo>& segments);
   LogStatistics measure_log() const;
+  Status release_unneeded(bool keeps_backlog) ASHLAR_REQUIRES(mutex_);
 
   const EngineContext& context_;
   const Counters& counters_;
@@ -84,11 +91,14 @@ class LogRetention {
   std::unique_ptr<LogWriter> log_;
   std::optional<LogArchive> archive_;
   Replayed replayed_;
+  LogBacklog backlog_;
 
   Mutex mutex_;
   int holds_ ASHLAR_GUARDED_BY(mutex_) = 0;
   // The position before which nothing but a Hold needs the WAL.
   uint64_t releasable_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  // The position before which the archive has the segments of the backlog.
+  uint64_t archived_end_ ASHLAR_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace ashlar

@@ -99,6 +99,7 @@ void Commit::add(EntryKind kind, std::string_view key, std::string_view value,
 }
 
 void Commit::seal(uint64_t timestamp_us) {
+  if (is_copy()) timestamp_us = copied_us_;
   encoded_.clear();
   only_deletes_ = true;
   has_deletes_ = false;
@@ -139,6 +140,7 @@ void Commit::clear() {
     make_empty(&pointers_);
   encoded_.capacity() > kKeptBytes ? encoded_.reset() : encoded_.clear();
   user_bytes_ = 0;
+  copied_us_ = 0;
   deletes_ranges_ = false;
 }
 

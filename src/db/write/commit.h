@@ -54,6 +54,10 @@ class Commit {
   // The same for a value that was written to a value file; keeps the pointer's bytes itself.
   void set_pointer(std::string_view key, const ValuePointer& pointer, uint64_t expires_at_ms);
 
+  // It repeats another database's commit: it keeps that one's time, and no size limit applies.
+  void mark_as_copy(uint64_t timestamp_us) { copied_us_ = timestamp_us == 0 ? 1 : timestamp_us; }
+  bool is_copy() const { return copied_us_ != 0; }
+
   // Encodes everything with the time of the commit. Must come last.
   void seal(uint64_t timestamp_us);
   void clear();
@@ -105,6 +109,7 @@ class Commit {
   uint32_t digest_ = 0;
   uint64_t user_bytes_ = 0;
   uint64_t rules_ = 0;
+  uint64_t copied_us_ = 0;
 };
 
 // An empty commit whose memory is used again and again, one for each thread; another one, if what

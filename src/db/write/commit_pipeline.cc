@@ -25,7 +25,9 @@ constexpr int kMostWaitsForBallast = 32;
 // A log that is mostly padding may be so long in the smallest database.
 constexpr uint64_t kPaddedLogBytes = uint64_t{8} << 20;
 
-[[gnu::cold]] Status refuse_commit(const Commit& commit, std::size_t bytes, std::size_t limit) {
+[[gnu::cold]] Status judge_large_commit(const Commit& commit, std::size_t bytes,
+                                        std::size_t limit) {
+  if (commit.is_copy() && commit.bytes().size() <= kMaximumCommitBytes) return {};
   return Status::too_large("commit of " + std::to_string(commit.count()) + " operations takes " +
                            std::to_string(bytes) + " bytes of memory: the limit is " +
                            std::to_string(limit) +
@@ -63,7 +65,7 @@ void CommitPipeline::attach_log(const LogRetention& log) {
   // that.
   commit->seal(is_archived_ ? context_.env.wall_clock_us() : context_.env.last_tick_us());
   const std::size_t bytes = commit->bytes().size() + commit->count() * kMemtableBytesPerRecord;
-  return bytes <= commit_limit_ ? Status() : refuse_commit(*commit, bytes, commit_limit_);
+  return bytes <= commit_limit_ ? Status() : judge_large_commit(*commit, bytes, commit_limit_);
 }
 
 [[gnu::always_inline]] inline void CommitPipeline::pace(const Commit& commit) {
@@ -97,7 +99,10 @@ void CommitPipeline::attach_log(const LogRetention& log) {
   }
   if (gate != nullptr) gate->committed(placement->sequence);
   // [ENG-2] After a commit that waits for the disk, finish_commit() waits with it.
-  if (durability == Durability::kProcess) views_.make_visible_if_next(placement->sequence);
+  if (durability == Durability::kProcess) {
+    views_.make_visible_if_next(placement->sequence);
+    signal_.notify();
+  }
   return {};
 }
 
@@ -267,6 +272,8 @@ bool CommitPipeline::find_space(const Commit& commit, SpaceSearch* search) {
     ++search->waits;
     return true;
   }
+  if (hooks_.drop_backlog && !std::exchange(search->dropped_backlog, true) && hooks_.drop_backlog())
+    return true;
   if (search->attempts > (deletes ? 1 : 0) || (!deletes && flushed)) return false;
   // Whether that succeeded shows when the commit is tried again.
   hooks_.free_disk_space(search->attempts++ == 0);
@@ -290,6 +297,7 @@ Status CommitPipeline::sync_and_show(uint64_t log_end, SequenceNumber sequence) 
     return synced;
   }
   views_.make_visible(sequence);
+  signal_.notify();
   return {};
 }
 

@@ -14,6 +14,7 @@
 
 #include "base/fair_mutex.h"
 #include "base/mutex.h"
+#include "db/core/commit_signal.h"
 #include "db/core/counters.h"
 #include "db/core/engine_context.h"
 #include "db/core/health.h"
@@ -74,6 +75,8 @@ class CommitPipeline {
     std::function<Status()> admit_range_deletion;
     // Waits for a compaction. False if there is none, or it fails.
     std::function<bool()> wait_for_job;
+    // Frees the WAL that is kept for feeds and replicas. False if the database keeps none.
+    std::function<bool()> drop_backlog{};
   };
 
   CommitPipeline(const Parts& parts, Hooks hooks);
@@ -106,6 +109,7 @@ class CommitPipeline {
 
   // The WAL position after the newest commit.
   uint64_t log_end() const;
+  CommitSignal& signal() const { return signal_; }
   EmptyStretches& empty_stretches() const { return empty_stretches_; }
 
   // --- Replacing the active memtable ---
@@ -148,6 +152,7 @@ class CommitPipeline {
   struct SpaceSearch {
     int attempts = 0;
     int waits = 0;  // for the ballast
+    bool dropped_backlog = false;
   };
 
   // --- commit_pipeline.cc ---
@@ -208,6 +213,7 @@ class CommitPipeline {
   std::atomic<uint64_t> write_rules_{0};      // changes under mutex_
   std::atomic<uint64_t> memtables_begun_{0};  // the same
   WriteTurn write_turn_;
+  mutable CommitSignal signal_;
 
   // What the last flush did, which decides whether ending a memtable early pays.
   std::atomic<bool> flushes_settle_{true};

@@ -25,10 +25,12 @@ HugeValues::HugeValues(const EngineContext& context, Counters& counters, const H
 Status HugeValues::add_huge_set(std::string_view key, std::string_view value,
                                 uint64_t expires_at_ms, Commit* commit) {
   Result<ValuePointer> pointer = write_huge_value(key, value, commit);
+  if (pointer.status().is(StatusCode::kNoSpace)) log_.drop_backlog();
   // What was overwritten may be in the way, until nothing in memory points to it.
   if (pointer.status().is(StatusCode::kNoSpace) && hooks_.flush().ok()) {
     (void)versions_.make_ready();  // so may the file of an attempt whose edit failed
     hooks_.drop_unneeded_values();
+    log_.drop_backlog();
     memory_.collect_retired();
     pointer = write_huge_value(key, value, commit);
   }
@@ -65,6 +67,7 @@ Result<ValuePointer> HugeValues::write_huge_value(std::string_view key, std::str
   ASHLAR_TRY_ASSIGN(const ValueFileSummary summary, builder->finish());
   ASHLAR_TRY(context_.env.sync_folder(context_.path));
   ASHLAR_TRY(log_.archive(path));  // [ARCHIVE-1]
+  if (versions_.has_history()) log_.backlog().keep_value_file(path, number, summary.file_bytes);
   ASHLAR_TRY(versions_.make_ready());
   VersionSet::Opened opened;
   ASHLAR_TRY_ASSIGN(auto stored, versions_.open_value_file(summary, HugeBuffer()));

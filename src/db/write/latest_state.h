@@ -21,6 +21,7 @@ class LatestState {
   // kNotFound for no live entry.
   Status find(std::string_view key, FoundEntry* found) const;
 
+  SequenceNumber last_sequence() const { return last_sequence_; }
   // Whether there is any commit later than `since`.
   bool has_commits_since(SequenceNumber since) const { return last_sequence_ > since; }
   // Whether a commit later than `since` set or deleted the key, in whatever way. `since` must be

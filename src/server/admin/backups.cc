@@ -14,7 +14,7 @@ namespace {
 
 Result<BackupInfo> take_backup(const ServerState& state) {
   try {
-    return state.database->backup(state.settings.backup_dir);
+    return state.shard->database().backup(state.settings.backup_dir);
   } catch (const std::bad_alloc&) {
     return Status::out_of_memory("no memory");
   }
@@ -44,7 +44,11 @@ Status Backups::save_in_background() {
   if (thread_.joinable()) thread_.join();
   try {
     // run() logs and records its own failure.
-    thread_ = start_background_thread([this] { static_cast<void>(run().ok()); });
+    thread_ = start_background_thread(
+        [this, lease = std::make_shared<Shard::Lease>(state_.shard->share())]() mutable {
+          static_cast<void>(run().ok());
+          lease.reset();
+        });
   } catch (const std::exception& error) {
     progress_.is_running = false;
     return command_error(std::string("ERR cannot start the backup: ") + error.what());

@@ -72,9 +72,11 @@ Status setinfo(ServerState& state, Call& call) {
 
 // --- Listing ---
 
-enum class ClientType { kNormal, kPubSub, kReplication };
+enum class ClientType { kNormal, kPubSub, kReplica, kPrimary };
 
 ClientType type_of(const ClientRecord& client) {
+  if (client.kind == ClientRecord::Kind::kReplica) return ClientType::kReplica;
+  if (client.kind == ClientRecord::Kind::kPrimary) return ClientType::kPrimary;
   const bool is_subscribed = client.channels + client.patterns + client.shard_channels > 0;
   return is_subscribed ? ClientType::kPubSub : ClientType::kNormal;
 }
@@ -82,15 +84,16 @@ ClientType type_of(const ClientRecord& client) {
 Result<ClientType> type_argument(std::string_view text) {
   if (is_word(text, "normal")) return ClientType::kNormal;
   if (is_word(text, "pubsub")) return ClientType::kPubSub;
-  if (is_word(text, "master") || is_word(text, "replica") || is_word(text, "slave")) {
-    return ClientType::kReplication;
-  }
+  if (is_word(text, "master")) return ClientType::kPrimary;
+  if (is_word(text, "replica") || is_word(text, "slave")) return ClientType::kReplica;
   return command_error("ERR Unknown client type '" + excerpt(text) + "'");
 }
 
 std::string flags_of(const ClientRecord& client) {
   std::string flags;
   if (type_of(client) == ClientType::kPubSub) flags += 'P';
+  if (type_of(client) == ClientType::kReplica) flags += 'S';
+  if (type_of(client) == ClientType::kPrimary) flags += 'M';
   if (client.queued_commands >= 0) flags += 'x';
   if (client.is_blocked) flags += 'b';
   if (client.is_unix) flags += 'U';

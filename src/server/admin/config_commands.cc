@@ -63,6 +63,32 @@ Parameter inert_switch(std::string_view name, bool initial) {
           }};
 }
 
+// Can be set, but not read.
+Parameter primary_password(Tunables* tunables) {
+  return {"masterauth", "primaryauth", [] { return ""; },
+          [=](std::string_view text) -> Result<Change> {
+            return Change([=, password = std::string(text)] {
+              const Locked lock(tunables->mutex);
+              tunables->primary_password = password;
+            });
+          }};
+}
+
+// Is changed by REPLICAOF.
+Parameter primary_address(const ServerState* state) {
+  const auto get = [state] {
+    std::string address;
+    for (const auto& [name, value] : state->controls.describe_replication()) {
+      if (name == "master_host") address = value;
+      if (name == "master_port") address += " " + value;
+    }
+    return address;
+  };
+  return {"replicaof", "slaveof", get, [](std::string_view) -> Result<Change> {
+            return Status::invalid_argument("use the REPLICAOF command");
+          }};
+}
+
 std::vector<Parameter> fixed_parameters(const Settings& settings) {
   const bool syncs = settings.durability == Durability::kDisk;
   const std::string client_memory = std::to_string(settings.client_memory.value_or(0));
@@ -93,9 +119,8 @@ std::vector<Parameter> fixed_parameters(const Settings& settings) {
       fixed("cluster-enabled", "no"),
       fixed("daemonize", "no"),
       fixed("logfile", ""),
-      fixed("replicaof", ""),
-      fixed("slaveof", ""),
-      fixed("min-replicas-to-write", "0"),
+      fixed("replica-read-only", "yes"),
+      fixed("replica-serve-stale-data", "yes"),
   };
 }
 
@@ -126,7 +151,10 @@ std::vector<Parameter> inert_parameters() {
 // Threads: any.
 class Configuration {
  public:
-  explicit Configuration(ServerState* state) : parameters_(fixed_parameters(state->settings)) {
+  explicit Configuration(ServerState* state)
+      : state_(*state), parameters_(fixed_parameters(state->settings)) {
+    parameters_.push_back(primary_password(&state->tunables));
+    parameters_.push_back(primary_address(state));
     for (Parameter& parameter : inert_parameters()) parameters_.push_back(std::move(parameter));
     for (const TunableSpec& spec : tunable_specs()) {
       parameters_.push_back(tunable(&state->tunables, &spec));
@@ -174,6 +202,7 @@ class Configuration {
     }
     const Locked lock(mutex_);
     for (const Change& change : changes) change();
+    state_.controls.apply_tunables();
     call.reply.ok();
     return {};
   }
@@ -193,6 +222,7 @@ class Configuration {
     return nullptr;
   }
 
+  const ServerState& state_;
   std::vector<Parameter> parameters_;
   Mutex mutex_;  // held while their values are read or changed
 };
@@ -203,7 +233,8 @@ Status resetstat(ServerState& state, Call& call) {
        {&totals.connections, &totals.rejected_connections, &totals.evicted_clients,
         &totals.protocol_errors, &totals.error_replies, &totals.input_bytes, &totals.output_bytes,
         &totals.batches, &totals.writes, &totals.worker_commands, &totals.transaction_conflicts,
-        &totals.swept_collections}) {
+        &totals.swept_collections, &totals.full_copies, &totals.resumptions,
+        &totals.refused_resumptions}) {
     *counter = 0;
   }
   for_each_command(*state.commands, [](const Command& command) {

@@ -75,7 +75,7 @@ void set_protocol(Call& call, Protocol protocol) {
   call.reply.set_protocol(protocol);
 }
 
-void reply_greeting(Call& call) {
+void reply_greeting(const ServerState& state, Call& call) {
   Reply& reply = call.reply;
   reply.map(7);
   for (const std::string_view text : {"server", "redis", "version"}) reply.bulk(text);
@@ -84,7 +84,8 @@ void reply_greeting(Call& call) {
   reply.integer(static_cast<int>(reply.protocol()));
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(call.session.id));
-  for (const std::string_view text : {"mode", "standalone", "role", "master", "modules"}) {
+  const char* const role = state.shard->is_following ? "replica" : "master";
+  for (const std::string_view text : {"mode", "standalone", "role", role, "modules"}) {
     reply.bulk(text);
   }
   reply_modules(reply);
@@ -118,7 +119,7 @@ Status hello(ServerState& state, Call& call) {
   }
   if (name) ASHLAR_TRY(set_client_name(state, call, *name));
   set_protocol(call, static_cast<Protocol>(version));
-  reply_greeting(call);
+  reply_greeting(state, call);
   return {};
 }
 

@@ -64,7 +64,7 @@ class Report {
         backups_(backups),
         run_id_(run_id),
         call_(call),
-        engine_(state.database->statistics()) {}
+        engine_(state.shard->database().statistics()) {}
 
   Status send() {
     static constexpr std::pair<std::string_view, void (Report::*)()> kSections[] = {
@@ -133,7 +133,7 @@ class Report {
   void clients() {
     add("connected_clients", state_.clients.size());
     add("maxclients", state_.tunables.max_clients);
-    add("blocked_clients", state_.gauges.blocked_clients);
+    add("blocked_clients", state_.gauges.blocked_clients + state_.gauges.parked_clients);
     add_zeros({"tracking_clients", "cluster_connections"});
   }
 
@@ -184,14 +184,15 @@ class Report {
     add("pubsub_channels", state_.gauges.channels);
     add("pubsub_patterns", state_.gauges.patterns);
     add("pubsubshard_channels", state_.gauges.shard_channels);
+    add("sync_full", counters.full_copies);
+    add("sync_partial_ok", counters.resumptions);
+    add("sync_partial_err", counters.refused_resumptions);
     add("total_error_replies", counters.error_replies);
     add_zeros({"evicted_keys", "total_forks"});
   }
 
   void replication() {
-    add("role", "master");
-    add("master_replid", run_id_);
-    add_zeros({"connected_slaves", "master_repl_offset", "repl_backlog_active"});
+    for (const auto& [name, value] : state_.controls.describe_replication()) add(name, value);
   }
 
   void cpu() {
@@ -304,7 +305,7 @@ class Report {
   }
 
   Result<uint64_t> estimate_keys(int database) const {
-    const Engine& engine = DatabaseInternals::engine(*state_.database);
+    const Engine& engine = state_.shard->engine();
     uint64_t total = 0;
     for (const StoredRange& range : stored_ranges_of(database, "", "")) {
       ASHLAR_TRY_ASSIGN(const uint64_t entries, engine.estimate_entries(range.from, range.to));

@@ -56,22 +56,6 @@ Status time(Call& call) {
   return {};
 }
 
-Status role(Call& call) {
-  call.reply.array(3);
-  call.reply.bulk("master");
-  call.reply.integer(0);
-  call.reply.array(0);
-  return {};
-}
-
-// No replica can ever acknowledge, so it does not wait.
-Status wait(Call& call) {
-  ASHLAR_TRY(integer_argument(call.args[1]).status());
-  ASHLAR_TRY(timeout_in_milliseconds(call.args[2]).status());
-  call.reply.integer(0);
-  return {};
-}
-
 Status module_list(Call& call) {
   reply_modules(call.reply);
   return {};
@@ -156,8 +140,6 @@ void add_server_commands(ServerState* state, const std::shared_ptr<Backups>& bac
           {"slowlog|reset", 2, kAdmin, kNoKeys, with_state(state, run::slowlog_reset),
            "Empties the slow log."},
           {"time", 1, 0, kNoKeys, run::time, "Gives the seconds and microseconds since 1970."},
-          {"role", 1, kNoScript, kNoKeys, run::role, "Answers that this server is a master."},
-          {"wait", 3, kNoScript, kNoKeys, run::wait, "Answers 0: there are no replicas."},
           {"module|list", 2, kAdmin | kNoScript, kNoKeys, run::module_list,
            "Lists the modules whose commands are built in."},
           {"acl|whoami", 2, kNoScript, kNoKeys, run::acl_whoami, "Names the only user."},

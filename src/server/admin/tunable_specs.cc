@@ -73,6 +73,15 @@ std::span<const TunableSpec> tunable_specs() {
        ASHLAR_TUNABLE(slow_log_threshold_us), "record commands that take so long; -1: none"},
       {"slowlog-max-len", "", "COUNT", 0, INT32_MAX, ASHLAR_TUNABLE(slow_log_length),
        "entries that the slow log keeps"},
+      {"repl-backlog-size", "", "SIZE", 0, int64_t{1} << 50, ASHLAR_TUNABLE(backlog_bytes),
+       "old WAL to keep on disk for replicas and change feeds"},
+      {"repl-timeout", "", "SECONDS", 1, INT32_MAX, ASHLAR_TUNABLE(link_timeout_s),
+       "close a replication link that is silent for so long"},
+      {"sync-replicas", "min-replicas-to-write", "COUNT", 0, INT16_MAX,
+       ASHLAR_TUNABLE(sync_replicas),
+       "acknowledge a write only when so many replicas have it on disk"},
+      {"sync-timeout", "", "MS", 1, INT32_MAX, ASHLAR_TUNABLE(sync_timeout_ms),
+       "answer UNCERTAIN if those replicas take longer"},
   };
   return kSpecs;
 }

@@ -39,8 +39,8 @@ void add_unsupported_commands(ServerState* state) {
   namespace run = unsupported_commands;
   CommandTable& table = *state->commands;
   run::add(table, {"cluster", "readonly", "readwrite", "asking"}, run::refuse_cluster);
-  run::add_missing(table, "Ashlar has no replication",
-                   {"replicaof", "slaveof", "sync", "psync", "replconf", "failover"});
+  run::add_missing(table, "Ashlar replicates only to Ashlar, by a protocol of its own",
+                   {"sync", "psync", "replconf"});
   run::add_missing(table, "Ashlar has only INFO and SLOWLOG for diagnosis",
                    {"debug", "monitor", "latency"});
   run::add_missing(table, "Ashlar compacts its files by itself; see ASH.COMPACT", {"bgrewriteaof"});

@@ -20,7 +20,7 @@ ClientLoop::ClientLoop(const Parts& parts)
       context_{parts.server,
                events_,
                parts.executor,
-               parts.writer,
+               parts.parking,
                parts.pubsub,
                parts.memory,
                [this](const ClientPointer& client) { dispatch(client); },
@@ -76,6 +76,7 @@ void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id) {
   client->is_authenticated = parts_.server.settings.password.empty();
   client->record = std::move(record);
   client->home = &mailbox_;
+  client->shard = parts_.server.shard;
   ++connection_count_;
   events_.post([this, client = std::move(client)] {
     const auto connection =
@@ -101,6 +102,7 @@ void ClientLoop::stop_connections() {
 void ClientLoop::dispatch(const ClientPointer& client) {
   if (client->destination == Place::kReader) return parts_.readers.submit(client);
   if (client->destination == Place::kScanner) return parts_.scanners.submit(client);
+  if (client->destination == Place::kParked) return parts_.parking.park(client);
   if (writes_.empty()) events_.post([this] { submit_writes(); });
   writes_.push_back(client);
 }
@@ -108,7 +110,7 @@ void ClientLoop::dispatch(const ClientPointer& client) {
 void ClientLoop::submit_writes() {
   // With several loops, the writer's thread gathers their clients into one sync.
   const bool is_alone = connections_.size() == 1 && parts_.server.clients.size() == 1;
-  parts_.writer.submit(&writes_, is_alone);
+  parts_.server.shard->writer->submit(&writes_, is_alone);
   read_mail();  // this thread may have run the batch
 }
 

@@ -21,7 +21,7 @@ class ClientLoop {
   struct Parts {
     ServerState& server;
     Executor& executor;
-    Writer& writer;
+    Parking& parking;
     Workers& readers;
     Workers& scanners;
     PubSub& pubsub;

@@ -78,6 +78,7 @@ void Connection::receive(Notice& notice) {
 void Connection::advance() {
   if (is_closed_) return;
   if (!is_away_ && !is_lingering_) serve();
+  if (!is_away_ && client_->is_handed_over) return abort();
   flush();
   if (is_closed_) return;
   if (!is_away_ && has_work()) {
@@ -178,7 +179,8 @@ void Connection::read_if_wanted() {
 // Requests that were received still run, but none may wait.
 void Connection::note_hang_up() {
   client_->has_hung_up = true;
-  if (is_waiting_) context_.writer.unblock(client_->id, false);
+  if (is_waiting_) client_->shard->writer->unblock(client_->id, false);
+  if (is_away_) context_.parking.poke();
 }
 
 // Closing a socket with unread input resets it, and the client might lose the last replies.

@@ -20,7 +20,7 @@ struct ConnectionContext {
   ServerState& server;
   net::EventLoop& loop;
   Executor& executor;
-  Writer& writer;
+  Parking& parking;
   PubSub& pubsub;
   ClientMemory& memory;
   // Sends a client to its destination. It comes back with a Notice.

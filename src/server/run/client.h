@@ -1,19 +1,23 @@
 // A client's session, requests and replies, which travel together from thread to thread.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "commands/core/call.h"
 #include "commands/core/session.h"
 #include "server/state/client_registry.h"
+#include "server/state/shard.h"
 
 namespace ashlar::redis {
 
@@ -26,12 +30,29 @@ enum class Place : unsigned char {
   kScanner,     // a worker for commands of any length
   kLoopWriter,  // a batch that an event loop runs while the writer is idle; limited like kLoop
   kWriter,      // the writer's thread
+  kParked,      // nowhere, until its Suspension ends
 };
 
 struct Request {
   const Command* command = nullptr;  // null: unknown
   uint32_t first_argument = 0;
   uint32_t argument_count = 0;
+};
+
+// A handler that sets `is_over` replies nothing, and runs again once that returns true or the
+// deadline has passed. The other fields last until the request is answered.
+struct Suspension {
+  // Sets the deadline in the request's first run; a timeout of 0 means none.
+  void begin(uint64_t timeout_ms) {
+    if (std::exchange(has_begun, true) || timeout_ms == 0) return;
+    deadline_ns = steady_ns() + std::min<uint64_t>(timeout_ms, UINT64_MAX >> 22) * 1'000'000;
+  }
+  bool has_timed_out() const { return steady_ns() >= deadline_ns; }
+
+  std::function<bool()> is_over;  // called on another thread, without a lease
+  uint64_t deadline_ns = UINT64_MAX;
+  bool has_begun = false;
+  std::string memo;
 };
 
 enum SubscriptionKind : unsigned char { kChannel, kPattern, kShardChannel, kSubscriptionKinds };
@@ -55,10 +76,17 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   std::vector<Request> requests;
   std::size_t next_request = 0;
   // Where the next request has to go.
+  std::shared_ptr<Shard> shard;
   Place destination = Place::kLoop;
   std::string output;
 
   uint64_t batch_number = 0;  // of the last batch that it took part in
+
+  // Another thread has a duplicate of its socket, so closing must not shut that down.
+  bool is_handed_over = false;
+  // For WAIT: a commit at or after its last write.
+  uint64_t written_sequence = 0;
+  Suspension suspension;
 
   // Of a blocking command.
   Wait wait;
@@ -80,6 +108,12 @@ using ClientPointer = std::shared_ptr<Client>;
 // Every session in a server is a client's.
 inline Client& client_of(const Call& call) {
   return static_cast<Client&>(call.session);
+}
+
+// Whether a handler may use its client's Suspension: not inside EXEC, a script or ASH.BEGIN.
+inline bool may_suspend(const Call& call) {
+  const Client& client = client_of(call);
+  return client.request().command == &call.command && client.transaction == nullptr;
 }
 
 }  // namespace ashlar::redis

@@ -15,11 +15,11 @@ constexpr std::size_t kBatchShareOfCommit = 8;
 
 }  // namespace
 
-CommandBatch::CommandBatch(Executor* executor, WriterState* state, Place place,
+CommandBatch::CommandBatch(Executor* executor, Shard* shard, WriterState* state, Place place,
                            std::size_t most_requests)
     : executor_(*executor),
       state_(*state),
-      venue_(executor->database(), executor->ids(), place, true),
+      venue_(*shard, place, true),
       most_requests_(most_requests),
       most_bytes_(std::min(place == Place::kWriter ? kBatchBytes : kLoopBatchBytes,
                            venue_.transaction.commit_limit() / kBatchShareOfCommit)),
@@ -106,9 +106,13 @@ bool CommandBatch::serve(const std::string& key) {
 
 Status CommandBatch::commit() {
   Status status = state_.commit(venue_.transaction);
+  const uint64_t sequence = venue_.shard.engine().last_visible();
+  for (const Participant& participant : participants_) {
+    participant.client->written_sequence = sequence;
+  }
   if (status.ok()) return status;
   venue_.effects = {};
-  WriterState::is_uncertain(status) ? replace_data_replies(status) : roll_back();
+  is_uncertain(status) ? replace_data_replies(status) : roll_back();
   return status;
 }
 

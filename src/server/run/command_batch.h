@@ -20,7 +20,8 @@ class CommandBatch {
   // An event loop's batch is full at this size.
   static constexpr std::size_t kLoopBatchBytes = std::size_t{16} << 10;
 
-  CommandBatch(Executor* executor, WriterState* state, Place place, std::size_t most_requests);
+  CommandBatch(Executor* executor, Shard* shard, WriterState* state, Place place,
+               std::size_t most_requests);
 
   bool is_full() const;
   // Runs the client's requests until one must move or waits, or the batch is full. After each, the

@@ -7,6 +7,7 @@
 #include "api/database_internals.h"
 #include "base/no_wait.h"
 #include "read/value_size_limit.h"
+#include "server/run/writer_state.h"
 
 namespace ashlar::redis {
 namespace {
@@ -44,7 +45,8 @@ std::optional<Place> relocation(const Client& client, uint32_t flags, const Venu
     return is_there ? std::nullopt : std::optional(place);
   };
   const bool is_on_writer = venue.place == Place::kWriter;
-  if ((flags & kLoopThread) != 0) return unless(venue.place == Place::kLoop, Place::kLoop);
+  if ((flags & (kLoopThread | kAfterBatch)) != 0)
+    return unless(venue.place == Place::kLoop, Place::kLoop);
   if (needs_solitude(client, flags)) return unless(is_on_writer && !venue.is_batch, Place::kWriter);
   if (needs_batch(client, flags)) {
     if ((flags & (kWriterThread | kSlow)) == 0) return unless(venue.is_batch, Place::kLoopWriter);
@@ -79,6 +81,15 @@ void enqueue(Client& client, const Command& command, Arguments arguments) {
   }
 }
 
+void park(Client& client, std::function<bool()> is_over) {
+  client.suspension.is_over = std::move(is_over);
+  client.destination = Place::kParked;
+}
+
+bool may_commit(uint32_t flags) {
+  return (flags & (kWrite | kOwnCommit | kCommitsAside)) != 0;
+}
+
 // `begin` is where the request's reply starts in the output.
 void finish_request(Client& client, std::size_t begin) {
   const Command* const command = client.request().command;
@@ -95,29 +106,29 @@ void finish_request(Client& client, std::size_t begin) {
     client.wait = {};
     client.wait_ticket = 0;
   }
+  if (client.suspension.has_begun) client.suspension = {};
   ++client.next_request;
   client.destination = Place::kLoop;
 }
 
 }  // namespace
 
-Venue::Venue(const Database& database, CollectionIds& ids, Place at, bool may_write)
-    : place(at),
+Venue::Venue(Shard& of, Place at, bool may_write)
+    : shard(of),
+      place(at),
       is_batch(may_write),
       // A batch needs no read set: nothing else commits while it is open.
-      transaction(DatabaseInternals::engine(database),
+      transaction(of.engine(),
                   {.isolation = Isolation::kSnapshot,
                    .read_only = !may_write,
                    .immediate_uniqueness = true},
-                  &DatabaseInternals::indexes(database)),
-      store(transaction, ids),
+                  &DatabaseInternals::indexes(of.database())),
+      store(transaction, of.ids),
       begun_ns(steady_ns()),
       now_ns(begun_ns) {}
 
-Executor::Executor(ServerState* state, CollectionIds* ids, PubSub* pubsub)
+Executor::Executor(ServerState* state, PubSub* pubsub)
     : state_(*state),
-      engine_(DatabaseInternals::engine(*state->database)),
-      ids_(*ids),
       pubsub_(*pubsub),
       command_bytes_(state->settings.client_memory.value_or(0) / 2) {}
 
@@ -143,10 +154,13 @@ void Executor::run(Client& client, Place place) {
     client.destination = first->has(kWriterThread | kSlow) ? Place::kWriter : Place::kLoopWriter;
     return;
   }
+  const std::shared_ptr<Shard> shard = client.shard;
+  const Shard::Lease lease = shard->try_lease();
+  if (!lease) return park(client, [shard] { return !shard->is_closed(); });
   // In this order: a batch that is not open yet begins after `now_ms`.
-  const uint64_t now_ms = engine_.now_ms();
-  const uint64_t oldest_batch_ms = std::min(now_ms, batch_begun_ms_.load());
-  Venue venue(database(), ids_, place, false);
+  const uint64_t now_ms = shard->engine().now_ms();
+  const uint64_t oldest_batch_ms = std::min(now_ms, shard->batch_begun_ms.load());
+  Venue venue(*shard, place, false);
   if (place == Place::kReader) venue.memory_divisor = kReaderMemoryDivisor;
   if (place != Place::kScanner) venue.store.doubt_expiries_after(oldest_batch_ms);
   thread_local std::vector<std::string_view> keys;
@@ -154,7 +168,7 @@ void Executor::run(Client& client, Place place) {
     if (done % kPrefetchedKeys == 0 && place == Place::kLoop) {
       keys.clear();
       collect_keys(client, kPrefetchedKeys, &keys);
-      if (keys.size() > 1) engine_.prefetch(keys);
+      if (keys.size() > 1) shard->engine().prefetch(keys);
     }
     const Step result =
         place == Place::kScanner ? step_on_scanner(client, venue) : step(client, venue);
@@ -185,6 +199,16 @@ bool Executor::runs_alone(const Client& client) {
   return command != nullptr && !client.is_in_multi() && needs_solitude(client, command->flags);
 }
 
+const Status* Executor::write_refusal(const Shard& shard) const {
+  static const Status kReadOnly = replica_refusal();
+  static const Status kNoReplicas = command_error("NOREPLICAS Not enough good replicas to write.");
+  if (shard.is_paused) return nullptr;  // it is decided after the pause
+  if (shard.is_following) return &kReadOnly;
+  const bool lacks_replicas = state_.tunables.sync_replicas.load(std::memory_order_relaxed) >
+                              state_.gauges.streaming_replicas.load(std::memory_order_relaxed);
+  return lacks_replicas ? &kNoReplicas : nullptr;
+}
+
 Status Executor::admit(const Client& client, const Command* command, Arguments arguments) const {
   if (command == nullptr) return state_.commands->refuse_unknown(arguments);
   if (!command->accepts_count(arguments.size())) return arity_error(command->name);
@@ -199,6 +223,10 @@ Status Executor::admit(const Client& client, const Command* command, Arguments a
   }
   if (client.is_in_multi() && command->has(kNoMulti) && !command->has(kNotQueued)) {
     return command_error("ERR Command not allowed inside a transaction");
+  }
+  if (client.write_refusal != nullptr && command->has(kWrite | kCommitsAside) &&
+      !command->has(kScript)) {
+    return *client.write_refusal;
   }
   if (client.transaction == nullptr) return {};
   if (command->has(kNoTransaction)) {
@@ -217,6 +245,7 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
   const Arguments arguments = client.arguments_of(client.request());
   const std::size_t begin = client.output.size();
   Reply reply(&client.output, client.protocol, command_bytes_ / venue.memory_divisor);
+  client.write_refusal = write_refusal(venue.shard);
   if (Status refusal = admit(client, command, arguments); !refusal.ok()) {
     if (command != nullptr) command->counters.rejected.fetch_add(1, std::memory_order_relaxed);
     client.queue_has_error = client.is_in_multi();
@@ -238,6 +267,10 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
 Executor::Step Executor::execute(Client& client, Venue& venue, const Command& command,
                                  Reply* reply) {
   const uint32_t flags = routing_flags(client, command);
+  if (venue.shard.is_paused && may_commit(flags)) {
+    park(client, [shard = client.shard] { return !shard->is_paused; });
+    return Step::kMoved;
+  }
   if (const std::optional<Place> place = relocation(client, flags, venue)) {
     client.destination = *place;
     return Step::kMoved;
@@ -245,7 +278,9 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   std::optional<BatchState> before_exec;
   if (client.is_in_multi()) before_exec = client;
   bool must_move = false;
-  const Status status = attempt(client, venue, flags, reply, &must_move);
+  const std::size_t reply_begin = reply->position();
+  Status status = attempt(client, venue, flags, reply, &must_move);
+  if (must_move || !status.ok()) client.suspension.is_over = nullptr;
   if (must_move) {
     if (before_exec) static_cast<BatchState&>(client) = std::move(*before_exec);
     client.destination = venue.store.has_met_recent_expiry()
@@ -258,6 +293,15 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
     client.destination = Place::kWriter;
     return Step::kMoved;
   }
+  if (client.suspension.is_over) {
+    client.destination = Place::kParked;
+    return Step::kMoved;
+  }
+  if (status.ok() && command.has(kCommitsAside)) {
+    client.written_sequence = venue.shard.engine().last_visible();
+    status = confirm_with_replicas(state_, client.written_sequence);
+    if (!status.ok()) reply->truncate(reply_begin);
+  }
   if (!status.ok()) reply_error(status, reply);
   account(client, venue, command, status);
   return Step::kDone;
@@ -269,7 +313,7 @@ Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* re
   const Command& command = *client.request().command;
   OpenTransaction* const open = client.transaction.get();
   std::optional<Store> own_store;
-  if (open != nullptr && command.has(kDataFlags)) own_store.emplace(*open->state, ids_);
+  if (open != nullptr && command.has(kDataFlags)) own_store.emplace(*open->state, venue.shard.ids);
   Store& store = own_store ? *own_store : venue.store;
   // A write that the writer has taken is finished even if its client is gone.
   store.allowance() =

@@ -1,7 +1,6 @@
 // Runs a client's requests: admission, the choice of a thread, execution and accounting.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -17,8 +16,9 @@ namespace ashlar::redis {
 // One transaction on one thread, in which requests run one after another. It is the writer's batch
 // if it may write, and a snapshot otherwise.
 struct Venue {
-  Venue(const Database& database, CollectionIds& ids, Place at, bool may_write);
+  Venue(Shard& of, Place at, bool may_write);
 
+  Shard& shard;
   const Place place;
   const bool is_batch;
   TransactionState transaction;
@@ -43,7 +43,7 @@ class Executor {
     kWaits,  // for what is in client.wait; only in a batch on the writer's thread
   };
 
-  Executor(ServerState* state, CollectionIds* ids, PubSub* pubsub);
+  Executor(ServerState* state, PubSub* pubsub);
 
   // Runs requests at a place that is not the writer's, until one must move or the turn is over.
   // Sets client.destination.
@@ -61,15 +61,9 @@ class Executor {
   static void collect_keys(const Client& client, std::size_t most,
                            std::vector<std::string_view>* keys);
 
-  // Around each batch, from before its transaction begins until its commit is visible.
-  void begin_batch() { batch_begun_ms_ = engine_.now_ms(); }
-  void end_batch() { batch_begun_ms_ = UINT64_MAX; }
-
-  const Database& database() const { return *state_.database; }
-  CollectionIds& ids() const { return ids_; }
-
  private:
   Status admit(const Client& client, const Command* command, Arguments arguments) const;
+  const Status* write_refusal(const Shard& shard) const;
   Step step_on_scanner(Client& client, Venue& venue);
   Step execute(Client& client, Venue& venue, const Command& command, Reply* reply);
   Status attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply, bool* must_move);
@@ -77,13 +71,10 @@ class Executor {
   void reply_error(const Status& status, Reply* reply);
 
   ServerState& state_;
-  const Engine& engine_;
-  CollectionIds& ids_;
   PubSub& pubsub_;
   // For the reply of one command, and for its other memory.
   const std::size_t command_bytes_;
   Mutex large_command_mutex_;  // held by the one worker that may use all of them
-  std::atomic<uint64_t> batch_begun_ms_{UINT64_MAX};
 };
 
 }  // namespace ashlar::redis

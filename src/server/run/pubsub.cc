@@ -142,6 +142,7 @@ void PubSub::deliver(Effects* effects) {
       };
       // PUBLISH has matched within half of this. Only patterns added since can exceed it.
       static_cast<void>(for_each_topic(message, 2 * kMatchingSteps, send));
+      if (forward_) forward_(message);
     }
   }
   for (Mailbox* home : homes) home->ring();

@@ -4,9 +4,11 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -34,6 +36,8 @@ class PubSub {
 
   // Hands the messages to the subscribers' event loops, and leaves `effects` empty.
   void deliver(Effects* effects);
+  // Set before clients are served: gets each delivered message, for other servers.
+  void set_forwarder(std::function<void(const Message&)> forward) { forward_ = std::move(forward); }
 
  private:
   using Subscribers = std::map<uint64_t, Mailbox*>;  // by client id
@@ -46,6 +50,7 @@ class PubSub {
   void publish_counts(Client& client) ASHLAR_REQUIRES(mutex_);
 
   ServerGauges& gauges_;
+  std::function<void(const Message&)> forward_;
   mutable Mutex mutex_;
   std::array<Topics, kSubscriptionKinds> topics_ ASHLAR_GUARDED_BY(mutex_);
 };

@@ -18,11 +18,8 @@ constexpr std::size_t kSweptBytesPerCommit = std::size_t{256} << 10;
 
 }  // namespace
 
-Sweeper::Sweeper(ServerState* server, CollectionIds* ids)
-    : server_(*server),
-      ids_(*ids),
-      engine_(DatabaseInternals::engine(*server->database)),
-      thread_([this] { work(); }) {}
+Sweeper::Sweeper(ServerState* server, Shard* shard)
+    : server_(*server), shard_(*shard), thread_([this] { work(); }) {}
 
 Sweeper::~Sweeper() {
   {
@@ -39,17 +36,18 @@ bool Sweeper::pause(std::chrono::nanoseconds time) {
 }
 
 bool Sweeper::is_due() const {
-  return engine_.take_snapshot().sequence() != walked_sequence_ ||
-         engine_.now_ms() >= first_expiry_ms_;
+  return shard_.engine().take_snapshot().sequence() != walked_sequence_ ||
+         shard_.engine().now_ms() >= first_expiry_ms_;
 }
 
 void Sweeper::work() {
   pthread_setname_np(pthread_self(), "ashlar-sweeper");
   StatusCode logged = StatusCode::kOk;
   while (pause(kSweepInterval)) {
-    if (!is_due()) continue;
+    const Shard::Lease lease = shard_.try_lease();
+    if (!lease || !may_commit() || !is_due()) continue;
     const Status walked = walk();
-    if (!walked.ok() && walked.code() != logged) {
+    if (!walked.ok() && walked.code() != logged && may_commit()) {
       server_.log(LogLevel::kWarning, "sweeping failed", {{"error", walked.to_string()}});
     }
     logged = walked.code();
@@ -57,15 +55,15 @@ void Sweeper::work() {
 }
 
 Status Sweeper::walk() {
-  uint64_t sequence = engine_.take_snapshot().sequence();
+  uint64_t sequence = shard_.engine().take_snapshot().sequence();
   uint64_t first_expiry_ms = UINT64_MAX;
   uint64_t next_id = 0;
   do {
     const uint64_t begun_ns = steady_ns();
     OwnerSurvey survey;
     {
-      TransactionState snapshot(engine_, {.read_only = true});
-      Store store(snapshot, ids_);
+      TransactionState snapshot(shard_.engine(), {.read_only = true});
+      Store store(snapshot, shard_.ids);
       ASHLAR_TRY_ASSIGN(survey, survey_owners(store, next_id, kOwnersPerSurvey));
     }
     Status removed = remove(survey.orphans, false);
@@ -76,7 +74,8 @@ Status Sweeper::walk() {
     first_expiry_ms = std::min(first_expiry_ms, survey.first_expiry_ms);
     next_id = survey.next_id;
     const uint64_t factor = survey.orphans.empty() ? kSurveyPauseFactor : 1;
-    if (!pause(std::chrono::nanoseconds((steady_ns() - begun_ns) * factor))) return {};
+    if (!pause(std::chrono::nanoseconds((steady_ns() - begun_ns) * factor)) || !may_commit())
+      return {};
   } while (next_id != 0);
   walked_sequence_ = sequence;
   first_expiry_ms_ = first_expiry_ms;
@@ -84,13 +83,13 @@ Status Sweeper::walk() {
 }
 
 Status Sweeper::remove(std::span<const uint64_t> orphans, bool excludes_batches) {
-  IndexCatalogue& indexes = DatabaseInternals::indexes(*server_.database);
+  IndexCatalogue& indexes = DatabaseInternals::indexes(shard_.database());
   while (!orphans.empty()) {
     std::unique_lock turn(indexes.commit_turn(), std::defer_lock);
     if (excludes_batches) turn.lock();
     // A crash may undo it, and then it is done again.
-    TransactionState transaction(engine_, {.durability = Durability::kProcess}, &indexes);
-    Store store(transaction, ids_);
+    TransactionState transaction(shard_.engine(), {.durability = Durability::kProcess}, &indexes);
+    Store store(transaction, shard_.ids);
     uint64_t removed = 0;
     while (!orphans.empty() && transaction.held_bytes() < kSweptBytesPerCommit) {
       ASHLAR_TRY_ASSIGN(const bool was_orphan, remove_orphan(store, orphans.front()));

@@ -9,19 +9,20 @@
 #include <thread>
 
 #include "server/state/server_state.h"
-#include "types/collection_ids.h"
 
 namespace ashlar::redis {
 
 // Walks the owner records (types/sweep.h) whenever data has changed or expired since the last walk.
-// While it finds nothing, it uses about 2 % of a core.
+// While it finds nothing, it uses about 2 % of a core. A replica gets its primary's removals
+// instead.
 class Sweeper {
  public:
-  Sweeper(ServerState* server, CollectionIds* ids);
+  Sweeper(ServerState* server, Shard* shard);
   ~Sweeper();
 
  private:
   void work();
+  bool may_commit() const { return !shard_.is_following && !shard_.is_paused; }
   bool is_due() const;
   Status walk();
   // `excludes_batches`: the writer waits while it reads, so that a busy key cannot starve it.
@@ -30,8 +31,7 @@ class Sweeper {
   bool pause(std::chrono::nanoseconds time);
 
   ServerState& server_;
-  CollectionIds& ids_;
-  Engine& engine_;
+  Shard& shard_;
   // Of the last complete walk.
   uint64_t walked_sequence_ = UINT64_MAX;
   uint64_t first_expiry_ms_ = UINT64_MAX;

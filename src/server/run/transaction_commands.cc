@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "server/run/writer.h"
 
 namespace ashlar::redis::transaction_commands {
 namespace {
@@ -55,14 +56,18 @@ Status exec(Call& call) {
   return {};
 }
 
-Status watch(WatchTable* table, Call& call) {
+WriterState& writer_of(const Call& call) {
+  return client_of(call).shard->writer->state();
+}
+
+Status watch(Call& call) {
   if (call.session.is_in_multi()) return command_error("ERR WATCH inside MULTI is not allowed");
   std::string buffer;
   Object object;
   for (std::size_t i = 1; i < call.args.size(); ++i) {
     ASHLAR_TRY(call.allowance().charge(kBytesPerWatch + call.args[i].size()));
     ASHLAR_TRY(call.store.describe(call.key(i), &object));
-    auto key = table->watch(stored_key(call.key(i), &buffer));
+    auto key = writer_of(call).watches.watch(stored_key(call.key(i), &buffer));
     const WatchedKey seen = *key;
     call.session.watches.push_back({std::move(key), seen, object.exists(), object.expires_at_ms});
     call.session.queued_bytes += kBytesPerWatch + call.args[i].size();
@@ -80,11 +85,13 @@ Status unwatch(Call& call) {
 Status begin(const ServerState* state, Call& call) {
   const std::chrono::milliseconds age_limit(state->tunables.transaction_age_ms);
   auto open = std::make_unique<OpenTransaction>();
+  Shard& shard = *client_of(call).shard;
+  open->lease = std::make_shared<Shard::Lease>(shard.share());
   open->state = std::make_shared<TransactionState>(
-      DatabaseInternals::engine(*state->database),
+      shard.engine(),
       TransactionOptions{.age_limit = age_limit,
                          .owner = "client " + std::to_string(call.session.id)},
-      &DatabaseInternals::indexes(*state->database));
+      &DatabaseInternals::indexes(shard.database()));
   call.session.transaction = std::move(open);
   call.reply.ok();
   return {};
@@ -95,13 +102,16 @@ Status require_transaction(const Call& call) {
   return command_error("ERR '" + std::string(call.command.name) + "' without ASH.BEGIN");
 }
 
-Status commit(ServerState* state, WriterState* writer, Call& call) {
+Status commit(ServerState* state, Call& call) {
+  WriterState* const writer = &writer_of(call);
   ASHLAR_TRY(require_transaction(call));
   const std::unique_ptr<OpenTransaction> open = std::move(call.session.transaction);
   ASHLAR_TRY(open->check_age());
   TransactionState& transaction = *open->state;
+  const Status* const refusal = call.session.write_refusal;
+  if (refusal != nullptr && !transaction.writes().empty()) return *refusal;
   Status status = writer->commit(transaction);
-  if (status.ok() || WriterState::is_uncertain(status)) writer->note_writes(transaction, 0);
+  if (status.ok() || is_uncertain(status)) writer->note_writes(transaction, 0);
   if (status.is(StatusCode::kConflict)) ++state->counters.transaction_conflicts;
   if (status.is(StatusCode::kAborted)) return open->check_age();
   if (!status.ok()) return status;
@@ -150,7 +160,7 @@ Status roll_back(Call& call) {
   return {};
 }
 
-void add(ServerState* state, WriterState* writer) {
+void add(ServerState* state) {
   constexpr uint32_t kControl = kNotQueued | kNoScript | kNoTransaction;
   constexpr uint32_t kInteractive = kNoMulti | kNoScript;
   state->commands->add(
@@ -158,12 +168,12 @@ void add(ServerState* state, WriterState* writer) {
       {{"multi", 1, kControl, kNoKeys, multi, "Starts to queue commands."},
        {"exec", 1, kControl, kNoKeys, exec, "Runs the queued commands as one commit."},
        {"discard", 1, kControl, kNoKeys, discard, "Drops the queued commands."},
-       {"watch", -2, kControl | kWriterThread, kAllKeys, std::bind_front(watch, &writer->watches),
+       {"watch", -2, kControl | kWriterThread, kAllKeys, watch,
         "Makes EXEC fail if one of the keys changes."},
        {"unwatch", 1, kNoScript, kNoKeys, unwatch, "Forgets the watched keys."},
        {"ash.begin", 1, kInteractive | kNoTransaction | kLoopThread, kNoKeys,
         std::bind_front(begin, state), "Starts a serializable transaction."},
-       {"ash.commit", 1, kOwnCommit, kNoKeys, std::bind_front(commit, state, writer),
+       {"ash.commit", 1, kOwnCommit, kNoKeys, std::bind_front(commit, state),
         "Commits the transaction, or fails with TXCONFLICT."},
        {"ash.savepoint", 2, kInteractive, kNoKeys, savepoint,
         "Names the transaction's writes so far."},
@@ -176,8 +186,8 @@ void add(ServerState* state, WriterState* writer) {
 
 namespace ashlar::redis {
 
-void add_transaction_commands(ServerState* state, WriterState* writer) {
-  transaction_commands::add(state, writer);
+void add_transaction_commands(ServerState* state) {
+  transaction_commands::add(state);
 }
 
 }  // namespace ashlar::redis

@@ -43,6 +43,20 @@ ClientPointer Waiters::find(uint64_t client_id) const {
   return found == by_id_.end() ? nullptr : found->second;
 }
 
+std::vector<ClientPointer> Waiters::all() const {
+  std::vector<ClientPointer> clients;
+  clients.reserve(by_id_.size());
+  for (const auto& [id, client] : by_id_) clients.push_back(client);
+  return clients;
+}
+
+std::vector<std::string> Waiters::keys() const {
+  std::vector<std::string> keys;
+  keys.reserve(by_key_.size());
+  for (const auto& [key, line] : by_key_) keys.push_back(key);
+  return keys;
+}
+
 ClientPointer Waiters::first_due() const {
   return deadlines_.empty() ? nullptr : find(deadlines_.begin()->second);
 }

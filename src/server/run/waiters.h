@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "server/run/client.h"
 
@@ -30,6 +31,8 @@ class Waiters {
   ClientPointer next_for(std::string_view key, uint64_t after_ticket) const;
   ClientPointer find(uint64_t client_id) const;
   ClientPointer first_due() const;
+  std::vector<ClientPointer> all() const;
+  std::vector<std::string> keys() const;
 
  private:
   std::map<uint64_t, ClientPointer> by_id_;

@@ -47,7 +47,9 @@ void Workers::work() {
     const ClientPointer client = std::move(queue_.front());
     queue_.pop_front();
     lock.unlock();
+    client->record->is_on_worker = true;
     executor_.run(*client, place_);
+    client->record->is_on_worker = false;
     client->home->put({client->id, Notice::Kind::kReturned});
     client->home->ring();
     lock.lock();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <exception>
 #include <iterator>
 #include <utility>
 
@@ -18,11 +19,14 @@ constexpr uint64_t kPruneIntervalNs = 1'000'000'000;
 
 }  // namespace
 
-Writer::Writer(ServerState* server, Executor* executor, PubSub* pubsub)
+Writer::Writer(ServerState* server, Shard* shard, Executor* executor, PubSub* pubsub,
+               Parking* parking)
     : server_(*server),
       executor_(*executor),
       pubsub_(*pubsub),
-      engine_(DatabaseInternals::engine(*server->database)),
+      parking_(*parking),
+      shard_(*shard),
+      state_(server),
       thread_([this] { work(); }) {}
 
 void Writer::stop() {
@@ -38,24 +42,72 @@ void Writer::stop() {
 bool Writer::may_run_on_loop(bool may_sync) const {
   return (may_sync || server_.settings.durability == Durability::kProcess) &&
          state_.waiters.empty() && single_requests_ == 0 && state_.unsettled.ok() &&
-         !engine_.may_stall_writer(CommandBatch::kLoopBatchBytes);
+         server_.tunables.sync_replicas == 0 && !shard_.is_closed() &&
+         !shard_.engine().may_stall_writer(CommandBatch::kLoopBatchBytes);
 }
 
 void Writer::submit(std::vector<ClientPointer>* clients, bool may_sync) {
   Queue own(std::make_move_iterator(clients->begin()), std::make_move_iterator(clients->end()));
   clients->clear();
   std::unique_lock lock(mutex_);
-  if (!is_taken_ && queue_.empty() && may_run_on_loop(may_sync)) {
+  if (!is_taken_ && role_seekers_ == 0 && queue_.empty() && may_run_on_loop(may_sync)) {
     is_taken_ = true;
     lock.unlock();
     run_batch(&own, Place::kLoopWriter);
     lock.lock();
-    is_taken_ = false;
+    give_up_role();
   }
   queue_.insert(queue_.end(), own.begin(), own.end());
-  const bool wakes = !is_taken_ && (!queue_.empty() || !unblockings_.empty() || is_overdue_);
+  const bool wakes = !is_taken_ && thread_has_work();
   lock.unlock();
   if (wakes) has_work_.notify_one();
+}
+
+void Writer::give_up_role() {
+  is_taken_ = false;
+  if (role_seekers_ > 0) role_is_free_.notify_all();
+}
+
+void Writer::run_exclusively(const std::function<void()>& task) {
+  std::unique_lock lock(mutex_);
+  ++role_seekers_;
+  role_is_free_.wait(lock, [this] {
+    return !is_taken_ && (!seeker_was_last_ || !thread_has_work() || is_stopping_);
+  });
+  --role_seekers_;
+  is_taken_ = true;
+  lock.unlock();
+  std::exception_ptr thrown;
+  try {
+    task();
+  } catch (...) {
+    thrown = std::current_exception();
+  }
+  note_commits();
+  lock.lock();
+  seeker_was_last_ = true;
+  is_overdue_ = is_overdue_ || !state_.ready_keys.empty();
+  give_up_role();
+  if (thread_has_work()) has_work_.notify_one();
+  if (thrown) std::rethrow_exception(thrown);
+}
+
+void Writer::note_commits() {
+  if (!shard_.is_closed()) shard_.last_commit = shard_.engine().last_visible();
+  parking_.poke();
+}
+
+void Writer::end_waits(uint32_t flags, const Status& error) {
+  std::vector<ClientPointer> clients = state_.waiters.all();
+  std::erase_if(clients,
+                [&](const auto& client) { return !client->request().command->has(flags); });
+  fail_waiters(clients, error);
+}
+
+void Writer::note_new_database() {
+  state_.watches.violate_all();
+  state_.unsettled = {};
+  for (std::string& key : state_.waiters.keys()) state_.ready_keys.push_back(std::move(key));
 }
 
 void Writer::unblock(uint64_t client_id, bool with_error) {
@@ -75,18 +127,20 @@ void Writer::work() {
   while (!is_stopping_ || !queue_.empty()) {
     const uint64_t now_ns = steady_ns();
     const uint64_t due_ns = std::min(deadline_ns, pruned_ns + kPruneIntervalNs);
-    if (is_taken_ || (queue_.empty() && unblockings_.empty() && now_ns <= due_ns)) {
-      is_overdue_ = now_ns > due_ns;
+    is_overdue_ = is_overdue_ || now_ns > due_ns;
+    if (is_taken_ || (role_seekers_ > 0 && !seeker_was_last_) || !thread_has_work()) {
       has_work_.wait_for(
           lock, std::chrono::nanoseconds(is_overdue_ ? kPruneIntervalNs : due_ns + 1 - now_ns));
       continue;
     }
-    is_overdue_ = false;
+    is_overdue_ = seeker_was_last_ = false;
     is_taken_ = true;
     queue.swap(queue_);
     const std::vector<Unblocking> unblockings = std::exchange(unblockings_, {});
     lock.unlock();
 
+    // Only a failure that stops the server leaves the shard closed.
+    if (shard_.is_closed()) close_clients(&queue);
     while (!queue.empty() || !state_.ready_keys.empty()) {
       if (state_.ready_keys.empty() && Executor::runs_alone(*queue.front())) {
         run_alone(queue.front());
@@ -107,16 +161,25 @@ void Writer::work() {
     }
 
     lock.lock();
-    is_taken_ = false;
+    give_up_role();
   }
 }
 
+void Writer::close_clients(Queue* queue) {
+  state_.ready_keys.clear();
+  for (const ClientPointer& client : *queue) client->is_closing = true;
+  hand_back({queue->begin(), queue->end()});
+  queue->clear();
+}
+
 void Writer::run_alone(const ClientPointer& client) {
-  state_.settle(engine_);
-  Venue venue(executor_.database(), executor_.ids(), Place::kWriter, false);
+  state_.settle(shard_.engine());
+  Venue venue(shard_, Place::kWriter, false);
   executor_.step(*client, venue);
   pubsub_.deliver(&venue.effects);
   venue.transaction.rollback();
+  client->written_sequence = shard_.engine().last_visible();
+  note_commits();
   // The client must not hear of its commit while a waiter's element can still be seen.
   Queue none;
   if (!state_.ready_keys.empty()) run_batch(&none, Place::kWriter);
@@ -129,26 +192,27 @@ void Writer::prefetch(const Queue& queue) {
     if (prefetched_keys_.size() == kKeysPrefetchedPerBatch) break;
     Executor::collect_keys(*client, kKeysPrefetchedPerBatch, &prefetched_keys_);
   }
-  if (prefetched_keys_.size() > 1) engine_.prefetch(prefetched_keys_);
+  if (prefetched_keys_.size() > 1) shard_.engine().prefetch(prefetched_keys_);
 }
 
 // Takes clients from the front of the queue, and puts back those that have to be tried again.
 void Writer::run_batch(Queue* queue, Place place) {
-  std::unique_lock turn(DatabaseInternals::indexes(executor_.database()).commit_turn(),
+  std::unique_lock turn(DatabaseInternals::indexes(shard_.database()).commit_turn(),
                         std::defer_lock);
   if (place == Place::kWriter) {
     turn.lock();
   } else if (!turn.try_lock()) {
     return;
   }
-  state_.settle(engine_);
+  state_.settle(shard_.engine());
   // On a full disk only a commit of deletions succeeds, so they must not share one with sets.
-  const bool is_single = single_requests_ > 0 || engine_.is_out_of_space();
+  const bool is_single = single_requests_ > 0 || shard_.engine().is_out_of_space();
   if (single_requests_ > 0) --single_requests_;
   prefetch(*queue);
 
-  executor_.begin_batch();
-  CommandBatch batch(&executor_, &state_, place, is_single ? 1 : SIZE_MAX);
+  // From before its transaction begins until its commit is visible.
+  shard_.batch_begun_ms = shard_.engine().now_ms();
+  CommandBatch batch(&executor_, &shard_, &state_, place, is_single ? 1 : SIZE_MAX);
   // Waiters that an earlier batch had no room for get a batch of their own, before any request.
   const bool only_serves = !state_.ready_keys.empty();
   batch.serve_waiters();
@@ -161,15 +225,16 @@ void Writer::run_batch(Queue* queue, Place place) {
     if (is_single || batch.is_full()) break;
   }
   const Status committed = batch.commit();
-  executor_.end_batch();
+  shard_.batch_begun_ms = UINT64_MAX;
   turn.unlock();
+  note_commits();
 
   std::vector<ClientPointer> clients = batch.clients();
   if (committed.ok()) {
     server_.counters.batches.fetch_add(1, std::memory_order_relaxed);
     server_.counters.writes.fetch_add(batch.write_count(), std::memory_order_relaxed);
     pubsub_.deliver(&batch.effects());  // [SRV-2]
-  } else if (!WriterState::is_uncertain(committed)) {
+  } else if (!is_uncertain(committed)) {
     if (only_serves) return fail_waiters(clients, committed);
     recover(batch, committed, &clients, queue);
   }

@@ -5,11 +5,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <mutex>
 #include <thread>
 #include <vector>
 
 #include "server/run/command_batch.h"
+#include "server/run/parking.h"
 #include "server/run/pubsub.h"
 
 namespace ashlar::redis {
@@ -21,7 +23,7 @@ namespace ashlar::redis {
 // Threads: any.
 class Writer {
  public:
-  Writer(ServerState* server, Executor* executor, PubSub* pubsub);
+  Writer(ServerState* server, Shard* shard, Executor* executor, PubSub* pubsub, Parking* parking);
   ~Writer() { stop(); }
   // Finishes the queued commands and ends the thread. Clients that wait stay as they are.
   void stop();
@@ -35,6 +37,13 @@ class Writer {
   // Ends a client's wait, if it waits: as its timeout does, or with an error.
   void unblock(uint64_t client_id, bool with_error);
 
+  // Runs the task on the calling thread with the role, between two batches.
+  void run_exclusively(const std::function<void()>& task);
+  // With the role: answers the waiting clients whose commands have one of these flags.
+  void end_waits(uint32_t flags, const Status& error);
+  // With the role, after the database was replaced: any key may have changed.
+  void note_new_database();
+
  private:
   using Queue = std::deque<ClientPointer>;
   struct Unblocking {
@@ -44,7 +53,12 @@ class Writer {
 
   bool may_run_on_loop(bool may_sync) const;
   void work();
+  // With the lock.
+  void give_up_role();
+  bool thread_has_work() const { return !queue_.empty() || !unblockings_.empty() || is_overdue_; }
   // With the role.
+  void note_commits();
+  void close_clients(Queue* queue);
   void run_alone(const ClientPointer& client);
   void run_batch(Queue* queue, Place place);
   void prefetch(const Queue& queue);
@@ -59,7 +73,8 @@ class Writer {
   ServerState& server_;
   Executor& executor_;
   PubSub& pubsub_;
-  Engine& engine_;
+  Parking& parking_;
+  Shard& shard_;
 
   // Of the thread that has the role.
   WriterState state_;
@@ -68,6 +83,9 @@ class Writer {
 
   std::mutex mutex_;  // guards the fields below
   std::condition_variable has_work_;
+  std::condition_variable role_is_free_;
+  std::size_t role_seekers_ = 0;  // in run_exclusively()
+  bool seeker_was_last_ = false;  // then the thread goes next, if it has work
   Queue queue_;
   std::vector<Unblocking> unblockings_;
   bool is_taken_ = false;    // the role

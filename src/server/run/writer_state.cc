@@ -2,49 +2,54 @@
 
 #include <new>
 
+#include "base/mutants.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar::redis {
-namespace {
 
-constexpr std::string_view kUncertainCode = "UNCERTAIN ";
-
-}  // namespace
+Status confirm_with_replicas(const ServerState& server, uint64_t sequence) {
+  if (server.tunables.sync_replicas.load(std::memory_order_relaxed) == 0 ||
+      ASHLAR_MUTANT("reply-before-replicas") || server.controls.await_replicas(sequence)) {
+    return {};
+  }
+  return uncertain_error("it is stored here, but too few replicas have confirmed it");
+}
 
 void WriterState::note_writes(const TransactionState& transaction, std::size_t first) {
   if (watches.empty() && waiters.empty()) return;
   for (const WriteSet::Write& write : transaction.writes().journal().subspan(first)) {
-    if (write.kind == EntryKind::kDeleteRange) {
-      watches.note_range_deletion(write.key, write.value);
-      continue;
-    }
-    watches.note_write(write.key);
-    if (write.kind == EntryKind::kSet && waiters.has_key(write.key)) {
-      ready_keys.emplace_back(write.key);
-    }
+    note_write(write.kind, write.key, write.value);
   }
+}
+
+void WriterState::note_write(EntryKind kind, std::string_view key, std::string_view value) {
+  if (kind == EntryKind::kDeleteRange) return watches.note_range_deletion(key, value);
+  watches.note_write(key);
+  if (kind == EntryKind::kSet && waiters.has_key(key)) ready_keys.emplace_back(key);
 }
 
 // [SRV-3]
 Status WriterState::commit(TransactionState& transaction) {
   if (!unsettled.ok() && !transaction.writes().empty()) return unsettled;
+  // A batch without writes may have read some that the replicas lack, unless they cannot come.
+  const bool needs_replicas = !transaction.writes().empty() ||
+                              (server.gauges.streaming_replicas >= server.tunables.sync_replicas &&
+                               !server.shard->is_following);
   Status status;
   try {
     status = transaction.commit();
   } catch (const std::bad_alloc&) {
     status = Status::io_error("memory ran out during the commit");
   }
+  if (status.ok() && needs_replicas) {
+    return confirm_with_replicas(server, transaction.engine().last_visible());
+  }
   // After an I/O error the WAL may hold the commit although appending it failed.
   if (status.ok() || !(transaction.was_logged() || status.is(StatusCode::kIoError))) return status;
   if (transaction.was_logged()) {
     unsettled = Status::read_only("an earlier commit could not be synced: " + status.to_string());
   }
-  return command_error(std::string(kUncertainCode) +
-                       "the write may or may not have taken effect: " + status.to_string());
-}
-
-bool WriterState::is_uncertain(const Status& status) {
-  return !status.ok() && error_text(status).starts_with(kUncertainCode);
+  return uncertain_error(status.to_string());
 }
 
 void WriterState::settle(Engine& engine) {

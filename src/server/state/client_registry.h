@@ -24,7 +24,11 @@ struct ClientRecord {
     std::string library_version;
   };
 
+  // The links of replication are listed too.
+  enum class Kind : unsigned char { kClient, kReplica, kPrimary };
+
   uint64_t id = 0;
+  Kind kind = Kind::kClient;
   std::string address;  // "host:port", or "path:0" for a Unix socket
   std::string local_address;
   int descriptor = -1;
@@ -41,6 +45,7 @@ struct ClientRecord {
   std::atomic<int64_t> queued_commands{-1};  // -1 outside MULTI
   std::atomic<bool> is_in_transaction{false};
   std::atomic<bool> is_blocked{false};
+  std::atomic<bool> is_on_worker{false};
   std::atomic<std::size_t> channels{0};
   std::atomic<std::size_t> patterns{0};
   std::atomic<std::size_t> shard_channels{0};
@@ -58,6 +63,7 @@ uint64_t steady_ns();
 // Threads: any.
 class ClientRegistry {
  public:
+  uint64_t new_id() { return ++last_id_; }
   void add(std::shared_ptr<ClientRecord> client);
   void remove(uint64_t id);
   // Null if it is gone.
@@ -67,6 +73,7 @@ class ClientRegistry {
   std::size_t size() const;
 
  private:
+  std::atomic<uint64_t> last_id_{0};
   mutable Mutex mutex_;
   std::map<uint64_t, std::shared_ptr<ClientRecord>> clients_ ASHLAR_GUARDED_BY(mutex_);
 };

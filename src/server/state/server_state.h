@@ -6,12 +6,16 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "ashlar/database.h"
 #include "commands/core/command.h"
 #include "server/state/client_registry.h"
 #include "server/state/log.h"
 #include "server/state/settings.h"
+#include "server/state/shard.h"
 #include "server/state/slow_log.h"
 
 namespace ashlar::redis {
@@ -30,18 +34,26 @@ struct ServerCounters {
   std::atomic<uint64_t> worker_commands{0};
   std::atomic<uint64_t> transaction_conflicts{0};
   std::atomic<uint64_t> swept_collections{0};
+  std::atomic<uint64_t> full_copies{0};  // that replicas began
+  std::atomic<uint64_t> resumptions{0};
+  std::atomic<uint64_t> refused_resumptions{0};
 };
 
 // Current values.
 struct ServerGauges {
   std::atomic<uint64_t> blocked_clients{0};
+  std::atomic<uint64_t> parked_clients{0};
+  std::atomic<uint64_t> streaming_replicas{0};
   std::atomic<uint64_t> client_memory_bytes{0};
   std::atomic<uint64_t> channels{0};
   std::atomic<uint64_t> patterns{0};
   std::atomic<uint64_t> shard_channels{0};
 };
 
-// What administrative commands ask of the parts above them. None waits.
+// The names and values of a section of INFO.
+using InfoFields = std::vector<std::pair<std::string, std::string>>;
+
+// What commands ask of the parts above them. None waits, unless it says so.
 struct ServerControls {
   // Ends a client's blocking command as if by its timeout, or with an error. False if it has none.
   std::function<bool(uint64_t client_id, bool with_error)> unblock;
@@ -49,6 +61,12 @@ struct ServerControls {
   std::function<void(uint64_t client_id)> unsubscribe;
   // Makes Server::wait() return.
   std::function<void()> request_stop;
+  // After CONFIG SET. The caller has a lease.
+  std::function<void()> apply_tunables;
+  // The same.
+  std::function<InfoFields()> describe_replication;
+  // Waits until Tunables::sync_replicas replicas have this commit on disk. False after the timeout.
+  std::function<bool(uint64_t sequence)> await_replicas;
 };
 
 // Threads: any. The plain fields do not change once the server accepts clients.
@@ -58,7 +76,7 @@ struct ServerState {
   Log log;
   uint64_t started_ns = 0;  // see steady_ns()
   // Declared before `commands`, whose handlers may own threads that use it.
-  std::unique_ptr<Database> database;
+  std::shared_ptr<Shard> shard = std::make_shared<Shard>();
   std::unique_ptr<CommandTable> commands;
   ClientRegistry clients;
   SlowLog slow_log;
@@ -66,5 +84,8 @@ struct ServerState {
   ServerGauges gauges;
   ServerControls controls;
 };
+
+// How the server opens its databases.
+Options database_options(const ServerState& state);
 
 }  // namespace ashlar::redis

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "ashlar/options.h"
+#include "base/mutex.h"
 #include "commands/script/script_commands.h"
+#include "net/stream.h"
 
 namespace ashlar::redis {
 
@@ -30,6 +32,10 @@ struct Settings {
   unsigned threads = 0;
   // Empty: none is required.
   std::string password{};
+  // Starts as a replica of this server.
+  std::optional<net::Address> primary{};
+  // For the link to a primary. Empty: `password`.
+  std::string primary_password{};
   // Where SAVE adds backups.
   std::string backup_dir{};
   // Null: the real one. Tests pass a simulated disk.
@@ -50,6 +56,16 @@ struct Tunables {
   std::atomic<int64_t> slow_log_threshold_us{10000};
   std::atomic<uint64_t> slow_log_length{128};
   ScriptLimits scripts;
+  // See Options::log_retention.
+  std::atomic<uint64_t> backlog_bytes{uint64_t{1} << 30};
+  // A replication link that is silent for so long is closed.
+  std::atomic<uint64_t> link_timeout_s{60};
+  // A write is acknowledged only once so many replicas have it on disk.
+  std::atomic<uint64_t> sync_replicas{0};
+  std::atomic<uint64_t> sync_timeout_ms{10000};
+
+  mutable Mutex mutex;
+  std::string primary_password ASHLAR_GUARDED_BY(mutex);
 };
 
 }  // namespace ashlar::redis

@@ -1,0 +1,18 @@
+#include "api/database_internals.h"
+
+#include <utility>
+
+#include "base/try.h"
+
+namespace ashlar {
+
+Result<std::unique_ptr<Database>> DatabaseInternals::open_follower(const std::string& path,
+                                                                   const Options& options) {
+  constexpr Engine::Role kRole = Engine::Role::kFollower;
+  ASHLAR_TRY_ASSIGN(auto engine, Engine::open(path, options, kRole));
+  auto parts = std::make_unique<Database::Parts>(std::move(engine));
+  ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger, kRole));
+  return std::unique_ptr<Database>(new Database(std::move(parts)));
+}
+
+}  // namespace ashlar

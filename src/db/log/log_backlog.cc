@@ -1,0 +1,95 @@
+#include "db/log/log_backlog.h"
+
+#include <algorithm>
+
+#include "base/mutants.h"
+#include "base/try.h"
+#include "version/file_names.h"
+
+namespace ashlar {
+
+LogBacklog::Extension::Extension(LogBacklog& backlog, uint64_t bytes)
+    : backlog_(backlog), bytes_(bytes) {
+  const Locked lock(backlog_.mutex_);
+  backlog_.extensions_.insert(bytes_);
+}
+
+LogBacklog::Extension::~Extension() {
+  const Locked lock(backlog_.mutex_);
+  backlog_.extensions_.erase(backlog_.extensions_.find(bytes_));
+}
+
+Status LogBacklog::load() {
+  ASHLAR_TRY_ASSIGN(const bool exists, env_.exists(folder_));
+  if (!exists) return {};
+  ASHLAR_TRY_ASSIGN(const auto entries, env_.list(folder_));
+  const Locked lock(mutex_);
+  for (const DirectoryEntry& entry : entries) {
+    const std::optional<FileName> name = parse_file_name(entry.name);
+    if (!name || name->type != FileType::kValues) continue;
+    ASHLAR_TRY_ASSIGN(const auto file, env_.open_file(join_path(folder_, entry.name), {}));
+    ASHLAR_TRY_ASSIGN(value_bytes_[name->number], file->size());
+  }
+  return {};
+}
+
+void LogBacklog::set_limit(uint64_t bytes) {
+  const Locked lock(mutex_);
+  limit_bytes_ = bytes;
+}
+
+void LogBacklog::keep_value_file(const std::string& path, uint64_t number, uint64_t bytes) {
+  if (ASHLAR_MUTANT("huge-values-not-retained")) return;
+  const std::string link = join_path(folder_, file_name(FileType::kValues, number));
+  const Locked lock(mutex_);
+  // A crash may have taken the number back.
+  if (value_bytes_.erase(number) > 0) remove_if_possible(env_, link);
+  if (env_.create_folder(folder_).ok() && env_.link(path, link).ok()) value_bytes_[number] = bytes;
+}
+
+// Newest first, by file number. A segment gets its number while its predecessor is in use, so its
+// last commit is older than the number of the second segment after it.
+uint64_t LogBacklog::prune(const std::vector<SegmentInfo>& segments, uint64_t end, bool keeps_any) {
+  const Locked lock(mutex_);
+  const bool is_extended = !extensions_.empty() && !ASHLAR_MUTANT("backlog-not-extended");
+  const uint64_t limit = keeps_any ? limit_bytes_ + (is_extended ? *extensions_.rbegin() : 0) : 0;
+  uint64_t kept = 0;
+  uint64_t from = end;
+  auto value = value_bytes_.rbegin();
+  const auto keep_values_above = [&](uint64_t number) {
+    for (; value != value_bytes_.rend() && value->first > number && kept < limit; ++value) {
+      kept += value->second;
+    }
+  };
+  for (std::size_t i = segments.size(); i-- > 0 && kept < limit;) {
+    if (i + 2 < segments.size()) keep_values_above(segments[i + 2].number);
+    if (kept >= limit || segments[i].start >= from) continue;
+    kept += from - segments[i].start;
+    from = segments[i].start;
+  }
+  if (!segments.empty()) keep_values_above(segments.front().number);
+  for (auto old = value_bytes_.begin(), first_kept = value.base(); old != first_kept;) {
+    remove_if_possible(env_, join_path(folder_, file_name(FileType::kValues, old->first)));
+    old = value_bytes_.erase(old);
+  }
+  return from;
+}
+
+void LogBacklog::remember(const LogPlace& place) {
+  constexpr std::size_t kMostPlaces = 256;
+  const Locked lock(mutex_);
+  std::erase_if(places_, [&](const LogPlace& known) { return known.sequence == place.sequence; });
+  if (places_.size() == kMostPlaces) places_.erase(places_.begin());
+  places_.push_back(place);
+}
+
+LogPlace LogBacklog::nearest_place(SequenceNumber sequence) const {
+  LogPlace nearest;
+  const Locked lock(mutex_);
+  for (const LogPlace& place : places_) {
+    if (place.sequence <= sequence && place.position > nearest.position) nearest = place;
+  }
+  return nearest;
+}
+
+}  // namespace ashlar

@@ -1,0 +1,53 @@
+#include "feed/commit_reader.h"
+
+#include <algorithm>
+
+#include "base/best_effort.h"
+#include "base/try.h"
+#include "care/value_salvage.h"
+#include "version/file_names.h"
+
+namespace ashlar {
+
+CommitReader::CommitReader(const Engine& engine, SequenceNumber after)
+    : engine_(engine),
+      follower_(engine.env(), engine.path(), after, engine.backlog().nearest_place(after)) {}
+
+CommitReader::~CommitReader() {
+  if (has_place_) best_effort([&] { engine_.backlog().remember(follower_.place()); });
+}
+
+Result<std::optional<LogFrame>> CommitReader::next() {
+  const bool knows_end = !engine_.read_only();
+  if (knows_end && last() >= engine_.last_visible()) return std::optional<LogFrame>();
+  Result<std::optional<LogFrame>> frame =
+      follower_.next(knows_end ? engine_.log_end() : UINT64_MAX);
+  has_place_ = frame.ok() && frame->has_value();
+  if (has_place_ || !frame.ok() || last() >= engine_.last_visible()) return frame;
+  return Status::not_found("commit " + std::to_string(last() + 1) +
+                           " is missing from the WAL, or damaged");
+}
+
+Status CommitReader::read_huge_value(const Operation& set, std::string* value) const {
+  ValuePointer pointer;
+  if (!ValuePointer::decode(set.value, &pointer)) return Status::corruption("bad value pointer");
+  const std::string name = file_name(FileType::kValues, pointer.file_number);
+  for (const std::string& folder :
+       {engine_.path(), join_path(engine_.path(), kRetainedFolderName)}) {
+    ValueSalvage::Place place;
+    Status read = ValueSalvage(engine_.env(), folder).read(set.key, set.value, value, &place);
+    if (read.ok() || engine_.env().is_name_taken(join_path(folder, name))) return read;
+  }
+  return Status::not_found("the WAL no longer has the large value in " + name);
+}
+
+void CommitReader::wait(std::chrono::nanoseconds timeout,
+                        const std::function<bool()>& has_ended) const {
+  // Another process gives no signal.
+  constexpr std::chrono::nanoseconds kPollInterval = std::chrono::milliseconds(10);
+  if (engine_.read_only()) timeout = std::min(timeout, kPollInterval);
+  engine_.commit_signal().wait_for(timeout,
+                                   [&] { return engine_.last_visible() > last() || has_ended(); });
+}
+
+}  // namespace ashlar

@@ -1,0 +1,158 @@
+#include "net/stream.h"
+
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cerrno>
+#include <charconv>
+#include <system_error>
+
+#include "base/try.h"
+
+namespace ashlar::net {
+namespace {
+
+constexpr std::size_t kLongestHost = 253;
+constexpr int kConnectPollMs = 50;
+
+Status stream_error(int number) {
+  return Status::io_error(std::generic_category().message(number));
+}
+
+// Returns 0, or the number of the error.
+int finish_connecting(int descriptor, Stream::Timeout timeout,
+                      const std::function<bool()>& is_cancelled) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  pollfd watched{descriptor, POLLOUT, 0};
+  while (::poll(&watched, 1, kConnectPollMs) <= 0) {
+    if (is_cancelled()) return ECANCELED;
+    if (std::chrono::steady_clock::now() > deadline) return ETIMEDOUT;
+  }
+  int error = 0;
+  socklen_t size = sizeof(error);
+  return ::getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
+}
+
+// TCP lets a socket connect to itself when the kernel picks the target's port as the source.
+bool is_connected_to_itself(int descriptor) {
+  sockaddr_storage own{};
+  sockaddr_storage peer{};
+  socklen_t own_size = sizeof(own);
+  socklen_t peer_size = sizeof(peer);
+  ::getsockname(descriptor, reinterpret_cast<sockaddr*>(&own), &own_size);
+  ::getpeername(descriptor, reinterpret_cast<sockaddr*>(&peer), &peer_size);
+  return std::string_view(reinterpret_cast<const char*>(&own), own_size) ==
+         std::string_view(reinterpret_cast<const char*>(&peer), peer_size);
+}
+
+}  // namespace
+
+Result<Address> Address::make(std::string_view host, std::string_view port) {
+  const auto is_allowed = [](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+           std::string_view(".-_:%").find(c) != std::string_view::npos;
+  };
+  if (host.empty() || host.size() > kLongestHost || !std::ranges::all_of(host, is_allowed)) {
+    return Status::invalid_argument("the host is neither a name nor an address");
+  }
+  Address address{std::string(host)};
+  const auto [end, error] = std::from_chars(port.begin(), port.end(), address.port);
+  if (error != std::errc() || end != port.end() || address.port == 0) {
+    return Status::invalid_argument("the port must be between 1 and 65535");
+  }
+  return address;
+}
+
+Result<Address> Address::parse(std::string_view text) {
+  const std::size_t colon = text.rfind(':');
+  if (colon == std::string_view::npos) return Status::invalid_argument("HOST:PORT is expected");
+  std::string_view host = text.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  return make(host, text.substr(colon + 1));
+}
+
+std::string Address::to_string() const {
+  const bool is_v6 = host.find(':') != std::string::npos;
+  return (is_v6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
+}
+
+Result<std::unique_ptr<Stream>> Stream::connect(const Address& address, Timeout timeout,
+                                                const std::function<bool()>& is_cancelled) {
+  addrinfo wanted{};
+  wanted.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  const std::string failed = "cannot connect to " + address.to_string() + ": ";
+  const int unresolved =
+      ::getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &wanted, &found);
+  if (unresolved != 0) return Status::io_error(failed + ::gai_strerror(unresolved));
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
+  int error = 0;
+  for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
+    const int descriptor = ::socket(each->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (descriptor < 0) {
+      error = errno;
+      continue;
+    }
+    auto stream = std::make_unique<Stream>(descriptor);
+    const int on = 1;
+    ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    // Otherwise its source port could keep a server on this machine from listening there.
+    ::setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    error = ::connect(descriptor, each->ai_addr, each->ai_addrlen) == 0 ? 0 : errno;
+    if (error == EINPROGRESS) error = finish_connecting(descriptor, timeout, is_cancelled);
+    if (error == 0 && is_connected_to_itself(descriptor)) error = ECONNREFUSED;
+    if (error == 0) return stream;
+  }
+  return Status::io_error(failed + std::generic_category().message(error));
+}
+
+Stream::~Stream() {
+  ::close(descriptor_);
+}
+
+Status Stream::wait(short events, Timeout timeout) const {
+  pollfd watched{descriptor_, events, 0};
+  const int ready =
+      ::poll(&watched, 1, static_cast<int>(std::min<int64_t>(timeout.count(), INT32_MAX)));
+  if (ready > 0 || (ready < 0 && errno == EINTR)) return {};
+  if (ready < 0) return stream_error(errno);
+  return Status::io_error("the peer was silent for " + std::to_string(timeout.count()) + " ms");
+}
+
+Result<std::size_t> Stream::read(std::span<char> buffer, Timeout timeout) {
+  while (true) {
+    const ssize_t bytes = ::recv(descriptor_, buffer.data(), buffer.size(), MSG_DONTWAIT);
+    if (bytes > 0) return static_cast<std::size_t>(bytes);
+    if (bytes == 0) return Status::io_error("the connection was closed");
+    if (errno != EAGAIN && errno != EINTR) return stream_error(errno);
+    ASHLAR_TRY(wait(POLLIN, timeout));
+  }
+}
+
+Status Stream::write(std::string_view bytes, Timeout timeout) {
+  while (!bytes.empty()) {
+    const ssize_t sent =
+        ::send(descriptor_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (sent >= 0) {
+      bytes.remove_prefix(static_cast<std::size_t>(sent));
+    } else if (errno == EAGAIN || errno == EINTR) {
+      ASHLAR_TRY(wait(POLLOUT, timeout));
+    } else {
+      return stream_error(errno);
+    }
+  }
+  return {};
+}
+
+// NOLINTNEXTLINE(readability-make-member-function-const): it changes the connection
+void Stream::shut_down() {
+  ::shutdown(descriptor_, SHUT_RDWR);
+}
+
+}  // namespace ashlar::net

@@ -1,0 +1,45 @@
+// Tells the primary how far a replica is.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+#include "net/stream.h"
+#include "replication/protocol.h"
+#include "server/state/shard.h"
+
+namespace ashlar::redis {
+
+// It has a thread, so that commits are applied during a sync, and the link stays alive during a
+// long copy.
+//
+// Threads: any.
+class Acknowledger {
+ public:
+  Acknowledger(Shard* shard, net::Stream* stream);
+  // Shuts the stream down.
+  ~Acknowledger();
+
+  // Until the first call it sends only keep-alives. The database is not replaced after it.
+  void acknowledge(SequenceNumber applied, bool wants_sync);
+  // Why it has shut the stream down, if a sync has failed.
+  Status failure();
+
+ private:
+  void work();
+
+  Shard& shard_;
+  net::Stream& stream_;
+  std::mutex mutex_;  // guards the fields below
+  std::condition_variable changed_;
+  std::optional<SequenceNumber> applied_;
+  bool is_due_ = false;
+  bool wants_sync_ = false;
+  bool is_stopping_ = false;
+  Status failure_;
+  std::thread thread_;
+};
+
+}  // namespace ashlar::redis

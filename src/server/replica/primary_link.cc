@@ -1,0 +1,324 @@
+#include "server/replica/primary_link.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <exception>
+#include <utility>
+
+#include "base/mutants.h"
+#include "db/folder_swap.h"
+#include "feed/token.h"
+#include "replication/commit_transfer.h"
+#include "server/replica/handshake.h"
+#include "server/run/database_swap.h"
+#include "server/run/writer.h"
+
+namespace ashlar::redis {
+namespace {
+
+using Phase = LinkStatus::Phase;
+
+constexpr std::chrono::milliseconds kFirstRetry{20};
+constexpr std::chrono::milliseconds kLongestRetry{500};
+// After failures that cost the primary a checkpoint, or that the disk here has caused.
+constexpr std::chrono::milliseconds kLongestCostlyRetry{5000};
+constexpr std::chrono::seconds kConnectTimeout{3};
+constexpr uint64_t kProgressIntervalNs = 2'000'000'000;
+constexpr int64_t kWrongClockMs = 10'000;
+
+// A database without epochs is related to no other.
+Position own_position(const Engine& engine) {
+  const History history = engine.history();
+  const SequenceNumber last = engine.last_visible();
+  return history.epochs.empty() ? Position{0, last} : history.position_of(last);
+}
+
+}  // namespace
+
+PrimaryLink::PrimaryLink(Parts parts, net::Address primary, Takeover takeover)
+    : parts_(std::move(parts)),
+      shard_(*parts_.server.shard),
+      primary_(std::move(primary)),
+      takeover_(takeover) {
+  status_.primary = primary_;
+  status_.down_since_ns = steady_ns();
+  thread_ = std::thread([this] { work(); });
+}
+
+void PrimaryLink::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+    if (stream_ != nullptr) stream_->shut_down();
+  }
+  stop_requested_.notify_one();
+  if (thread_.joinable()) thread_.join();
+}
+
+LinkStatus PrimaryLink::status() const {
+  const std::lock_guard lock(mutex_);
+  LinkStatus status = status_;
+  status.last_input_ns = last_input_ns_;
+  status.applied_ms = applied_ms_;
+  status.copied_bytes = progress_.done_bytes;
+  status.total_bytes = progress_.total_bytes;
+  return status;
+}
+
+Status PrimaryLink::failure() const {
+  const std::lock_guard lock(mutex_);
+  return failure_;
+}
+
+void PrimaryLink::set_phase(Phase phase) {
+  const std::lock_guard lock(mutex_);
+  if (status_.phase == Phase::kStreaming) status_.down_since_ns = steady_ns();
+  status_.phase = phase;
+}
+
+void PrimaryLink::log(LogLevel level, std::string_view event, LogField field) const {
+  parts_.server.log(level, event, {{"primary", primary_.to_string()}, std::move(field)});
+}
+
+net::Stream::Timeout PrimaryLink::timeout() const {
+  return std::chrono::seconds(parts_.server.tunables.link_timeout_s);
+}
+
+void PrimaryLink::work() {
+  pthread_setname_np(pthread_self(), "ashlar-replica");
+  for (std::chrono::milliseconds pause = kFirstRetry;;) {
+    Status ended;
+    try {
+      ended = attempt();
+    } catch (const std::exception& error) {
+      ended = Status::out_of_memory(error.what());
+    }
+    const LinkStatus before = status();
+    set_phase(Phase::kConnecting);
+    if (shard_.is_closed()) {
+      log(LogLevel::kError, "the copy cannot be opened", {"error", ended.to_string()});
+      parts_.server.controls.request_stop();
+      const std::lock_guard lock(mutex_);
+      failure_ = std::move(ended);
+      return;
+    }
+    if (is_stopping_) return;
+    if (ended.message() != before.error) {
+      log(LogLevel::kWarning, "replication interrupted", {"error", ended.to_string()});
+    }
+    const bool is_asking = takeover_ == Takeover::kAsked || takeover_ == Takeover::kForced;
+    if (is_asking && !may_have_asked_) {
+      takeover_ = Takeover::kRefused;
+      return parts_.replicas.wake();
+    }
+    const bool is_costly = ended.is(StatusCode::kNoSpace) || ended.is(StatusCode::kReadOnly) ||
+                           before.phase == Phase::kVerifying;
+    // An empty error means that the link had worked.
+    pause = before.error.empty()
+                ? kFirstRetry
+                : std::min(2 * pause, is_costly ? kLongestCostlyRetry : kLongestRetry);
+    std::unique_lock lock(mutex_);
+    stream_.reset();
+    status_.error = ended.message();
+    if (stop_requested_.wait_for(lock, pause, [this] { return is_stopping_.load(); })) return;
+  }
+}
+
+Result<std::shared_ptr<net::Stream>> PrimaryLink::connect() {
+  ASHLAR_TRY_ASSIGN(auto stream, net::Stream::connect(primary_, kConnectTimeout,
+                                                      [this] { return is_stopping_.load(); }));
+  const std::lock_guard lock(mutex_);
+  if (is_stopping_) return Status::aborted("the link was closed");
+  stream_ = std::move(stream);
+  return stream_;
+}
+
+Status PrimaryLink::ask_for_takeover(net::Stream& stream, const Position& position) {
+  const bool had_asked = std::exchange(may_have_asked_, true);
+  const std::string_view mode = takeover_ == Takeover::kForced ? "FORCE" : "EXACT";
+  Status answer = send_command(stream, {"ASH.TAKEOVER", token_of(position), mode}, timeout());
+  // Without an answer it may be the primary now, so this server must not become one again.
+  if (!answer.ok() && !answer.is(StatusCode::kIoError)) may_have_asked_ = had_asked;
+  ASHLAR_TRY(answer);
+  takeover_ = Takeover::kDone;
+  parts_.replicas.wake();
+  return {};
+}
+
+Status PrimaryLink::shake_hands(net::Stream& stream) {
+  const ServerState& server = parts_.server;
+  std::string password;
+  {
+    const Locked lock(server.tunables.mutex);
+    password = server.tunables.primary_password;
+  }
+  if (password.empty()) password = server.settings.primary_password;
+  if (password.empty()) password = server.settings.password;
+  Status greeted =
+      password.empty() ? Status() : send_command(stream, {"AUTH", password}, timeout());
+  // A primary without a password answers ERR.
+  if (!greeted.message().starts_with("ERR AUTH")) ASHLAR_TRY(greeted);
+  const Position position = own_position(shard_.engine());
+  if (takeover_ == Takeover::kAsked || takeover_ == Takeover::kForced) {
+    ASHLAR_TRY(ask_for_takeover(stream, position));
+  }
+  return send_command(stream,
+                      {"ASH.SYNC", replication::compatibility(), parts_.own_id,
+                       std::to_string(server.settings.port.value_or(0)), token_of(position),
+                       wants_copy_ ? "COPY" : "RESUME"},
+                      timeout());
+}
+
+Status PrimaryLink::attempt() {
+  ASHLAR_TRY_ASSIGN(const std::shared_ptr<net::Stream> stream, connect());
+  ASHLAR_TRY(shake_hands(*stream));
+  const LinkRecord record(&parts_.server.clients, ClientRecord::Kind::kPrimary,
+                          primary_.to_string(), stream);
+  replication::ChannelReader channel(
+      [&](std::span<char> buffer) {
+        Result<std::size_t> read = stream->read(buffer, timeout());
+        if (read.ok()) last_input_ns_ = steady_ns();
+        record.note_activity();
+        return read;
+      },
+      replication::kLargestPayloadBytes);
+  Acknowledger acks(&shard_, stream.get());
+  Status ended = follow(&channel, &acks);
+  // The primary's WAL no longer has the next commit, or one of its values.
+  if (ended.is(StatusCode::kNotFound)) wants_copy_ = true;
+  ASHLAR_TRY(acks.failure());
+  return ended;
+}
+
+// Ends only with an error.
+Status PrimaryLink::follow(replication::ChannelReader* channel, Acknowledger* acks) {
+  using replication::Type;
+  ASHLAR_TRY_ASSIGN(replication::Packet packet, channel->next());
+  if (packet.type == Type::kCopy) {
+    Env& env = shard_.engine().env();
+    const std::string incoming = join_path(shard_.engine().path(), kIncomingFolderName);
+    Status copied = take_copy(channel, packet.payload != "0");
+    if (!copied.ok() && !shard_.is_closed()) static_cast<void>(env.remove_tree(incoming).ok());
+    ASHLAR_TRY(copied);
+    acks->acknowledge(shard_.engine().last_visible(), true);
+    ASHLAR_TRY_ASSIGN(packet, channel->next());
+  }
+  if (packet.type != Type::kStart) return replication::malformed("beginning");
+  ASHLAR_TRY(start_streaming(packet.payload));
+  while (!is_stopping_) {
+    ASHLAR_TRY_ASSIGN(packet, channel->next());
+    if (packet.type == Type::kCommit) {
+      ASHLAR_TRY(apply(packet.payload, channel));
+    } else if (packet.type == Type::kHeartbeat) {
+      ASHLAR_TRY_ASSIGN(const auto heartbeat, replication::Heartbeat::decode(packet.payload));
+      acks->acknowledge(shard_.engine().last_visible(), heartbeat.wants_sync);
+      note_heartbeat(heartbeat);
+    } else if (packet.type == Type::kPublish) {
+      ASHLAR_TRY_ASSIGN(const auto published, replication::Publication::decode(packet.payload));
+      Effects effects;
+      effects.messages.push_back(
+          {std::string(published.channel), std::string(published.text), published.is_sharded});
+      parts_.pubsub.deliver(&effects);
+    } else {
+      return replication::malformed("order of messages");
+    }
+  }
+  return Status::aborted("the link was closed");
+}
+
+Status PrimaryLink::take_copy(replication::ChannelReader* channel, bool keeps_old) {
+  Env& env = shard_.engine().env();
+  const std::string incoming = join_path(shard_.engine().path(), kIncomingFolderName);
+  parts_.replicas.set_open(false);
+  progress_.done_bytes = progress_.total_bytes = 0;
+  set_phase(Phase::kCopying);
+  log(LogLevel::kInfo, "full copy started",
+      {"reason", keeps_old ? "the data here is not part of the primary's history"
+                           : "the primary's WAL does not reach back to the data here"});
+  uint64_t logged_ns = steady_ns();
+  ASHLAR_TRY(replication::receive_folder(env, incoming, channel, &progress_, [&] {
+    if (steady_ns() - logged_ns > kProgressIntervalNs) {
+      logged_ns = steady_ns();
+      log(LogLevel::kInfo, "full copy in progress",
+          {"percent", std::to_string(100 * progress_.done_bytes / progress_.total_bytes)});
+    }
+    return is_stopping_ ? Status::aborted("the link was closed") : Status();
+  }));
+  set_phase(Phase::kVerifying);
+  log(LogLevel::kInfo, "full copy received", {"bytes", std::to_string(progress_.total_bytes)});
+  ASHLAR_TRY(replication::verify_folder(env, incoming, [this] { return !is_stopping_; }));
+  ASHLAR_TRY_ASSIGN(
+      const std::string kept,
+      swap_database(parts_.server, shard_, {database_options(parts_.server), keeps_old, [this] {
+                                              return is_stopping_.load();
+                                            }}));
+  wants_copy_ = false;
+  if (!kept.empty()) log(LogLevel::kWarning, "old data set aside", {"folder", kept});
+  log(LogLevel::kInfo, "full copy finished",
+      {"sequence", std::to_string(shard_.engine().last_visible())});
+  return {};
+}
+
+Status PrimaryLink::start_streaming(std::string_view encoded_history) {
+  ASHLAR_TRY_ASSIGN(const History history, History::decode(encoded_history));
+  Engine& engine = shard_.engine();
+  if (!history.includes(own_position(engine), kMaximumSequence) &&
+      !ASHLAR_MUTANT("epochs-not-compared")) {
+    return Status::corruption("the stream is of another database");
+  }
+  const bool has_changed = history != engine.history();
+  ASHLAR_TRY(engine.adopt_history(history));
+  // Its own replicas must learn of a new epoch before they get its commits.
+  if (has_changed) parts_.replicas.drop_all();
+  parts_.replicas.set_open(true);
+  return {};
+}
+
+Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* channel) {
+  replication::CommitCopy copy(shard_.database());
+  ASHLAR_TRY(copy.receive(payload, channel));
+  Status written;
+  shard_.writer->run_exclusively([&] {
+    written = copy.write();
+    WriterState& state = shard_.writer->state();
+    if (state.watches.empty() && state.waiters.empty()) return;
+    for (const Commit::Item& item : copy.commit().items()) {
+      state.note_write(item.operation.kind, item.operation.key, item.operation.value);
+    }
+  });
+  if (written.ok()) applied_ms_ = copy.timestamp_us() / 1000;
+  return written;
+}
+
+// The link counts as up from the first heartbeat on, which follows the first commits.
+void PrimaryLink::note_heartbeat(const replication::Heartbeat& heartbeat) {
+  Engine& engine = shard_.engine();
+  engine.clock().report(heartbeat.now_ms);
+  const bool is_current = engine.last_visible() >= heartbeat.last;
+  if (is_current || applied_ms_ == 0) applied_ms_ = heartbeat.now_ms;
+  const auto ahead_ms =
+      static_cast<int64_t>(engine.env().wall_clock_us() / 1000 - heartbeat.now_ms);
+  bool was_up = false;
+  {
+    const std::lock_guard lock(mutex_);
+    was_up = std::exchange(status_.phase, Phase::kStreaming) == Phase::kStreaming;
+    status_.error.clear();
+    status_.primary_last = heartbeat.last;
+    status_.clock_ahead_ms = ahead_ms;
+  }
+  if (!was_up) {
+    log(LogLevel::kInfo, "replication streams",
+        {"sequence", std::to_string(engine.last_visible())});
+  }
+  const bool is_wrong = std::abs(ahead_ms) > kWrongClockMs;
+  if (is_wrong && !has_wrong_clock_) {
+    log(LogLevel::kWarning, "the clock differs from the primary's; keys expire by the primary's",
+        {"ahead_ms", std::to_string(ahead_ms)});
+  }
+  has_wrong_clock_ = is_wrong;
+}
+
+}  // namespace ashlar::redis

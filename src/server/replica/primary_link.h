@@ -1,0 +1,98 @@
+// A replica's end of the link to its primary.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "replication/folder_transfer.h"
+#include "server/replica/acknowledger.h"
+#include "server/replica/replica_set.h"
+#include "server/run/pubsub.h"
+
+namespace ashlar::redis {
+
+struct LinkStatus {
+  enum class Phase : unsigned char { kConnecting, kCopying, kVerifying, kStreaming };
+
+  net::Address primary;
+  Phase phase = Phase::kConnecting;
+  std::string error;  // why the last attempt ended; empty while it streams
+  uint64_t down_since_ns = 0;
+  uint64_t last_input_ns = 0;  // 0: none yet
+  uint64_t copied_bytes = 0;
+  uint64_t total_bytes = 0;
+  SequenceNumber primary_last = 0;
+  uint64_t applied_ms = 0;     // the primary's time of the last applied commit
+  int64_t clock_ahead_ms = 0;  // of the wall clock here
+};
+
+// Its thread connects, copies if it must, applies commits, and starts again after any error.
+//
+// Threads: any.
+class PrimaryLink {
+ public:
+  struct Parts {
+    ServerState& server;
+    ReplicaSet& replicas;
+    PubSub& pubsub;
+    std::string own_id;
+  };
+  // For FAILOVER: the other server is first asked to become the primary.
+  enum class Takeover : unsigned char { kNone, kAsked, kForced, kDone, kRefused };
+
+  PrimaryLink(Parts parts, net::Address primary, Takeover takeover = Takeover::kNone);
+  // Waits for the commit that is being applied.
+  ~PrimaryLink() { stop(); }
+  void stop();
+
+  LinkStatus status() const;
+  // A change wakes the replica set's waiters. After kRefused the link does nothing more.
+  Takeover takeover() const { return takeover_; }
+  // Not ok if the shard could not be opened again after a copy; the server is stopping then.
+  Status failure() const;
+
+ private:
+  void work();
+  Status attempt();
+  Result<std::shared_ptr<net::Stream>> connect();
+  Status ask_for_takeover(net::Stream& stream, const Position& position);
+  Status shake_hands(net::Stream& stream);
+  Status follow(replication::ChannelReader* channel, Acknowledger* acks);
+  Status take_copy(replication::ChannelReader* channel, bool keeps_old);
+  Status start_streaming(std::string_view encoded_history);
+  Status apply(std::string_view payload, replication::ChannelReader* channel);
+  void note_heartbeat(const replication::Heartbeat& heartbeat);
+  void set_phase(LinkStatus::Phase phase);
+  void log(LogLevel level, std::string_view event, LogField field) const;
+  net::Stream::Timeout timeout() const;
+
+  const Parts parts_;
+  Shard& shard_;
+  const net::Address primary_;
+  std::atomic<Takeover> takeover_;
+  std::atomic<bool> is_stopping_{false};
+  std::atomic<uint64_t> last_input_ns_{0};
+  std::atomic<uint64_t> applied_ms_{0};
+  replication::TransferProgress progress_;
+
+  // The thread's.
+  bool wants_copy_ = false;
+  bool may_have_asked_ = false;  // for the takeover
+  bool has_wrong_clock_ = false;
+
+  mutable std::mutex mutex_;  // guards the fields below
+  std::condition_variable stop_requested_;
+  std::shared_ptr<net::Stream> stream_;
+  LinkStatus status_;
+  Status failure_;
+
+  std::thread thread_;
+};
+
+}  // namespace ashlar::redis

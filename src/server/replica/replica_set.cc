@@ -1,0 +1,132 @@
+#include "server/replica/replica_set.h"
+
+#include <algorithm>
+#include <system_error>
+#include <utility>
+
+namespace ashlar::redis {
+namespace {
+
+constexpr std::size_t kMostReplicas = 64;
+
+}  // namespace
+
+ReplicaSet::~ReplicaSet() {
+  Sessions sessions;
+  {
+    const Locked lock(mutex_);
+    sessions.swap(sessions_);
+  }
+  sessions.clear();  // their threads call back until they are joined
+}
+
+template <typename Visit>
+void ReplicaSet::for_each_live(const Visit& visit) const {
+  const Locked lock(mutex_);
+  for (const auto& session : sessions_) {
+    if (!session->is_stopping()) visit(*session);
+  }
+}
+
+Status ReplicaSet::add(std::shared_ptr<net::Stream> stream, const SyncRequest& request) {
+  ReplicaSession::Hooks hooks{
+      .changed = [this] { wake(); },
+      .wanted_durable =
+          [this] {
+            return server_.tunables.sync_replicas > 0 ? UINT64_MAX : wanted_durable_.load();
+          },
+      .is_awaited =
+          [this] {
+            return server_.tunables.sync_replicas > 0 || server_.gauges.parked_clients > 0;
+          }};
+  Sessions ended;  // destroyed after the lock is released
+  const Locked lock(mutex_);
+  if (!is_open_) {
+    return command_error("NOMASTERLINK Can't SYNC while not connected with my master");
+  }
+  for (auto& session : sessions_) {
+    // One replica must not count twice.
+    if (session->request().id == request.id) session->stop();
+    if (session->has_ended()) ended.push_back(std::move(session));
+  }
+  std::erase(sessions_, nullptr);
+  if (sessions_.size() >= kMostReplicas) {
+    return command_error("ERR a server has at most " + std::to_string(kMostReplicas) + " replicas");
+  }
+  auto session = std::make_shared<ReplicaSession>(&server_, server_.shard->share(),
+                                                  std::move(stream), request, std::move(hooks));
+  sessions_.reserve(sessions_.size() + 1);
+  try {
+    session->start();
+  } catch (const std::system_error& error) {
+    return command_error(std::string("ERR cannot start a thread: ") + error.what());
+  }
+  sessions_.push_back(std::move(session));
+  return {};
+}
+
+void ReplicaSet::set_open(bool is_open) {
+  is_open_ = is_open;
+  if (!is_open) drop_all();
+}
+
+void ReplicaSet::drop_all() {
+  for_each_live([](ReplicaSession& session) { session.stop(); });
+  wake();
+}
+
+std::vector<ReplicaStatus> ReplicaSet::list() const {
+  std::vector<ReplicaStatus> all;
+  for_each_live([&](const ReplicaSession& session) { all.push_back(session.status()); });
+  return all;
+}
+
+std::size_t ReplicaSet::count(SequenceNumber sequence, bool is_durable) const {
+  std::size_t count = 0;
+  for_each_live([&](const ReplicaSession& session) {
+    if (session.has_reached(sequence, is_durable)) ++count;
+  });
+  return count;
+}
+
+void ReplicaSet::want_durable(SequenceNumber sequence) {
+  SequenceNumber wanted = wanted_durable_;
+  while (wanted < sequence && !wanted_durable_.compare_exchange_weak(wanted, sequence)) {
+  }
+  for_each_live([](ReplicaSession& session) { session.wake(); });
+}
+
+bool ReplicaSet::await_durable(SequenceNumber sequence) {
+  const auto is_confirmed = [&] { return count(sequence, true) >= server_.tunables.sync_replicas; };
+  bool was_confirmed = false;
+  wait_for(std::chrono::milliseconds(server_.tunables.sync_timeout_ms),
+           [&] { return (was_confirmed = is_confirmed()) || !is_open_; });
+  return was_confirmed;
+}
+
+bool ReplicaSet::wait_for(std::chrono::milliseconds timeout,
+                          const std::function<bool()>& is_ready) {
+  std::unique_lock lock(wait_mutex_);
+  return changed_.wait_for(lock, timeout, is_ready);
+}
+
+void ReplicaSet::wake() {
+  {
+    const std::lock_guard lock(wait_mutex_);
+    server_.gauges.streaming_replicas = count(0, false);
+  }
+  changed_.notify_all();
+  parking_.poke();
+}
+
+void ReplicaSet::forward(const Message& message) {
+  if (server_.gauges.streaming_replicas == 0 ||
+      message.channel.size() + message.payload.size() > kMaximumCommitBytes) {
+    return;
+  }
+  const auto publication = std::make_shared<const std::string>(
+      replication::Publication{message.channel, message.payload, message.is_sharded}.encode());
+  for_each_live([&](ReplicaSession& session) { session.forward(publication); });
+}
+
+}  // namespace ashlar::redis

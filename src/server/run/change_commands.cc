@@ -1,0 +1,181 @@
+#include "server/run/change_commands.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/key_prefix.h"
+#include "feed/change_reader.h"
+#include "replication/digest.h"
+#include "server/run/client.h"
+#include "txn/transaction_state.h"
+
+namespace ashlar::redis::change_commands {
+namespace {
+
+// A reply takes no further commit beyond this size, and a call passes over at most so many.
+constexpr std::size_t kPageBytes = std::size_t{1} << 20;
+constexpr uint64_t kMostCommitsPassed = 100'000;
+
+struct Request {
+  std::string_view prefix;
+  std::optional<std::string_view> after;
+  int64_t count = 100;
+  std::optional<uint64_t> block_ms;
+};
+
+Status usage_error() {
+  return command_error(
+      "ERR syntax error; the usage is ASH.CHANGES [PREFIX prefix] [AFTER token] [COUNT commits] "
+      "[BLOCK milliseconds]");
+}
+
+Result<Request> parse_request(Arguments arguments) {
+  Request request;
+  if (arguments.size() % 2 != 0) return usage_error();
+  for (std::size_t i = 0; i < arguments.size(); i += 2) {
+    const std::string_view value = arguments[i + 1];
+    if (is_word(arguments[i], "prefix")) {
+      request.prefix = value;
+    } else if (is_word(arguments[i], "after")) {
+      request.after = value;
+    } else if (is_word(arguments[i], "count")) {
+      ASHLAR_TRY_ASSIGN(request.count,
+                        integer_argument(value, 1, INT64_MAX, "ERR COUNT must be at least 1"));
+    } else if (is_word(arguments[i], "block")) {
+      ASHLAR_TRY_ASSIGN(request.block_ms, timeout_in_milliseconds(value));
+    } else {
+      return usage_error();
+    }
+  }
+  return request;
+}
+
+void reply_change(Reply& reply, const Change& change) {
+  const auto expiry = static_cast<int64_t>(change.expires_at_ms);
+  switch (change.kind) {
+    case Change::Kind::kSet:
+      reply.array(4);
+      for (const std::string_view text : {std::string_view("set"), std::string_view(change.key),
+                                          std::string_view(change.value)}) {
+        reply.bulk(text);
+      }
+      return reply.integer(expiry);
+    case Change::Kind::kDelete:
+      reply.array(2);
+      reply.bulk("del");
+      return reply.bulk(change.key);
+    case Change::Kind::kDeleteRange:
+      reply.array(3);
+      reply.bulk("delrange");
+      reply.bulk(change.key);
+      return change.value.empty() ? reply.null() : reply.bulk(change.value);
+    case Change::Kind::kCollection:
+      reply.array(3);
+      reply.bulk("collection");
+      reply.bulk(change.key);
+      return reply.integer(expiry);
+  }
+}
+
+// Returns the number of commits that it has added to the reply.
+Result<std::size_t> reply_commits(Call& call, ChangeReader* reader, int64_t most) {
+  const std::size_t begin = call.reply.position();
+  std::size_t count = 0;
+  for (uint64_t read = 0; std::cmp_less(count, most) && read < kMostCommitsPassed &&
+                          call.reply.position() - begin < kPageBytes;
+       ++read) {
+    ASHLAR_TRY_ASSIGN(const std::optional<ChangeSet> set, reader->next());
+    if (!set) break;
+    ASHLAR_TRY(call.keep_going());
+    if (set->changes.empty()) continue;
+    ++count;
+    call.reply.array(3);
+    call.reply.bulk(set->token);
+    call.reply.integer(static_cast<int64_t>(set->timestamp_us / 1000));
+    call.reply.array(set->changes.size());
+    for (const Change& change : set->changes) reply_change(call.reply, change);
+  }
+  return count;
+}
+
+Status read_changes(Call& call) {
+  ASHLAR_TRY_ASSIGN(Request request, parse_request(call.args.subspan(1)));
+  Client& client = client_of(call);
+  TransactionState& transaction = call.store.transaction();
+  Engine& engine = transaction.engine();
+  if (client.transaction == nullptr && !transaction.writes().empty()) {
+    return command_error("ERR ASH.CHANGES cannot share a transaction with writes");
+  }
+  if (client.shard->is_following && engine.history().epochs.empty()) {
+    return command_error("LOADING this replica has no copy of its primary yet");
+  }
+  ASHLAR_TRY(engine.require_history());
+  const bool may_block = request.block_ms && may_suspend(call);
+  Suspension& suspension = client.suspension;
+  if (may_block && suspension.has_begun) request.after = suspension.memo;
+  SequenceNumber after = transaction.sequence();
+  if (request.after) {
+    ASHLAR_TRY_ASSIGN(after, sequence_of_token(engine, *request.after));
+  }
+  ChangeReader reader(
+      engine, after,
+      {stored_ranges_of(call.database, request.prefix, end_of_prefix(request.prefix)),
+       kDatabasePrefix.size() + 1});
+  const std::size_t begin = call.reply.position();
+  std::size_t count = 0;
+  if (request.after) {
+    ASHLAR_TRY_ASSIGN(count, reply_commits(call, &reader, request.count));
+  }
+  if (count == 0 && may_block && !suspension.has_timed_out()) {
+    suspension.begin(*request.block_ms);
+    suspension.memo = reader.token();
+    suspension.is_over = [shard = client.shard, last = reader.commits().last()] {
+      return shard->last_commit > last;
+    };
+    return {};
+  }
+  call.reply.insert_array(begin, count);
+  // The token comes first in the reply, as a cursor does in SCAN.
+  std::string front;
+  Reply header(&front, call.reply.protocol());
+  header.array(2);
+  header.bulk(reader.token());
+  call.reply.insert(begin, front);
+  return {};
+}
+
+Status changes(Call& call) {
+  Status status = read_changes(call);
+  if (!status.is(StatusCode::kNotFound)) return status;
+  return command_error("TOOOLD " + std::string(status.message()));
+}
+
+Status digest(Call& call) {
+  ASHLAR_TRY_ASSIGN(const replication::Digest digest,
+                    replication::digest_of(call.store.transaction().engine(),
+                                           [&] { return call.allowance().spend(); }));
+  call.reply.map(3);
+  call.reply.bulk("sequence");
+  call.reply.integer(static_cast<int64_t>(digest.sequence));
+  call.reply.bulk("entries");
+  call.reply.integer(static_cast<int64_t>(digest.entries));
+  call.reply.bulk("digest");
+  call.reply.bulk(digest.hash);
+  return {};
+}
+
+}  // namespace
+}  // namespace ashlar::redis::change_commands
+
+namespace ashlar::redis {
+
+void add_change_commands(CommandTable* table) {
+  table->add("ashlar",
+             {{"ash.changes", -1, kRead | kSlow | kNoScript, kNoKeys, change_commands::changes,
+               "Returns the commits after a token, or waits for one."},
+              {"ash.digest", 1, kSlow | kAdmin | kNoMulti | kNoScript | kNoTransaction, kNoKeys,
+               change_commands::digest, "Hashes all data, to compare it with a replica's."}});
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,10 @@
+// ASH.CHANGES and ASH.DIGEST.
+#pragma once
+
+#include "commands/core/command.h"
+
+namespace ashlar::redis {
+
+void add_change_commands(CommandTable* table);
+
+}  // namespace ashlar::redis

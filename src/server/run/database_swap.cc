@@ -1,0 +1,74 @@
+#include "server/run/database_swap.h"
+
+#include <chrono>
+#include <ctime>
+#include <thread>
+#include <utility>
+
+#include "api/database_internals.h"
+#include "db/folder_swap.h"
+#include "server/run/writer.h"
+
+namespace ashlar::redis {
+namespace {
+
+// Before clients that use the old database are disconnected.
+constexpr std::chrono::milliseconds kSwapGrace{500};
+// A backup cannot be ended, so requests are served again between attempts.
+constexpr std::chrono::milliseconds kSwapAttemptTime{2000};
+constexpr std::chrono::milliseconds kSwapPause{1000};
+
+// Such as "aside-20260131T120000Z-4711".
+std::string aside_label(Env& env) {
+  const auto now = static_cast<std::time_t>(env.wall_clock_us() / 1'000'000);
+  std::tm parts{};
+  char text[32];
+  const std::size_t bytes =
+      std::strftime(text, sizeof(text), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &parts));
+  return "aside-" + std::string(text, bytes) + "-" + std::to_string(env.random() % 10000);
+}
+
+bool close_shard(ServerState& server, Shard& shard, const SwapRequest& request) {
+  return shard.close([&](std::chrono::milliseconds waited) {
+    if (waited > kSwapGrace) {
+      for (const auto& client : server.clients.all()) {
+        if (client->is_in_transaction || client->is_on_worker) client->kill();
+      }
+    }
+    return waited < kSwapAttemptTime && !request.is_cancelled();
+  });
+}
+
+// With the writer's role, and the shard closed.
+Result<std::string> swap_files(Shard& shard, const SwapRequest& request) {
+  Env& env = shard.engine().env();
+  const std::string folder = shard.engine().path();
+  CommitRelay* const relay = shard.engine().relay();
+  // A database that has failed is replaced like any other.
+  static_cast<void>(Database::close(shard.take_database()).ok());
+  Result<std::string> kept =
+      swap_in_database(env, folder, request.keeps_old ? aside_label(env) : "");
+  Options options = request.options;
+  options.create_if_missing = false;
+  ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, options));
+  DatabaseInternals::engine(*database).set_relay(relay);
+  shard.open(std::move(database));
+  shard.writer->note_new_database();
+  return kept;
+}
+
+}  // namespace
+
+Result<std::string> swap_database(ServerState& server, Shard& shard, const SwapRequest& request) {
+  while (!request.is_cancelled()) {
+    std::optional<Result<std::string>> kept;
+    shard.writer->run_exclusively([&] {
+      if (close_shard(server, shard, request)) kept = swap_files(shard, request);
+    });
+    if (kept) return std::move(*kept);
+    if (!request.is_cancelled()) std::this_thread::sleep_for(kSwapPause);
+  }
+  return Status::aborted("the copy was cancelled");
+}
+
+}  // namespace ashlar::redis
