@@ -41,7 +41,7 @@ std::string history_path() {
 void append_to_history(const std::string& path, const std::string& line) {
   std::FILE* file = std::fopen(path.c_str(), "ae");
   if (file == nullptr) return;
-  History* only = history_init();
+  ::History* only = history_init();
   HistEvent event;
   history(only, &event, H_SETSIZE, 1);
   history(only, &event, H_ENTER, line.c_str());
