@@ -74,6 +74,12 @@ def test_a_script_quotes_the_name_of_a_file(ashlar):
     assert (ashlar.folder / "my list (2).csv").read_bytes() == b"key,n\r\na,1\r\n"
 
 
+def test_the_name_of_a_file_may_have_blanks(ashlar):
+    fill(ashlar, {"a": {"n": 1}})
+    ashlar("find", "--output", "it's my list (2).csv", "where n = 1")
+    assert (ashlar.folder / "it's my list (2).csv").read_bytes() == b"key,n\r\na,1\r\n"
+
+
 def test_a_failed_query_leaves_no_file(ashlar):
     fill(ashlar, {"a": 1})
     ashlar("find", "where a >", "--output", "out.csv", code=2)

@@ -133,7 +133,9 @@ Outcome run_words(Session& session, const std::vector<std::string>& words) {
   std::string text;
   for (std::size_t i = 1; i < words.size(); ++i) {
     arguments.push_back(decode_argument(words[i]));
-    text += (text.empty() ? "" : " ") + (words[i].empty() ? "\"\"" : words[i]);
+    const bool is_path = words[i - 1] == "--output";
+    const std::string word = is_path ? '"' + quote_word(arguments.back()) + '"' : words[i];
+    text += (text.empty() ? "" : " ") + (word.empty() ? "\"\"" : word);
     // In a query, backslashes belong to strings and regular expressions; only the prefix has ours.
     if (command->takes_text && (i > 1 || words[i].find(' ') != std::string::npos)) continue;
     const std::string warning = arguments.back() == words[i] ? "" : backslash_warning(words[i]);
