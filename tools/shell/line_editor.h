@@ -36,7 +36,7 @@ class LineEditor {
 
   Session& session_;
   EditLine* editor_;
-  History* history_;
+  ::History* history_;
   std::string history_path_;
   std::string begun_;
   std::string prompt_;
