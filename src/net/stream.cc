@@ -1,5 +1,6 @@
 #include "net/stream.h"
 
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -148,6 +149,26 @@ Status Stream::write(std::string_view bytes, Timeout timeout) {
     }
   }
   return {};
+}
+
+std::size_t Stream::write_some(std::string_view bytes) const {
+  const ssize_t sent = ::send(descriptor_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  return sent < 0 ? 0 : static_cast<std::size_t>(sent);
+}
+
+bool Stream::has_input(Timeout timeout) const {
+  return wait(POLLIN, timeout).ok();
+}
+
+void Stream::fail_unless_acknowledged_within(Timeout timeout) const {
+  const auto milliseconds = static_cast<unsigned>(timeout.count());
+  ::setsockopt(descriptor_, IPPROTO_TCP, TCP_USER_TIMEOUT, &milliseconds, sizeof(milliseconds));
+}
+
+Result<int> Stream::duplicate() const {
+  const int descriptor = ::fcntl(descriptor_, F_DUPFD_CLOEXEC, 0);
+  if (descriptor < 0) return stream_error(errno);
+  return descriptor;
 }
 
 // NOLINTNEXTLINE(readability-make-member-function-const): it changes the connection

@@ -46,6 +46,14 @@ class Stream {
   Result<std::size_t> read(std::span<char> buffer, Timeout timeout);
   // The timeout is for each part that the peer takes.
   Status write(std::string_view bytes, Timeout timeout = kNoTimeout);
+  // What the socket takes at once; 0 also after an error.
+  std::size_t write_some(std::string_view bytes) const;
+  // Whether a read would return or fail, after waiting at most so long.
+  bool has_input(Timeout timeout) const;
+  // Breaks the connection once sent bytes stay unacknowledged for so long, as in a partition.
+  void fail_unless_acknowledged_within(Timeout timeout) const;
+  // Another descriptor of the socket, which the caller closes.
+  Result<int> duplicate() const;
   // Makes present and later reads and writes fail.
   void shut_down();
 

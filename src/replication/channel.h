@@ -35,6 +35,11 @@ enum class Type : unsigned char {
   kHeartbeat = 8,
   kPublish = 9,
   kAck = 10,
+  kHello = 11,  // cluster/link/peer_handshake.h
+  kProof = 12,
+  kAnswer = 13,
+  kRaft = 14,    // an Envelope, and a message of the raft library
+  kReport = 15,  // a NodeReport
 };
 
 inline constexpr std::size_t kChunkBytes = std::size_t{256} << 10;
@@ -49,7 +54,9 @@ class ChannelWriter {
  public:
   using Sink = std::function<Status(std::string_view bytes)>;
 
-  explicit ChannelWriter(Sink sink) : sink_(std::move(sink)) {}
+  // `count`: the messages that another writer has put on the stream.
+  explicit ChannelWriter(Sink sink, uint64_t count = 0) : sink_(std::move(sink)), count_(count) {}
+  uint64_t count() const { return count_; }
 
   // The payload is the parts, joined. Small messages wait for flush().
   Status add(Type type, std::initializer_list<std::string_view> parts = {});
@@ -61,7 +68,7 @@ class ChannelWriter {
  private:
   const Sink sink_;
   std::string buffer_;
-  uint64_t count_ = 0;
+  uint64_t count_;
 };
 
 // Threads: one at a time.

@@ -26,6 +26,7 @@ namespace {
 
 constexpr std::size_t kReaderThreads = 16;
 constexpr std::size_t kScannerThreads = 4;
+constexpr std::size_t kCoordinatorThreads = 16;
 constexpr std::size_t kLeastClientMemory = std::size_t{64} << 20;
 constexpr std::size_t kMostClientMemory = std::size_t{2} << 30;
 // How long clients get to read their last replies when the server stops.
@@ -41,9 +42,8 @@ uint64_t descriptors_for_clients() {
   return allowed.rlim_cur > 2 * reserve ? allowed.rlim_cur - reserve : allowed.rlim_cur / 4;
 }
 
-void fill_in_defaults(const Engine& engine, Settings* settings) {
-  const std::size_t budget = engine.memory_budget().total();
-  settings->memory = budget;
+void fill_in_defaults(Settings* settings) {
+  const std::size_t budget = settings->memory.value_or(0);
   if (!settings->client_memory) {
     settings->client_memory = std::clamp(budget / 2, kLeastClientMemory, kMostClientMemory);
   }
@@ -56,6 +56,8 @@ void fill_in_defaults(const Engine& engine, Settings* settings) {
 // Each part refers only to those before it, except that threads reach the loops' mailboxes.
 struct Server::Parts {
   Status open();
+  Status open_shard();
+  void connect_replication();
   void add_commands();
   void connect_controls();
   Status listen();
@@ -69,11 +71,14 @@ struct Server::Parts {
   std::unique_ptr<ClientMemory> memory;
   std::unique_ptr<Parking> parking;
   std::unique_ptr<Executor> executor;
-  std::unique_ptr<Writer> writer;
   std::unique_ptr<Workers> readers;
   std::unique_ptr<Workers> scanners;
+  std::unique_ptr<Workers> coordinators;
+  // Either the first two, or the cluster.
   std::unique_ptr<Sweeper> sweeper;
   std::unique_ptr<Replication> replication;
+  std::unique_ptr<Clustering> cluster;
+  bool is_serving = false;
   std::vector<std::unique_ptr<ClientLoop>> loops;
   std::vector<std::unique_ptr<net::Listener>> listeners;  // on the first loop
 
@@ -84,36 +89,60 @@ struct Server::Parts {
   bool is_stop_requested = false;  // under stop_mutex
 };
 
-Status Server::Parts::open() {
+Status Server::Parts::open_shard() {
   Shard& shard = *state.shard;
+  if (cluster != nullptr) {
+    ASHLAR_TRY_ASSIGN(auto database, cluster->open_database(&state));
+    shard.open(std::move(database));
+    return {};
+  }
   const std::string& folder = state.settings.dir;
   const Options options = database_options(state);
   ASHLAR_TRY_ASSIGN(auto database, state.settings.primary
                                        ? DatabaseInternals::open_follower(folder, options)
                                        : Database::open(folder, options));
   shard.open(std::move(database));
-  ASHLAR_TRY(replication::remove_transfer_leftovers(shard.engine().env(), shard.engine().path()));
-  fill_in_defaults(shard.engine(), &state.settings);
+  state.settings.memory = shard.engine().memory_budget().total();
   ASHLAR_TRY_ASSIGN(const uint64_t first_id, first_free_collection_id(shard.engine()));
   shard.ids.restart_at(first_id);
+  return replication::remove_transfer_leftovers(shard.engine().env(), shard.engine().path());
+}
+
+Status Server::Parts::open() {
+  ASHLAR_TRY(open_shard());
+  fill_in_defaults(&state.settings);
+  Shard* const shard = state.shard.get();
   memory = std::make_unique<ClientMemory>(&state);
   parking = std::make_unique<Parking>(&state.gauges);
   executor = std::make_unique<Executor>(&state, &pubsub);
-  writer = std::make_unique<Writer>(&state, &shard, executor.get(), &pubsub, parking.get());
-  shard.writer = writer.get();
-  replication = std::make_unique<Replication>(&state, parking.get(), &pubsub);
+  shard->writer = std::make_shared<Writer>(&state, shard, executor.get(), &pubsub, parking.get());
   readers = std::make_unique<Workers>(executor.get(), Place::kReader, kReaderThreads);
   scanners = std::make_unique<Workers>(executor.get(), Place::kScanner, kScannerThreads);
-  for (unsigned i = 0; i < state.settings.threads; ++i) {
-    loops.push_back(std::make_unique<ClientLoop>(
-        ClientLoop::Parts{state, *executor, *parking, *readers, *scanners, pubsub, *memory}));
-  }
   connect_controls();
+  if (cluster != nullptr) {
+    coordinators =
+        std::make_unique<Workers>(executor.get(), Place::kCoordinator, kCoordinatorThreads);
+    cluster->attach({state, *executor, pubsub, *parking, [this](net::Accepted accepted) {
+                       const uint64_t id = state.clients.new_id();
+                       loops[id % loops.size()]->adopt(std::move(accepted), id, true);
+                     }});
+  } else {
+    connect_replication();
+  }
+  for (unsigned i = 0; i < state.settings.threads; ++i) {
+    loops.push_back(std::make_unique<ClientLoop>(ClientLoop::Parts{
+        state, *executor, *parking, *readers, *scanners, coordinators.get(), pubsub, *memory}));
+  }
   ASHLAR_TRY(listen());
   add_commands();
-  if (state.settings.primary) ASHLAR_TRY(replication->follow(*state.settings.primary).status());
-  sweeper = std::make_unique<Sweeper>(&state, &shard);
+  if (cluster != nullptr) {
+    ASHLAR_TRY(cluster->start());
+  } else {
+    if (state.settings.primary) ASHLAR_TRY(replication->follow(*state.settings.primary).status());
+    sweeper = std::make_unique<Sweeper>(&state, shard);
+  }
   for (const auto& loop : loops) loop->start();
+  is_serving = true;
   return {};
 }
 
@@ -131,7 +160,8 @@ void Server::Parts::add_commands() {
   add_query_commands(
       table, [](const Call& call) -> Database& { return client_of(call).shard->database(); });
   add_change_commands(table);
-  add_replication_commands(&state, replication.get());
+  cluster != nullptr ? cluster->add_commands()
+                     : add_replication_commands(&state, replication.get());
   add_script_commands(table, &state.tunables.scripts, [this](int level, std::string_view message) {
     constexpr LogLevel kLevels[] = {LogLevel::kDebug, LogLevel::kDebug, LogLevel::kInfo,
                                     LogLevel::kWarning};
@@ -146,12 +176,21 @@ void Server::Parts::connect_controls() {
   state.controls.unblock = [this](uint64_t client_id, bool with_error) {
     const auto client = state.clients.find(client_id);
     if (client == nullptr || !client->is_blocked) return false;
-    writer->unblock(client_id, with_error);
+    state.controls.end_wait(client_id, with_error);
     return true;
+  };
+  state.controls.end_wait = [this](uint64_t client_id, bool with_error) {
+    for (const auto& shard : state.controls.shards()) shard->writer->unblock(client_id, with_error);
   };
   state.controls.unsubscribe = [this](uint64_t client_id) {
     for (const auto& loop : loops) loop->unsubscribe(client_id);
   };
+  state.controls.request_stop = [this] { request_stop(); };
+}
+
+void Server::Parts::connect_replication() {
+  replication = std::make_unique<Replication>(&state, parking.get(), &pubsub);
+  state.controls.shards = [this] { return std::vector{state.shard}; };
   state.controls.apply_tunables = [this] {
     state.shard->engine().set_log_retention(state.tunables.backlog_bytes);
     replication->replicas().wake();
@@ -164,7 +203,6 @@ void Server::Parts::connect_controls() {
   };
   pubsub.set_forwarder(
       [this](const Message& message) { replication->replicas().forward(message); });
-  state.controls.request_stop = [this] { request_stop(); };
 }
 
 Status Server::Parts::listen() {
@@ -209,7 +247,8 @@ void Server::Parts::request_stop() {
 }
 
 Status Server::Parts::stop() {
-  if (sweeper != nullptr) {  // it was started
+  if (std::exchange(is_serving, false)) {
+    if (cluster != nullptr) cluster->resign();
     loops.front()->events().post([this] {
       for (const auto& listener : listeners) listener->close();
     });
@@ -222,15 +261,17 @@ Status Server::Parts::stop() {
   for (const auto& loop : loops) loop->join();
   if (replication != nullptr) replication->stop();
   sweeper.reset();
+  coordinators.reset();
   scanners.reset();
   readers.reset();
-  if (writer != nullptr) writer->stop();
+  Status failure = cluster != nullptr ? cluster->stop() : Status();
+  if (state.shard->writer != nullptr) state.shard->writer->stop();
   if (parking != nullptr) parking->stop();
   listeners.clear();
   loops.clear();
-  Status failure = replication == nullptr ? Status() : replication->failure();
+  if (replication != nullptr) failure = replication->failure();
   replication.reset();
-  writer.reset();
+  state.shard->writer.reset();
   state.commands.reset();
   ASHLAR_TRY(Database::close(state.shard->take_database()));
   return failure;
@@ -243,13 +284,15 @@ Server::~Server() {
 }
 
 Result<std::unique_ptr<Server>> Server::start(Settings settings, Log log,
-                                              const std::function<void(Tunables&)>& tune) {
+                                              const std::function<void(Tunables&)>& tune,
+                                              std::unique_ptr<Clustering> cluster) {
   std::unique_ptr<Server> server(new Server(std::make_unique<Parts>()));
   ServerState& state = server->parts_->state;
   state.settings = std::move(settings);
   state.log =
       log ? std::move(log) : [](LogLevel, std::string_view, std::initializer_list<LogField>) {};
   state.started_ns = steady_ns();
+  server->parts_->cluster = std::move(cluster);
   if (tune) tune(state.tunables);
   ASHLAR_TRY(server->parts_->open());
   return server;

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "ashlar/result.h"
+#include "server/clustering.h"
 #include "server/state/server_state.h"
 
 namespace ashlar::redis {
@@ -14,9 +15,10 @@ class Server {
  public:
   // Opens the database and listens. Clients are served when it returns. `tune` may set the tunables
   // before the first client connects. Fails as Database::open() does, or with kIoError or kBusy if
-  // an address cannot be listened on.
+  // an address cannot be listened on. With `cluster`, it is a node of one.
   static Result<std::unique_ptr<Server>> start(Settings settings, Log log,
-                                               const std::function<void(Tunables&)>& tune = {});
+                                               const std::function<void(Tunables&)>& tune = {},
+                                               std::unique_ptr<Clustering> cluster = {});
   // Stops, if stop() was not called.
   ~Server();
 

@@ -15,8 +15,11 @@ set_target_properties(ashlar_server_program PROPERTIES OUTPUT_NAME ashlar-server
 target_include_directories(ashlar_server_program PRIVATE ${root})
 target_include_directories(ashlar_server_program SYSTEM PRIVATE ${ASHLAR_TOML_INCLUDE})
 target_compile_definitions(ashlar_server_program PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
-target_link_libraries(ashlar_server_program PRIVATE ashlar_server ashlar_flags ashlar_dep_cli11
+target_link_libraries(ashlar_server_program PRIVATE ashlar_cluster ashlar_flags ashlar_dep_cli11
   ashlar_dep_spdlog)
+if(ASHLAR_HAS_BRIDGE)
+  add_dependencies(ashlar_server_program ashlar_raft_bridge)
+endif()
 # Nothing here is on the path of a request, and optimising CLI11 and toml++ takes half a minute.
 if(NOT ASHLAR_SANITIZE)
   target_compile_options(ashlar_server_program PRIVATE -O0)

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <sys/un.h>
 
+#include <algorithm>
 #include <cctype>
 #include <cstdlib>
 #include <filesystem>
@@ -11,6 +12,7 @@
 #include <sstream>
 
 #include "base/try.h"
+#include "cluster/model/node_table.h"
 #include "tools/server/small_file.h"
 
 namespace ashlar::redis {
@@ -99,6 +101,70 @@ Status take_secret(const std::string& path, std::string* target) {
   return {};
 }
 
+Status take_founders(const std::string& text, Configuration& configuration) {
+  std::vector<net::Address>& founders = configuration.settings.cluster.founders;
+  std::istringstream list(text);
+  for (std::string item; std::getline(list, item, ',');) {
+    ASHLAR_TRY_ASSIGN(const net::Address address, net::Address::parse(item));
+    if (std::ranges::count(founders, address) > 0)
+      return Status::invalid_argument("'" + item + "' is named twice");
+    founders.push_back(address);
+  }
+  return {};
+}
+
+Status take_address(const std::string& text, std::optional<net::Address>* target) {
+  ASHLAR_TRY_ASSIGN(*target, net::Address::parse(text));
+  return {};
+}
+
+std::vector<SettingSpec> cluster_specs() {
+  using Text = const std::string&;
+  return {
+      {"cluster-init", "HOST:PORT,...", "found a cluster: the cluster ports of all founders",
+       take_founders, true},
+      {"cluster-join", "HOST:PORT", "join the cluster that has this cluster port",
+       [](Text text, Configuration& to) { return take_address(text, &to.settings.cluster.join); }},
+      {"cluster-port", "PORT", "TCP port for the other nodes (6481)",
+       [](Text text, Configuration& to) -> Status {
+         ASHLAR_TRY_ASSIGN(to.settings.cluster.port,
+                           parse_setting(text, Units::kNone, 1, UINT16_MAX));
+         return {};
+       }},
+      {"cluster-secret-file", "FILE", "the secret that all nodes share",
+       [](Text text, Configuration& to) { return take_secret(text, &to.settings.cluster.secret); }},
+      {"cluster-advertise", "HOST:PORT",
+       "where the others reach a node that joins (--bind and --cluster-port)",
+       [](Text text, Configuration& to) {
+         return take_address(text, &to.settings.cluster.advertised);
+       }},
+      {"shards", "COUNT", "of a new cluster (8; with existing data, as many as that has)",
+       [](Text text, Configuration& to) -> Status {
+         ASHLAR_TRY_ASSIGN(to.settings.cluster.shards,
+                           parse_setting(text, Units::kNone, 1, cluster::kMostShards));
+         return {};
+       }},
+  };
+}
+
+Status check_cluster(const Settings& settings) {
+  const ClusterSettings& cluster = settings.cluster;
+  const char* problem = nullptr;
+  if (!cluster.is_enabled()) {
+    if (!cluster.secret.empty() || cluster.shards != 0)
+      problem = "a cluster needs --cluster-init or --cluster-join";
+  } else if (!cluster.founders.empty() && cluster.join) {
+    problem = "--cluster-init and --cluster-join exclude each other";
+  } else if (cluster.secret.empty()) {
+    problem = "a cluster needs --cluster-secret-file";
+  } else if (settings.primary) {
+    problem = "a cluster's node cannot be a replica";
+  } else if (!settings.port || settings.bind.empty()) {
+    problem = "a cluster's node needs a TCP port for clients";
+  }
+  return problem == nullptr ? Status() : Status::invalid_argument(problem);
+}
+
 std::vector<SettingSpec> startup_specs() {
   using Text = const std::string&;
   return {
@@ -114,10 +180,7 @@ std::vector<SettingSpec> startup_specs() {
       {"password-file", "FILE", "require AUTH with the password in this file",
        [](Text text, Configuration& to) { return take_secret(text, &to.settings.password); }},
       {"replicaof", "HOST:PORT", "be a read-only replica of that server",
-       [](Text text, Configuration& to) -> Status {
-         ASHLAR_TRY_ASSIGN(to.settings.primary, net::Address::parse(text));
-         return {};
-       }},
+       [](Text text, Configuration& to) { return take_address(text, &to.settings.primary); }},
       {"primary-password-file", "FILE", "the password of the primary (that of --password-file)",
        [](Text text, Configuration& to) {
          return take_secret(text, &to.settings.primary_password);
@@ -210,6 +273,7 @@ Status check_exposure(const Configuration& configuration) {
 const std::vector<SettingSpec>& setting_specs() {
   static const std::vector<SettingSpec> specs = [] {
     std::vector<SettingSpec> all = startup_specs();
+    for (SettingSpec& spec : cluster_specs()) all.push_back(std::move(spec));
     for (const TunableSpec& tunable : tunable_specs()) all.push_back(spec_of_tunable(&tunable));
     return all;
   }();
@@ -236,6 +300,7 @@ Result<Configuration> configure(const SettingValues& flags, const SettingValues&
   if (settings.dir.empty()) return Status::invalid_argument("--dir is required; see --help");
   if (settings.backup_dir.empty()) settings.backup_dir = settings.dir + ".backups";
   if (settings.port == 0 && !settings.unix_socket.empty()) settings.port.reset();
+  ASHLAR_TRY(check_cluster(settings));
   ASHLAR_TRY(check_exposure(configuration));
   return configuration;
 }

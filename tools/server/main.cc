@@ -12,6 +12,7 @@
 
 #include "base/printable.h"
 #include "base/try.h"
+#include "cluster/cluster_node.h"
 #include "server/server.h"
 #include "tools/server/config_file.h"
 #include "tools/server/flags.h"
@@ -79,7 +80,9 @@ Status serve(const Configuration& configuration, const Log& log) {
   const auto tune = [&](Tunables& tunables) {
     for (const auto& [spec, value] : configuration.tunables) spec->set(tunables, value);
   };
-  ASHLAR_TRY_ASSIGN(const auto server, Server::start(configuration.settings, log, tune));
+  auto node = configuration.settings.cluster.is_enabled() ? cluster::make_cluster_node() : nullptr;
+  ASHLAR_TRY_ASSIGN(const auto server,
+                    Server::start(configuration.settings, log, tune, std::move(node)));
   log_ready(server->state().settings, log);
   wait_for_stop(*server, signals);
   log(LogLevel::kInfo, "server stopping", {});

@@ -51,7 +51,11 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   const std::size_t memory_used = outer.allowance().memory_used();
   const Status* const refusal = outer.session.write_refusal;
   const bool is_refused = refusal != nullptr && command.has(kWrite) && !command.has(kScript);
-  Status status = is_refused ? *refusal : run_atomically(call);
+  Status status = is_refused ? *refusal : Status();
+  if (const NestedGuard* const guard = outer.session.guard; guard != nullptr && status.ok()) {
+    status = guard->check_nested(outer.session, command, args);
+  }
+  if (status.ok()) status = run_atomically(call);
   outer.allowance().restore_memory_used(memory_used);
   command.counters.calls.fetch_add(1, std::memory_order_relaxed);
   if (status.ok()) return {};

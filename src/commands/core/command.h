@@ -47,6 +47,11 @@ enum CommandFlag : uint32_t {
   kScript = 1U << 17,        // has kWrite, but a replica runs it until it writes
   kAfterBatch =
       1U << 18,  // outside MULTI, runs only once the client's earlier writes are committed
+  // In a cluster.
+  kWholeShard = 1U << 19,   // needs a shard, although it has neither kRead nor kWrite
+  kOnNode = 1U << 20,       // runs without holding a shard
+  kCoordinates = 1U << 21,  // the same, on a thread that may wait for other nodes
+  kPeersOnly = 1U << 22,
 };
 
 // Which arguments are keys, as COMMAND reports it. A negative `last` counts from the end.

@@ -5,6 +5,7 @@ namespace {
 
 // Begins the message of a command_error(). No message of the engine has a control character.
 constexpr char kVerbatimMark = '\x01';
+constexpr std::string_view kTryAgainCode = "TRYAGAIN ";
 constexpr std::string_view kUncertainCode = "UNCERTAIN ";
 constexpr std::size_t kExcerptBytes = 128;
 
@@ -46,6 +47,14 @@ Status arity_error(std::string_view name) {
 
 Status replica_refusal() {
   return command_error("READONLY You can't write against a read only replica.");
+}
+
+Status try_again(std::string_view reason) {
+  return command_error(std::string(kTryAgainCode).append(reason));
+}
+
+bool is_try_again(const Status& status) {
+  return !status.ok() && error_text(status).starts_with(kTryAgainCode);
 }
 
 Status uncertain_error(std::string_view reason) {

@@ -16,6 +16,9 @@ Status arity_error(std::string_view name);
 
 // READONLY.
 Status replica_refusal();
+// For a command that was not executed, and may succeed soon.
+Status try_again(std::string_view reason);
+bool is_try_again(const Status& status);
 // For a write that may or may not have taken effect.
 Status uncertain_error(std::string_view reason);
 bool is_uncertain(const Status& status);

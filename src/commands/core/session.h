@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +40,7 @@ struct BatchState {
   uint32_t queued_flags = 0;  // of all queued commands
   bool queue_has_error = false;
   std::vector<Watch> watches;
+  int slot = -1;  // in a cluster: of the watched and queued keys
 };
 
 // Between ASH.BEGIN and its end.
@@ -48,10 +51,24 @@ struct OpenTransaction {
 
   std::shared_ptr<const void> lease;        // keeps the database open for `state`
   std::shared_ptr<TransactionState> state;  // null once it was rolled back for its age
+  const void* shard = nullptr;
+  // In a cluster, from its first key on.
+  std::optional<uint32_t> group;
+  int slot = -1;
   Effects effects;
   std::size_t savepoint_bytes = 0;
   // Names, and the number of messages in `effects` at each.
   std::vector<std::pair<std::string, std::size_t>> savepoints;
+};
+
+struct Session;
+
+// Checks the commands inside EXEC and scripts, whose keys a cluster limits.
+class NestedGuard {
+ public:
+  virtual ~NestedGuard() = default;
+  virtual Status check_nested(Session& session, const Command& command,
+                              std::span<const std::string_view> arguments) const = 0;
 };
 
 enum class ReplyMode : unsigned char { kOn, kOff, kSkipNext, kSkipThis };
@@ -69,6 +86,7 @@ struct Session : BatchState {
   std::unique_ptr<OpenTransaction> transaction;
   // The error of any command that writes, as of the running request; null if it may.
   const Status* write_refusal = nullptr;
+  const NestedGuard* guard = nullptr;  // null: none
 
   bool is_in_multi() const { return queue != nullptr; }
   // Ends MULTI and WATCH.

@@ -9,6 +9,7 @@
 
 #include "api/database_internals.h"
 #include "commands/core/call.h"
+#include "commands/core/session.h"
 #include "commands/data/query_clauses.h"
 #include "commands/data/query_commands.h"
 #include "types/collection_check.h"
@@ -17,7 +18,8 @@ namespace ashlar::redis::query_commands {
 namespace {
 
 constexpr std::chrono::milliseconds kLongestPoll{20};
-constexpr uint32_t kMaintenanceFlags = kSlow | kNoMulti | kNoScript | kNoTransaction | kAdmin;
+constexpr uint32_t kMaintenanceFlags =
+    kSlow | kNoMulti | kNoScript | kNoTransaction | kAdmin | kWholeShard;
 
 constexpr Syntax kCreateSyntax{
     kIndex | kNoWait,
@@ -56,6 +58,9 @@ Status reply_when_built(const Call& call, const Database& database, bool waits) 
 Status create_index(const Call& call, Database& database) {
   ASHLAR_TRY_ASSIGN(Clauses clauses, index_clauses(call, kCreateSyntax));
   if (clauses.index.fields.empty()) return usage_error(kCreateSyntax, "FIELD is missing");
+  if (clauses.index.unique && call.session.guard != nullptr) {
+    return command_error("ERR a cluster has no unique indexes: no commit spans shards");
+  }
   const bool waits = std::exchange(clauses.index.wait, false);
   ASHLAR_TRY(database.create_index(call.args[2], clauses.index));
   return reply_when_built(call, database, waits);
@@ -162,7 +167,7 @@ std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database) {
        on_database(rebuild_index), "Builds an index again."},
       {"ash.index|drop", -2, kMaintenanceFlags | kCommitsAside, kNoKeys, on_database(drop_index),
        "Removes an index."},
-      {"ash.index|list", 2, kSlow, kNoKeys, on_database(list_indexes),
+      {"ash.index|list", 2, kSlow | kWholeShard, kNoKeys, on_database(list_indexes),
        "Returns the definition and state of each index."},
       {"ash.verify", 1, kMaintenanceFlags, kNoKeys, on_database(verify),
        "Checks every file, index and collection, and returns the problems found."},

@@ -1,6 +1,7 @@
 #include "commands/script/script_commands.h"
 
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 
@@ -17,6 +18,8 @@ struct Scripting {
   ScriptLog log;
   Interpreter interpreter;
   ScriptCache cache;
+  // The writers of a cluster's shards take turns at the interpreter.
+  std::mutex turn;
 
   Scripting(const CommandTable& commands, const ScriptLimits* limits, ScriptLog script_log)
       : table(commands), log(std::move(script_log)), interpreter(limits) {}
@@ -131,7 +134,11 @@ constexpr KeyPositions kCountedKeys{.count_at = 2};
 
 void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scripting) {
   const auto bound = [&scripting](Status (*handler)(Scripting&, Call&)) -> Handler {
-    return [scripting, handler](Call& call) { return handler(*scripting, call); };
+    return [scripting, handler](Call& call) {
+      std::unique_lock turn(scripting->turn, std::defer_lock);
+      if (call.command.has(kWriterThread)) turn.lock();
+      return handler(*scripting, call);
+    };
   };
   constexpr uint32_t kUsesLua = kWriterThread | kNoScript;
   table->add(

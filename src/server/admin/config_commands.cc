@@ -116,7 +116,7 @@ std::vector<Parameter> fixed_parameters(const Settings& settings) {
       fixed("notify-keyspace-events", ""),
       fixed("latency-monitor-threshold", "0"),
       fixed("latency-tracking", "no"),
-      fixed("cluster-enabled", "no"),
+      fixed("cluster-enabled", settings.cluster.is_enabled() ? "yes" : "no"),
       fixed("daemonize", "no"),
       fixed("logfile", ""),
       fixed("replica-read-only", "yes"),

@@ -85,7 +85,8 @@ void reply_greeting(const ServerState& state, Call& call) {
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(call.session.id));
   const char* const role = state.shard->is_following ? "replica" : "master";
-  for (const std::string_view text : {"mode", "standalone", "role", role, "modules"}) {
+  const char* const mode = state.router != nullptr ? "cluster" : "standalone";
+  for (const std::string_view text : {"mode", mode, "role", role, "modules"}) {
     reply.bulk(text);
   }
   reply_modules(reply);

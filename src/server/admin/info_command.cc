@@ -118,7 +118,7 @@ class Report {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     add("redis_version", kRedisVersion);
     add("ashlar_version", ASHLAR_VERSION);
-    add("redis_mode", "standalone");
+    add("redis_mode", state_.router != nullptr ? "cluster" : "standalone");
     add("os", "Linux");
     add("arch_bits", 8 * sizeof(void*));
     add("multiplexing_api", "epoll");
@@ -211,7 +211,7 @@ class Report {
                       ",api=1,filters=0,usedby=[],using=[],options=[]");
   }
 
-  void cluster() { add_zeros({"cluster_enabled"}); }
+  void cluster() { add("cluster_enabled", state_.router != nullptr ? "1" : "0"); }
 
   void ashlar() {
     const Settings& settings = state_.settings;

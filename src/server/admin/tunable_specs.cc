@@ -82,6 +82,8 @@ std::span<const TunableSpec> tunable_specs() {
        "acknowledge a write only when so many replicas have it on disk"},
       {"sync-timeout", "", "MS", 1, INT32_MAX, ASHLAR_TUNABLE(sync_timeout_ms),
        "answer UNCERTAIN if those replicas take longer"},
+      {"cluster-log-size", "", "SIZE", 16 << 10, int64_t{1} << 40, ASHLAR_TUNABLE(raft_log_bytes),
+       "Raft log to keep for each shard"},
   };
   return kSpecs;
 }

@@ -38,7 +38,8 @@ namespace ashlar::redis {
 void add_unsupported_commands(ServerState* state) {
   namespace run = unsupported_commands;
   CommandTable& table = *state->commands;
-  run::add(table, {"cluster", "readonly", "readwrite", "asking"}, run::refuse_cluster);
+  if (state->router == nullptr)
+    run::add(table, {"cluster", "readonly", "readwrite", "asking"}, run::refuse_cluster);
   run::add_missing(table, "Ashlar replicates only to Ashlar, by a protocol of its own",
                    {"sync", "psync", "replconf"});
   run::add_missing(table, "Ashlar has only INFO and SLOWLOG for diagnosis",

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <utility>
 
+#include "server/run/router.h"
+
 namespace ashlar::redis {
 namespace {
 
@@ -58,7 +60,7 @@ std::vector<std::shared_ptr<Connection>> ClientLoop::all() const {
   return connections;
 }
 
-void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id) {
+void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, bool is_peer) {
   auto record = std::make_shared<ClientRecord>();
   record->id = client_id;
   record->address = std::move(accepted.address);
@@ -73,7 +75,10 @@ void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id) {
   };
   auto client = std::make_shared<Client>();
   client->id = client_id;
-  client->is_authenticated = parts_.server.settings.password.empty();
+  client->is_authenticated = is_peer || parts_.server.settings.password.empty();
+  client->route.is_peer = is_peer;
+  if (is_peer) client->protocol = Protocol::kResp3;
+  client->guard = parts_.server.router;
   client->record = std::move(record);
   client->home = &mailbox_;
   client->shard = parts_.server.shard;
@@ -103,6 +108,8 @@ void ClientLoop::dispatch(const ClientPointer& client) {
   if (client->destination == Place::kReader) return parts_.readers.submit(client);
   if (client->destination == Place::kScanner) return parts_.scanners.submit(client);
   if (client->destination == Place::kParked) return parts_.parking.park(client);
+  if (client->destination == Place::kCoordinator) return parts_.coordinators->submit(client);
+  if (client->destination == Place::kConfirming) return parts_.server.router->confirm(client);
   if (writes_.empty()) events_.post([this] { submit_writes(); });
   writes_.push_back(client);
 }
@@ -110,7 +117,16 @@ void ClientLoop::dispatch(const ClientPointer& client) {
 void ClientLoop::submit_writes() {
   // With several loops, the writer's thread gathers their clients into one sync.
   const bool is_alone = connections_.size() == 1 && parts_.server.clients.size() == 1;
-  parts_.server.shard->writer->submit(&writes_, is_alone);
+  while (!writes_.empty()) {
+    const std::shared_ptr<Shard> shard = writes_.front()->shard;
+    std::vector<ClientPointer> rest;
+    std::erase_if(writes_, [&](const ClientPointer& client) {
+      if (client->shard != shard) rest.push_back(client);
+      return client->shard != shard;
+    });
+    shard->writer->submit(&writes_, is_alone);
+    if (!rest.empty()) writes_.swap(rest);
+  }
   read_mail();  // this thread may have run the batch
 }
 

@@ -24,6 +24,7 @@ class ClientLoop {
     Parking& parking;
     Workers& readers;
     Workers& scanners;
+    Workers* coordinators;  // of a cluster
     PubSub& pubsub;
     ClientMemory& memory;
   };
@@ -36,7 +37,7 @@ class ClientLoop {
   void start();
 
   // The connection counts at once, and is served soon.
-  void adopt(net::Accepted accepted, uint64_t client_id);
+  void adopt(net::Accepted accepted, uint64_t client_id, bool is_peer = false);
   // Ends the subscriptions of a client, if the caller is this loop and the client is its.
   void unsubscribe(uint64_t client_id);
 

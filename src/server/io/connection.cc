@@ -133,6 +133,7 @@ bool Connection::take_requests() {
   limits.arguments =
       std::min(limits.arguments, limits.request_bytes / (2 * sizeof(std::string_view)));
   limits.is_unauthenticated = !client.is_authenticated;
+  client.route.confirmed.clear();
   input_.parse(*context_.server.commands, limits, &client);
   if (!client.has_request() && !input_.error().empty()) {
     ++context_.server.counters.protocol_errors;
@@ -179,7 +180,7 @@ void Connection::read_if_wanted() {
 // Requests that were received still run, but none may wait.
 void Connection::note_hang_up() {
   client_->has_hung_up = true;
-  if (is_waiting_) client_->shard->writer->unblock(client_->id, false);
+  if (is_waiting_) context_.server.controls.end_wait(client_->id, false);
   if (is_away_) context_.parking.poke();
 }
 
@@ -198,6 +199,8 @@ void Connection::describe_session() {
   record.protocol.store(static_cast<int>(client.protocol), kRelaxed);
   record.queued_commands.store(
       client.is_in_multi() ? static_cast<int64_t>(client.queued_count) : -1, kRelaxed);
+  record.shard.store(client.transaction != nullptr ? client.transaction->shard : client.shard.get(),
+                     kRelaxed);
   record.is_in_transaction.store(client.transaction != nullptr, kRelaxed);
   session_bytes_ = client.queued_bytes + client.subscription_bytes +
                    client.arguments.capacity() * sizeof(std::string_view) +

@@ -171,11 +171,12 @@ Status digest(Call& call) {
 namespace ashlar::redis {
 
 void add_change_commands(CommandTable* table) {
-  table->add("ashlar",
-             {{"ash.changes", -1, kRead | kSlow | kNoScript, kNoKeys, change_commands::changes,
-               "Returns the commits after a token, or waits for one."},
-              {"ash.digest", 1, kSlow | kAdmin | kNoMulti | kNoScript | kNoTransaction, kNoKeys,
-               change_commands::digest, "Hashes all data, to compare it with a replica's."}});
+  table->add(
+      "ashlar",
+      {{"ash.changes", -1, kRead | kSlow | kNoScript, kNoKeys, change_commands::changes,
+        "Returns the commits after a token, or waits for one."},
+       {"ash.digest", 1, kSlow | kWholeShard | kAdmin | kNoMulti | kNoScript | kNoTransaction,
+        kNoKeys, change_commands::digest, "Hashes all data, to compare it with a replica's."}});
 }
 
 }  // namespace ashlar::redis

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -25,12 +26,14 @@ class Mailbox;
 
 // Where requests run.
 enum class Place : unsigned char {
-  kLoop,        // the client's event loop: no disk reads, little work
-  kReader,      // a worker that may read the disk, for a limited time
-  kScanner,     // a worker for commands of any length
-  kLoopWriter,  // a batch that an event loop runs while the writer is idle; limited like kLoop
-  kWriter,      // the writer's thread
-  kParked,      // nowhere, until its Suspension ends
+  kLoop,         // the client's event loop: no disk reads, little work
+  kReader,       // a worker that may read the disk, for a limited time
+  kScanner,      // a worker for commands of any length
+  kLoopWriter,   // a batch that an event loop runs while the writer is idle; limited like kLoop
+  kWriter,       // the writer's thread
+  kCoordinator,  // a worker that may wait for other nodes
+  kConfirming,   // nowhere, until its shard's leadership is confirmed
+  kParked,       // nowhere, until its Suspension ends
 };
 
 struct Request {
@@ -51,8 +54,32 @@ struct Suspension {
 
   std::function<bool()> is_over;  // called on another thread, without a lease
   uint64_t deadline_ns = UINT64_MAX;
+  uint64_t wake_ns = UINT64_MAX;  // ends this one wait early
   bool has_begun = false;
   std::string memo;
+};
+
+// What a cluster's Router keeps about a client.
+struct Route {
+  // What the commands inside the running request may use.
+  struct Running {
+    int slot = -1;  // once it is known
+    int first_slot = 0;
+    int last_slot = -1;
+    bool has_all = false;  // commands without keys
+    bool is_meta = false;
+  };
+
+  bool is_peer = false;      // another node
+  bool reads_stale = false;  // READONLY
+  // ASH.SHARD: the group for commands without keys, and the slots that it must have, or -1.
+  std::optional<uint32_t> group;
+  int first_slot = -1;
+  int last_slot = -1;
+  // The groups whose leadership was confirmed after the present requests had arrived.
+  std::vector<uint32_t> confirmed;
+  uint32_t confirming = 0;
+  Running running;
 };
 
 enum SubscriptionKind : unsigned char { kChannel, kPattern, kShardChannel, kSubscriptionKinds };
@@ -87,6 +114,7 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   // For WAIT: a commit at or after its last write.
   uint64_t written_sequence = 0;
   Suspension suspension;
+  Route route;
 
   // Of a blocking command.
   Wait wait;

@@ -105,7 +105,10 @@ bool CommandBatch::serve(const std::string& key) {
 }
 
 Status CommandBatch::commit() {
-  Status status = state_.commit(venue_.transaction);
+  // Without a commit, nothing else shows that what it has read is current.
+  const bool confirms = venue_.needs_confirmation && venue_.transaction.writes().empty();
+  Status status = confirms ? venue_.shard.confirm_lead() : Status();
+  if (status.ok()) status = state_.commit(venue_.transaction);
   const uint64_t sequence = venue_.shard.engine().last_visible();
   for (const Participant& participant : participants_) {
     participant.client->written_sequence = sequence;

@@ -28,26 +28,18 @@ std::string aside_label(Env& env) {
   return "aside-" + std::string(text, bytes) + "-" + std::to_string(env.random() % 10000);
 }
 
-bool close_shard(ServerState& server, Shard& shard, const SwapRequest& request) {
-  return shard.close([&](std::chrono::milliseconds waited) {
-    if (waited > kSwapGrace) {
-      for (const auto& client : server.clients.all()) {
-        if (client->is_in_transaction || client->is_on_worker) client->kill();
-      }
-    }
-    return waited < kSwapAttemptTime && !request.is_cancelled();
-  });
-}
-
 // With the writer's role, and the shard closed.
 Result<std::string> swap_files(Shard& shard, const SwapRequest& request) {
   Env& env = shard.engine().env();
   const std::string folder = shard.engine().path();
   CommitRelay* const relay = shard.engine().relay();
   // A database that has failed is replaced like any other.
-  static_cast<void>(Database::close(shard.take_database()).ok());
+  const Status closed = Database::close(shard.take_database());
+  if (request.only_reopens) ASHLAR_TRY(closed);
   Result<std::string> kept =
-      swap_in_database(env, folder, request.keeps_old ? aside_label(env) : "");
+      request.only_reopens
+          ? std::string()
+          : swap_in_database(env, folder, request.keeps_old ? aside_label(env) : "");
   Options options = request.options;
   options.create_if_missing = false;
   ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, options));
@@ -59,11 +51,27 @@ Result<std::string> swap_files(Shard& shard, const SwapRequest& request) {
 
 }  // namespace
 
+bool close_shard(ServerState& server, Shard& shard,
+                 const std::function<bool(std::chrono::milliseconds waited)>& keeps_waiting) {
+  return shard.close([&](std::chrono::milliseconds waited) {
+    if (waited > kSwapGrace) {
+      for (const auto& client : server.clients.all()) {
+        if ((client->is_in_transaction || client->is_on_worker) && client->shard == &shard)
+          client->kill();
+      }
+    }
+    return keeps_waiting(waited);
+  });
+}
+
 Result<std::string> swap_database(ServerState& server, Shard& shard, const SwapRequest& request) {
+  const auto keeps_waiting = [&](std::chrono::milliseconds waited) {
+    return waited < kSwapAttemptTime && !request.is_cancelled();
+  };
   while (!request.is_cancelled()) {
     std::optional<Result<std::string>> kept;
     shard.writer->run_exclusively([&] {
-      if (close_shard(server, shard, request)) kept = swap_files(shard, request);
+      if (close_shard(server, shard, keeps_waiting)) kept = swap_files(shard, request);
     });
     if (kept) return std::move(*kept);
     if (!request.is_cancelled()) std::this_thread::sleep_for(kSwapPause);

@@ -12,7 +12,12 @@ struct SwapRequest {
   Options options;         // to open it with, as a follower
   bool keeps_old = false;  // sets the old database aside instead of removing it
   std::function<bool()> is_cancelled;
+  bool only_reopens = false;  // there is no copy: it keeps its files, and gets the new options
 };
+
+// Shard::close(), which soon disconnects the clients that use it in an ASH.BEGIN or a long command.
+bool close_shard(ServerState& server, Shard& shard,
+                 const std::function<bool(std::chrono::milliseconds waited)>& keeps_waiting);
 
 // The copy is in the folder's kIncomingFolderName, and verified. Requests wait meanwhile. Clients
 // in an ASH.BEGIN or a long command are disconnected. Returns where the old database is kept.

@@ -7,6 +7,7 @@
 #include "api/database_internals.h"
 #include "base/no_wait.h"
 #include "read/value_size_limit.h"
+#include "server/run/router.h"
 #include "server/run/writer_state.h"
 
 namespace ashlar::redis {
@@ -30,6 +31,10 @@ uint32_t routing_flags(const Client& client, const Command& command) {
   return command.flags | queued | (client.watches.empty() ? 0U : kWrite);
 }
 
+bool is_for_long_commands(Place place) {
+  return place == Place::kScanner || place == Place::kCoordinator;
+}
+
 bool needs_batch(const Client& client, uint32_t flags) {
   return client.transaction == nullptr && (flags & (kWrite | kWriterThread)) != 0;
 }
@@ -47,6 +52,8 @@ std::optional<Place> relocation(const Client& client, uint32_t flags, const Venu
   const bool is_on_writer = venue.place == Place::kWriter;
   if ((flags & (kLoopThread | kAfterBatch)) != 0)
     return unless(venue.place == Place::kLoop, Place::kLoop);
+  if ((flags & kCoordinates) != 0)
+    return unless(venue.place == Place::kCoordinator, Place::kCoordinator);
   if (needs_solitude(client, flags)) return unless(is_on_writer && !venue.is_batch, Place::kWriter);
   if (needs_batch(client, flags)) {
     if ((flags & (kWriterThread | kSlow)) == 0) return unless(venue.is_batch, Place::kLoopWriter);
@@ -61,7 +68,7 @@ uint64_t step_limit(const Client& client, uint32_t flags, Place place) {
   const bool must_run_here =
       needs_batch(client, flags) || needs_solitude(client, flags) || !client.wait.keys.empty();
   const bool is_last_resort =
-      place == Place::kScanner || (place == Place::kWriter && must_run_here);
+      is_for_long_commands(place) || (place == Place::kWriter && must_run_here);
   return is_last_resort || (flags & kLoopThread) != 0 ? Allowance::kUnlimited : kLoopSteps;
 }
 
@@ -83,7 +90,13 @@ void enqueue(Client& client, const Command& command, Arguments arguments) {
 
 void park(Client& client, std::function<bool()> is_over) {
   client.suspension.is_over = std::move(is_over);
+  client.suspension.wake_ns = UINT64_MAX;
   client.destination = Place::kParked;
+}
+
+bool is_redirection(const Status& status) {
+  const std::string text = error_text(status);
+  return text.starts_with("MOVED ") || text.starts_with("CLUSTERDOWN ") || is_try_again(status);
 }
 
 bool may_commit(uint32_t flags) {
@@ -149,20 +162,34 @@ void Executor::collect_keys(const Client& client, std::size_t most,
 void Executor::run(Client& client, Place place) {
   // A write at the front needs no snapshot.
   if (const Command* const first = client.request().command;
-      first != nullptr && client.is_authenticated && client.subscription_count == 0 &&
-      !client.is_in_multi() && needs_batch(client, first->flags)) {
+      first != nullptr && state_.router == nullptr && client.is_authenticated &&
+      client.subscription_count == 0 && !client.is_in_multi() &&
+      needs_batch(client, first->flags)) {
     client.destination = first->has(kWriterThread | kSlow) ? Place::kWriter : Place::kLoopWriter;
     return;
   }
+  constexpr int kMostShardsPerTurn = 32;
+  for (int shards = 1; !run_on_shard(client, place) && shards < kMostShardsPerTurn;) ++shards;
+}
+
+bool Executor::run_on_shard(Client& client, Place place) {
   const std::shared_ptr<Shard> shard = client.shard;
   const Shard::Lease lease = shard->try_lease();
-  if (!lease) return park(client, [shard] { return !shard->is_closed(); });
+  if (!lease && shard != state_.shard) {
+    client.shard = state_.shard;  // from where the router decides anew
+    client.destination = Place::kLoop;
+    return place != Place::kLoop;
+  }
+  if (!lease) {
+    park(client, [shard] { return !shard->is_closed(); });
+    return true;
+  }
   // In this order: a batch that is not open yet begins after `now_ms`.
   const uint64_t now_ms = shard->engine().now_ms();
   const uint64_t oldest_batch_ms = std::min(now_ms, shard->batch_begun_ms.load());
   Venue venue(*shard, place, false);
   if (place == Place::kReader) venue.memory_divisor = kReaderMemoryDivisor;
-  if (place != Place::kScanner) venue.store.doubt_expiries_after(oldest_batch_ms);
+  if (!is_for_long_commands(place)) venue.store.doubt_expiries_after(oldest_batch_ms);
   thread_local std::vector<std::string_view> keys;
   for (std::size_t done = 0; client.has_request() && !client.is_closing; ++done) {
     if (done % kPrefetchedKeys == 0 && place == Place::kLoop) {
@@ -172,12 +199,14 @@ void Executor::run(Client& client, Place place) {
     }
     const Step result =
         place == Place::kScanner ? step_on_scanner(client, venue) : step(client, venue);
-    if (result != Step::kDone) break;
+    if (result != Step::kDone)
+      return place != Place::kLoop || client.destination != Place::kLoop || client.shard == shard;
     pubsub_.deliver(&venue.effects);
-    if (place == Place::kScanner) break;
+    if (is_for_long_commands(place)) break;
     if (place == Place::kLoop && venue.now_ns - venue.begun_ns > kTurnNs) break;
     if (client.output.size() > kOutputPerTurn || client.is_cancelled) break;
   }
+  return true;
 }
 
 Executor::Step Executor::step_on_scanner(Client& client, Venue& venue) {
@@ -241,17 +270,30 @@ void Executor::reply_error(const Status& status, Reply* reply) {
 }
 
 Executor::Step Executor::step(Client& client, Venue& venue) {
-  const Command* const command = client.request().command;
+  const Command* command = client.request().command;
   const Arguments arguments = client.arguments_of(client.request());
   const std::size_t begin = client.output.size();
   Reply reply(&client.output, client.protocol, command_bytes_ / venue.memory_divisor);
   client.write_refusal = write_refusal(venue.shard);
-  if (Status refusal = admit(client, command, arguments); !refusal.ok()) {
+  // Of an earlier attempt, which may have been undone before the client was parked.
+  if (client.suspension.is_over) {
+    client.suspension.is_over = nullptr;
+    client.suspension.wake_ns = UINT64_MAX;
+  }
+  Status refusal = admit(client, command, arguments);
+  if (state_.router != nullptr && refusal.ok()) {
+    const Result<bool> runs_here = state_.router->route(client, venue);
+    if (runs_here.ok() && !*runs_here) return Step::kMoved;
+    refusal = runs_here.status();
+    command = client.request().command;
+  }
+  if (!refusal.ok()) {
     if (command != nullptr) command->counters.rejected.fetch_add(1, std::memory_order_relaxed);
     client.queue_has_error = client.is_in_multi();
     if (command != nullptr && command->name == "exec") {
       client.discard();
-      refusal = aborted_exec(refusal);
+      // A cluster's client follows a redirection only in its own form.
+      if (!is_redirection(refusal)) refusal = aborted_exec(refusal);
     }
     reply_error(refusal, &reply);
   } else if (client.is_in_multi() && !command->has(kNotQueued)) {

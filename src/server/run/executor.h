@@ -28,7 +28,8 @@ struct Venue {
   uint64_t now_ns;  // when the last request ended
   // A command may use this fraction of the memory that is allowed for one.
   std::size_t memory_divisor = 1;
-  bool lacked_memory = false;  // a command was undone because that fraction was too small
+  bool needs_confirmation = false;  // it has read a cluster's shard
+  bool lacked_memory = false;       // a command was undone because that fraction was too small
 };
 
 // Threads: any, each with a client that it holds.
@@ -64,6 +65,8 @@ class Executor {
  private:
   Status admit(const Client& client, const Command* command, Arguments arguments) const;
   const Status* write_refusal(const Shard& shard) const;
+  // False if the next request is for another shard.
+  bool run_on_shard(Client& client, Place place);
   Step step_on_scanner(Client& client, Venue& venue);
   Step execute(Client& client, Venue& venue, const Command& command, Reply* reply);
   Status attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply, bool* must_move);

@@ -65,12 +65,15 @@ uint64_t Parking::release_due(std::vector<ClientPointer>* clients) {
   uint64_t deadline_ns = UINT64_MAX;
   std::erase_if(*clients, [&](const ClientPointer& client) {
     Suspension& suspension = client->suspension;
-    if (!suspension.is_over() && now_ns < suspension.deadline_ns) {
-      deadline_ns = std::min(deadline_ns, suspension.deadline_ns);
-      if (!client->has_hung_up) return false;
+    const uint64_t end_ns =
+        suspension.wake_ns != UINT64_MAX ? suspension.wake_ns : suspension.deadline_ns;
+    if (!suspension.is_over() && now_ns < end_ns) {
+      deadline_ns = std::min(deadline_ns, end_ns);
+      // A wait for a leader is short, and the client may have closed only its own direction.
+      if (!client->has_hung_up || (suspension.wake_ns != UINT64_MAX && !client->is_cancelled))
+        return false;
       client->is_closing = true;
     }
-    suspension.is_over = nullptr;
     client->destination = Place::kLoop;
     --count_;
     client->home->put({client->id, Notice::Kind::kReturned});

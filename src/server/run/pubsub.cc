@@ -124,7 +124,7 @@ Result<std::vector<std::string>> PubSub::names(SubscriptionKind kind,
   return found;
 }
 
-void PubSub::deliver(Effects* effects) {
+void PubSub::deliver(Effects* effects, bool forwards) {
   if (effects->messages.empty()) return;
   std::set<Mailbox*> homes;
   {
@@ -142,7 +142,7 @@ void PubSub::deliver(Effects* effects) {
       };
       // PUBLISH has matched within half of this. Only patterns added since can exceed it.
       static_cast<void>(for_each_topic(message, 2 * kMatchingSteps, send));
-      if (forward_) forward_(message);
+      if (forwards && forward_) forward_(message);
     }
   }
   for (Mailbox* home : homes) home->ring();

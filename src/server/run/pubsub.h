@@ -35,7 +35,9 @@ class PubSub {
   std::size_t count_subscribers(SubscriptionKind kind, std::string_view name) const;
 
   // Hands the messages to the subscribers' event loops, and leaves `effects` empty.
-  void deliver(Effects* effects);
+  void deliver(Effects* effects) { deliver(effects, true); }
+  // The same without forwarding them.
+  void deliver_here(Effects* effects) { deliver(effects, false); }
   // Set before clients are served: gets each delivered message, for other servers.
   void set_forwarder(std::function<void(const Message&)> forward) { forward_ = std::move(forward); }
 
@@ -47,6 +49,7 @@ class PubSub {
   template <typename Visit>
   Status for_each_topic(const Message& message, uint64_t steps, const Visit& visit) const
       ASHLAR_REQUIRES(mutex_);
+  void deliver(Effects* effects, bool forwards);
   void publish_counts(Client& client) ASHLAR_REQUIRES(mutex_);
 
   ServerGauges& gauges_;

@@ -22,7 +22,9 @@ class Sweeper {
 
  private:
   void work();
-  bool may_commit() const { return !shard_.is_following && !shard_.is_paused; }
+  bool may_commit() const {
+    return !shard_.is_following && !shard_.is_paused && !shard_.is_standby;
+  }
   bool is_due() const;
   Status walk();
   // `excludes_batches`: the writer waits while it reads, so that a busy key cannot starve it.

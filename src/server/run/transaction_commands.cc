@@ -82,16 +82,21 @@ Status unwatch(Call& call) {
   return {};
 }
 
-Status begin(const ServerState* state, Call& call) {
-  const std::chrono::milliseconds age_limit(state->tunables.transaction_age_ms);
-  auto open = std::make_unique<OpenTransaction>();
-  Shard& shard = *client_of(call).shard;
-  open->lease = std::make_shared<Shard::Lease>(shard.share());
+// On the client's shard, of which the caller has a lease.
+void open_state(const ServerState& state, const Client& client, OpenTransaction* open) {
+  const std::chrono::milliseconds age_limit(state.tunables.transaction_age_ms);
+  Shard& shard = *client.shard;
   open->state = std::make_shared<TransactionState>(
       shard.engine(),
-      TransactionOptions{.age_limit = age_limit,
-                         .owner = "client " + std::to_string(call.session.id)},
+      TransactionOptions{.age_limit = age_limit, .owner = "client " + std::to_string(client.id)},
       &DatabaseInternals::indexes(shard.database()));
+  open->lease = std::make_shared<Shard::Lease>(shard.share());
+  open->shard = &shard;
+}
+
+Status begin(const ServerState* state, Call& call) {
+  auto open = std::make_unique<OpenTransaction>();
+  open_state(*state, client_of(call), open.get());
   call.session.transaction = std::move(open);
   call.reply.ok();
   return {};
@@ -171,7 +176,7 @@ void add(ServerState* state) {
        {"watch", -2, kControl | kWriterThread, kAllKeys, watch,
         "Makes EXEC fail if one of the keys changes."},
        {"unwatch", 1, kNoScript, kNoKeys, unwatch, "Forgets the watched keys."},
-       {"ash.begin", 1, kInteractive | kNoTransaction | kLoopThread, kNoKeys,
+       {"ash.begin", 1, kInteractive | kNoTransaction | kLoopThread | kOnNode, kNoKeys,
         std::bind_front(begin, state), "Starts a serializable transaction."},
        {"ash.commit", 1, kOwnCommit, kNoKeys, std::bind_front(commit, state),
         "Commits the transaction, or fails with TXCONFLICT."},
@@ -185,6 +190,14 @@ void add(ServerState* state) {
 }  // namespace ashlar::redis::transaction_commands
 
 namespace ashlar::redis {
+
+Status restart_transaction(const ServerState& state, Client& client) {
+  OpenTransaction& open = *client.transaction;
+  ASHLAR_TRY(open.check_age());
+  transaction_commands::open_state(state, client, &open);
+  for (const auto& [name, messages] : open.savepoints) ASHLAR_TRY(open.state->savepoint(name));
+  return {};
+}
 
 void add_transaction_commands(ServerState* state) {
   transaction_commands::add(state);

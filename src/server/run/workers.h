@@ -17,7 +17,7 @@ namespace ashlar::redis {
 // Threads: any.
 class Workers {
  public:
-  // `place` is kReader or kScanner.
+  // `place` is kReader, kScanner or kCoordinator.
   Workers(Executor* executor, Place place, std::size_t most_threads);
   // Finishes the clients that it has.
   ~Workers();

@@ -42,7 +42,7 @@ void Writer::stop() {
 bool Writer::may_run_on_loop(bool may_sync) const {
   return (may_sync || server_.settings.durability == Durability::kProcess) &&
          state_.waiters.empty() && single_requests_ == 0 && state_.unsettled.ok() &&
-         server_.tunables.sync_replicas == 0 && !shard_.is_closed() &&
+         server_.tunables.sync_replicas == 0 && !shard_.confirm_lead && !shard_.is_closed() &&
          !shard_.engine().may_stall_writer(CommandBatch::kLoopBatchBytes);
 }
 
@@ -50,6 +50,10 @@ void Writer::submit(std::vector<ClientPointer>* clients, bool may_sync) {
   Queue own(std::make_move_iterator(clients->begin()), std::make_move_iterator(clients->end()));
   clients->clear();
   std::unique_lock lock(mutex_);
+  if (is_stopping_) {
+    lock.unlock();
+    return send_back({own.begin(), own.end()});
+  }
   if (!is_taken_ && role_seekers_ == 0 && queue_.empty() && may_run_on_loop(may_sync)) {
     is_taken_ = true;
     lock.unlock();
@@ -124,7 +128,7 @@ void Writer::work() {
   uint64_t deadline_ns = UINT64_MAX;
   uint64_t pruned_ns = 0;
   std::unique_lock lock(mutex_);
-  while (!is_stopping_ || !queue_.empty()) {
+  while (!is_stopping_ || !queue_.empty() || must_redirect_) {
     const uint64_t now_ns = steady_ns();
     const uint64_t due_ns = std::min(deadline_ns, pruned_ns + kPruneIntervalNs);
     is_overdue_ = is_overdue_ || now_ns > due_ns;
@@ -139,8 +143,13 @@ void Writer::work() {
     const std::vector<Unblocking> unblockings = std::exchange(unblockings_, {});
     lock.unlock();
 
-    // Only a failure that stops the server leaves the shard closed.
-    if (shard_.is_closed()) close_clients(&queue);
+    redirect_if_due();
+    // Only a failure leaves the shard closed.
+    if (shard_.is_closed()) {
+      state_.ready_keys.clear();
+      send_back({queue.begin(), queue.end()});
+      queue.clear();
+    }
     while (!queue.empty() || !state_.ready_keys.empty()) {
       if (state_.ready_keys.empty() && Executor::runs_alone(*queue.front())) {
         run_alone(queue.front());
@@ -165,17 +174,43 @@ void Writer::work() {
   }
 }
 
-void Writer::close_clients(Queue* queue) {
+void Writer::redirect_clients() {
+  {
+    const std::lock_guard lock(mutex_);
+    must_redirect_ = is_overdue_ = true;
+  }
+  has_work_.notify_one();
+}
+
+void Writer::redirect_if_due() {
+  if (!must_redirect_.load(std::memory_order_acquire) || !must_redirect_.exchange(false)) return;
+  state_.watches.violate_all();
   state_.ready_keys.clear();
-  for (const ClientPointer& client : *queue) client->is_closing = true;
-  hand_back({queue->begin(), queue->end()});
-  queue->clear();
+  const std::vector<ClientPointer> clients = state_.waiters.all();
+  for (const ClientPointer& client : clients) {
+    state_.waiters.remove(*client);
+    client->wait.ready_key.reset();
+    client->record->is_blocked = false;
+  }
+  hand_back({});
+  send_back(clients);
+}
+
+void Writer::send_back(const std::vector<ClientPointer>& clients) const {
+  for (const ClientPointer& client : clients) {
+    client->shard = server_.shard;
+    client->destination = Place::kLoop;
+    client->home->put({client->id, Notice::Kind::kReturned});
+    client->home->ring();
+  }
 }
 
 void Writer::run_alone(const ClientPointer& client) {
+  std::unique_lock turn(DatabaseInternals::indexes(shard_.database()).commit_turn());
   state_.settle(shard_.engine());
   Venue venue(shard_, Place::kWriter, false);
   executor_.step(*client, venue);
+  turn.unlock();
   pubsub_.deliver(&venue.effects);
   venue.transaction.rollback();
   client->written_sequence = shard_.engine().last_visible();
@@ -204,6 +239,7 @@ void Writer::run_batch(Queue* queue, Place place) {
   } else if (!turn.try_lock()) {
     return;
   }
+  redirect_if_due();
   state_.settle(shard_.engine());
   // On a full disk only a commit of deletions succeeds, so they must not share one with sets.
   const bool is_single = single_requests_ > 0 || shard_.engine().is_out_of_space();
@@ -234,6 +270,10 @@ void Writer::run_batch(Queue* queue, Place place) {
     server_.counters.batches.fetch_add(1, std::memory_order_relaxed);
     server_.counters.writes.fetch_add(batch.write_count(), std::memory_order_relaxed);
     pubsub_.deliver(&batch.effects());  // [SRV-2]
+  } else if (is_try_again(committed)) {
+    redirect_clients();
+    std::erase_if(clients, [](const ClientPointer& client) { return client->is_waiting; });
+    return send_back(clients);
   } else if (!is_uncertain(committed)) {
     if (only_serves) return fail_waiters(clients, committed);
     recover(batch, committed, &clients, queue);
@@ -288,7 +328,9 @@ void Writer::hand_back(const std::vector<ClientPointer>& clients) {
     client->record->is_blocked.store(client->is_waiting, std::memory_order_relaxed);
     if (client->is_waiting) client->record->last_command = client->request().command;
   }
-  server_.gauges.blocked_clients.store(state_.waiters.size(), std::memory_order_relaxed);
+  if (const std::size_t waiters = state_.waiters.size(); waiters != counted_waiters_) {
+    server_.gauges.blocked_clients += waiters - std::exchange(counted_waiters_, waiters);
+  }
   for (const ClientPointer& client : clients) {
     client->home->put(client->is_waiting ? Notice{client->id, Notice::Kind::kWaiting,
                                                   std::exchange(client->output, {})}

@@ -1,6 +1,7 @@
 // The one writer of a database: it turns the queued commands into batches, and commits them.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -41,6 +42,9 @@ class Writer {
   void run_exclusively(const std::function<void()>& task);
   // With the role: answers the waiting clients whose commands have one of these flags.
   void end_waits(uint32_t flags, const Status& error);
+  // For a shard that this node has stopped leading, or that was split: before the next batch, every
+  // WATCH is violated and the waiting clients are routed anew. Does not wait.
+  void redirect_clients();
   // With the role, after the database was replaced: any key may have changed.
   void note_new_database();
 
@@ -58,7 +62,9 @@ class Writer {
   bool thread_has_work() const { return !queue_.empty() || !unblockings_.empty() || is_overdue_; }
   // With the role.
   void note_commits();
-  void close_clients(Queue* queue);
+  void redirect_if_due();
+  // To their event loops, where their requests are routed anew.
+  void send_back(const std::vector<ClientPointer>& clients) const;
   void run_alone(const ClientPointer& client);
   void run_batch(Queue* queue, Place place);
   void prefetch(const Queue& queue);
@@ -80,6 +86,9 @@ class Writer {
   WriterState state_;
   std::size_t single_requests_ = 0;  // so many batches take one request each
   std::vector<std::string_view> prefetched_keys_;
+  std::size_t counted_waiters_ = 0;  // in the server's gauge
+
+  std::atomic<bool> must_redirect_{false};
 
   std::mutex mutex_;  // guards the fields below
   std::condition_variable has_work_;

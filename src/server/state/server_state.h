@@ -20,6 +20,8 @@
 
 namespace ashlar::redis {
 
+class Router;
+
 // Totals since the start, or since CONFIG RESETSTAT. Those of each command are in its Command.
 struct ServerCounters {
   std::atomic<uint64_t> connections{0};
@@ -57,10 +59,14 @@ using InfoFields = std::vector<std::pair<std::string, std::string>>;
 struct ServerControls {
   // Ends a client's blocking command as if by its timeout, or with an error. False if it has none.
   std::function<bool(uint64_t client_id, bool with_error)> unblock;
+  // The same without looking the client up.
+  std::function<void(uint64_t client_id, bool with_error)> end_wait;
   // Ends all subscriptions of a client, without replies. On its event loop only.
   std::function<void(uint64_t client_id)> unsubscribe;
   // Makes Server::wait() return.
   std::function<void()> request_stop;
+  // Those with clients' data. In a cluster that leaves out ServerState::shard.
+  std::function<std::vector<std::shared_ptr<Shard>>()> shards;
   // After CONFIG SET. The caller has a lease.
   std::function<void()> apply_tunables;
   // The same.
@@ -78,6 +84,7 @@ struct ServerState {
   // Declared before `commands`, whose handlers may own threads that use it.
   std::shared_ptr<Shard> shard = std::make_shared<Shard>();
   std::unique_ptr<CommandTable> commands;
+  Router* router = nullptr;  // of a cluster
   ClientRegistry clients;
   SlowLog slow_log;
   ServerCounters counters;

@@ -15,6 +15,19 @@
 
 namespace ashlar::redis {
 
+struct ClusterSettings {
+  bool is_enabled() const { return !founders.empty() || join; }
+
+  uint16_t port = 6481;
+  std::string secret{};
+  // One of these two; they matter only until the node belongs to a cluster.
+  std::vector<net::Address> founders{};
+  std::optional<net::Address> join{};
+  int shards = 0;  // 0: the usual number
+  // Where the others reach a node that joins. Unset: its first bound address, and `port`.
+  std::optional<net::Address> advertised{};
+};
+
 // Fixed when the server starts.
 struct Settings {
   std::string dir;
@@ -36,6 +49,7 @@ struct Settings {
   std::optional<net::Address> primary{};
   // For the link to a primary. Empty: `password`.
   std::string primary_password{};
+  ClusterSettings cluster{};
   // Where SAVE adds backups.
   std::string backup_dir{};
   // Null: the real one. Tests pass a simulated disk.
@@ -63,6 +77,8 @@ struct Tunables {
   // A write is acknowledged only once so many replicas have it on disk.
   std::atomic<uint64_t> sync_replicas{0};
   std::atomic<uint64_t> sync_timeout_ms{10000};
+  // Of each shard. A replica that is further behind needs a snapshot.
+  std::atomic<uint64_t> raft_log_bytes{uint64_t{32} << 20};
 
   mutable Mutex mutex;
   std::string primary_password ASHLAR_GUARDED_BY(mutex);

@@ -24,6 +24,7 @@ void Shard::open(std::unique_ptr<Database> database) {
   database_ = std::move(database);
   engine().stop_yielding_to_readers();
   last_commit = engine().last_visible();
+  ++openings;
   is_closed_ = false;
 }
 

@@ -15,7 +15,8 @@ namespace ashlar::redis {
 
 class Writer;
 
-// A standalone server has one. A full copy replaces its database while clients stay connected.
+// A standalone server has one, and a cluster's node one for each replica. A full copy replaces its
+// database while clients stay connected.
 //
 // [SRV-4] A thread uses the database only while it has a lease, or the role of the writer.
 //
@@ -62,7 +63,11 @@ class Shard {
   Engine& engine() const;
 
   CollectionIds ids{1};
-  Writer* writer = nullptr;  // constant once clients are served
+  // These two are constant once clients are served.
+  std::shared_ptr<Writer> writer;
+  // In a cluster: waits until a majority has confirmed that this node still leads. TRYAGAIN if not.
+  std::function<Status()> confirm_lead;
+  std::atomic<uint64_t> openings{0};
   // The newest visible commit when the writer last gave up its role.
   std::atomic<uint64_t> last_commit{0};
   // When the open batch began, by the engine's clock; UINT64_MAX if there is none.
@@ -71,6 +76,9 @@ class Shard {
   std::atomic<bool> is_following{false};
   // Writes wait, during a FAILOVER.
   std::atomic<bool> is_paused{false};
+  // In a cluster: another node leads it, and it has left this node for good.
+  std::atomic<bool> is_standby{false};
+  std::atomic<bool> is_retired{false};
 
  private:
   std::unique_ptr<Database> database_;

@@ -1,0 +1,13 @@
+// A server as a node of a cluster.
+#pragma once
+
+#include <memory>
+
+#include "server/clustering.h"
+
+namespace ashlar::cluster {
+
+// For Server::start(), with Settings::cluster filled in.
+std::unique_ptr<redis::Clustering> make_cluster_node();
+
+}  // namespace ashlar::cluster

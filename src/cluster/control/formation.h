@@ -1,0 +1,54 @@
+// How a node without a cluster founds one with others, or joins one.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "cluster/link/shard_client.h"
+#include "server/state/settings.h"
+
+namespace ashlar::cluster {
+
+// Each founder greets all addresses of --cluster-init, its own among them. Once all have answered,
+// each computes the same Founding from their instances. A node that finds the cluster founded by
+// another instance at its address has lost its folder: it joins as a new node in that one's place.
+//
+// Threads: any; attempt() from one.
+class Formation {
+ public:
+  // `identity` has at least the instance.
+  Formation(const redis::Settings* settings, Dialer* dialer, Identity identity,
+            std::vector<Seed> seeds);
+
+  // kBusy or kIoError while it has to wait for others; kInvalidArgument if it can never succeed
+  // with these settings.
+  Result<Identity> attempt();
+  // From now on it answers greetings with this.
+  void set_identity(const Identity& identity);
+
+  // The answer for Purpose::kGreet.
+  std::string greeting() const;
+
+ private:
+  struct Greeting;
+
+  Result<Identity> found();
+  Result<Identity> adopt(const Greeting& formed, const net::Address& through,
+                         const net::Address& own);
+  Result<Identity> join(const net::Address& through, const net::Address& own);
+  net::Address own_address() const;
+  Identity identity() const;
+
+  const redis::Settings& settings_;
+  Dialer& dialer_;
+  const std::vector<Seed> seeds_;
+  mutable Mutex mutex_;
+  Identity identity_ ASHLAR_GUARDED_BY(mutex_);
+};
+
+// The answer for Purpose::kJoin, from a node of the cluster. `seen_as` is the caller's host.
+Result<std::string> admit_node(ShardClient& client, uint64_t cluster, const Hello& hello,
+                               const std::string& seen_as);
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,203 @@
+#include "cluster/control/set_up.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "api/database_internals.h"
+#include "cluster/group/host.h"
+#include "db/log/log_backlog.h"
+#include "version/file_names.h"
+
+namespace ashlar::cluster {
+namespace {
+
+// Above 0, so that an empty replica always starts with a snapshot.
+constexpr uint64_t kFirstIndex = 10;
+constexpr uint64_t kFirstTerm = 1;
+constexpr GroupId kFirstShard = 1;
+constexpr char kAdoptionFolderName[] = "standalone.moving";
+
+// A new shard, and where its first replicas are.
+struct Placement {
+  SlotRange slots;
+  std::vector<NodeId> nodes;  // the first one leads
+};
+
+Status check_standalone(const NodeContext& context, const std::string& folder) {
+  Options options = context.options_for({});
+  options.create_if_missing = false;
+  ASHLAR_TRY_ASSIGN(const auto database, DatabaseInternals::open_follower(folder, options));
+  ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, database->indexes());
+  for (const IndexInfo& index : indexes) {
+    if (index.options.unique) {
+      return Status::invalid_argument("a cluster has no unique indexes; drop '" + index.name +
+                                      "' first");
+    }
+  }
+  for (int number = 1; number < redis::kDatabaseCount; ++number) {
+    const StoredRange range = redis::stored_ranges_of(number, {}, {}).front();
+    const auto cursor = DatabaseInternals::engine(*database).new_cursor(
+        {.from = range.from, .to = range.to, .keys_only = true, .heads = true}, nullptr);
+    ASHLAR_TRY(cursor->status());
+    if (cursor->valid()) {
+      return Status::invalid_argument("a cluster has only database 0, and database " +
+                                      std::to_string(number) + " has keys");
+    }
+  }
+  return {};
+}
+
+// Moves a standalone database into the first shard's folder. CURRENT goes last, so wherever it is,
+// the move can be finished.
+Status adopt_standalone(const NodeContext& context) {
+  Env& env = context.env;
+  const std::string& folder = context.server.settings.dir;
+  const std::string moving = join_path(folder, kAdoptionFolderName);
+  ASHLAR_TRY_ASSIGN(const bool is_on_top, env.exists(join_path(folder, kCurrentFileName)));
+  if (is_on_top) {
+    ASHLAR_TRY_ASSIGN(const auto lock, env.lock(join_path(folder, kLockFileName)));
+    ASHLAR_TRY(env.create_folder(moving));
+    ASHLAR_TRY(env.remove_tree(join_path(folder, kRetainedFolderName)));
+    ASHLAR_TRY_ASSIGN(const auto entries, env.list(folder));
+    for (const DirectoryEntry& entry : entries) {
+      if (!parse_file_name(entry.name) && entry.name != kLogRingName) continue;
+      ASHLAR_TRY(env.rename(join_path(folder, entry.name), join_path(moving, entry.name)));
+    }
+    ASHLAR_TRY(env.sync_folder(moving));
+    ASHLAR_TRY(env.sync_folder(folder));
+    ASHLAR_TRY(
+        env.rename(join_path(folder, kCurrentFileName), join_path(moving, kCurrentFileName)));
+    ASHLAR_TRY(env.sync_folder(moving));
+  }
+  ASHLAR_TRY_ASSIGN(const bool is_moved, env.exists(moving));
+  if (is_moved) ASHLAR_TRY(env.rename(moving, context.folder_of(kFirstShard)));
+  return env.sync_folder(folder);
+}
+
+// Of a shard that several founders have restored, the first one's copy counts.
+std::map<GroupId, Placement> place_shards(const Founding& founding) {
+  std::map<GroupId, Placement> shards;
+  const auto count = static_cast<NodeId>(founding.founders.size());
+  for (NodeId node = 1; node <= count; ++node) {
+    for (const Seed& seed : founding.founders[node - 1].seeds)
+      shards.emplace(seed.group, Placement{seed.slots, {node}});
+  }
+  if (!shards.empty()) return shards;
+  for (int i = 0; i < founding.shards; ++i) {
+    Placement& shard = shards[kFirstShard + static_cast<GroupId>(i)];
+    shard.slots = {i * kSlotCount / founding.shards, (i + 1) * kSlotCount / founding.shards - 1};
+    const auto replicas = std::min<NodeId>(count, kReplicasPerShard);
+    // With three founders a step of three would give one of them all leaders.
+    const auto first = static_cast<NodeId>(i) * (count > replicas ? replicas : 1);
+    for (NodeId k = 0; k < replicas; ++k) shard.nodes.push_back(1 + (first + k) % count);
+  }
+  return shards;
+}
+
+ShardState first_state(const SlotRange& slots, Members members) {
+  std::ranges::sort(members.voters);
+  return {kFirstIndex, kFirstTerm, {slots, kFirstIndex, std::move(members), kFirstIndex}};
+}
+
+Status set_up_meta(const NodeContext& context, GroupId last_group) {
+  const Founding& founding = context.identity.founding;
+  NodeTable table{.next_group = last_group + 1, .least_shards = founding.shards, .nodes = {}};
+  Members members;
+  for (const Founder& founder : founding.founders) {
+    (members.voters.size() < kReplicasPerShard ? members.voters : members.learners)
+        .push_back(table.next_node);
+    table.nodes[table.next_node++] = {founder.address, founder.instance};
+  }
+  // From nothing, so that every founder's copy has the same commits.
+  const std::string folder = context.folder_of(kMetaGroup);
+  ASHLAR_TRY(context.env.remove_tree(folder));
+  ASHLAR_TRY_ASSIGN(auto database, Database::open(folder, context.options_for({})));
+  ASHLAR_TRY(database->set(kNodeTableKey, table.encode()));
+  ASHLAR_TRY(first_state({}, std::move(members)).store(*database));
+  return Database::close(std::move(database));
+}
+
+Status set_up_shard(const NodeContext& context, GroupId group, const Placement& shard,
+                    bool is_seed) {
+  const std::string folder = context.folder_of(group);
+  if (!is_seed) ASHLAR_TRY(context.env.remove_tree(folder));
+  ASHLAR_TRY_ASSIGN(auto database,
+                    DatabaseInternals::open_follower(folder, context.options_for({})));
+  ASHLAR_TRY_ASSIGN(const ShardState old, ShardState::load(*database));
+  ShardState state = first_state(shard.slots, {{shard.nodes.begin(), shard.nodes.end()}, {}});
+  state.shape.has_foreign_keys = old.shape.has_foreign_keys;
+  ASHLAR_TRY(state.store(*database));
+  return Database::close(std::move(database));
+}
+
+}  // namespace
+
+Result<std::vector<Seed>> find_seeds(const NodeContext& context) {
+  const std::string& folder = context.server.settings.dir;
+  ASHLAR_TRY_ASSIGN(const auto entries, context.env.list(folder));
+  std::vector<Seed> seeds;
+  for (const DirectoryEntry& entry : entries) {
+    if (entry.name == kCurrentFileName) {
+      ASHLAR_TRY(check_standalone(context, folder));
+      seeds.push_back({kFirstShard, SlotRange::all()});
+    } else if (const auto group = group_of_folder(entry.name); group && *group != kMetaGroup) {
+      Options options = context.options_for({});
+      options.read_only = true;
+      ASHLAR_TRY_ASSIGN(const auto database, Database::open(context.folder_of(*group), options));
+      ASHLAR_TRY_ASSIGN(const ShardState state, ShardState::load(*database));
+      if (state.shape.slots.empty())
+        return Status::invalid_argument(context.folder_of(*group) + " is not a shard's backup");
+      seeds.push_back({*group, state.shape.slots});
+    }
+  }
+  std::ranges::sort(seeds, {}, &Seed::group);
+  const bool is_mixed =
+      seeds.size() > 1 && std::ranges::count(entries, kCurrentFileName, &DirectoryEntry::name) > 0;
+  if (is_mixed) return Status::invalid_argument(folder + " holds both a database and shards");
+  return seeds;
+}
+
+Status check_seeds(const Founding& founding) {
+  std::map<int, int> ends;  // by first slot
+  const std::map<GroupId, Placement> shards = place_shards(founding);
+  for (const auto& [group, shard] : shards) ends.emplace(shard.slots.first, shard.slots.last);
+  int next = 0;
+  for (const auto& [first, last] : ends) {
+    if (first != next) break;
+    next = last + 1;
+  }
+  const auto is_standalone = [](const Founder& founder) {
+    return !founder.seeds.empty() && founder.seeds.front().slots == SlotRange::all();
+  };
+  if (std::ranges::count_if(founding.founders, is_standalone) > 1) {
+    return Status::invalid_argument("several founders hold a whole database; only one may");
+  }
+  if (next == kSlotCount && ends.size() == shards.size()) return {};
+  return Status::invalid_argument("the restored shards leave a gap, or overlap, at slot " +
+                                  std::to_string(next));
+}
+
+Result<std::vector<GroupId>> set_up_founder(const NodeContext& context) {
+  const Identity& identity = context.identity;
+  const std::vector<Seed>& seeds = identity.founding.founders.at(identity.node - 1).seeds;
+  if (!seeds.empty()) ASHLAR_TRY(adopt_standalone(context));
+  const std::map<GroupId, Placement> shards = place_shards(identity.founding);
+  ASHLAR_TRY(set_up_meta(context, shards.rbegin()->first));
+  std::vector<GroupId> led;
+  if (identity.node == 1) led.push_back(kMetaGroup);
+  for (const auto& [group, shard] : shards) {
+    const bool is_seed = std::ranges::count(seeds, group, &Seed::group) > 0;
+    if (std::ranges::count(shard.nodes, identity.node) > 0) {
+      ASHLAR_TRY(set_up_shard(context, group, shard, is_seed));
+    } else if (is_seed && context.env.is_name_taken(context.folder_of(group))) {
+      ASHLAR_TRY(
+          context.env.rename(context.folder_of(group), context.folder_of(group) + ".unused"));
+    }
+    if (shard.nodes.front() == identity.node) led.push_back(group);
+  }
+  ASHLAR_TRY(context.env.sync_folder(context.server.settings.dir));
+  return led;
+}
+
+}  // namespace ashlar::cluster

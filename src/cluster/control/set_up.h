@@ -1,0 +1,20 @@
+// Creates a founder's first replicas.
+#pragma once
+
+#include <vector>
+
+#include "cluster/group/node_context.h"
+
+namespace ashlar::cluster {
+
+// The data that the folder of a new node holds: a standalone database, or restored shard-N folders.
+// kInvalidArgument if a cluster cannot serve it.
+Result<std::vector<Seed>> find_seeds(const NodeContext& context);
+
+// kInvalidArgument unless the founders have no seeds, or seeds for each slot once.
+Status check_seeds(const Founding& founding);
+
+// May be repeated after a crash. Returns the groups that this node should lead first.
+Result<std::vector<GroupId>> set_up_founder(const NodeContext& context);
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,143 @@
+// ASH.CLUSTER: status, and the removal, replacement and draining of nodes, and splits. Any node
+// takes them. Moves go on in the background; STATUS shows how far they are.
+#include <algorithm>
+#include <chrono>
+#include <thread>
+
+#include "cluster/control/balancer.h"
+#include "cluster/front/command_families.h"
+
+namespace ashlar::cluster::operator_commands {
+namespace {
+
+using redis::Call;
+using redis::command_error;
+
+constexpr std::chrono::seconds kDrainTime{30};
+
+// By its number, its name, or the address of its client or cluster port. The newest one counts.
+Result<NodeId> node_argument(const ClusterView& view, const Topology& topology,
+                             std::string_view text) {
+  NodeId found = 0;
+  for (const auto& [id, node] : topology.nodes) {
+    const bool is_named = text == std::to_string(id) || text == view.name_of(id) ||
+                          text == node.client_address() || text == node.entry.address.to_string();
+    if (is_named && node.entry.state != NodeState::kRemoved) found = id;
+  }
+  if (found == 0)
+    return command_error("ERR there is no node '" + redis::excerpt(text) +
+                         "'; see ASH.CLUSTER STATUS");
+  return found;
+}
+
+Status edit_table(const ClusterView& view, Call& call, const Words& command) {
+  return view.client
+      .call(kMetaGroup, command,
+            {.is_repeatable = true, .keep_going = [&] { return call.allowance().spend(0); }})
+      .status();
+}
+
+Status finish(Call& call, const Status& status) {
+  if (status.ok()) call.reply.ok();
+  return status;
+}
+
+Status status(const ClusterView& view, Call& call) {
+  call.reply.verbatim(describe_status(view));
+  return {};
+}
+
+Status remove(const ClusterView& view, Call& call) {
+  const auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const NodeId id, node_argument(view, *topology, call.args[2]));
+  return finish(call, edit_table(view, call, {"ASH.META", "LEAVE", std::to_string(id)}));
+}
+
+// The new node has joined. Being the emptiest, it gets the replicas.
+Status replace(const ClusterView& view, Call& call) {
+  const auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const NodeId old, node_argument(view, *topology, call.args[2]));
+  ASHLAR_TRY_ASSIGN(const NodeId successor, node_argument(view, *topology, call.args[3]));
+  if (successor == old || !topology->node(successor)->is_fit()) {
+    return command_error(
+        "ERR the replacement must be another node that is up; start it with --cluster-join");
+  }
+  return finish(call, edit_table(view, call, {"ASH.META", "LEAVE", std::to_string(old)}));
+}
+
+// Returns once the node leads nothing.
+Status drain(const ClusterView& view, Call& call) {
+  auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const NodeId id, node_argument(view, *topology, call.args[2]));
+  if (!topology->node(id)->is_alive) return command_error("ERR that node is down");
+  const std::string boot = std::to_string(topology->node(id)->report.boot);
+  ASHLAR_TRY(edit_table(view, call, {"ASH.META", "DRAIN", std::to_string(id), boot}));
+  const auto is_unmoved = [id](const ShardView& shard) {
+    return shard.leader == id || shard.leader == 0;
+  };
+  for (const auto deadline = std::chrono::steady_clock::now() + kDrainTime;
+       std::chrono::steady_clock::now() < deadline;) {
+    topology = view.context.directory.topology();
+    if (!is_unmoved(topology->meta) && std::ranges::none_of(topology->shards, is_unmoved))
+      return finish(call, {});
+    ASHLAR_TRY(call.allowance().spend(0));
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  }
+  return command_error(
+      "ERR the node still leads shards that no other can take over; see ASH.CLUSTER STATUS");
+}
+
+Status resume(const ClusterView& view, Call& call) {
+  const auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const NodeId id, node_argument(view, *topology, call.args[2]));
+  return finish(call, edit_table(view, call, {"ASH.META", "DRAIN", std::to_string(id), "0"}));
+}
+
+Status split(const ClusterView& view, Call& call) {
+  if (call.args.size() > 4) return redis::syntax_error();
+  const auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const int64_t group, redis::integer_argument(call.args[2], 1, UINT32_MAX));
+  const ShardView* const shard = topology->of_group(static_cast<GroupId>(group));
+  if (shard == nullptr) return command_error("ERR there is no such shard; see ASH.CLUSTER STATUS");
+  const SlotRange& slots = shard->shape.slots;
+  if (slots.size() < 2) return command_error("ERR a shard of one slot cannot be split");
+  if (topology->shards.size() >= kMostShards)
+    return command_error("ERR a cluster has at most " + std::to_string(kMostShards) + " shards");
+  int64_t first_slot = slots.first + slots.size() / 2;
+  if (call.args.size() == 4) {
+    ASHLAR_TRY_ASSIGN(
+        first_slot,
+        redis::integer_argument(call.args[3], slots.first + 1, slots.last,
+                                "ERR the slot must be one of the shard's, and not its first"));
+  }
+  ASHLAR_TRY_ASSIGN(const GroupId child,
+                    split_shard(view.client, *shard, static_cast<int>(first_slot)));
+  call.reply.integer(child);
+  return {};
+}
+
+}  // namespace
+}  // namespace ashlar::cluster::operator_commands
+
+namespace ashlar::cluster {
+
+void add_operator_commands(redis::CommandTable* table, const ClusterView* view) {
+  namespace run = operator_commands;
+  using redis::kNoKeys;
+  constexpr uint32_t kFlags = kCoordinatorFlags | redis::kAdmin;
+  table->add("cluster", {{"ash.cluster|status", 2, redis::kAdmin | redis::kNoScript, kNoKeys,
+                          with_view(view, run::status),
+                          "Shows the nodes, the shards, and what is being moved."},
+                         {"ash.cluster|remove", 3, kFlags, kNoKeys, with_view(view, run::remove),
+                          "Moves a node's replicas to the others, and forgets it."},
+                         {"ash.cluster|replace", 4, kFlags, kNoKeys, with_view(view, run::replace),
+                          "Rebuilds a dead node's replicas on one that has joined."},
+                         {"ash.cluster|drain", 3, kFlags, kNoKeys, with_view(view, run::drain),
+                          "Moves a node's leaders away until it restarts."},
+                         {"ash.cluster|resume", 3, kFlags, kNoKeys, with_view(view, run::resume),
+                          "Ends a drain, or an unfinished removal."},
+                         {"ash.cluster|split", -3, kFlags, kNoKeys, with_view(view, run::split),
+                          "Gives a shard's upper slots to a new shard."}});
+}
+
+}  // namespace ashlar::cluster

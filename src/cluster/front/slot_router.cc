@@ -1,0 +1,286 @@
+#include "cluster/front/slot_router.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/mutants.h"
+#include "server/run/mailbox.h"
+#include "server/run/transaction_commands.h"
+
+namespace ashlar::cluster {
+namespace {
+
+using redis::Client;
+using redis::Command;
+using redis::command_error;
+
+// A request waits for a leader until its shard has had none for so long.
+constexpr uint64_t kLeaderWaitNs = 3'000'000'000;
+constexpr uint64_t kRoutePollNs = 20'000'000;
+constexpr uint32_t kWriteFlags = redis::kWrite | redis::kOwnCommit | redis::kCommitsAside;
+
+Status cross_slot() {
+  return command_error("CROSSSLOT Keys in request don't hash to the same slot");
+}
+
+// -1 if it has no keys.
+Result<int> slot_of_keys(const Command& command, redis::Arguments arguments) {
+  if (command.has(redis::kPubSub)) return -1;  // messages reach every node
+  if (command.keys.first == 1 && command.keys.last == 1 && command.keys.count_at == 0 &&
+      command.keys.find_option_key == nullptr) {
+    return arguments.size() > 1 ? slot_of(arguments[1]) : -1;
+  }
+  int slot = -1;
+  for (const std::size_t position : command.key_positions(arguments)) {
+    const int of_key = slot_of(arguments[position]);
+    if (slot >= 0 && of_key != slot) return cross_slot();
+    slot = of_key;
+  }
+  return slot;
+}
+
+// Options that name another database, or keys of any slot.
+Status check_options(const Command& command, redis::Arguments arguments) {
+  const auto refuse = [](const std::string& what) {
+    return command_error("ERR " + what + " is not allowed in cluster mode");
+  };
+  if (command.name == "move") return refuse("MOVE");
+  if (command.name == "select" && arguments[1] != "0") return refuse("SELECT");
+  const bool sorts = command.name == "sort" || command.name == "sort_ro";
+  for (std::size_t i = 2; (sorts || command.name == "copy") && i + 1 < arguments.size(); ++i) {
+    const bool has_pattern = arguments[i + 1].find('*') != std::string_view::npos;
+    if (sorts && has_pattern &&
+        (redis::is_word(arguments[i], "by") || redis::is_word(arguments[i], "get"))) {
+      return refuse("SORT with a pattern in BY or GET");
+    }
+    if (!sorts && i > 2 && redis::is_word(arguments[i], "db") && arguments[i + 1] != "0") {
+      return refuse("Copying to another database");
+    }
+  }
+  return {};
+}
+
+bool is_script(const Command& command) {
+  return command.group == "scripting";
+}
+
+// Whether, lacking keys, it concerns a whole shard.
+bool uses_whole_shard(const Command& command) {
+  return command.has(redis::kRead | redis::kWrite | redis::kWholeShard) && !is_script(command);
+}
+
+Status refuse_several_shards(const Command& command) {
+  return command_error(
+      "ERR '" + std::string(command.name) +
+      "' would cover several shards here; send it by itself, or choose a shard with ASH.SHARD");
+}
+
+// False if the client has to move for that.
+bool stay_or_move(Client& client, const redis::Venue& venue,
+                  const std::shared_ptr<redis::Shard>& shard) {
+  if (&venue.shard == shard.get()) return true;
+  client.shard = shard;
+  client.destination = redis::Place::kLoop;
+  return false;
+}
+
+}  // namespace
+
+bool SlotRouter::run_on_node(Client& client, const redis::Venue& venue) const {
+  return stay_or_move(client, venue, view_.context.server.shard);
+}
+
+Result<bool> SlotRouter::route(Client& client, redis::Venue& venue) {
+  const Command& command = *client.request().command;
+  const redis::Arguments arguments = client.arguments_of(client.request());
+  client.route.running = {};
+  if (command.has(redis::kPeersOnly) && !client.route.is_peer)
+    return command_error("ERR only the cluster's nodes may send that");
+  // These hold no shard while they wait for others.
+  if (command.has(redis::kCoordinates | redis::kOnNode)) return run_on_node(client, venue);
+  ASHLAR_TRY(check_options(command, arguments));
+  const bool is_exec = command.name == "exec" && client.is_in_multi();
+  if (is_exec && client.queue_has_error) return true;
+  Need need{.flags = is_exec ? client.queued_flags | command.flags : command.flags};
+  if (client.route.group == kMetaGroup) {
+    if (!is_exec && !command.has(redis::kRead | kWriteFlags | redis::kWholeShard) &&
+        command.name != "watch")
+      return true;
+    need.group = kMetaGroup;
+    return route_to(client, venue, need);
+  }
+  ASHLAR_TRY_ASSIGN(need.slot, slot_of_keys(command, arguments));
+  const bool shares_slot = client.is_in_multi() || command.name == "watch";
+  int* const shared_slot = client.transaction != nullptr ? &client.transaction->slot
+                           : shares_slot                 ? &client.slot
+                                                         : nullptr;
+  if (shared_slot != nullptr && *shared_slot >= 0) {
+    if (need.slot >= 0 && need.slot != *shared_slot) return cross_slot();
+    if (is_exec || command.has(redis::kOwnCommit) ||
+        (is_script(command) && command.has(redis::kRead | redis::kWrite))) {
+      need.slot = *shared_slot;
+    }
+  }
+  if (need.slot < 0) return route_without_keys(client, venue, need);
+  ASHLAR_TRY_ASSIGN(const bool runs_here, route_to(client, venue, need));
+  if (runs_here && shared_slot != nullptr) *shared_slot = need.slot;
+  return runs_here;
+}
+
+Result<bool> SlotRouter::route_without_keys(Client& client, redis::Venue& venue, Need need) {
+  const Command& command = *client.request().command;
+  const redis::OpenTransaction* const open = client.transaction.get();
+  const bool is_alone = open == nullptr && !client.is_in_multi();
+  if (command.has(redis::kOwnCommit) && open != nullptr && open->group) {
+    need.group = open->group;
+    return route_to(client, venue, need);
+  }
+  if (const Command* const wide =
+          is_alone && !client.route.group ? wide_.find(command.name) : nullptr) {
+    client.requests[client.next_request].command = wide;
+    return run_on_node(client, venue);
+  }
+  need.group = client.route.group;
+  if (uses_whole_shard(command)) {
+    const auto topology = view_.context.directory.topology();
+    if (!need.group && topology->shards.size() > 1) return refuse_several_shards(command);
+    if (!need.group) need.slot = 0;
+    need.reads_all = command.has(redis::kRead | redis::kWrite);
+    return route_to(client, venue, need);
+  }
+  // A script without keys, alone or in EXEC, may use those of one slot that this node leads.
+  const bool is_queued = client.is_in_multi() && !command.has(redis::kNotQueued);
+  if ((need.flags & (redis::kRead | redis::kWrite)) == 0 || is_queued) {
+    return (need.flags & (redis::kWriterThread | redis::kOwnCommit)) == 0 || is_queued ||
+           run_on_node(client, venue);
+  }
+  for (const auto& replica : view_.replicas()) {
+    if (!need.group && replica->group != kMetaGroup && replica->leadership.serves())
+      need.group = replica->group;
+  }
+  return need.group ? route_to(client, venue, need) : run_on_node(client, venue);
+}
+
+Result<bool> SlotRouter::route_to(Client& client, redis::Venue& venue, const Need& need) {
+  const auto topology = view_.context.directory.topology();
+  const ShardView* const shard =
+      need.group ? topology->of_group(*need.group) : topology->of_slot(need.slot);
+  if (need.group && shard == nullptr && topology->is_complete())
+    return command_error("ERR there is no such shard");
+  const std::shared_ptr<Replica> replica = shard == nullptr ? nullptr : view_.find(shard->group);
+  if (replica != nullptr && !replica->shard->is_closed() &&
+      (need.group || replica->owns(need.slot))) {
+    if (replica->leadership.serves()) return run_on(client, venue, need, *replica, false);
+    const bool only_reads = (need.flags & kWriteFlags) == 0 && client.transaction == nullptr &&
+                            client.watches.empty() && client.request().command->name != "watch";
+    if (client.route.reads_stale && only_reads && !replica->is_damaged() &&
+        shard->shape.members.has_voter(replica->id) && replica->state().applied_index != 0) {
+      return run_on(client, venue, need, *replica, true);
+    }
+  }
+  return redirect(client, *topology, shard,
+                  need.group && shard != nullptr ? shard->shape.slots.first : need.slot);
+}
+
+Result<bool> SlotRouter::redirect(Client& client, const Topology& topology, const ShardView* shard,
+                                  int slot) const {
+  const NodeId leader = shard == nullptr ? 0 : shard->leader;
+  if (leader != 0 && leader != view_.self()) {
+    return command_error("MOVED " + std::to_string(slot) + " " +
+                         topology.node(leader)->client_address());
+  }
+  const uint64_t now_ns = redis::steady_ns();
+  const uint64_t since_ns = shard == nullptr ? topology.built_ns : shard->leaderless_since_ns;
+  if (leader == 0 && now_ns > since_ns + kLeaderWaitNs)
+    return command_error("CLUSTERDOWN The cluster is down");
+  client.suspension.wake_ns = now_ns + (leader == 0 ? 10 * kRoutePollNs : kRoutePollNs);
+  client.suspension.is_over = [&directory = view_.context.directory, version = topology.version] {
+    return directory.version() != version;
+  };
+  client.destination = redis::Place::kParked;
+  return false;
+}
+
+// [RAFT-5]
+Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need& need,
+                                const Replica& replica, bool is_stale) {
+  const Command& command = *client.request().command;
+  if (client.is_in_multi() && !command.has(redis::kNotQueued)) return true;  // it is only queued
+  redis::OpenTransaction* const open = client.transaction.get();
+  if (open != nullptr && open->group && *open->group != replica.group) {
+    return command_error(
+        "TXABORTED the transaction's keys have moved to another shard; end it with ASH.ROLLBACK");
+  }
+  if (!stay_or_move(client, venue, replica.shard)) return false;
+  const bool begins = open != nullptr && !open->group;
+  const bool reads = open == nullptr && !venue.is_batch && (need.flags & redis::kWrite) == 0 &&
+                     (need.flags & redis::kRead) != 0;
+  if ((begins || reads) && !is_stale &&
+      std::ranges::count(client.route.confirmed, replica.group) == 0 &&
+      !ASHLAR_MUTANT("read-without-read-index")) {
+    client.route.confirming = replica.group;
+    client.destination = redis::Place::kConfirming;
+    return false;
+  }
+  if (begins) {
+    ASHLAR_TRY(redis::restart_transaction(view_.context.server, client));
+    client.transaction->group = replica.group;
+  }
+  const SlotRange slots = replica.slots();
+  const bool is_clean =
+      replica.is_clean_at(open != nullptr ? open->state->sequence() : venue.transaction.sequence());
+  if (need.group && client.route.first_slot >= 0 &&
+      slots != SlotRange{client.route.first_slot, client.route.last_slot}) {
+    return redis::try_again("the shard was split");
+  }
+  if (need.reads_all && (!is_clean || (!need.group && slots != SlotRange::all()))) {
+    return redis::try_again("the shard was split, and still has keys of its other half");
+  }
+  if (replica.group == kMetaGroup) {
+    client.route.running = {
+        .slot = -1, .first_slot = 0, .last_slot = kSlotCount - 1, .has_all = true, .is_meta = true};
+  } else {
+    const int slot = need.reads_all ? -1 : need.slot;
+    client.route.running = {slot, slots.first, slots.last,
+                            is_clean && (client.route.group || slots == SlotRange::all())};
+  }
+  venue.needs_confirmation =
+      venue.needs_confirmation || (!is_stale && !ASHLAR_MUTANT("read-without-read-index"));
+  return true;
+}
+
+void SlotRouter::confirm(redis::ClientPointer client) {
+  const auto hand_back = [client](bool is_confirmed) {
+    if (is_confirmed) client->route.confirmed.push_back(client->route.confirming);
+    client->destination = redis::Place::kLoop;
+    client->home->put({client->id, redis::Notice::Kind::kReturned});
+    client->home->ring();
+  };
+  const std::shared_ptr<Replica> replica = view_.find(client->route.confirming);
+  replica == nullptr ? hand_back(false) : replica->confirm_lead(hand_back);
+}
+
+Status SlotRouter::check_nested(redis::Session& session, const Command& command,
+                                redis::Arguments arguments) const {
+  auto& client = static_cast<Client&>(session);
+  redis::Route::Running& running = client.route.running;
+  if (running.is_meta) return {};
+  if (command.has(redis::kPeersOnly))
+    return command_error("ERR only the cluster's nodes may send that");
+  ASHLAR_TRY(check_options(command, arguments));
+  ASHLAR_TRY_ASSIGN(const int slot, slot_of_keys(command, arguments));
+  if (slot < 0)
+    return !uses_whole_shard(command) || running.has_all ? Status()
+                                                         : refuse_several_shards(command);
+  if (running.slot >= 0 && slot != running.slot) {
+    return command_error("CROSSSLOT a script may use only keys of one slot");
+  }
+  if (slot < running.first_slot || slot > running.last_slot) {
+    return command_error("ERR Script attempted to access a non local key in a cluster node");
+  }
+  running.slot = slot;
+  if (client.transaction != nullptr) client.transaction->slot = slot;
+  return {};
+}
+
+}  // namespace ashlar::cluster

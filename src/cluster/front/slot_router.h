@@ -1,0 +1,50 @@
+// Decides for each request on which shard it runs, or where the client has to go instead.
+#pragma once
+
+#include <optional>
+
+#include "cluster/front/cluster_view.h"
+#include "server/run/router.h"
+
+namespace ashlar::cluster {
+
+// [RAFT-5] A read is answered only after the leader has confirmed, later than the request arrived,
+//          that it still leads. A batch that writes proves that by its commit.
+//
+// Threads: any, each with a client that it holds.
+class SlotRouter final : public redis::Router {
+ public:
+  explicit SlotRouter(const ClusterView* view) : view_(*view) {}
+
+  // Commands without keys that cover several shards. One of these takes the place of the command of
+  // the same name, unless the client has chosen a shard or is in a transaction. They have the flag
+  // kCoordinates.
+  redis::CommandTable& wide_commands() { return wide_; }
+
+  Result<bool> route(redis::Client& client, redis::Venue& venue) override;
+  void confirm(redis::ClientPointer client) override;
+  Status check_nested(redis::Session& session, const redis::Command& command,
+                      redis::Arguments arguments) const override;
+
+ private:
+  // What a request needs.
+  struct Need {
+    int slot = -1;
+    std::optional<GroupId> group{};  // instead of a slot
+    bool reads_all = false;          // of its shard's keys
+    uint32_t flags = 0;
+  };
+
+  Result<bool> route_without_keys(redis::Client& client, redis::Venue& venue, Need need);
+  Result<bool> route_to(redis::Client& client, redis::Venue& venue, const Need& need);
+  Result<bool> redirect(redis::Client& client, const Topology& topology, const ShardView* shard,
+                        int slot) const;
+  Result<bool> run_on(redis::Client& client, redis::Venue& venue, const Need& need,
+                      const Replica& replica, bool is_stale);
+  bool run_on_node(redis::Client& client, const redis::Venue& venue) const;
+
+  const ClusterView& view_;
+  redis::CommandTable wide_;
+};
+
+}  // namespace ashlar::cluster

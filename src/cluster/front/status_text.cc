@@ -1,0 +1,120 @@
+// The text of ASH.CLUSTER STATUS.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/printable.h"
+#include "cluster/control/plan.h"
+#include "cluster/front/command_families.h"
+
+namespace ashlar::cluster::status_text {
+namespace {
+
+using Row = std::vector<std::string>;
+
+std::string align(const std::vector<Row>& rows) {
+  std::vector<std::size_t> widths(rows.front().size());
+  for (const Row& row : rows) {
+    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+  }
+  std::string text;
+  for (const Row& row : rows) {
+    for (std::size_t i = 0; i < row.size(); ++i)
+      text.append(row[i]).append(widths[i] + 2 - row[i].size(), ' ');
+    text.erase(text.find_last_not_of(' ') + 1).append("\n");
+  }
+  return text;
+}
+
+std::string state_of(const NodeView& node) {
+  std::string state = node.is_alive ? "up" : "down";
+  if (node.entry.state == NodeState::kLeaving) state += ", leaving";
+  if (node.is_draining()) state += ", drained";
+  return node.report.problem.empty() || !node.is_alive
+             ? state
+             : state + ", " + printable(node.report.problem);
+}
+
+std::vector<Row> node_rows(const Topology& topology, NodeId self) {
+  std::vector<Row> rows{{"node", "clients", "cluster", "replicas", "leads", "state"}};
+  for (const auto& [id, node] : topology.nodes) {
+    if (node.entry.state == NodeState::kRemoved) continue;
+    const auto has_replica = [node_id = id](const ShardView& shard) {
+      return shard.shape.members.on_node(node_id) != 0;
+    };
+    rows.push_back({std::to_string(id) + (id == self ? "*" : ""),
+                    node.report.client_port == 0 ? "-" : node.client_address(),
+                    node.entry.address.to_string(),
+                    std::to_string(std::ranges::count_if(topology.shards, has_replica)),
+                    std::to_string(std::ranges::count(topology.shards, id, &ShardView::leader)),
+                    state_of(node)});
+  }
+  return rows;
+}
+
+// Empty if the member is well.
+std::string progress_of(const Topology& topology, const ShardView& shard, ReplicaId member) {
+  const NodeView* const node = topology.node(node_of(member));
+  if (node == nullptr || !node->is_alive) return "is down";
+  const ReplicaReport* const replica = node->report.find(shard.group);
+  if (replica == nullptr || replica->replica != member) return "waits for a snapshot";
+  if (replica->is_damaged) return "is damaged";
+  if (replica->total_bytes != 0) {
+    return "has " + std::to_string(100 * replica->copied_bytes / replica->total_bytes) +
+           "% of a snapshot of " + std::to_string(replica->total_bytes >> 20) + " MiB";
+  }
+  const bool lags = shard.leader != 0 && std::ranges::count(shard.caught_up, member) == 0;
+  return lags ? "catches up at " + std::to_string(replica->applied_index) : "";
+}
+
+std::string list_nodes(const std::vector<ReplicaId>& members) {
+  std::string text;
+  for (const ReplicaId member : members)
+    text += (text.empty() ? "" : ",") + std::to_string(node_of(member));
+  return text.empty() ? "-" : text;
+}
+
+Row shard_row(const Topology& topology, const ShardView& shard) {
+  const NodeView* const leader = topology.node(shard.leader);
+  const ReplicaReport* const led = leader == nullptr ? nullptr : leader->report.find(shard.group);
+  std::string notes = shard.shape.has_foreign_keys ? "deletes the keys of its other half" : "";
+  for (const ReplicaId member : shard.shape.members.all()) {
+    const std::string progress = progress_of(topology, shard, member);
+    if (!progress.empty())
+      notes +=
+          (notes.empty() ? "node " : "; node ") + std::to_string(node_of(member)) + " " + progress;
+  }
+  const bool is_meta = shard.group == kMetaGroup;
+  return {is_meta ? "meta" : std::to_string(shard.group),
+          is_meta ? "-" : shard.shape.slots.to_string(),
+          led == nullptr ? "none" : std::to_string(shard.leader),
+          list_nodes(shard.shape.members.voters),
+          list_nodes(shard.shape.members.learners),
+          led == nullptr ? "-" : std::to_string(led->term),
+          led == nullptr ? "-" : std::to_string(led->applied_index),
+          notes};
+}
+
+}  // namespace
+}  // namespace ashlar::cluster::status_text
+
+namespace ashlar::cluster {
+
+std::string describe_status(const ClusterView& view) {
+  namespace text = status_text;
+  if (view.self() == 0)
+    return "This node belongs to no cluster yet; its log says what it waits for.\n";
+  const Topology topology = view.context.directory.with_progress();
+  std::vector<text::Row> shards{
+      {"shard", "slots", "leader", "voters", "learners", "term", "applied", "notes"}};
+  for (const ShardView& shard : topology.shards) shards.push_back(text::shard_row(topology, shard));
+  shards.push_back(text::shard_row(topology, topology.meta));
+  const std::optional<Step> step = plan_step(topology, redis::steady_ns());
+  const std::string outlook = is_settled(topology) ? "settled"
+                              : step               ? "next: " + step->to_string()
+                                                   : "not settled";
+  return text::align(text::node_rows(topology, view.self())) + "\n" + text::align(shards) + "\n" +
+         outlook + "\n";
+}
+
+}  // namespace ashlar::cluster

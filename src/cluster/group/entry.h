@@ -1,0 +1,38 @@
+// The data of a Raft entry: a kind (1 byte), the proposal's random nonce (8), and a body. An entry
+// without data only begins a term.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/coding.h"
+
+namespace ashlar::cluster {
+
+enum class Proposed : unsigned char {
+  kNone = 0,
+  kCommit = 1,  // operations as in the WAL, with huge values in place
+  kSplit = 2,   // varints: the new group, and its first slot
+  kPurged = 3,  // a varint: the Shape::slots_index whose foreign keys are gone
+};
+
+struct EntryData {
+  static EntryData decode(std::string_view data) {
+    ByteReader in(data);
+    return {static_cast<Proposed>(in.fixed<unsigned char>()), in.fixed<uint64_t>(), in.bytes(in.left())};
+  }
+  std::string encode() const {
+    std::string data;
+    data.reserve(sizeof(kind) + sizeof(nonce) + body.size());
+    append_fixed(&data, kind);
+    append_fixed(&data, nonce);
+    return std::move(data.append(body));
+  }
+
+  Proposed kind = Proposed::kNone;
+  uint64_t nonce = 0;
+  std::string_view body;
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,89 @@
+// Whether a replica may serve clients, and its one proposal in flight.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "ashlar/status.h"
+#include "cluster/group/entry.h"
+
+namespace ashlar::cluster {
+
+// [RAFT-1] A replica serves only while Raft says that it leads, it has applied an entry of that term,
+//          and the fate of each of its proposals is known. Its database then has every commit.
+// [RAFT-2] A proposer holds the commit turn from its first read until propose() returns, and every
+//          entry but its own is applied with that turn. So what it has computed is still true when
+//          the entry is applied, and nothing speculative exists.
+// [RAFT-3] A proposal that may still be committed ends in UNCERTAIN, never in TRYAGAIN.
+//
+// Threads: any, as each call says.
+class Leadership {
+ public:
+  struct Hooks {
+    // With the lock, when serves() changes. Must not wait.
+    std::function<void(bool serves)> changed;
+    // Makes the Raft loop call take_proposal() soon.
+    std::function<void()> has_proposal;
+  };
+
+  explicit Leadership(Hooks hooks) : hooks_(std::move(hooks)) {}
+
+  bool serves() const { return serving_term() != 0; }
+  uint64_t serving_term() const { return serving_term_.load(); }
+
+  // Whether Raft says that it leads, which comes before serves().
+  bool is_granted() const { return granted_term_ != 0; }
+
+  // Returns once the entry is applied here. `nonce` is random.
+  Status propose(Proposed kind, uint64_t nonce, std::string_view body);
+
+  // --- The Raft loop ---
+  // The term in which it leads; 0 if it does not, or is handing over.
+  void grant(uint64_t term);
+  std::optional<std::string> take_proposal();
+  // Raft has not appended what was taken.
+  void refuse_proposal();
+
+  // --- The applier ---
+  // Before an entry: whether it is the waiting proposer's. Tells one whose entry was replaced.
+  bool claim(uint64_t term, uint64_t nonce);
+  // After it, with the commit turn unless it was claimed.
+  void note_applied(uint64_t term, uint64_t nonce);
+  // While it is suspended it does not serve, and a waiting proposer gets UNCERTAIN.
+  void suspend(const Status& reason);
+  // The same, but a claimed proposal stays so.
+  void suspend_after_proposal();
+  // `applied_term` is that of the database, which may have been replaced.
+  void resume(uint64_t applied_term);
+
+ private:
+  enum class Phase : unsigned char { kNone, kQueued, kAppended, kClaimed };
+
+  void update();
+  void answer(Status outcome);
+  void abandon(std::string_view reason);
+
+  const Hooks hooks_;
+  std::atomic<uint64_t> serving_term_{0};
+
+  std::mutex mutex_;  // guards the fields below
+  std::condition_variable changed_;
+  std::atomic<uint64_t> granted_term_{0};
+  uint64_t applied_term_ = 0;
+  bool is_suspended_ = false;
+  // Of the last proposal.
+  Phase phase_ = Phase::kNone;
+  std::string data_;
+  uint64_t nonce_ = 0;
+  uint64_t term_ = 0;
+  Status outcome_;
+  bool is_abandoned_ = false;  // its proposer has left, and its fate is open
+};
+
+}  // namespace ashlar::cluster

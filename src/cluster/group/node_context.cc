@@ -1,0 +1,39 @@
+#include "cluster/group/node_context.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ashlar::cluster {
+
+MemoryShares::MemoryShares(std::size_t node_bytes) {
+  constexpr std::size_t kLargestLogBudget = std::size_t{256} << 20;
+  // For the program, Go's runtime, the meta group, and the buffers between nodes.
+  constexpr std::size_t kFixedBytes = std::size_t{48} << 20;
+  log_bytes = std::clamp(node_bytes / 16, Options::kMinimumMemoryBudget, kLargestLogBudget);
+  all_shards_bytes = node_bytes - std::min(node_bytes, log_bytes + kFixedBytes);
+}
+
+std::size_t MemoryShares::of_shard(const SlotRange& slots) const {
+  return std::max(all_shards_bytes / kSlotCount * static_cast<std::size_t>(slots.size()),
+                  Options::kMinimumMemoryBudget);
+}
+
+std::string NodeContext::folder_of(GroupId group) const {
+  return join_path(server.settings.dir, folder_name_of(group));
+}
+
+Options NodeContext::options_for(const SlotRange& slots) const {
+  Options options = redis::database_options(server);
+  options.memory_budget = memory.of_shard(slots);
+  // The Raft log is what is synced before a reply.
+  options.durability = Durability::kProcess;
+  options.log_retention = options.log_retention / kSlotCount * static_cast<uint64_t>(slots.size());
+  return options;
+}
+
+void NodeContext::log(LogLevel level, std::string_view event, GroupId group,
+                      redis::LogField field) const {
+  server.log(level, event, {{"group", folder_name_of(group)}, std::move(field)});
+}
+
+}  // namespace ashlar::cluster

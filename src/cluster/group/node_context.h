@@ -1,0 +1,39 @@
+// What the replicas of one node share.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "cluster/model/directory.h"
+#include "cluster/model/identity.h"
+#include "raft/log_store.h"
+#include "server/clustering.h"
+
+namespace ashlar::cluster {
+
+// The node's one memory setting, divided. A shard's part follows its share of the slots, so the parts
+// never add up to more, whichever shards the node gets.
+struct MemoryShares {
+  explicit MemoryShares(std::size_t node_bytes);
+  std::size_t of_shard(const SlotRange& slots) const;
+
+  std::size_t log_bytes = 0;
+  std::size_t all_shards_bytes = 0;
+};
+
+struct NodeContext {
+  std::string folder_of(GroupId group) const;
+  // For the database of a replica with these slots.
+  Options options_for(const SlotRange& slots) const;
+  void log(LogLevel level, std::string_view event, GroupId group, redis::LogField field) const;
+
+  redis::ServerParts parts;
+  redis::ServerState& server;
+  Env& env;
+  const Identity& identity;
+  Directory& directory;
+  raft::LogStore& log_store;
+  MemoryShares memory;
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,209 @@
+#include "cluster/group/replica.h"
+
+#include <future>
+#include <utility>
+
+#include "api/database_internals.h"
+#include "base/hash.h"
+#include "db/write/commit_size.h"
+#include "server/run/database_swap.h"
+#include "server/run/writer.h"
+
+namespace ashlar::cluster {
+namespace {
+
+// Of one entry, huge values included. It has to fit into one message.
+constexpr std::size_t kLargestEntryBytes = std::size_t{64} << 20;
+
+// Lets a gate look at the newest state, and writes nothing.
+class ProbeGate final : public CommitGate {
+ public:
+  explicit ProbeGate(CommitGate* gate) : gate_(*gate) {}
+
+  Status pass(const LatestState& latest, Commit* commit) override {
+    ASHLAR_TRY(gate_.pass(latest, commit));
+    has_passed = true;
+    return Status::no_such_key();  // any error ends the commit, and this one costs no memory
+  }
+
+  bool has_passed = false;
+
+ private:
+  CommitGate& gate_;
+};
+
+}  // namespace
+
+Replica::Replica(const NodeContext& context, GroupId group_id, ReplicaId replica_id, Hooks hooks)
+    : group(group_id),
+      id(replica_id),
+      leadership({[this](bool serves) { note_serving(serves); }, hooks.has_proposal}),
+      context_(context),
+      hooks_(std::move(hooks)) {
+  shard->is_standby = true;
+  shard->confirm_lead = [this] { return await_confirmation(); };
+  const redis::ServerParts& parts = context.parts;
+  shard->writer = std::make_shared<redis::Writer>(&parts.server, shard.get(), &parts.executor,
+                                                  &parts.pubsub, &parts.parking);
+}
+
+Replica::~Replica() {
+  static_cast<void>(close().ok());  // the engine logs a failure
+}
+
+Options Replica::options_for(const SlotRange& range) {
+  Options options = context_.options_for(range);
+  options.listener = [this](const Event& event) {
+    if (event.kind == Event::Kind::kCorruptionFound || event.kind == Event::Kind::kBecameReadOnly) {
+      mark_damaged(Status::corruption(std::string(event.message)));
+    }
+  };
+  return options;
+}
+
+// Its memory budget depends on its slots, which are stored in it.
+Result<std::unique_ptr<Database>> Replica::open_database() {
+  const std::string folder = context_.folder_of(group);
+  ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, options_for({})));
+  ASHLAR_TRY_ASSIGN(const ShardState stored, ShardState::load(*database));
+  ASHLAR_TRY(replication::remove_transfer_leftovers(context_.env, folder));
+  if (stored.shape.slots.empty()) return database;
+  ASHLAR_TRY(Database::close(std::move(database)));
+  return DatabaseInternals::open_follower(folder, options_for(stored.shape.slots));
+}
+
+Status Replica::open() {
+  Result<std::unique_ptr<Database>> database = open_database();
+  if (database.status().is(StatusCode::kCorruption)) mark_damaged(database.status());
+  ASHLAR_TRY(database.status());
+  DatabaseInternals::engine(**database).set_relay(this);
+  shard->writer->run_exclusively([&] { shard->open(std::move(*database)); });
+  ASHLAR_TRY(load_state());
+  sweeper_ = std::make_unique<redis::Sweeper>(&context_.server, shard.get());
+  return {};
+}
+
+Status Replica::load_state() {
+  ASHLAR_TRY_ASSIGN(ShardState stored, ShardState::load(shard->database()));
+  // All replicas of a group have the same commits, so a change feed's token is valid on each.
+  const uint64_t epoch = hash_key(node_name(context_.identity.cluster, group)) | 1;
+  const Status adopted = shard->engine().adopt_history({0, {{0, epoch}}});
+  if (!adopted.is(StatusCode::kNoSpace)) ASHLAR_TRY(adopted);
+  clean_from_ = UINT64_MAX;
+  set_state(std::move(stored));
+  return {};
+}
+
+Status Replica::close() {
+  if (shard->is_retired.exchange(true)) return {};
+  leadership.suspend(Status::aborted("the node stopped serving the shard"));
+  sweeper_.reset();
+  shard->writer->redirect_clients();
+  shard->writer->stop();
+  redis::close_shard(context_.server, *shard, [](auto /*waited*/) { return true; });
+  context_.parts.parking.poke();
+  return Database::close(shard->take_database());
+}
+
+ShardState Replica::state() const {
+  const Locked lock(mutex_);
+  return state_;
+}
+
+void Replica::set_state(ShardState state) {
+  if (state.shape.has_foreign_keys) {
+    clean_from_ = UINT64_MAX;
+  } else if (clean_from_ == UINT64_MAX) {
+    clean_from_ = shard->engine().last_visible();
+  }
+  slots_ = state.shape.slots;
+  bool has_changed = group == kMetaGroup;
+  {
+    const Locked lock(mutex_);
+    has_changed = has_changed || state_.shape != state.shape;
+    state_ = std::move(state);
+  }
+  if (has_changed) hooks_.changed();
+}
+
+Status Replica::problem() const {
+  const Locked lock(mutex_);
+  return problem_;
+}
+
+void Replica::set_problem(Status problem) {
+  {
+    const Locked lock(mutex_);
+    if (is_damaged_ || problem_.code() == problem.code()) return;
+    problem_ = problem;
+  }
+  if (problem.ok()) {
+    context_.log(LogLevel::kInfo, "replica works again", group, {"replica", std::to_string(id)});
+  } else {
+    context_.log(LogLevel::kError, "replica cannot lead", group, {"error", problem.to_string()});
+  }
+  hooks_.changed();
+}
+
+void Replica::mark_damaged(const Status& reason) {
+  {
+    const Locked lock(mutex_);
+    if (is_damaged_.exchange(true)) return;
+    problem_ = reason;
+  }
+  context_.log(LogLevel::kError, "replica is damaged, and will be rebuilt from the others", group,
+               {"error", reason.to_string()});
+  hooks_.changed();
+}
+
+void Replica::note_serving(bool serves) {
+  shard->is_standby = !serves;
+  if (!serves) shard->writer->redirect_clients();
+  hooks_.changed();
+  context_.parts.parking.poke();
+}
+
+Status Replica::await_confirmation() const {
+  std::promise<bool> confirmed;
+  std::future<bool> answer = confirmed.get_future();
+  confirm_lead([shared = std::make_shared<std::promise<bool>>(std::move(confirmed))](bool is_confirmed) {
+    shared->set_value(is_confirmed);
+  });
+  return answer.get() ? Status() : redis::try_again("the shard's leader is changing");
+}
+
+Status Replica::propose(Proposed kind, std::string_view body) {
+  return leadership.propose(kind, redis::random_number() | 1, body);
+}
+
+Status Replica::validate(CommitGate* gate, Commit* commit) const {
+  Engine& engine = shard->engine();
+  ProbeGate probe(gate);
+  Status probed = engine.write_directly(&probe, commit);
+  if (!probe.has_passed) return probed;
+  if (commit->rules() != engine.write_rules()) {
+    return Status::conflict("an index was created or dropped meanwhile; run the transaction again");
+  }
+  std::size_t memory_bytes = 0;
+  for (const Commit::Item& item : commit->items()) {
+    memory_bytes += bytes_in_commit(item.operation.key, item.operation.value, item.operation.expires_at_ms);
+  }
+  const std::size_t limit = commit_limit(engine.memory_budget().total());
+  if (memory_bytes > limit) {
+    return Status::too_large("the commit takes " + std::to_string(memory_bytes) +
+                             " bytes of memory; this shard's limit is " + std::to_string(limit));
+  }
+  if (commit->user_bytes() <= kLargestEntryBytes) return {};
+  return Status::too_large("in a cluster a commit has at most 64 MiB of keys and values");
+}
+
+// [RAFT-2] The gate's committed() is never called: the applier does what that would.
+Status Replica::commit(CommitGate* gate, Commit* commit) {
+  if (!leadership.serves()) return redis::try_again("the shard's leader is changing");
+  ASHLAR_TRY(validate(gate, commit));
+  if (commit->empty()) return {};
+  commit->seal(context_.env.last_tick_us());
+  return propose(Proposed::kCommit, commit->bytes());
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,155 @@
+#include "cluster/group/snapshots.h"
+
+#include <pthread.h>
+
+#include <exception>
+#include <future>
+#include <utility>
+
+#include "db/folder_swap.h"
+
+namespace ashlar::cluster {
+namespace {
+
+using replication::Type;
+
+constexpr int kSnapshotThreads = 2;
+constexpr std::chrono::seconds kSnapshotTimeout{20};
+constexpr std::chrono::milliseconds kSnapshotKeepAlive{500};
+// After a failure, since Raft asks again at once and a checkpoint is costly.
+constexpr std::chrono::milliseconds kSnapshotRetryPause{1000};
+
+Result<ShardState> check_snapshot(const NodeContext& context, const std::string& folder,
+                                  const std::function<bool()>& goes_on) {
+  ASHLAR_TRY(replication::verify_folder(context.env, folder, goes_on));
+  Options options = context.options_for({});
+  options.read_only = true;
+  ASHLAR_TRY_ASSIGN(const auto database, Database::open(folder, options));
+  return ShardState::load(*database);
+}
+
+Status take_snapshot(const NodeContext& context, RaftLoop& loop, Replica& replica,
+                     const Envelope& envelope, Peer& peer, const std::string& incoming,
+                     bool* is_in_use) {
+  const auto is_wanted = [&] { return !replica.shard->is_retired; };
+  ASHLAR_TRY(peer.out.send(Type::kAnswer));
+  ASHLAR_TRY(replication::receive_folder(context.env, incoming, &peer.in, &replica.transfer, [&] {
+    return is_wanted() ? Status() : Status::busy("the replica was removed");
+  }));
+  auto sent_at = std::chrono::steady_clock::now();
+  const auto keep_alive = [&] {
+    const auto now = std::chrono::steady_clock::now();
+    if (now - sent_at < kSnapshotKeepAlive) return true;
+    sent_at = now;
+    return peer.out.send(Type::kKeepAlive).ok();
+  };
+  ASHLAR_TRY_ASSIGN(const ShardState state,
+                    check_snapshot(context, incoming, [&] { return is_wanted() && keep_alive(); }));
+  const auto done = std::make_shared<std::promise<bool>>();
+  loop.post(
+      replica.group, replica.id,
+      [envelope, state, done](RaftGroup* group) {
+        const auto finish = [done](bool in_use) { done->set_value(in_use); };
+        group == nullptr ? finish(false) : group->offer_snapshot(envelope, state, finish);
+      },
+      true);
+  std::future<bool> ended = done->get_future();
+  while (ended.wait_for(kSnapshotKeepAlive) != std::future_status::ready) keep_alive();
+  *is_in_use = ended.get();
+  return peer.out.send(Type::kAnswer);
+}
+
+}  // namespace
+
+SnapshotSender::SnapshotSender(const NodeContext& context, Dialer* dialer, Report report)
+    : context_(context), dialer_(*dialer), report_(std::move(report)) {
+  for (int i = 0; i < kSnapshotThreads; ++i) threads_.emplace_back([this] { work(); });
+}
+
+SnapshotSender::~SnapshotSender() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  has_work_.notify_all();
+  for (std::thread& thread : threads_) thread.join();
+}
+
+void SnapshotSender::add(std::shared_ptr<Replica> replica, const Envelope& envelope) {
+  {
+    const std::lock_guard lock(mutex_);
+    jobs_.push_back({std::move(replica), envelope});
+  }
+  has_work_.notify_all();
+}
+
+void SnapshotSender::work() {
+  pthread_setname_np(pthread_self(), "ashlar-snapshot");
+  std::unique_lock lock(mutex_);
+  while (true) {
+    has_work_.wait(lock, [this] { return is_stopping_ || !jobs_.empty(); });
+    if (is_stopping_) return;
+    const Job job = std::move(jobs_.front());
+    jobs_.pop_front();
+    lock.unlock();
+    Status sent;
+    try {
+      sent = send(job);
+    } catch (const std::exception& error) {
+      sent = Status::out_of_memory(error.what());
+    }
+    context_.server.log(sent.ok() ? LogLevel::kInfo : LogLevel::kWarning,
+                        sent.ok() ? "snapshot sent" : "snapshot not sent",
+                        {{"group", folder_name_of(job.envelope.group)},
+                         {"node", std::to_string(node_of(job.envelope.to))},
+                         {"status", sent.to_string()}});
+    lock.lock();
+    if (!sent.ok()) has_work_.wait_for(lock, kSnapshotRetryPause, [this] { return is_stopping_; });
+    lock.unlock();
+    report_(job.envelope, sent.ok());
+    lock.lock();
+  }
+}
+
+Status SnapshotSender::send(const Job& job) {
+  Replica& replica = *job.replica;
+  // Until then the checkpoint would not name the receiver as a member.
+  if (!replica.state().shape.members.has(job.envelope.to))
+    return Status::busy("the member is not applied yet");
+  ASHLAR_TRY_ASSIGN(
+      const Dialer::Connection connection,
+      dialer_.dial(node_of(job.envelope.to), Purpose::kSnapshot, job.envelope.encode()));
+  Peer& peer = *connection.peer;
+  peer.timeout = kSnapshotTimeout;
+  replication::TransferProgress progress;
+  Result<replication::Checkpoint> checkpoint =
+      Status::busy("the shard's database is being replaced");
+  // Sending needs no lease, so it holds up neither a split nor the replica's removal.
+  if (const redis::Shard::Lease lease = replica.shard->try_lease()) {
+    checkpoint = replication::Checkpoint::make(replica.shard->engine(), &peer.out);
+  }
+  ASHLAR_TRY(checkpoint.status());
+  ASHLAR_TRY(checkpoint->send(&peer.out, &progress));
+  return peer.in.expect(Type::kAnswer).status();
+}
+
+Status receive_snapshot(const NodeContext& context, RaftLoop& loop, Replica& replica,
+                        const Envelope& envelope, Peer& peer) {
+  if (replica.is_damaged() || replica.is_receiving.exchange(true)) {
+    return Status::busy("the replica cannot take a snapshot now");
+  }
+  const struct Receiving {
+    ~Receiving() { flag = false; }
+    std::atomic<bool>& flag;
+  } receiving{replica.is_receiving};
+  peer.timeout = kSnapshotTimeout;
+  replica.transfer.done_bytes = replica.transfer.total_bytes = 0;
+  const std::string incoming = join_path(context.folder_of(replica.group), kIncomingFolderName);
+  bool is_in_use = false;
+  Status taken = take_snapshot(context, loop, replica, envelope, peer, incoming, &is_in_use);
+  // An installation that was cut off needs its files, and removes them when it is finished.
+  if (!is_in_use) static_cast<void>(context.env.remove_tree(incoming).ok());
+  return taken;
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,51 @@
+#include "cluster/link/dialer.h"
+
+#include <utility>
+
+#include "base/try.h"
+
+namespace ashlar::cluster {
+
+Dialer::Dialer(std::string secret, const Identity* identity, const Directory* directory,
+               std::function<void()> on_removed)
+    : secret_(std::move(secret)),
+      identity_(*identity),
+      directory_(*directory),
+      on_removed_(std::move(on_removed)) {}
+
+Result<Dialer::Connection> Dialer::dial(const net::Address& address, Hello hello) {
+  constexpr std::chrono::milliseconds kConnectTimeout{1000};
+  ASHLAR_TRY_ASSIGN(auto stream, net::Stream::connect(address, kConnectTimeout, [this] { return is_stopped(); }));
+  Connection connection{std::make_unique<Peer>(std::move(stream)), {}};
+  {
+    const Locked lock(mutex_);
+    if (is_stopped_) return Status::io_error("the node is stopping");
+    std::erase_if(streams_, [](const auto& each) { return each.expired(); });
+    streams_.push_back(connection.peer->stream);
+  }
+  ASHLAR_TRY_ASSIGN(connection.answer, connection.peer->call(std::move(hello), secret_));
+  return connection;
+}
+
+Result<Dialer::Connection> Dialer::dial(NodeId node, Purpose purpose, std::string argument) {
+  const auto topology = directory_.topology();
+  const NodeView* const view = topology->node(node);
+  if (view == nullptr || view->entry.state == NodeState::kRemoved) {
+    return Status::not_found("node " + std::to_string(node) + " is unknown");
+  }
+  Result<Connection> connection = dial(
+      view->entry.address,
+      {purpose, identity_.cluster, identity_.node, node, identity_.address, std::move(argument)});
+  if (connection.status().is(StatusCode::kAborted)) on_removed_();
+  return connection;
+}
+
+void Dialer::stop() {
+  const Locked lock(mutex_);
+  is_stopped_ = true;
+  for (const auto& each : streams_) {
+    if (const auto stream = each.lock()) stream->shut_down();
+  }
+}
+
+}  // namespace ashlar::cluster

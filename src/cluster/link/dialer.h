@@ -1,0 +1,48 @@
+// Opens connections to other nodes.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "cluster/link/peer_handshake.h"
+#include "cluster/model/directory.h"
+#include "cluster/model/identity.h"
+
+namespace ashlar::cluster {
+
+// Threads: any.
+class Dialer {
+ public:
+  struct Connection {
+    std::unique_ptr<Peer> peer;
+    std::string answer;
+  };
+
+  // `identity` is used only for nodes, and must not change after the first. `on_removed` is called
+  // when a node says that this one was removed.
+  Dialer(std::string secret, const Identity* identity, const Directory* directory,
+         std::function<void()> on_removed);
+
+  Result<Connection> dial(const net::Address& address, Hello hello);
+  // kNotFound for a node that is unknown or removed.
+  Result<Connection> dial(NodeId node, Purpose purpose, std::string argument = {});
+  // Breaks all of its connections, and makes no more.
+  void stop();
+  bool is_stopped() const { return is_stopped_; }
+  const std::string& secret() const { return secret_; }
+
+ private:
+  const std::string secret_;
+  const Identity& identity_;
+  const Directory& directory_;
+  const std::function<void()> on_removed_;
+  std::atomic<bool> is_stopped_{false};
+  Mutex mutex_;
+  std::vector<std::weak_ptr<net::Stream>> streams_ ASHLAR_GUARDED_BY(mutex_);
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,69 @@
+// How two nodes prove the shared secret to each other, at the start of every connection.
+//
+//   caller  kHello   a Hello, with a random nonce
+//   callee  kProof   another nonce
+//   caller  kProof   HMAC-SHA256(secret, "caller", Hello, nonce)
+//   callee  kProof   HMAC-SHA256(secret, "callee", Hello, nonce)
+//   callee  kAnswer, or kError if it refuses
+//
+// The secret never crosses the network, and what follows is not encrypted.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "cluster/model/node_table.h"
+#include "replication/channel.h"
+
+namespace ashlar::cluster {
+
+enum class Purpose : unsigned char {
+  kGreet,     // what cluster the callee belongs to; see control/formation.h
+  kJoin,      // the caller wants a node id
+  kRaft,      // the caller's Raft messages, reports and published messages follow
+  kSnapshot,  // a checkpoint follows
+  kClient,    // commands of the Redis protocol follow
+};
+
+struct Hello {
+  std::string encode() const;
+  static Result<Hello> decode(std::string_view bytes);
+
+  Purpose purpose = Purpose::kGreet;
+  uint64_t cluster = 0;
+  NodeId from = 0;
+  NodeId to = 0;
+  net::Address address{};  // the caller's
+  std::string argument{};
+  std::string compatibility{};  // filled in by Peer::call()
+  std::string nonce{};
+};
+
+// A connection between two nodes.
+//
+// Threads: one reads and one writes; any may shut the stream down.
+class Peer {
+ public:
+  static constexpr std::chrono::milliseconds kUsualTimeout{5000};
+
+  explicit Peer(std::unique_ptr<net::Stream> connected);
+  Peer(const Peer&) = delete;
+  Peer& operator=(const Peer&) = delete;
+
+  // Returns the callee's answer.
+  //   kInvalidArgument  the secrets differ, or the callee refuses; the message says why.
+  //   kAborted          the callee says that this node was removed from the cluster.
+  Result<std::string> call(Hello hello, std::string_view secret);
+  // The callee's side, up to its answer.
+  Result<Hello> greet(std::string_view secret);
+
+  const std::shared_ptr<net::Stream> stream;
+  net::Stream::Timeout timeout = kUsualTimeout;  // of each read and write
+  replication::ChannelReader in;
+  replication::ChannelWriter out;
+};
+
+}  // namespace ashlar::cluster

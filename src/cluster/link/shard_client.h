@@ -1,0 +1,57 @@
+// Runs commands on any shard's leader, wherever it is.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/link/dialer.h"
+#include "resp/reply_parser.h"
+
+namespace ashlar::cluster {
+
+using Words = std::vector<std::string>;
+
+struct CallOptions {
+  // If not empty, the call fails with TRYAGAIN unless the shard has exactly these slots.
+  SlotRange slots{};
+  // How long it looks for a leader.
+  std::chrono::milliseconds patience{3000};
+  // It is also repeated after a broken connection or UNCERTAIN.
+  bool is_repeatable = false;
+  std::size_t most_reply_bytes = std::size_t{64} << 20;
+  // Is asked a few times a second while the call waits; an error ends the call.
+  std::function<Status()> keep_going{};
+};
+
+// It speaks RESP3 over cluster connections, which it keeps for later calls. An error reply becomes
+// a command_error() with the same text. Without a leader that is CLUSTERDOWN, and if a command that
+// is not repeatable may have run, UNCERTAIN.
+//
+// Threads: any but an event loop or a writer.
+class ShardClient {
+ public:
+  ShardClient(Dialer* dialer, const Directory* directory);
+  ~ShardClient();
+
+  Result<redis::ReplyValue> call(GroupId group, const Words& command, const CallOptions& options = {});
+  // For a command that needs no shard. It is tried once.
+  Result<redis::ReplyValue> call_node(NodeId node, const Words& command, const CallOptions& options = {});
+
+ private:
+  class Connection;
+
+  Result<std::unique_ptr<Connection>> take_connection(NodeId node);
+  Result<redis::ReplyValue> exchange(NodeId node, const Words& choice, const Words& command,
+                                     const CallOptions& options, bool* may_have_run);
+
+  Dialer& dialer_;
+  const Directory& directory_;
+  Mutex mutex_;
+  std::multimap<NodeId, std::unique_ptr<Connection>> idle_ ASHLAR_GUARDED_BY(mutex_);
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,57 @@
+// Collects the node table and the nodes' reports into a Topology.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/mutex.h"
+#include "cluster/model/topology.h"
+
+namespace ashlar::cluster {
+
+// Threads: any.
+class Directory {
+ public:
+  // A node that is silent for so long counts as dead.
+  static constexpr uint64_t kSilenceNs = 1'500'000'000;
+
+  // `changed` is called after each new topology, without a lock.
+  explicit Directory(std::function<void()> changed);
+
+  std::shared_ptr<const Topology> topology() const;
+  uint64_t version() const { return version_; }
+  // A topology with the newest progress in its reports.
+  Topology with_progress() const;
+  // A live node's wall clock now, by its last report.
+  std::optional<uint64_t> clock_of(NodeId id) const;
+
+  void set_table(const NodeTable& table);
+  // For a node that the table may not have yet.
+  void learn_address(NodeId id, const net::Address& address);
+  void take_report(NodeId id, NodeReport report);
+  // Its connection has ended.
+  void note_silence(NodeId id);
+  // To be called often: finds the nodes that have been silent for too long.
+  void check_silence();
+
+ private:
+  // Calls change(), and builds a new topology if that returns true.
+  template <typename Change>
+  void update(const Change& change);
+  Topology build() const ASHLAR_REQUIRES(mutex_);
+
+  const std::function<void()> changed_;
+  std::atomic<uint64_t> version_{0};
+  mutable Mutex mutex_;
+  std::map<NodeId, NodeView> nodes_ ASHLAR_GUARDED_BY(mutex_);
+  std::map<NodeId, uint64_t> heard_ns_ ASHLAR_GUARDED_BY(mutex_);
+  int least_shards_ ASHLAR_GUARDED_BY(mutex_) = 1;
+  std::shared_ptr<const Topology> topology_ ASHLAR_GUARDED_BY(mutex_);
+};
+
+}  // namespace ashlar::cluster

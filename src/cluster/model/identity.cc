@@ -1,0 +1,94 @@
+#include "cluster/model/identity.h"
+
+#include <algorithm>
+#include <cinttypes>
+#include <cstdio>
+
+#include "base/checksum.h"
+#include "base/hash.h"
+#include "base/try.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr char kIdentityFileName[] = "NODE";
+constexpr std::string_view kIdentityMagic = "ashlar cluster node 1\n";
+constexpr uint64_t kMostIdentityBytes = uint64_t{1} << 20;
+
+}  // namespace
+
+void Founder::append_to(std::string* out) const {
+  append_address(out, address);
+  append_varint(out, instance);
+  append_varint(out, seeds.size());
+  for (const Seed& seed : seeds) {
+    append_varint(out, seed.group);
+    seed.slots.append_to(out);
+  }
+}
+
+Founder Founder::read(ByteReader* in) {
+  Founder founder{read_address(in), in->varint(), {}};
+  for (uint64_t count = in->varint(); count > 0 && in->ok(); --count) {
+    founder.seeds.push_back({static_cast<GroupId>(in->varint()), SlotRange::read(in)});
+  }
+  return founder;
+}
+
+std::string Founding::encode() const {
+  std::string bytes;
+  append_varint(&bytes, static_cast<uint64_t>(shards));
+  for (const Founder& founder : founders) founder.append_to(&bytes);
+  return bytes;
+}
+
+Result<Founding> Founding::decode(std::string_view bytes) {
+  ByteReader in(bytes);
+  Founding founding;
+  founding.shards = static_cast<int>(std::min<uint64_t>(in.varint(), kMostShards));
+  while (in.ok() && in.left() > 0) founding.founders.push_back(Founder::read(&in));
+  if (!in.ok()) return Status::corruption("the record of the founders is malformed");
+  return founding;
+}
+
+uint64_t Founding::cluster_id() const {
+  return hash_key(encode()) | 1;
+}
+
+Result<Identity> Identity::load(Env& env, const std::string& folder) {
+  const std::string path = join_path(folder, kIdentityFileName);
+  ASHLAR_TRY_ASSIGN(const std::string bytes, read_file(env, path, kMostIdentityBytes));
+  ByteReader file(bytes);
+  const bool is_known = file.bytes(kIdentityMagic.size()) == kIdentityMagic;
+  const auto checksum = file.fixed<uint32_t>();
+  const std::string_view body = file.bytes(file.left());
+  if (!is_known || !file.ok() || checksum != crc32c(body)) {
+    return Status::corruption(path + ": damaged, or written by a newer version");
+  }
+  ByteReader in(body);
+  Identity identity{in.varint(), in.varint(), static_cast<NodeId>(in.varint()), read_address(&in),
+                    in.varint() != 0, {}};
+  ASHLAR_TRY_ASSIGN(identity.founding, Founding::decode(in.prefixed()));
+  return identity;
+}
+
+Status Identity::store(Env& env, const std::string& folder) const {
+  std::string body;
+  for (const uint64_t number : {instance, cluster, uint64_t{node}}) append_varint(&body, number);
+  append_address(&body, address);
+  append_varint(&body, is_set_up ? 1 : 0);
+  append_prefixed(&body, founding.encode());
+  std::string bytes(kIdentityMagic);
+  append_fixed(&bytes, crc32c(body));
+  return replace_file(env, join_path(folder, kIdentityFileName), bytes + body);
+}
+
+std::string node_name(uint64_t cluster, NodeId node) {
+  // Tools abbreviate names to their first digits, so those differ too.
+  const uint64_t mixed = hash_key(std::to_string(cluster) + "/" + std::to_string(node));
+  char name[41];
+  std::snprintf(name, sizeof(name), "%016" PRIx64 "%016" PRIx64 "%08" PRIx32, mixed, cluster, node);
+  return name;
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,55 @@
+// Who a node is, and how the cluster began. The file NODE in its folder holds both.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/model/node_table.h"
+#include "env/env.h"
+
+namespace ashlar::cluster {
+
+// A shard whose data a founder brings along: a standalone database, or a restored backup.
+struct Seed {
+  GroupId group = 0;
+  SlotRange slots;
+};
+
+struct Founder {
+  void append_to(std::string* out) const;
+  static Founder read(ByteReader* in);
+
+  net::Address address;
+  uint64_t instance = 0;
+  std::vector<Seed> seeds;
+};
+
+// The same on every founder. The first has the node id 1.
+struct Founding {
+  std::string encode() const;
+  static Result<Founding> decode(std::string_view bytes);
+  uint64_t cluster_id() const;
+
+  int shards = 0;
+  std::vector<Founder> founders;  // none on a node that has joined
+};
+
+struct Identity {
+  // kNotFound if the folder has no such file.
+  static Result<Identity> load(Env& env, const std::string& folder);
+  Status store(Env& env, const std::string& folder) const;
+
+  uint64_t instance = 0;
+  uint64_t cluster = 0;  // 0: it belongs to none yet
+  NodeId node = 0;
+  net::Address address;    // of its cluster port, as the others reach it
+  bool is_set_up = false;  // its first replicas are created
+  Founding founding;
+};
+
+// The 40 hexadecimal digits by which CLUSTER NODES names a node. They end with its id.
+std::string node_name(uint64_t cluster, NodeId node);
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,59 @@
+#include "cluster/model/shard_state.h"
+
+#include "base/try.h"
+#include "replication/commit_transfer.h"
+#include "api/database_internals.h"
+
+namespace ashlar::cluster {
+
+void Shape::append_to(std::string* out) const {
+  slots.append_to(out);
+  append_varint(out, slots_index);
+  members.append_to(out);
+  append_varint(out, members_index);
+  append_varint(out, has_foreign_keys ? 1 : 0);
+}
+
+Shape Shape::read(ByteReader* in) {
+  return {SlotRange::read(in), in->varint(), Members::read(in), in->varint(), in->varint() != 0};
+}
+
+std::string ShardState::encode_applied() const {
+  std::string bytes;
+  append_varint(&bytes, applied_index);
+  append_varint(&bytes, applied_term);
+  return bytes;
+}
+
+Result<ShardState> ShardState::load(const Database& database) {
+  std::string bytes;
+  for (const std::string_view key : {kAppliedKey, kShapeKey}) {
+    const EpochGuard guard;
+    FoundEntry found;
+    const Status read = DatabaseInternals::engine(database).find(key, nullptr, &found);
+    if (read.is(StatusCode::kNotFound) && key == kAppliedKey) return ShardState();
+    if (!read.is(StatusCode::kNotFound)) ASHLAR_TRY(read);
+    if (read.ok()) bytes.append(found.value);
+  }
+  ByteReader in(bytes);
+  ShardState state{in.varint(), in.varint(), Shape::read(&in)};
+  if (!in.ok()) return Status::corruption(database.path() + ": the shard's state is malformed");
+  return state;
+}
+
+Status ShardState::store(Database& database) const {
+  const std::string applied = encode_applied();
+  std::string encoded_shape;
+  shape.append_to(&encoded_shape);
+  replication::CommitCopy copy(database);
+  copy.commit().set(kAppliedKey, applied, 0, false);
+  copy.commit().set(kShapeKey, encoded_shape, 0, false);
+  ASHLAR_TRY(copy.write());
+  return database.sync();
+}
+
+std::string folder_name_of(GroupId group) {
+  return group == kMetaGroup ? "meta" : "shard-" + std::to_string(group);
+}
+
+}  // namespace ashlar::cluster

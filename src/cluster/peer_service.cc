@@ -1,0 +1,94 @@
+#include "cluster/peer_service.h"
+
+#include <utility>
+
+#include "replication/protocol.h"
+
+namespace ashlar::cluster {
+
+Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& from) {
+  using replication::Type;
+  if (hello.purpose == Purpose::kGreet)
+    return peer.out.send(Type::kAnswer, {formation_.greeting()});
+  if (view_.self() == 0) return Status::busy("that node is not part of a cluster yet");
+  const NodeContext& context = view_.context;
+  if (hello.purpose == Purpose::kJoin) {
+    const std::string host = net::Address::parse(from.address).value_or(net::Address()).host;
+    ASHLAR_TRY_ASSIGN(const std::string answer,
+                      admit_node(view_.client, context.identity.cluster, hello, host));
+    return peer.out.send(Type::kAnswer, {answer});
+  }
+  ASHLAR_TRY(check_member(hello));
+  context.directory.learn_address(hello.from, hello.address);
+  if (hello.purpose == Purpose::kSnapshot) return take_snapshot(peer, hello);
+  ASHLAR_TRY(peer.out.send(Type::kAnswer));
+  if (hello.purpose == Purpose::kClient) {
+    net::Accepted connection = from;
+    ASHLAR_TRY_ASSIGN(connection.descriptor, peer.stream->duplicate());
+    context.parts.adopt_peer(std::move(connection));
+    return {};
+  }
+  {
+    const Locked lock(mutex_);
+    newest_[hello.from] = &peer;
+  }
+  Status ended = read_messages(peer, hello);
+  const Locked lock(mutex_);
+  if (newest_[hello.from] == &peer) context.directory.note_silence(hello.from);
+  return ended;
+}
+
+Status PeerService::check_member(const Hello& hello) const {
+  const Identity& identity = view_.context.identity;
+  if (hello.cluster != identity.cluster)
+    return Status::invalid_argument("the nodes belong to different clusters");
+  const auto topology = view_.context.directory.topology();
+  if (const NodeView* const node = topology->node(hello.from);
+      node != nullptr && node->entry.state == NodeState::kRemoved) {
+    return Status::aborted("node " + std::to_string(hello.from) + " was removed from the cluster");
+  }
+  if (hello.to == identity.node && hello.from != 0) return {};
+  return Status::busy("this address belongs to node " + std::to_string(identity.node) + " now");
+}
+
+Status PeerService::read_messages(Peer& peer, const Hello& hello) {
+  using replication::Type;
+  const NodeContext& context = view_.context;
+  RaftLoop& loop = view_.host.load()->loop();
+  for (bool has_delivered = false;;) {
+    if (has_delivered && !peer.in.has_buffered()) {
+      loop.wake();
+      has_delivered = false;
+    }
+    ASHLAR_TRY_ASSIGN(const replication::Packet packet, peer.in.next());
+    if (packet.type == Type::kRaft) {
+      loop.deliver(hello.from, packet.payload);
+      has_delivered = true;
+    } else if (packet.type == Type::kReport) {
+      ASHLAR_TRY(check_member(hello));
+      ASHLAR_TRY_ASSIGN(NodeReport report, NodeReport::decode(packet.payload));
+      context.directory.take_report(hello.from, std::move(report));
+    } else if (packet.type == Type::kPublish) {
+      ASHLAR_TRY_ASSIGN(const auto published, replication::Publication::decode(packet.payload));
+      redis::Effects effects;
+      effects.messages.push_back(
+          {std::string(published.channel), std::string(published.text), published.is_sharded});
+      context.parts.pubsub.deliver_here(&effects);
+    } else {
+      return replication::malformed("order of messages");
+    }
+  }
+}
+
+Status PeerService::take_snapshot(Peer& peer, const Hello& hello) const {
+  ByteReader in(hello.argument);
+  const Envelope envelope = Envelope::read(&in);
+  if (!in.ok() || node_of(envelope.from) != hello.from || envelope.term == 0)
+    return replication::malformed("greeting");
+  const std::shared_ptr<Replica> replica = view_.find(envelope.group);
+  if (replica == nullptr || replica->id != envelope.to)
+    return Status::busy("the replica is not here yet");
+  return receive_snapshot(view_.context, view_.host.load()->loop(), *replica, envelope, peer);
+}
+
+}  // namespace ashlar::cluster

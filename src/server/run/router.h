@@ -1,0 +1,18 @@
+// How a cluster takes part in the running of requests.
+#pragma once
+
+#include "server/run/executor.h"
+
+namespace ashlar::redis {
+
+// Threads: any, each with a client that it holds.
+class Router : public NestedGuard {
+ public:
+  // Is called before each request. True if it may run at the venue; false if the client has to go
+  // to its `destination` first. An error is the reply. It may replace the request's command.
+  virtual Result<bool> route(Client& client, Venue& venue) = 0;
+  // Takes a client whose destination is kConfirming. It comes back through its mailbox.
+  virtual void confirm(ClientPointer client) = 0;
+};
+
+}  // namespace ashlar::redis

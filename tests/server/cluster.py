@@ -1,0 +1,141 @@
+"""Clusters of real server processes on loopback, and a client that follows redirections."""
+import time
+
+from client import Client, Error
+from servers import Ashlar, free_port, wait_until
+
+
+class Node(Ashlar):
+    def __init__(self, folder):
+        super().__init__(folder)
+        self.cluster_port = free_port()
+
+    @property
+    def cluster_address(self):
+        return f"127.0.0.1:{self.cluster_port}"
+
+    def call(self, *arguments):
+        """Runs one command on a connection of its own."""
+        client = Client(self.port, 3)
+        try:
+            return client(*arguments)
+        finally:
+            client.close()
+
+    def cluster_info(self):
+        reply = self.call("CLUSTER", "INFO")
+        return dict(line.split(":") for line in text_of(reply).split())
+
+    @property
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
+
+def text_of(reply):
+    """The text of a verbatim or bulk string."""
+    content = reply[1] if isinstance(reply, tuple) else reply
+    return content.decode().removeprefix("txt:")
+
+
+class Cluster:
+    """`flags` go to every node. Call start() once the founders' folders are as wanted."""
+
+    def __init__(self, folder, *flags, nodes=3, shards=None):
+        self.folder = folder
+        self.secret = folder / "secret"
+        folder.mkdir(parents=True, exist_ok=True)
+        self.secret.write_text("a secret for tests\n")
+        self.flags = flags
+        self.nodes = [Node(folder / f"node{number}") for number in range(1, nodes + 1)]
+        founders = ",".join(node.cluster_address for node in self.nodes)
+        for node in self.nodes:
+            self._configure(node, "--cluster-init", founders,
+                            *(["--shards", shards] if shards else []))
+
+    def _configure(self, node, *flags):
+        flags = ("--cluster-port", node.cluster_port, "--cluster-secret-file", self.secret,
+                 *flags, *self.flags)
+        node.flags = [str(flag) for flag in flags]
+
+    def start(self):
+        for node in self.nodes:
+            node.start()
+        self.settle()
+        return self
+
+    def join(self):
+        node = Node(self.folder / f"node{len(self.nodes) + 1}")
+        self._configure(node, "--cluster-join", self.running()[0].cluster_address)
+        self.nodes.append(node)
+        node.start()
+        wait_until(lambda: "cluster node ready" in node.log.read_text())
+        return node
+
+    def running(self):
+        return [node for node in self.nodes if node.is_running]
+
+    def settle(self, seconds=120):
+        """Waits until every running node sees all of them up, and nothing left to move."""
+        def is_settled():
+            time.sleep(0.05)
+            nodes = self.running()
+            infos = [node.cluster_info() for node in nodes]
+            return all(info["cluster_settled"] == "1" and
+                       int(info["cluster_known_nodes"]) == len(nodes) for info in infos)
+        try:
+            wait_until(is_settled, seconds)
+        except AssertionError as error:
+            raise AssertionError(self.status()) from error
+
+    def status(self):
+        return text_of(self.running()[0].call("ASH.CLUSTER", "STATUS"))
+
+    def leader_of(self, key):
+        node = self.running()[0]
+        slot = node.call("CLUSTER", "KEYSLOT", key)
+        port = next(row[2][1] for row in node.call("CLUSTER", "SLOTS") if row[0] <= slot <= row[1])
+        return next(each for each in self.nodes if each.port == port)
+
+    def client(self):
+        return RedirectedClient(self)
+
+    def stop(self):
+        """Every node that still runs must exit with 0."""
+        for node in self.running():
+            node.process.terminate()
+        codes = [(node.stop(), node) for node in self.running()]
+        for code, node in codes:
+            assert code == 0, node.log.read_text()
+
+
+class RedirectedClient:
+    """Repeats a command until a node has run it. A connection that breaks counts as not run, so
+    during faults use it only for commands that may run twice."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.connections = {}
+        self.port = cluster.running()[0].port
+
+    def __call__(self, *arguments, seconds=60):
+        deadline = time.monotonic() + seconds
+        while True:
+            reply = self._try(arguments)
+            code = reply.split()[0] if isinstance(reply, Error) else None
+            if code not in ("MOVED", "TRYAGAIN", "CLUSTERDOWN", "BROKEN"):
+                return reply
+            assert time.monotonic() < deadline, reply
+            if code == "MOVED":
+                self.port = int(reply.rsplit(":", 1)[1])
+            else:
+                time.sleep(0.05)
+                self.port = self.cluster.running()[0].port
+
+    def _try(self, arguments):
+        try:
+            if self.port not in self.connections:
+                self.connections[self.port] = Client(self.port)
+            return self.connections[self.port](*arguments)
+        except (OSError, EOFError) as error:
+            self.connections.pop(self.port, None)
+            return Error(f"BROKEN {error}")
