@@ -1,6 +1,7 @@
 """Fixtures for the tests of the server as a process. ASHLAR_SERVER names the program."""
 import pytest
 
+from cluster import Cluster
 from differential import Pair
 from servers import Ashlar, Redis
 
@@ -42,3 +43,17 @@ def redis_server(tmp_path):
 @pytest.fixture(params=[2, 3], ids=["resp2", "resp3"])
 def pair(request, server, redis_server):
     return Pair(server.connect(request.param), redis_server.connect(request.param))
+
+
+@pytest.fixture
+def make_cluster(tmp_path):
+    """make_cluster(FLAG…, nodes=3, shards=None) gives a Cluster that is not yet started."""
+    made = []
+
+    def make(*flags, **options):
+        made.append(Cluster(tmp_path / f"cluster{len(made)}", *flags, **options))
+        return made[-1]
+
+    yield make
+    for cluster in made:
+        cluster.stop()

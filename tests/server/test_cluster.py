@@ -1,23 +1,6 @@
 """A cluster's main paths: founding, failover, snapshots, growing, splitting and shrinking."""
 import shutil
 
-import pytest
-
-from cluster import Cluster
-
-
-@pytest.fixture
-def make_cluster(tmp_path):
-    made = []
-
-    def make(*flags, **options):
-        made.append(Cluster(tmp_path / f"cluster{len(made)}", *flags, **options))
-        return made[-1]
-
-    yield make
-    for cluster in made:
-        cluster.stop()
-
 
 def fill(client, name, count):
     for number in range(count):
