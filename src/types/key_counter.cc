@@ -110,10 +110,12 @@ Result<uint64_t> KeyCounter::count(Store& store, int database, bool validates_re
   const TransactionState& transaction = store.transaction();
   if (validates_reads || !transaction.writes().empty())
     return count_in_transaction(store, database);
+  const Position position =
+      store.transaction().engine().history().position_of(transaction.sequence());
   {
     const Locked lock(mutex_);
     const Count& known = counts_[database];
-    if (known.sequence == transaction.sequence() && known.from_ms <= store.now_ms() &&
+    if (Position{known.epoch, known.sequence} == position && known.from_ms <= store.now_ms() &&
         store.now_ms() < known.until_ms) {
       return known.keys;
     }
@@ -123,6 +125,7 @@ Result<uint64_t> KeyCounter::count(Store& store, int database, bool validates_re
     ASHLAR_TRY(counted.add(range));
   const Locked lock(mutex_);
   counts_[database] = counted.result();
+  counts_[database].epoch = position.epoch;
   return counted.result().keys;
 }
 

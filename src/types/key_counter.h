@@ -13,8 +13,7 @@ namespace ashlar::redis {
 // a scan, except in fully compacted SSTables that nothing newer overlaps, whose summaries give
 // their number. A count is reused until the next commit, or until one of its keys expires.
 //
-// Ownership: one for each engine.
-// Threads:   any.
+// Threads: any.
 class KeyCounter {
  public:
   // `validates_reads`: other commits can come before the transaction's own, so it has to scan the
@@ -27,6 +26,7 @@ class KeyCounter {
     // The times at which it is right: [from_ms, until_ms).
     uint64_t from_ms = 0;
     uint64_t until_ms = 0;
+    uint64_t epoch = 0;  // a replica's database may be replaced by another at the same sequence
   };
 
  private:
