@@ -125,6 +125,7 @@ void CommandBatch::roll_back() {
     if (client.is_waiting) state_.waiters.remove(client);
     static_cast<BatchState&>(client) = std::move(participant.state);
     if (client.is_in_multi()) client.queue->resize(client.queued_count);
+    client.suspension.is_over = nullptr;
     client.reply_mode = participant.reply_mode;
     client.next_request = participant.next_request;
     client.destination = Place::kWriter;
