@@ -84,7 +84,8 @@ Parameter primary_address(const ServerState* state) {
     }
     return address;
   };
-  return {"replicaof", "slaveof", get, [](std::string_view) -> Result<Change> {
+  return {"replicaof", "slaveof", get, [get](std::string_view text) -> Result<Change> {
+            if (text == get()) return Change([] {});
             return Status::invalid_argument("use the REPLICAOF command");
           }};
 }

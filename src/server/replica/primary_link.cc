@@ -106,6 +106,9 @@ void PrimaryLink::work() {
       return;
     }
     if (is_stopping_) return;
+    // Its own replicas learn that they are cut off, and of any new epoch when they come back. Nor
+    // can servers that follow each other keep a circle of links up.
+    parts_.replicas.set_open(false);
     if (ended.message() != before.error) {
       log(LogLevel::kWarning, "replication interrupted", {"error", ended.to_string()});
     }
@@ -232,7 +235,6 @@ Status PrimaryLink::follow(replication::ChannelReader* channel, Acknowledger* ac
 Status PrimaryLink::take_copy(replication::ChannelReader* channel, bool keeps_old) {
   Env& env = shard_.engine().env();
   const std::string incoming = join_path(shard_.engine().path(), kIncomingFolderName);
-  parts_.replicas.set_open(false);
   progress_.done_bytes = progress_.total_bytes = 0;
   set_phase(Phase::kCopying);
   log(LogLevel::kInfo, "full copy started",
@@ -269,12 +271,8 @@ Status PrimaryLink::start_streaming(std::string_view encoded_history) {
       !ASHLAR_MUTANT("epochs-not-compared")) {
     return Status::corruption("the stream is of another database");
   }
-  const bool has_changed = history != engine.history();
-  ASHLAR_TRY(engine.adopt_history(history));
-  // Its own replicas must learn of a new epoch before they get its commits.
-  if (has_changed) parts_.replicas.drop_all();
-  parts_.replicas.set_open(true);
-  return {};
+  is_up_ = has_applied_ = false;
+  return engine.adopt_history(history);
 }
 
 Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* channel) {
@@ -285,15 +283,18 @@ Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* 
     written = copy.write();
     WriterState& state = shard_.writer->state();
     if (state.watches.empty() && state.waiters.empty()) return;
+    if (ASHLAR_MUTANT("replica-ignores-watches")) return;
     for (const Commit::Item& item : copy.commit().items()) {
       state.note_write(item.operation.kind, item.operation.key, item.operation.value);
     }
   });
-  if (written.ok()) applied_ms_ = copy.timestamp_us() / 1000;
-  return written;
+  ASHLAR_TRY(written);
+  applied_ms_ = copy.timestamp_us() / 1000;
+  has_applied_ = true;
+  return {};
 }
 
-// The link counts as up from the first heartbeat on, which follows the first commits.
+// The link counts as up once it has applied a commit, or has none to apply.
 void PrimaryLink::note_heartbeat(const replication::Heartbeat& heartbeat) {
   Engine& engine = shard_.engine();
   engine.clock().report(heartbeat.now_ms);
@@ -301,15 +302,20 @@ void PrimaryLink::note_heartbeat(const replication::Heartbeat& heartbeat) {
   if (is_current || applied_ms_ == 0) applied_ms_ = heartbeat.now_ms;
   const auto ahead_ms =
       static_cast<int64_t>(engine.env().wall_clock_us() / 1000 - heartbeat.now_ms);
-  bool was_up = false;
+  const bool comes_up = !is_up_ && (is_current || has_applied_);
+  // Not before the clock is the primary's, because its own heartbeats pass the time on.
+  if (comes_up) parts_.replicas.set_open(true);
   {
     const std::lock_guard lock(mutex_);
-    was_up = std::exchange(status_.phase, Phase::kStreaming) == Phase::kStreaming;
-    status_.error.clear();
+    if (comes_up) {
+      status_.phase = Phase::kStreaming;
+      status_.error.clear();
+    }
     status_.primary_last = heartbeat.last;
     status_.clock_ahead_ms = ahead_ms;
   }
-  if (!was_up) {
+  if (comes_up) {
+    is_up_ = true;
     log(LogLevel::kInfo, "replication streams",
         {"sequence", std::to_string(engine.last_visible())});
   }

@@ -85,6 +85,8 @@ class PrimaryLink {
   bool wants_copy_ = false;
   bool may_have_asked_ = false;  // for the takeover
   bool has_wrong_clock_ = false;
+  bool is_up_ = false;  // these two since the stream's last beginning
+  bool has_applied_ = false;
 
   mutable std::mutex mutex_;  // guards the fields below
   std::condition_variable stop_requested_;

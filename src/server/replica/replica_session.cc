@@ -170,11 +170,17 @@ Result<SequenceNumber> ReplicaSession::send_copy() {
 
 Status ReplicaSession::stream(SequenceNumber after) {
   ASHLAR_TRY(channel_.add(Type::kStart, {engine_.history().encode()}));
-  CommitReader commits(engine_, after);
   is_streaming_ = true;
   hooks_.changed();
+  // A replica that cannot apply the first commit still learns how far it is behind.
+  ASHLAR_TRY(send_heartbeat(after));
+  CommitReader commits(engine_, after);
   while (!is_stopping_) {
     is_woken_ = false;
+    // The handshake has no checksum, and the replica would wait for commits that never come.
+    if (const Locked lock(mutex_); ack_ && ack_->applied < after) {
+      return replication::malformed("position");
+    }
     ASHLAR_TRY(send_round(&commits));
     if (commits.last() < engine_.last_visible()) continue;
     if (!hooks_.is_awaited()) std::this_thread::sleep_for(kGatherTime);
@@ -196,7 +202,11 @@ Status ReplicaSession::send_round(CommitReader* commits) {
   }
   if (commits->last() >= last) extension_.reset();
   ASHLAR_TRY(send_publications(commits->last()));
-  const SequenceNumber wanted = std::min(hooks_.wanted_durable(), commits->last());
+  return send_heartbeat(commits->last());
+}
+
+Status ReplicaSession::send_heartbeat(SequenceNumber sent) {
+  const SequenceNumber wanted = std::min(hooks_.wanted_durable(), sent);
   const replication::Heartbeat heartbeat{engine_.last_visible(), engine_.now_ms(),
                                          !has_reached(wanted, true)};
   return channel_.send(Type::kHeartbeat, {heartbeat.encode()});

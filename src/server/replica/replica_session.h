@@ -21,7 +21,7 @@ namespace ashlar::redis {
 
 // What a replica says in ASH.SYNC.
 struct SyncRequest {
-  std::string id;        // of its process
+  std::string id;        // see Replication::id()
   net::Address address;  // where it listens
   Position position;     // the epoch is 0 if it has no history
   bool wants_copy = false;
@@ -85,6 +85,7 @@ class ReplicaSession {
   Result<SequenceNumber> send_copy();
   Status stream(SequenceNumber after);
   Status send_round(CommitReader* commits);
+  Status send_heartbeat(SequenceNumber sent);
   Status send_publications(SequenceNumber last);
   void note_last_commit(SequenceNumber last);
   void read_acks();

@@ -9,6 +9,13 @@ namespace {
 
 constexpr std::size_t kMostReplicas = 64;
 
+// One replica must not count twice, although its earlier link may outlast its machine's restart.
+// The address alone does not tell, as several can be behind one.
+bool is_same_replica(const SyncRequest& a, const SyncRequest& b) {
+  const auto place_of = [](std::string_view id) { return id.substr(0, id.find('-')); };
+  return a.id == b.id || (a.address == b.address && place_of(a.id) == place_of(b.id));
+}
+
 }  // namespace
 
 ReplicaSet::~ReplicaSet() {
@@ -45,8 +52,7 @@ Status ReplicaSet::add(std::shared_ptr<net::Stream> stream, const SyncRequest& r
     return command_error("NOMASTERLINK Can't SYNC while not connected with my master");
   }
   for (auto& session : sessions_) {
-    // One replica must not count twice.
-    if (session->request().id == request.id) session->stop();
+    if (is_same_replica(session->request(), request)) session->stop();
     if (session->has_ended()) ended.push_back(std::move(session));
   }
   std::erase(sessions_, nullptr);
@@ -67,10 +73,7 @@ Status ReplicaSet::add(std::shared_ptr<net::Stream> stream, const SyncRequest& r
 
 void ReplicaSet::set_open(bool is_open) {
   is_open_ = is_open;
-  if (!is_open) drop_all();
-}
-
-void ReplicaSet::drop_all() {
+  if (is_open) return;
   for_each_live([](ReplicaSession& session) { session.stop(); });
   wake();
 }

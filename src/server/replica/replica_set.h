@@ -25,10 +25,8 @@ class ReplicaSet {
   // Starts to serve a replica, in place of an earlier link of the same one. The caller has a
   // lease. Errors are those of commands.
   Status add(std::shared_ptr<net::Stream> stream, const SyncRequest& request);
-  // Closes all links, and refuses new ones until set_open(true).
+  // With false it closes all links, and refuses new ones.
   void set_open(bool is_open);
-  // Closes all links, so that the replicas connect again.
-  void drop_all();
 
   std::vector<ReplicaStatus> list() const;
   // How many have applied this commit, or have it on disk.

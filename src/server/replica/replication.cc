@@ -1,10 +1,14 @@
 #include "server/replica/replication.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <exception>
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/checksum.h"
+#include "base/mutants.h"
 #include "server/run/writer.h"
 
 namespace ashlar::redis {
@@ -15,6 +19,12 @@ using Takeover = PrimaryLink::Takeover;
 constexpr std::chrono::seconds kCatchUpAtStop{3};
 constexpr std::chrono::milliseconds kWithoutTimeout = std::chrono::years(100);
 
+std::string new_server_id(const Engine& engine) {
+  char host[256] = {};
+  ::gethostname(host, sizeof(host) - 1);
+  return std::to_string(crc32c(host + engine.path())) + "-" + std::to_string(engine.env().random());
+}
+
 }  // namespace
 
 Replication::Replication(ServerState* server, Parking* parking, PubSub* pubsub)
@@ -22,7 +32,7 @@ Replication::Replication(ServerState* server, Parking* parking, PubSub* pubsub)
       shard_(*server->shard),
       parking_(*parking),
       pubsub_(*pubsub),
-      id_(std::to_string(shard_.engine().env().random())),
+      id_(new_server_id(shard_.engine())),
       replicas_(server, parking) {}
 
 void Replication::stop() {
@@ -90,6 +100,7 @@ Status Replication::resume_commits() {
   });
   ASHLAR_TRY(status);
   replicas_.set_open(true);
+  if (ASHLAR_MUTANT("no-builds-at-promotion")) return {};
   if (const Status built = DatabaseInternals::indexes(shard_.database()).lead(); !built.ok()) {
     server_.log(LogLevel::kError, "index builds were not resumed", {{"error", built.to_string()}});
   }
@@ -204,8 +215,9 @@ std::optional<net::Address> Replication::await_target(const FailoverRequest& req
     for (const ReplicaStatus& replica : replicas_.list()) {
       const bool is_wanted =
           request.target ? *request.target == replica.address : replica.address.port != 0;
-      if (is_wanted && replica.is_streaming && replica.ack.applied >= last)
+      if (is_wanted && replica.is_streaming && replica.ack.applied >= last) {
         target = replica.address;
+      }
     }
     return target || is_failover_aborted_;
   });

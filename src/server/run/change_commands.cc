@@ -114,6 +114,7 @@ Status read_changes(Call& call) {
   const bool may_block = request.block_ms && may_suspend(call);
   Suspension& suspension = client.suspension;
   if (may_block && suspension.has_begun) request.after = suspension.memo;
+  const SequenceNumber noted = client.shard->last_commit;
   SequenceNumber after = transaction.sequence();
   if (request.after) {
     ASHLAR_TRY_ASSIGN(after, sequence_of_token(engine, *request.after));
@@ -130,8 +131,10 @@ Status read_changes(Call& call) {
   if (count == 0 && may_block && !suspension.has_timed_out()) {
     suspension.begin(*request.block_ms);
     suspension.memo = reader.token();
-    suspension.is_over = [shard = client.shard, last = reader.commits().last()] {
-      return shard->last_commit > last;
+    // It goes back if a full copy replaces the database.
+    suspension.is_over = [shard = client.shard, noted, last = reader.commits().last()] {
+      const SequenceNumber now = shard->last_commit;
+      return now > last || now < noted;
     };
     return {};
   }
