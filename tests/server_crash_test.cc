@@ -16,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/limits.h"
 #include "env/sim/sim_env.h"
 #include "server/server.h"
 #include "support/expect.h"
@@ -262,6 +263,60 @@ TEST_F(PowerCuts, LeaveAllThatAnyClientSawAndWholeTransactions) {
     after->record_history(false);
     expect_survivors(after.get(), crash.position());
     ASSERT_FALSE(HasFailure()) << "after operation " << crash.position();
+  }
+}
+
+// A replica with data of its own takes a copy, and then commits that count up. Returns, for each
+// count, how many operations its disk had done when it had acknowledged the count as durable.
+std::vector<std::size_t> replicate_counts(SimEnv* sim) {
+  SimEnv primary_sim(2);
+  const Repeater background([&] {
+    std::this_thread::sleep_for(1ms);
+    primary_sim.run_background(1);
+    sim->run_background(1);
+  });
+  const RunningServer primary(&primary_sim);
+  const RunningServer replica(sim);
+  ServerClient client(primary.port());
+  EXPECT_EQ(ServerClient(replica.port())
+                .pipeline({{"SET", "old", "1"},
+                           {"REPLICAOF", "127.0.0.1", std::to_string(primary.port())}})
+                .text,
+            "OK");
+  std::vector<std::size_t> operations{sim->operation_count()};
+  while (operations.size() <= scale() / 2) {
+    const std::size_t bytes = operations.size() == 5 ? kHugeValueBytes : 2000;
+    client.pipeline(
+        atomically(Style::kMulti, {{"INCR", "count"}, {"SET", "value", std::string(bytes, 'v')}}));
+    EXPECT_EQ(client.call({"WAITAOF", "0", "1", "0"}).elements.at(1).number(), 1U);
+    operations.push_back(sim->operation_count());
+  }
+  return operations;
+}
+
+TEST(ReplicaPowerCuts, LeaveTheOldDataOrAllThatWasAcknowledged) {
+  const uint64_t seed = test_seed();
+  SCOPED_TRACE(seed_text(seed));
+  SimEnv sim(seed);
+  const std::vector<std::size_t> acknowledged = replicate_counts(&sim);
+  SimRandom random(seed);
+  SimCrash crash = sim.crash_points();
+  const std::size_t span = acknowledged.back() - acknowledged.front();
+  for (uint64_t cut = 0; cut <= scale(); ++cut) {
+    crash.advance_to(acknowledged.front() + span * cut / scale());
+    SCOPED_TRACE("after operation " + std::to_string(crash.position()));
+    const auto after = sim.restart(crash.image(crash.random_fates(&random)), cut);
+    after->record_history(false);
+    const RunningServer server(after.get());
+    ServerClient client(server.port());
+    const uint64_t count = client.call({"GET", "count"}).number();
+    ASSERT_TRUE(count + 1 == acknowledged.size() || acknowledged.at(count + 1) > crash.position());
+    ASSERT_EQ(client.call({"STRLEN", "value"}).number(),
+              count == 0 ? 0 : (count == 5 ? kHugeValueBytes : 2000));
+    const bool is_kept = std::ranges::any_of(after->list("/").value(), [](const auto& entry) {
+      return entry.name.starts_with("db.aside-");
+    });
+    ASSERT_NE(client.call({"EXISTS", "old"}).number() == 1, is_kept);
   }
 }
 

@@ -1,11 +1,13 @@
 """Fixtures for the tests of the server as a process. ASHLAR_SERVER names the program."""
+import subprocess
+
 import pytest
 
 from cluster import Cluster
 from differential import Pair
 from servers import Ashlar, Redis
 
-pytest_plugins = ["programs"]
+pytest_plugins = ["programs", "replicas"]
 
 
 @pytest.fixture
@@ -31,6 +33,18 @@ def server(start_server):
 @pytest.fixture
 def client(server):
     return server.connect()
+
+
+@pytest.fixture
+def small_disk(tmp_path):
+    folder = tmp_path / "disk"
+    folder.mkdir()
+    mount = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=48m", "tmpfs", folder],
+                           capture_output=True)
+    if mount.returncode != 0:
+        pytest.skip("needs the right to mount")
+    yield folder
+    subprocess.run(["umount", "--lazy", folder], check=True)
 
 
 @pytest.fixture

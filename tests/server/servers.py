@@ -35,6 +35,7 @@ class Process:
         self.port = free_port()
         self.process = None
         self.clients = []
+        self.password = None
 
     def command(self):
         raise NotImplementedError

@@ -3,7 +3,6 @@ import json
 import os
 import random
 import signal
-import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -145,18 +144,6 @@ def test_sigterm_answers_every_write_that_it_has_taken(start_server):
         counts = list(results)
     assert server.process.wait(60) == 0
     assert server.start().connect()("MGET", *range(len(clients))) == [b"%d" % n for n in counts]
-
-
-@pytest.fixture
-def small_disk(tmp_path):
-    folder = tmp_path / "disk"
-    folder.mkdir()
-    mount = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=48m", "tmpfs", folder],
-                           capture_output=True)
-    if mount.returncode != 0:
-        pytest.skip("needs the right to mount")
-    yield folder
-    subprocess.run(["umount", "--lazy", folder], check=True)
 
 
 def fill(client):
