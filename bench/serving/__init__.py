@@ -1,1 +1,1 @@
-"""The parts of bench/server."""
+"""The parts of bench/server and bench/replication."""
