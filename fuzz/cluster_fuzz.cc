@@ -1,0 +1,65 @@
+// What nodes send each other and store, from any bytes. What decodes is encoded to bytes that
+// decode to the same, and the topology and the planner cope with any report that decodes.
+#include <string>
+
+#include "base/check.h"
+#include "cluster/control/plan.h"
+#include "cluster/group/entry.h"
+#include "cluster/link/envelope.h"
+#include "cluster/link/peer_handshake.h"
+#include "cluster/model/identity.h"
+#include "fuzz.h"
+
+namespace ashlar::cluster_fuzz {
+namespace {
+
+template <typename Message>
+void check_round_trip(std::string_view bytes) {
+  const Result<Message> message = Message::decode(bytes);
+  if (!message.ok()) return;
+  const std::string encoded = message->encode();
+  ASHLAR_CHECK(Message::decode(encoded).value().encode() == encoded);
+}
+
+void check_topology(std::string_view bytes) {
+  const Result<cluster::NodeReport> report = cluster::NodeReport::decode(bytes);
+  if (!report.ok()) return;
+  cluster::Topology topology;
+  topology.least_shards = 2;
+  for (cluster::NodeId id = 1; id <= 4; ++id) topology.nodes[id] = {{}, true, true, 0, {}};
+  topology.nodes[1].report = *report;
+  derive_shards({}, &topology);
+  for (const int slot : {0, 9000, cluster::kSlotCount - 1}) {
+    const cluster::ShardView* const shard = topology.of_slot(slot);
+    ASHLAR_CHECK(shard == nullptr || shard->shape.slots.contains(slot));
+  }
+  const std::optional<cluster::Step> step = plan_step(topology, UINT64_MAX);
+  ASHLAR_CHECK(!step || (topology.of_group(step->group) != nullptr && !is_settled(topology)));
+}
+
+void check_entry(std::string_view bytes) {
+  constexpr std::size_t kHeaderBytes = 9;
+  const std::string entry = cluster::EntryData::decode(bytes).encode();
+  ASHLAR_CHECK(bytes.size() < kHeaderBytes || entry == bytes);
+  ByteReader in(bytes);
+  const std::string envelope = cluster::Envelope::read(&in).encode();
+  ByteReader again(envelope);
+  ASHLAR_CHECK(cluster::Envelope::read(&again).encode() == envelope && again.ok());
+}
+
+void check(std::string_view bytes) {
+  check_round_trip<cluster::Hello>(bytes);
+  check_round_trip<cluster::NodeReport>(bytes);
+  check_round_trip<cluster::NodeTable>(bytes);
+  check_round_trip<cluster::Founding>(bytes);
+  check_topology(bytes);
+  check_entry(bytes);
+}
+
+}  // namespace
+}  // namespace ashlar::cluster_fuzz
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  ashlar::cluster_fuzz::check(ashlar::fuzz_input(data, size));
+  return 0;
+}

@@ -1,0 +1,201 @@
+// The planner against a model of a cluster in which every step takes effect at once.
+#include "cluster/control/plan.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <random>
+
+namespace ashlar::cluster {
+namespace {
+
+using StepAction = Step::Action;
+
+class ModelCluster {
+ public:
+  // Three nodes with one shard, which is then split.
+  explicit ModelCluster(int shards) {
+    for (int i = 0; i < 3; ++i) add_node();
+    topology_.least_shards = shards;
+    topology_.meta.shape.members.voters = topology_.meta.caught_up = {1, 2, 3};
+    topology_.meta.leader = 1;
+    ShardView& first = topology_.shards.emplace_back(topology_.meta);
+    first.group = 1;
+    first.shape.slots = SlotRange::all();
+    settle();
+  }
+
+  const Topology& topology() const { return topology_; }
+  NodeView& node(NodeId id) { return topology_.nodes.at(id); }
+
+  void add_node() {
+    NodeView& added = topology_.nodes[static_cast<NodeId>(topology_.nodes.size() + 1)];
+    added.is_listed = added.is_alive = true;
+    added.report.boot = 1;
+  }
+
+  void kill(NodeId id) {
+    node(id).is_alive = false;
+    const auto elect = [&](ShardView& shard) {
+      for (const ReplicaId voter : shard.shape.members.voters) {
+        if (!node(shard.leader).is_alive) shard.leader = node_of(voter);
+      }
+    };
+    elect(topology_.meta);
+    std::ranges::for_each(topology_.shards, elect);
+  }
+
+  // Takes steps until there is none. Returns how many replicas of shards were copied.
+  int settle() {
+    int copies = 0;
+    for (int steps = 0; steps < 10'000; ++steps) {
+      const std::optional<Step> step = plan_step(topology_, UINT64_MAX);
+      if (!step) return copies;
+      copies += step->action == StepAction::kAdd && step->group != kMetaGroup ? 1 : 0;
+      take(*step);
+    }
+    ADD_FAILURE() << "the planner does not come to an end";
+    return copies;
+  }
+
+  int replicas_on(NodeId id) const {
+    return static_cast<int>(std::ranges::count_if(topology_.shards, [&](const ShardView& shard) {
+      return shard.shape.members.on_node(id) != 0;
+    }));
+  }
+  int leaders_on(NodeId id) const {
+    return static_cast<int>(std::ranges::count(topology_.shards, id, &ShardView::leader));
+  }
+
+  // Between the fullest and the emptiest active node.
+  int spread(int (ModelCluster::*count)(NodeId) const) const {
+    std::vector<int> counts;
+    for (const auto& [id, each] : topology_.nodes) {
+      if (each.entry.state == NodeState::kActive) counts.push_back((this->*count)(id));
+    }
+    return std::ranges::max(counts) - std::ranges::min(counts);
+  }
+
+ private:
+  void take(const Step& step) {
+    SCOPED_TRACE(step.to_string());
+    ShardView& shard = step.group == kMetaGroup
+                           ? topology_.meta
+                           : *std::ranges::find(topology_.shards, step.group, &ShardView::group);
+    Members& members = shard.shape.members;
+    const NodeId target = node_of(step.target);
+    switch (step.action) {
+      case StepAction::kAdd:
+        EXPECT_EQ(members.on_node(target), 0U);
+        members.learners.push_back(raft::make_replica_id(target, ++births_));
+        break;
+      case StepAction::kPromote:
+        EXPECT_EQ(std::erase(members.learners, step.target), 1U);
+        members.voters.push_back(step.target);
+        break;
+      case StepAction::kRemove:
+        EXPECT_NE(target, shard.leader);
+        EXPECT_EQ(
+            std::erase(members.learners, step.target) + std::erase(members.voters, step.target),
+            1U);
+        EXPECT_GE(members.voters.size(), kReplicasPerShard);
+        break;
+      case StepAction::kTransfer:
+        EXPECT_TRUE(members.has_voter(step.target) && node(target).is_fit());
+        shard.leader = target;
+        break;
+      case StepAction::kRetire:
+        EXPECT_EQ(replicas_on(target), 0);
+        node(target).entry.state = NodeState::kRemoved;
+        break;
+      case StepAction::kSplit:
+        return split(shard);
+    }
+    shard.caught_up = members.all();
+  }
+
+  void split(ShardView& parent) {
+    ShardView child = parent;
+    child.group = static_cast<GroupId>(topology_.shards.size() + 1);
+    child.shape.slots.first += parent.shape.slots.size() / 2;
+    parent.shape.slots.last = child.shape.slots.first - 1;
+    topology_.shards.push_back(child);
+  }
+
+  Topology topology_;
+  uint64_t births_ = 0;
+};
+
+TEST(Plan, SplitsUpToTheLeastNumberAndSpreadsLeaders) {
+  const ModelCluster cluster(8);
+  ASSERT_EQ(cluster.topology().shards.size(), 8U);
+  for (const ShardView& shard : cluster.topology().shards)
+    EXPECT_EQ(shard.shape.slots.size(), 2048);
+  EXPECT_EQ(cluster.spread(&ModelCluster::leaders_on), 1);
+  EXPECT_TRUE(is_settled(cluster.topology()));
+}
+
+TEST(Plan, ANewNodeGetsItsShareAndNothingElseMoves) {
+  for (const int shards : {1, 5, 8, 64}) {
+    ModelCluster cluster(shards);
+    for (NodeId id = 4; id <= 12; ++id) {
+      SCOPED_TRACE(std::to_string(shards) + " shards, node " + std::to_string(id));
+      cluster.add_node();
+      const int copies = cluster.settle();
+      EXPECT_EQ(copies, cluster.replicas_on(id));
+      EXPECT_EQ(copies, 3 * shards / static_cast<int>(id));
+      EXPECT_LE(cluster.spread(&ModelCluster::replicas_on), 1);
+      EXPECT_LE(cluster.spread(&ModelCluster::leaders_on), 1);
+      EXPECT_TRUE(is_settled(cluster.topology()));
+    }
+  }
+}
+
+TEST(Plan, ADeadNodeKeepsItsReplicasUntilItIsRemoved) {
+  ModelCluster cluster(8);
+  cluster.add_node();
+  cluster.settle();
+  cluster.kill(1);
+  EXPECT_EQ(cluster.settle(), 0);
+  EXPECT_FALSE(is_settled(cluster.topology()));
+  cluster.node(1).entry.state = NodeState::kLeaving;
+  EXPECT_EQ(cluster.settle(), 6);
+  EXPECT_EQ(cluster.node(1).entry.state, NodeState::kRemoved);
+  EXPECT_TRUE(is_settled(cluster.topology()));
+}
+
+TEST(Plan, ADrainingOrUnwellNodeLeadsNothing) {
+  ModelCluster cluster(8);
+  cluster.node(1).entry.drained_boot = 1;
+  cluster.node(2).report.problem = "the disk is full";
+  EXPECT_EQ(cluster.settle(), 0);
+  EXPECT_EQ(cluster.leaders_on(3), 8);
+  cluster.node(1).report.boot = 2;
+  cluster.node(2).report.problem.clear();
+  cluster.settle();
+  EXPECT_EQ(cluster.spread(&ModelCluster::leaders_on), 1);
+}
+
+TEST(Plan, RandomJoinsAndRemovalsEndBalanced) {
+  std::mt19937 random(1);
+  ModelCluster cluster(24);
+  std::vector<NodeId> active{1, 2, 3};
+  for (int round = 0; round < 40; ++round) {
+    for (auto changes = 1 + random() % 2; changes > 0; --changes) {
+      if (active.size() == 3 || random() % 2 == 0) {
+        cluster.add_node();
+        active.push_back(static_cast<NodeId>(cluster.topology().nodes.size()));
+      } else {
+        std::ranges::shuffle(active, random);
+        cluster.node(active.back()).entry.state = NodeState::kLeaving;
+        active.pop_back();
+      }
+    }
+    cluster.settle();
+    ASSERT_TRUE(is_settled(cluster.topology())) << round;
+    ASSERT_LE(cluster.spread(&ModelCluster::replicas_on), 1) << round;
+  }
+}
+
+}  // namespace
+}  // namespace ashlar::cluster
