@@ -188,7 +188,7 @@ TEST_F(QuerySemanticsTest, ArithmeticKeepsDigitsThatADoubleWouldLose) {
   EXPECT_EQ(computed("1.234567890123456789", "$mul", "1.234567890123456789"),
             "1.524157875323883675019051998750191");
   EXPECT_EQ(computed("3037000499", "$mul", "3037000499"), "9223372030926249001");
-  EXPECT_EQ(computed("0.1", "$inc", "0.2"), "0.30000000000000004");
+  EXPECT_EQ(computed("0.1", "$inc", "0.2"), "0.3");
   EXPECT_EQ(computed("3037000500", "$mul", "3037000500"), "refused");
   EXPECT_EQ(computed("1e308", "$mul", "10"), "refused");
   EXPECT_EQ(computed("1.234567890123456789e308", "$mul", "10"), "refused");

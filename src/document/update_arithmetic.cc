@@ -1,7 +1,6 @@
 #include "document/update_arithmetic.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstdlib>
 #include <optional>
 #include <string>
@@ -55,12 +54,6 @@ std::string significant_digits(const JsonValue& value) {
 
 bool exceeds_double(const JsonValue& value) {
   return significant_digits(value) != significant_digits(JsonValue::number(nearest_double(value)));
-}
-
-bool needs_decimals(const JsonValue& a, const JsonValue& b) {
-  if (!is_computable(a) || !is_computable(b) || (is_whole_kind(a) && is_whole_kind(b)))
-    return false;
-  return exceeds_double(a) || exceeds_double(b);
 }
 
 Status result_out_of_range() {
@@ -165,6 +158,17 @@ Result<JsonValue> compute_in_decimal(const JsonValue& a, const JsonValue& b, Ope
   return std::move(*number);
 }
 
+// Doubles are computed from their shortest decimal text, so that 19.90 * 3 is 59.7. The result is
+// a double again, so that repeated changes do not make it longer and longer.
+template <typename Operation>
+Result<JsonValue> compute_fraction(const JsonValue& a, const JsonValue& b, Operation operation) {
+  if (exceeds_double(a) || exceeds_double(b)) return compute_in_decimal(a, b, operation);
+  ASHLAR_TRY_ASSIGN(const JsonValue result,
+                    compute_in_decimal(JsonValue::number(nearest_double(a)),
+                                       JsonValue::number(nearest_double(b)), operation));
+  return JsonValue::number(nearest_double(result));
+}
+
 // As in sums, the result may exceed int64 only if an operand does.
 Result<JsonValue> multiply_integers(const JsonValue& a, const JsonValue& b) {
   if (a.kind() == JsonValue::Kind::kInt && b.kind() == JsonValue::Kind::kInt) {
@@ -179,8 +183,11 @@ Result<JsonValue> multiply_integers(const JsonValue& a, const JsonValue& b) {
 }  // namespace
 
 Result<JsonValue> sum_for_update(const JsonValue& a, const JsonValue& b) {
-  if (is_integer_of(a, 0) || is_integer_of(b, 0) || !needs_decimals(a, b)) return add_numbers(a, b);
-  return compute_in_decimal(a, b, add_decimals);
+  if (!is_computable(a) || !is_computable(b) || is_integer_of(a, 0) || is_integer_of(b, 0) ||
+      (is_whole_kind(a) && is_whole_kind(b))) {
+    return add_numbers(a, b);
+  }
+  return compute_fraction(a, b, add_decimals);
 }
 
 Result<JsonValue> product_for_update(const JsonValue& a, const JsonValue& b) {
@@ -190,10 +197,7 @@ Result<JsonValue> product_for_update(const JsonValue& a, const JsonValue& b) {
   if (is_integer_of(a, 1)) return b;
   if (is_integer_of(b, 1)) return a;
   if (is_whole_kind(a) && is_whole_kind(b)) return multiply_integers(a, b);
-  if (needs_decimals(a, b)) return compute_in_decimal(a, b, multiply_decimals);
-  const double product = nearest_double(a) * nearest_double(b);
-  if (!std::isfinite(product)) return result_out_of_range();
-  return JsonValue::number(product);
+  return compute_fraction(a, b, multiply_decimals);
 }
 
 }  // namespace ashlar

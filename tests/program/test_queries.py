@@ -41,6 +41,21 @@ def test_numbers_keep_their_digits(ashlar):
     assert ashlar("getpath", "a:1", "balance").out.strip() == "12345678901234567.99"
 
 
+@pytest.mark.parametrize("number, change, result", [
+    ("19.90", "multiply n by 3", "59.7"),
+    ("0.1", "increment n by 0.2", "0.3"),
+    ("1.10", "increment n by -1", "0.1"),
+    ("100", "multiply n by 1.1", "110.0"),
+    ("0.3333333333333333", "multiply n by 0.3333333333333333", "0.11111111111111109"),
+    ("1e300", "increment n by 1e-300", "1e300"),
+    ("1e-300", "multiply n by 1e-300", "0.0"),
+])
+def test_fractions_are_computed_in_decimal(ashlar, number, change, result):
+    load(ashlar, {"d:1": f'{{"n": {number}}}'})
+    ashlar("update", "d: where true", change)
+    assert json.loads(stored(ashlar, "d:1"))["n"] == float(result)
+
+
 @pytest.mark.parametrize("change, tags", [
     ("addtoset t 2, t 4", "[1,2,3,4]"),
     ('pull t {"$gte": 2}', "[1]"),
