@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "ashlar/database.h"
 #include "env/sim/sim_env.h"
@@ -157,6 +158,58 @@ TEST_F(IndexCrashTest, IndexesAgreeWithTheirDocumentsAfterEveryCrash) {
   Random seeds(first_seed);
   for (uint64_t done = 0; done < images && !HasFailure(); done += kImagesOfOneSequence) {
     explore(done == 0 ? first_seed : seeds.next());
+  }
+}
+
+constexpr uint64_t kUpsertedNames = 4;
+
+// Upsert number i inserts or increments the counter i % kUpsertedNames. Returns the number of disk
+// operations before the first upsert, and after each.
+std::vector<uint64_t> run_upserts(SimEnv& env, Database& database) {
+  EXPECT_OK(database.create_index("name", {.prefix = "c:", .fields = {"name"}, .unique = true}));
+  std::vector<uint64_t> ends = {env.operation_count()};
+  for (uint64_t i = 0; i < 3 * kUpsertedNames; ++i) {
+    if (i == kUpsertedNames + 1) {
+      EXPECT_OK(database.flush());
+    }
+    EXPECT_OK(database.update_where("c:", "name = " + std::to_string(i % kUpsertedNames),
+                                    R"({"$inc":{"n":1},"$setOnInsert":{"new":true}})",
+                                    {.upsert = true}));
+    ends.push_back(env.operation_count());
+  }
+  return ends;
+}
+
+std::vector<std::string> counters_after(uint64_t upserts) {
+  std::vector<std::string> documents;
+  for (uint64_t name = 0; name < std::min(upserts, kUpsertedNames); ++name) {
+    const uint64_t count = (upserts - name - 1) / kUpsertedNames + 1;
+    documents.push_back(R"({"name":)" + std::to_string(name) + R"(,"n":)" + std::to_string(count) +
+                        R"(,"new":true})");
+  }
+  return documents;
+}
+
+TEST(UpsertCrashTest, AcknowledgedUpsertsSurviveAndTheOneInFlightIsAtomic) {
+  const uint64_t seed = test_seed();
+  SCOPED_TRACE(seed_text(seed));
+  SimEnv env(seed);
+  const auto ends = run_upserts(env, *Database::open("/db", options_on(env)).value());
+  SimRandom fates(seed);
+  SimCrash crash = env.crash_points();
+  for (uint64_t at = ends.front(); at <= ends.back() && !HasFailure(); ++at) {
+    SCOPED_TRACE("crash after operation " + std::to_string(at));
+    crash.advance_to(at);
+    const auto after = env.restart(crash.image(crash.random_fates(&fates)), seed + at);
+    auto opened = Database::open("/db", options_on(*after));
+    ASSERT_OK(opened);
+    EXPECT_EQ(problems_of(**opened), "");
+    std::vector<std::string> found;
+    for (const auto& [key, document] : (*opened)->prefix("c:")) found.emplace_back(document);
+    std::ranges::sort(found);
+    const auto done = static_cast<uint64_t>(std::ranges::upper_bound(ends, at) - ends.begin()) - 1;
+    if (found == counters_after(done + 1)) continue;
+    EXPECT_EQ(found, counters_after(done));
   }
 }
 
