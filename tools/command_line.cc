@@ -3,13 +3,16 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <iostream>
 #include <map>
+#include <sstream>
 
 #include "tools/commands/command.h"
 #include "tools/commands/habits.h"
 #include "tools/commands/suggestions.h"
 #include "tools/io/backslashes.h"
 #include "tools/io/exit_code.h"
+#include "tools/io/text.h"
 #include "tools/io/units.h"
 
 namespace ashlar::tools {
@@ -97,7 +100,9 @@ std::optional<CommandLine> parse_command_line(int argc, const char* const* argv,
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     const bool asked_for = error.get_exit_code() == 0;
-    app.exit(error);
+    std::ostringstream message;
+    app.exit(error, std::cout, message);
+    std::cerr << for_terminal(message.str());
     *exit_code = asked_for ? kExitOk : kExitUsage;
     return std::nullopt;
   }
@@ -114,7 +119,8 @@ std::optional<CommandLine> parse_command_line(int argc, const char* const* argv,
   // Where a command is expected; its own options stand behind it.
   if (!line.words.empty() && line.words.front().starts_with('-')) {
     const std::string& option = line.words.front();
-    fmt::print(stderr, "ashlar: unknown option {}{}\n'ashlar --help' lists them\n", excerpt(option),
+    fmt::print(stderr, "ashlar: unknown option {}{}\n'ashlar --help' lists them\n",
+               for_terminal(excerpt(option)),
                did_you_mean(option.substr(0, option.find('=')),
                             {std::begin(kProgramOptions), std::end(kProgramOptions)}));
     *exit_code = kExitUsage;

@@ -223,3 +223,15 @@ def test_other_escapes_keep_their_meaning_and_doubtful_ones_warn(ashlar, typed, 
 def test_a_path_that_python_would_change_gets_a_warning(ashlar):
     assert 'r"C:\\new\\table" keeps' in ashlar(r'db.set("k", "C:\new\table")').err
     assert ashlar("get", "k").out == "C:\new\table\n"
+
+
+@pytest.mark.parametrize("words", [["--memory", "{}"], ["--wait", "{}"], ["--compression", "{}"],
+                                   ["--{}"]])
+def test_errors_in_program_options_escape_control_characters(ashlar, words):
+    message = ashlar(*(word.format("\x1b[2J\u202e") for word in words), "keys", code=2).err
+    assert "\\x1b[2J\\xe2\\x80\\xae" in message
+
+
+def test_a_clause_written_as_an_option_gets_a_suggestion(ashlar):
+    message = ashlar("update", "u: where n = 1 set m = 2", "--upsert", code=2).err
+    assert "did you mean the clause 'upsert'" in message

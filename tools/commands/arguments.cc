@@ -18,6 +18,10 @@ Status unknown_option(std::string_view name, const std::vector<CommandOption>& k
     return Status::invalid_argument(fmt::format(
         "unknown option {0}; it belongs before the command: ashlar {0} ... DB COMMAND", name));
   }
+  if (name == "--upsert" || name == "--collation") {
+    return Status::invalid_argument(fmt::format(
+        "unknown option {}; did you mean the clause '{}', without dashes?", name, name.substr(2)));
+  }
   std::vector<std::string_view> names(known.size());
   std::ranges::transform(known, names.begin(), &CommandOption::name);
   const std::string meant = did_you_mean(name, names);
