@@ -31,7 +31,7 @@ def test_skipped_titles_are_reported(ashlar):
 
 
 def test_a_title_as_wide_as_the_table_gets_a_hint(ashlar):
-    assert "--header 2" in refused(ashlar, "Source,stock\nid,name\n1,bolt\n")
+    assert "--header 2" in refused(ashlar, "Source,stock\nid,name\nb1,bolt\n")
 
 
 def test_the_csv_of_mongoexport(ashlar):
@@ -159,3 +159,49 @@ def test_a_bad_row_stores_nothing_unless_it_is_skipped(ashlar, row, words):
 def test_an_unclosed_quote_does_not_take_all_memory(ashlar):
     content = b'id,a\n1,x\n2,"' + b"y" * (65 << 20)
     assert "line 3, the row has more than 64 MiB" in load(ashlar, content, code=3).err
+
+
+@pytest.mark.parametrize("content, options", [
+    ("Customers, March 2024\nid,name\n1,Ann\n2,Bo\n", []),
+    ("Customers, March 2024\r\n,\r\nid,name\r\n1,Ann\r\n2,Bo\r\n", []),
+    ("Report;Customers\nYear;2024\n\nid;name\n1;Ann\n2;Bo\n", ["--number"]),
+])
+def test_a_title_as_wide_as_the_table(ashlar, content, options):
+    assert "is the header" in load(ashlar, content, *options).err
+    assert stored(ashlar) == {"1": {"id": 1, "name": "Ann"}, "2": {"id": 2, "name": "Bo"}}
+
+
+@pytest.mark.parametrize("content", ["a,b\nx,id\ny,z\n", "a,b\n\nx,n/a\n\ny,2\n"])
+def test_one_sign_of_a_header_is_not_enough(ashlar, content):
+    load(ashlar, content, "--number")
+    assert [document["a"] for document in stored(ashlar).values()] == ["x", "y"]
+
+
+def test_notes_below_a_padded_table_are_bad_lines(ashlar):
+    content = "id,name,age\n1,Ann,3\n,,\nSource: the shop,,\nPrinted in May,,\n"
+    assert "line 4" in refused(ashlar, content)
+    load(ashlar, content, "--skip-bad", code=1)
+    assert stored(ashlar) == {"1": {"id": 1, "name": "Ann", "age": 3}}
+
+
+def test_codes_keep_their_text(ashlar):
+    names = ["phone_home", "Teléfono", "telefono", "Handy", "msisdn"]
+    load(ashlar, f'id,{",".join(names)}\n="007"{",5550100123" * len(names)}\n')
+    assert stored(ashlar) == {"007": {"id": "007", **dict.fromkeys(names, "5550100123")}}
+
+
+def test_a_point_that_may_separate_thousands_in_tsv_gets_a_warning(ashlar):
+    assert "--decimal comma" in load(ashlar, "id\tn\n1\t1.234\n2\t950\n").err
+    assert "warning" not in load(ashlar, "id\tn\n1\t1.234\n2\t9.5\n").err
+
+
+def test_a_column_with_a_dot_gets_a_note_on_how_to_query_it(ashlar):
+    assert '$["address.city"]' in load(ashlar, "id,address.city\n1,Rome\n").err
+    assert ashlar("count", 'where $["address.city"] = "Rome"').out == "1\n"
+
+
+def test_unmarked_utf16_that_is_not_recognised_is_named(ashlar):
+    content = "名前,id\nx,1\n".encode("utf-16-be")
+    assert "--encoding utf-16be" in refused(ashlar, content)
+    load(ashlar, content, "--encoding", "utf-16be")
+    assert stored(ashlar) == {"1": {"名前": "x", "id": 1}}

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from imports import json_lines, load, refused, stored
+from imports import PEOPLE, PEOPLE_BY_ID, json_lines, load, refused, stored
 
 
 def test_long_ids_and_numbers_keep_their_digits(ashlar):
@@ -71,7 +71,10 @@ def test_a_bad_first_line_of_entries_can_be_skipped(ashlar, first):
     ('{"id": 1, "a": ', "line 1, column 16", "cut short"),
     ("[1, 2]", "line 1, column 2", "an object is expected"),
     ('{"id": null}', "line 1", 'the key field "id" is empty'),
-    ('{"users": [{"id": 1}]}', "line 1", 'the elements of "users"'),
+    ('{"users": [{"id": 1}], "d": {"teams": [{"id": 2}]}}', "line 1", '"users" or "d.teams"'),
+    ('{"users": [{"id": 1}]}\n{"users": [{"id": 2}]}', "line 1", "--array FIELD"),
+    ('{"n": 1,\n "users": [{"id": NaN}]}', "line 2, column 19", "NaN"),
+    ('{"key": "l", "type": "list", "elements": ["a"], "more": true}', "line 1", "continues"),
 ])
 def test_faults_are_named_with_their_place(ashlar, content, place, words):
     message = refused(ashlar, content)
@@ -137,3 +140,51 @@ def test_mongoexport_types(ashlar):
 def test_entries_are_stored_as_written(ashlar):
     load(ashlar, '{"key": "a", "value": {"n": {"$numberLong": "1"}}}')
     assert stored(ashlar) == {"a": {"n": {"$numberLong": "1"}}}
+
+
+@pytest.mark.parametrize("wrapper, options", [
+    ('{"users": %s}', []),
+    ('{"note": "[{\\"", "tags": ["a"], "users": %s, "page": {"id": 7}}\r\n', ["--key", "id"]),
+    ('{"data": {"users": %s}}', []),
+    ('{"id": 9, "users": [{"id": 8}], "data": {"users": %s}}', ["--array", "data.users"]),
+    ('{"users": []}\n{"users": %s}\n', ["--array", "users"]),
+])
+def test_an_array_inside_an_object(ashlar, wrapper, options):
+    done = load(ashlar, wrapper % json.dumps(PEOPLE, indent=1), *options)
+    assert stored(ashlar) == PEOPLE_BY_ID
+    assert ("the documents are the elements of" in done.err) == ("--array" not in options)
+
+
+@pytest.mark.parametrize("document, options", [
+    ({"items": [{"id": 5}], "id": 1}, []),
+    ({"items": [{"id": 5}], "order": {"no": 1}}, ["--key", "order.no"]),
+    ({"items": [{"id": 5}]}, ["--format", "json", "--number"]),
+])
+def test_a_document_with_an_array_stays_whole(ashlar, document, options):
+    load(ashlar, json.dumps(document), *options)
+    assert stored(ashlar) == {"1": document}
+
+
+@pytest.mark.parametrize("content, words", [
+    ('{"people":\n[{"id": 1}]}', 'line 2, the object that ends here has no array "users"'),
+    ('[{"id": 1}]', "line 1, an object around the array"),
+    ('{"users": [], "total"', "cut short"),
+    ('{"users": [', "cut short"),
+])
+def test_a_named_array_must_be_there(ashlar, content, words):
+    assert words in refused(ashlar, content, "--array", "users")
+
+
+def test_entries_with_an_unknown_member_get_a_warning(ashlar):
+    assert "stored whole" in load(ashlar, '{"key": "a", "value": 1, "ttl": 5}').err
+
+
+@pytest.mark.parametrize("text", ["a", "a" * 3_000_000], ids=["held", "too large to hold"])
+def test_a_first_collection_of_several_lines_is_complete(ashlar, text):
+    head = {"key": "l", "type": "list"}
+    lines = [{**head, "key": "cut", "elements": ["x"], "more": True}]
+    lines += [{**head, "offset": n, "elements": [f"{text}{n}"], "more": n < 4} for n in range(5)]
+    load(ashlar, json_lines(lines), "--skip-bad", code=1)
+    exported = [json.loads(line) for line in ashlar("export").out.splitlines()]
+    elements = [(line["key"], each) for line in exported for each in line["elements"]]
+    assert elements == [("l", f"{text}{n}") for n in range(5)]

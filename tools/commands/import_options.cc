@@ -82,6 +82,7 @@ std::vector<CommandOption> import_options() {
   return {{"--key", "FIELD", "take each key from this field or column (_id, id or key)"},
           {"--prefix", "TEXT", "put TEXT before each key"},
           {"--number", "", "use the keys 1, 2, 3 and so on"},
+          {"--array", "FIELD", "JSON: the documents are in this array, as in {\"users\": […]}"},
           {"--format", "FORMAT", "json, jsonl, csv, tsv, or entries for the lines of an export"},
           {"--encoding", "NAME", "such as windows-1252 (UTF-8 or UTF-16)"},
           {"--delimiter", "CHARACTER", "CSV: the character between cells, or tab"},
@@ -111,6 +112,12 @@ Result<SourceOptions> read_source_options(const Arguments& arguments) {
     return Status::invalid_argument("give only one of --key, --number and --format entries");
   }
   ASHLAR_TRY(read_table_options(arguments, &options));
+  options.array_name = arguments.value("--array");
+  if (options.array_name.empty()) return options;
+  if (options.format == SourceFormat::kTable) {
+    return Status::invalid_argument("--array is for JSON, not for CSV or TSV");
+  }
+  if (options.format == SourceFormat::kGuess) options.format = SourceFormat::kJson;
   return options;
 }
 

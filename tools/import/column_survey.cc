@@ -57,8 +57,12 @@ bool names_code(std::string_view name, std::size_t digits) {
   }
   if (ends_with_any(letters, {"zip", "postal", "plz"})) return true;
   if (letters == "post" && name.size() > letters.size()) return true;
-  const bool is_telephone = letters == "tel" || letters == "cell" ||
-                            ends_with_any(letters, {"phone", "telefon", "mobile", "fax"});
+  // `letters` has no accented letters, so teléfono has become telfo.
+  const bool is_telephone = letters == "tel" || letters == "cell" || letters.starts_with("phone") ||
+                            letters.starts_with("telephone") || letters.starts_with("telefo") ||
+                            letters.starts_with("telfo") ||
+                            ends_with_any(letters, {"phone", "telefon", "mobile", "mobil", "handy",
+                                                    "celular", "msisdn", "whatsapp", "fax"});
   return is_telephone && digits >= kFewestTelephoneDigits;
 }
 

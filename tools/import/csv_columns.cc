@@ -44,6 +44,11 @@ std::string_view CsvColumns::text_of(std::string_view cell) const {
       cell.ends_with(')')) {
     return cell.substr(kObjectId.size(), kObjectIdDigits);
   }
+  // ="007" is how reports make a spreadsheet keep leading zeros.
+  if (!layout_.is_export && cell.size() > 3 && cell.starts_with("=\"") &&
+      cell.find('"', 2) == cell.size() - 1) {
+    return cell.substr(2, cell.size() - 3);
+  }
   const bool is_guarded = layout_.is_export && cell.starts_with('\'') && needs_formula_guard(cell);
   return is_guarded ? cell.substr(1) : cell;
 }
@@ -109,6 +114,15 @@ Status CsvColumns::choose_type(Column& column, const DecimalHints& hints,
                     "--text COLUMN",
                     cell.text, quoted_excerpt(column.name)));
   }
+  // Spreadsheets separate with tabs in every locale, so the delimiter says nothing about the mark.
+  if (const CellExample& cell = column.survey.ambiguous_cell();
+      cell.line != 0 && column.type == ColumnType::kPointNumber && hints.delimiter == '\t' &&
+      hints.given == 0 && !hints.has_points) {
+    on_note_(fmt::format(
+        "warning: {} in line {} of the column {} is read with a decimal point; if the point "
+        "separates thousands, give --decimal comma",
+        cell.text, cell.line, quoted_excerpt(column.name)));
+  }
   if (column.type != ColumnType::kText) return {};
   if (const CellExample amount = column.survey.amount_cell(); amount.line != 0) {
     on_note_(
@@ -134,6 +148,13 @@ void CsvColumns::report_types() const {
   }
   if (list.empty()) return;
   on_note_(fmt::format("columns: {}{}", list, columns_.size() > kMostReportedColumns ? ", …" : ""));
+  const auto has_dot = [](const Column& column) {
+    return column.name.find('.') != std::string::npos;
+  };
+  if (const auto dotted = std::ranges::find_if(columns_, has_dot); dotted != columns_.end()) {
+    on_note_(fmt::format("note: {0} is one field, not a nested one; in a query, write it as $[{0}]",
+                         quoted_excerpt(dotted->name)));
+  }
   if (guarded_cells_ > 0) {
     on_note_(fmt::format("the apostrophe that guards against formulas is removed from {}",
                          human_count(guarded_cells_, "cell", "cells")));

@@ -3,13 +3,16 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
+#include <span>
 #include <tuple>
 #include <utility>
 
 #include "base/try.h"
 #include "document/json_number.h"
 #include "document/utf8.h"
+#include "tools/import/cell_number.h"
 #include "tools/import/csv_parser.h"
 #include "tools/import/document_keys.h"
 
@@ -17,6 +20,7 @@ namespace ashlar::tools {
 namespace {
 
 constexpr std::size_t kSampleRows = 100;
+constexpr std::size_t kMostWideTitleRows = 5;
 // In order of preference: a rarer character is less likely to split every row evenly by chance.
 constexpr std::string_view kDelimiters = "\t;,|";
 constexpr std::string_view kDelimiterHint = "sep=";  // Excel's, alone in the first line
@@ -104,7 +108,48 @@ std::size_t used_columns(const TableSample& sample) {
   return used;
 }
 
-// Titles, comments and group names have fewer cells than the table. The header is therefore no
+// Years are common as column names.
+bool looks_like_data(const std::string& cell) {
+  const bool is_year = cell.size() == 4 && (cell.starts_with("19") || cell.starts_with("20"));
+  return !is_year && spell_number(cell).has_value();
+}
+
+// Whether some column has only numbers in `rows`.
+bool has_number_column(std::span<const SampleRow> rows, std::size_t width) {
+  for (std::size_t column = 0; column < width && !rows.empty(); ++column) {
+    const auto has_number = [&](const SampleRow& row) {
+      return column < row.cells.size() &&
+             (read_cell_number(row.cells[column], '.') || read_cell_number(row.cells[column], ','));
+    };
+    if (std::ranges::all_of(rows, has_number)) return true;
+  }
+  return false;
+}
+
+bool has_gap_between(const SampleRow& row, const SampleRow& next) {
+  uint64_t last_line = row.line;
+  for (const std::string& cell : row.cells) {
+    last_line += static_cast<uint64_t>(std::ranges::count(cell, '\n'));
+  }
+  return next.line > last_line + 1;
+}
+
+// A title such as "Customers, March 2024" can be as wide as the table. A row after the first full
+// one is the header if it has no numbers and shows two of three signs. Null if there is none.
+const SampleRow* header_below_wide_title(std::span<const SampleRow> rows, std::size_t used) {
+  for (std::size_t at = 1; at + 1 < rows.size() && at <= kMostWideTitleRows; ++at) {
+    const SampleRow& row = rows[at];
+    if (row.filled < used || std::ranges::any_of(row.cells, looks_like_data)) continue;
+    const std::array signs = {
+        row.names_key, has_gap_between(rows[at - 1], row) && !has_gap_between(row, rows[at + 1]),
+        has_number_column(rows.subspan(at + 1), row.cells.size()) &&
+            !has_number_column(rows.subspan(at), row.cells.size())};
+    if (std::ranges::count(signs, true) >= 2) return &row;
+  }
+  return nullptr;
+}
+
+// Titles, comments and group names mostly have fewer cells than the table. The header is then no
 // later than the first full row; the name of the key column decides among those before.
 const SampleRow& find_header(const TableSample& sample) {
   const std::size_t used = used_columns(sample);
@@ -117,19 +162,21 @@ const SampleRow& find_header(const TableSample& sample) {
                          row.filled >= std::min<std::size_t>(used, 2) && row.filled + 1 >= used;
     return std::pair(row.names_key, is_wide && !is_comment(row));
   };
-  return *std::ranges::max_element(sample.rows.begin(), end, {}, rank);
-}
-
-// Years are common as column names.
-bool looks_like_data(const std::string& cell) {
-  const bool is_year = cell.size() == 4 && (cell.starts_with("19") || cell.starts_with("20"));
-  return !is_year && spell_number(cell).has_value();
+  const SampleRow& best = *std::ranges::max_element(sample.rows.begin(), end, {}, rank);
+  if (best.names_key) return best;
+  const SampleRow* const later = header_below_wide_title({full, sample.rows.end()}, used);
+  return later != nullptr ? *later : best;
 }
 
 Status check_header(const SampleRow& header, const TextInput& input, const SourceOptions& options) {
   for (const std::string& name : header.cells) {
     if (const std::size_t bad = first_invalid_utf8(name); bad < name.size()) {
       return input.error_at(header.line, input.encoding_problem(name[bad]));
+    }
+    if (name.find('\0') != std::string::npos) {
+      return input.error_at(header.line,
+                            "the header has zero bytes; if the file is UTF-16, give --encoding "
+                            "utf-16le or --encoding utf-16be");
     }
   }
   if (options.header_line != 0 || header.names_key) return {};

@@ -48,11 +48,14 @@ class DataRows {
       if (row->line <= layout_.header_line) continue;
       if (!row->problem.empty()) return true;
       // Joined files repeat their header.
-      if (filled_width(row->cells) > 0 && !std::ranges::equal(row->cells, layout_.header)) {
-        return true;
-      }
+      const std::size_t width = filled_width(row->cells);
+      if (width != 1) is_below_gap_ = width == 0;
+      if (width > 0 && !std::ranges::equal(row->cells, layout_.header)) return true;
     }
   }
+
+  // Whether the last row has only its first cell, like all rows since an empty one.
+  bool is_below_gap() const { return is_below_gap_; }
 
  private:
   Result<bool> next_row(CsvRow* row) {
@@ -76,6 +79,7 @@ class DataRows {
   TextInput& input_;
   const CsvLayout& layout_;
   CsvParser parser_;
+  bool is_below_gap_ = false;
 };
 
 class CsvSource : public EntrySource {
@@ -97,7 +101,7 @@ class CsvSource : public EntrySource {
       if (interrupted()) return interrupted_error();
       ASHLAR_TRY_ASSIGN(const bool found, rows.next(&row_));
       if (!found) break;
-      ASHLAR_TRY(survey_row());
+      ASHLAR_TRY(survey_row(rows));
     }
     ASHLAR_TRY(columns_.choose_types(*input_));
     report_doubts();
@@ -108,7 +112,7 @@ class CsvSource : public EntrySource {
     ASHLAR_TRY_ASSIGN(const bool found, rows_.next(&row_));
     if (!found) return false;
     read->line = row_.line;
-    read->problem = check_row();
+    read->problem = check_row(rows_);
     if (!read->problem.ok()) return true;
     // Only JSON in a cell can make a document too deep.
     read->entry.is_document = !layout_.is_export;
@@ -126,13 +130,13 @@ class CsvSource : public EntrySource {
   bool makes_keys() const override { return true; }
 
  private:
-  Status survey_row() {
+  Status survey_row(const DataRows& rows) {
     const bool is_total = !row_.cells.empty() && names_totals(row_.cells[0]);
     // Among numbers, such a word is no value.
     if (is_total && columns_.starts_with_numbers() && first_total_line_ == 0) {
       first_total_line_ = row_.line;
     }
-    if (const Status problem = check_row(); !problem.ok()) {
+    if (const Status problem = check_row(rows); !problem.ok()) {
       return options_.skips_bad ? Status() : input_->error_at(row_.line, problem.message());
     }
     columns_.survey(row_);
@@ -141,7 +145,7 @@ class CsvSource : public EntrySource {
     return {};
   }
 
-  Status check_row() const {
+  Status check_row(const DataRows& rows) const {
     if (!row_.problem.empty()) return Status::invalid_argument(std::string(row_.problem));
     if (!::ashlar::is_utf8(row_.text)) {
       return Status::invalid_argument(
@@ -157,6 +161,11 @@ class CsvSource : public EntrySource {
     if (cells.size() == 1 && named_width_ > 1) {
       return bad_row(fmt::format("{} is not a row of {} cells; remove the line",
                                  quoted_excerpt(cells[0]), named_width_));
+    }
+    // Spreadsheets pad a note below the table with empty cells.
+    if (rows.is_below_gap() && named_width_ > 2 && cells[0].find(' ') != std::string_view::npos) {
+      return bad_row(fmt::format("{} looks like a note, not like data; remove the line",
+                                 quoted_excerpt(cells[0])));
     }
     if (first_total_line_ != 0 && row_.line >= first_total_line_ && names_totals(cells[0])) {
       return bad_row("the row looks like totals, not like data; remove it");

@@ -12,6 +12,7 @@
 #include "tools/import/json_fault.h"
 #include "tools/import/json_scanner.h"
 #include "tools/import/mongo_values.h"
+#include "tools/import/wrapped_array.h"
 #include "tools/io/collection_json.h"
 #include "tools/io/json_text.h"
 
@@ -77,13 +78,16 @@ std::string_view field_value(std::string_view json, std::string_view field) {
 
 // For {"users": [{…}, {…}]}, as web APIs answer.
 std::string wrapped_array_hint(std::string_view object) {
-  for (JsonMembers members(object); members.next();) {
-    if (!members.value().starts_with("[{")) continue;
-    return fmt::format(
-        ". If the documents are the elements of {}, import a file with only that array",
-        quoted_excerpt(members.name()));
-  }
-  return {};
+  std::vector<std::string> names = arrays_of_objects(object);
+  if (names.empty()) return {};
+  for (std::string& name : names) name = quoted_excerpt(name);
+  return fmt::format(". If the documents are the elements of {}, name it with --array FIELD",
+                     fmt::join(names, " or "));
+}
+
+// Such as {"key": "a", "value": 1, "ttl": 5}, which was probably meant as the line of an export.
+bool resembles_entry(std::string_view object) {
+  return field_value(object, "key").starts_with('"') && !field_value(object, "value").empty();
 }
 
 class JsonSource : public EntrySource {
@@ -91,7 +95,8 @@ class JsonSource : public EntrySource {
   JsonSource(std::unique_ptr<TextInput> input, SourceOptions options, OnNote on_note)
       : input_(std::move(input)),
         options_(std::move(options)),
-        keys_(options_, std::move(on_note)),
+        on_note_(std::move(on_note)),
+        keys_(options_, on_note_),
         scanner_(*input_) {
     if (options_.format == SourceFormat::kEntries) content_ = Content::kEntries;
     if (options_.numbers_keys || !options_.key_field.empty()) content_ = Content::kDocuments;
@@ -126,6 +131,12 @@ class JsonSource : public EntrySource {
       has_entries = has_entry_line(input_->buffer().view().substr(0, kSampleBytes));
     }
     content_ = has_entries ? Content::kEntries : Content::kDocuments;
+    if (!has_entries && resembles_entry(record_.text)) {
+      on_note_(fmt::format(
+          "warning: line {} has \"key\" and \"value\", but also members that an export does not "
+          "have, so each object is stored whole; --format entries names the unknown member",
+          record_.start.line));
+    }
     return {};
   }
 
@@ -207,6 +218,7 @@ class JsonSource : public EntrySource {
 
   const std::unique_ptr<TextInput> input_;
   const SourceOptions options_;
+  const OnNote on_note_;
   KeyMaker keys_;
   JsonScanner scanner_;
   JsonRecord record_;

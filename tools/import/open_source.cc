@@ -8,8 +8,10 @@
 
 #include "base/try.h"
 #include "tools/import/csv_source.h"
+#include "tools/import/document_keys.h"
 #include "tools/import/gunzip.h"
 #include "tools/import/json_source.h"
+#include "tools/import/wrapped_array.h"
 #include "tools/io/json_text.h"
 
 namespace ashlar::tools {
@@ -125,6 +127,16 @@ Result<SourceFormat> guess_format(TextInput& input) {
       "utf-16; if it is BSON, convert it with bsondump");
 }
 
+Status guess_array(TextInput& input, const OnNote& on_note, SourceOptions* options) {
+  ASHLAR_TRY_ASSIGN(options->array_name, find_wrapped_array(input.buffer(), options->key_field));
+  if (options->array_name.empty()) return {};
+  on_note(
+      fmt::format("the documents are the elements of {}, and the rest of the object is skipped; "
+                  "--format json takes the whole object as one document",
+                  quoted_excerpt(options->array_name)));
+  return {};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<EntrySource>> open_source(RawInput raw, SourceOptions options,
@@ -132,10 +144,12 @@ Result<std::unique_ptr<EntrySource>> open_source(RawInput raw, SourceOptions opt
   ASHLAR_TRY_ASSIGN(auto input, TextInput::open(std::move(raw), options.encoding));
   if (options.format == SourceFormat::kGuess) {
     ASHLAR_TRY_ASSIGN(options.format, guess_format(*input));
+    if (options.format == SourceFormat::kJson) ASHLAR_TRY(guess_array(*input, on_note, &options));
   }
   if (options.format == SourceFormat::kTable) {
     return open_csv_source(std::move(input), std::move(options), std::move(on_note));
   }
+  if (!options.array_name.empty()) input->narrow_to_array(options.array_name);
   return open_json_source(std::move(input), std::move(options), std::move(on_note));
 }
 

@@ -19,6 +19,7 @@ struct SourceOptions {
   std::string encoding;
   std::string key_field;
   std::string key_prefix;
+  std::string array_name;     // the documents are in this array inside an object
   bool numbers_keys = false;  // the keys are 1, 2, 3 and so on
   bool skips_bad = false;
 

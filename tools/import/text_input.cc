@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "tools/import/gunzip.h"
 #include "tools/import/transcode.h"
+#include "tools/import/wrapped_array.h"
 
 namespace ashlar::tools {
 namespace {
@@ -101,6 +102,10 @@ Status TextInput::rewind() {
         return bytes;
       });
   return {};
+}
+
+void TextInput::narrow_to_array(const std::string& array_name) {
+  buffer_ = std::make_unique<ReadBuffer>(only_array(std::move(buffer_), array_name, name()));
 }
 
 std::string TextInput::encoding_problem(char byte) const {

@@ -37,6 +37,9 @@ class TextInput {
   // Call it before anything is consumed. It reads all of a pipe into a spool.
   Status allow_rewind();
   Status rewind();
+  // From now on the text is only_array() of the rest. It invalidates buffer(), and excludes
+  // rewind().
+  void narrow_to_array(const std::string& array_name);
 
   // The cause and the remedy for a byte of the text that is not UTF-8.
   std::string encoding_problem(char byte) const;

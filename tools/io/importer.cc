@@ -144,7 +144,7 @@ Status Importer::add_server_key(const JsonLine& entry) {
   if (!batch_.empty()) ASHLAR_TRY(write_batch());
   server_key_line_ = line_;
   const bool has_expired = entry.expires_at_ms && *entry.expires_at_ms <= now_ms();
-  if (!has_expired) ASHLAR_TRY(open_database());
+  if (!has_expired && !server_keys_.can_hold(entry)) ASHLAR_TRY(open_database());
   Status added = server_keys_.add(entry, has_expired);
   if (added.ok() && !has_expired) {
     added_bytes_ +=

@@ -9,6 +9,24 @@
 
 namespace ashlar::tools {
 
+namespace {
+
+constexpr uint64_t kMostHeldBytes = uint64_t{8} << 20;
+
+uint64_t memory_of(const CollectionPart& part) {
+  uint64_t bytes = part.elements.size() * sizeof(redis::Element);
+  for (const redis::Element& element : part.elements) {
+    for (const std::string& text : element.texts) bytes += sizeof(std::string) + text.size();
+  }
+  return bytes;
+}
+
+}  // namespace
+
+bool ServerKeyImporter::can_hold(const JsonLine& line) const {
+  return db_ == nullptr && line.part && line.part->has_more && held_bytes_ < kMostHeldBytes;
+}
+
 bool ServerKeyImporter::is_continued_by(const JsonLine& line) const {
   return open_ && line.part && line.part->offset == open_->elements &&
          line.part->type == open_->type && line.database.value_or(0) == open_->database &&
@@ -16,6 +34,7 @@ bool ServerKeyImporter::is_continued_by(const JsonLine& line) const {
 }
 
 Status ServerKeyImporter::abandon() {
+  held_bytes_ = 0;
   const OpenCollection open = std::exchange(open_, {}).value_or(OpenCollection());
   return Status::invalid_argument(
       fmt::format("no line continues the {} at {} with \"offset\": {}; the key is left as it was",
@@ -45,7 +64,11 @@ Status ServerKeyImporter::check(const JsonLine& line) const {
 Status ServerKeyImporter::add(const JsonLine& line, bool has_expired) {
   std::optional<OpenCollection> open = std::exchange(open_, {});
   if (open) has_expired = open->has_expired;
-  if (!has_expired && db_ != nullptr) ASHLAR_TRY(write(line));
+  if (!open) {
+    held_.clear();
+    held_bytes_ = 0;
+  }
+  if (!has_expired) ASHLAR_TRY(write_or_hold(line));
   if (line.part && line.part->has_more) {
     open_ = {.database = line.database.value_or(0),
              .key = line.key,
@@ -60,6 +83,16 @@ Status ServerKeyImporter::add(const JsonLine& line, bool has_expired) {
     ++checked_keys_;
   }
   return {};
+}
+
+Status ServerKeyImporter::write_or_hold(const JsonLine& line) {
+  if (line.part && can_hold(line)) {
+    held_bytes_ += sizeof line + line.key.size() + memory_of(*line.part);
+    held_.push_back(line);
+  }
+  if (db_ == nullptr) return {};
+  for (const JsonLine& held : std::exchange(held_, {})) ASHLAR_TRY(write(held));
+  return write(line);
 }
 
 Status ServerKeyImporter::write(const JsonLine& line) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "ashlar/database.h"
 #include "tools/io/json_lines.h"
@@ -18,6 +19,10 @@ class ServerKeyImporter {
  public:
   // Until it has a database, the lines are only checked.
   void write_to(Database* db) { db_ = db; }
+
+  // Whether add() can keep the line in memory until its collection is complete. Such a line needs
+  // no database yet, so a file that starts with an incomplete collection creates none.
+  bool can_hold(const JsonLine& line) const;
 
   // Whether the last line had "more".
   bool is_unfinished() const { return open_.has_value(); }
@@ -47,11 +52,14 @@ class ServerKeyImporter {
     redis::StreamId last_id{};
   };
 
+  Status write_or_hold(const JsonLine& line);
   Status write(const JsonLine& line);
 
   Database* db_ = nullptr;
   std::optional<redis::BulkWriter> writer_;  // opened by the first line that needs it
   std::optional<OpenCollection> open_;
+  std::vector<JsonLine> held_;  // the lines of open_ that came before the database
+  uint64_t held_bytes_ = 0;
   uint64_t checked_keys_ = 0;
   uint64_t expired_keys_ = 0;
   uint64_t reported_keys_ = 0;  // of the writer's committed ones
