@@ -11,7 +11,10 @@ Status Engine::write_history(History history) {
   ASHLAR_TRY(health_.writable());
   VersionEdit edit;
   edit.history = std::move(history);
-  Status written = versions_.apply(std::move(edit), {}, memory_.publisher());
+  Status written = versions_.apply(edit, {}, memory_.publisher());
+  if (written.is(StatusCode::kNoSpace) && log_.drop_backlog()) {
+    written = versions_.apply(std::move(edit), {}, memory_.publisher());
+  }
   if (written.is(StatusCode::kNoSpace)) health_.note_write_failure(written);
   return written;
 }
@@ -39,14 +42,19 @@ Status Engine::begin_epoch() {
   return write_history(std::move(history));
 }
 
-// [HIST-1] A full disk must not keep the database from opening: the next manifest has the epoch.
+// [HIST-1] A full disk must not keep the database from being read. But a commit would pass for one
+// of the epoch before.
 Status Engine::begin_epoch_at_opening() {
   if (!versions_.has_history() || ASHLAR_MUTANT("no-epoch-at-opening")) return {};
   History history = versions_.history();
   history.begin_epoch(commits_.last_sequence(), context_.env.random());
   Status written = write_history(history);
+  if (written.is(StatusCode::kNoSpace) && log_.writer()->lend_ballast()) {
+    written = write_history(std::move(history));
+    log_.writer()->take_back_ballast();
+  }
   if (!written.is(StatusCode::kNoSpace)) return written;
-  versions_.defer_history(std::move(history));
+  health_.note_write_failure(Status::io_error("the disk is too full to record a new epoch"));
   return {};
 }
 

@@ -80,8 +80,11 @@ class FolderSwap {
       ASHLAR_TRY(env_.remove_tree(outgoing_));
       return std::string();
     }
-    if (std::string beside = folder_ + "." + label; env_.rename(outgoing_, beside).ok()) {
-      ASHLAR_TRY(env_.sync_folder(std::string(parent_folder(folder_))));
+    std::string beside = folder_;
+    while (beside.ends_with('/') || beside.ends_with("/.")) beside.pop_back();
+    beside += "." + label;
+    if (beside.find('/') != std::string::npos && env_.rename(outgoing_, beside).ok()) {
+      ASHLAR_TRY(env_.sync_folder(std::string(parent_folder(beside))));
       return beside;
     }
     std::string inside = join_path(folder_, label);

@@ -25,7 +25,7 @@ Result<SequenceNumber> sequence_of_token(const Engine& engine, std::string_view 
   }
   if (history.includes(position, last)) return position.sequence;
   if (history.origin == 0 && !history.epochs.empty() &&
-      position.sequence < history.epochs.front().base) {
+      position.sequence <= history.epochs.front().base) {
     return Status::not_found("the token is too old: its epoch is forgotten");
   }
   return Status::invalid_argument(
@@ -69,6 +69,11 @@ Result<std::optional<ChangeSet>> ChangeReader::read() {
     return add(operation, &set.changes);
   }));
   ASHLAR_TRY_ASSIGN(const History history, watch_ ? watch_->current() : engine_.history());
+  // A replica may have replaced the folder's files under a read-only database.
+  if (watch_ && position_.epoch != history.origin &&
+      !history.includes(position_, kMaximumSequence)) {
+    return Status::not_found("the folder has another history now");
+  }
   position_ = history.position_of(frame->sequence);
   set.token = token();
   return std::optional(std::move(set));

@@ -121,7 +121,7 @@ TEST(VersionEdit, AnExpiryWithoutItsTableIsDamage) {
 
 TEST(VersionEdit, AnUnknownFieldIsOfANewerVersion) {
   std::string bytes = full_edit().encode();
-  append_varint(&bytes, 17);
+  append_varint(&bytes, 18);
   append_varint(&bytes, 0);
   EXPECT_TRUE(VersionEdit::decode(bytes).status().is(StatusCode::kUnsupported));
 }

@@ -219,14 +219,6 @@ History VersionSet::history() const {
   return history_.epochs.empty() ? History{database_id_, {}} : history_;
 }
 
-void VersionSet::defer_history(History history) {
-  const std::lock_guard apply_lock(apply_mutex_);
-  VersionEdit edit;
-  edit.history = std::move(history);
-  note(edit);
-  manifest_.reset();
-}
-
 VersionEdit VersionSet::describe(const State& state) const {
   VersionEdit whole = state.whole();
   whole.has_collection_format = has_collection_format();

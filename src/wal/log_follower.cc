@@ -8,15 +8,38 @@
 #include "wal/log_segment.h"
 
 namespace ashlar {
+namespace {
+
+// The segments from number `first` on; an error if any of their headers is not in order.
+Result<SegmentListing> list_segments_from(Env& env, const std::string& folder, uint64_t first) {
+  ASHLAR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, env.list(folder));
+  SegmentListing listing;
+  for (const DirectoryEntry& entry : entries) {
+    const std::optional<uint64_t> number = parse_segment_name(entry.name);
+    if (!number || *number < first) continue;
+    ASHLAR_TRY_ASSIGN(const auto file, env.open_file(segment_path(folder, *number), {}));
+    ASHLAR_TRY_ASSIGN(const std::optional<SegmentHeader> header, read_segment_header(*file));
+    if (!header) continue;
+    if (header->info.number != *number) return Status::busy(entry.name + " was renamed");
+    listing.segments.push_back(header->info);
+  }
+  std::ranges::sort(listing.segments, {}, &SegmentInfo::number);
+  return listing;
+}
+
+}  // namespace
 
 Status LogFollower::gone() const {
   return Status::not_found("the WAL no longer has commit " + std::to_string(last_ + 1));
 }
 
-// The writer may remove a segment, or write its header, while the headers are read.
+// Without the segments before the present one, which may be a thousand. The writer may remove a
+// segment, or write its header, while the headers are read.
 Result<LogChain> LogFollower::list() {
   constexpr int kAttempts = 50;
-  Result<SegmentListing> listing = list_segments(env_, folder_);
+  Result<SegmentListing> listing =
+      list_segments_from(env_, folder_, segment_ == nullptr ? 0 : link_.info.number);
+  if (!listing.ok()) listing = list_segments(env_, folder_);
   for (int attempt = 1; attempt < kAttempts && !listing.ok(); ++attempt) {
     env_.sleep(std::chrono::milliseconds(1));
     listing = list_segments(env_, folder_);
@@ -94,32 +117,51 @@ Result<bool> LogFollower::read_again(VerifiedFrame* frame, uint64_t end) {
 }
 
 Result<bool> LogFollower::change_segment() {
-  ASHLAR_TRY_ASSIGN(const LogChain chain, list());
-  for (const ChainLink& link : chain.links) {
+  const auto continues = [this](const ChainLink& link) {
     // A generation may end anywhere in the block before the next one.
     const bool is_same = link.info.generation == link_.info.generation;
-    const bool continues = link.info.start == (is_same ? position_ : log_block_up(position_));
-    if (link.info == link_.info || !continues) continue;
-    // The rest of the present block may have been written since it was read.
-    if (VerifiedFrame frame; position_ < link.info.start) {
+    return link.info != link_.info &&
+           link.info.start == (is_same ? position_ : log_block_up(position_));
+  };
+  const auto shows_next_commit = [this](const ChainLink& link) {
+    return link.info.first_sequence > last_ + 1;
+  };
+  for (bool is_overdue = false;; is_overdue = true) {
+    ASHLAR_TRY_ASSIGN(const LogChain chain, list());
+    const auto following = std::ranges::find_if(chain.links, continues);
+    const bool is_followed = following != chain.links.end();
+    const bool is_listed = std::ranges::count(chain.links, link_.info, &ChainLink::info) > 0;
+    if (!is_followed && is_listed) {
+      if (is_overdue) return gone();
+      if (std::ranges::none_of(chain.links, shows_next_commit)) return false;
+    }
+    // The writer may have gone on in the present segment before the listing.
+    VerifiedFrame frame;
+    if (position_ < link_.end) {
       ASHLAR_TRY_ASSIGN(const bool has_frame, read_again(&frame, UINT64_MAX));
       if (has_frame) return true;
     }
-    ASHLAR_TRY(enter(link, link.info.start));
+    if (!is_followed && is_listed) continue;
+    // What was released need not have held a commit, so the next one is sought again.
+    Status entered = is_followed ? enter(*following, following->info.start) : gone();
+    if (!entered.is(StatusCode::kNotFound)) ASHLAR_TRY(entered);
+    if (!entered.ok()) segment_.reset();
     return true;
   }
-  if (std::ranges::count(chain.links, link_.info, &ChainLink::info) == 0) return gone();
-  return false;
 }
 
 Result<std::optional<LogFrame>> LogFollower::next(uint64_t end) {
-  if (segment_ == nullptr) {
-    Status sought = seek();
-    if (!sought.ok()) segment_.reset();
-    ASHLAR_TRY(sought);
-  }
+  // The writer may remove a segment between its listing and its opening.
+  constexpr int kSeekAttempts = 3;
   VerifiedFrame frame;
-  while (position_ < end) {
+  while (true) {
+    for (int attempt = 1; segment_ == nullptr; ++attempt) {
+      Status sought = seek();
+      if (sought.ok()) break;
+      segment_.reset();
+      if (!sought.is(StatusCode::kNotFound) || attempt == kSeekAttempts) return sought;
+    }
+    if (position_ >= end) break;
     ASHLAR_TRY_ASSIGN(const bool found, read(&frame, end));
     if (!found) {
       ASHLAR_TRY_ASSIGN(const bool changed, change_segment());

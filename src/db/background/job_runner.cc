@@ -138,7 +138,9 @@ Status JobRunner::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64
     // A merge may have left hundreds of files to be removed: writers would wait for it.
     memory_.schedule_collection();
   };
-  ASHLAR_TRY(flush_memtable(job, request, &report));
+  Status flushed = flush_memtable(job, request, &report);
+  if (flushed.is(StatusCode::kNoSpace)) log_.drop_backlog();
+  ASHLAR_TRY(flushed);
   view.reset();
   if (tree.owns_lock()) tree.unlock();
   finish_flush(*memtable, log_start, report, running.succeed());
@@ -215,6 +217,7 @@ Status JobRunner::run_one_merge(const MergePlan& plan, bool* met_damage) {
   // Long keys and range tombstones leave megabytes of freed buffers, which glibc keeps resident.
   if (pools_.excess_metadata_bytes() > 0) malloc_trim(0);
 #endif
+  if (status.is(StatusCode::kNoSpace) && !plan.optional) log_.drop_backlog();
   *met_damage = report.met_damage;
   counters_.merge_bytes_read.fetch_add(report.bytes_read, std::memory_order_relaxed);
   counters_.merge_bytes_written.fetch_add(report.bytes_written, std::memory_order_relaxed);

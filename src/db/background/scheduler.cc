@@ -133,7 +133,8 @@ Status Scheduler::run_with_ballast(const std::function<Status()>& job) {
   if (!status.is(StatusCode::kNoSpace)) return status;
   {
     const BorrowedBallast ballast(log_.writer());
-    if (ballast.is_there()) status = job();
+    // With a history, the failed job has given up the backlog.
+    if (ballast.is_there() || versions_.has_history()) status = job();
   }
   wake();  // for commits that wait until it is back
   return status;

@@ -7,6 +7,23 @@
 #include "version/file_names.h"
 
 namespace ashlar {
+namespace {
+
+// Each opening leaves a segment, and every later one reads its header.
+constexpr uint64_t kMostKeptGenerations = 1000;
+
+// The last segment of a generation is truncated, while its positions go on to its capacity.
+uint64_t bytes_of_last_segment(Env& env, std::string_view folder, const SegmentInfo& info) {
+  const auto file = env.open_file(join_path(folder, segment_name(info.number)), {});
+  return file.ok() ? (*file)->size().value_or(info.capacity) : info.capacity;
+}
+
+uint64_t extended_limit(uint64_t limit, const std::multiset<uint64_t>& extensions) {
+  const bool is_extended = !extensions.empty() && !ASHLAR_MUTANT("backlog-not-extended");
+  return limit + (is_extended ? *extensions.rbegin() : 0);
+}
+
+}  // namespace
 
 LogBacklog::Extension::Extension(LogBacklog& backlog, uint64_t bytes)
     : backlog_(backlog), bytes_(bytes) {
@@ -45,26 +62,40 @@ void LogBacklog::keep_value_file(const std::string& path, uint64_t number, uint6
   // A crash may have taken the number back.
   if (value_bytes_.erase(number) > 0) remove_if_possible(env_, link);
   if (env_.create_folder(folder_).ok() && env_.link(path, link).ok()) value_bytes_[number] = bytes;
+  // Commits that fail bring no flush, which would prune their files.
+  const uint64_t limit = extended_limit(limit_bytes_, extensions_);
+  uint64_t kept = 0;
+  for (const auto& value : value_bytes_) kept += value.second;
+  while (!value_bytes_.empty() && kept - value_bytes_.begin()->second >= limit) {
+    const auto oldest = value_bytes_.extract(value_bytes_.begin());
+    remove_if_possible(env_, join_path(folder_, file_name(FileType::kValues, oldest.key())));
+    kept -= oldest.mapped();
+  }
 }
 
 // Newest first, by file number. A segment gets its number while its predecessor is in use, so its
 // last commit is older than the number of the second segment after it.
 uint64_t LogBacklog::prune(const std::vector<SegmentInfo>& segments, uint64_t end, bool keeps_any) {
   const Locked lock(mutex_);
-  const bool is_extended = !extensions_.empty() && !ASHLAR_MUTANT("backlog-not-extended");
-  const uint64_t limit = keeps_any ? limit_bytes_ + (is_extended ? *extensions_.rbegin() : 0) : 0;
+  const uint64_t limit = keeps_any ? extended_limit(limit_bytes_, extensions_) : 0;
   uint64_t kept = 0;
   uint64_t from = end;
   auto value = value_bytes_.rbegin();
+  const auto no_value = value_bytes_.rend();
   const auto keep_values_above = [&](uint64_t number) {
-    for (; value != value_bytes_.rend() && value->first > number && kept < limit; ++value) {
+    for (; value != no_value && value->first > number && kept < limit; ++value) {
       kept += value->second;
     }
   };
   for (std::size_t i = segments.size(); i-- > 0 && kept < limit;) {
     if (i + 2 < segments.size()) keep_values_above(segments[i + 2].number);
     if (kept >= limit || segments[i].start >= from) continue;
-    kept += from - segments[i].start;
+    uint64_t bytes = from - segments[i].start;
+    if (i + 1 == segments.size() || segments[i + 1].generation != segments[i].generation) {
+      bytes = std::min(bytes, bytes_of_last_segment(env_, parent_folder(folder_), segments[i]));
+      bytes = std::max(bytes, limit / kMostKeptGenerations);
+    }
+    kept += bytes;
     from = segments[i].start;
   }
   if (!segments.empty()) keep_values_above(segments.front().number);

@@ -118,29 +118,46 @@ Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence) {
   ASHLAR_CHECK(end.position >= versions_.log_bounds().synced);
   first.position = end.position;
   first.next_sequence = next_sequence;
-  // [ARCHIVE-1] A crash may have kept what is finished from the archive.
-  for (const SegmentInfo& info : end.finished) {
-    ASHLAR_TRY(archive(versions_.path_of(FileType::kLog, info.number)));
-  }
-  set_backlog_limit(context_.options.log_retention);
-  std::vector<SegmentInfo> kept;
-  if (versions_.has_history()) {
-    ASHLAR_TRY(backlog_.load());
-    kept = end.finished;
-  }
-  kept.insert(kept.end(), end.segments.begin(), end.segments.end());
   for (const uint64_t number : end.leftovers) {
-    if (std::ranges::count(kept, number, &SegmentInfo::number) > 0) continue;
+    if (std::ranges::count(end.finished, number, &SegmentInfo::number) > 0) continue;
     ASHLAR_TRY(context_.env.remove(versions_.path_of(FileType::kLog, number)));
   }
-  ASHLAR_TRY_ASSIGN(
-      log_, LogWriter::create(
-                context_.env, context_.path, log_options, first,
-                [this] { return versions_.new_file_number(); }, std::move(kept), &pools_.budget));
+  set_backlog_limit(context_.options.log_retention);
+  if (versions_.has_history()) ASHLAR_TRY(backlog_.load());
+  std::vector<SegmentInfo> kept = end.finished;
+  kept.insert(kept.end(), end.segments.begin(), end.segments.end());
+  // A database that is only ever opened briefly has no flush to prune the backlog.
+  const auto create = [&](bool keeps_backlog) -> Status {
+    const uint64_t from =
+        versions_.has_history() ? backlog_.prune(kept, end.position, keeps_backlog) : UINT64_MAX;
+    while (kept.size() > end.segments.size() && kept[1].start <= from) {
+      const std::string path = versions_.path_of(FileType::kLog, kept.front().number);
+      ASHLAR_TRY(archive(path));  // [ARCHIVE-1] A crash may have kept it from the archive.
+      ASHLAR_TRY(context_.env.remove(path));
+      kept.erase(kept.begin());
+    }
+    ASHLAR_TRY_ASSIGN(log_,
+                      LogWriter::create(
+                          context_.env, context_.path, log_options, first,
+                          [this] { return versions_.new_file_number(); }, kept, &pools_.budget));
+    return {};
+  };
+  Status created = create(true);
+  if (created.is(StatusCode::kNoSpace) && versions_.has_history()) created = create(false);
+  ASHLAR_TRY(created);
   if (!context_.options.log_archive.empty()) {
     log_->set_archive([this](const std::string& segment) { return archive_->add(segment); });
   }
-  archive_finished(end.segments);
+  if (!archive_ || kept.empty()) return {};
+  // Adding a segment again compares all its bytes. For the backlog that waits until its removal.
+  std::erase_if(kept, [&](const SegmentInfo& info) {
+    return info.start < end.segments.front().start &&
+           context_.env.is_name_taken(segment_path(context_.options.log_archive, info.number));
+  });
+  archive_finished(kept);
+  if (kept.size() > end.segments.size()) return {};
+  const Locked lock(mutex_);
+  archived_end_ = end.segments.front().start;
   return {};
 }
 
@@ -177,8 +194,12 @@ void LogRetention::archive_finished(const std::vector<SegmentInfo>& segments) {
 
 void LogRetention::archive_rest() {
   if (!archive_) return;
-  const auto left = list_segments(context_.env, context_.path);
-  if (left.ok()) archive_finished(left->segments);
+  auto left = list_segments(context_.env, context_.path);
+  if (!left.ok()) return;
+  const Locked lock(mutex_);
+  const uint64_t archived = archived_end_;
+  std::erase_if(left->segments, [&](const SegmentInfo& info) { return info.start < archived; });
+  archive_finished(left->segments);
 }
 
 LogStatistics LogRetention::statistics() const {
