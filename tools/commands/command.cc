@@ -13,10 +13,10 @@ namespace {
 
 std::vector<Command> assemble() {
   std::vector<Command> commands;
-  for (auto family :
-       {key_commands, range_commands, document_commands, query_commands, change_commands,
-        index_commands, lifetime_commands, transaction_commands, transfer_commands, care_commands,
-        bench_commands, sim_commands, backup_commands, inspect_commands, shell_commands}) {
+  for (auto family : {key_commands, range_commands, document_commands, query_commands,
+                      change_commands, watch_commands, index_commands, lifetime_commands,
+                      transaction_commands, transfer_commands, care_commands, bench_commands,
+                      sim_commands, backup_commands, inspect_commands, shell_commands}) {
     std::ranges::move(family(), std::back_inserter(commands));
   }
   return commands;

@@ -62,6 +62,7 @@ std::vector<Command> range_commands();
 std::vector<Command> document_commands();
 std::vector<Command> query_commands();
 std::vector<Command> change_commands();
+std::vector<Command> watch_commands();
 std::vector<Command> index_commands();
 std::vector<Command> lifetime_commands();
 std::vector<Command> transaction_commands();

@@ -11,7 +11,7 @@ _ashlar() {
   case $previous in
     --durability) mapfile -t COMPREPLY < <(compgen -W 'disk process' -- "$word"); return ;;
     --compression) mapfile -t COMPREPLY < <(compgen -W 'none lz4 snappy zstd' -- "$word"); return ;;
-    --memory | --wait) return ;;
+    --memory | --wait | --after) return ;;
     --encoding) mapfile -t COMPREPLY < <(compgen -W 'utf-8 utf-16 windows-1252' -- "$word"); return ;;
     --decimal) mapfile -t COMPREPLY < <(compgen -W 'point comma' -- "$word"); return ;;
     --output)

@@ -29,6 +29,14 @@ void print_table(const TablePlacement& placement, const PrintLine& print) {
       table.smallest_sequence, table.largest_sequence));
 }
 
+void print_history(const History& history, const PrintLine& print) {
+  print(fmt::format("  format version {}, history from origin {:016x}", kHistoryFormat,
+                    history.origin));
+  for (const Epoch& epoch : history.epochs) {
+    print(fmt::format("  epoch {:016x} begins after sequence {}", epoch.id, epoch.base));
+  }
+}
+
 void print_edit(const VersionEdit& edit, const PrintLine& print) {
   if (edit.has_collection_format) print(fmt::format("  format version {}", kCollectionFormat));
   if (edit.database_id) print(fmt::format("  database id {:016x}", *edit.database_id));
@@ -36,6 +44,7 @@ void print_edit(const VersionEdit& edit, const PrintLine& print) {
   print_number(print, "last sequence in tables", edit.last_sequence);
   print_number(print, "the log is needed from position", edit.log_start);
   print_number(print, "the log was on disk up to position", edit.log_synced);
+  if (edit.history) print_history(*edit.history, print);
   for (const uint64_t number : edit.removed_partitions) {
     print(fmt::format("  remove partition {}", number));
   }
