@@ -1,0 +1,26 @@
+// A history and a feed's token from any bytes: refused, or encoded again to the same meaning. A
+// history includes the positions that it gives out, also after a new epoch.
+#include <algorithm>
+
+#include "base/check.h"
+#include "feed/token.h"
+#include "fuzz.h"
+#include "version/history.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace ashlar;
+  const std::string_view input = fuzz_input(data, size);
+  if (const Result<Position> position = parse_token(input); position.ok()) {
+    ASHLAR_CHECK(parse_token(token_of(*position)).value() == *position);
+  }
+  Result<History> history = History::decode(input);
+  if (!history.ok()) return 0;
+  history->begin_epoch(size, size);
+  ASHLAR_CHECK(History::decode(history->encode()).value() == *history);
+  for (const Epoch& epoch : history->epochs) {
+    const Position position = history->position_of(epoch.base + 1);
+    const bool is_ambiguous = std::ranges::count(history->epochs, position.epoch, &Epoch::id) > 1;
+    ASHLAR_CHECK(is_ambiguous || history->includes(position, UINT64_MAX));
+  }
+  return 0;
+}
