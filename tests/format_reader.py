@@ -644,6 +644,15 @@ class Manifest:
             at += 8 + length
         require(at > 16, self.path, at, "no state")
 
+    def read_history(self, fields):
+        fields.fixed("Q")  # origin
+        epochs = []
+        while fields.left():
+            epochs.append((fields.varint(), fields.fixed("Q")))
+        bases = [base for base, _ in epochs]
+        require(bases == sorted(bases) and len(epochs) <= 1000 and all(id_ for _, id_ in epochs),
+                self.path, fields.base, "epochs")
+
     def apply(self, fields):
         added_tables, added_values = set(), set()
         while fields.left():
@@ -666,6 +675,8 @@ class Manifest:
             elif tag == 16:
                 self.format_version = fields.varint()
                 require(self.format_version == 3, self.path, fields.base + fields.at, "version")
+            elif tag == 17:
+                self.read_history(Fields(fields.prefixed(), self.path, fields.base + fields.at))
             elif tag == 12:
                 added_values.add([fields.varint() for _ in range(6)][0])
             else:

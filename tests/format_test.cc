@@ -94,6 +94,30 @@ INSTANTIATE_TEST_SUITE_P(Version1, FormatCorpus,
                          testing::Values("v1/none", "v1/lz4", "v1/lz4_packed", "v1/snappy",
                                          "v1/zstd"));
 INSTANTIATE_TEST_SUITE_P(Version3, FormatCorpus, testing::Values("v3/collections"));
+INSTANTIATE_TEST_SUITE_P(Version4, FormatCorpus, testing::Values("v4/history"));
+
+// The file of tokens has one for each value that the key "fed" had, oldest first.
+TEST(FormatHistory, StoredTokensResume) {
+  const TemporaryFolder folder;
+  const std::string archive = std::string(ASHLAR_FORMAT_CORPUS) + "/v4/history.tar.gz";
+  ASSERT_EQ(std::system(("tar -xzf '" + archive + "' -C '" + folder.path() + "'").c_str()), 0);
+  const auto database = Database::open(folder / "history");
+  ASSERT_OK(database);
+  std::ifstream tokens(folder / "history.tokens");
+  std::string before;
+  std::string token;
+  std::size_t bytes = 0;
+  ASSERT_TRUE(tokens >> before >> bytes);
+  int count = 0;
+  for (; tokens >> token >> bytes; before = token, ++count) {
+    auto feed = (*database)->changes({.prefix = "fed", .after = before});
+    ASSERT_OK(feed);
+    const ChangeSet commit = feed->next(std::chrono::milliseconds(0)).value().value_or(ChangeSet());
+    ASSERT_EQ(commit.token, token);
+    EXPECT_EQ(commit.changes.at(0).value, std::string(bytes, 'v'));
+  }
+  EXPECT_EQ(count, 6);
+}
 
 }  // namespace
 }  // namespace ashlar::format_test

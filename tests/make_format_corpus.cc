@@ -5,6 +5,7 @@
 //
 // Each line of an .entries file is a key and its value in hexadecimal; an empty value is "-".
 // FOLDER/collections has format version 3, and a .heads file of the same form beside it.
+// FOLDER/history has format version 4, and a .tokens file: a token and a value's length a line.
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
@@ -121,6 +122,30 @@ void make_collections(const std::string& folder) {
   std::filesystem::remove_all(living);
 }
 
+// Three epochs. The huge values are overwritten, so that only the backlog has them.
+void make_history(const std::string& folder) {
+  const std::string living = folder + ".living";
+  std::ofstream tokens(folder + ".tokens");
+  for (int opening = 0; opening < 3; ++opening) {
+    auto database = Database::open(living, {.memory_budget = Options::kMinimumMemoryBudget});
+    require(status_of(database));
+    Database& db = **database;
+    for (int i = 0; i < 40; ++i) require(db.set(std::to_string(100 * opening + i), "plain"));
+    if (opening == 0) tokens << db.changes().value().token() << " 0\n";
+    for (const std::size_t bytes : {std::size_t{1'100'000}, std::size_t{5}}) {
+      require(db.set("fed", std::string(bytes, 'v')));
+      tokens << db.changes().value().token() << ' ' << bytes << '\n';
+    }
+    if (opening < 2) {
+      require(db.compact());
+      continue;
+    }
+    copy_as_killed(db, folder);
+    write_entries(db, folder + ".entries");
+  }
+  std::filesystem::remove_all(living);
+}
+
 }  // namespace
 }  // namespace ashlar
 
@@ -137,5 +162,6 @@ int main(int argument_count, char** arguments) {
   ashlar::make(folder + "/snappy", Compression::kSnappy);
   ashlar::make(folder + "/zstd", Compression::kZstd);
   ashlar::make_collections(folder + "/collections");
+  ashlar::make_history(folder + "/history");
   return 0;
 }
