@@ -34,16 +34,10 @@ def test_the_ending_chooses_a_table_with_a_column_for_each_field(ashlar, command
         ["c", "", "", "", "", "alone"]]
 
 
-def test_find_keeps_its_two_columns_unless_fields_are_requested(ashlar):
-    fill(ashlar, {"a": {"n": 1}})
-    assert ashlar("find", "--format", "csv").stdout == b'key,value\r\na,"{""n"":1}"\r\n'
-    assert ashlar("find", "--format", "csv", "--fields").stdout == b"key,n\r\na,1\r\n"
-
-
-@pytest.mark.parametrize("command", [["export"], ["find", "--fields"]])
+@pytest.mark.parametrize("command", ["export", "find"])
 def test_a_field_of_the_last_document_gets_its_column(ashlar, command):
     fill(ashlar, {**{f"{n:04}": {"a": "x" * 3000} for n in range(1000)}, "last": {"b": 1}})
-    rows = rows_of(gzip.decompress(ashlar(*command, "--format", "csv", "--gzip").stdout))
+    rows = rows_of(gzip.decompress(ashlar(command, "--format", "csv", "--gzip").stdout))
     assert rows == [["key", "a", "b"], *[[f"{n:04}", "x" * 3000, ""] for n in range(1000)],
                     ["last", "", "1"]]
 
@@ -95,7 +89,7 @@ def test_a_failed_query_leaves_no_file(ashlar):
     assert stored(ashlar) == {"a": 1}
 
 
-@pytest.mark.parametrize("command", [["export"], ["find", "--fields"], ["find", "select t, n"]])
+@pytest.mark.parametrize("command", [["export"], ["find"], ["find", "select t, n"]])
 def test_formulas_are_guarded(ashlar, command):
     texts = ["=1+2", "+44 20 7946 0000", "-x", "@SUM(A1)", "\t=1", " =1", "'=1"]
     fill(ashlar, {f"={at}": {"t": text, "n": -5} for at, text in enumerate(texts)})

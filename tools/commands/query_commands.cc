@@ -108,11 +108,6 @@ Outcome find(Session& session, const Arguments& arguments) {
   for (const std::string& field : query.options.fields) {
     ASHLAR_TRY_ASSIGN(shape.columns.emplace_back(), field_column(field));
   }
-  // Scripts rely on the columns key and value in plain --format csv.
-  const bool wants_fields = arguments.has("--fields") || arguments.has("--output");
-  if (format == RowFormat::kCsv && shape.has_value && shape.columns.empty() && !wants_fields) {
-    shape.columns.push_back({.title = "value", .is_whole = true});
-  }
   // Columns read their own fields. A projection would move the elements that they select by
   // position.
   if (format != RowFormat::kLines && shape.has_value && query.options.without.empty()) {
@@ -208,7 +203,6 @@ std::vector<Command> query_commands() {
        .maximum_words = 1,
        .options = {kFormatOption,
                    {"--keys", "", "only the keys"},
-                   {"--fields", "", "CSV: a column for each field, instead of one for the value"},
                    {"--token", "", "say at the end how to go on: after TOKEN"},
                    kOutputOption,
                    kGzipOption,
