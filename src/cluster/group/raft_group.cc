@@ -63,7 +63,8 @@ ReplicaReport RaftGroup::report() {
   }
   if (!is_running() || !leads()) return report;
   for (const raft::MemberProgress& member : node_->progress()) {
-    if (member.id == replica_->id ||
+    // After a lost connection Raft probes a member until the next write, even if it lacks nothing.
+    if (member.last_index == log_->last_index() || member.id == replica_->id ||
         (member.is_replicating && member.last_index + 1 >= log_->first_index() &&
          log_->bytes_from(member.last_index + 1) <= kCaughtUpBytes)) {
       report.caught_up.push_back(member.id);
