@@ -156,6 +156,7 @@ void ClusterNode::connect_controls() {
 void ClusterNode::add_commands() {
   redis::CommandTable* const table = context_->server.commands.get();
   add_discovery_commands(table, &*view_);
+  add_script_broadcast(&router_->wide_commands(), &*view_);
   add_operator_commands(table, &*view_);
   add_peer_commands(table, &*view_);
 }

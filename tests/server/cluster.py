@@ -9,6 +9,7 @@ class Node(Ashlar):
     def __init__(self, folder):
         super().__init__(folder)
         self.cluster_port = free_port()
+        self.password = None
 
     @property
     def cluster_address(self):
@@ -16,8 +17,9 @@ class Node(Ashlar):
 
     def call(self, *arguments):
         """Runs one command on a connection of its own."""
-        client = Client(self.port, 3)
+        client = Client(self.port)
         try:
+            client("HELLO", 3, *(["AUTH", "default", self.password] if self.password else []))
             return client(*arguments)
         finally:
             client.close()
@@ -57,6 +59,13 @@ class Cluster:
                  *flags, *self.flags)
         node.flags = [str(flag) for flag in flags]
 
+    def require_password(self, password):
+        """Before start(). Node.call() then logs in; other clients must do so themselves."""
+        (self.folder / "password").write_text(password)
+        for node in self.nodes:
+            node.password = password
+            node.flags += ["--password-file", str(self.folder / "password")]
+
     def start(self):
         for node in self.nodes:
             node.start()
@@ -89,6 +98,24 @@ class Cluster:
 
     def status(self):
         return text_of(self.running()[0].call("ASH.CLUSTER", "STATUS"))
+
+    def shards(self):
+        """The rows of STATUS, each split into shard, slots, leader, voters, learners, term, …"""
+        return [line.split() for line in self.status().split("\n\n")[1].splitlines()[1:-1]]
+
+    def tolerate_elections(self, check):
+        """Runs check(), and again if it fails while a slow host causes an election."""
+        def leaders():
+            self.settle()
+            return [(row[0], row[2], row[5]) for row in self.shards()]
+
+        for attempts_left in (3, 2, 1, 0):
+            before = leaders()
+            try:
+                return check()
+            except Exception:
+                if not attempts_left or leaders() == before:
+                    raise
 
     def leader_of(self, key):
         node = self.running()[0]

@@ -7,6 +7,8 @@ namespace ashlar::cluster {
 
 // CLUSTER, READONLY, ASH.SHARD, and what takes the place of ROLE, WAIT and REPLICAOF.
 void add_discovery_commands(redis::CommandTable* table, const ClusterView* view);
+// SCRIPT LOAD and SCRIPT FLUSH for all nodes, among the router's wide commands.
+void add_script_broadcast(redis::CommandTable* wide, const ClusterView* view);
 // ASH.CLUSTER, for operators.
 void add_operator_commands(redis::CommandTable* table, const ClusterView* view);
 // ASH.META and ASH.RAFT, which nodes send each other.

@@ -33,14 +33,29 @@ std::vector<NodeId> listed_nodes(const Topology& topology, const ShardView& shar
   return nodes;
 }
 
+// node-redis gives each address one role. If it reads from replicas, it would overlook a master
+// that is first listed as a replica, and reconnect whenever a row changes the role.
+bool needs_single_roles(const Call& call) {
+  const redis::ClientRecord& record = *redis::client_of(call).record;
+  const Locked lock(record.mutex);
+  return record.labels.library_name.starts_with("node-redis");
+}
+
 Status slots(const ClusterView& view, Call& call) {
   const auto topology = view.context.directory.topology();
   Reply& reply = call.reply;
   const std::size_t begin = reply.position();
   std::size_t count = 0;
+  std::set<NodeId> only_masters;
+  if (needs_single_roles(call)) {
+    for (const ShardView& shard : topology->shards) only_masters.insert(shard.leader);
+  }
   for (const ShardView& shard : topology->shards) {
-    const std::vector<NodeId> nodes = listed_nodes(*topology, shard, false);
+    std::vector<NodeId> nodes = listed_nodes(*topology, shard, false);
     if (nodes.empty()) continue;
+    std::erase_if(nodes, [&, master = nodes.front()](NodeId id) {
+      return id != master && only_masters.contains(id);
+    });
     ++count;
     reply.array(2 + nodes.size());
     reply.integer(shard.shape.slots.first);

@@ -121,6 +121,8 @@ Result<bool> SlotRouter::route(Client& client, redis::Venue& venue) {
       need.slot = *shared_slot;
     }
   }
+  if (need.slot < 0 && client.suspension.has_begun && (is_exec || is_script(command)))
+    need.slot = slot_of(client.suspension.memo);  // see check_nested()
   if (need.slot < 0) return route_without_keys(client, venue, need);
   ASHLAR_TRY_ASSIGN(const bool runs_here, route_to(client, venue, need));
   if (runs_here && shared_slot != nullptr) *shared_slot = need.slot;
@@ -135,8 +137,14 @@ Result<bool> SlotRouter::route_without_keys(Client& client, redis::Venue& venue,
     need.group = open->group;
     return route_to(client, venue, need);
   }
+  if (command.name == "reset") {
+    client.route.reads_stale = false;
+    client.route.group.reset();
+    client.route.first_slot = client.route.last_slot = -1;
+  }
+  const bool is_passed_on = client.route.is_peer && is_script(command);
   if (const Command* const wide =
-          is_alone && !client.route.group ? wide_.find(command.name) : nullptr) {
+          is_alone && !client.route.group && !is_passed_on ? wide_.find(command.name) : nullptr) {
     client.requests[client.next_request].command = wide;
     return run_on_node(client, venue);
   }
@@ -148,7 +156,7 @@ Result<bool> SlotRouter::route_without_keys(Client& client, redis::Venue& venue,
     need.reads_all = command.has(redis::kRead | redis::kWrite);
     return route_to(client, venue, need);
   }
-  // A script without keys, alone or in EXEC, may use those of one slot that this node leads.
+  // A script without keys, alone or in EXEC, starts on any shard that this node leads.
   const bool is_queued = client.is_in_multi() && !command.has(redis::kNotQueued);
   if ((need.flags & (redis::kRead | redis::kWrite)) == 0 || is_queued) {
     return (need.flags & (redis::kWriterThread | redis::kOwnCommit)) == 0 || is_queued ||
@@ -276,6 +284,12 @@ Status SlotRouter::check_nested(redis::Session& session, const Command& command,
     return command_error("CROSSSLOT a script may use only keys of one slot");
   }
   if (slot < running.first_slot || slot > running.last_slot) {
+    // A script that declares no keys is undone, and routed again by the first key that it uses.
+    if (client.transaction == nullptr && !client.route.group && !client.suspension.has_begun) {
+      client.suspension.begin(0);
+      client.suspension.memo = arguments[command.key_positions(arguments).front()];
+      running.slot = slot;
+    }
     return command_error("ERR Script attempted to access a non local key in a cluster node");
   }
   running.slot = slot;

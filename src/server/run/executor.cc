@@ -99,6 +99,12 @@ bool is_redirection(const Status& status) {
   return text.starts_with("MOVED ") || text.starts_with("CLUSTERDOWN ") || is_try_again(status);
 }
 
+// The router has found a key of another shard inside the command.
+bool has_strayed(const Route::Running& running) {
+  return running.slot >= 0 &&
+         (running.slot < running.first_slot || running.slot > running.last_slot);
+}
+
 bool may_commit(uint32_t flags) {
   return (flags & (kWrite | kOwnCommit | kCommitsAside)) != 0;
 }
@@ -349,7 +355,8 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   return Step::kDone;
 }
 
-// *must_move: the command was undone because it needs the disk, more steps or more memory.
+// *must_move: the command was undone because it needs the disk, more steps or memory, or another
+// shard.
 Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply,
                          bool* must_move) {
   const Command& command = *client.request().command;
@@ -379,7 +386,8 @@ Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* re
   // A handler may have swallowed the refusal of a read, so its result is not trusted after one.
   const auto was_cut_short = [&] {
     return store.allowance().is_exhausted() || store.has_met_recent_expiry() ||
-           (no_wait && no_wait->was_refused()) || met_large_value();
+           (no_wait && no_wait->was_refused()) || met_large_value() ||
+           has_strayed(client.route.running);
   };
   Status status = run_atomically(call, was_cut_short);
   // EXEC does not pass on the code of its failure.

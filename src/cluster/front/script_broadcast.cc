@@ -1,0 +1,35 @@
+// SCRIPT LOAD and SCRIPT FLUSH act on every node that is up. Clients send them only to the nodes
+// that they take for masters, and any node may lead a shard next.
+#include <utility>
+
+#include "cluster/front/command_families.h"
+
+namespace ashlar::cluster::script_broadcast {
+namespace {
+
+Status run_everywhere(const ClusterView& view, redis::Call& call) {
+  const Words command(call.args.begin(), call.args.end());
+  const auto topology = view.context.directory.topology();
+  if (view.self() == 0) return redis::command_error("CLUSTERDOWN The cluster is down");
+  ASHLAR_TRY_ASSIGN(const redis::ReplyValue own, view.client.call_node(view.self(), command));
+  for (const auto& [id, node] : topology->nodes) {
+    // A node that misses it answers NOSCRIPT later, as it does after a restart.
+    if (id != view.self() && node.is_alive)
+      static_cast<void>(view.client.call_node(id, command).ok());
+  }
+  call.command.name == "script|load" ? call.reply.bulk(own.text) : call.reply.ok();
+  return {};
+}
+
+}  // namespace
+}  // namespace ashlar::cluster::script_broadcast
+
+namespace ashlar::cluster {
+
+void add_script_broadcast(redis::CommandTable* wide, const ClusterView* view) {
+  const redis::Handler handler = with_view(view, script_broadcast::run_everywhere);
+  wide->add("scripting", {{"script|load", 3, kCoordinatorFlags, redis::kNoKeys, handler},
+                          {"script|flush", -2, kCoordinatorFlags, redis::kNoKeys, handler}});
+}
+
+}  // namespace ashlar::cluster
