@@ -1,0 +1,257 @@
+// The load generator of bench/cluster. It drives Ashlar and etcd alike: one request at a time on each
+// connection, with values of 100 bytes. It prints its result as JSON.
+//
+//	load SYSTEM write|read CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
+//	load SYSTEM failover PID ADDRESS=KEYPREFIX
+//
+// The connections are spread over the addresses. "failover" kills the leader PID, and then writes
+// through the given survivor until a write is acknowledged.
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"math/rand"
+	"net"
+	"os"
+	"runtime/debug"
+	"sort"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"go.etcd.io/etcd/clientv3"
+)
+
+const (
+	valueBytes        = 100
+	keysPerConnection = 2000
+	keysRead          = 20 // of each connection; they are written first
+	usualTimeout      = 20 * time.Second
+	// etcd does not answer a write that it has forwarded to a dead leader.
+	failoverTimeout = 100 * time.Millisecond
+)
+
+type store interface {
+	put(key string, value []byte) error
+	get(key string) ([]byte, error)
+}
+
+type etcd struct {
+	client  *clientv3.Client
+	timeout time.Duration
+}
+
+func (e *etcd) put(key string, value []byte) error {
+	limit, cancel := context.WithTimeout(context.Background(), e.timeout)
+	defer cancel()
+	_, err := e.client.Put(limit, key, string(value))
+	return err
+}
+
+func (e *etcd) get(key string) ([]byte, error) {
+	limit, cancel := context.WithTimeout(context.Background(), e.timeout)
+	defer cancel()
+	reply, err := e.client.Get(limit, key)
+	if err != nil || len(reply.Kvs) == 0 {
+		return nil, err
+	}
+	return reply.Kvs[0].Value, nil
+}
+
+// It follows MOVED, and returns to its first address after any other error.
+type ashlar struct {
+	home       string
+	timeout    time.Duration
+	connection net.Conn
+	input      *bufio.Reader
+	request    []byte
+}
+
+func (a *ashlar) put(key string, value []byte) error {
+	_, err := a.call([]byte("SET"), []byte(key), value)
+	return err
+}
+
+func (a *ashlar) get(key string) ([]byte, error) {
+	return a.call([]byte("GET"), []byte(key))
+}
+
+func (a *ashlar) call(words ...[]byte) ([]byte, error) {
+	a.request = append(strconv.AppendInt(append(a.request[:0], '*'), int64(len(words)), 10), "\r\n"...)
+	for _, word := range words {
+		a.request = append(strconv.AppendInt(append(a.request, '$'), int64(len(word)), 10), "\r\n"...)
+		a.request = append(append(a.request, word...), "\r\n"...)
+	}
+	for address := a.home; ; {
+		reply, err := a.exchange(address)
+		if err == nil {
+			return reply, nil
+		}
+		if a.connection != nil {
+			a.connection.Close()
+			a.connection = nil
+		}
+		if !strings.HasPrefix(err.Error(), "MOVED ") {
+			return nil, err
+		}
+		address = strings.Fields(err.Error())[2]
+	}
+}
+
+func (a *ashlar) exchange(address string) ([]byte, error) {
+	if a.connection == nil {
+		connection, err := net.DialTimeout("tcp", address, a.timeout)
+		if err != nil {
+			return nil, err
+		}
+		a.connection, a.input = connection, bufio.NewReader(connection)
+	}
+	a.connection.SetDeadline(time.Now().Add(a.timeout))
+	if _, err := a.connection.Write(a.request); err != nil {
+		return nil, err
+	}
+	line, err := a.input.ReadString('\n')
+	if err != nil {
+		return nil, err
+	}
+	text := strings.TrimSpace(line[1:])
+	if line[0] == '-' {
+		return nil, errors.New(text)
+	}
+	if line[0] != '$' || text == "-1" {
+		return nil, nil
+	}
+	value := make([]byte, number(text)+2)
+	_, err = io.ReadFull(a.input, value)
+	return value[:len(value)-2], err
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func number(text string) int {
+	result, err := strconv.Atoi(text)
+	check(err)
+	return result
+}
+
+func open(system, target string, timeout time.Duration) (opened store, prefix string) {
+	address, prefix, _ := strings.Cut(target, "=")
+	if system == "ashlar" {
+		return &ashlar{home: address, timeout: timeout}, prefix
+	}
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{address}})
+	check(err)
+	return &etcd{client, timeout}, prefix
+}
+
+func cpuSeconds() float64 {
+	var usage syscall.Rusage
+	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e9
+}
+
+// Writes the keys that will be read, and returns a function that sends one request.
+func prepare(db store, prefix string, reads bool) func() {
+	random := rand.New(rand.NewSource(rand.Int63()))
+	value := make([]byte, valueBytes)
+	random.Read(value)
+	if !reads {
+		check(db.put(prefix, value))
+		return func() {
+			random.Read(value)
+			check(db.put(prefix+strconv.Itoa(random.Intn(keysPerConnection)), value))
+		}
+	}
+	for i := 0; i < keysRead; i++ {
+		check(db.put(prefix+strconv.Itoa(i), value))
+	}
+	return func() {
+		found, err := db.get(prefix + strconv.Itoa(random.Intn(keysRead)))
+		check(err)
+		if !bytes.Equal(found, value) {
+			log.Fatal("a read returned a wrong value")
+		}
+	}
+}
+
+func inParallel(count int, work func(int)) {
+	var group sync.WaitGroup
+	group.Add(count)
+	for i := 0; i < count; i++ {
+		go func(i int) {
+			defer group.Done()
+			work(i)
+		}(i)
+	}
+	group.Wait()
+}
+
+func throughput(system string, reads bool, connections, seconds int, targets []string) {
+	requests := make([]func(), connections)
+	inParallel(connections, func(i int) {
+		db, prefix := open(system, targets[i%len(targets)], usualTimeout)
+		requests[i] = prepare(db, fmt.Sprintf("%s%d:", prefix, i), reads)
+	})
+	latencies := make([][]float64, connections)
+	began, cpuBefore := time.Now(), cpuSeconds()
+	inParallel(connections, func(i int) {
+		for sent := time.Now(); sent.Sub(began).Seconds() < float64(seconds); sent = time.Now() {
+			requests[i]()
+			latencies[i] = append(latencies[i], time.Since(sent).Seconds()*1000)
+		}
+	})
+	elapsed, cpu := time.Since(began).Seconds(), cpuSeconds()-cpuBefore
+	var all []float64
+	for _, some := range latencies {
+		all = append(all, some...)
+	}
+	sort.Float64s(all)
+	fmt.Printf(`{"rate": %f, "p99_ms": %f, "cpu": %f}`+"\n",
+		float64(len(all))/elapsed, all[len(all)*99/100], cpu/elapsed)
+}
+
+func failover(system string, leader int, target string) {
+	db, key := open(system, target, failoverTimeout)
+	write := func() {
+		for began := time.Now(); ; time.Sleep(5 * time.Millisecond) {
+			err := db.put(key, make([]byte, valueBytes))
+			if err == nil {
+				return
+			}
+			if time.Since(began) > usualTimeout {
+				log.Fatal(err)
+			}
+		}
+	}
+	write()
+	check(syscall.Kill(leader, syscall.SIGKILL))
+	killed := time.Now()
+	// Until then the leader's threads may still answer.
+	time.Sleep(20 * time.Millisecond)
+	write()
+	fmt.Printf(`{"seconds": %f}`+"\n", time.Since(killed).Seconds())
+}
+
+func main() {
+	debug.SetGCPercent(800)
+	switch words := os.Args[1:]; {
+	case len(words) == 4 && words[1] == "failover":
+		failover(words[0], number(words[2]), words[3])
+	case len(words) > 4 && (words[1] == "read" || words[1] == "write"):
+		throughput(words[0], words[1] == "read", number(words[2]), number(words[3]), words[4:])
+	default:
+		log.Fatal("this program is run by bench/cluster")
+	}
+}
