@@ -10,16 +10,17 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Any, TypeVar
 
-from ._documents import Documents, paths
+from ._documents import Documents, ordered_paths
 from ._errors import BusyError, ConflictError, InvalidArgumentError
 from ._records import BackupInfo, IndexInfo
 from ._types import (
-    Compression, Durability, Duration, Fields, Filter, Isolation, Key, Path, encode_path)
+    Compression, Durability, Duration, Filter, Isolation, Key, Order, Path, encode_path)
 
 T = TypeVar("T")
 TransactionT = TypeVar("TransactionT", bound="Transaction")
 
 LOCK_POLL_SECONDS = 0.02
+INDEX_POLL_SECONDS = 0.02
 FIRST_RETRY_PAUSE_SECONDS = 0.0001
 LONGEST_RETRY_PAUSE_SECONDS = 0.02
 
@@ -35,7 +36,7 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
     """
     seconds = lock_wait.total_seconds() if isinstance(lock_wait, timedelta) else lock_wait
     deadline = time.monotonic() + seconds
-    database = Database()
+    database = Database.__new__(Database)
     database.path = pathlib.Path(os.fsdecode(path))
     database._local = threading.local()
     while True:
@@ -47,6 +48,10 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
             if not time.monotonic() < deadline:
                 raise
         time.sleep(LOCK_POLL_SECONDS)  # here rather than in the engine, so that Control-C works
+
+
+def as_text(key: Key) -> str:
+    return key if isinstance(key, str) else str(key, "utf-8", "surrogateescape")
 
 
 class Transaction(Documents):
@@ -95,9 +100,12 @@ class Database(Documents):
     # Owns each thread's begin_transaction(), which therefore rolls back when the thread ends.
     _local: threading.local
 
+    def __init__(self, *_: object, **__: object) -> None:
+        raise TypeError("use ashlar.open(path) to open a database")
+
     def __repr__(self) -> str:
         state = "closed" if self.closed else "open"
-        return f"<ashlar.Database {str(getattr(self, 'path', ''))!r}, {state}>"
+        return f"<ashlar.Database {str(self.path)!r}, {state}>"
 
     def __enter__(self) -> Database:
         return self
@@ -192,13 +200,31 @@ class Database(Documents):
         if self.in_transaction:
             raise InvalidArgumentError("this thread has a transaction open already")
 
-    def create_index(self, name: str, prefix: Key, fields: Fields, *, unique: bool = False,
+    def create_index(self, name: str, prefix: Key, fields: Order, *, unique: bool = False,
                      sparse: bool = False, where: Filter | None = None, collation: str = "",
-                     wait: bool = True) -> None:
-        """Index the documents whose key has the prefix. A field such as "-age" is descending."""
+                     wait: bool = True, exist_ok: bool = False) -> None:
+        """Index the documents whose key has the prefix. A field such as "-age" is descending.
+
+        With `exist_ok`, an index that has this name and this definition already is kept.
+        """
         self._require_no_transaction()
-        self._create_index(name, prefix, paths(fields), unique, sparse, self._text(where),
-                           collation, wait)
+        definition = (as_text(prefix), list(ordered_paths(fields)), bool(unique), bool(sparse),
+                      as_text(self._text(where)), collation)
+        try:
+            self._create_index(name, *definition, wait)
+            return
+        except InvalidArgumentError:
+            if not exist_ok or (found := self._index(name)) is None or definition != (
+                    found.prefix, found.fields, found.unique, found.sparse, found.where,
+                    found.collation):
+                raise
+        while wait and (found := self._index(name)) and found.state == "building":
+            time.sleep(INDEX_POLL_SECONDS)
+        if wait and not (found and found.state == "ready"):
+            self._rebuild_index(name)
+
+    def _index(self, name: str) -> IndexInfo | None:
+        return next((index for index in self.indexes() if index.name == name), None)
 
     def drop_index(self, name: str) -> None:
         self._require_no_transaction()

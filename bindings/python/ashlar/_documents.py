@@ -2,16 +2,25 @@
 from __future__ import annotations
 
 import functools
+import re
+import warnings
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from ._errors import InvalidArgumentError
 from ._native import Cursor
 from ._records import Explanation
 from ._store import Store
-from ._types import Fields, Filter, Key
+from ._types import Direction, Fields, Filter, Key, Order
 
 # Aggregate::Kind in ashlar/query.h.
 COUNT, SUM, AVERAGE, MINIMUM, MAXIMUM = range(5)
+SIGNS: dict[Direction, str] = {1: "", "asc": "", -1: "-", "desc": "-"}
+# A JSON object, or a field and an operator. A prefix such as "year=2024/" ends with a separator.
+LOOKS_LIKE_FILTER = re.compile(
+    r'\s*(\{\s*"|(not |\()*[\w$.\[\]-]+'
+    r"(\s*[!<>=]| (not )?(in ?\(|between |exists|is |contains |matches |starts with |i?like )))"
+    r"(?!.*[:/=]$)")
 
 
 class Query(NamedTuple):
@@ -32,7 +41,22 @@ class Query(NamedTuple):
 
 
 def paths(fields: Fields | None) -> tuple[str, ...]:
+    if isinstance(fields, Mapping):
+        raise TypeError("fields are a str or a list of str, not a dict")
     return (fields,) if isinstance(fields, str) else tuple(fields or ())
+
+
+def ordered_paths(order: Order | None) -> tuple[str, ...]:
+    """Returns paths with a leading minus sign for descending order."""
+    def signed(path: str, direction: Direction) -> str:
+        if direction not in SIGNS:
+            raise InvalidArgumentError(f"the direction of {path!r} must be 1, -1, 'asc' or 'desc'")
+        return SIGNS[direction] + path
+
+    if isinstance(order, str):
+        return (order,)
+    fields = order.items() if isinstance(order, Mapping) else order or ()
+    return tuple(signed(*field) if isinstance(field, tuple) else field for field in fields)
 
 
 class Documents(Store[str, Any]):
@@ -56,6 +80,9 @@ class Documents(Store[str, Any]):
         raise TypeError(f"expected str or dict, not {type(argument).__name__}")
 
     def _query(self, prefix: Key | Filter, where: Filter | None, **options: Any) -> Query:
+        if where is None and isinstance(prefix, str) and LOOKS_LIKE_FILTER.match(prefix):
+            warnings.warn(f"{prefix!r} is taken as a key prefix. If it is a filter, pass it as "
+                          "where=...; if not, add where={}", stacklevel=3)
         if not isinstance(prefix, Mapping):
             return Query(prefix, self._text(where), **options)
         if where is not None:
@@ -63,24 +90,25 @@ class Documents(Store[str, Any]):
         return Query("", self._text(prefix), **options)
 
     def find(self, prefix: Key | Filter = "", where: Filter | None = None, *,
-             sort: Fields | None = None, limit: int | None = None, skip: int = 0,
+             sort: Order | None = None, limit: int | None = None, skip: int = 0,
              fields: Fields | None = None, without: Fields | None = None, after: str | None = None,
              plan: str = "", collation: str = "") -> Cursor[tuple[str, Any]]:
         """Iterate over the (key, document) pairs that match.
 
-        `sort="-age"` sorts in descending order, and `collation` is an ICU locale for it. `fields`
-        and `without` select parts of documents. `after` takes an earlier cursor's resume_token().
+        `sort="-age"` or `sort={"age": -1}` sorts in descending order, and `collation` is an ICU
+        locale for it. `fields` and `without` select parts of documents. `after` takes an earlier
+        cursor's resume_token().
         """
         return self._find(self._query(
-            prefix, where, sort=paths(sort), limit=limit, skip=skip, fields=paths(fields),
+            prefix, where, sort=ordered_paths(sort), limit=limit, skip=skip, fields=paths(fields),
             without=paths(without), after=after or "", plan=plan, collation=collation))
 
     def explain(self, prefix: Key | Filter = "", where: Filter | None = None, *,
-                sort: Fields | None = None, limit: int | None = None, skip: int = 0,
+                sort: Order | None = None, limit: int | None = None, skip: int = 0,
                 plan: str = "", collation: str = "") -> Explanation:
         """Run find() to its end, and describe the plan."""
         return Explanation(*self._explain(self._query(
-            prefix, where, sort=paths(sort), limit=limit, skip=skip, plan=plan,
+            prefix, where, sort=ordered_paths(sort), limit=limit, skip=skip, plan=plan,
             collation=collation)))
 
     def count_where(self, prefix: Key | Filter = "", where: Filter | None = None) -> int:
@@ -100,7 +128,7 @@ class Documents(Store[str, Any]):
         return self._group(self._query(prefix, where), paths(by), ((COUNT, ""), *aggregates))
 
     def update_where(self, prefix: Key, where: Filter, update: str | Mapping[str, Any], *,
-                     sort: Fields | None = None, limit: int | None = None, upsert: bool = False,
+                     sort: Order | None = None, limit: int | None = None, upsert: bool = False,
                      upsert_key: Key = "") -> int:
         """Change the matching documents atomically, and return their number.
 
@@ -111,16 +139,16 @@ class Documents(Store[str, Any]):
         return self._update_where(query._replace(upsert=upsert, upsert_key=upsert_key),
                                   self._text(update))
 
-    def delete_where(self, prefix: Key, where: Filter, *, sort: Fields | None = None,
+    def delete_where(self, prefix: Key, where: Filter, *, sort: Order | None = None,
                      limit: int | None = None) -> int:
         """Delete the matching documents atomically, and return their number."""
         return self._delete_where(self._changing_query(prefix, where, sort, limit))
 
-    def _changing_query(self, prefix: Key, where: Filter | None, sort: Fields | None,
+    def _changing_query(self, prefix: Key, where: Filter | None, sort: Order | None,
                         limit: int | None) -> Query:
         if where is None:
             raise TypeError("a filter is required; {} matches every document")
-        return self._query(prefix, where, sort=paths(sort), limit=limit)
+        return self._query(prefix, where, sort=ordered_paths(sort), limit=limit)
 
     def get_path(self, key: Key, path: str, default: Any = None) -> Any:
         """Return the part of a document at a path such as "address.city", or `default`."""

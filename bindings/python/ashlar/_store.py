@@ -38,6 +38,20 @@ def bound(key: Key | None) -> Key:
     return b"" if key is None else frozen(key)
 
 
+def same_value(first: object, second: object) -> bool:
+    """Like ==, except that true and false differ from 1 and 0, as they do in JSON."""
+    pairs = [(first, second)]
+    while pairs:
+        one, other = pairs.pop()
+        if isinstance(one, dict) and isinstance(other, dict) and one.keys() == other.keys():
+            pairs += ((value, other[name]) for name, value in one.items())
+        elif isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
+            pairs += zip(one, other)
+        elif one != other or isinstance(one, bool) != isinstance(other, bool):
+            return False
+    return True
+
+
 class Store(Handle[K, V]):
     """An ordered mapping: of str to JSON values, or in a raw view of bytes to bytes."""
 
@@ -127,7 +141,7 @@ class Store(Handle[K, V]):
         while True:
             # Equal values can differ as text, in white space or in the order of members.
             stored, value = self._read(key)
-            if value != wanted:
+            if not same_value(value, wanted):
                 return False
             if self._compare_and_set(key, stored, replacement, ttl):
                 return True

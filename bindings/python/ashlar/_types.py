@@ -9,6 +9,9 @@ Path: TypeAlias = str | bytes | os.PathLike[str] | os.PathLike[bytes]
 Duration: TypeAlias = float | timedelta  # a number is seconds
 Filter: TypeAlias = str | Mapping[str, Any]
 Fields: TypeAlias = str | Iterable[str]  # one path, or several
+Direction: TypeAlias = int | Literal["asc", "desc"]  # 1 or -1
+# "age", "-age" for descending order, or as in MongoDB {"age": -1} and [("age", -1)].
+Order: TypeAlias = str | Mapping[str, Direction] | Iterable[str | tuple[str, Direction]]
 Durability: TypeAlias = Literal["disk", "process"]
 Isolation: TypeAlias = Literal["serializable", "snapshot"]
 Compression: TypeAlias = Literal["none", "lz4", "snappy", "zstd"]

@@ -44,6 +44,7 @@ class Buffer {
  public:
   Buffer() { text.swap(spare()); }
   ~Buffer() {
+    Finalization::stop_if_ending_this_thread();
     text.clear();
     if (text.capacity() <= kMaximumKeptBytes) text.swap(spare());
   }

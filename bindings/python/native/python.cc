@@ -1,12 +1,12 @@
 #include "python.h"
 
-#include <cxxabi.h>
 #include <unistd.h>
 
 namespace ashlar::python {
 namespace {
 
 PyObject* errors_module = nullptr;
+std::atomic<pid_t> finalizing_thread{0};
 
 const char* class_name_of(StatusCode code) {
   switch (code) {
@@ -61,12 +61,25 @@ void fail(const Status& status) {
   fail(class_name_of(status.code()), status.message());
 }
 
-void restore_thread(PyThreadState* thread) {
-  try {
-    PyEval_RestoreThread(thread);
-  } catch (const abi::__forced_unwind&) {
-    for (;;) pause();
-  }
+void Finalization::watch() {
+  const auto note = [](PyObject*, PyObject*) {
+    finalizing_thread = gettid();
+    is_near_ = true;
+    return Py_NewRef(Py_None);
+  };
+  static PyMethodDef definition{"note_finalization", note, METH_NOARGS, nullptr};
+  const Ref handler(PyCFunction_New(&definition, nullptr));
+  const Ref atexit(PyImport_ImportModule("atexit"));
+  const Ref registered(PyObject_CallMethod(atexit.get(), "register", "O", handler.get()));
+}
+
+void Finalization::stop() {
+  for (;;) pause();
+}
+
+// The main thread of a child that an atexit handler forked finalizes under another id.
+void Finalization::stop_unless_finalizing_thread() {
+  if (Py_IsInitialized() == 0 && gettid() != finalizing_thread && gettid() != getpid()) stop();
 }
 
 }  // namespace ashlar::python

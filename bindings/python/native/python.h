@@ -6,7 +6,9 @@
 
 #define PY_SSIZE_T_CLEAN
 #include <Python.h>
+#include <cxxabi.h>
 
+#include <atomic>
 #include <exception>
 #include <new>
 #include <string_view>
@@ -19,6 +21,34 @@ namespace ashlar::python {
 
 // The thread's Python exception is set.
 struct PythonError {};
+
+// During finalization, CPython ends a daemon thread that wants the GIL by unwinding its stack,
+// which would run destructors without the GIL. That can happen wherever Python code runs, such as a
+// finalizer during an allocation. Such a thread sleeps forever instead.
+class Finalization {
+ public:
+  // Must be called once.
+  static void watch();
+  // For destructors that need the GIL.
+  static void stop_if_ending_this_thread() {
+    if (is_near_.load(std::memory_order_relaxed)) stop_unless_finalizing_thread();
+  }
+  // Runs a CPython call in a place that must not be unwound.
+  template <typename Function>
+  static void stop_if_ended_in(Function&& function) {
+    try {
+      function();
+    } catch (const abi::__forced_unwind&) {
+      stop();
+    }
+  }
+
+ private:
+  [[noreturn]] static void stop();
+  static void stop_unless_finalizing_thread();
+
+  static inline std::atomic<bool> is_near_{false};  // the atexit handlers have begun
+};
 
 // One strong reference, or none.
 class Ref {
@@ -33,7 +63,11 @@ class Ref {
     std::swap(object_, other.object_);
     return *this;
   }
-  ~Ref() { Py_XDECREF(object_); }
+  ~Ref() {
+    if (object_ == nullptr) return;
+    Finalization::stop_if_ending_this_thread();
+    Finalization::stop_if_ended_in([&] { Py_DECREF(object_); });
+  }
 
   static Ref to(PyObject* borrowed) { return Ref(Py_NewRef(borrowed)); }
   static Ref none() { return to(Py_None); }
@@ -77,9 +111,10 @@ void parse(PyObject* arguments, const char* format, Targets*... targets) {
   if (PyArg_ParseTuple(arguments, format, targets...) == 0) throw PythonError();
 }
 
-// Takes the GIL back. During finalization, CPython ends a daemon thread here by unwinding its
-// stack, which would run destructors without the GIL. Such a thread sleeps forever instead.
-void restore_thread(PyThreadState* thread);
+// Takes the GIL back.
+inline void restore_thread(PyThreadState* thread) {
+  Finalization::stop_if_ended_in([&] { PyEval_RestoreThread(thread); });
+}
 
 // Releases the GIL while it lives.
 class WithoutGil {

@@ -142,6 +142,18 @@ def test_compare_and_set_compares_values_not_text(db):
     assert db.raw.compare_and_set("k", ashlar.MISSING, b"") and db.raw.pop("k") == b""
 
 
+@pytest.mark.parametrize("stored, expected", [(1, True), (False, 0), ({"a": [1]}, {"a": [True]})])
+def test_compare_and_set_tells_booleans_from_numbers(db, stored, expected):
+    db["k"] = stored
+    assert not db.compare_and_set("k", expected, "new")
+    assert db.compare_and_set("k", stored, "new")
+
+
+def test_the_class_points_to_open(tmp_path):
+    with pytest.raises(TypeError, match="ashlar.open"):
+        ashlar.Database(tmp_path)
+
+
 def test_expiry(db):
     db.set("k", 1, ttl=timedelta(days=1))
     assert db.ttl("k") == pytest.approx(86400, abs=600)
@@ -181,7 +193,7 @@ def test_expiry(db):
     ("copy.copy(db)", TypeError),
     ("pickle.dumps(db.raw)", TypeError),
     ("ashlar.Cursor()", TypeError),
-    ("ashlar.Database().get('k')", ashlar.ClosedError),
+    ("ashlar.Database.__new__(ashlar.Database).get('k')", ashlar.ClosedError),
     ("ashlar.open(db.path)", ashlar.BusyError),
     ("ashlar.open(db.path, lock_wait=0.05)", ashlar.BusyError),
     ("ashlar.open(db.path, read_only=True).set('k', 1)", ashlar.ReadOnlyError),

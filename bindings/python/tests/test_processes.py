@@ -123,6 +123,52 @@ def test_exit_without_close(tmp_path, ending):
             assert db.count("k") == 3000 and "no" not in db
 
 
+@pytest.mark.parametrize("call", ["collect_in_get", "encode_in_set", "free_in_set"])
+def test_exit_while_a_daemon_thread_runs_python_code_inside_a_call(tmp_path, call):
+    run_python("""
+        import gc, sys, threading, time
+        import ashlar
+
+        db = ashlar.open(sys.argv[1], durability="process")
+        is_inside = threading.Event()
+
+        def linger(*_):
+            is_inside.set()
+            while True:
+                time.sleep(0.001)
+
+        class Lingers(list):
+            __del__ = linger
+
+        class SlowItems(dict):
+            items = linger
+
+        class NewItems(dict):
+            def items(self):
+                return [("a", Lingers())]
+
+        def collect_in_get():
+            db["k"] = [[[]]] * 5000
+            gc.collect()
+            garbage = Lingers()
+            garbage.append(garbage)
+            del garbage
+            db["k"]
+            gc.collect()
+
+        def encode_in_set():
+            db["k"] = type("Outer", (dict,), {})(a=SlowItems())
+
+        def free_in_set():
+            db["k"] = NewItems()
+
+        # Gives the thread time to wake up during finalization.
+        sys.delay = type("Delay", (), {"__del__": lambda _, sleep=time.sleep: sleep(0.2)})()
+        threading.Thread(target=globals()[sys.argv[2]], daemon=True).start()
+        is_inside.wait()
+    """, tmp_path, call)
+
+
 def test_exit_handlers_and_finalizers_can_still_write(tmp_path):
     run_python("""
         import atexit, sys

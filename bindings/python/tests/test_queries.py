@@ -26,6 +26,32 @@ def test_find_options(users):
     assert list(users.find(limit=0)) == []
 
 
+@pytest.mark.parametrize("order", [{"age": -1}, {"age": "desc", "name": 1}, [("age", -1), "name"]])
+def test_mongodbs_orders_keep_their_direction(users, order):
+    assert keys_of(users.find("user:", sort=order)) == ["user:3", "user:1", "user:2"]
+    users.create_index("by_age", "user:", order)
+    assert users.indexes()[0].fields[0] == "-age"
+    assert users.delete_where("user:", {}, sort=order, limit=1) == 1 and "user:3" not in users
+
+
+def test_a_dict_is_not_taken_for_its_keys(users):
+    with pytest.raises(TypeError):
+        users.find("user:", fields={"age": 0})
+    with pytest.raises(ashlar.InvalidArgumentError, match="direction"):
+        users.find("user:", sort={"age": 0})
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_filter_in_place_of_the_prefix_gets_a_warning(users):
+    for text in "age > 18", "age=30", 'city in ("Rome")', "not a.b exists", '{"age": 30}':
+        with pytest.warns(UserWarning, match="where=") as caught:
+            assert users.count_where(text) == 0
+        assert caught[0].filename == __file__
+        users.find(text, {})
+    for prefix in "user:", "user:a=1", "year=2024/", "{user1}:", "Alice in Paris", "<p>":
+        users.find(prefix)
+
+
 def test_a_wrong_query_raises_at_the_call(users):
     with pytest.raises(ashlar.InvalidArgumentError, match="column 7"):
         users.find("user:", "age > and")
@@ -92,6 +118,18 @@ def test_indexes(users):
     users.drop_index("by_name")
     with pytest.raises(ashlar.NotFoundError):
         users.drop_index("by_name")
+
+
+def test_exist_ok_keeps_only_the_same_index(users):
+    for wait in False, True, True:
+        users.create_index("i", b"user:", ["name", "-age"], where={"city": "Paris"}, wait=wait,
+                           exist_ok=True)
+        assert not wait or users.indexes()[0].state == "ready"
+    with pytest.raises(ashlar.InvalidArgumentError, match="already"):
+        users.create_index("i", "user:", ["name", "-age"], exist_ok=True)
+    for _ in range(2):
+        with pytest.raises(ashlar.DuplicateError):
+            users.create_index("by_city", "user:", "city", unique=True, exist_ok=True)
 
 
 def test_backup_and_restore(users, tmp_path):
