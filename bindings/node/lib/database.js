@@ -3,11 +3,12 @@
 
 const fs = require("node:fs/promises");
 const path = require("node:path");
+const { setTimeout: sleep } = require("node:timers/promises");
 const native = require("./native");
 const { choice, failure, folder, invalid, knownOptions, onDisk, text, wholeNumber } =
   require("./arguments");
 const { Snapshot, kDatabase, kHandle, whenOpen } = require("./level");
-const { indexOptionsOf } = require("./query");
+const { hasDefinition, indexOptionsOf } = require("./query");
 const { Retries } = require("./retries");
 const { Store, methodsOf } = require("./store");
 const { Transaction, kEndedByCaller } = require("./transaction");
@@ -15,6 +16,7 @@ const { Transaction, kEndedByCaller } = require("./transaction");
 // Compression in include/ashlar/options.h. The booleans are classic-level's.
 const COMPRESSIONS = { none: 0, lz4: 1, snappy: 2, zstd: 3, false: 0, true: 1 };
 const DEFAULT_RETRIES = 100;
+const INDEX_POLL_MS = 20;
 
 function openOptionsOf(options) {
   const { memoryBudget, logArchive } = options;
@@ -107,8 +109,17 @@ class AshlarLevel extends Store {
   }
 
   createIndex(name, options) {
-    return whenOpen(this, () =>
-      native.createIndex(this[kHandle], text(name, "the name"), indexOptionsOf(options)));
+    return whenOpen(this, async () => {
+      const definition = indexOptionsOf(options);
+      try {
+        await native.createIndex(this[kHandle], text(name, "the name"), definition);
+      } catch (error) {
+        const mayExist = options?.ifNotExists && error.code === "ASHLAR_INVALID_ARGUMENT";
+        const index = mayExist && await this.#index(name);
+        if (!index || !hasDefinition(index, definition)) throw error;
+        if (definition.wait) await this.#makeReady(name);
+      }
+    });
   }
 
   dropIndex(name) {
@@ -151,6 +162,16 @@ class AshlarLevel extends Store {
   backup(backups) {
     return whenOpen(this, () =>
       native.backup(this[kHandle], folder(backups, "the folder"))).then(backupOf);
+  }
+
+  async #index(name) {
+    return (await this.indexes()).find((index) => index.name === name);
+  }
+
+  async #makeReady(name) {
+    let state;
+    while ((state = (await this.#index(name))?.state) === "building") await sleep(INDEX_POLL_MS);
+    if (state !== "ready") await this.rebuildIndex(name);
   }
 
   async #attempt(body, settings) {

@@ -152,6 +152,8 @@ export interface IndexOptions {
   collation?: string | undefined;
   /** False resolves once the build has started. */
   wait?: boolean | undefined;
+  /** Keeps an index that has this name and this definition already. */
+  ifNotExists?: boolean | undefined;
 }
 
 export interface IndexInfo {

@@ -165,8 +165,9 @@ class Level extends AbstractLevel {
   // those of its database.
   #keyOf({ key, keyEncoding, sublevel }) {
     if (sublevel === undefined || sublevel === null) return key;
-    if ((sublevel.db ?? sublevel)[kDatabase] !== this[kDatabase]) {
-      throw invalid("the sublevel belongs to another database");
+    const root = sublevel.db ?? sublevel;
+    if (root !== this && root !== this[kDatabase]) {
+      throw invalid("the sublevel belongs to another database or transaction");
     }
     return sublevel.prefixKey(key, keyEncoding, false);
   }

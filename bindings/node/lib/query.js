@@ -8,6 +8,10 @@ const { choice, invalid, knownOptions, text, textOrBytes, texts, wholeNumber } =
 // The engine refuses far less; this limit ends a circular structure.
 const MAXIMUM_DEPTH = 1000;
 const AGGREGATES = { $count: 0, $sum: 1, $avg: 2, $min: 3, $max: 4 };
+// A JSON object, or a field and an operator. A prefix such as "year=2024/" ends with a separator.
+const LOOKS_LIKE_FILTER = new RegExp(
+  String.raw`^\s*(\{\s*"|(not |\()*[\w$.[\]-]+(\s*[!<>=]| (not )?(in ?\(|` +
+  "between |exists|is |contains |matches |starts with |i?like )))(?!.*[:/=]$)");
 
 const tagOf = (value) => Object.prototype.toString.call(value);
 
@@ -49,6 +53,15 @@ function objectText(value, name, isFilter) {
 
 const filterText = (filter) => objectText(filter, "the filter", true);
 const updateText = (update) => objectText(update, "the update", false);
+
+// The filter of a query that was given only a prefix.
+function noFilter(prefix) {
+  if (typeof prefix === "string" && LOOKS_LIKE_FILTER.test(prefix)) {
+    process.emitWarning(`${JSON.stringify(prefix)} is taken as a key prefix. If it is a filter, ` +
+      'pass "" before it; if not, pass {} after it.', { code: "ASHLAR_PREFIX" });
+  }
+  return "";
+}
 
 // Takes "age", "-age", { age: -1 }, or an array of those.
 function orderedFields(fields, name) {
@@ -105,7 +118,7 @@ function groupingOf(grouping) {
 
 function indexOptionsOf(options) {
   const given = knownOptions(options,
-    ["prefix", "fields", "unique", "sparse", "where", "collation", "wait"]);
+    ["prefix", "fields", "unique", "sparse", "where", "collation", "wait", "ifNotExists"]);
   return {
     prefix: textOrBytes(given.prefix ?? "", "prefix"),
     fields: orderedFields(given.fields, "fields"),
@@ -117,4 +130,11 @@ function indexOptionsOf(options) {
   };
 }
 
-module.exports = { Query, groupingOf, indexOptionsOf, updateText };
+// Whether an entry of indexes() has these options.
+function hasDefinition(index, options) {
+  const definitionOf = ({ prefix, fields, unique, sparse, where, collation }) =>
+    JSON.stringify([String(prefix), fields, unique, sparse, where, collation]);
+  return definitionOf(index) === definitionOf(options);
+}
+
+module.exports = { Query, groupingOf, hasDefinition, indexOptionsOf, noFilter, updateText };

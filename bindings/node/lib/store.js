@@ -8,7 +8,7 @@ const { failure, invalid, onDisk, text, textOrBytes, ttlOf } = require("./argume
 const { throwIfAborted, watchSignal } = require("./cursor");
 const { SyncIterator } = require("./iterators");
 const { Level, kHandle, requireOpen, sourceOf, whenOpen } = require("./level");
-const { Query, groupingOf, updateText } = require("./query");
+const { Query, groupingOf, noFilter, updateText } = require("./query");
 
 const FIND_OPTIONS = [...Query.FIND_OPTIONS, "keyEncoding", "valueEncoding"];
 const UPDATE_OPTIONS = [...Query.WRITE_OPTIONS, "upsert", "upsertKey"];
@@ -86,7 +86,7 @@ class Store extends Level {
       native.count(sourceOf(this, options), textOrBytes(prefix, "the prefix")));
   }
 
-  find(prefix, filter = "", options) {
+  find(prefix, filter = noFilter(prefix), options) {
     return this.#documents(new Query(prefix, filter, options, FIND_OPTIONS), options);
   }
 
@@ -97,7 +97,7 @@ class Store extends Level {
     return { entries, after: entries.length === query.limit ? query.resumeToken : undefined };
   }
 
-  countWhere(prefix, filter = "", options) {
+  countWhere(prefix, filter = noFilter(prefix), options) {
     return this.#run(prefix, filter, options, Query.READ_OPTIONS, native.countWhere);
   }
 
@@ -111,7 +111,7 @@ class Store extends Level {
       (reader) => native.group(reader, groupingOf(grouping))).then(JSON.parse);
   }
 
-  async explain(prefix, filter = "", options) {
+  async explain(prefix, filter = noFilter(prefix), options) {
     const plan = await this.#run(prefix, filter, options, Query.FIND_OPTIONS, native.explain);
     return { text: plan.text, plan: JSON.parse(plan.json) };
   }

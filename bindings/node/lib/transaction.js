@@ -2,6 +2,8 @@
 // work in it. Closing it rolls it back.
 "use strict";
 
+const { setImmediate: nextTurn } = require("node:timers/promises");
+const { types } = require("node:util");
 const native = require("./native");
 const { choice, knownOptions, onDisk, text, wholeNumber } = require("./arguments");
 const { kDatabase, kHandle, requireOpen, whenOpen } = require("./level");
@@ -9,12 +11,26 @@ const { Store, methodsOf } = require("./store");
 
 // Set by commit() and rollback().
 const kEndedByCaller = Symbol("endedByCaller");
+// A chained batch writes through _batch.
+const WRITES = ["put", "del", "batch", "_batch", "clear", "expire", "persist", "increment",
+  "update", "updateWhere", "deleteWhere"];
 
 class Transaction extends Store {
   static OPTIONS = ["isolation", "readOnly", "durability", "sync", "timeout"];
   static #METHODS = methodsOf(Store, Transaction);
 
+  static {
+    for (const name of WRITES) {
+      this.prototype[name] = function (...args) {
+        const result = Store.prototype[name].apply(this, args);
+        return types.isPromise(result) ? this.#track(result) : result;
+      };
+    }
+  }
+
   #settings;
+  #pendingWrites = new Set();
+  #unseenWrites = []; // those that were pending when commit() was called
   #commits = false;
   #commitError;
 
@@ -42,8 +58,10 @@ class Transaction extends Store {
 
   // Must not throw: abstract-level would then take the transaction to be open again.
   async _close() {
+    const writes = await Promise.allSettled(this.#unseenWrites);
+    this.#commitError = writes.find(({ status }) => status === "rejected")?.reason;
     try {
-      await native.end(this[kHandle], this.#commits);
+      await native.end(this[kHandle], this.#commits && !this.#commitError);
     } catch (error) {
       this.#commitError = error;
     }
@@ -53,6 +71,7 @@ class Transaction extends Store {
   async commit() {
     requireOpen(this);
     this.#commits = true;
+    this.#unseenWrites = [...this.#pendingWrites];
     this[kEndedByCaller] = true;
     await this.close();
     if (this.#commitError) throw this.#commitError;
@@ -68,7 +87,22 @@ class Transaction extends Store {
   }
 
   rollbackTo(name) {
-    return whenOpen(this, () => native.rollbackTo(this[kHandle], text(name, "the name")));
+    return this.#track(
+      whenOpen(this, () => native.rollbackTo(this[kHandle], text(name, "the name"))));
+  }
+
+  // A write that fails without having been awaited must prevent the commit of the others. One that
+  // is refused at once stays pending for a turn of the event loop, so that commit() finds it.
+  async #track(write) {
+    this.#pendingWrites.add(write);
+    try {
+      return await write;
+    } catch (error) {
+      if (this.status === "open") await nextTurn();
+      throw error;
+    } finally {
+      this.#pendingWrites.delete(write);
+    }
   }
 }
 

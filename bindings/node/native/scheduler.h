@@ -40,8 +40,8 @@ struct Write {
 // Each call is a task with a promise. Tasks that wait in a queue go to the pool together as one
 // job, which saves thread switches, and lets any number of concurrent writes share one sync.
 //
-// Ownership: shared by its Store and its running jobs. Tasks are destroyed on the JavaScript
-// thread. Threads:   all public functions are for the JavaScript thread.
+// Ownership: shared by its Store and its running jobs. The JavaScript thread destroys the tasks.
+// Threads:   all public functions are for the JavaScript thread.
 class Scheduler : public std::enable_shared_from_this<Scheduler> {
  public:
   explicit Scheduler(napi_env env) : js_{env} {}

@@ -153,3 +153,29 @@ test("calls wait for the database to open", async () => {
   assert.deepEqual(await Promise.all(results), [[], 0, [], 1]);
   await db.close();
 });
+
+withUsers("a filter in place of the prefix gets a warning", async (db) => {
+  const filters = ["age > 18", "age=30", 'city in ("Rome")', "not a.b exists", '{"age": 30}'];
+  const warnings = [];
+  const note = (warning) => warnings.push(warning.message);
+  process.on("warning", note);
+  for (const prefix of [...filters, "user:", "year=2024/", "{user1}:", "Alice in Paris"]) {
+    await db.find(prefix).all();
+    await db.find(prefix, {}).all();
+  }
+  process.off("warning", note);
+  assert.deepEqual(warnings.map((text) => JSON.parse(text.split(" is taken")[0])), filters);
+});
+
+withUsers("ifNotExists keeps only the same index", async (db) => {
+  const options = { prefix: Buffer.from("user:"), fields: ["name", "-age"], ifNotExists: true };
+  for (const wait of [false, true, true]) {
+    await db.createIndex("i", { ...options, where: { city: "Paris" }, wait });
+    if (wait) assert.equal((await db.indexes())[0].state, "ready");
+  }
+  await assert.rejects(db.createIndex("i", options), /already/);
+  for (let i = 0; i < 2; i++) {
+    await assert.rejects(db.createIndex("by_city", { ...options, fields: "city", unique: true }),
+      { code: "ASHLAR_DUPLICATE" });
+  }
+});

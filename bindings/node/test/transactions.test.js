@@ -134,3 +134,35 @@ inDatabase("closing the database rolls back, and the body's caller is told", asy
   await db.open();
   assert.equal(await db.has("a"), false);
 });
+
+inDatabase("a write that fails without having been awaited prevents the commit", async (db) => {
+  await db.put("text", "no number");
+  for (const [write, code] of [
+    [(tx) => tx.increment("text"), "ASHLAR_INVALID_ARGUMENT"],
+    [(tx) => tx.put("b", undefined), "LEVEL_INVALID_VALUE"],
+    [(tx) => tx.batch().put("k".repeat(70000), 1).write(), "ASHLAR_TOO_LARGE"],
+    [(tx) => tx.rollbackTo("unknown"), "ASHLAR_NOT_FOUND"],
+  ]) {
+    await assert.rejects(db.transaction(async (tx) => {
+      tx.put("a", 1);
+      write(tx).catch(() => {});
+    }), { code });
+    assert.equal(await db.get("a"), undefined);
+
+    await db.transaction(async (tx) => {
+      tx.increment("commits");
+      await assert.rejects(write(tx), { code });
+    });
+  }
+  assert.equal(await db.get("commits"), 4);
+});
+
+inDatabase("a transaction's sublevel cannot be written outside it", async (db) => {
+  const [tx, other] = [await db.begin(), await db.begin()];
+  const writes = [{ type: "put", key: "a", value: "1", sublevel: tx.sublevel("s") }];
+  for (const target of [db, other]) {
+    await assert.rejects(target.batch(writes), { code: "ASHLAR_INVALID_ARGUMENT" });
+  }
+  await tx.batch(writes);
+  assert.deepEqual(await db.keys().all(), []);
+});
