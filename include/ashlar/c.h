@@ -11,10 +11,9 @@
 // Each function has the meaning, limits and errors of its C++ counterpart; see ashlar/database.h.
 //
 // Arguments: keys, prefixes and values are a pointer and a size, and may hold any bytes. The
-// pointer
-//            may be NULL if the size is 0. Other strings end with a zero byte. Options may be NULL,
-//            and a zeroed field selects its default. Any other NULL is ASHLAR_INVALID_ARGUMENT,
-//            unless the function says that the argument is optional.
+//            pointer may be NULL if the size is 0. Other strings end with a zero byte. Options may
+//            be NULL, and a zeroed field selects its default. Any other NULL is
+//            ASHLAR_INVALID_ARGUMENT, unless the function says that the argument is optional.
 // Ownership: the library copies what it keeps of an argument, except a callback's context. The
 //            caller owns each handle and buffer that it receives, and frees it exactly once.
 //            Snapshots, transactions and cursors may be freed in any order, but before their
