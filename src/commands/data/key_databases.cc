@@ -1,5 +1,6 @@
 // The commands on a whole database: listing, counting and deleting its keys.
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -9,6 +10,7 @@
 #include "commands/core/session.h"
 #include "commands/data/key_commands.h"
 #include "commands/data/scan_cursors.h"
+#include "txn/transaction_state.h"
 #include "types/flush.h"
 #include "types/key_counter.h"
 #include "types/random_key.h"
@@ -107,6 +109,31 @@ Status randomkey(Call& call) {
   return {};
 }
 
+// A KeyCounter for each open database: a cluster's node has several, whose sequences can be equal.
+//
+// Threads: any.
+class KeyCounters {
+ public:
+  std::shared_ptr<KeyCounter> of(const Engine& engine) {
+    const Locked lock(mutex_);
+    std::erase_if(entries_, [](const auto& entry) { return entry.second.view.expired(); });
+    Entry& entry = entries_[&engine];
+    if (entry.counter == nullptr) entry.counter = std::make_shared<KeyCounter>();
+    entry.view = engine.current_view();
+    return entry.counter;
+  }
+
+ private:
+  struct Entry {
+    // While it exists, no other engine can have the same address.
+    std::weak_ptr<const ReadView> view;
+    std::shared_ptr<KeyCounter> counter;
+  };
+
+  Mutex mutex_;
+  std::map<const Engine*, Entry> entries_ ASHLAR_GUARDED_BY(mutex_);
+};
+
 Status dbsize(const Call& call, KeyCounter& counter) {
   const bool validates_reads = call.session.transaction != nullptr;
   ASHLAR_TRY_ASSIGN(const uint64_t count,
@@ -133,8 +160,8 @@ void add_database_commands(CommandTable* table) {
   const auto scan_with_cursors = [cursors = std::make_shared<ScanCursors>()](Call& call) {
     return scan(call, *cursors);
   };
-  const auto dbsize_with_counter = [counter = std::make_shared<KeyCounter>()](Call& call) {
-    return dbsize(call, *counter);
+  const auto dbsize_with_counter = [counters = std::make_shared<KeyCounters>()](Call& call) {
+    return dbsize(call, *counters->of(call.store.transaction().engine()));
   };
   table->add("generic",
              {
