@@ -97,24 +97,32 @@ Status check_upsert(std::string_view prefix, const QueryOptions& options) {
                                   "' must start with the prefix '" + printable(prefix) + "'");
 }
 
-Result<UpsertedDocument> prepare_upsert(TransactionState& transaction, std::string_view prefix,
-                                        std::string_view filter, const JsonUpdate& update,
-                                        const QueryOptions& options) {
+Result<UpsertedDocument> compose_upsert(Env& env, std::string_view prefix, std::string_view filter,
+                                        const JsonUpdate& update, const QueryOptions& options) {
   ASHLAR_TRY_ASSIGN(JsonValue document, document_of_filter(filter));
   ASHLAR_TRY(update.apply(&document, true));
   std::string key = options.upsert_key;
   if (key.empty()) {
-    ASHLAR_TRY_ASSIGN(const std::string id, id_of_document(document, transaction.engine().env()));
+    ASHLAR_TRY_ASSIGN(const std::string id, id_of_document(document, env));
     key = std::string(prefix) + id;
   }
   ASHLAR_TRY(check_key(key));
+  return UpsertedDocument{std::move(key), to_json(document, KeptSpelling::kAll)};
+}
+
+Result<UpsertedDocument> prepare_upsert(TransactionState& transaction, std::string_view prefix,
+                                        std::string_view filter, const JsonUpdate& update,
+                                        const QueryOptions& options) {
+  ASHLAR_TRY_ASSIGN(UpsertedDocument document,
+                    compose_upsert(transaction.engine().env(), prefix, filter, update, options));
+  const std::string& key = document.key;
   Status found = transaction.get(StoredKey(key), nullptr, nullptr);
   if (found.ok()) {
     return Status(StatusCode::kDuplicate,
                   "upsert: the key '" + printable(key) + "' exists, but does not match the filter");
   }
   if (!found.is(StatusCode::kNotFound)) return found;
-  return UpsertedDocument{std::move(key), to_json(document, KeptSpelling::kAll)};
+  return document;
 }
 
 }  // namespace ashlar

@@ -22,7 +22,10 @@ struct UpsertedDocument {
 
 // Applies the update to the filter's equalities, and chooses the key. The caller writes it.
 //   kInvalidArgument  the equalities contradict each other, or the update does not fit them.
-//   kDuplicate        the key exists.
+Result<UpsertedDocument> compose_upsert(Env& env, std::string_view prefix, std::string_view filter,
+                                        const JsonUpdate& update, const QueryOptions& options);
+// The same, with a check of the key.
+//   kDuplicate  the key exists.
 Result<UpsertedDocument> prepare_upsert(TransactionState& transaction, std::string_view prefix,
                                         std::string_view filter, const JsonUpdate& update,
                                         const QueryOptions& options);

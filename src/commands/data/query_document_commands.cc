@@ -5,6 +5,7 @@
 
 #include "commands/data/query_commands.h"
 #include "commands/data/query_page.h"
+#include "commands/data/query_steps.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
 #include "query/query_calls.h"
@@ -57,35 +58,22 @@ constexpr QuerySyntax kDeleteSyntax{
     0,
     true};
 
-struct Query : Clauses {
-  std::string_view prefix;
-  std::string_view filter;
-  std::string_view operand;
-};
+const QuerySyntax* syntax_of(std::string_view command) {
+  static constexpr std::pair<std::string_view, const QuerySyntax*> kSyntaxes[] = {
+      {"ash.find", &kFindSyntax},         {"ash.explain", &kExplainSyntax},
+      {"ash.count", &kCountSyntax},       {"ash.group", &kGroupSyntax},
+      {"ash.distinct", &kDistinctSyntax}, {"ash.update", &kUpdateSyntax},
+      {"ash.delete", &kDeleteSyntax}};
+  for (const auto& [name, syntax] : kSyntaxes) {
+    if (is_word(command, name)) return syntax;
+  }
+  return nullptr;
+}
+
 using QueryHandler = Status (*)(const Call& call, Query& query);
 
 QueryMoment moment_of(const Call& call) {
   return QueryMoment::of(call.store.transaction());
-}
-
-Status run_query(const Call& call, const QuerySyntax& syntax, QueryHandler handler) {
-  const std::size_t clauses_at = 3 + syntax.operands;
-  if (call.args.size() < (syntax.needs_filter ? clauses_at : 2)) {
-    return usage_error(syntax, "an argument is missing");
-  }
-  if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
-  const Arguments optional = call.args.subspan(std::min(clauses_at, call.args.size()));
-  ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(optional, syntax));
-  Query query{std::move(clauses), call.args[1], call.args.size() > 2 ? call.args[2] : "",
-              syntax.operands > 0 ? call.args[3] : ""};
-  Status refusal;
-  uint64_t paid_rows = 0;
-  query.query.progress = [&](uint64_t rows) {
-    refusal = call.allowance().spend(kStepsPerRow * (rows - std::exchange(paid_rows, rows)));
-    return refusal.ok();
-  };
-  const Status status = handler(call, query);
-  return refusal.ok() ? status : refusal;
 }
 
 Status reply_count(const Call& call, const Result<uint64_t>& count) {
@@ -122,23 +110,12 @@ Status explain(const Call& call, Query& query) {
 
 // --- Groups and distinct values ---
 
-// Bytes that sort as the results do: by a value, or by the first `members` members of a group.
-Result<std::string> position_of(std::string_view json, std::optional<std::size_t> members) {
-  ASHLAR_TRY_ASSIGN(const JsonValue result, parse_json(json));
-  std::string position;
-  if (!members) append_order_key(result, false, &position);
-  for (std::size_t at = 0; at < members.value_or(0); ++at) {
-    append_order_key(result.as_object()[at].value, false, &position);
-  }
-  return position;
-}
-
 // The query engine has no tokens for these, so each page runs the query again and passes the
 // results up to the token's. `start` is given options without a limit, which would count documents.
 template <typename Start>
 Status reply_results(const Call& call, const Query& query, std::optional<std::size_t> members,
                      const Start& start) {
-  const char kind = members ? 'g' : 'd';
+  const char kind = members ? kGroupToken : kDistinctToken;
   std::string last;
   bool is_passing = !query.query.after.empty();
   if (is_passing) {
@@ -163,7 +140,6 @@ Status reply_results(const Call& call, const Query& query, std::optional<std::si
 }
 
 Status group_page(const Call& call, Query& query) {
-  if (query.grouping.values.empty()) query.grouping.values.push_back(ashlar::count());
   return reply_results(call, query, query.grouping.by.size(), [&](const QueryOptions& options) {
     return group_documents(moment_of(call), query.prefix, query.grouping, query.filter, options);
   });
@@ -191,17 +167,6 @@ Result<std::vector<std::string>> matching_keys(const Call& call, Query& query) {
   return keys;
 }
 
-Status update_document(Store& store, Key key, const JsonUpdate& update) {
-  Object object;
-  ASHLAR_TRY(store.load(key, &object));
-  Result<JsonValue> document = update.routes().parse(object.value);
-  const Status status = document.ok() ? update.apply(&*document) : document.status();
-  if (!status.ok())
-    return {status.code(), excerpt(key.name) + ": " + std::string(status.message())};
-  const std::string json = to_json(*document, KeptSpelling::kAll);
-  return json == object.value ? Status() : store.put_string(key, json, object.expires_at_ms);
-}
-
 // Replies with the number of documents written, and the inserted key or null.
 Status finish_upsert(const Call& call, const Query& query, const JsonUpdate& update,
                      std::size_t matches) {
@@ -220,11 +185,7 @@ Status finish_upsert(const Call& call, const Query& query, const JsonUpdate& upd
 // update_documents() limits only the size of the commit, in which a value of 1 MiB or more takes no
 // space. Writing through the store also limits the memory, and can be cancelled.
 Status update_matches(const Call& call, Query& query) {
-  // A value takes about 50 bytes when it is parsed, and can be written in two.
-  constexpr std::size_t kMemoryPerUpdateByte = 32;
-  ASHLAR_TRY(call.allowance().charge(kMemoryPerUpdateByte * query.operand.size()));
-  ASHLAR_TRY_ASSIGN(const JsonUpdate update, parse_update(query.operand));
-  ASHLAR_TRY(check_upsert(query.prefix, query.query));
+  ASHLAR_TRY_ASSIGN(const JsonUpdate update, parse_query_update(call, query));
   ASHLAR_TRY_ASSIGN(const std::vector<std::string> keys, matching_keys(call, query));
   for (const std::string& key : keys) {
     ASHLAR_TRY(update_document(call.store, {0, key}, update));
@@ -238,34 +199,90 @@ Status delete_matches(const Call& call, Query& query) {
       call, delete_documents(call.store.transaction(), query.prefix, query.filter, query.query));
 }
 
-CommandSpec query_spec(std::string_view name, uint32_t flags, const QuerySyntax& syntax,
-                       QueryHandler handler, std::string_view summary) {
-  // run_query() checks the arity, with an error that states the usage.
-  return {name,
-          -1,
-          flags | kSlow,
-          kNoKeys,
-          [&syntax, handler](Call& call) { return run_query(call, syntax, handler); },
-          summary};
+CommandSpec query_spec(std::string_view name, uint32_t flags, QueryHandler handler,
+                       std::string_view summary) {
+  const auto run = [handler](Call& call) -> Status {
+    ASHLAR_TRY_ASSIGN(Query query, parse_query(call.args));
+    if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
+    return run_query(call, query, [&] { return handler(call, query); });
+  };
+  // parse_query() checks the arity, with an error that states the usage.
+  return {name, -1, flags | kSlow, kNoKeys, run, summary};
 }
 
 }  // namespace
 
+Result<Query> parse_query(Arguments arguments) {
+  const QuerySyntax* const syntax = syntax_of(arguments[0]);
+  if (syntax == nullptr) return syntax_error();
+  const std::size_t clauses_at = 3 + syntax->operands;
+  if (arguments.size() < (syntax->needs_filter ? clauses_at : 2)) {
+    return usage_error(*syntax, "an argument is missing");
+  }
+  const Arguments optional = arguments.subspan(std::min(clauses_at, arguments.size()));
+  ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(optional, *syntax));
+  if (syntax == &kGroupSyntax && clauses.grouping.values.empty()) {
+    clauses.grouping.values.push_back(ashlar::count());
+  }
+  return Query{std::move(clauses), arguments[1], arguments.size() > 2 ? arguments[2] : "",
+               syntax->operands > 0 ? arguments[3] : ""};
+}
+
+Status run_query(const Call& call, Query& query, const std::function<Status()>& run) {
+  Status refusal;
+  uint64_t paid_rows = 0;
+  query.query.progress = [&](uint64_t rows) {
+    refusal = call.allowance().spend(kStepsPerRow * (rows - std::exchange(paid_rows, rows)));
+    return refusal.ok();
+  };
+  const Status status = run();
+  query.query.progress = nullptr;
+  return refusal.ok() ? status : refusal;
+}
+
+Result<std::string> position_of(std::string_view json, std::optional<std::size_t> members) {
+  ASHLAR_TRY_ASSIGN(const JsonValue result, parse_json(json));
+  std::string position;
+  if (!members) append_order_key(result, false, &position);
+  for (std::size_t at = 0; at < members.value_or(0); ++at) {
+    append_order_key(result.as_object()[at].value, false, &position);
+  }
+  return position;
+}
+
+Result<JsonUpdate> parse_query_update(const Call& call, const Query& query) {
+  // A value takes about 50 bytes when it is parsed, and can be written in two.
+  constexpr std::size_t kMemoryPerUpdateByte = 32;
+  ASHLAR_TRY(call.allowance().charge(kMemoryPerUpdateByte * query.operand.size()));
+  ASHLAR_TRY_ASSIGN(JsonUpdate update, parse_update(query.operand));
+  ASHLAR_TRY(check_upsert(query.prefix, query.query));
+  return update;
+}
+
+Status update_document(Store& store, Key key, const JsonUpdate& update) {
+  Object object;
+  ASHLAR_TRY(store.load(key, &object));
+  Result<JsonValue> document = update.routes().parse(object.value);
+  const Status status = document.ok() ? update.apply(&*document) : document.status();
+  if (!status.ok())
+    return {status.code(), excerpt(key.name) + ": " + std::string(status.message())};
+  const std::string json = to_json(*document, KeptSpelling::kAll);
+  return json == object.value ? Status() : store.put_string(key, json, object.expires_at_ms);
+}
+
 std::vector<CommandSpec> document_specs() {
   return {
-      query_spec("ash.find", kRead, kFindSyntax, find_page,
+      query_spec("ash.find", kRead, find_page,
                  "Returns a page of the documents that match a filter."),
-      query_spec("ash.count", kRead, kCountSyntax, count_matches,
-                 "Counts the documents that match a filter."),
-      query_spec("ash.explain", kRead, kExplainSyntax, explain,
-                 "Runs a query, and returns its plan and costs."),
-      query_spec("ash.group", kRead, kGroupSyntax, group_page,
+      query_spec("ash.count", kRead, count_matches, "Counts the documents that match a filter."),
+      query_spec("ash.explain", kRead, explain, "Runs a query, and returns its plan and costs."),
+      query_spec("ash.group", kRead, group_page,
                  "Groups the matching documents, and returns a page of aggregates."),
-      query_spec("ash.distinct", kRead, kDistinctSyntax, distinct_page,
+      query_spec("ash.distinct", kRead, distinct_page,
                  "Returns a page of the distinct values of a field."),
-      query_spec("ash.update", kWrite, kUpdateSyntax, update_matches,
+      query_spec("ash.update", kWrite, update_matches,
                  "Changes the documents that match a filter, all or none."),
-      query_spec("ash.delete", kWrite, kDeleteSyntax, delete_matches,
+      query_spec("ash.delete", kWrite, delete_matches,
                  "Deletes the documents that match a filter, all or none."),
   };
 }

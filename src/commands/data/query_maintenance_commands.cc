@@ -12,6 +12,7 @@
 #include "commands/core/session.h"
 #include "commands/data/query_clauses.h"
 #include "commands/data/query_commands.h"
+#include "commands/data/query_steps.h"
 #include "types/collection_check.h"
 
 namespace ashlar::redis::query_commands {
@@ -27,13 +28,6 @@ constexpr Syntax kCreateSyntax{
     "[WHERE filter] [COLLATION locale] [NOWAIT]"};
 constexpr Syntax kRebuildSyntax{kNoWait, "ASH.INDEX REBUILD name [NOWAIT]"};
 constexpr Syntax kDropSyntax{0, "ASH.INDEX DROP name"};
-
-// The clauses that follow the index's name.
-Result<Clauses> index_clauses(const Call& call, const Syntax& syntax) {
-  if (call.args.size() < 3) return usage_error(syntax, "the name is missing");
-  if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
-  return parse_clauses(call.args.subspan(3), syntax);
-}
 
 // True once queries use the index.
 Result<bool> is_built(const Database& database, std::string_view name) {
@@ -56,24 +50,20 @@ Status reply_when_built(const Call& call, const Database& database, bool waits) 
 }
 
 Status create_index(const Call& call, Database& database) {
-  ASHLAR_TRY_ASSIGN(Clauses clauses, index_clauses(call, kCreateSyntax));
-  if (clauses.index.fields.empty()) return usage_error(kCreateSyntax, "FIELD is missing");
-  if (clauses.index.unique && call.session.guard != nullptr) {
-    return command_error("ERR a cluster has no unique indexes: no commit spans shards");
-  }
+  ASHLAR_TRY_ASSIGN(Clauses clauses, index_clauses(call));
   const bool waits = std::exchange(clauses.index.wait, false);
   ASHLAR_TRY(database.create_index(call.args[2], clauses.index));
   return reply_when_built(call, database, waits);
 }
 
 Status rebuild_index(const Call& call, Database& database) {
-  ASHLAR_TRY_ASSIGN(const Clauses clauses, index_clauses(call, kRebuildSyntax));
+  ASHLAR_TRY_ASSIGN(const Clauses clauses, index_clauses(call));
   ASHLAR_TRY(DatabaseInternals::indexes(database).rebuild(call.args[2], false));
   return reply_when_built(call, database, clauses.index.wait);
 }
 
 Status drop_index(const Call& call, Database& database) {
-  ASHLAR_TRY(index_clauses(call, kDropSyntax).status());
+  ASHLAR_TRY(index_clauses(call).status());
   ASHLAR_TRY(database.drop_index(call.args[2]));
   call.reply.ok();
   return {};
@@ -87,6 +77,43 @@ void reply_text(Reply& reply, std::string_view name, std::string_view text) {
 void reply_number(Reply& reply, std::string_view name, uint64_t number) {
   reply.bulk(name);
   reply.integer(static_cast<int64_t>(number));
+}
+
+Status list_indexes(const Call& call, Database& database) {
+  ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, database.indexes());
+  call.reply.array(indexes.size());
+  for (const IndexInfo& index : indexes) reply_index(call.reply, index);
+  return {};
+}
+
+Status verify(const Call& call, Database& database) {
+  ASHLAR_TRY_ASSIGN(const VerifyReport report,
+                    verify_database(database, [&] { return call.allowance().spend(0); }));
+  reply_verified(call.reply, report);
+  return {};
+}
+
+Status compact(const Call& call, Database& database) {
+  ASHLAR_TRY(compact_database(database, [&] { return call.allowance().spend(0); }));
+  call.reply.ok();
+  return {};
+}
+
+}  // namespace
+
+Result<Clauses> index_clauses(const Call& call) {
+  const bool creates = is_word(call.args[1], "create");
+  const Syntax& syntax = creates                         ? kCreateSyntax
+                         : is_word(call.args[1], "drop") ? kDropSyntax
+                                                         : kRebuildSyntax;
+  if (call.args.size() < 3) return usage_error(syntax, "the name is missing");
+  if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
+  ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(call.args.subspan(3), syntax));
+  if (creates && clauses.index.fields.empty()) return usage_error(syntax, "FIELD is missing");
+  if (clauses.index.unique && call.session.guard != nullptr) {
+    return command_error("ERR a cluster has no unique indexes: no commit spans shards");
+  }
+  return clauses;
 }
 
 void reply_index(Reply& reply, const IndexInfo& index) {
@@ -111,16 +138,9 @@ void reply_index(Reply& reply, const IndexInfo& index) {
   reply_text(reply, "message", index.message);
 }
 
-Status list_indexes(const Call& call, Database& database) {
-  ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, database.indexes());
-  call.reply.array(indexes.size());
-  for (const IndexInfo& index : indexes) reply_index(call.reply, index);
-  return {};
-}
-
-Status verify(const Call& call, Database& database) {
+Result<VerifyReport> verify_database(Database& database, const KeepGoing& keep_going) {
   Status refusal;
-  const auto go_on = [&] { return (refusal = call.allowance().spend(0)).ok(); };
+  const auto go_on = [&] { return (refusal = keep_going()).ok(); };
   Result<VerifyReport> report = database.verify([&](uint64_t, uint64_t) { return go_on(); });
   Status checked = report.status();
   // A damaged file would be reported again for each collection in it.
@@ -128,33 +148,32 @@ Status verify(const Call& call, Database& database) {
     checked = verify_collections(database, go_on, &report->problems);
   }
   if (!checked.ok()) return refusal.ok() ? checked : refusal;
-  call.reply.map(4);
-  reply_number(call.reply, "files", report->files);
-  reply_number(call.reply, "bytes", report->bytes);
-  reply_number(call.reply, "entries", report->entries);
-  call.reply.bulk("problems");
-  call.reply.array(report->problems.size());
-  for (const std::string& problem : report->problems) call.reply.bulk(problem);
-  return {};
+  return report;
+}
+
+void reply_verified(Reply& reply, const VerifyReport& report) {
+  reply.map(4);
+  reply_number(reply, "files", report.files);
+  reply_number(reply, "bytes", report.bytes);
+  reply_number(reply, "entries", report.entries);
+  reply.bulk("problems");
+  reply.array(report.problems.size());
+  for (const std::string& problem : report.problems) reply.bulk(problem);
 }
 
 // The engine's wait has no timeout, so a second thread waits while this one polls.
-Status compact(const Call& call, Database& database) {
+Status compact_database(Database& database, const KeepGoing& keep_going) {
   Engine& engine = DatabaseInternals::engine(database);
   std::atomic<bool> abandoned{false};
   std::future<Status> compacted =
       std::async(std::launch::async, [&] { return engine.compact(&abandoned); });
   while (compacted.wait_for(kLongestPoll) != std::future_status::ready) {
-    if (call.allowance().spend(0).ok()) continue;
+    if (keep_going().ok()) continue;
     abandoned.store(true);
     engine.wake_waiters();
   }
-  ASHLAR_TRY(compacted.get());
-  call.reply.ok();
-  return {};
+  return compacted.get();
 }
-
-}  // namespace
 
 std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database) {
   const auto on_database = [database](Status (*handler)(const Call&, Database&)) {

@@ -5,6 +5,7 @@
 #include "base/key_prefix.h"
 #include "commands/data/query_commands.h"
 #include "commands/data/query_page.h"
+#include "commands/data/query_steps.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar::redis::query_commands {
@@ -38,51 +39,64 @@ Result<std::vector<StoredRange>> remaining_ranges(int database, std::string from
   return ranges;
 }
 
-// An empty `to` means no end.
-Status reply_range(const Call& call, std::string_view from, std::string_view to,
-                   const Clauses& clauses) {
-  ASHLAR_TRY_ASSIGN(std::vector<StoredRange> ranges,
-                    remaining_ranges(call.database, std::string(from), std::string(to), clauses));
-  Page page(call, clauses);
-  for (StoredRange& range : ranges) {
-    // Unlike Store::range(), this can leave large values unread.
-    const EntryRange entries(
-        call.store.transaction().new_cursor({.from = std::move(range.from),
-                                             .to = std::move(range.to),
-                                             .reverse = clauses.reverse,
-                                             .keys_only = clauses.query.keys_only}));
-    for (const auto& [stored, value] : entries) {
-      const std::optional<Key> key = key_of_stored(stored);
-      if (!key) continue;
-      ASHLAR_TRY(page.add_entry(key->name, value, clauses.query.keys_only));
-      if (page.is_full()) return page.finish(encode_token(token_kind(clauses), key->name));
-    }
-    ASHLAR_TRY(entries.status());
-  }
-  return page.finish();
-}
-
-Status key_range(Call& call) {
-  if (call.args.size() < 3) return usage_error(kRangeSyntax, "a bound is missing");
-  ASHLAR_TRY_ASSIGN(const Clauses clauses, parse_clauses(call.args.subspan(3), kRangeSyntax));
-  return reply_range(call, call.args[1], call.args[2], clauses);
-}
-
-Status key_prefix(Call& call) {
-  if (call.args.size() < 2) return usage_error(kPrefixSyntax, "the prefix is missing");
-  ASHLAR_TRY_ASSIGN(const Clauses clauses, parse_clauses(call.args.subspan(2), kPrefixSyntax));
-  return reply_range(call, call.args[1], end_of_prefix(call.args[1]), clauses);
+Status reply_range(Call& call) {
+  ASHLAR_TRY_ASSIGN(const RangeQuery range, parse_range(call.args));
+  Page page(call, range);
+  std::string token;
+  ASHLAR_TRY(
+      scan_range(call, range, [&](std::string_view key, std::string_view value) -> Result<bool> {
+        ASHLAR_TRY(page.add_entry(key, value, range.query.keys_only));
+        if (page.is_full()) token = range_token(range, key);
+        return token.empty();
+      }));
+  return page.finish(token);
 }
 
 }  // namespace
+
+Result<RangeQuery> parse_range(Arguments arguments) {
+  if (is_word(arguments[0], "ash.prefix")) {
+    if (arguments.size() < 2) return usage_error(kPrefixSyntax, "the prefix is missing");
+    ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(arguments.subspan(2), kPrefixSyntax));
+    return RangeQuery{std::move(clauses), std::string(arguments[1]), end_of_prefix(arguments[1])};
+  }
+  if (arguments.size() < 3) return usage_error(kRangeSyntax, "a bound is missing");
+  ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(arguments.subspan(3), kRangeSyntax));
+  return RangeQuery{std::move(clauses), std::string(arguments[1]), std::string(arguments[2])};
+}
+
+std::string range_token(const RangeQuery& range, std::string_view key) {
+  return encode_token(token_kind(range), key);
+}
+
+Status scan_range(const Call& call, const RangeQuery& range, const VisitString& visit) {
+  ASHLAR_TRY_ASSIGN(std::vector<StoredRange> parts,
+                    remaining_ranges(call.database, range.from, range.to, range));
+  for (StoredRange& part : parts) {
+    // Unlike Store::range(), this can leave large values unread.
+    const EntryRange entries(
+        call.store.transaction().new_cursor({.from = std::move(part.from),
+                                             .to = std::move(part.to),
+                                             .reverse = range.reverse,
+                                             .keys_only = range.query.keys_only}));
+    for (const auto& [stored, value] : entries) {
+      const std::optional<Key> key = key_of_stored(stored);
+      if (!key) continue;
+      ASHLAR_TRY_ASSIGN(const bool goes_on, visit(key->name, value));
+      if (!goes_on) return {};
+    }
+    ASHLAR_TRY(entries.status());
+  }
+  return {};
+}
 
 // They are kSlow because a cursor passes any number of collections in one step. Their arity is
 // checked by the handlers, whose errors state the usage.
 std::vector<CommandSpec> range_specs() {
   return {
-      {"ash.range", -1, kRead | kSlow, kNoKeys, key_range,
+      {"ash.range", -1, kRead | kSlow, kNoKeys, reply_range,
        "Returns a page of the strings from one key up to another, in key order."},
-      {"ash.prefix", -1, kRead | kSlow, kNoKeys, key_prefix,
+      {"ash.prefix", -1, kRead | kSlow, kNoKeys, reply_range,
        "Returns a page of the strings whose keys have a prefix, in key order."},
   };
 }

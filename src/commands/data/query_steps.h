@@ -1,0 +1,66 @@
+// The steps of the query commands, which a cluster divides between a coordinator and its shards.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "ashlar/database.h"
+#include "commands/core/call.h"
+#include "commands/data/query_clauses.h"
+#include "document/json_update.h"
+
+namespace ashlar::redis::query_commands {
+
+// --- Ranges ---
+
+struct RangeQuery : Clauses {
+  std::string from;
+  std::string to;  // empty: no end
+};
+
+// `arguments` is a whole ASH.RANGE or ASH.PREFIX.
+Result<RangeQuery> parse_range(Arguments arguments);
+// Visits the strings after the range's token until `visit` returns false.
+using VisitString = std::function<Result<bool>(std::string_view key, std::string_view value)>;
+Status scan_range(const Call& call, const RangeQuery& range, const VisitString& visit);
+// The token that resumes after `key`.
+std::string range_token(const RangeQuery& range, std::string_view key);
+
+// --- Documents ---
+
+// The kinds for encode_token().
+inline constexpr char kGroupToken = 'g';
+inline constexpr char kDistinctToken = 'd';
+
+struct Query : Clauses {
+  std::string_view prefix;
+  std::string_view filter;
+  std::string_view operand;  // the field of ASH.DISTINCT, or the update
+};
+
+// `arguments` is a whole ASH.FIND or one of its relatives, and must outlive the result.
+Result<Query> parse_query(Arguments arguments);
+// Calls `run` while the query's progress spends from the call's allowance.
+Status run_query(const Call& call, Query& query, const std::function<Status()>& run);
+// Bytes that sort as the results do: by a value, or by the first `members` members of a group.
+Result<std::string> position_of(std::string_view json, std::optional<std::size_t> members);
+// Also checks the options of an upsert.
+Result<JsonUpdate> parse_query_update(const Call& call, const Query& query);
+Status update_document(Store& store, Key key, const JsonUpdate& update);
+
+// --- Maintenance ---
+
+// The clauses of ASH.INDEX CREATE, REBUILD or DROP. The index's name is then call.args[2].
+Result<Clauses> index_clauses(const Call& call);
+// One element of ASH.INDEX LIST.
+void reply_index(Reply& reply, const IndexInfo& index);
+
+// Is asked now and then; an error ends the work.
+using KeepGoing = std::function<Status()>;
+Result<VerifyReport> verify_database(Database& database, const KeepGoing& keep_going);
+void reply_verified(Reply& reply, const VerifyReport& report);
+Status compact_database(Database& database, const KeepGoing& keep_going);
+
+}  // namespace ashlar::redis::query_commands
