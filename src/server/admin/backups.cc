@@ -8,19 +8,67 @@
 #include "base/background_thread.h"
 #include "base/try.h"
 #include "commands/core/errors.h"
+#include "db/engine.h"
 
 namespace ashlar::redis {
 namespace {
 
-Result<BackupInfo> take_backup(const ServerState& state) {
+Result<BackupInfo> take_backup(const ServerState& state, const Shard& shard,
+                               const std::string& folder) {
   try {
-    return state.shard->database().backup(state.settings.backup_dir);
+    if (const std::string& root = state.settings.backup_dir; folder != root) {
+      Env& env = shard.engine().env();
+      ASHLAR_TRY(env.create_folder(root));
+      ASHLAR_TRY(env.sync_folder(std::string(parent_folder(root))));
+    }
+    return shard.database().backup(folder);
   } catch (const std::bad_alloc&) {
     return Status::out_of_memory("no memory");
   }
 }
 
+std::vector<std::shared_ptr<Shard>> shards_to_back_up(const ServerState& state) {
+  std::vector<std::shared_ptr<Shard>> shards = state.controls.shards();
+  std::erase_if(shards, [](const auto& shard) { return shard->is_standby.load(); });
+  return shards;
+}
+
+// A shard that fails does not keep the others from their backups.
+Status back_up_all(const ServerState& state, const std::vector<std::shared_ptr<Shard>>& shards) {
+  Status failure;
+  for (const auto& shard : shards) {
+    // The caller has a lease of the server's own shard.
+    const Shard::Lease lease = shard == state.shard ? shard->share() : shard->try_lease();
+    Status status = lease ? back_up_shard(state, *shard).status()
+                          : command_error("ERR the backup failed: a shard was closed meanwhile");
+    if (failure.ok()) failure = std::move(status);
+  }
+  return failure;
+}
+
 }  // namespace
+
+std::string backup_folder_of(const ServerState& state, const Shard& shard) {
+  if (state.router == nullptr) return state.settings.backup_dir;
+  const std::string& path = shard.engine().path();
+  return join_path(state.settings.backup_dir, path.substr(path.rfind('/') + 1));
+}
+
+Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard) {
+  if (state.settings.backup_dir.empty()) return command_error("ERR no backup folder is set");
+  const std::string folder = backup_folder_of(state, shard);
+  Result<BackupInfo> backup = take_backup(state, shard, folder);
+  if (!backup.ok()) {
+    const std::string error = backup.status().to_string();
+    state.log(LogLevel::kError, "backup failed", {{"folder", folder}, {"error", error}});
+    return command_error("ERR the backup failed: " + error);
+  }
+  state.log(LogLevel::kInfo, "backup finished",
+            {{"folder", folder},
+             {"number", std::to_string(backup->number)},
+             {"new_bytes", std::to_string(backup->new_bytes)}});
+  return backup;
+}
 
 Backups::Backups(const ServerState* state)
     : state_(*state), progress_{.last_success_s = std::time(nullptr)} {}
@@ -34,7 +82,7 @@ Status Backups::save() {
     const Locked lock(mutex_);
     ASHLAR_TRY(begin());
   }
-  return run();
+  return run(shards_to_back_up(state_));
 }
 
 Status Backups::save_in_background() {
@@ -45,8 +93,10 @@ Status Backups::save_in_background() {
   try {
     // run() logs and records its own failure.
     thread_ = start_background_thread(
-        [this, lease = std::make_shared<Shard::Lease>(state_.shard->share())]() mutable {
-          static_cast<void>(run().ok());
+        [this, shards = shards_to_back_up(state_),
+         lease = std::make_shared<Shard::Lease>(state_.shard->share())]() mutable {
+          static_cast<void>(run(shards).ok());
+          shards.clear();
           lease.reset();
         });
   } catch (const std::exception& error) {
@@ -69,25 +119,15 @@ Status Backups::begin() {
   return {};
 }
 
-Status Backups::run() {
-  const std::string& folder = state_.settings.backup_dir;
+Status Backups::run(const std::vector<std::shared_ptr<Shard>>& shards) {
   const uint64_t writes = state_.counters.writes;
-  const Result<BackupInfo> backup = take_backup(state_);
-  if (backup.ok()) {
-    state_.log(LogLevel::kInfo, "backup finished",
-               {{"folder", folder},
-                {"number", std::to_string(backup->number)},
-                {"new_bytes", std::to_string(backup->new_bytes)}});
-  } else {
-    state_.log(LogLevel::kError, "backup failed",
-               {{"folder", folder}, {"error", backup.status().to_string()}});
-  }
+  Status backup = back_up_all(state_, shards);
   const Locked lock(mutex_);
   progress_.is_running = false;
   progress_.has_failed = !backup.ok();
   progress_.last_duration_s =
       static_cast<int64_t>((steady_ns() - progress_.started_ns) / 1'000'000'000);
-  if (!backup.ok()) return command_error("ERR the backup failed: " + backup.status().to_string());
+  if (!backup.ok()) return backup;
   ++progress_.completed;
   progress_.last_success_s = std::time(nullptr);
   progress_.writes = writes;

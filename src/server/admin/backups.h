@@ -2,13 +2,23 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <string>
 #include <thread>
+#include <vector>
 
 #include "base/mutex.h"
 #include "server/state/server_state.h"
 
 namespace ashlar::redis {
 
+// The backup folder; in a cluster, the shard's folder in it. The caller has a lease.
+std::string backup_folder_of(const ServerState& state, const Shard& shard);
+// Adds a backup to that folder, and logs the outcome. Errors are those of commands.
+Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard);
+
+// A cluster's node backs up the shards that it leads.
+//
 // Ownership: the state's database must stay open until this is destroyed.
 // Threads:   any.
 class Backups {
@@ -35,7 +45,7 @@ class Backups {
 
  private:
   Status begin() ASHLAR_REQUIRES(mutex_);
-  Status run();
+  Status run(const std::vector<std::shared_ptr<Shard>>& shards);
 
   const ServerState& state_;
   mutable Mutex mutex_;

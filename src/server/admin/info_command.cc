@@ -10,16 +10,14 @@
 #include <utility>
 #include <vector>
 
-#include "api/database_internals.h"
 #include "base/printable.h"
 #include "server/admin/admin_families.h"
 #include "server/admin/backups.h"
+#include "server/admin/data_summary.h"
 
 namespace ashlar::redis::info_command {
 namespace {
 
-// A database with more keys than this is estimated.
-constexpr std::size_t kCountedKeys = 300;
 constexpr uint64_t kNsPerSecond = 1'000'000'000;
 
 std::string with_decimals(double value, int decimals) {
@@ -64,7 +62,7 @@ class Report {
         backups_(backups),
         run_id_(run_id),
         call_(call),
-        engine_(state.shard->database().statistics()) {}
+        engine_(summarize_engines(state)) {}
 
   Status send() {
     static constexpr std::pair<std::string_view, void (Report::*)()> kSections[] = {
@@ -277,41 +275,12 @@ class Report {
   }
 
   Status add_database(int database) {
-    uint64_t keys = 0;
-    uint64_t expiring = 0;
-    uint64_t total_ttl_s = 0;
-    Store& store = call_.store;
-    Object object;
-    const auto count = [&](std::string_view name) -> Result<bool> {
-      ASHLAR_TRY(store.describe({database, name}, &object));
-      if (object.expires_at_ms > store.now_ms()) {
-        ++expiring;
-        total_ttl_s += (object.expires_at_ms - store.now_ms()) / 1000;
-      }
-      return ++keys <= kCountedKeys;
-    };
-    ASHLAR_TRY(store.for_each_key(database, "", "", count));
-    if (keys == 0) return {};
-    const uint64_t mean_ttl_ms = expiring == 0 ? 0 : total_ttl_s / expiring * 1000;
-    if (keys > kCountedKeys) {
-      ASHLAR_TRY_ASSIGN(const uint64_t estimate, estimate_keys(database));
-      expiring = std::max(keys, estimate) * expiring / keys;
-      keys = std::max(keys, estimate);
-    }
-    add("db" + std::to_string(database), "keys=" + std::to_string(keys) +
-                                             ",expires=" + std::to_string(expiring) +
-                                             ",avg_ttl=" + std::to_string(mean_ttl_ms));
+    ASHLAR_TRY_ASSIGN(const KeySummary summary, summarize_keys(state_, call_.store, database));
+    if (summary.keys == 0) return {};
+    add("db" + std::to_string(database), "keys=" + std::to_string(summary.keys) +
+                                             ",expires=" + std::to_string(summary.expiring) +
+                                             ",avg_ttl=" + std::to_string(summary.mean_ttl_ms));
     return {};
-  }
-
-  Result<uint64_t> estimate_keys(int database) const {
-    const Engine& engine = state_.shard->engine();
-    uint64_t total = 0;
-    for (const StoredRange& range : stored_ranges_of(database, "", "")) {
-      ASHLAR_TRY_ASSIGN(const uint64_t entries, engine.estimate_entries(range.from, range.to));
-      total += entries;
-    }
-    return total;
   }
 
   const ServerState& state_;

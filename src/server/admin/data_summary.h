@@ -1,0 +1,25 @@
+// What INFO says about the data. A cluster's node adds up its shards, without asking other nodes.
+#pragma once
+
+#include <cstdint>
+
+#include "ashlar/statistics.h"
+#include "server/state/server_state.h"
+#include "types/store.h"
+
+namespace ashlar::redis {
+
+// In a cluster, only the fields that INFO shows are filled in, from all open replicas of shards.
+Statistics summarize_engines(const ServerState& state);
+
+struct KeySummary {
+  uint64_t keys = 0;
+  uint64_t expiring = 0;
+  uint64_t mean_ttl_ms = 0;
+};
+
+// Counts a few hundred keys of each shard that the server leads, and estimates larger ones.
+// `store` is the command's.
+Result<KeySummary> summarize_keys(const ServerState& state, Store& store, int database);
+
+}  // namespace ashlar::redis
