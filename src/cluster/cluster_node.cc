@@ -11,6 +11,7 @@
 #include "cluster/control/balancer.h"
 #include "cluster/control/set_up.h"
 #include "cluster/front/command_families.h"
+#include "cluster/front/index_keeper.h"
 #include "cluster/front/slot_router.h"
 #include "cluster/group/steward.h"
 #include "cluster/link/peer_listener.h"
@@ -73,6 +74,7 @@ class ClusterNode final : public redis::Clustering {
   // Once it belongs to a cluster.
   std::optional<Transport> transport_;
   std::optional<Host> host_;
+  std::optional<IndexKeeper> index_keeper_;
   Mutex balancer_mutex_;
   std::unique_ptr<Balancer> balancer_ ASHLAR_GUARDED_BY(balancer_mutex_);
 };
@@ -159,6 +161,13 @@ void ClusterNode::add_commands() {
   add_script_broadcast(&router_->wide_commands(), &*view_);
   add_operator_commands(table, &*view_);
   add_peer_commands(table, &*view_);
+  redis::CommandTable* const wide = &router_->wide_commands();
+  add_wide_queries(wide, &*view_);
+  add_wide_changes(wide, &*view_);
+  add_wide_index_commands(table, wide, &*view_);
+  add_wide_key_commands(table, wide, &*view_);
+  add_wide_maintenance(table, wide, &*view_);
+  add_part_commands(table, &*view_);
 }
 
 Status ClusterNode::start() {
@@ -217,6 +226,7 @@ Status ClusterNode::run_as(Identity identity) {
   ASHLAR_TRY(host_->open_all(eager));
   view_->host = &*host_;
   steward_->start(&*host_);
+  index_keeper_.emplace(&*view_);
   auto balancer = std::make_unique<Balancer>(&*directory_, &*client_, identity_.node, server.log);
   const Locked lock(balancer_mutex_);
   balancer_ = std::move(balancer);
@@ -270,6 +280,7 @@ Status ClusterNode::stop() {
     balancer.swap(balancer_);
   }
   balancer.reset();
+  index_keeper_.reset();
   // A proposal that the steward waits for ends with the loop.
   if (host_) host_->loop().stop();
   steward_->stop();

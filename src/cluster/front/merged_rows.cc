@@ -1,0 +1,109 @@
+#include "cluster/front/merged_rows.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ashlar::cluster {
+namespace {
+
+// The batches of all shards together take this fraction of the command's memory.
+constexpr std::size_t kBatchMemoryDivisor = 16;
+constexpr uint64_t kSpareBatchRows = 16;
+
+}  // namespace
+
+MergedRows::Row MergedRows::Batch::row(std::size_t number) const {
+  const redis::ReplyValue* const items = &item(kRows).items[number * kRowItems];
+  return {items[0].text, items[1].text, items[2].text, items[3].text};
+}
+
+MergedRows::MergedRows(const ClusterView* view, const redis::Call* call, Request request)
+    : fan_out_(view, call), request_(std::move(request)) {
+  const std::size_t shards = fan_out_.count_shards(request_.slots);
+  const uint64_t rows = request_.rows;
+  batch_rows_ = request_.is_costly
+                    ? rows
+                    : std::min(rows, rows / shards + rows / shards / 2 + kSpareBatchRows);
+  batch_bytes_ = call->allowance().memory_limit() / kBatchMemoryDivisor / shards;
+}
+
+Status MergedRows::fetch(SlotRange slots, const std::string& after) {
+  Words words{"ASH.PART", "ROWS", std::to_string(batch_rows_), std::to_string(batch_bytes_),
+              after,      plan_};
+  words.insert(words.end(), request_.command.begin(), request_.command.end());
+  ASHLAR_TRY_ASSIGN(std::vector<FanOut::Answer> answers, fan_out_.read({slots}, words));
+  for (FanOut::Answer& answer : answers) {
+    if (answer.reply.items.size() != Batch::kItems) return unexpected_reply();
+    batches_.push_back({std::move(answer)});
+  }
+  return {};
+}
+
+void MergedRows::clear() {
+  for (const Batch& batch : batches_) fan_out_.release(batch.answer);
+  batches_.clear();
+}
+
+Status MergedRows::restart(std::string plan) {
+  clear();
+  plan_ = std::move(plan);
+  return fetch(request_.slots, request_.after);
+}
+
+bool MergedRows::have_one_order() const {
+  return std::ranges::all_of(batches_, [&](const Batch& batch) {
+    return batch.item(Batch::kOrder).text == batches_.front().item(Batch::kOrder).text;
+  });
+}
+
+// Each shard plans for its own data. If they differ, all use the index that one has chosen. If they
+// cannot, as while the index is built, all scan. A token has settled the order already.
+Status MergedRows::start() {
+  ASHLAR_TRY(restart({}));
+  if (!request_.after.empty() || have_one_order()) return {};
+  const auto indexed = std::ranges::find_if(
+      batches_, [](const Batch& batch) { return !batch.item(Batch::kPlan).text.empty(); });
+  if (indexed == batches_.end()) return unexpected_reply();
+  Status status = restart(indexed->item(Batch::kPlan).text);
+  const bool is_refused = !status.ok() && redis::error_text(status).starts_with("ERR ");
+  return is_refused || (status.ok() && !have_one_order()) ? restart("scan") : status;
+}
+
+// Afterwards every batch has a row.
+Status MergedRows::refill() {
+  for (std::size_t at = 0; at < batches_.size();) {
+    if (batches_[at].next < batches_[at].size()) {
+      ++at;
+      continue;
+    }
+    const Batch used = std::move(batches_[at]);
+    batches_.erase(batches_.begin() + static_cast<std::ptrdiff_t>(at));
+    if (used.item(Batch::kHasMore).number != 0 && used.size() > 0) {
+      ASHLAR_TRY(fetch(used.answer.slots, std::string(used.row(used.size() - 1).token)));
+    }
+    fan_out_.release(used.answer);
+  }
+  return {};
+}
+
+Result<std::optional<MergedRows::Row>> MergedRows::peek() {
+  ASHLAR_TRY(refill());
+  std::optional<Row> first;
+  for (std::size_t at = 0; at < batches_.size(); ++at) {
+    const Row row = batches_[at].row(batches_[at].next);
+    const bool is_descending = batches_[at].item(Batch::kIsDescending).number != 0;
+    if (!first ||
+        (is_descending ? row.position > first->position : row.position < first->position)) {
+      first = row;
+      current_ = at;
+    }
+  }
+  return first;
+}
+
+uint64_t rows_to_read(uint64_t skip, uint64_t limit) {
+  constexpr uint64_t kMost = INT64_MAX;
+  return std::min(kMost, std::min(skip, kMost) + std::min(limit, kMost));
+}
+
+}  // namespace ashlar::cluster

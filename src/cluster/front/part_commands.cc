@@ -1,0 +1,333 @@
+// ASH.PART: one shard's share of a command that spans shards. Only nodes send it.
+#include <memory>
+#include <utility>
+
+#include "base/hash.h"
+#include "cluster/front/command_families.h"
+#include "commands/data/query_steps.h"
+#include "document/json_order.h"
+#include "document/json_text.h"
+#include "index/stored_document.h"
+#include "query/grouping.h"
+#include "query/limited_matcher.h"
+#include "query/query_calls.h"
+#include "query/query_cursor.h"
+#include "resp/reply_parser.h"
+#include "server/admin/backups.h"
+#include "server/run/client.h"
+
+namespace ashlar::cluster::part_commands {
+namespace {
+
+using redis::Call;
+namespace steps = redis::query_commands;
+
+// Writes the batch that `src/cluster/front/merged_rows.h` describes.
+class BatchWriter {
+ public:
+  BatchWriter(const Call& call, uint64_t most_rows, std::size_t most_bytes)
+      : call_(call), most_rows_(most_rows), most_bytes_(most_bytes) {
+    call.reply.array(5);
+    start_ = call.reply.position();
+  }
+
+  uint64_t most_rows() const { return most_rows_; }
+  // Its size is what the coordinator needs to hold it.
+  bool is_full() const {
+    const std::size_t bytes =
+        call_.reply.position() - start_ + rows_ * 4 * sizeof(redis::ReplyValue);
+    return rows_ > 0 && (rows_ >= most_rows_ || bytes >= most_bytes_);
+  }
+  Status add(std::string_view position, std::string_view token, std::string_view first,
+             std::string_view second) {
+    for (const std::string_view item : {position, token, first, second}) call_.reply.bulk(item);
+    ++rows_;
+    return call_.keep_going();
+  }
+  void finish() const {
+    const bool has_more = is_full();
+    call_.reply.insert_array(start_, 4 * rows_);
+    call_.reply.integer(has_more ? 1 : 0);
+    call_.reply.bulk(plan);
+    call_.reply.bulk(order);
+    call_.reply.integer(is_descending ? 1 : 0);
+  }
+
+  std::string plan;
+  std::string order;
+  bool is_descending = false;
+
+ private:
+  const Call& call_;
+  const uint64_t most_rows_;
+  const std::size_t most_bytes_;
+  std::size_t start_ = 0;
+  uint64_t rows_ = 0;
+};
+
+QueryMoment moment_of(const Call& call) {
+  return QueryMoment::of(call.store.transaction());
+}
+
+Status range_rows(const Call& call, const steps::RangeQuery& range, BatchWriter& batch) {
+  batch.is_descending = range.reverse;
+  return steps::scan_range(call, range,
+                           [&](std::string_view key, std::string_view value) -> Result<bool> {
+                             ASHLAR_TRY(batch.add(key, steps::range_token(range, key), key,
+                                                  range.query.keys_only ? "" : value));
+                             return !batch.is_full();
+                           });
+}
+
+// The step that reads the index whose order the plan follows; null if it follows none.
+const PlanNode* ordering_step(const Plan& plan) {
+  if (plan.order != RowOrder::kByIndex) return nullptr;
+  const PlanNode* node = plan.root.get();
+  while (node->kind != PlanNode::Kind::kIndexScan) node = node->children.front().get();
+  return node;
+}
+
+// The bounds belong to the order: they decide at which of its entries a document is found.
+std::string describe_order(const Plan& plan, const PlanNode& step) {
+  std::string bounds;
+  for (const IndexBounds& each : step.access->bounds) {
+    append_prefixed(&bounds, each.from);
+    append_prefixed(&bounds, each.to);
+  }
+  std::string order = plan.name;
+  for (const uint64_t number : {plan.index, uint64_t{hash_key(bounds)},
+                                uint64_t{step.order.merged_fields}, uint64_t{step.order.reverse}}) {
+    append_fixed<uint64_t>(&order, number);
+  }
+  return order;
+}
+
+// Fields whose ranges are read side by side only break ties.
+Result<std::string> position_of_row(const Row& row, const PlanNode* step) {
+  std::string_view ordered = row.order;
+  for (std::size_t field = 0; step != nullptr && field < step->order.merged_fields; ++field) {
+    ASHLAR_TRY(pass_order_key(&ordered, step->access->index->descending(field)));
+  }
+  return std::string(ordered)
+      .append(row.order, 0, row.order.size() - ordered.size())
+      .append(row.key);
+}
+
+Status document_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
+  query.query.skip = 0;
+  query.query.limit = batch.most_rows();
+  ASHLAR_TRY_ASSIGN(QuerySpec spec, QuerySpec::make(query.prefix, query.filter, query.query));
+  ASHLAR_TRY_ASSIGN(auto started, QueryRun::start(std::move(spec), moment_of(call)));
+  const QueryRun& run = *started;
+  const PlanNode* const step = ordering_step(run.plan());
+  if (step != nullptr) {
+    batch.plan = run.plan().name;
+    batch.order = describe_order(run.plan(), *step);
+    batch.is_descending = step->order.reverse;
+  }
+  QueryCursor cursor(std::move(started));
+  if (!cursor.valid()) return cursor.status();
+  // Saves computing the query's fingerprint for every row.
+  ASHLAR_TRY_ASSIGN(ResumePoint point, ResumePoint::parse(cursor.resume_token()));
+  for (; cursor.valid(); cursor.next()) {
+    point.order = run.row().order;
+    point.key = run.row().key;
+    ASHLAR_TRY_ASSIGN(const std::string position, position_of_row(run.row(), step));
+    ASHLAR_TRY(batch.add(position, point.to_text(), point.key, cursor.entry().value));
+    if (batch.is_full()) break;
+  }
+  return cursor.status();
+}
+
+// Of groups and distinct values, which the shard computes from the start for every batch.
+Result<std::optional<std::string>> passed_position(const steps::Query& query, char kind) {
+  if (query.query.after.empty()) return std::optional<std::string>();
+  ASHLAR_TRY_ASSIGN(std::string position, steps::decode_token(kind, query.query.after));
+  return std::optional(std::move(position));
+}
+
+Status distinct_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
+  ASHLAR_TRY_ASSIGN(const auto passed, passed_position(query, steps::kDistinctToken));
+  const JsonRange values =
+      distinct_values(moment_of(call), query.prefix, query.operand, query.filter,
+                      {.plan = query.query.plan, .progress = query.query.progress});
+  for (const std::string_view json : values) {
+    ASHLAR_TRY(call.allowance().spend());
+    ASHLAR_TRY_ASSIGN(const std::string position, steps::position_of(json, std::nullopt));
+    if (passed && position <= *passed) continue;
+    ASHLAR_TRY(batch.add(position, steps::encode_token(steps::kDistinctToken, position), json, {}));
+    if (batch.is_full()) break;
+  }
+  return values.status();
+}
+
+Status collect_groups(const Call& call, const steps::Query& query, const GroupingSpec& grouping,
+                      Grouper& grouper) {
+  ASHLAR_TRY_ASSIGN(QuerySpec spec,
+                    QuerySpec::make(query.prefix, query.filter,
+                                    {.plan = query.query.plan, .progress = query.query.progress}));
+  spec.reads_paths_only = true;
+  spec.read_paths = grouping.paths();
+  ASHLAR_TRY_ASSIGN(const auto run, QueryRun::start(std::move(spec), moment_of(call)));
+  if (run->plan().covered) grouper.take_spellings_from(run.get());
+  while (true) {
+    ASHLAR_TRY_ASSIGN(const bool found, run->next());
+    if (!found) return grouper.finish();
+    ASHLAR_TRY(grouper.add(run->row()));
+  }
+}
+
+// With the states of the aggregates, since their results cannot be combined.
+Status group_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
+  ASHLAR_TRY_ASSIGN(const auto passed, passed_position(query, steps::kGroupToken));
+  ASHLAR_TRY_ASSIGN(const GroupingSpec grouping, GroupingSpec::make(query.grouping));
+  Grouper grouper(call.store.transaction().engine(), grouping);
+  ASHLAR_TRY(collect_groups(call, query, grouping, grouper));
+  while (!batch.is_full()) {
+    ASHLAR_TRY(call.allowance().spend());
+    JsonValue::Array values;
+    std::vector<AggregateState> states;
+    ASHLAR_TRY_ASSIGN(const bool found, grouper.next(&values, &states));
+    if (!found) break;
+    std::string position;
+    for (const JsonValue& value : values) append_order_key(value, false, &position);
+    if (passed && position <= *passed) continue;
+    std::string encoded;
+    for (const AggregateState& state : states) state.encode(&encoded);
+    ASHLAR_TRY(batch.add(position, steps::encode_token(steps::kGroupToken, position),
+                         to_json(JsonValue::array(std::move(values))), encoded));
+  }
+  return {};
+}
+
+// count, bytes, after, plan, a command
+Status rows(Call& call) {
+  ASHLAR_TRY_ASSIGN(const int64_t most_rows, redis::integer_argument(call.args[2], 1, INT64_MAX));
+  ASHLAR_TRY_ASSIGN(const int64_t most_bytes, redis::count_argument(call.args[3]));
+  const redis::Arguments command = call.args.subspan(6);
+  const auto is = [&](std::string_view name) { return redis::is_word(command[0], name); };
+  BatchWriter batch(call, static_cast<uint64_t>(most_rows),
+                    std::min(static_cast<std::size_t>(most_bytes), call.reply.remaining() / 2));
+  if (is("ash.range") || is("ash.prefix")) {
+    ASHLAR_TRY_ASSIGN(steps::RangeQuery range, steps::parse_range(command));
+    range.query.after = call.args[4];
+    ASHLAR_TRY(range_rows(call, range, batch));
+  } else {
+    ASHLAR_TRY_ASSIGN(steps::Query query, steps::parse_query(command));
+    query.query.after = call.args[4];
+    if (!call.args[5].empty()) query.query.plan = call.args[5];
+    // The rows of a change are the keys of its matches.
+    if (is("ash.update") || is("ash.delete")) query.query.keys_only = true;
+    const auto write = is("ash.group")      ? group_rows
+                       : is("ash.distinct") ? distinct_rows
+                                            : document_rows;
+    ASHLAR_TRY(steps::run_query(call, query, [&] { return write(call, query, batch); }));
+  }
+  batch.finish();
+  return {};
+}
+
+Result<bool> still_matches(const Call& call, std::string_view key, const WantedParts& wanted,
+                           LimitedMatcher& matcher) {
+  redis::Object object;
+  ASHLAR_TRY(call.store.load({0, key}, &object));
+  if (object.type != redis::KeyType::kString) return false;
+  JsonValue document;
+  ASHLAR_TRY_ASSIGN(const bool is_document, parse_document(object.value, wanted, &document));
+  if (!is_document) return false;
+  return matcher.matches(document, object.value.size());
+}
+
+// Keys, each with its length; ASH.UPDATE or ASH.DELETE. Changes those that match its filter.
+Status change(Call& call) {
+  ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args.subspan(3)));
+  ASHLAR_TRY_ASSIGN(const QuerySpec spec, QuerySpec::make(query.prefix, query.filter, {}));
+  std::optional<JsonUpdate> update;
+  if (redis::is_word(call.args[3], "ash.update")) {
+    ASHLAR_TRY_ASSIGN(update, steps::parse_query_update(call, query));
+  }
+  const WantedParts wanted = spec.wanted_parts();
+  LimitedMatcher matcher(spec.filter);
+  int64_t changed = 0;
+  for (ByteReader keys(call.args[2]); keys.left() > 0;) {
+    const std::string_view key = keys.prefixed();
+    if (!keys.ok()) return redis::syntax_error();
+    ASHLAR_TRY_ASSIGN(const bool is_match, still_matches(call, key, wanted, matcher));
+    if (!is_match) continue;
+    ASHLAR_TRY(update ? steps::update_document(call.store, {0, key}, *update)
+                      : call.store.erase({0, key}));
+    ++changed;
+  }
+  call.reply.integer(changed);
+  return {};
+}
+
+// slot, and for a list of keys instead of their number, the most to list
+Status slot_keys(Call& call) {
+  ASHLAR_TRY_ASSIGN(const int64_t slot, redis::integer_argument(call.args[2]));
+  const bool lists = call.args.size() > 3;
+  ASHLAR_TRY_ASSIGN(const int64_t most, lists ? redis::count_argument(call.args[3]) : INT64_MAX);
+  const std::size_t start = call.reply.position();
+  int64_t count = 0;
+  ASHLAR_TRY(call.store.for_each_key(0, {}, {}, [&](std::string_view name) -> Result<bool> {
+    if (count == most) return false;
+    if (slot_of(name) != slot) return true;
+    ++count;
+    if (lists) call.reply.bulk(name);
+    ASHLAR_TRY(call.keep_going());
+    return true;
+  }));
+  lists ? call.reply.insert_array(start, static_cast<std::size_t>(count))
+        : call.reply.integer(count);
+  return {};
+}
+
+// Replies with the node's address, the folder and the backup's number.
+Status backup(const ClusterView& view, Call& call) {
+  const redis::Client& client = redis::client_of(call);
+  const redis::ServerState& server = view.context.server;
+  ASHLAR_TRY_ASSIGN(const BackupInfo info, redis::back_up_shard(server, *client.shard));
+  const std::shared_ptr<Replica> replica = view.find(client.route.group.value_or(kMetaGroup));
+  const auto topology = view.context.directory.topology();
+  const NodeView* const self = topology->node(view.self());
+  // After a split the backup may name only half of the slots.
+  if (replica == nullptr || self == nullptr ||
+      replica->slots() !=
+          SlotRange{client.route.running.first_slot, client.route.running.last_slot}) {
+    return redis::try_again("the shard was split or moved");
+  }
+  call.reply.array(3);
+  call.reply.bulk(self->client_address());
+  call.reply.bulk(redis::backup_folder_of(server, *client.shard));
+  call.reply.integer(static_cast<int64_t>(info.number));
+  return {};
+}
+
+Status ready(Call& call) {
+  call.reply.ok();
+  return {};
+}
+
+}  // namespace
+}  // namespace ashlar::cluster::part_commands
+
+namespace ashlar::cluster {
+
+void add_part_commands(redis::CommandTable* table, const ClusterView* view) {
+  namespace run = part_commands;
+  using redis::kNoKeys;
+  constexpr uint32_t kPart = redis::kPeersOnly | redis::kAdmin | redis::kNoMulti | redis::kNoScript;
+  constexpr uint32_t kScan = kPart | redis::kRead | redis::kSlow;
+  table->add("cluster", {{"ash.part|rows", -7, kScan, kNoKeys, run::rows,
+                          "Internal: returns a batch of a query's rows."},
+                         {"ash.part|change", -6, kPart | redis::kWrite | redis::kSlow, kNoKeys,
+                          run::change, "Internal: updates or deletes chosen documents."},
+                         {"ash.part|slot", -3, kScan, kNoKeys, run::slot_keys,
+                          "Internal: counts or lists the keys of a slot."},
+                         {"ash.part|backup", 2, kScan, kNoKeys, with_view(view, run::backup),
+                          "Internal: backs up the shard."},
+                         {"ash.part|ready", 2, kPart | redis::kRead, kNoKeys, run::ready,
+                          "Internal: checks that the shard is served."}});
+}
+
+}  // namespace ashlar::cluster

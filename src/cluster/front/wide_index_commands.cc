@@ -1,0 +1,194 @@
+// ASH.INDEX for the whole cluster. A change is stored in the meta group, and the command then waits
+// until the IndexKeeper has taken it to every shard.
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "cluster/front/command_families.h"
+#include "cluster/front/fan_out.h"
+#include "cluster/front/index_records.h"
+#include "commands/data/query_steps.h"
+#include "index/index.h"
+
+namespace ashlar::cluster::wide_index_commands {
+namespace {
+
+using redis::Call;
+using redis::command_error;
+using Action = IndexRecord::Action;
+namespace steps = redis::query_commands;
+
+constexpr std::chrono::milliseconds kPoll{50};
+// How long a command waits for shards or a meta group without a leader. A build may take any time.
+constexpr std::chrono::seconds kPatience{20};
+
+void add_shard(const IndexInfo& part, IndexInfo* whole) {
+  whole->entries += part.entries;
+  whole->documents_done += part.documents_done;
+  whole->documents_total += part.documents_total;
+  if (whole->state == IndexState::kFailed || part.state == IndexState::kReady) return;
+  whole->state = part.state;
+  whole->message = part.message;
+}
+
+// An index is ready once it is ready on every shard, and failed if it has failed on any.
+Result<std::vector<IndexInfo>> list_indexes(const FanOut& fan_out) {
+  ASHLAR_TRY_ASSIGN(const auto answers, fan_out.read({SlotRange::all()}, {"ASH.INDEX", "LIST"}));
+  std::vector<IndexInfo> indexes;
+  std::map<std::string, std::size_t> shards_with;
+  for (const FanOut::Answer& answer : answers) {
+    fan_out.release(answer);
+    ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> parts, parse_index_list(answer.reply));
+    for (const IndexInfo& part : parts) {
+      const auto known = std::ranges::find(indexes, part.name, &IndexInfo::name);
+      known == indexes.end() ? indexes.push_back(part) : add_shard(part, &*known);
+      ++shards_with[part.name];
+    }
+  }
+  for (IndexInfo& index : indexes) {
+    if (index.state == IndexState::kReady && shards_with[index.name] < answers.size())
+      index.state = IndexState::kBuilding;
+  }
+  return indexes;
+}
+
+Status list(const ClusterView& view, Call& call) {
+  ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, list_indexes(FanOut(&view, &call)));
+  call.reply.array(indexes.size());
+  for (const IndexInfo& index : indexes) steps::reply_index(call.reply, index);
+  return {};
+}
+
+// Refuses what a shard would refuse.
+Status check_definition(const IndexRecord& record, std::size_t other_indexes) {
+  if (other_indexes >= kMaximumIndexes) {
+    return Status::too_large("a database has at most " + std::to_string(kMaximumIndexes) +
+                             " indexes");
+  }
+  IndexDefinition definition;
+  definition.id = 1;
+  definition.name = record.name;
+  definition.options = record.options;
+  if (!record.options.collation.empty())
+    ASHLAR_TRY(Collation::open(record.options.collation).status());
+  ASHLAR_TRY(Index::make(std::move(definition)).status());
+  const Status reread = IndexRecord::decode(record.encode()).status();
+  return reread.ok() ? Status()
+                     : Status::invalid_argument("the index can't be stored: " +
+                                                std::string(reread.message()));
+}
+
+// One CREATE, REBUILD or DROP.
+class IndexChange {
+ public:
+  IndexChange(const ClusterView& view, const Call& call, Action action, IndexOptions options)
+      : call_(call),
+        fan_out_(&view, &call),
+        records_(&view.client, fan_out_.repeatable_options()),
+        record_(IndexRecord::make(action, call.args[2], std::move(options))) {}
+
+  Status run() {
+    const bool awaits_build = record_.action != Action::kDrop && record_.options.wait;
+    for (bool is_stored = false; !is_stored;) {
+      ASHLAR_TRY(call_.allowance().spend(0));
+      ASHLAR_TRY_ASSIGN(is_stored, store());
+    }
+    ASHLAR_TRY(await(&IndexChange::is_done, false));
+    return awaits_build ? await(&IndexChange::is_built, true) : Status();
+  }
+
+ private:
+  // False if another change came between.
+  Result<bool> store() {
+    // The shards come first, so that an index that they have without a record is an adopted one.
+    ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, list_indexes(fan_out_));
+    ASHLAR_TRY_ASSIGN(const std::optional<IndexRecord> old, records_.find(record_.name));
+    const auto listed = std::ranges::find(indexes, record_.name, &IndexInfo::name);
+    const bool exists = old ? old->action != Action::kDrop : listed != indexes.end();
+    const bool repeats_drop = old && !old->is_done && record_.action == Action::kDrop;
+    if (record_.action == Action::kCreate) {
+      if (exists)
+        return Status::invalid_argument("there is an index '" + record_.name + "' already");
+      ASHLAR_TRY(check_definition(record_, indexes.size()));
+    } else if (!exists && !repeats_drop) {
+      return Status::not_found("no index '" + record_.name + "'");
+    } else if (record_.action == Action::kRebuild) {
+      record_.options = old ? old->options : listed->options;
+    }
+    Result<bool> stored = records_.replace(old ? old->stamp : 0, record_);
+    // The call repeats itself, so an earlier attempt may have been stored.
+    if (!stored.ok() && !redis::is_uncertain(stored.status()))
+      return redis::uncertain_error(redis::error_text(stored.status()));
+    return stored;
+  }
+
+  // Also if a later change has taken its place.
+  Result<bool> is_done() {
+    ASHLAR_TRY_ASSIGN(const std::optional<IndexRecord> stored, records_.find(record_.name));
+    return !stored || stored->stamp != record_.stamp || stored->is_done;
+  }
+
+  Result<bool> is_built() {
+    ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, list_indexes(fan_out_));
+    const auto index = std::ranges::find(indexes, record_.name, &IndexInfo::name);
+    if (index == indexes.end())
+      return command_error("ERR the index was dropped while it was built");
+    if (index->state == IndexState::kFailed) return command_error("ERR " + index->message);
+    return index->state == IndexState::kReady;
+  }
+
+  // `is_endless`: it waits as long as the check gets answers.
+  Status await(Result<bool> (IndexChange::*check)(), bool is_endless) {
+    for (auto deadline = std::chrono::steady_clock::now() + kPatience;
+         std::chrono::steady_clock::now() < deadline;) {
+      const Result<bool> is_over = (this->*check)();
+      if (!call_.allowance().spend(0).ok()) break;
+      if (is_over.ok() ? *is_over : redis::error_text(is_over.status()).starts_with("ERR "))
+        return is_over.status();
+      if (is_over.ok() && is_endless) deadline = std::chrono::steady_clock::now() + kPatience;
+      std::this_thread::sleep_for(kPoll);
+    }
+    return command_error(
+        "UNCERTAIN the change is stored, but has not reached every shard; it goes on in the "
+        "background, see ASH.INDEX LIST");
+  }
+
+  const Call& call_;
+  const FanOut fan_out_;
+  const IndexRecords records_;
+  IndexRecord record_;
+};
+
+template <Action kAction>
+Status change(const ClusterView& view, Call& call) {
+  ASHLAR_TRY_ASSIGN(steps::Clauses clauses, steps::index_clauses(call));
+  ASHLAR_TRY(IndexChange(view, call, kAction, std::move(clauses.index)).run());
+  call.reply.ok();
+  return {};
+}
+
+}  // namespace
+}  // namespace ashlar::cluster::wide_index_commands
+
+namespace ashlar::cluster {
+
+void add_wide_index_commands(redis::CommandTable* table, redis::CommandTable* wide,
+                             const ClusterView* view) {
+  namespace run = wide_index_commands;
+  using redis::kNoKeys;
+  using Action = IndexRecord::Action;
+  constexpr uint32_t kFlags = kCoordinatorFlags | redis::kAdmin;
+  wide->add(
+      "ashlar",
+      {{"ash.index|create", -2, kFlags, kNoKeys, with_view(view, run::change<Action::kCreate>)},
+       {"ash.index|rebuild", -2, kFlags, kNoKeys, with_view(view, run::change<Action::kRebuild>)},
+       {"ash.index|drop", -2, kFlags, kNoKeys, with_view(view, run::change<Action::kDrop>)},
+       {"ash.index|list", 2, kCoordinatorFlags, kNoKeys, with_view(view, run::list)}});
+  table->add(
+      "cluster",
+      {{"ash.meta|index", 4, redis::kPeersOnly | redis::kAdmin | redis::kWrite | redis::kNoScript,
+        kNoKeys, replace_index_record, "Internal: stores a change of an index."}});
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,187 @@
+// DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHDB and FLUSHALL for the slots that this node leads, as in
+// Redis Cluster, and the keys of one slot.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "cluster/front/command_families.h"
+#include "cluster/front/fan_out.h"
+#include "commands/data/scan_cursors.h"
+
+namespace ashlar::cluster::wide_key_commands {
+namespace {
+
+using redis::Call;
+using redis::command_error;
+using Answers = std::vector<FanOut::Answer>;
+
+Result<Answers> read_led(const ClusterView& view, const Call& call) {
+  const FanOut fan_out(&view, &call);
+  ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
+  return fan_out.read(led, with_arguments({}, call.args));
+}
+
+Status dbsize(const ClusterView& view, Call& call) {
+  ASHLAR_TRY_ASSIGN(const Answers answers, read_led(view, call));
+  call.reply.integer(sum_of_numbers(answers));
+  return {};
+}
+
+// The names in the shards' arrays, in ascending order.
+Status keys(const ClusterView& view, Call& call) {
+  ASHLAR_TRY_ASSIGN(const Answers answers, read_led(view, call));
+  std::vector<std::string_view> names;
+  for (const FanOut::Answer& answer : answers) {
+    ASHLAR_TRY(call.allowance().charge(answer.reply.items.size() * sizeof(std::string_view)));
+    for (const redis::ReplyValue& name : answer.reply.items) names.emplace_back(name.text);
+  }
+  std::ranges::sort(names);
+  call.reply.array(names.size());
+  for (const std::string_view name : names) call.reply.bulk(name);
+  return {};
+}
+
+Status randomkey(const ClusterView& view, Call& call) {
+  ASHLAR_TRY_ASSIGN(Answers answers, read_led(view, call));
+  std::erase_if(answers, [](const FanOut::Answer& answer) {
+    return answer.reply.kind == redis::ReplyValue::Kind::kNull;
+  });
+  answers.empty() ? call.reply.null()
+                  : call.reply.bulk(answers[redis::random_number() % answers.size()].reply.text);
+  return {};
+}
+
+Status flush(const ClusterView& view, Call& call) {
+  const redis::Arguments mode = call.args.subspan(1);
+  if (mode.size() > 1 ||
+      (mode.size() == 1 && !redis::is_word(mode[0], "sync") && !redis::is_word(mode[0], "async"))) {
+    return redis::syntax_error();
+  }
+  const FanOut fan_out(&view, &call);
+  ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
+  ASHLAR_TRY(
+      fan_out.write(led, [&](const SlotRange&) { return with_arguments({}, call.args); }).status());
+  call.reply.ok();
+  return {};
+}
+
+// What a scan has left to do. It keeps to the slots that the node led when it began, also if their
+// leader changes. The new leader does not know the shard's cursor, and starts that shard again.
+struct ScanState {
+  struct Part {
+    SlotRange slots;
+    uint64_t cursor = 0;
+  };
+
+  static ScanState decode(std::string_view bytes) {
+    ScanState state;
+    for (ByteReader in(bytes); in.ok() && in.left() > 0;)
+      state.parts.push_back({SlotRange::read(&in), in.varint()});
+    return state;
+  }
+  std::string encode() const {
+    std::string bytes;
+    for (const Part& part : parts) {
+      part.slots.append_to(&bytes);
+      append_varint(&bytes, part.cursor);
+    }
+    return bytes;
+  }
+
+  std::vector<Part> parts;  // the last one is next
+};
+
+// Takes a page of the last part. A cursor stands for a key, so it serves both halves of a split.
+Status scan_part(const FanOut& fan_out, Words words, ScanState* state,
+                 std::vector<std::string>* names) {
+  const ScanState::Part part = state->parts.back();
+  state->parts.pop_back();
+  words[1] = std::to_string(part.cursor);
+  ASHLAR_TRY_ASSIGN(Answers answers, fan_out.read({part.slots}, words));
+  for (FanOut::Answer& answer : answers) {
+    std::vector<redis::ReplyValue>& page = answer.reply.items;
+    if (page.size() != 2) return unexpected_reply();
+    ASHLAR_TRY_ASSIGN(const uint64_t cursor, redis::cursor_argument(page[0].text));
+    if (cursor != 0) state->parts.push_back({answer.slots, cursor});
+    for (redis::ReplyValue& name : page[1].items) names->push_back(std::move(name.text));
+  }
+  return {};
+}
+
+Status scan(const ClusterView& view, redis::ScanCursors& cursors, Call& call) {
+  ASHLAR_TRY_ASSIGN(const redis::ScanArguments asked,
+                    redis::scan_arguments(call.args.subspan(1), true));
+  const FanOut fan_out(&view, &call);
+  ScanState state = ScanState::decode(cursors.position_of(asked.cursor));
+  if (state.parts.empty()) {
+    ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
+    for (const SlotRange& slots : led) state.parts.push_back({slots});
+  }
+  std::vector<std::string> names;
+  // A page goes on into the next shard while it is short.
+  for (bool goes_on = !state.parts.empty(); goes_on;) {
+    ASHLAR_TRY(scan_part(fan_out, with_arguments({}, call.args), &state, &names));
+    goes_on = !state.parts.empty() && state.parts.back().cursor == 0 &&
+              names.size() < asked.count &&
+              call.allowance().memory_used() < call.allowance().memory_limit() / 4;
+  }
+  if (state.parts.empty()) cursors.finish(asked.cursor);
+  call.reply.array(2);
+  call.reply.bulk(
+      std::to_string(state.parts.empty() ? 0 : cursors.add(asked.cursor, state.encode())));
+  call.reply.array(names.size());
+  for (const std::string& name : names) call.reply.bulk(name);
+  return {};
+}
+
+// COUNTKEYSINSLOT and GETKEYSINSLOT. Keys are not stored by slot, so the shard scans all of its
+// own.
+Status keys_in_slot(const ClusterView& view, Call& call) {
+  const bool lists = call.args.size() == 4;
+  ASHLAR_TRY_ASSIGN(const int64_t slot, redis::integer_argument(call.args[2]));
+  ASHLAR_TRY_ASSIGN(const int64_t most, lists ? redis::integer_argument(call.args[3]) : int64_t{0});
+  if (slot < 0 || slot >= kSlotCount || most < 0) {
+    return command_error(lists ? "ERR Invalid slot or number of keys" : "ERR Invalid slot");
+  }
+  const SlotRange wanted{static_cast<int>(slot), static_cast<int>(slot)};
+  const FanOut fan_out(&view, &call);
+  ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
+  if (std::ranges::none_of(led, [&](const SlotRange& slots) { return slots.overlaps(wanted); })) {
+    lists ? call.reply.array(0) : call.reply.integer(0);
+    return {};
+  }
+  ASHLAR_TRY_ASSIGN(
+      const Answers answers,
+      fan_out.read({wanted}, with_arguments({"ASH.PART", "SLOT"}, call.args.subspan(2))));
+  answers.front().reply.write_to(call.reply);
+  return {};
+}
+
+}  // namespace
+}  // namespace ashlar::cluster::wide_key_commands
+
+namespace ashlar::cluster {
+
+void add_wide_key_commands(redis::CommandTable* table, redis::CommandTable* wide,
+                           const ClusterView* view) {
+  namespace run = wide_key_commands;
+  using redis::kNoKeys;
+  const auto scan = [view, cursors = std::make_shared<redis::ScanCursors>()](redis::Call& call) {
+    return run::scan(*view, *cursors, call);
+  };
+  wide->add("generic",
+            {{"keys", 2, kCoordinatorFlags, kNoKeys, with_view(view, run::keys)},
+             {"scan", -2, kCoordinatorFlags, kNoKeys, scan},
+             {"randomkey", 1, kCoordinatorFlags, kNoKeys, with_view(view, run::randomkey)}});
+  wide->add("server", {{"dbsize", 1, kCoordinatorFlags, kNoKeys, with_view(view, run::dbsize)},
+                       {"flushdb", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::flush)},
+                       {"flushall", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::flush)}});
+  table->add(
+      "cluster",
+      {{"cluster|countkeysinslot", 3, kCoordinatorFlags, kNoKeys,
+        with_view(view, run::keys_in_slot), "Counts the keys of a slot by scanning its shard."},
+       {"cluster|getkeysinslot", 4, kCoordinatorFlags, kNoKeys, with_view(view, run::keys_in_slot),
+        "Lists keys of a slot by scanning its shard."}});
+}
+
+}  // namespace ashlar::cluster
