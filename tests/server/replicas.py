@@ -11,13 +11,14 @@ from proxy import Proxy
 from servers import wait_until
 
 PATIENCE_SECONDS = 90
+REPLY_SECONDS = 600  # ASH.VERIFY can take minutes in a debug build on a loaded machine
 
 
 def ask(server, *command):
     """Over a connection of its own, and again if a full copy has closed that."""
     for attempts_left in range(3, -1, -1):
         try:
-            with contextlib.closing(Client(server.port)) as client:
+            with contextlib.closing(Client(server.port, timeout=REPLY_SECONDS)) as client:
                 if server.password:
                     client("AUTH", server.password)
                 return client(*command)
