@@ -64,6 +64,14 @@ class Planner {
            (report != nullptr && report->replica == member && report->is_damaged);
   }
 
+  // A damaged replica goes on voting if its log is sound.
+  bool can_vote(const ShardView& shard, ReplicaId member) const {
+    const NodeView* const node = topology_.node(node_of(member));
+    if (node == nullptr || !node->is_alive || !has_working_disk(*node)) return false;
+    const ReplicaReport* const report = node->report.find(shard.group);
+    return report == nullptr || !report->is_damaged || report->term != 0;
+  }
+
   bool has_caught_up(const ShardView& shard, ReplicaId member) const {
     return is_alive(member) && std::ranges::count(shard.caught_up, member) > 0;
   }
@@ -75,10 +83,14 @@ class Planner {
   }
 
   // A damaged replica does not keep its node from getting a new one.
+  static bool has_working_disk(const NodeView& node) {
+    return node.report.problem.empty() ||
+           std::ranges::any_of(node.report.replicas, &ReplicaReport::is_damaged);
+  }
+
   static bool may_host(const NodeView& node) {
-    const bool has_damage = std::ranges::any_of(node.report.replicas, &ReplicaReport::is_damaged);
     return node.is_listed && node.entry.state == NodeState::kActive && node.is_alive &&
-           !node.is_draining() && (node.report.problem.empty() || has_damage);
+           !node.is_draining() && has_working_disk(node);
   }
 
   // To the voter that leads fewest shards.
@@ -93,11 +105,11 @@ class Planner {
 
   int leads_of(NodeId node) const { return leads_.contains(node) ? leads_.at(node) : 0; }
 
-  // Only if a majority of the remaining voters is alive.
+  // Only if a majority of the remaining voters can vote.
   Choice remove_voter(const ShardView& shard, ReplicaId voter) {
     const std::vector<ReplicaId>& voters = shard.shape.members.voters;
-    const auto stays_alive = [&](ReplicaId other) { return other != voter && is_alive(other); };
-    if (2 * static_cast<std::size_t>(std::ranges::count_if(voters, stays_alive)) < voters.size())
+    const auto helps = [&](ReplicaId other) { return other != voter && can_vote(shard, other); };
+    if (2 * static_cast<std::size_t>(std::ranges::count_if(voters, helps)) < voters.size())
       return std::nullopt;
     if (node_of(voter) == shard.leader) return transfer_away(shard);
     return Step{Action::kRemove, shard.group, voter};
@@ -111,7 +123,7 @@ class Planner {
   // The voter that is missed least.
   ReplicaId spare_voter(const ShardView& shard) {
     return *std::ranges::max_element(shard.shape.members.voters, {}, [&](ReplicaId voter) {
-      return std::tuple(is_unsound(shard, voter), !is_alive(voter), load_[node_of(voter)],
+      return std::tuple(is_unsound(shard, voter), !can_vote(shard, voter), load_[node_of(voter)],
                         node_of(voter) != shard.leader);
     });
   }

@@ -176,6 +176,23 @@ TEST(Plan, ADrainingOrUnwellNodeLeadsNothing) {
   EXPECT_EQ(cluster.spread(&ModelCluster::leaders_on), 1);
 }
 
+TEST(Plan, AVoterIsRemovedOnlyIfTheRestCanFormAMajority) {
+  ModelCluster cluster(1);
+  const auto damage = [&](NodeId id, uint64_t term) {
+    cluster.node(id).report.problem = "a file is damaged";
+    ReplicaReport& report = cluster.node(id).report.replicas.emplace_back();
+    report.group = 1;
+    report.replica = id;
+    report.term = term;
+    report.is_damaged = true;
+  };
+  damage(2, 5);
+  cluster.node(3).report.problem = "the Raft log cannot be written";
+  EXPECT_EQ(plan_step(cluster.topology(), UINT64_MAX), std::nullopt);
+  damage(3, 0);
+  EXPECT_EQ(plan_step(cluster.topology(), UINT64_MAX), Step({StepAction::kRemove, 1, 3}));
+}
+
 TEST(Plan, RandomJoinsAndRemovalsEndBalanced) {
   std::mt19937 random(1);
   ModelCluster cluster(24);

@@ -134,6 +134,8 @@ Status split(const ClusterView& view, Call& call) {
     const Shape shape = replica->state().shape;
     if (shape.slots_index == slots_index && shape.slots.first < first_slot &&
         first_slot <= shape.slots.last) {
+      // The new shard's writer does not know these watches, and may serve before this one reopens.
+      replica->shard->writer->state().watches.violate_all();
       status = replica->propose(Proposed::kSplit, body);
     }
   });

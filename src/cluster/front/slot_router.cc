@@ -91,6 +91,13 @@ bool SlotRouter::run_on_node(Client& client, const redis::Venue& venue) const {
 }
 
 Result<bool> SlotRouter::route(Client& client, redis::Venue& venue) {
+  Result<bool> runs_here = route_request(client, venue);
+  // A commit ends its transaction however it fails, or later writes would silently join that.
+  if (!runs_here.ok() && client.request().command->name == "ash.commit") client.roll_back();
+  return runs_here;
+}
+
+Result<bool> SlotRouter::route_request(Client& client, redis::Venue& venue) {
   const Command& command = *client.request().command;
   const redis::Arguments arguments = client.arguments_of(client.request());
   client.route.running = {};
@@ -218,6 +225,10 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
   if (open != nullptr && open->group && *open->group != replica.group) {
     return command_error(
         "TXABORTED the transaction's keys have moved to another shard; end it with ASH.ROLLBACK");
+  }
+  // Another leader may have given away the ids of the collections that it has created.
+  if (open != nullptr && open->group && open->state->sequence() < replica.term_begins_at) {
+    return command_error("TXABORTED the shard's leader has changed; run the transaction again");
   }
   if (!stay_or_move(client, venue, replica.shard)) return false;
   const bool begins = open != nullptr && !open->group;

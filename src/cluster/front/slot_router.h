@@ -35,6 +35,7 @@ class SlotRouter final : public redis::Router {
     uint32_t flags = 0;
   };
 
+  Result<bool> route_request(redis::Client& client, redis::Venue& venue);
   Result<bool> route_without_keys(redis::Client& client, redis::Venue& venue, Need need);
   Result<bool> route_to(redis::Client& client, redis::Venue& venue, const Need& need);
   Result<bool> redirect(redis::Client& client, const Topology& topology, const ShardView* shard,

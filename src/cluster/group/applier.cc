@@ -145,8 +145,14 @@ Status Applier::apply(const raft::LogEntry& entry) {
   if (!is_own && (is_new_term || data.kind != Proposed::kNone)) turn.lock();
   ShardState state = state_;
   ASHLAR_TRY(change_state(entry, data, &state));
-  if (is_new_term) ASHLAR_TRY(begin_term());
+  if (is_new_term) {
+    replica_.term_begins_at = replica_.shard->engine().last_visible() + 1;
+    ASHLAR_TRY(begin_term());
+  }
   ASHLAR_TRY(write(data, state));
+  // A removed member deletes itself once it hears of this, so a power failure must not undo it.
+  // The commit stands even if the sync fails, which the engine then reports.
+  if (entry.changes_members) static_cast<void>(replica_.shard->engine().sync().ok());
   const bool was_split = state.shape.slots != state_.shape.slots;
   state_ = state;
   if (was_split) replica_.leadership.suspend_after_proposal();

@@ -23,8 +23,10 @@ std::optional<GroupId> group_of_folder(std::string_view name) {
   return name == folder_name_of(group) ? std::optional(group) : std::nullopt;
 }
 
-Status write_shard_state(const NodeContext& context, const std::string& folder, const ShardState& state) {
-  ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, context.options_for({})));
+Status write_shard_state(const NodeContext& context, const std::string& folder,
+                         const ShardState& state) {
+  ASHLAR_TRY_ASSIGN(auto database,
+                    DatabaseInternals::open_follower(folder, context.options_for({})));
   ASHLAR_TRY(state.store(*database));
   return Database::close(std::move(database));
 }
@@ -105,15 +107,21 @@ Replica::Hooks Host::hooks_for(GroupId group, ReplicaId id) {
   return {
       .has_proposal =
           [this, group, id] {
-            loop_.post(group, id, [](RaftGroup* running) {
-              if (running != nullptr) running->take_proposal();
-            }, true);
+            loop_.post(
+                group, id,
+                [](RaftGroup* running) {
+                  if (running != nullptr) running->take_proposal();
+                },
+                true);
           },
       .confirm_lead =
           [this, group, id](Replica::ReadCallback callback) {
-            loop_.post(group, id, [callback = std::move(callback)](RaftGroup* running) {
-              running == nullptr ? callback(false) : running->confirm_lead(callback);
-            }, true);
+            loop_.post(
+                group, id,
+                [callback = std::move(callback)](RaftGroup* running) {
+                  running == nullptr ? callback(false) : running->confirm_lead(callback);
+                },
+                true);
           },
       .changed =
           [this] {
@@ -125,8 +133,8 @@ Replica::Hooks Host::hooks_for(GroupId group, ReplicaId id) {
 
 // For a folder that a founding or a split has made.
 Result<raft::LogRecord> Host::make_record(GroupId group) {
-  ASHLAR_TRY_ASSIGN(const auto database,
-                    DatabaseInternals::open_follower(context_.folder_of(group), context_.options_for({})));
+  ASHLAR_TRY_ASSIGN(const auto database, DatabaseInternals::open_follower(
+                                             context_.folder_of(group), context_.options_for({})));
   ASHLAR_TRY_ASSIGN(const ShardState state, ShardState::load(*database));
   const raft::LogRecord record{.replica = state.shape.members.on_node(context_.identity.node),
                                .term = state.applied_term,
@@ -134,7 +142,8 @@ Result<raft::LogRecord> Host::make_record(GroupId group) {
                                .base_index = state.applied_index,
                                .base_term = state.applied_term};
   if (record.replica == 0) {
-    return Status::invalid_argument(context_.folder_of(group) + " is not one of this node's replicas; move it away");
+    return Status::invalid_argument(context_.folder_of(group) +
+                                    " is not one of this node's replicas; move it away");
   }
   raft::LogBatch batch;
   batch.put_record(group, record);
@@ -148,7 +157,9 @@ Status Host::fit_log(const ShardState& state, raft::GroupLog* log) {
   if (state.applied_index + 1 < log->first_index()) {
     return Status::corruption("the database lacks entries that the Raft log no longer has");
   }
-  if (state.applied_index <= log->last_index() && log->term_of(state.applied_index) == state.applied_term) return {};
+  if (state.applied_index <= log->last_index() &&
+      log->term_of(state.applied_index) == state.applied_term)
+    return {};
   raft::LogBatch batch;
   log->restart_after(state.applied_index, state.applied_term, &batch);
   return context_.log_store.write(&batch);
@@ -158,7 +169,9 @@ Status Host::open(GroupId group, bool is_eager) {
   ASHLAR_TRY_ASSIGN(const std::optional<raft::LogRecord> stored, context_.log_store.record(group));
   if (stored && stored->is_removed) return context_.env.remove_tree(context_.folder_of(group));
   ASHLAR_TRY_ASSIGN(const raft::LogRecord record, stored ? *stored : make_record(group));
-  Hosted hosted{std::make_shared<Replica>(context_, group, record.replica, hooks_for(group, record.replica)), nullptr};
+  Hosted hosted{
+      std::make_shared<Replica>(context_, group, record.replica, hooks_for(group, record.replica)),
+      nullptr};
   auto log = std::make_unique<raft::GroupLog>(group, record);
   Status opened = hosted.replica->open();
   if (opened.ok()) opened = fit_log(hosted.replica->state(), log.get());
@@ -166,7 +179,8 @@ Status Host::open(GroupId group, bool is_eager) {
     hosted.replica->mark_damaged(opened);
   } else {
     ASHLAR_TRY(opened);
-    hosted.applier = std::make_unique<Applier>(context_, hosted.replica.get(), std::bind_front(&Host::create_child, this));
+    hosted.applier = std::make_unique<Applier>(context_, hosted.replica.get(),
+                                               std::bind_front(&Host::create_child, this));
   }
   const Locked lock(mutex_);
   loop_.add(hosted.replica, hosted.applier.get(), std::move(log), is_eager);
@@ -182,6 +196,7 @@ Status Host::create(GroupId group, ReplicaId id) {
   if (old && !old->is_removed) return open(group, false);
   if (old && old->replica >= id) return {};
   ASHLAR_TRY(context_.env.remove_tree(context_.folder_of(group)));
+  ASHLAR_TRY(context_.env.remove_tree(context_.folder_of(group) + std::string(kUnfinishedSuffix)));
   ASHLAR_TRY(context_.env.sync_folder(context_.server.settings.dir));
   raft::LogBatch batch;
   batch.put_record(group, {.replica = id});
@@ -204,7 +219,8 @@ Status Host::create_child(Replica& parent, GroupId child, const ShardState& stat
     ASHLAR_TRY(parent.shard->engine().checkpoint(unfinished));
     ASHLAR_TRY(write_shard_state(context_, unfinished, state));
     ASHLAR_TRY(context_.env.rename(unfinished, folder));
-    context_.log(LogLevel::kInfo, "shard split", parent.group, {"new_shard", std::to_string(child)});
+    context_.log(LogLevel::kInfo, "shard split", parent.group,
+                 {"new_shard", std::to_string(child)});
   }
   ASHLAR_TRY(context_.env.sync_folder(context_.server.settings.dir));
   return open(child, is_leader);
@@ -227,7 +243,8 @@ Status Host::remove(const Replica& replica) {
   batch.put_record(replica.group, {.replica = replica.id, .is_removed = true});
   ASHLAR_TRY(context_.log_store.write(&batch));
   ASHLAR_TRY(context_.env.remove_tree(context_.folder_of(replica.group)));
-  context_.log(LogLevel::kInfo, "replica removed", replica.group, {"replica", std::to_string(replica.id)});
+  context_.log(LogLevel::kInfo, "replica removed", replica.group,
+               {"replica", std::to_string(replica.id)});
   const Locked lock(mutex_);
   hosted_.erase(replica.group);
   return {};

@@ -18,7 +18,7 @@ Status not_leader() {
 }  // namespace
 
 void Leadership::update() {
-  const bool is_current = granted_term_ == applied_term_ || ASHLAR_MUTANT("new-leader-serves-at-once");
+  const bool is_current = granted_term_ == applied_term_;
   const uint64_t term = is_current && !is_suspended_ && !is_abandoned_ ? granted_term_.load() : 0;
   const uint64_t before = serving_term_.exchange(term);
   if (before != term && before != 0) hooks_.changed(false);
@@ -53,7 +53,8 @@ Status Leadership::propose(Proposed kind, uint64_t nonce, std::string_view body)
   const auto is_answered = [this] { return phase_ == Phase::kNone; };
   while (!is_answered()) {
     changed_.wait(lock, [&] { return is_answered() || granted_term_ != term_; });
-    if (!changed_.wait_for(lock, kFateTime, is_answered) && phase_ == Phase::kAppended && granted_term_ != term_) {
+    if (!changed_.wait_for(lock, kFateTime, is_answered) && phase_ == Phase::kAppended &&
+        granted_term_ != term_) {
       abandon("this node stopped leading the shard before a majority had confirmed it");
     }
   }

@@ -57,6 +57,7 @@ ReplicaReport RaftGroup::report() {
   ReplicaReport report{
       replica_->group,        replica_->id,           term_, replica_->leadership.serves(),
       replica_->is_damaged(), std::move(state.shape), {},    state.applied_index};
+  if (node_ == nullptr || !node_->failure().ok()) report.term = 0;
   if (replica_->is_receiving) {
     report.copied_bytes = replica_->transfer.done_bytes;
     report.total_bytes = replica_->transfer.total_bytes;
@@ -227,8 +228,11 @@ bool RaftGroup::prepare(bool* has_written) {
   }
   if (snapshot_done_) std::exchange(snapshot_done_, nullptr)(false);
   if (!ready_) return false;
-  // A leader may send entries while it writes them, but not before its term is on disk.
-  has_sent_early_ = ready_->term == log_->record().term;
+  // A leader may send entries while it writes them, but not before its term is on disk. A sole
+  // voter counts them as committed at once, which its learners must not hear before they are.
+  const bool commits_unwritten =
+      !ready_->entries.empty() && ready_->commit >= ready_->entries.front().index;
+  has_sent_early_ = ready_->term == log_->record().term && !commits_unwritten;
   *has_written = stage();
   for (const raft::OutgoingMessage& message : ready_->messages) {
     if (message.is_from_leader && has_sent_early_) send(message);
@@ -292,6 +296,8 @@ void RaftGroup::finish() {
   const uint64_t last_to_apply = ready_->last_to_apply;
   ready_.reset();
   auto changes = node_->advance();
+  // The round in flight may wait for a member that is gone.
+  if (!changes.empty()) reads_.start_over();
   if (last_to_apply != 0 && node_->failure().ok())
     applier_->commit_to(last_to_apply, std::move(changes));
   for (const ReplicaId member : std::exchange(unreachable_, {})) node_->report_unreachable(member);

@@ -50,14 +50,21 @@ void RaftLoop::add(std::shared_ptr<Replica> replica, Applier* applier,
   const auto owner = std::make_shared<std::unique_ptr<raft::GroupLog>>(std::move(log));
   const std::lock_guard lock(mutex_);
   if (is_stopping_) return;
-  tasks_.push_back({0, 0, [this, replica = std::move(replica), applier, owner, is_eager](RaftGroup* /*none*/) {
-    const GroupId group = replica->group;
-    RaftGroup::Parts parts{context_, bridge_, transport_, batch_,
-                           [this, group, id = replica->id](RaftGroup::Task task) { post(group, id, std::move(task)); },
-                           hooks_.send_snapshot};
-    groups_[group] = std::make_unique<RaftGroup>(std::move(parts), replica, applier, std::move(*owner), is_eager);
-    touched_.insert(group);
-  }});
+  tasks_.push_back(
+      {0, 0, [this, replica = std::move(replica), applier, owner, is_eager](RaftGroup* /*none*/) {
+         const GroupId group = replica->group;
+         RaftGroup::Parts parts{context_,
+                                bridge_,
+                                transport_,
+                                batch_,
+                                [this, group, id = replica->id](RaftGroup::Task task) {
+                                  post(group, id, std::move(task));
+                                },
+                                hooks_.send_snapshot};
+         groups_[group] = std::make_unique<RaftGroup>(std::move(parts), replica, applier,
+                                                      std::move(*owner), is_eager);
+         touched_.insert(group);
+       }});
   is_report_due_ = true;
   has_work_.notify_one();
 }
@@ -69,10 +76,10 @@ void RaftLoop::remove(GroupId group) {
     if (is_stopping_) return;
     // Its last writes must not come after those of whoever removes its log.
     tasks_.push_back({0, 0, [this, group, removed](RaftGroup* /*none*/) {
-      groups_.erase(group);
-      write_batch();
-      removed->set_value();
-    }});
+                        groups_.erase(group);
+                        write_batch();
+                        removed->set_value();
+                      }});
     is_report_due_ = true;
   }
   has_work_.notify_one();
@@ -82,12 +89,12 @@ void RaftLoop::remove(GroupId group) {
 void RaftLoop::resign() {
   const std::lock_guard lock(mutex_);
   tasks_.push_back({0, 0, [this](RaftGroup* /*none*/) {
-    is_resigning_ = true;
-    for (const auto& [id, group] : groups_) {
-      group->set_unfit(true);
-      if (group->hand_over()) touched_.insert(id);
-    }
-  }});
+                      is_resigning_ = true;
+                      for (const auto& [id, group] : groups_) {
+                        group->set_unfit(true);
+                        if (group->hand_over()) touched_.insert(id);
+                      }
+                    }});
   is_report_due_ = true;
   has_work_.notify_one();
 }
@@ -123,10 +130,12 @@ void RaftLoop::run_tasks(std::vector<Posted>* tasks) {
 void RaftLoop::step(const Delivered& delivered) {
   ByteReader in(delivered.payload);
   const Envelope envelope = Envelope::read(&in);
-  if (!in.ok() || node_of(envelope.from) != delivered.from || node_of(envelope.to) != context_.identity.node) return;
+  if (!in.ok() || node_of(envelope.from) != delivered.from ||
+      node_of(envelope.to) != context_.identity.node)
+    return;
   if (RaftGroup* const group = find(envelope.group, envelope.to)) {
     group->step(envelope, in.bytes(in.left()));
-  } else if (envelope.term != 0) {
+  } else {
     hooks_.replica_is_missing(envelope);
   }
 }
@@ -141,7 +150,8 @@ void RaftLoop::work() {
     {
       std::unique_lock lock(mutex_);
       has_work_.wait_until(lock, next_tick, [this] {
-        return !touched_.empty() || !tasks_.empty() || !messages_.empty() || is_report_due_ || is_stopping_;
+        return !touched_.empty() || !tasks_.empty() || !messages_.empty() || is_report_due_ ||
+               is_stopping_;
       });
       tasks.swap(tasks_);
       messages.swap(messages_);
@@ -175,6 +185,8 @@ void RaftLoop::tick() {
 }
 
 void RaftLoop::run_round() {
+  // The node is stopping with a batch unwritten, so no group may act as if it were on disk.
+  if (!log_failure_.ok()) return;
   std::vector<RaftGroup*> waiting;  // for the disk
   for (const GroupId id : std::exchange(touched_, {})) {
     const auto group = groups_.find(id);
@@ -184,7 +196,7 @@ void RaftLoop::run_round() {
     touched_.insert(id);
   }
   transport_.flush();
-  if (batch_.empty() || !write_batch()) return;
+  if (!batch_.empty() && !write_batch()) return;
   for (RaftGroup* const group : waiting) group->finish();
   transport_.flush();
 }
@@ -195,7 +207,8 @@ bool RaftLoop::write_batch() {
     const Status written = context_.log_store.write(&batch_);
     if (written.code() != log_failure_.code()) {
       context_.server.log(written.ok() ? LogLevel::kInfo : LogLevel::kError,
-                          written.ok() ? "the Raft log works again" : "the Raft log cannot be written; this node leads nothing",
+                          written.ok() ? "the Raft log works again"
+                                       : "the Raft log cannot be written; this node leads nothing",
                           {{"status", written.to_string()}});
     }
     log_failure_ = written;
@@ -221,11 +234,13 @@ void RaftLoop::send_report() {
   report.client_port = context_.server.settings.port.value_or(0);
   report.now_ms = context_.env.wall_clock_us() / 1000;
   if (is_resigning_) report.problem = "it is stopping";
-  if (!log_failure_.ok()) report.problem = "the Raft log cannot be written: " + log_failure_.to_string();
+  if (!log_failure_.ok())
+    report.problem = "the Raft log cannot be written: " + log_failure_.to_string();
   for (const auto& [id, group] : groups_) {
     report.replicas.push_back(group->report());
     const Status problem = group->replica().problem();
-    if (report.problem.empty() && !problem.ok()) report.problem = folder_name_of(id) + ": " + problem.to_string();
+    if (report.problem.empty() && !problem.ok())
+      report.problem = folder_name_of(id) + ": " + problem.to_string();
   }
   transport_.broadcast(replication::Type::kReport, report.encode());
   context_.directory.take_report(context_.identity.node, std::move(report));

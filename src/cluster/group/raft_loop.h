@@ -22,18 +22,20 @@ namespace ashlar::cluster {
 class RaftLoop {
  public:
   struct Hooks {
-    // A leader has sent to a replica that is not here. Must not wait.
+    // A leader or a candidate has sent to a replica that is not here. Must not wait.
     std::function<void(const Envelope&)> replica_is_missing;
     std::function<void(const std::shared_ptr<Replica>&, const Envelope&)> send_snapshot;
   };
 
-  RaftLoop(const NodeContext& context, const raft::BridgeLibrary& bridge, Transport* transport, Hooks hooks);
+  RaftLoop(const NodeContext& context, const raft::BridgeLibrary& bridge, Transport* transport,
+           Hooks hooks);
   ~RaftLoop() { stop(); }
   // Later tasks are run at once, with null.
   void stop();
 
   // The applier must stay until remove() has returned.
-  void add(std::shared_ptr<Replica> replica, Applier* applier, std::unique_ptr<raft::GroupLog> log, bool is_eager);
+  void add(std::shared_ptr<Replica> replica, Applier* applier, std::unique_ptr<raft::GroupLog> log,
+           bool is_eager);
   // Waits for the loop.
   void remove(GroupId group);
 

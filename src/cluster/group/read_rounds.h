@@ -43,6 +43,11 @@ class ReadRounds {
     };
   }
 
+  // The reads of the round in flight wait for the next one.
+  void start_over() {
+    for (Callback& callback : std::exchange(in_flight_, {})) add(std::move(callback));
+  }
+
   void fail() {
     for (const Callback& callback : std::exchange(in_flight_, {})) callback(false);
     for (const Callback& callback : std::exchange(waiting_, {})) callback(false);

@@ -39,9 +39,11 @@ Replica::Replica(const NodeContext& context, GroupId group_id, ReplicaId replica
       id(replica_id),
       leadership({[this](bool serves) { note_serving(serves); }, hooks.has_proposal}),
       context_(context),
-      hooks_(std::move(hooks)) {
+      hooks_(std::move(hooks)),
+      files_prefix_(folder_name_of(group_id) + "/") {
   shard->is_standby = true;
   shard->confirm_lead = [this] { return await_confirmation(); };
+  shard->note_error = [this](const Status& error) { note_error(error); };
   const redis::ServerParts& parts = context.parts;
   shard->writer = std::make_shared<redis::Writer>(&parts.server, shard.get(), &parts.executor,
                                                   &parts.pubsub, &parts.parking);
@@ -163,12 +165,19 @@ void Replica::note_serving(bool serves) {
   context_.parts.parking.poke();
 }
 
+// EXEC and scripts pass on only the text of an error, and a script can make up any text.
+void Replica::note_error(const Status& error) {
+  if (error.message().find(files_prefix_) == std::string_view::npos) return;
+  const bool is_own_file = error.message().starts_with(context_.folder_of(group) + "/");
+  if (is_own_file && error.is(StatusCode::kCorruption)) return mark_damaged(error);
+  is_suspect = true;
+}
+
 Status Replica::await_confirmation() const {
   std::promise<bool> confirmed;
   std::future<bool> answer = confirmed.get_future();
-  confirm_lead([shared = std::make_shared<std::promise<bool>>(std::move(confirmed))](bool is_confirmed) {
-    shared->set_value(is_confirmed);
-  });
+  confirm_lead([shared = std::make_shared<std::promise<bool>>(std::move(confirmed))](
+                   bool is_confirmed) { shared->set_value(is_confirmed); });
   return answer.get() ? Status() : redis::try_again("the shard's leader is changing");
 }
 
@@ -186,7 +195,8 @@ Status Replica::validate(CommitGate* gate, Commit* commit) const {
   }
   std::size_t memory_bytes = 0;
   for (const Commit::Item& item : commit->items()) {
-    memory_bytes += bytes_in_commit(item.operation.key, item.operation.value, item.operation.expires_at_ms);
+    memory_bytes +=
+        bytes_in_commit(item.operation.key, item.operation.value, item.operation.expires_at_ms);
   }
   const std::size_t limit = commit_limit(engine.memory_budget().total());
   if (memory_bytes > limit) {

@@ -65,6 +65,10 @@ class Replica final : public CommitRelay {
   const ReplicaId id;
   const std::shared_ptr<redis::Shard> shard = std::make_shared<redis::Shard>();
   Leadership leadership;
+  // An error suggests damage, so the steward verifies the database.
+  std::atomic<bool> is_suspect{false};
+  // The sequence of the present term's first commit.
+  std::atomic<SequenceNumber> term_begins_at{0};
   // Of a snapshot that arrives.
   std::atomic<bool> is_receiving{false};
   replication::TransferProgress transfer;
@@ -76,10 +80,12 @@ class Replica final : public CommitRelay {
   Status validate(CommitGate* gate, Commit* commit) const;
   Status await_confirmation() const;
   void note_serving(bool serves);
+  void note_error(const Status& error);
   Result<std::unique_ptr<Database>> open_database();
 
   const NodeContext& context_;
   const Hooks hooks_;
+  const std::string files_prefix_;  // a part of the path of each of its files
   alignas(8) std::atomic<SlotRange> slots_{SlotRange()};
   std::atomic<SequenceNumber> clean_from_{UINT64_MAX};
   std::atomic<bool> is_damaged_{false};

@@ -98,6 +98,8 @@ void SnapshotSender::work() {
     } catch (const std::exception& error) {
       sent = Status::out_of_memory(error.what());
     }
+    // Damage that no read has met would otherwise be sent again and again.
+    if (sent.is(StatusCode::kCorruption)) job.replica->is_suspect = true;
     context_.server.log(sent.ok() ? LogLevel::kInfo : LogLevel::kWarning,
                         sent.ok() ? "snapshot sent" : "snapshot not sent",
                         {{"group", folder_name_of(job.envelope.group)},

@@ -19,7 +19,8 @@ constexpr std::chrono::milliseconds kChoreInterval{500};
 bool was_removed(const Replica& replica, const Topology& topology) {
   const ShardView* const view = topology.of_group(replica.group);
   return view != nullptr && view->shape.members_index != 0 &&
-         view->shape.members_index >= raft::birth_of(replica.id) && !view->shape.members.has(replica.id);
+         view->shape.members_index >= raft::birth_of(replica.id) &&
+         !view->shape.members.has(replica.id);
 }
 
 }  // namespace
@@ -36,6 +37,7 @@ void Steward::stop() {
   }
   has_work_.notify_one();
   if (thread_.joinable()) thread_.join();
+  if (verification_.valid()) verification_.wait();
 }
 
 void Steward::wake() {
@@ -75,6 +77,7 @@ void Steward::work() {
           note(host_->remove(*replica), "replica not removed", replica->group);
         } else if (const redis::Shard::Lease lease = replica->shard->try_lease()) {
           has_more |= attend(*replica, *topology);
+          check_suspect(replica);
         }
       }
       for (const auto& [group, id] : wanted) create(group, id, *topology);
@@ -82,7 +85,8 @@ void Steward::work() {
       note(Status::out_of_memory(error.what()), "chores failed", kMetaGroup);
     }
     lock.lock();
-    if (!has_more) has_work_.wait_for(lock, kChoreInterval, [this] { return is_woken_ || is_stopping_; });
+    if (!has_more)
+      has_work_.wait_for(lock, kChoreInterval, [this] { return is_woken_ || is_stopping_; });
   }
 }
 
@@ -90,8 +94,11 @@ void Steward::work() {
 void Steward::create(GroupId group, ReplicaId id, const Topology& topology) {
   const ShardView* const view = topology.of_group(group);
   if (view == nullptr || !view->shape.members.has(id)) return;
-  const auto overlaps = [&](const auto& replica) { return replica->slots().overlaps(view->shape.slots); };
-  if (std::ranges::none_of(host_->all(), overlaps)) note(host_->create(group, id), "replica not created", group);
+  const auto overlaps = [&](const auto& replica) {
+    return replica->slots().overlaps(view->shape.slots);
+  };
+  if (std::ranges::none_of(host_->all(), overlaps))
+    note(host_->create(group, id), "replica not created", group);
 }
 
 bool Steward::attend(Replica& replica, const Topology& topology) {
@@ -112,6 +119,25 @@ bool Steward::attend(Replica& replica, const Topology& topology) {
   const Status purged = purge_some(replica, &chores.purge);
   note(purged, "foreign keys not deleted", replica.group);
   return purged.ok();
+}
+
+// One at a time, on a thread of its own, since it reads all files.
+void Steward::check_suspect(const std::shared_ptr<Replica>& replica) {
+  const bool is_busy = verification_.valid() &&
+                       verification_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+  if (is_busy || replica->is_damaged() || !replica->is_suspect.exchange(false)) return;
+  verification_ = std::async(std::launch::async, [this, watched = std::weak_ptr(replica)] {
+    const std::shared_ptr<Replica> suspect = watched.lock();
+    const redis::Shard::Lease lease = suspect ? suspect->shard->try_lease() : redis::Shard::Lease();
+    if (!lease) return;
+    const Result<VerifyReport> report =
+        suspect->shard->database().verify([&](uint64_t /*done*/, uint64_t /*total*/) {
+          return !is_stopping_ && !suspect->shard->is_closed();
+        });
+    if (report.ok() && !report->problems.empty()) {
+      suspect->mark_damaged(Status::corruption(report->problems.front()));
+    }
+  });
 }
 
 // [TTL-3] A follower expires keys by its leader's clock.

@@ -1,7 +1,9 @@
 // The chores of a node that may wait for the disk or for Raft.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
+#include <future>
 #include <map>
 #include <mutex>
 #include <thread>
@@ -11,8 +13,9 @@
 
 namespace ashlar::cluster {
 
-// Its thread creates the replicas that leaders send to, removes those that their groups have
-// dropped, starts and stops index builds with leadership, purges after splits, and passes the meta
+// Its thread creates the replicas that others send to, removes those that their groups have
+// dropped, starts and stops index builds with leadership, purges after splits, verifies suspect
+// replicas, and passes the meta
 // group's table of nodes to the directory.
 //
 // Threads: any.
@@ -39,6 +42,7 @@ class Steward {
   void create(GroupId group, ReplicaId id, const Topology& topology);
   // Returns whether there is more to do at once.
   bool attend(Replica& replica, const Topology& topology);
+  void check_suspect(const std::shared_ptr<Replica>& replica);
   void set_clock(Replica& replica, const Topology& topology) const;
   void read_node_table(const Replica& meta);
   void note(const Status& status, std::string_view event, GroupId group);
@@ -50,12 +54,13 @@ class Steward {
   std::map<GroupId, Chores> chores_;
   uint64_t table_index_ = 0;
   std::string last_error_;
+  std::future<void> verification_;
 
   std::mutex mutex_;  // guards the fields below
   std::condition_variable has_work_;
   std::map<GroupId, ReplicaId> wanted_;
   bool is_woken_ = false;
-  bool is_stopping_ = false;
+  std::atomic<bool> is_stopping_{false};
   std::thread thread_;
 };
 

@@ -16,7 +16,7 @@ struct ReplicaReport {
 
   GroupId group = 0;
   ReplicaId replica = 0;
-  uint64_t term = 0;
+  uint64_t term = 0;        // 0 if it takes no part in Raft
   bool is_serving = false;  // it leads, and has applied all earlier terms
   bool is_damaged = false;  // it has to be rebuilt
   Shape shape;              // as of its applied index

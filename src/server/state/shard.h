@@ -63,10 +63,12 @@ class Shard {
   Engine& engine() const;
 
   CollectionIds ids{1};
-  // These two are constant once clients are served.
+  // These three are constant once clients are served.
   std::shared_ptr<Writer> writer;
   // In a cluster: waits until a majority has confirmed that this node still leads. TRYAGAIN if not.
   std::function<Status()> confirm_lead;
+  // In a cluster: is told why a command has failed, which may be a damaged file.
+  std::function<void(const Status&)> note_error;
   std::atomic<uint64_t> openings{0};
   // The newest visible commit when the writer last gave up its role.
   std::atomic<uint64_t> last_commit{0};
