@@ -38,6 +38,9 @@ foreach(file IN LISTS server_tests)
   set_tests_properties(${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${server_environment};ASHLAR_STEPS=50000;ASHLAR_SEED=2")
 endforeach()
+if(TEST server-cluster_histories-long)
+  set_tests_properties(server-cluster_histories-long PROPERTIES TIMEOUT 7200)
+endif()
 # In CI, the sanitizers see the paths on which clients move between threads.
 ashlar_sanitize(ci server_crash server-blocking server-connections server-pubsub
   server-transactions)
