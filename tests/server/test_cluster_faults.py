@@ -200,10 +200,11 @@ def test_bad_bytes_close_the_connection(cluster):
     assert node.is_running
 
 
-def write_until_deposed(cluster, node):
+def write_until_deposed(cluster, node, before_each=lambda: None):
     """Returns the keys whose writes were acknowledged, by it or by its successor."""
     keys = []
     for number in range(3000):
+        before_each()
         keys.append(f"full{number}")
         if write_among(cluster.nodes, "SET", keys[-1], keys[-1] * 4000) is not node:
             if "cannot" in status_of(node) or "space" in status_of(node):
@@ -233,8 +234,15 @@ def test_a_node_that_cannot_write_stops_leading_until_it_restarts(cluster):
     check_keys(cluster, keys)
 
 
+def fill_up(path):
+    """Takes all free space, also what the server has just given up."""
+    with pytest.raises(OSError), path.open("ab", 0) as file:
+        while True:
+            file.write(bytes(1 << 16))
+
+
 @pytest.mark.long
-def test_a_node_with_a_full_disk_stops_leading_and_is_rebuilt(tmp_path):
+def test_a_node_with_a_full_disk_stops_leading_recovers_and_can_be_rebuilt(tmp_path):
     mounted = ["unshare", "-Urm", "sh", "-c", 'mount -t tmpfs -o size=400m none "$0" && exec "$@"']
     if subprocess.run([*mounted, tmp_path, "true"]).returncode != 0:
         pytest.skip("no user namespaces")
@@ -245,12 +253,13 @@ def test_a_node_with_a_full_disk_stops_leading_and_is_rebuilt(tmp_path):
     node.command = lambda: [*mounted, node.dir, *command]
     with cluster:
         move_leader_to(cluster, node)
-        with pytest.raises(OSError), open(f"/proc/{node.process.pid}/root{node.dir}/filler",
-                                          "wb", 0) as filler:
-            while True:
-                filler.write(bytes(1 << 20))
-        keys = write_until_deposed(cluster, node)
+        filler = Path(f"/proc/{node.process.pid}/root{node.dir}/filler")
+        keys = write_until_deposed(cluster, node, lambda: fill_up(filler))
         assert logs(node, "space")
+        filler.unlink()
+        cluster.settle(60)
+        cluster.check_replicas()
+
         node.stop()
         node.start()  # on a new and empty file system
         wait_until(lambda: logs(node, "snapshot installed"), 60)
