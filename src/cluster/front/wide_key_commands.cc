@@ -1,5 +1,5 @@
 // DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHDB and FLUSHALL for the slots that this node leads, as in
-// Redis Cluster, and the keys of one slot.
+// Redis Cluster, or for all slots; and the keys of one slot.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -7,6 +7,7 @@
 #include "cluster/front/command_families.h"
 #include "cluster/front/fan_out.h"
 #include "commands/data/scan_cursors.h"
+#include "server/run/client.h"
 
 namespace ashlar::cluster::wide_key_commands {
 namespace {
@@ -19,6 +20,20 @@ Result<Answers> read_led(const ClusterView& view, const Call& call) {
   const FanOut fan_out(&view, &call);
   ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
   return fan_out.read(led, with_arguments({}, call.args));
+}
+
+// Of SCAN and the flushes. Some clients, such as redis-py, take a leader for a replica if it is
+// listed as one for another shard, and would leave its keys out. So these commands cover all slots,
+// except for the clients that are known to ask every leader.
+Result<FanOut::Ranges> swept_slots(const FanOut& fan_out, const Call& call) {
+  const redis::ClientRecord& record = *redis::client_of(call).record;
+  {
+    const Locked lock(record.mutex);
+    const std::string& library = record.labels.library_name;
+    if (!library.starts_with("ioredis") && !library.starts_with("node-redis"))
+      return FanOut::Ranges{SlotRange::all()};
+  }
+  return fan_out.led_slots();
 }
 
 Status dbsize(const ClusterView& view, Call& call) {
@@ -58,14 +73,14 @@ Status flush(const ClusterView& view, Call& call) {
     return redis::syntax_error();
   }
   const FanOut fan_out(&view, &call);
-  ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
-  ASHLAR_TRY(
-      fan_out.write(led, [&](const SlotRange&) { return with_arguments({}, call.args); }).status());
+  ASHLAR_TRY_ASSIGN(const FanOut::Ranges swept, swept_slots(fan_out, call));
+  ASHLAR_TRY(fan_out.write(swept, [&](const SlotRange&) { return with_arguments({}, call.args); })
+                 .status());
   call.reply.ok();
   return {};
 }
 
-// What a scan has left to do. It keeps to the slots that the node led when it began, also if their
+// What a scan has left to do. It keeps to the slots that it began with, also if their
 // leader changes. The new leader does not know the shard's cursor, and starts that shard again.
 struct ScanState {
   struct Part {
@@ -114,8 +129,8 @@ Status scan(const ClusterView& view, redis::ScanCursors& cursors, Call& call) {
   const FanOut fan_out(&view, &call);
   ScanState state = ScanState::decode(cursors.position_of(asked.cursor));
   if (state.parts.empty()) {
-    ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
-    for (const SlotRange& slots : led) state.parts.push_back({slots});
+    ASHLAR_TRY_ASSIGN(const FanOut::Ranges swept, swept_slots(fan_out, call));
+    for (const SlotRange& slots : swept) state.parts.push_back({slots});
   }
   std::vector<std::string> names;
   // A page goes on into the next shard while it is short.
