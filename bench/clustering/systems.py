@@ -91,7 +91,7 @@ class System:
 
     def load(self, *arguments: object) -> dict[str, float]:
         result = subprocess.run([self.setup.load, self.name, *map(str, arguments)], text=True,
-                                capture_output=True, env={})
+                                capture_output=True, env={"PATH": os.environ["PATH"]})
         if result.returncode != 0:
             raise Failure(f"the load on {self.name} failed: {result.stderr[-2000:]}")
         return dict(json.loads(result.stdout))
@@ -162,7 +162,8 @@ class Etcd(System):
 def free_ports(count: int) -> list[int]:
     with contextlib.ExitStack() as stack:
         probes = [stack.enter_context(socket.create_server((HOST, 0))) for _ in range(count)]
-        return [probe.getsockname()[1] for probe in probes]
+        ports = [probe.getsockname()[1] for probe in probes]
+    return ports
 
 
 @contextlib.contextmanager
