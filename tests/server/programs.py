@@ -1,4 +1,5 @@
 """Runs other projects' clients, and the programs in clients/ that use them. A pytest plugin."""
+import functools
 import json
 import os
 import pathlib
@@ -38,18 +39,19 @@ def node_folder(tmp_path_factory):
     return folder
 
 
+def run_node_script(node_folder, port, script, packages, *arguments):
+    major = int(re.match(r"v(\d+)", run_program("node", "--version"))[1])
+    for package in packages:
+        installed = node_folder / "node_modules" / package
+        manifest = json.loads((installed / "package.json").read_text())
+        wanted = manifest.get("engines", {}).get("node", "0")
+        if major < int(re.search(r"\d+", wanted)[0]):
+            pytest.skip(f"{package} {manifest['version']} needs Node.js {wanted}, not {major}")
+    output = run_program("node", node_folder / script, port, *arguments)
+    assert output.endswith("passed\n"), output
+
+
 @pytest.fixture
 def run_node(node_folder, server):
     """run_node(SCRIPT, PACKAGES, ARGUMENT…) runs a script of clients/ against the server."""
-    def run(script, packages, *arguments):
-        major = int(re.match(r"v(\d+)", run_program("node", "--version"))[1])
-        for package in packages:
-            installed = node_folder / "node_modules" / package
-            manifest = json.loads((installed / "package.json").read_text())
-            wanted = manifest.get("engines", {}).get("node", "0")
-            if major < int(re.search(r"\d+", wanted)[0]):
-                pytest.skip(f"{package} {manifest['version']} needs Node.js {wanted}, not {major}")
-        output = run_program("node", node_folder / script, server.port, *arguments)
-        assert output.endswith("passed\n"), output
-
-    return run
+    return functools.partial(run_node_script, node_folder, server.port)

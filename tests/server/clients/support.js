@@ -27,3 +27,35 @@ export async function runSteps(...steps) {
   }
   console.log("passed");
 }
+
+// A script for a cluster gets two more arguments: the password, and the nodes' process ids by port.
+export const password = process.argv[4];
+export const keys = Array.from({ length: 60 }, (_, number) => `key:${number}`);
+
+// Repeats a step that has met an election, as a slow host causes them.
+export function patient(step) {
+  const repeated = async () => {
+    for (let attemptsLeft = 2; ; attemptsLeft--) {
+      try {
+        return await step();
+      } catch (error) {
+        if (attemptsLeft === 0) throw error;
+        await sleep(2000);
+      }
+    }
+  };
+  return Object.defineProperty(repeated, "name", { value: step.name });
+}
+
+// Kills the node on `port` in the middle of writes. All that were acknowledged must be there.
+export async function writeAcrossFailover(cluster, port) {
+  for (const [number, key] of keys.entries()) {
+    if (number === keys.length / 2) process.kill(JSON.parse(process.argv[5])[port], "SIGKILL");
+    await waitUntil(() => cluster.set(key, `last ${key}`).catch(() => false));
+  }
+  for (const key of keys) {
+    let value;
+    await waitUntil(() => cluster.get(key).then((read) => (value = read) || true, () => false));
+    assert.equal(value, `last ${key}`);
+  }
+}
