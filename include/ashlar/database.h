@@ -75,7 +75,7 @@ class Database {
   // Opens the database in the folder `path`, replaying its log when the last process that had it
   // open did not close it. Blocks for that time.
   //   kNotFound         there is none, and create_if_missing is off.
-  //   kBusy             another process has it open for writing; the message names its id.
+  //   kBusy             another process still writes after `lock_wait`; the message names its id.
   //   kInvalidArgument  the folder holds other files and no database, or an option is out of range.
   //                     Hidden files, lost+found and the like do not count.
   //   kCorruption       a file is damaged or missing; the message says which, and where.
