@@ -53,8 +53,6 @@ class VersionSet {
   // Whether history() has epochs. Without any, its origin is the database's id.
   bool has_history() const { return has_history_.load(); }
   History history() const;
-  // After an edit with this history has found the disk full: the next manifest has it.
-  void defer_history(History history);
   // From now on this is another database, in a new manifest: for one of several copies.
   Status become_another();
 
