@@ -55,8 +55,8 @@ class NoGate final : public CommitGate {
 void LogBatch::put_record(GroupId group, const LogRecord& record) {
   Change& change = changes_.emplace_back();
   change.key = group_key(group, 'r');
-  for (const uint64_t number : {record.replica, uint64_t{record.is_removed}, record.term, record.vote,
-                                record.commit, record.base_index, record.base_term}) {
+  for (const uint64_t number : {record.replica, uint64_t{record.is_removed}, record.term,
+                                record.vote, record.commit, record.base_index, record.base_term}) {
     append_varint(&change.value, number);
   }
 }
@@ -73,8 +73,8 @@ void LogBatch::remove_entries(GroupId group, uint64_t from, uint64_t to) {
   if (from < to) changes_.push_back({entry_key(group, from), entry_key(group, to), true});
 }
 
-// A large batch takes several commits. It is cut only before an entry, and any such prefix is a state
-// that Raft allows.
+// A large batch takes several commits. It is cut only before an entry, and any such prefix is a
+// state that Raft allows.
 Status LogStore::write(LogBatch* batch) {
   std::vector<LogBatch::Change>& changes = batch->changes_;
   while (!changes.empty()) {
@@ -113,10 +113,12 @@ Result<std::vector<GroupId>> LogStore::groups() const {
   std::vector<GroupId> groups;
   const std::string end = end_of_prefix(kLogPrefix);
   for (std::string from(kLogPrefix);;) {
-    const auto cursor = engine_.new_cursor({.from = from, .to = end, .limit = 1, .keys_only = true}, nullptr);
+    const auto cursor =
+        engine_.new_cursor({.from = from, .to = end, .limit = 1, .keys_only = true}, nullptr);
     ASHLAR_TRY(cursor->status());
     if (!cursor->valid()) return groups;
-    const auto group = static_cast<GroupId>(order_prefix64(cursor->entry().key.substr(kLogPrefix.size())) >> 32);
+    const auto group =
+        static_cast<GroupId>(order_prefix64(cursor->entry().key.substr(kLogPrefix.size())) >> 32);
     groups.push_back(group);
     from = group_key(group, '\xff');
   }
@@ -189,7 +191,8 @@ void GroupLog::set_state(uint64_t term, ReplicaId vote, uint64_t commit, LogBatc
 void GroupLog::truncate(uint64_t index, LogBatch* batch) {
   const uint64_t term = term_of(index);
   batch->remove_entries(group_, first_index(), index + 1);
-  slots_.erase(slots_.begin(), slots_.begin() + static_cast<std::ptrdiff_t>(index - record_.base_index));
+  slots_.erase(slots_.begin(),
+               slots_.begin() + static_cast<std::ptrdiff_t>(index - record_.base_index));
   record_.base_index = index;
   record_.base_term = term;
   batch->put_record(group_, record_);

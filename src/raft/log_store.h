@@ -76,14 +76,15 @@ class LogStore {
   // The entry's data is in *buffer. kCorruption if it is missing.
   Result<LogEntry> entry(GroupId group, uint64_t index, std::string* buffer) const;
   // Calls visit() for the group's entries from `first` on, in order.
-  Status scan(GroupId group, uint64_t first, const std::function<Status(const LogEntry&)>& visit) const;
+  Status scan(GroupId group, uint64_t first,
+              const std::function<Status(const LogEntry&)>& visit) const;
 
  private:
   Engine& engine_;
 };
 
-// What a group's log holds, without the data. Its changes go to a batch, which must be written before
-// entries are read again.
+// What a group's log holds, without the data. Its changes go to a batch, which must be written
+// before entries are read again.
 //
 // Threads: one at a time.
 class GroupLog {

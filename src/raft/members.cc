@@ -6,7 +6,8 @@ namespace ashlar::raft {
 
 ReplicaId Members::on_node(NodeId node) const {
   for (const std::vector<ReplicaId>* ids : {&voters, &learners}) {
-    if (const auto found = std::ranges::find(*ids, node, node_of); found != ids->end()) return *found;
+    if (const auto found = std::ranges::find(*ids, node, node_of); found != ids->end())
+      return *found;
   }
   return 0;
 }

@@ -12,8 +12,9 @@ namespace ashlar::raft {
 using NodeId = uint32_t;   // from 1; never used again
 using GroupId = uint32_t;  // never used again
 
-// Raft's id of a replica: its node, and the log index at about which it was added. A replica that is
-// rebuilt gets a new id, so it can never vote twice in a term or break a promise that it has lost.
+// Raft's id of a replica: its node, and the log index at about which it was added. A replica that
+// is rebuilt gets a new id, so it can never vote twice in a term or break a promise that it has
+// lost.
 using ReplicaId = uint64_t;
 
 inline constexpr int kNodeIdBits = 20;

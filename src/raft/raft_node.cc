@@ -30,7 +30,8 @@ RaftNode::RaftNode(Parts parts) : parts_(std::move(parts)) {
   const LogRecord& record = parts_.log.record();
   const uint64_t commit = std::max(record.commit, parts_.applied().index);
   handle_ = parts_.bridge.open(
-      {record.replica, record.term, record.vote, commit, kElectionTicks, kHeartbeatTicks}, callbacks());
+      {record.replica, record.term, record.vote, commit, kElectionTicks, kHeartbeatTicks},
+      callbacks());
   if (handle_ == 0) failure_ = Status::corruption("Raft cannot start: " + printable(output_));
 }
 
@@ -44,8 +45,10 @@ ashlar_raft_host RaftNode::callbacks() {
       .first_index = [](void* node) { return node_at(node).parts_.log.first_index(); },
       .last_index = [](void* node) { return node_at(node).parts_.log.last_index(); },
       .term = [](void* node, uint64_t index) { return node_at(node).parts_.log.term_of(index); },
-      .entries = [](void* node, uint64_t from, uint64_t to,
-                    uint64_t most_bytes) { return node_at(node).read_entries(from, to, most_bytes); },
+      .entries =
+          [](void* node, uint64_t from, uint64_t to, uint64_t most_bytes) {
+            return node_at(node).read_entries(from, to, most_bytes);
+          },
       .applied =
           [](void* node) noexcept {
             std::string& answer = node_at(node).answer_;
@@ -53,22 +56,26 @@ ashlar_raft_host RaftNode::callbacks() {
             append_applied(&answer, node_at(node).parts_.applied());
             return ashlar_raft_bytes{answer.data(), answer.size()};
           },
-      .output = [](void* node,
-                   ashlar_raft_bytes bytes) noexcept { node_at(node).output_.assign(bytes.data, bytes.size); },
+      .output =
+          [](void* node, ashlar_raft_bytes bytes) noexcept {
+            node_at(node).output_.assign(bytes.data, bytes.size);
+          },
   };
 }
 
 ashlar_raft_bytes RaftNode::read_entries(uint64_t from, uint64_t to, uint64_t most_bytes) noexcept {
   answer_.clear();
   std::string buffer;
-  for (uint64_t index = from; index < to && (index == from || answer_.size() < most_bytes); ++index) {
+  for (uint64_t index = from; index < to && (index == from || answer_.size() < most_bytes);
+       ++index) {
     const Result<LogEntry> entry = parts_.store.entry(parts_.group, index, &buffer);
     if (!entry.ok()) {
       failure_ = entry.status();
       return {nullptr, 0};
     }
     append_varint(&answer_, entry->term);
-    append_varint(&answer_, entry->changes_members ? ASHLAR_RAFT_ENTRY_MEMBERS : ASHLAR_RAFT_ENTRY_DATA);
+    append_varint(&answer_,
+                  entry->changes_members ? ASHLAR_RAFT_ENTRY_MEMBERS : ASHLAR_RAFT_ENTRY_DATA);
     append_prefixed(&answer_, entry->data);
   }
   return {answer_.data(), answer_.size()};

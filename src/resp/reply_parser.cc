@@ -68,7 +68,8 @@ Result<ReplyValue> ReplyParser::next(std::size_t most_bytes) {
 }
 
 Status ReplyParser::charge(uint64_t bytes) {
-  if (bytes > bytes_left_) return Status::too_large("a shard's reply is too large; ask for less at a time");
+  if (bytes > bytes_left_)
+    return Status::too_large("a shard's reply is too large; ask for less at a time");
   bytes_left_ -= bytes;
   return {};
 }
@@ -113,7 +114,8 @@ Status ReplyParser::parse_bulk(ReplyValue* value, int64_t length) {
 Status ReplyParser::parse_items(ReplyValue* value, int64_t count, int depth) {
   const int width = value->kind == ReplyValue::Kind::kMap ? 2 : 1;
   for (int64_t i = 0; i < count; ++i) {
-    for (int part = 0; part < width; ++part) ASHLAR_TRY(parse(&value->items.emplace_back(), depth + 1));
+    for (int part = 0; part < width; ++part)
+      ASHLAR_TRY(parse(&value->items.emplace_back(), depth + 1));
   }
   return {};
 }

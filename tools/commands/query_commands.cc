@@ -196,7 +196,8 @@ std::vector<Command> query_commands() {
            "  find user: where age > 30 and city in (\"Paris\", \"Rome\")\n"
            "    order by age desc, name limit 10 skip 20 select name, address.city\n"
            "CLAUSE: select FIELD, …  without FIELD, …  order by FIELD [asc|desc], …  limit N\n"
-           "skip N  after TOKEN  plan scan|index NAME|intersect NAME NAME …|union  collation LOCALE\n"
+           "skip N  after TOKEN  plan scan|index NAME|intersect NAME NAME …|union  collation "
+           "LOCALE\n"
            "PREFIX is that of the keys; FILTER may be JSON, too: {\"age\": {\"$gt\": 30}}.\n"
            "On a command line put the filter in quotes: ashlar DB find user: 'where age > 30'.",
        .takes_text = true,

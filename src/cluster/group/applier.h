@@ -18,14 +18,16 @@ namespace ashlar::cluster {
 
 // It has a thread, since a commit may wait for a flush, and reads the entries from the log.
 //
-// [RAFT-4] Each entry is one commit, which also holds the applied index and any change of the shape.
+// [RAFT-4] Each entry is one commit, which also holds the applied index and any change of the
+// shape.
 //
 // Threads: any.
 class Applier {
  public:
   // Creates the group that a split gives the upper slots to, from the parent's database, unless it
   // was created before. `is_leader`: the parent leads.
-  using CreateChild = std::function<Status(Replica& parent, GroupId child, const ShardState& state, bool is_leader)>;
+  using CreateChild = std::function<Status(Replica& parent, GroupId child, const ShardState& state,
+                                           bool is_leader)>;
 
   Applier(const NodeContext& context, Replica* replica, CreateChild create_child);
   ~Applier() { stop(); }

@@ -20,7 +20,8 @@ enum class Proposed : unsigned char {
 struct EntryData {
   static EntryData decode(std::string_view data) {
     ByteReader in(data);
-    return {static_cast<Proposed>(in.fixed<unsigned char>()), in.fixed<uint64_t>(), in.bytes(in.left())};
+    return {static_cast<Proposed>(in.fixed<unsigned char>()), in.fixed<uint64_t>(),
+            in.bytes(in.left())};
   }
   std::string encode() const {
     std::string data;

@@ -67,6 +67,7 @@ class Host {
 // The inverse of folder_name_of().
 std::optional<GroupId> group_of_folder(std::string_view name);
 // Writes the state of a database that no replica has open, or creates one with it.
-Status write_shard_state(const NodeContext& context, const std::string& folder, const ShardState& state);
+Status write_shard_state(const NodeContext& context, const std::string& folder,
+                         const ShardState& state);
 
 }  // namespace ashlar::cluster

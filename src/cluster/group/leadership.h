@@ -15,7 +15,8 @@
 
 namespace ashlar::cluster {
 
-// [RAFT-1] A replica serves only while Raft says that it leads, it has applied an entry of that term,
+// [RAFT-1] A replica serves only while Raft says that it leads, it has applied an entry of that
+// term,
 //          and the fate of each of its proposals is known. Its database then has every commit.
 // [RAFT-2] A proposer holds the commit turn from its first read until propose() returns, and every
 //          entry but its own is applied with that turn. So what it has computed is still true when

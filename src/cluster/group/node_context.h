@@ -11,8 +11,8 @@
 
 namespace ashlar::cluster {
 
-// The node's one memory setting, divided. A shard's part follows its share of the slots, so the parts
-// never add up to more, whichever shards the node gets.
+// The node's one memory setting, divided. A shard's part follows its share of the slots, so the
+// parts never add up to more, whichever shards the node gets.
 struct MemoryShares {
   explicit MemoryShares(std::size_t node_bytes);
   std::size_t of_shard(const SlotRange& slots) const;

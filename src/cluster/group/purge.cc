@@ -18,18 +18,20 @@ Status purge_some(Replica& replica, PurgeProgress* progress) {
   if (!replica.leadership.serves() || !shape.has_foreign_keys) return {};
   if (progress->slots_index != shape.slots_index) *progress = {shape.slots_index, {}};
 
-  TransactionState transaction(replica.shard->engine(), {.isolation = Isolation::kSnapshot}, &indexes);
+  TransactionState transaction(replica.shard->engine(), {.isolation = Isolation::kSnapshot},
+                               &indexes);
   redis::Store store(transaction, replica.shard->ids);
   std::string next_key;
   int keys = 0;
-  ASHLAR_TRY(store.for_each_key(0, progress->next_key, {}, [&](std::string_view name) -> Result<bool> {
-    if (++keys > kKeysPerCommit || transaction.held_bytes() > kPurgedBytesPerCommit) {
-      next_key = name;
-      return false;
-    }
-    if (!shape.slots.contains(slot_of(name))) ASHLAR_TRY(store.erase({0, name}));
-    return true;
-  }));
+  ASHLAR_TRY(
+      store.for_each_key(0, progress->next_key, {}, [&](std::string_view name) -> Result<bool> {
+        if (++keys > kKeysPerCommit || transaction.held_bytes() > kPurgedBytesPerCommit) {
+          next_key = name;
+          return false;
+        }
+        if (!shape.slots.contains(slot_of(name))) ASHLAR_TRY(store.erase({0, name}));
+        return true;
+      }));
   ASHLAR_TRY(transaction.commit());
   if (!next_key.empty()) {
     progress->next_key = std::move(next_key);

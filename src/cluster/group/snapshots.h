@@ -45,7 +45,8 @@ class SnapshotSender {
   std::vector<std::thread> threads_;
 };
 
-// Serves a connection for Purpose::kSnapshot: receives and verifies the folder, and offers it to Raft.
+// Serves a connection for Purpose::kSnapshot: receives and verifies the folder, and offers it to
+// Raft.
 Status receive_snapshot(const NodeContext& context, RaftLoop& loop, Replica& replica,
                         const Envelope& envelope, Peer& peer);
 

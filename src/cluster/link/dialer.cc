@@ -15,7 +15,8 @@ Dialer::Dialer(std::string secret, const Identity* identity, const Directory* di
 
 Result<Dialer::Connection> Dialer::dial(const net::Address& address, Hello hello) {
   constexpr std::chrono::milliseconds kConnectTimeout{1000};
-  ASHLAR_TRY_ASSIGN(auto stream, net::Stream::connect(address, kConnectTimeout, [this] { return is_stopped(); }));
+  ASHLAR_TRY_ASSIGN(
+      auto stream, net::Stream::connect(address, kConnectTimeout, [this] { return is_stopped(); }));
   Connection connection{std::make_unique<Peer>(std::move(stream)), {}};
   {
     const Locked lock(mutex_);

@@ -33,8 +33,9 @@ Result<std::string> new_nonce() {
 std::string proof_of(std::string_view secret, const std::string& text) {
   unsigned char digest[EVP_MAX_MD_SIZE];
   unsigned size = 0;
-  const auto* const made = HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()),
-                                reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest, &size);
+  const auto* const made =
+      HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()),
+           reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest, &size);
   return {reinterpret_cast<const char*>(digest), made == nullptr ? 0 : size};
 }
 
@@ -52,7 +53,8 @@ std::string Hello::encode() const {
   std::string bytes;
   append_prefixed(&bytes, compatibility);
   append_prefixed(&bytes, nonce);
-  for (const uint64_t number : {static_cast<uint64_t>(purpose), cluster, uint64_t{from}, uint64_t{to}}) {
+  for (const uint64_t number :
+       {static_cast<uint64_t>(purpose), cluster, uint64_t{from}, uint64_t{to}}) {
     append_varint(&bytes, number);
   }
   append_address(&bytes, address);
@@ -71,7 +73,8 @@ Result<Hello> Hello::decode(std::string_view bytes) {
   const uint64_t to = in.varint();
   hello.address = read_address(&in);
   hello.argument = in.prefixed();
-  if (!in.ok() || purpose > static_cast<uint64_t>(Purpose::kClient) || (from | to) > raft::kLargestNodeId) {
+  if (!in.ok() || purpose > static_cast<uint64_t>(Purpose::kClient) ||
+      (from | to) > raft::kLargestNodeId) {
     return replication::malformed("greeting");
   }
   hello.purpose = static_cast<Purpose>(purpose);
@@ -82,7 +85,8 @@ Result<Hello> Hello::decode(std::string_view bytes) {
 
 Peer::Peer(std::unique_ptr<net::Stream> connected)
     : stream(std::move(connected)),
-      in([this](std::span<char> buffer) { return stream->read(buffer, timeout); }, kLargestHelloBytes),
+      in([this](std::span<char> buffer) { return stream->read(buffer, timeout); },
+         kLargestHelloBytes),
       out([this](std::string_view bytes) { return stream->write(bytes, timeout); }) {}
 
 Result<std::string> Peer::call(Hello hello, std::string_view secret) {

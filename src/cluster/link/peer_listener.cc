@@ -53,8 +53,8 @@ void PeerListener::accept(net::Accepted accepted) {
   Connection& connection = connections_.emplace_back();
   connection.stream = peer->stream;
   try {
-    connection.thread =
-        std::thread([this, &connection, peer = std::move(peer), from = std::move(accepted)]() mutable {
+    connection.thread = std::thread(
+        [this, &connection, peer = std::move(peer), from = std::move(accepted)]() mutable {
           run(*peer, from, &connection);
           peer.reset();
           connection.has_ended = true;

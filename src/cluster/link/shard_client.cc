@@ -21,7 +21,8 @@ void append_command(std::string* out, const Words& words) {
 
 bool was_not_executed(const Status& status) {
   const std::string text = redis::error_text(status);
-  return text.starts_with("MOVED ") || text.starts_with("TRYAGAIN ") || text.starts_with("CLUSTERDOWN ");
+  return text.starts_with("MOVED ") || text.starts_with("TRYAGAIN ") ||
+         text.starts_with("CLUSTERDOWN ");
 }
 
 }  // namespace
@@ -29,7 +30,8 @@ bool was_not_executed(const Status& status) {
 class ShardClient::Connection {
  public:
   explicit Connection(std::shared_ptr<net::Stream> stream)
-      : stream_(std::move(stream)), parser_([this](std::span<char> buffer) { return read(buffer); }) {}
+      : stream_(std::move(stream)),
+        parser_([this](std::span<char> buffer) { return read(buffer); }) {}
 
   // An idle connection has input only if it was closed.
   bool is_broken() const { return stream_->has_input(net::Stream::Timeout(0)); }
@@ -70,8 +72,9 @@ Result<std::unique_ptr<ShardClient::Connection>> ShardClient::take_connection(No
   return std::make_unique<Connection>(dialed.peer->stream);
 }
 
-Result<redis::ReplyValue> ShardClient::exchange(NodeId node, const Words& choice, const Words& command,
-                                                const CallOptions& options, bool* may_have_run) {
+Result<redis::ReplyValue> ShardClient::exchange(NodeId node, const Words& choice,
+                                                const Words& command, const CallOptions& options,
+                                                bool* may_have_run) {
   *may_have_run = false;
   ASHLAR_TRY_ASSIGN(auto connection, take_connection(node));
   std::string requests;
@@ -105,9 +108,11 @@ Result<redis::ReplyValue> ShardClient::call(GroupId group, const Words& command,
                                             const CallOptions& options) {
   Words choice{"ASH.SHARD", std::to_string(group)};
   if (!options.slots.empty()) {
-    choice.insert(choice.end(), {std::to_string(options.slots.first), std::to_string(options.slots.last)});
+    choice.insert(choice.end(),
+                  {std::to_string(options.slots.first), std::to_string(options.slots.last)});
   }
-  const Status down = redis::command_error("CLUSTERDOWN " + folder_name_of(group) + " has no leader");
+  const Status down =
+      redis::command_error("CLUSTERDOWN " + folder_name_of(group) + " has no leader");
   const auto deadline = std::chrono::steady_clock::now() + options.patience;
   while (true) {
     const auto topology = directory_.topology();
@@ -118,7 +123,8 @@ Result<redis::ReplyValue> ShardClient::call(GroupId group, const Words& command,
     }
     if (shard != nullptr && shard->leader != 0) {
       bool may_have_run = false;
-      Result<redis::ReplyValue> reply = exchange(shard->leader, choice, command, options, &may_have_run);
+      Result<redis::ReplyValue> reply =
+          exchange(shard->leader, choice, command, options, &may_have_run);
       const bool is_broken = reply.status().is(StatusCode::kIoError) || !may_have_run;
       if (is_broken && may_have_run && !options.is_repeatable) {
         return redis::uncertain_error(reply.status().message());
@@ -126,7 +132,8 @@ Result<redis::ReplyValue> ShardClient::call(GroupId group, const Words& command,
       const bool repeats = is_broken || (!reply.ok() && was_not_executed(reply.status())) ||
                            (options.is_repeatable && redis::is_uncertain(reply.status()));
       if (!repeats) return reply;
-      if (!is_broken && !redis::error_text(reply.status()).starts_with("MOVED")) last = reply.status();
+      if (!is_broken && !redis::error_text(reply.status()).starts_with("MOVED"))
+        last = reply.status();
     }
     if (std::chrono::steady_clock::now() > deadline || dialer_.is_stopped()) return last;
     if (options.keep_going) ASHLAR_TRY(options.keep_going());

@@ -37,9 +37,11 @@ class ShardClient {
   ShardClient(Dialer* dialer, const Directory* directory);
   ~ShardClient();
 
-  Result<redis::ReplyValue> call(GroupId group, const Words& command, const CallOptions& options = {});
+  Result<redis::ReplyValue> call(GroupId group, const Words& command,
+                                 const CallOptions& options = {});
   // For a command that needs no shard. It is tried once.
-  Result<redis::ReplyValue> call_node(NodeId node, const Words& command, const CallOptions& options = {});
+  Result<redis::ReplyValue> call_node(NodeId node, const Words& command,
+                                      const CallOptions& options = {});
 
  private:
   class Connection;

@@ -51,7 +51,8 @@ class Transport::Link {
       const Status ended = connection.ok() ? write_to(connection->peer.get()) : connection.status();
       if (dialer_.is_stopped() || ended.is(StatusCode::kNotFound)) return;
       if (std::exchange(logged, ended.message()) != ended.message()) {
-        log_(LogLevel::kWarning, "node unreachable", {{"node", std::to_string(node_)}, {"error", logged}});
+        log_(LogLevel::kWarning, "node unreachable",
+             {{"node", std::to_string(node_)}, {"error", logged}});
       }
       std::unique_lock lock(mutex_);
       goes_on = !changed_.wait_for(lock, kRedialPause, [this] { return is_stopping_; });

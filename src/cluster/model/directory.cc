@@ -106,7 +106,8 @@ void Directory::check_silence() {
     const uint64_t now_ns = redis::steady_ns();
     bool has_changed = false;
     for (auto& [id, node] : nodes) {
-      if (node.is_alive && now_ns - heard_ns[id] > kSilenceNs) has_changed |= set_alive(&node, false);
+      if (node.is_alive && now_ns - heard_ns[id] > kSilenceNs)
+        has_changed |= set_alive(&node, false);
     }
     return has_changed;
   });

@@ -66,8 +66,8 @@ Result<Identity> Identity::load(Env& env, const std::string& folder) {
     return Status::corruption(path + ": damaged, or written by a newer version");
   }
   ByteReader in(body);
-  Identity identity{in.varint(), in.varint(), static_cast<NodeId>(in.varint()), read_address(&in),
-                    in.varint() != 0, {}};
+  Identity identity{in.varint(),       in.varint(),      static_cast<NodeId>(in.varint()),
+                    read_address(&in), in.varint() != 0, {}};
   ASHLAR_TRY_ASSIGN(identity.founding, Founding::decode(in.prefixed()));
   return identity;
 }

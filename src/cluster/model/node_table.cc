@@ -20,7 +20,8 @@ std::string NodeTable::encode() const {
   for (const auto& [id, node] : nodes) {
     append_varint(&bytes, id);
     append_address(&bytes, node.address);
-    for (const uint64_t number : {node.instance, static_cast<uint64_t>(node.state), node.drained_boot}) {
+    for (const uint64_t number :
+         {node.instance, static_cast<uint64_t>(node.state), node.drained_boot}) {
       append_varint(&bytes, number);
     }
   }

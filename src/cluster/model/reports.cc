@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <tuple>
 
-
 namespace ashlar::cluster {
 
 bool ReplicaReport::is_like(const ReplicaReport& other) const {
   const auto fields = [](const ReplicaReport& of) {
-    return std::tie(of.group, of.replica, of.term, of.is_serving, of.is_damaged, of.shape, of.caught_up);
+    return std::tie(of.group, of.replica, of.term, of.is_serving, of.is_damaged, of.shape,
+                    of.caught_up);
   };
   return fields(*this) == fields(other);
 }
@@ -60,7 +60,8 @@ Result<NodeReport> NodeReport::decode(std::string_view bytes) {
     each.shape = Shape::read(&in);
     each.caught_up = raft::read_ids(&in);
   }
-  if (!in.ok() || report.now_ms > kLatestMs) return Status::corruption("a node's report is malformed");
+  if (!in.ok() || report.now_ms > kLatestMs)
+    return Status::corruption("a node's report is malformed");
   return report;
 }
 

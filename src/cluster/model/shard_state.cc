@@ -1,8 +1,8 @@
 #include "cluster/model/shard_state.h"
 
+#include "api/database_internals.h"
 #include "base/try.h"
 #include "replication/commit_transfer.h"
-#include "api/database_internals.h"
 
 namespace ashlar::cluster {
 

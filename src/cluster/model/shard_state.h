@@ -23,8 +23,14 @@ using raft::ReplicaId;
 // It holds the NodeTable and the definitions of indexes, and has no slots.
 inline constexpr GroupId kMetaGroup = 0;
 
-inline constexpr std::string_view kAppliedKey{"\xff\xff\x07" "a", 4};
-inline constexpr std::string_view kShapeKey{"\xff\xff\x07" "s", 4};
+inline constexpr std::string_view kAppliedKey{
+    "\xff\xff\x07"
+    "a",
+    4};
+inline constexpr std::string_view kShapeKey{
+    "\xff\xff\x07"
+    "s",
+    4};
 
 // The part that changes rarely.
 struct Shape {

@@ -22,7 +22,8 @@ int slot_of(std::string_view key) {
   static constexpr std::array<uint16_t, 256> kTable = make_crc16_table();
   if (const std::size_t open = key.find('{'); open != std::string_view::npos) {
     const std::size_t close = key.find('}', open);
-    if (close != std::string_view::npos && close > open + 1) key = key.substr(open + 1, close - open - 1);
+    if (close != std::string_view::npos && close > open + 1)
+      key = key.substr(open + 1, close - open - 1);
   }
   uint16_t crc = 0;
   for (const char c : key) {

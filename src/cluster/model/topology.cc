@@ -55,7 +55,8 @@ void derive_shards(const Topology& before, Topology* topology) {
     for (const ReplicaReport& replica : node.report.replicas) {
       ShardView& shard = groups[replica.group];
       take_newer(replica.shape, &shard.shape);
-      if (!replica.is_serving || !node.is_alive || replica.term < leader_terms[replica.group]) continue;
+      if (!replica.is_serving || !node.is_alive || replica.term < leader_terms[replica.group])
+        continue;
       leader_terms[replica.group] = replica.term;
       shard.leader = id;
       shard.caught_up = replica.caught_up;
@@ -66,7 +67,8 @@ void derive_shards(const Topology& before, Topology* topology) {
   for (auto& [group, shard] : groups) {
     shard.group = group;
     const uint64_t since_ns = leaderless[group];
-    if (shard.leader == 0) shard.leaderless_since_ns = since_ns != 0 ? since_ns : topology->built_ns;
+    if (shard.leader == 0)
+      shard.leaderless_since_ns = since_ns != 0 ? since_ns : topology->built_ns;
     if (group == kMetaGroup) {
       topology->meta = std::move(shard);
     } else if (!shard.shape.slots.empty()) {

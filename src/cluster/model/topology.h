@@ -1,4 +1,5 @@
-// The cluster as one node sees it. It guides redirections and the balancer; safety never rests on it.
+// The cluster as one node sees it. It guides redirections and the balancer; safety never rests on
+// it.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +13,13 @@ namespace ashlar::cluster {
 
 struct NodeView {
   // "host:port" as Redis writes it, without brackets.
-  std::string client_address() const { return entry.address.host + ":" + std::to_string(report.client_port); }
+  std::string client_address() const {
+    return entry.address.host + ":" + std::to_string(report.client_port);
+  }
   // Whether it may lead, and get more replicas.
   bool is_fit() const {
-    return is_listed && entry.state == NodeState::kActive && is_alive && report.problem.empty() && !is_draining();
+    return is_listed && entry.state == NodeState::kActive && is_alive && report.problem.empty() &&
+           !is_draining();
   }
   bool is_draining() const { return entry.drained_boot != 0 && entry.drained_boot == report.boot; }
 

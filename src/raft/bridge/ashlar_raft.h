@@ -23,9 +23,11 @@ typedef struct {
   uint64_t (*last_index)(void* context);
   // For an index from first_index() - 1 to last_index().
   uint64_t (*term)(void* context, uint64_t index);
-  // For each of [from, to): term, type, data. At least one, and about `most_bytes`. None on failure.
+  // For each of [from, to): term, type, data. At least one, and about `most_bytes`. None on
+  // failure.
   ashlar_raft_bytes (*entries)(void* context, uint64_t from, uint64_t to, uint64_t most_bytes);
-  // The applied state: index, term, members (the count and ids of the voters, then of the learners).
+  // The applied state: index, term, members (the count and ids of the voters, then of the
+  // learners).
   ashlar_raft_bytes (*applied)(void* context);
   void (*output)(void* context, ashlar_raft_bytes bytes);
 } ashlar_raft_host;
