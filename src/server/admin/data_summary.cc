@@ -72,7 +72,7 @@ Result<KeySummary> summarize_shard(Shard& shard, Allowance& allowance) {
 }  // namespace
 
 Statistics summarize_engines(const ServerState& state) {
-  const Statistics own = state.shard->database().statistics();
+  Statistics own = state.shard->database().statistics();
   if (state.router == nullptr) return own;
   // No shard can write if the Raft log cannot.
   Statistics sum;
