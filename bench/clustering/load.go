@@ -224,9 +224,14 @@ func throughput(system string, reads bool, connections, seconds int, targets []s
 
 func failover(system string, leader int, target string) {
 	db, key := open(system, target, failoverTimeout)
+	patient, _ := open(system, target, usualTimeout)
 	write := func() {
 		for began := time.Now(); ; time.Sleep(5 * time.Millisecond) {
-			err := db.put(key, make([]byte, valueBytes))
+			writer := db
+			if time.Since(began) > usualTimeout/4 {
+				writer = patient // on a loaded machine every write may exceed the short timeout
+			}
+			err := writer.put(key, make([]byte, valueBytes))
 			if err == nil {
 				return
 			}
