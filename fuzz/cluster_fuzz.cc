@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "cluster/control/plan.h"
+#include "cluster/front/index_records.h"
 #include "cluster/group/entry.h"
 #include "cluster/link/envelope.h"
 #include "cluster/link/peer_handshake.h"
@@ -52,6 +53,7 @@ void check(std::string_view bytes) {
   check_round_trip<cluster::NodeReport>(bytes);
   check_round_trip<cluster::NodeTable>(bytes);
   check_round_trip<cluster::Founding>(bytes);
+  check_round_trip<cluster::IndexRecord>(bytes);
   check_topology(bytes);
   check_entry(bytes);
 }
