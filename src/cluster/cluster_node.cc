@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
 #include <thread>
 #include <utility>
 
@@ -59,22 +58,22 @@ class ClusterNode final : public redis::Clustering {
   std::atomic<bool> is_removed_{false};
   Status failure_;  // of former_, until that is joined
 
-  std::optional<raft::LogStore> log_store_;
-  std::optional<Directory> directory_;
-  std::optional<NodeContext> context_;
-  std::optional<Dialer> dialer_;
-  std::optional<ShardClient> client_;
-  std::optional<ClusterView> view_;
-  std::optional<SlotRouter> router_;
-  std::optional<Steward> steward_;
-  std::optional<Formation> formation_;
-  std::optional<PeerService> service_;
-  std::optional<PeerListener> listener_;
+  std::unique_ptr<raft::LogStore> log_store_;
+  std::unique_ptr<Directory> directory_;
+  std::unique_ptr<NodeContext> context_;
+  std::unique_ptr<Dialer> dialer_;
+  std::unique_ptr<ShardClient> client_;
+  std::unique_ptr<ClusterView> view_;
+  std::unique_ptr<SlotRouter> router_;
+  std::unique_ptr<Steward> steward_;
+  std::unique_ptr<Formation> formation_;
+  std::unique_ptr<PeerService> service_;
+  std::unique_ptr<PeerListener> listener_;
   std::thread former_;
   // Once it belongs to a cluster.
-  std::optional<Transport> transport_;
-  std::optional<Host> host_;
-  std::optional<IndexKeeper> index_keeper_;
+  std::unique_ptr<Transport> transport_;
+  std::unique_ptr<Host> host_;
+  std::unique_ptr<IndexKeeper> index_keeper_;
   Mutex balancer_mutex_;
   std::unique_ptr<Balancer> balancer_ ASHLAR_GUARDED_BY(balancer_mutex_);
 };
@@ -111,21 +110,23 @@ Result<std::unique_ptr<Database>> ClusterNode::open_database(redis::ServerState*
 
 void ClusterNode::attach(const redis::ServerParts& parts) {
   redis::ServerState& server = parts.server;
-  raft::LogStore& log_store = log_store_.emplace(server.shard->engine());
-  Directory& directory = directory_.emplace([this, &parking = parts.parking] {
+  log_store_ = std::make_unique<raft::LogStore>(server.shard->engine());
+  directory_ = std::make_unique<Directory>([this, &parking = parts.parking] {
     parking.poke();
     if (steward_) steward_->wake();
     const Locked lock(balancer_mutex_);
     if (balancer_ != nullptr) balancer_->wake();
   });
-  const NodeContext& context =
-      context_.emplace(parts, server, *env_, identity_, directory, log_store,
-                       MemoryShares(server.settings.memory.value_or(0)));
-  steward_.emplace(context);
-  Dialer& dialer = dialer_.emplace(server.settings.cluster.secret, &identity_, &directory,
-                                   [this] { note_removal(); });
-  ClusterView& view = view_.emplace(context, client_.emplace(&dialer, &directory));
-  server.router = &router_.emplace(&view);
+  context_ =
+      std::make_unique<NodeContext>(parts, server, *env_, identity_, *directory_, *log_store_,
+                                    MemoryShares(server.settings.memory.value_or(0)));
+  steward_ = std::make_unique<Steward>(*context_);
+  dialer_ = std::make_unique<Dialer>(server.settings.cluster.secret, &identity_, directory_.get(),
+                                     [this] { note_removal(); });
+  client_ = std::make_unique<ShardClient>(dialer_.get(), directory_.get());
+  view_ = std::make_unique<ClusterView>(*context_, *client_);
+  router_ = std::make_unique<SlotRouter>(view_.get());
+  server.router = router_.get();
   server.shard->is_standby = true;
   connect_controls();
 }
@@ -157,17 +158,17 @@ void ClusterNode::connect_controls() {
 
 void ClusterNode::add_commands() {
   redis::CommandTable* const table = context_->server.commands.get();
-  add_discovery_commands(table, &*view_);
-  add_script_broadcast(&router_->wide_commands(), &*view_);
-  add_operator_commands(table, &*view_);
-  add_peer_commands(table, &*view_);
+  add_discovery_commands(table, view_.get());
+  add_script_broadcast(&router_->wide_commands(), view_.get());
+  add_operator_commands(table, view_.get());
+  add_peer_commands(table, view_.get());
   redis::CommandTable* const wide = &router_->wide_commands();
-  add_wide_queries(wide, &*view_);
-  add_wide_changes(wide, &*view_);
-  add_wide_index_commands(table, wide, &*view_);
-  add_wide_key_commands(table, wide, &*view_);
-  add_wide_maintenance(table, wide, &*view_);
-  add_part_commands(table, &*view_);
+  add_wide_queries(wide, view_.get());
+  add_wide_changes(wide, view_.get());
+  add_wide_index_commands(table, wide, view_.get());
+  add_wide_key_commands(table, wide, view_.get());
+  add_wide_maintenance(table, wide, view_.get());
+  add_part_commands(table, view_.get());
 }
 
 Status ClusterNode::start() {
@@ -181,10 +182,10 @@ Status ClusterNode::start() {
     if (identity_.instance == 0) identity_.instance = env_->random() | 1;
     ASHLAR_TRY(identity_.store(*env_, settings.dir));
   }
-  formation_.emplace(&settings, &*dialer_, identity_, std::move(seeds));
-  service_.emplace(&*view_, &*formation_);
-  listener_.emplace(settings.cluster.secret, context_->server.log,
-                    std::bind_front(&PeerService::serve, &*service_));
+  formation_ = std::make_unique<Formation>(&settings, dialer_.get(), identity_, std::move(seeds));
+  service_ = std::make_unique<PeerService>(view_.get(), formation_.get());
+  listener_ = std::make_unique<PeerListener>(settings.cluster.secret, context_->server.log,
+                                             std::bind_front(&PeerService::serve, service_.get()));
   ASHLAR_TRY(listener_->listen(settings.bind, settings.cluster.port));
   if (identity_.cluster != 0) return run_as(identity_);
   former_ = std::thread([this] { form(); });
@@ -219,15 +220,18 @@ Status ClusterNode::run_as(Identity identity) {
     ASHLAR_TRY(identity_.store(*env_, server.settings.dir));
   }
   directory_->learn_address(identity_.node, identity_.address);
-  transport_.emplace(&*dialer_, &*directory_, identity_.node, server.log);
-  host_.emplace(*context_, bridge_, &*transport_, &*dialer_,
-                Host::Hooks{[this](const Envelope& envelope) { steward_->want_replica(envelope); },
-                            [this] { steward_->wake(); }});
+  transport_ =
+      std::make_unique<Transport>(dialer_.get(), directory_.get(), identity_.node, server.log);
+  host_ = std::make_unique<Host>(
+      *context_, bridge_, transport_.get(), dialer_.get(),
+      Host::Hooks{[this](const Envelope& envelope) { steward_->want_replica(envelope); },
+                  [this] { steward_->wake(); }});
   ASHLAR_TRY(host_->open_all(eager));
-  view_->host = &*host_;
-  steward_->start(&*host_);
-  index_keeper_.emplace(&*view_);
-  auto balancer = std::make_unique<Balancer>(&*directory_, &*client_, identity_.node, server.log);
+  view_->host = host_.get();
+  steward_->start(host_.get());
+  index_keeper_ = std::make_unique<IndexKeeper>(view_.get());
+  auto balancer =
+      std::make_unique<Balancer>(directory_.get(), client_.get(), identity_.node, server.log);
   const Locked lock(balancer_mutex_);
   balancer_ = std::move(balancer);
   server.log(LogLevel::kInfo, "cluster node ready",

@@ -133,7 +133,7 @@ Status Replica::problem() const {
   return problem_;
 }
 
-void Replica::set_problem(Status problem) {
+void Replica::set_problem(const Status& problem) {
   {
     const Locked lock(mutex_);
     if (is_damaged_ || problem_.code() == problem.code()) return;

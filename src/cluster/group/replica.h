@@ -55,7 +55,7 @@ class Replica final : public CommitRelay {
 
   // --- For the applier ---
   void set_state(ShardState state);
-  void set_problem(Status problem);
+  void set_problem(const Status& problem);
   // To open the database with, after a split or a snapshot.
   Options options_for(const SlotRange& range);
   // After that, or an opening. With a lease.
