@@ -9,13 +9,6 @@
 #include "base/try.h"
 
 namespace ashlar {
-namespace {
-
-// A follower can fetch its commits again, and its syncs would compete with those that clients wait
-// for.
-constexpr int kFollowerSyncMilliseconds = 1000;
-
-}  // namespace
 
 LogMaintenance::LogMaintenance(const Parts& parts, std::function<void()> writes_arrive)
     : context_(parts.context),
@@ -38,12 +31,9 @@ void LogMaintenance::note_need(LogWriter::Need need) {
     case LogWriter::Need::kRoom:
       tasks_.submit(Lane::kLog, {}, [this] { write_out(LogWriter::Reach::kSegments); });
       break;
-    case LogWriter::Need::kDurability: {
-      const std::chrono::milliseconds delay(context_.clock.follows() ? kFollowerSyncMilliseconds
-                                                                     : kLogFlushMilliseconds);
-      if (sync_.schedule(delay)) writes_arrive_();
+    case LogWriter::Need::kDurability:
+      if (sync_.schedule(std::chrono::milliseconds(kLogFlushMilliseconds))) writes_arrive_();
       break;
-    }
     case LogWriter::Need::kFiles:
       // Otherwise the writer that reaches the end of the segment creates the next one.
       best_effort([&] { schedule_log_files(); });
