@@ -196,6 +196,9 @@ class Engine {
     return Verification(context_, versions_, views_, log_, huge_values_).verify(progress, findings);
   }
   Statistics statistics() const;
+  const JobLog& job_log() const { return jobs_.job_log(); }
+  // Null in a read-only database.
+  const LogWriter* log_writer() const { return log_.writer(); }
   // Whether there may be more, or other files, in the folder than when it was opened read-only.
   // [RO-2] True if any commit returned before this call that the engine does not show.
   bool is_outdated() const;

@@ -124,6 +124,7 @@ Status JobRunner::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64
   request.log = log_.writer();
   request.may_settle = tree.owns_lock();
   WriteThrottle::RunningFlush running(throttle_, start, memtable->used_bytes());
+  JobLog::Running listed(job_log_, start, nullptr);
   // Writers wait, or nearly.
   const bool in_a_hurry = running.interval_ns() < kHurriedFlushes;
   request.image_pages = in_a_hurry ? PageSize::kQuick : PageSize::kHuge;
@@ -143,7 +144,9 @@ Status JobRunner::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64
   ASHLAR_TRY(flushed);
   view.reset();
   if (tree.owns_lock()) tree.unlock();
-  finish_flush(*memtable, log_start, report, running.succeed());
+  const uint64_t duration_ns = running.succeed();
+  listed.succeed(duration_ns, memtable->used_bytes(), report.bytes_written);
+  finish_flush(*memtable, log_start, report, duration_ns);
   return {};
 }
 
@@ -195,6 +198,7 @@ bool JobRunner::with_next_merge(const std::function<std::optional<MergePlan>()>&
 
 Status JobRunner::run_one_merge(const MergePlan& plan, bool* met_damage) {
   const uint64_t start = context_.env.monotonic_ns();
+  JobLog::Running listed(job_log_, start, &plan);
   JobReport report;
   Status status;
   {
@@ -222,11 +226,13 @@ Status JobRunner::run_one_merge(const MergePlan& plan, bool* met_damage) {
   counters_.merge_bytes_read.fetch_add(report.bytes_read, std::memory_order_relaxed);
   counters_.merge_bytes_written.fetch_add(report.bytes_written, std::memory_order_relaxed);
   if (!status.ok()) return status;
+  const uint64_t duration_ns = context_.env.monotonic_ns() - start;
+  listed.succeed(duration_ns, report.bytes_read, report.bytes_written);
   counters_.merges.fetch_add(1, std::memory_order_relaxed);
   context_.tell({.kind = Event::Kind::kCompactionFinished,
                  .bytes_read = report.bytes_read,
                  .bytes_written = report.bytes_written,
-                 .duration_us = (context_.env.monotonic_ns() - start) / 1000,
+                 .duration_us = duration_ns / 1000,
                  .message = plan.reason});
   return {};
 }

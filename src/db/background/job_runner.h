@@ -10,6 +10,7 @@
 #include "compaction/job_context.h"
 #include "compaction/merge_parts.h"
 #include "compaction/picker.h"
+#include "db/background/job_log.h"
 #include "db/core/counters.h"
 #include "db/core/engine_context.h"
 #include "db/core/health.h"
@@ -66,6 +67,7 @@ class JobRunner {
   bool merges_runs_when_idle() const;
   void mark_what_came_late();
   void drop_unneeded_values();
+  const JobLog& job_log() const { return job_log_; }
 
  private:
   JobContext make_job_context();
@@ -85,6 +87,7 @@ class JobRunner {
   WriteThrottle& throttle_;
   CommitPipeline& commits_;
   const JobContext jobs_;
+  JobLog job_log_;
 
   Mutex tree_mutex_;
   MergeParts merge_parts_ ASHLAR_GUARDED_BY(tree_mutex_);
