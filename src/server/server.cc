@@ -1,6 +1,7 @@
 #include "server/server.h"
 
 #include <sys/resource.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <chrono>
@@ -14,12 +15,14 @@
 #include "commands/data/families.h"
 #include "commands/script/script_commands.h"
 #include "replication/folder_transfer.h"
+#include "server/access/users.h"
 #include "server/admin/admin_commands.h"
 #include "server/io/client_loop.h"
 #include "server/replica/replication_commands.h"
 #include "server/run/change_commands.h"
 #include "server/run/sweeper.h"
 #include "server/run/transaction_commands.h"
+#include "server/state/url_file.h"
 
 namespace ashlar::redis {
 namespace {
@@ -78,6 +81,7 @@ struct Server::Parts {
   std::unique_ptr<Sweeper> sweeper;
   std::unique_ptr<Replication> replication;
   std::unique_ptr<Clustering> cluster;
+  std::function<void(ServerState*)> add_further_commands;
   bool is_serving = false;
   std::vector<std::unique_ptr<ClientLoop>> loops;
   std::vector<std::unique_ptr<net::Listener>> listeners;  // on the first loop
@@ -109,6 +113,10 @@ Status Server::Parts::open_shard() {
 }
 
 Status Server::Parts::open() {
+  if (state.settings.tls.is_enabled()) {
+    ASHLAR_TRY_ASSIGN(state.tls, net::TlsContext::load(state.settings.tls));
+  }
+  ASHLAR_TRY_ASSIGN(state.users, Users::load(state.settings));
   ASHLAR_TRY(open_shard());
   fill_in_defaults(&state.settings);
   Shard* const shard = state.shard.get();
@@ -141,6 +149,7 @@ Status Server::Parts::open() {
     if (state.settings.primary) ASHLAR_TRY(replication->follow(*state.settings.primary).status());
     sweeper = std::make_unique<Sweeper>(&state, shard);
   }
+  write_url_file(state.settings);
   for (const auto& loop : loops) loop->start();
   is_serving = true;
   return {};
@@ -169,6 +178,7 @@ void Server::Parts::add_commands() {
   });
   add_pubsub_commands(table, &pubsub);
   add_transaction_commands(&state);
+  if (add_further_commands) add_further_commands(&state);
   add_admin_commands(&state);
 }
 
@@ -243,11 +253,13 @@ void Server::Parts::accept(net::Accepted accepted) {
 void Server::Parts::request_stop() {
   const std::lock_guard lock(stop_mutex);
   is_stop_requested = true;
+  state.gauges.is_stopping = true;
   stop_requested.notify_all();
 }
 
 Status Server::Parts::stop() {
   if (std::exchange(is_serving, false)) {
+    remove_url_file(state.settings);
     if (cluster != nullptr) cluster->resign();
     loops.front()->events().post([this] {
       for (const auto& listener : listeners) listener->close();
@@ -283,23 +295,51 @@ Server::~Server() {
   static_cast<void>(stop());  // the engine logs a failure
 }
 
-Result<std::unique_ptr<Server>> Server::start(Settings settings, Log log,
-                                              const std::function<void(Tunables&)>& tune,
-                                              std::unique_ptr<Clustering> cluster) {
+Status Server::check(const Settings& settings) {
+  if (settings.tls.is_enabled()) ASHLAR_TRY(net::TlsContext::load(settings.tls).status());
+  return Users::load(settings).status();
+}
+
+Result<std::unique_ptr<Server>> Server::start(Settings settings, Log log, Extensions extensions) {
   std::unique_ptr<Server> server(new Server(std::make_unique<Parts>()));
   ServerState& state = server->parts_->state;
   state.settings = std::move(settings);
   state.log =
       log ? std::move(log) : [](LogLevel, std::string_view, std::initializer_list<LogField>) {};
   state.started_ns = steady_ns();
-  server->parts_->cluster = std::move(cluster);
-  if (tune) tune(state.tunables);
+  server->parts_->cluster = std::move(extensions.cluster);
+  server->parts_->add_further_commands = std::move(extensions.add_commands);
+  if (extensions.tune) extensions.tune(state.tunables);
   ASHLAR_TRY(server->parts_->open());
   return server;
 }
 
 const ServerState& Server::state() const {
   return parts_->state;
+}
+
+Status Server::reload(const Settings& settings, const Tuner& tune) {
+  ServerState& state = parts_->state;
+  if (settings.tls.is_enabled() != (state.tls != nullptr)) {
+    return Status::invalid_argument("turning TLS on or off needs a restart");
+  }
+  ASHLAR_TRY(check(settings));
+  // Only the users can still be refused, for rules that name commands.
+  ASHLAR_TRY(state.users->reload(settings));
+  if (state.tls != nullptr) ASHLAR_TRY(state.tls->reload(settings.tls));
+  tune(state.tunables);
+  // A database that is being replaced is opened with the new values.
+  if (const Shard::Lease lease = state.shard->try_lease()) state.controls.apply_tunables();
+  return {};
+}
+
+Result<int> Server::connect_locally(const std::string& address) {
+  int ends[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
+    return Status::io_error("the server has no file descriptor left");
+  }
+  parts_->accept({ends[0], address, "admin-port:0", true});
+  return ends[1];
 }
 
 void Server::request_stop() {

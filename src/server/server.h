@@ -10,19 +10,36 @@
 
 namespace ashlar::redis {
 
-// Threads: any may call request_stop(); the other calls are for the one that started it.
+using Tuner = std::function<void(Tunables&)>;
+
+// What the program adds to a server. Each may be empty.
+struct Extensions {
+  Tuner tune{};  // sets the tunables before the first client connects
+  std::function<void(ServerState*)> add_commands{};
+  std::unique_ptr<Clustering> cluster{};  // makes it a node of a cluster
+};
+
+// Threads: one calls wait() and stop(). Before stop(), any may make the other calls.
 class Server {
  public:
-  // Opens the database and listens. Clients are served when it returns. `tune` may set the tunables
-  // before the first client connects. Fails as Database::open() does, or with kIoError or kBusy if
-  // an address cannot be listened on. With `cluster`, it is a node of one.
+  // Reads the certificates and the users file as start() does. Fails with kInvalidArgument.
+  static Status check(const Settings& settings);
+  // Opens the database and listens. Clients are served when it returns. Fails as check() and
+  // Database::open() do, or with kIoError or kBusy if an address cannot be listened on.
   static Result<std::unique_ptr<Server>> start(Settings settings, Log log,
-                                               const std::function<void(Tunables&)>& tune = {},
-                                               std::unique_ptr<Clustering> cluster = {});
+                                               Extensions extensions = {});
   // Stops, if stop() was not called.
   ~Server();
 
   const ServerState& state() const;
+
+  // Takes the certificates, the users and the password from `settings`, and then calls `tune`.
+  // After a failure nothing has changed.
+  Status reload(const Settings& settings, const Tuner& tune);
+  // Connects a client in this process, which has to log in like any other. `address` is its
+  // "host:port" for CLIENT LIST and the log. Returns a nonblocking descriptor without TLS, which
+  // the caller closes.
+  Result<int> connect_locally(const std::string& address);
 
   void request_stop();
   // Returns after request_stop() or SHUTDOWN.

@@ -87,7 +87,7 @@ class Ashlar(Process):
 
     def command(self):
         defaults = {"--dir": self.dir, "--port": self.port, "--durability": "process",
-                    "--memory": "128M"}
+                    "--memory": "128M", "--admin-port": 0}
         kept = [str(part) for pair in defaults.items() if pair[0] not in self.flags
                 for part in pair]
         return [os.environ["ASHLAR_SERVER"], *kept, *self.flags]

@@ -145,12 +145,6 @@ def test_a_bad_password_file_is_refused(check, tmp_path, content):
     assert "secret" not in result.stderr
 
 
-def test_the_admin_port_is_accepted_with_a_warning(check):
-    assert check("--admin-port", 0).stderr == ""
-    result = check("--admin-port", 6480)
-    assert result.returncode == 0 and "no admin port" in result.stderr
-
-
 def test_a_busy_port_a_locked_folder_and_a_foreign_folder(server, tmp_path):
     result = run("--dir", tmp_path / "other", "--port", server.port)
     assert result.returncode == 5 and str(server.port) in result.stderr

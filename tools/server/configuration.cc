@@ -1,86 +1,22 @@
 #include "tools/server/configuration.h"
 
-#include <arpa/inet.h>
 #include <sys/un.h>
 
 #include <algorithm>
 #include <cctype>
 #include <cstdlib>
-#include <filesystem>
-#include <initializer_list>
 #include <optional>
 #include <sstream>
 
 #include "base/try.h"
 #include "cluster/model/node_table.h"
-#include "tools/server/small_file.h"
+#include "tools/server/setting_values.h"
 
 namespace ashlar::redis {
 namespace {
 
-constexpr std::size_t kMaximumPasswordFileBytes = 4096;
 constexpr int64_t kMinimumClientMemory = int64_t{4} << 20;
-constexpr int64_t kMaximumMemory = int64_t{1} << 50;
 constexpr int64_t kMaximumThreads = 256;
-
-template <typename Value>
-using Choices = std::initializer_list<std::pair<std::string_view, Value>>;
-
-template <typename Value>
-Status choose(std::string_view text, Choices<Value> choices, Value* chosen) {
-  std::string names;
-  for (const auto& [name, value] : choices) {
-    if (text == name) {
-      *chosen = value;
-      return {};
-    }
-    names.append(names.empty() ? "" : ", ").append(name);
-  }
-  return Status::invalid_argument("argument must be one of " + names);
-}
-
-template <typename Target>
-Status take_number(std::string_view text, int64_t maximum, Target* target) {
-  ASHLAR_TRY_ASSIGN(*target, parse_setting(text, Units::kNone, 0, maximum));
-  return {};
-}
-
-Status take_size(std::string_view text, int64_t minimum, std::optional<std::size_t>* target) {
-  ASHLAR_TRY_ASSIGN(*target, parse_setting(text, Units::kBinary, minimum, kMaximumMemory));
-  return {};
-}
-
-// Makes it absolute, without a slash at the end.
-Status take_folder(const std::string& text, std::string* target) {
-  std::error_code error;
-  const auto path = std::filesystem::weakly_canonical(std::filesystem::absolute(text), error);
-  if (error) return Status::invalid_argument("cannot use '" + text + "': " + error.message());
-  *target = (path.has_filename() ? path : path.parent_path()).string();
-  return {};
-}
-
-// Nullopt if it is not a numeric address.
-std::optional<bool> is_loopback(const std::string& address) {
-  in_addr v4{};
-  in6_addr v6{};
-  if (inet_pton(AF_INET, address.c_str(), &v4) == 1) return ntohl(v4.s_addr) >> 24 == 127;
-  if (inet_pton(AF_INET6, address.c_str(), &v6) == 1) return IN6_IS_ADDR_LOOPBACK(&v6);
-  return std::nullopt;
-}
-
-Status take_addresses(const std::string& text, Configuration& configuration) {
-  std::vector<std::string>& addresses = configuration.settings.bind;
-  addresses.clear();
-  std::istringstream list(text);
-  for (std::string address; std::getline(list, address, ',');) {
-    if (address == "localhost") address = "127.0.0.1";
-    if (!is_loopback(address).has_value()) {
-      return Status::invalid_argument("'" + address + "' is not an IPv4 or IPv6 address");
-    }
-    addresses.push_back(address);
-  }
-  return {};
-}
 
 Status take_socket_path(const std::string& text, Configuration& configuration) {
   constexpr std::size_t kLimit = sizeof(sockaddr_un::sun_path) - 1;
@@ -88,16 +24,6 @@ Status take_socket_path(const std::string& text, Configuration& configuration) {
     return Status::invalid_argument("the path has more than " + std::to_string(kLimit) + " bytes");
   }
   configuration.settings.unix_socket = text;
-  return {};
-}
-
-Status take_secret(const std::string& path, std::string* target) {
-  ASHLAR_TRY_ASSIGN(std::string password, read_small_file(path, kMaximumPasswordFileBytes));
-  password.erase(password.find_last_not_of("\r\n") + 1);
-  if (password.empty() || password.find('\n') != std::string::npos) {
-    return Status::invalid_argument("'" + path + "' must hold one line, the password");
-  }
-  *target = std::move(password);
   return {};
 }
 
@@ -110,11 +36,6 @@ Status take_founders(const std::string& text, Configuration& configuration) {
       return Status::invalid_argument("'" + item + "' is named twice");
     founders.push_back(address);
   }
-  return {};
-}
-
-Status take_address(const std::string& text, std::optional<net::Address>* target) {
-  ASHLAR_TRY_ASSIGN(*target, net::Address::parse(text));
   return {};
 }
 
@@ -165,6 +86,53 @@ Status check_cluster(const Settings& settings) {
   return problem == nullptr ? Status() : Status::invalid_argument(problem);
 }
 
+// SIGHUP applies these again.
+std::vector<SettingSpec> security_specs() {
+  using Text = const std::string&;
+  using net::ClientCertificates;
+  return {
+      {"password-file", "FILE", "require AUTH with the password in this file",
+       [](Text text, Configuration& to) { return take_secret(text, &to.settings.password); }},
+      {"users-file", "FILE", "users, their password hashes and their ACL rules",
+       [](Text text, Configuration& to) { return take_file(text, &to.settings.users_file); }},
+      {"allow-remote-without-password", "", "listen beyond loopback even without a password",
+       [](Text text, Configuration& to) {
+         return choose(text, {{"true", true}, {"false", false}, {"1", true}, {"0", false}},
+                       &to.settings.allows_remote_without_password);
+       }},
+      {"tls-cert-file", "FILE", "use TLS on all TCP connections, with this certificate chain",
+       [](Text text, Configuration& to) {
+         return take_file(text, &to.settings.tls.certificate_file);
+       }},
+      {"tls-key-file", "FILE", "its private key",
+       [](Text text, Configuration& to) { return take_file(text, &to.settings.tls.key_file); }},
+      {"tls-ca-file", "FILE", "the authorities that sign servers and clients (the system's)",
+       [](Text text, Configuration& to) { return take_file(text, &to.settings.tls.ca_file); }},
+      {"tls-client-certs", "WHEN", "ask clients for a certificate: no, optional or required (no)",
+       [](Text text, Configuration& to) {
+         return choose(text,
+                       {{"no", ClientCertificates::kNo},
+                        {"optional", ClientCertificates::kOptional},
+                        {"required", ClientCertificates::kRequired}},
+                       &to.settings.tls.client_certificates);
+       }},
+  };
+}
+
+Status check_tls(const net::TlsSettings& tls) {
+  const bool asks_clients = tls.client_certificates != net::ClientCertificates::kNo;
+  const char* problem = nullptr;
+  if (!tls.is_enabled()) {
+    if (!tls.key_file.empty() || !tls.ca_file.empty() || asks_clients)
+      problem = "TLS needs --tls-cert-file";
+  } else if (tls.key_file.empty()) {
+    problem = "--tls-cert-file needs --tls-key-file";
+  } else if (asks_clients && tls.ca_file.empty()) {
+    problem = "--tls-client-certs needs --tls-ca-file";
+  }
+  return problem == nullptr ? Status() : Status::invalid_argument(problem);
+}
+
 std::vector<SettingSpec> startup_specs() {
   using Text = const std::string&;
   return {
@@ -174,21 +142,20 @@ std::vector<SettingSpec> startup_specs() {
        [](Text text, Configuration& to) {
          return take_number(text, UINT16_MAX, &to.settings.port);
        }},
-      {"bind", "ADDRESS", "addresses to listen on, separated by commas (127.0.0.1)", take_addresses,
+      {"bind", "ADDRESS", "addresses to listen on, separated by commas (127.0.0.1)",
+       [](Text text, Configuration& to) { return take_ip_addresses(text, &to.settings.bind); },
        true},
       {"unix-socket", "PATH", "also listen on this Unix socket", take_socket_path},
-      {"password-file", "FILE", "require AUTH with the password in this file",
-       [](Text text, Configuration& to) { return take_secret(text, &to.settings.password); }},
       {"replicaof", "HOST:PORT", "be a read-only replica of that server",
        [](Text text, Configuration& to) { return take_address(text, &to.settings.primary); }},
       {"primary-password-file", "FILE", "the password of the primary (that of --password-file)",
        [](Text text, Configuration& to) {
          return take_secret(text, &to.settings.primary_password);
        }},
-      {"allow-remote-without-password", "", "listen beyond loopback even without a password",
+      {"primary-user", "NAME", "the user to log in as at the primary (default)",
        [](Text text, Configuration& to) {
-         return choose(text, {{"true", true}, {"false", false}, {"1", true}, {"0", false}},
-                       &to.allows_remote_without_password);
+         to.settings.primary_user = text;
+         return Status();
        }},
       {"durability", "WHEN", "when a write is acknowledged: disk or process (disk)",
        [](Text text, Configuration& to) {
@@ -209,8 +176,18 @@ std::vector<SettingSpec> startup_specs() {
        }},
       {"backup-dir", "FOLDER", "where SAVE and BGSAVE add backups (FOLDER.backups)",
        [](Text text, Configuration& to) { return take_folder(text, &to.settings.backup_dir); }},
-      {"admin-port", "PORT", "reserved: this version has no admin port (0)",
-       [](Text text, Configuration& to) { return take_number(text, UINT16_MAX, &to.admin_port); }},
+      {"admin-port", "PORT", "HTTP port for metrics and the console; 0: none (6480, if it is free)",
+       [](Text text, Configuration& to) {
+         return take_number(text, UINT16_MAX, &to.settings.admin.port);
+       }},
+      {"admin-bind", "ADDRESS", "its addresses, separated by commas (those of --bind)",
+       [](Text text, Configuration& to) {
+         return take_ip_addresses(text, &to.settings.admin.bind);
+       },
+       true},
+      {"admin-hosts", "NAME,...", "further host names under which browsers open the console",
+       [](Text text, Configuration& to) { return take_host_names(text, &to.settings.admin.hosts); },
+       true},
       {"log-format", "FORMAT", "text (key=value) or json (text)",
        [](Text text, Configuration& to) {
          return choose(text, {{"text", LogFormat::kText}, {"json", LogFormat::kJson}},
@@ -255,26 +232,16 @@ Status apply_value(const SettingSpec& spec, const SettingValue& value, Configura
   return spec.apply(value.text, to);
 }
 
-Status check_exposure(const Configuration& configuration) {
-  const Settings& settings = configuration.settings;
-  if (!settings.password.empty() || configuration.allows_remote_without_password) return {};
-  for (const std::string& address : settings.bind) {
-    if (is_loopback(address).value_or(false)) continue;
-    return Status::invalid_argument(
-        "refusing to listen on " + address +
-        " without a password: anyone who can reach it could read and delete all data. Set "
-        "--password-file, or --allow-remote-without-password");
-  }
-  return {};
-}
-
 }  // namespace
 
 const std::vector<SettingSpec>& setting_specs() {
   static const std::vector<SettingSpec> specs = [] {
     std::vector<SettingSpec> all = startup_specs();
     for (SettingSpec& spec : cluster_specs()) all.push_back(std::move(spec));
+    const std::size_t fixed_count = all.size();
+    for (SettingSpec& spec : security_specs()) all.push_back(std::move(spec));
     for (const TunableSpec& tunable : tunable_specs()) all.push_back(spec_of_tunable(&tunable));
+    for (std::size_t i = fixed_count; i < all.size(); ++i) all[i].is_reloaded = true;
     return all;
   }();
   return specs;
@@ -287,11 +254,26 @@ SettingValue variable_for(std::string_view name) {
   return {text == nullptr ? "" : text, variable};
 }
 
+Status check_exposure(const Settings& settings) {
+  // Users::load() checks a users file in the same way.
+  if (!settings.password.empty() || !settings.users_file.empty() ||
+      settings.allows_remote_without_password) {
+    return {};
+  }
+  const std::optional<std::string> address = settings.remote_address();
+  if (!address) return {};
+  return Status::invalid_argument(
+      "refusing to listen on " + *address +
+      " without a password: anyone who can reach it could read and delete all data. Set "
+      "--password-file or --users-file, or --allow-remote-without-password");
+}
+
 Result<Configuration> configure(const SettingValues& flags, const SettingValues& file) {
   Configuration configuration;
   for (const SettingSpec& spec : setting_specs()) {
     const std::optional<SettingValue> value = value_for(spec.name, flags, file);
     if (!value) continue;
+    configuration.texts[spec.name] = value->text;
     const Status applied = apply_value(spec, *value, configuration);
     if (applied.ok()) continue;
     return Status::invalid_argument(value->origin + ": " + std::string(applied.message()));
@@ -301,7 +283,9 @@ Result<Configuration> configure(const SettingValues& flags, const SettingValues&
   if (settings.backup_dir.empty()) settings.backup_dir = settings.dir + ".backups";
   if (settings.port == 0 && !settings.unix_socket.empty()) settings.port.reset();
   ASHLAR_TRY(check_cluster(settings));
-  ASHLAR_TRY(check_exposure(configuration));
+  if (settings.admin.bind.empty()) settings.admin.bind = settings.bind;
+  ASHLAR_TRY(check_tls(settings.tls));
+  ASHLAR_TRY(check_exposure(settings));
   return configuration;
 }
 

@@ -21,8 +21,7 @@ struct Configuration {
   std::vector<std::pair<const TunableSpec*, int64_t>> tunables;
   LogFormat log_format = LogFormat::kText;
   LogLevel log_level = LogLevel::kInfo;
-  bool allows_remote_without_password = false;
-  int64_t admin_port = 0;
+  std::map<std::string, std::string> texts;  // of the settings that were given, by name
 };
 
 struct SettingSpec {
@@ -30,7 +29,8 @@ struct SettingSpec {
   std::string value_name;  // for the help; empty for a switch, whose flag takes no value
   std::string help;
   std::function<Status(const std::string& text, Configuration& configuration)> apply;
-  bool is_list = false;  // several values are joined with commas
+  bool is_list = false;      // several values are joined with commas
+  bool is_reloaded = false;  // by SIGHUP
 };
 
 const std::vector<SettingSpec>& setting_specs();
@@ -45,6 +45,9 @@ using SettingValues = std::map<std::string, SettingValue>;
 
 // The value of the variable ASHLAR_NAME; empty if it is not set.
 SettingValue variable_for(std::string_view name);
+
+// Refuses to listen beyond loopback without a password.
+Status check_exposure(const Settings& settings);
 
 // Takes each setting from its flag, else from its variable, else from the file, and checks them
 // together. Reads the password file, and opens nothing else. Fails with kInvalidArgument.

@@ -16,6 +16,10 @@
 #include "server/server.h"
 #include "tools/server/config_file.h"
 #include "tools/server/flags.h"
+#include "tools/server/reload.h"
+#include "tools/server/service_manager.h"
+#include "web/admin_port.h"
+#include "web/engine_commands.h"
 
 namespace ashlar::redis {
 namespace {
@@ -36,7 +40,7 @@ void return_large_blocks_to_the_system() {
   mallopt(M_TRIM_THRESHOLD, 2 * kLargeBlockBytes);
 }
 
-void log_ready(const Settings& settings, const Log& log) {
+void log_ready(const Settings& settings, bool has_admin_port, const Log& log) {
   std::string bind;
   for (const std::string& address : settings.bind) bind += (bind.empty() ? "" : ",") + address;
   log(LogLevel::kInfo, "server ready",
@@ -45,50 +49,21 @@ void log_ready(const Settings& settings, const Log& log) {
        {"bind", settings.port ? bind : ""},
        {"port", std::to_string(settings.port.value_or(0))},
        {"unix_socket", settings.unix_socket},
+       {"admin_port", std::to_string(has_admin_port ? settings.admin.port : 0)},
+       {"tls", settings.tls.is_enabled() ? "yes" : "no"},
        {"durability", settings.durability == Durability::kDisk ? "disk" : "process"},
        {"memory", std::to_string(settings.memory.value_or(0))}});
 }
 
 // Threads that start later inherit the mask, so only sigwait() receives these signals.
-sigset_t block_stop_signals() {
+sigset_t block_signals() {
   sigset_t signals;
   sigemptyset(&signals);
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGHUP);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   return signals;
-}
-
-// Returns after one of the signals, or after SHUTDOWN.
-void wait_for_stop(Server& server, const sigset_t& signals) {
-  std::thread listener([&] {
-    int received = 0;
-    sigwait(&signals, &received);
-    server.request_stop();
-  });
-  server.wait();
-  // After SHUTDOWN the listener is still waiting.
-  pthread_kill(listener.native_handle(), SIGINT);
-  listener.join();
-}
-
-Status serve(const Configuration& configuration, const Log& log) {
-  for (const int ignored : {SIGPIPE, SIGHUP, SIGXFSZ}) std::signal(ignored, SIG_IGN);
-  const sigset_t signals = block_stop_signals();
-  raise_descriptor_limit();
-  return_large_blocks_to_the_system();
-  const auto tune = [&](Tunables& tunables) {
-    for (const auto& [spec, value] : configuration.tunables) spec->set(tunables, value);
-  };
-  auto node = configuration.settings.cluster.is_enabled() ? cluster::make_cluster_node() : nullptr;
-  ASHLAR_TRY_ASSIGN(const auto server,
-                    Server::start(configuration.settings, log, tune, std::move(node)));
-  log_ready(server->state().settings, log);
-  wait_for_stop(*server, signals);
-  log(LogLevel::kInfo, "server stopping", {});
-  ASHLAR_TRY(server->stop());
-  log(LogLevel::kInfo, "server stopped", {});
-  return {};
 }
 
 Result<Configuration> read_configuration(const Flags& flags) {
@@ -97,6 +72,76 @@ Result<Configuration> read_configuration(const Flags& flags) {
     ASHLAR_TRY_ASSIGN(file, read_config_file(flags.config_file));
   }
   return configure(flags.values, file);
+}
+
+void reload(Server& server, const Flags& flags, const Configuration& started,
+            Configuration* current) {
+  notify_service_manager("RELOADING=1");
+  Result<Configuration> next = read_configuration(flags);
+  const Status status =
+      next.ok() ? reload_configuration(server, started, std::move(*next), current) : next.status();
+  if (status.ok()) {
+    server.state().log(LogLevel::kInfo, "configuration reloaded", {});
+  } else {
+    server.state().log(LogLevel::kError, "configuration not reloaded; the running settings stay",
+                       {{"error", std::string(status.message())}});
+  }
+  notify_service_manager("READY=1");
+}
+
+// Returns after SIGTERM, SIGINT or SHUTDOWN.
+void handle_signals(Server& server, const sigset_t& signals,
+                    const std::function<void()>& on_hangup) {
+  std::thread listener([&] {
+    for (int received = 0; sigwait(&signals, &received) == 0 && received == SIGHUP;) on_hangup();
+    server.request_stop();
+  });
+  server.wait();
+  // After SHUTDOWN the listener is still waiting.
+  pthread_kill(listener.native_handle(), SIGINT);
+  listener.join();
+}
+
+// Null if there is none. Several servers on one machine need not name a port each.
+Result<std::unique_ptr<web::AdminPort>> open_admin_port(Server& server, bool is_named) {
+  const ServerState& state = server.state();
+  if (state.settings.admin.port == 0) return std::unique_ptr<web::AdminPort>();
+  auto port = web::AdminPort::start(server);
+  if (is_named || !port.status().is(StatusCode::kBusy)) return port;
+  state.log(LogLevel::kWarning, "running without an admin port; choose one with --admin-port",
+            {{"error", std::string(port.status().message())}});
+  return std::unique_ptr<web::AdminPort>();
+}
+
+Extensions extensions_for(const Configuration& configuration) {
+  return {.tune =
+              [&configuration](Tunables& tunables) {
+                for (const auto& [spec, value] : configuration.tunables) spec->set(tunables, value);
+              },
+          .add_commands = web::add_engine_commands,
+          .cluster =
+              configuration.settings.cluster.is_enabled() ? cluster::make_cluster_node() : nullptr};
+}
+
+Status serve(const Flags& flags, const Configuration& configuration, const Log& log) {
+  for (const int ignored : {SIGPIPE, SIGXFSZ}) std::signal(ignored, SIG_IGN);
+  const sigset_t signals = block_signals();
+  raise_descriptor_limit();
+  return_large_blocks_to_the_system();
+  ASHLAR_TRY_ASSIGN(const auto server,
+                    Server::start(configuration.settings, log, extensions_for(configuration)));
+  ASHLAR_TRY_ASSIGN(auto admin_port,
+                    open_admin_port(*server, configuration.texts.contains("admin-port")));
+  log_ready(server->state().settings, admin_port != nullptr, log);
+  notify_service_manager("READY=1");
+  Configuration current = configuration;
+  handle_signals(*server, signals, [&] { reload(*server, flags, configuration, &current); });
+  notify_service_manager("STOPPING=1");
+  admin_port.reset();
+  log(LogLevel::kInfo, "server stopping", {});
+  ASHLAR_TRY(server->stop());
+  log(LogLevel::kInfo, "server stopped", {});
+  return {};
 }
 
 // For failures before the format of the log is known.
@@ -115,15 +160,14 @@ int run(int argc, char** argv) {
   const Result<Configuration> configuration = read_configuration(*flags);
   if (!configuration.ok()) return refuse(configuration.status());
   const Log log = make_event_log(configuration->log_format, configuration->log_level);
-  if (configuration->admin_port != 0) {
-    log(LogLevel::kWarning, "this version has no admin port",
-        {{"admin_port", std::to_string(configuration->admin_port)}});
+  if (const Status checked = Server::check(configuration->settings); !checked.ok()) {
+    return refuse(checked);
   }
   if (flags->only_checks) {
     std::puts("the configuration is valid");
     return 0;
   }
-  const Status served = serve(*configuration, log);
+  const Status served = serve(*flags, *configuration, log);
   if (!served.ok()) log(LogLevel::kError, "server failed", {{"error", served.to_string()}});
   return static_cast<int>(served.code());
 }

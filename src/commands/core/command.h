@@ -12,6 +12,7 @@
 
 #include "ashlar/status.h"
 #include "commands/core/arguments.h"
+#include "commands/core/latency_histogram.h"
 
 namespace ashlar::redis {
 
@@ -88,6 +89,7 @@ struct CommandCounters {
   std::atomic<uint64_t> nanoseconds{0};
   std::atomic<uint64_t> rejected{0};  // before the handler ran
   std::atomic<uint64_t> failed{0};
+  LatencyHistogram latencies;  // of the calls outside EXEC and scripts
 };
 
 struct Command : CommandSpec {

@@ -404,6 +404,7 @@ void Executor::account(const Client& client, Venue& venue, const Command& comman
   const uint64_t duration_ns = venue.now_ns - begun_ns;
   command.counters.calls.fetch_add(1, std::memory_order_relaxed);
   command.counters.nanoseconds.fetch_add(duration_ns, std::memory_order_relaxed);
+  command.counters.latencies.add(duration_ns);
   if (!status.ok()) {
     command.counters.failed.fetch_add(1, std::memory_order_relaxed);
     if (venue.shard.note_error) venue.shard.note_error(status);

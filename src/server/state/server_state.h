@@ -21,6 +21,7 @@
 namespace ashlar::redis {
 
 class Router;
+class Users;
 
 // Totals since the start, or since CONFIG RESETSTAT. Those of each command are in its Command.
 struct ServerCounters {
@@ -50,6 +51,7 @@ struct ServerGauges {
   std::atomic<uint64_t> channels{0};
   std::atomic<uint64_t> patterns{0};
   std::atomic<uint64_t> shard_channels{0};
+  std::atomic<bool> is_stopping{false};
 };
 
 // The names and values of a section of INFO.
@@ -80,6 +82,8 @@ struct ServerState {
   Settings settings;  // with every default filled in, and the port that is listened on
   Tunables tunables;
   Log log;
+  std::unique_ptr<net::TlsContext> tls;  // null: no TLS
+  std::shared_ptr<Users> users;
   uint64_t started_ns = 0;  // see steady_ns()
   // Declared before `commands`, whose handlers may own threads that use it.
   std::shared_ptr<Shard> shard = std::make_shared<Shard>();

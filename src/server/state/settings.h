@@ -12,6 +12,7 @@
 #include "base/mutex.h"
 #include "commands/script/script_commands.h"
 #include "net/stream.h"
+#include "net/tls.h"
 
 namespace ashlar::redis {
 
@@ -28,8 +29,21 @@ struct ClusterSettings {
   std::optional<net::Address> advertised{};
 };
 
-// Fixed when the server starts.
+struct AdminSettings {
+  uint16_t port = 6480;  // 0: none
+  std::vector<std::string> bind{};
+  // In lower case. The Host header may also name an IP address, localhost or this machine.
+  std::vector<std::string> hosts{};
+};
+
+// Nullopt if it is not a numeric address.
+std::optional<bool> is_loopback(const std::string& address);
+
+// As they were when the server started. A reload changes ServerState::tls and ServerState::users.
 struct Settings {
+  // One on which other machines could reach the clients' port or the admin port.
+  std::optional<std::string> remote_address() const;
+
   std::string dir;
   std::vector<std::string> bind{"127.0.0.1"};
   // Unset: no TCP. 0: any free port.
@@ -43,12 +57,17 @@ struct Settings {
   std::optional<std::size_t> client_memory{};
   // Event loops; 0: one for every two cores.
   unsigned threads = 0;
-  // Empty: none is required.
+  // Of the user `default`. Empty: it has none, unless the users file gives it one.
   std::string password{};
+  std::string users_file{};
+  bool allows_remote_without_password = false;
+  net::TlsSettings tls{};
+  AdminSettings admin{};
   // Starts as a replica of this server.
   std::optional<net::Address> primary{};
   // For the link to a primary. Empty: `password`.
   std::string primary_password{};
+  std::string primary_user{};  // empty: `default`
   ClusterSettings cluster{};
   // Where SAVE adds backups.
   std::string backup_dir{};

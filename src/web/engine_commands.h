@@ -1,0 +1,10 @@
+// The commands that show the engine's files and memtables.
+#pragma once
+
+#include "server/state/server_state.h"
+
+namespace ashlar::web {
+
+void add_engine_commands(redis::ServerState* server);
+
+}  // namespace ashlar::web
