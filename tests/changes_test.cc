@@ -280,6 +280,24 @@ TEST_F(Feed, ShowsEachKindOfChangeWithinThePrefix) {
   EXPECT_EQ(drain(all).value().at(2).changes, (std::vector<Change>{{Kind::kDeleteRange, "a", ""}}));
 }
 
+// Recovery replays only what follows the last flush, so what precedes it must have left the ring.
+TEST_F(Feed, KeepsFlushedCommitsThatWereNotSyncedAtAKill) {
+  ASSERT_OK(db_->set("before the feed", "v"));
+  ASSERT_OK(db_->set("large", std::string(20'000, 'x')));
+  ASSERT_OK(db_->flush());
+  const std::string token = token_now(*db_);
+  Texts keys;
+  for (const bool flushes : {false, true}) {
+    ASSERT_OK(db_->set(keys.emplace_back(std::to_string(keys.size())), std::string(20'000, 'x')));
+    if (flushes) {
+      ASSERT_OK(db_->flush());
+    }
+    restart(sim_->after_kill(1));
+    const Result<Texts> found = keys_after(*db_, token);
+    EXPECT_EQ(found.ok() ? *found : Texts{found.status().to_string()}, keys);
+  }
+}
+
 TEST_F(Feed, KeepsOverwrittenHugeValuesAcrossCompactionAndReopening) {
   const std::string token = token_now(*db_);
   for (uint64_t i = 0; i < 3; ++i) ASSERT_OK(db_->set("k", Recipe{i, kHugeBytes}.make()));

@@ -25,7 +25,9 @@ Status Engine::require_history() {
   if (versions_.has_history()) return {};
   History history = versions_.history();
   history.begin_epoch(views_.visible(), context_.env.random());
-  return write_history(std::move(history));
+  ASHLAR_TRY(write_history(std::move(history)));
+  // Earlier flushes did not sync the WAL. A crash would leave a gap that readers cannot pass.
+  return commits_.sync();
 }
 
 Status Engine::adopt_history(const History& history) {

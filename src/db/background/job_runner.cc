@@ -104,8 +104,9 @@ Status JobRunner::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64
   const uint64_t start = context_.env.monotonic_ns();
   // Everything in it must be visible, so that no later snapshot can fall between its versions. And
   // what only the ring holds would be lost to the archive by a crash [ARCHIVE-1]: once it is in
-  // tables, nobody reads it there.
-  if (log_.is_archived() || views_.visible() < memtable->largest_sequence()) {
+  // tables, nobody reads it there. Feeds and replicas would lose it likewise.
+  if (log_.is_archived() || versions_.has_history() ||
+      views_.visible() < memtable->largest_sequence()) {
     ASHLAR_TRY(commits_.sync());
   }
   // A merge would work on partitions that this flush changes: it settles between them only while
