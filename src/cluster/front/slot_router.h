@@ -20,6 +20,7 @@ class SlotRouter final : public redis::Router {
   // the same name, unless the client has chosen a shard or is in a transaction. They have the flag
   // kCoordinates.
   redis::CommandTable& wide_commands() { return wide_; }
+  const ClusterView& view() const { return view_; }
 
   Result<bool> route(redis::Client& client, redis::Venue& venue) override;
   void confirm(redis::ClientPointer client) override;

@@ -26,6 +26,9 @@ class LatencyHistogram {
   uint64_t count(std::size_t bucket) const {
     return counts_[bucket].load(std::memory_order_relaxed);
   }
+  void clear() {
+    for (std::atomic<uint64_t>& count : counts_) count = 0;
+  }
 
  private:
   std::array<std::atomic<uint64_t>, kBuckets> counts_{};

@@ -235,12 +235,14 @@ Status resetstat(ServerState& state, Call& call) {
         &totals.protocol_errors, &totals.error_replies, &totals.input_bytes, &totals.output_bytes,
         &totals.batches, &totals.writes, &totals.worker_commands, &totals.transaction_conflicts,
         &totals.swept_collections, &totals.full_copies, &totals.resumptions,
-        &totals.refused_resumptions}) {
+        &totals.refused_resumptions, &totals.commit_ns}) {
     *counter = 0;
   }
+  totals.commit_latencies.clear();
   for_each_command(*state.commands, [](const Command& command) {
     CommandCounters& own = command.counters;
     for (auto* counter : {&own.calls, &own.nanoseconds, &own.rejected, &own.failed}) *counter = 0;
+    own.latencies.clear();
   });
   call.reply.ok();
   return {};

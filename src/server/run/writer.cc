@@ -260,7 +260,14 @@ void Writer::run_batch(Queue* queue, Place place) {
     queue->pop_front();
     if (is_single || batch.is_full()) break;
   }
+  const bool has_writes = batch.write_count() > 0;
+  const uint64_t commit_begun_ns = steady_ns();
   const Status committed = batch.commit();
+  if (has_writes) {
+    const uint64_t duration_ns = steady_ns() - commit_begun_ns;
+    server_.counters.commit_ns.fetch_add(duration_ns, std::memory_order_relaxed);
+    server_.counters.commit_latencies.add(duration_ns);
+  }
   shard_.batch_begun_ms = UINT64_MAX;
   turn.unlock();
   note_commits();

@@ -34,6 +34,8 @@ struct ServerCounters {
   std::atomic<uint64_t> output_bytes{0};
   std::atomic<uint64_t> batches{0};  // commits of the writer
   std::atomic<uint64_t> writes{0};   // keys written or deleted by them
+  std::atomic<uint64_t> commit_ns{0};
+  LatencyHistogram commit_latencies;  // of the batches that wrote
   std::atomic<uint64_t> worker_commands{0};
   std::atomic<uint64_t> transaction_conflicts{0};
   std::atomic<uint64_t> swept_collections{0};
