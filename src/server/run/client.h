@@ -20,6 +20,10 @@
 #include "server/state/client_registry.h"
 #include "server/state/shard.h"
 
+namespace ashlar::net {
+class Socket;
+}
+
 namespace ashlar::redis {
 
 class Mailbox;
@@ -125,6 +129,7 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   // The event loop's alone, also while another thread holds the client.
   std::array<std::set<std::string, std::less<>>, kSubscriptionKinds> subscriptions;
   std::size_t subscription_bytes = 0;
+  const net::Socket* socket = nullptr;
 
   // Set by the event loop at any time.
   std::atomic<bool> has_hung_up{false};   // it sends no more, so it must not wait
