@@ -90,6 +90,12 @@ bool SlotRouter::run_on_node(Client& client, const redis::Venue& venue) const {
   return stay_or_move(client, venue, view_.context.server.shard);
 }
 
+bool SlotRouter::has_node_at(std::string_view address) const {
+  const auto topology = view_.context.directory.topology();
+  return std::ranges::any_of(
+      topology->nodes, [&](const auto& node) { return node.second.client_address() == address; });
+}
+
 Result<bool> SlotRouter::route(Client& client, redis::Venue& venue) {
   Result<bool> runs_here = route_request(client, venue);
   // A commit ends its transaction however it fails, or later writes would silently join that.

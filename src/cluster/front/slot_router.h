@@ -24,6 +24,7 @@ class SlotRouter final : public redis::Router {
 
   Result<bool> route(redis::Client& client, redis::Venue& venue) override;
   void confirm(redis::ClientPointer client) override;
+  bool has_node_at(std::string_view address) const override;
   Status check_nested(redis::Session& session, const redis::Command& command,
                       redis::Arguments arguments) const override;
 

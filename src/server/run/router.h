@@ -13,6 +13,8 @@ class Router : public NestedGuard {
   virtual Result<bool> route(Client& client, Venue& venue) = 0;
   // Takes a client whose destination is kConfirming. It comes back through its mailbox.
   virtual void confirm(ClientPointer client) = 0;
+  // Whether a node of the cluster serves clients at this "host:port", as MOVED writes it.
+  virtual bool has_node_at(std::string_view address) const = 0;
 };
 
 }  // namespace ashlar::redis
