@@ -43,9 +43,13 @@ Status flush_range(Store& store, const StoredRange& range) {
 }  // namespace
 
 Status flush_database(Store& store, int database) {
+  return flush_names(store, database, "", "");
+}
+
+Status flush_names(Store& store, int database, std::string_view from, std::string_view to) {
   // An index drops all its entries with one range tombstone only if no document is left outside the
   // deleted range. So the keys that begin with FF FF, which are few, go before the others.
-  const std::vector<StoredRange> ranges = stored_ranges_of(database, "", "");
+  const std::vector<StoredRange> ranges = stored_ranges_of(database, from, to);
   for (const StoredRange& range : std::views::reverse(ranges))
     ASHLAR_TRY(flush_range(store, range));
   return {};

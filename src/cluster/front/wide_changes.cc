@@ -145,6 +145,13 @@ Status erase(const ClusterView& view, Call& call) {
   return {};
 }
 
+Status erase_range(const ClusterView& view, Call& call) {
+  const auto command = [&](const SlotRange&) { return with_arguments({}, call.args); };
+  ASHLAR_TRY(FanOut(&view, &call).write({SlotRange::all()}, command).status());
+  call.reply.ok();
+  return {};
+}
+
 }  // namespace
 }  // namespace ashlar::cluster::wide_changes
 
@@ -152,9 +159,11 @@ namespace ashlar::cluster {
 
 void add_wide_changes(redis::CommandTable* wide, const ClusterView* view) {
   namespace run = wide_changes;
-  wide->add("ashlar",
-            {{"ash.update", -1, kCoordinatorFlags, redis::kNoKeys, with_view(view, run::update)},
-             {"ash.delete", -1, kCoordinatorFlags, redis::kNoKeys, with_view(view, run::erase)}});
+  wide->add(
+      "ashlar",
+      {{"ash.update", -1, kCoordinatorFlags, redis::kNoKeys, with_view(view, run::update)},
+       {"ash.delete", -1, kCoordinatorFlags, redis::kNoKeys, with_view(view, run::erase)},
+       {"ash.delrange", 3, kCoordinatorFlags, redis::kNoKeys, with_view(view, run::erase_range)}});
 }
 
 }  // namespace ashlar::cluster

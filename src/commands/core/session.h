@@ -52,6 +52,7 @@ struct OpenTransaction {
   std::shared_ptr<const void> lease;        // keeps the database open for `state`
   std::shared_ptr<TransactionState> state;  // null once it was rolled back for its age
   const void* shard = nullptr;
+  bool is_serializable = true;
   // In a cluster, from its first key on.
   std::optional<uint32_t> group;
   int slot = -1;

@@ -50,6 +50,7 @@ class ClauseParser {
     if (take(kPlan, "plan")) return take_text(&query.plan);
     if (take(kGroupBy, "by")) return take_text(&clauses_.grouping.by.emplace_back());
     if (take(kAsJson, "json")) return set_flag(&clauses_.as_json, true);
+    if (take(kHeads, "collections")) return take_collections();
     for (const auto& [word, kind] : kAggregates) {
       if (take(kAggregate, word)) return take_aggregate(kind);
     }
@@ -105,6 +106,11 @@ class ClauseParser {
     ASHLAR_TRY(take_text(&field->path));
     field->descending = !take("asc") && take("desc");
     return {};
+  }
+
+  Status take_collections() {
+    clauses_.collections_within = UINT64_MAX;
+    return take("within") ? take_count(1, &clauses_.collections_within) : Status();
   }
 
   Status take_upsert() {

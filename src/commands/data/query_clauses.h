@@ -26,6 +26,7 @@ enum Clause : uint32_t {
   kIndex = 1U << 11,     // the options of ASH.INDEX CREATE, but for NOWAIT
   kNoWait = 1U << 12,    // NOWAIT
   kUpsert = 1U << 13,    // UPSERT [KEY key]
+  kHeads = 1U << 14,     // COLLECTIONS [WITHIN count]
 };
 
 struct Syntax {
@@ -41,6 +42,8 @@ struct Clauses {
   IndexOptions index;
   bool reverse = false;
   bool as_json = false;
+  // For COLLECTIONS: how many strings the scan may pass. 0 without that clause.
+  uint64_t collections_within = 0;
 };
 
 // "ERR `problem`; usage: …".

@@ -7,15 +7,18 @@
 #include "commands/data/query_page.h"
 #include "commands/data/query_steps.h"
 #include "txn/transaction_state.h"
+#include "types/flush.h"
 
 namespace ashlar::redis::query_commands {
 namespace {
 
-constexpr uint32_t kRangeClauses = kReverse | kLimit | kKeysOnly | kAfter;
+constexpr uint32_t kRangeClauses = kReverse | kLimit | kKeysOnly | kAfter | kHeads;
 constexpr Syntax kRangeSyntax{kRangeClauses,
-                              "ASH.RANGE from to [REV] [LIMIT count] [KEYSONLY] [AFTER token]"};
+                              "ASH.RANGE from to [REV] [LIMIT count] [KEYSONLY] [AFTER token] "
+                              "[COLLECTIONS [WITHIN count]]"};
 constexpr Syntax kPrefixSyntax{kRangeClauses,
-                               "ASH.PREFIX prefix [REV] [LIMIT count] [KEYSONLY] [AFTER token]"};
+                               "ASH.PREFIX prefix [REV] [LIMIT count] [KEYSONLY] [AFTER token] "
+                               "[COLLECTIONS [WITHIN count]]"};
 
 char token_kind(const Clauses& clauses) {
   return clauses.reverse ? 'r' : 'k';
@@ -37,6 +40,46 @@ Result<std::vector<StoredRange>> remaining_ranges(int database, std::string from
   std::vector<StoredRange> ranges = stored_ranges_of(database, from, to);
   if (clauses.reverse) std::reverse(ranges.begin(), ranges.end());
   return ranges;
+}
+
+// Visits each collection's name and type.
+Status scan_collections(const Call& call, const RangeQuery& range,
+                        const std::vector<StoredRange>& parts, const VisitString& visit) {
+  TransactionState& transaction = call.store.transaction();
+  if (!transaction.engine().has_collection_format() && transaction.writes().empty()) return {};
+  uint64_t passed = 0;
+  Object object;
+  for (const StoredRange& part : parts) {
+    CursorBounds bounds{
+        .from = part.from, .to = part.to, .reverse = range.reverse, .keys_only = true};
+    // Comparing the two cursors finds the heads without a point read for each string.
+    const auto strings = transaction.new_cursor(bounds);
+    bounds.heads = true;
+    const auto all = transaction.new_cursor(bounds);
+    for (; all->valid(); all->next()) {
+      ASHLAR_TRY(strings->status());
+      ASHLAR_TRY(call.allowance().spend());
+      if (strings->valid() && strings->entry().key == all->entry().key) {
+        if (++passed > range.collections_within) return command_error("ERR WITHIN is exceeded");
+        strings->next();
+        continue;
+      }
+      const std::optional<Key> key = key_of_stored(all->entry().key);
+      if (!key) continue;
+      ASHLAR_TRY(call.store.describe(*key, &object));
+      ASHLAR_TRY_ASSIGN(const bool goes_on, visit(key->name, to_string(object.type)));
+      if (!goes_on) return {};
+    }
+    ASHLAR_TRY(all->status());
+  }
+  return {};
+}
+
+Status delete_range(Call& call) {
+  ASHLAR_TRY(check_range(call.args[1], call.args[2]));
+  ASHLAR_TRY(flush_names(call.store, call.database, call.args[1], call.args[2]));
+  call.reply.ok();
+  return {};
 }
 
 Status reply_range(Call& call) {
@@ -72,6 +115,7 @@ std::string range_token(const RangeQuery& range, std::string_view key) {
 Status scan_range(const Call& call, const RangeQuery& range, const VisitString& visit) {
   ASHLAR_TRY_ASSIGN(std::vector<StoredRange> parts,
                     remaining_ranges(call.database, range.from, range.to, range));
+  if (range.collections_within != 0) return scan_collections(call, range, parts, visit);
   for (StoredRange& part : parts) {
     // Unlike Store::range(), this can leave large values unread.
     const EntryRange entries(
@@ -98,6 +142,8 @@ std::vector<CommandSpec> range_specs() {
        "Returns a page of the strings from one key up to another, in key order."},
       {"ash.prefix", -1, kRead | kSlow, kNoKeys, reply_range,
        "Returns a page of the strings whose keys have a prefix, in key order."},
+      {"ash.delrange", 3, kWrite | kSlow, kNoKeys, delete_range,
+       "Deletes the keys of all types from one key up to another."},
   };
 }
 

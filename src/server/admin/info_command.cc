@@ -291,6 +291,20 @@ class Report {
   std::string text_;
 };
 
+Status reply_statistics(const ServerState& state, const Call& call) {
+  const std::size_t begin = call.reply.position();
+  std::size_t count = 0;
+  for (const auto& shard :
+       state.router == nullptr ? std::vector{state.shard} : state.controls.shards()) {
+    const Shard::Lease lease = shard->try_lease();
+    if (!lease) continue;
+    call.reply.bulk(shard->database().statistics().to_json());
+    ++count;
+  }
+  call.reply.insert_array(begin, count);
+  return {};
+}
+
 }  // namespace
 }  // namespace ashlar::redis::info_command
 
@@ -301,8 +315,13 @@ void add_info_command(ServerState* state, std::shared_ptr<const Backups> backups
                      run_id = info_command::random_run_id()](Call& call) {
     return info_command::Report(*state, *backups, run_id, call).send();
   };
+  const auto statistics = [state](Call& call) {
+    return info_command::reply_statistics(*state, call);
+  };
   state->commands->add(
-      "server", {{"info", -1, 0, kNoKeys, info, "Reports the server's state and counters."}});
+      "server",
+      {{"info", -1, 0, kNoKeys, info, "Reports the server's state and counters."},
+       {"ash.stats", 1, 0, kNoKeys, statistics, "Returns the statistics of each engine as JSON."}});
 }
 
 }  // namespace ashlar::redis

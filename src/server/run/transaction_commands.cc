@@ -88,7 +88,10 @@ void open_state(const ServerState& state, const Client& client, OpenTransaction*
   Shard& shard = *client.shard;
   open->state = std::make_shared<TransactionState>(
       shard.engine(),
-      TransactionOptions{.age_limit = age_limit, .owner = "client " + std::to_string(client.id)},
+      TransactionOptions{
+          .isolation = open->is_serializable ? Isolation::kSerializable : Isolation::kSnapshot,
+          .age_limit = age_limit,
+          .owner = "client " + std::to_string(client.id)},
       &DatabaseInternals::indexes(shard.database()));
   open->lease = std::make_shared<Shard::Lease>(shard.share());
   open->shard = &shard;
@@ -96,6 +99,10 @@ void open_state(const ServerState& state, const Client& client, OpenTransaction*
 
 Status begin(const ServerState* state, Call& call) {
   auto open = std::make_unique<OpenTransaction>();
+  open->is_serializable = call.args.size() == 1;
+  if (!open->is_serializable && (call.args.size() > 2 || !is_word(call.args[1], "snapshot"))) {
+    return command_error("ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT]");
+  }
   open_state(*state, client_of(call), open.get());
   call.session.transaction = std::move(open);
   call.reply.ok();
@@ -176,7 +183,7 @@ void add(ServerState* state) {
        {"watch", -2, kControl | kWriterThread, kAllKeys, watch,
         "Makes EXEC fail if one of the keys changes."},
        {"unwatch", 1, kNoScript, kNoKeys, unwatch, "Forgets the watched keys."},
-       {"ash.begin", 1, kInteractive | kNoTransaction | kLoopThread | kOnNode, kNoKeys,
+       {"ash.begin", -1, kInteractive | kNoTransaction | kLoopThread | kOnNode, kNoKeys,
         std::bind_front(begin, state), "Starts a serializable transaction."},
        {"ash.commit", 1, kOwnCommit, kNoKeys, std::bind_front(commit, state),
         "Commits the transaction, or fails with TXCONFLICT."},
