@@ -1,0 +1,219 @@
+#include "client/connection.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include <array>
+#include <cerrno>
+#include <system_error>
+#include <utility>
+
+#include "base/printable.h"
+#include "base/try.h"
+#include "resp/reply.h"
+
+namespace ashlar::client {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr Timeout kCancelPoll{50};
+constexpr Timeout kFullSocketPoll{1};
+constexpr std::size_t kReadAheadBytes = std::size_t{16} << 10;
+constexpr std::size_t kMostLoginReplyBytes = std::size_t{1} << 20;
+
+Timeout time_since(Clock::time_point begin) {
+  return std::chrono::duration_cast<Timeout>(Clock::now() - begin);
+}
+
+Result<std::unique_ptr<net::Stream>> connect_socket(const std::string& path) {
+  const auto failed = [&](int error) {
+    return Status::io_error("cannot connect to " + path + ": " +
+                            std::generic_category().message(error));
+  };
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  if (path.size() >= sizeof(address.sun_path)) return failed(ENAMETOOLONG);
+  path.copy(address.sun_path, path.size());
+  const int descriptor = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (descriptor < 0) return failed(errno);
+  auto stream = std::make_unique<net::Stream>(descriptor);
+  if (::connect(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0) {
+    return failed(errno);
+  }
+  return stream;
+}
+
+Result<std::unique_ptr<net::Stream>> connect_stream(const Url& url,
+                                                    const ConnectionOptions& options) {
+  if (!url.socket_path.empty()) return connect_socket(url.socket_path);
+  if (url.uses_tls) return Status::invalid_argument("TLS is not set up");
+  const auto is_cancelled = [&, begin = Clock::now()] {
+    return options.is_cancelled(time_since(begin));
+  };
+  auto stream = net::Stream::connect(url.address, options.connect_timeout, is_cancelled);
+  if (!stream.ok() && is_cancelled()) return Status::aborted("cancelled");
+  return stream;
+}
+
+// Ok unless the reply means that the connection cannot be used.
+Status check_login_reply(const Url& url, std::string_view command, const Reply& reply) {
+  const std::string_view code = error_code(reply);
+  // Redis before version 6 has no HELLO.
+  const bool lacks_hello =
+      command == "HELLO" && (code == "NOPERM" || reply.text.starts_with("ERR unknown command"));
+  if (!is_error(reply) || lacks_hello) return {};
+  if (code == "NOAUTH") return Status::invalid_argument(url.place() + " needs a password");
+  if (code == "WRONGPASS") {
+    return Status::invalid_argument(url.place() + " refuses the login: wrong user or password");
+  }
+  // An error may quote the arguments of AUTH.
+  const std::size_t shown = command == "AUTH" ? reply.text.find_first_of("'`\"") : SIZE_MAX;
+  return {command == "HELLO" ? StatusCode::kIoError : StatusCode::kInvalidArgument,
+          url.place() + " refuses " + std::string(command == "HELLO" ? "the connection" : command) +
+              ": " + printable(reply.text.substr(0, shown))};
+}
+
+}  // namespace
+
+std::string_view error_code(const Reply& reply) {
+  return is_error(reply) ? std::string_view(reply.text).substr(0, reply.text.find(' ')) : "";
+}
+
+Result<std::unique_ptr<Connection>> Connection::open(const Url& url,
+                                                     const ConnectionOptions& options) {
+  ASHLAR_TRY_ASSIGN(auto stream, connect_stream(url, options));
+  auto connection = std::make_unique<Connection>(std::move(stream), url.place(), options);
+  Status status = connection->log_in(url);
+  if (status.ok()) return connection;
+  const bool may_need_tls = !url.uses_tls && url.socket_path.empty();
+  if (!may_need_tls || !connection->failure_.is(StatusCode::kIoError)) return status;
+  return Status::io_error(std::string(status.message()) + "; a port with TLS needs rediss://");
+}
+
+Connection::Connection(std::unique_ptr<net::Stream> stream, std::string name,
+                       ConnectionOptions options)
+    : stream_(std::move(stream)),
+      name_(std::move(name)),
+      options_(std::move(options)),
+      parser_([this](std::span<char> buffer) { return read(buffer); }),
+      timeout_(options_.reply_timeout) {}
+
+Status Connection::log_in(const Url& url) {
+  std::vector<Words> commands;
+  if (!url.user.empty()) {
+    commands.push_back({"AUTH", url.user, url.password.value_or("")});
+  } else if (url.password) {
+    commands.push_back({"AUTH", *url.password});
+  }
+  commands.push_back({"HELLO", options_.uses_resp3 ? "3" : "2"});
+  if (url.database != 0) commands.push_back({"SELECT", std::to_string(url.database)});
+  timeout_ = options_.connect_timeout;
+  // One at a time: a server limits what a client may send before it has logged in.
+  for (const Words& words : commands) {
+    send(words);
+    ASHLAR_TRY(flush());
+    const Result<Reply> reply = parser_.next(kMostLoginReplyBytes);
+    if (!reply.ok()) return fail(reply.status());
+    ASHLAR_TRY(check_login_reply(url, words[0], *reply));
+    if (const Reply* const mode = reply->find("mode")) is_cluster_ = mode->text == "cluster";
+  }
+  timeout_ = options_.reply_timeout;
+  return {};
+}
+
+void Connection::send(std::span<const std::string> words) {
+  redis::Reply writer(&output_, redis::Protocol::kResp2);
+  writer.array(words.size());
+  for (const std::string& word : words) writer.bulk(word);
+}
+
+Status Connection::flush() {
+  ASHLAR_TRY(failure_);
+  const std::string output = std::exchange(output_, {});
+  Clock::time_point since = Clock::now();
+  for (std::string_view left = output; !left.empty();) {
+    if (const std::size_t sent = stream_->write_some(left); sent > 0) {
+      left.remove_prefix(sent);
+      since = Clock::now();
+      continue;
+    }
+    // The server may take no more until its replies are read. Reading also reveals a failure.
+    const Status status = stream_->has_input(kFullSocketPoll) ? read_ahead() : check_wait(since);
+    if (!status.ok()) return fail(status);
+  }
+  return {};
+}
+
+Status Connection::read_ahead() {
+  std::array<char, kReadAheadBytes> buffer{};
+  const Result<std::size_t> bytes = stream_->read(buffer, options_.connect_timeout);
+  if (bytes.ok()) {
+    early_input_.append(buffer.data(), *bytes);
+    return early_input_.size() <= options_.most_reply_bytes ? Status() : Status::too_large({});
+  }
+  // A server that refuses a huge request says why, and then closes the connection.
+  if (!early_input_.starts_with('-')) return bytes.status();
+  return Status::io_error(printable(early_input_.substr(1, early_input_.find('\r') - 1)));
+}
+
+Result<std::size_t> Connection::read(std::span<char> buffer) {
+  if (!early_input_.empty()) {
+    const std::size_t bytes = early_input_.copy(buffer.data(), buffer.size(), early_begin_);
+    early_begin_ += bytes;
+    if (early_begin_ == early_input_.size()) early_input_.resize(early_begin_ = 0);
+    return bytes;
+  }
+  for (const Clock::time_point since = Clock::now(); !stream_->has_input(kCancelPoll);) {
+    ASHLAR_TRY(check_wait(since));
+  }
+  // Still waits after a signal, or for the rest of a TLS record.
+  return stream_->read(buffer, timeout_);
+}
+
+Status Connection::check_wait(Clock::time_point since) const {
+  const Timeout waited = time_since(since);
+  if (options_.is_cancelled(waited)) return Status::aborted("cancelled");
+  if (timeout_ == net::Stream::kNoTimeout || waited < timeout_) return {};
+  return Status::io_error("no answer for " + std::to_string(timeout_.count()) + " ms");
+}
+
+Status Connection::fail(const Status& cause) {
+  if (cause.is(StatusCode::kAborted)) {
+    failure_ = cause;
+  } else if (cause.is(StatusCode::kTooLarge)) {
+    failure_ = Status::too_large(name_ + ": a reply is too large");
+  } else {
+    failure_ = Status::io_error(name_ + ": " + std::string(cause.message()));
+  }
+  stream_->shut_down();
+  return failure_;
+}
+
+Result<Reply> Connection::receive(bool is_slow) {
+  ASHLAR_TRY(flush());
+  if (is_slow) timeout_ = net::Stream::kNoTimeout;
+  Result<Reply> reply = parser_.next(options_.most_reply_bytes);
+  timeout_ = options_.reply_timeout;
+  if (!reply.ok()) return fail(reply.status());
+  return reply;
+}
+
+Result<Reply> Connection::call(const Words& words) {
+  send(words);
+  return receive();
+}
+
+Result<std::vector<Reply>> Connection::pipeline(std::span<const Words> commands) {
+  for (const Words& words : commands) send(words);
+  std::vector<Reply> replies(commands.size());
+  for (Reply& reply : replies) {
+    ASHLAR_TRY_ASSIGN(reply, receive());
+  }
+  return replies;
+}
+
+bool Connection::is_usable() const {
+  return failure_.ok() && !stream_->has_input(Timeout(0));
+}
+
+}  // namespace ashlar::client

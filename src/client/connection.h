@@ -1,0 +1,97 @@
+// A blocking, pipelined connection to one server that speaks the Redis protocol.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ashlar/result.h"
+#include "client/url.h"
+#include "net/stream.h"
+#include "resp/reply_parser.h"
+
+namespace ashlar::net {
+class TlsContext;
+}
+
+namespace ashlar::client {
+
+using Reply = redis::ReplyValue;
+using Words = std::vector<std::string>;
+using Timeout = net::Stream::Timeout;
+
+inline bool is_error(const Reply& reply) {
+  return reply.kind == Reply::Kind::kError;
+}
+// The first word of an error reply, such as "NOPERM"; empty for any other reply.
+std::string_view error_code(const Reply& reply);
+
+struct ConnectionOptions {
+  // Needed for rediss://. It must outlive the connection.
+  const net::TlsContext* tls = nullptr;
+  // For connecting, and again for logging in.
+  Timeout connect_timeout{10'000};
+  // The longest silence while a reply is due; net::Stream::kNoTimeout for none.
+  Timeout reply_timeout{30'000};
+  // Polled every 50 ms during a wait, with the time waited so far. True ends it with kAborted.
+  std::function<bool(Timeout waited)> is_cancelled = [](Timeout) { return false; };
+  // Of the memory of one reply.
+  std::size_t most_reply_bytes = std::size_t{3} << 30;
+  bool uses_resp3 = false;
+};
+
+// An error reply is a Reply, not a failure. After a failure the connection is of no more use.
+//   kIoError   it broke, timed out, or did not carry the protocol. The message names the server.
+//   kTooLarge  a reply exceeds `most_reply_bytes`.
+//   kAborted   cancelled.
+//
+// Threads: one at a time.
+class Connection {
+ public:
+  // Connects, logs in and selects the URL's database.
+  //   kInvalidArgument  the server wants a password, or refuses the password or the database.
+  static Result<std::unique_ptr<Connection>> open(const Url& url, const ConnectionOptions& options);
+  // Sends nothing by itself. `name` stands for the server in messages.
+  Connection(std::unique_ptr<net::Stream> stream, std::string name, ConnectionOptions options);
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+
+  // Queues a command, which flush() or the next receive() sends.
+  void send(std::span<const std::string> words);
+  Status flush();
+  // The reply to the oldest unanswered command. With `is_slow` there is no timeout.
+  Result<Reply> receive(bool is_slow = false);
+  Result<Reply> call(const Words& words);
+  Result<std::vector<Reply>> pipeline(std::span<const Words> commands);
+
+  // For a connection on which no reply is due: false if it has failed or the server has closed it.
+  bool is_usable() const;
+  // What the server said during open().
+  bool is_cluster() const { return is_cluster_; }
+
+ private:
+  Status log_in(const Url& url);
+  Result<std::size_t> read(std::span<char> buffer);
+  Status read_ahead();
+  // Fails if a wait that began at `since` is cancelled or has timed out.
+  Status check_wait(std::chrono::steady_clock::time_point since) const;
+  Status fail(const Status& cause);
+
+  const std::unique_ptr<net::Stream> stream_;
+  const std::string name_;
+  const ConnectionOptions options_;
+  redis::ReplyParser parser_;
+  Timeout timeout_;  // of the present wait
+  std::string output_;
+  std::string early_input_;  // arrived while output_ was being sent
+  std::size_t early_begin_ = 0;
+  Status failure_;
+  bool is_cluster_ = false;
+};
+
+}  // namespace ashlar::client

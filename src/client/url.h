@@ -1,0 +1,50 @@
+// The URL of a server.
+//
+//   redis://[user[:password]@]host[:port][/database]      rediss://… with TLS
+//   unix://[user[:password]@]/path[?db=database]          also redis+unix://…
+//
+// User, password and path are percent-decoded.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "ashlar/result.h"
+#include "net/stream.h"
+
+namespace ashlar::client {
+
+inline constexpr uint16_t kAshlarPort = 6479;
+inline constexpr uint16_t kRedisPort = 6379;
+
+struct Url {
+  // kInvalidArgument says what is wrong without quoting the text, which may hold a password.
+  static Result<Url> parse(std::string_view text, uint16_t default_port);
+  // Without the password.
+  std::string to_string() const;
+  // "host:port", or the socket's path.
+  std::string place() const { return socket_path.empty() ? address.to_string() : socket_path; }
+
+  friend bool operator==(const Url&, const Url&) = default;
+
+  net::Address address{};
+  std::string socket_path{};  // if not empty, `address` is unused
+  bool uses_tls = false;
+  std::string user{};  // empty: default
+  std::optional<std::string> password{};
+  int database = 0;
+  bool names_database = false;  // even if it is 0
+};
+
+// Whether the text starts with one of the schemes above and "://", in any case.
+bool is_url(std::string_view text);
+
+// The text with "***" for the password of each such URL in it, also of a malformed one.
+std::string hide_passwords(std::string_view text);
+
+// The first line of a file, which may be a pipe. kInvalidArgument if it is unreadable or empty.
+Result<std::string> read_password_file(const std::string& path);
+
+}  // namespace ashlar::client
