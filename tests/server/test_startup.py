@@ -43,7 +43,8 @@ def launch(tmp_path):
     def start(*flags):
         with log.open("w") as output:
             processes.append(subprocess.Popen(
-                [os.environ["ASHLAR_SERVER"], "--log-format", "json", *map(str, flags)],
+                [os.environ["ASHLAR_SERVER"], "--log-format", "json", "--admin-port", "0",
+                 *map(str, flags)],
                 stderr=output, cwd=tmp_path))
         line = wait_until(lambda: re.search(r'.*"server ready".*\n', log.read_text()))
         return json.loads(line[0])

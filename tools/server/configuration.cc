@@ -93,6 +93,10 @@ std::vector<SettingSpec> security_specs() {
   return {
       {"password-file", "FILE", "require AUTH with the password in this file",
        [](Text text, Configuration& to) { return take_secret(text, &to.settings.password); }},
+      {"primary-password-file", "FILE", "the password of the primary (that of --password-file)",
+       [](Text text, Configuration& to) {
+         return take_secret(text, &to.settings.primary_password);
+       }},
       {"users-file", "FILE", "users, their password hashes and their ACL rules",
        [](Text text, Configuration& to) { return take_file(text, &to.settings.users_file); }},
       {"allow-remote-without-password", "", "listen beyond loopback even without a password",
@@ -148,10 +152,6 @@ std::vector<SettingSpec> startup_specs() {
       {"unix-socket", "PATH", "also listen on this Unix socket", take_socket_path},
       {"replicaof", "HOST:PORT", "be a read-only replica of that server",
        [](Text text, Configuration& to) { return take_address(text, &to.settings.primary); }},
-      {"primary-password-file", "FILE", "the password of the primary (that of --password-file)",
-       [](Text text, Configuration& to) {
-         return take_secret(text, &to.settings.primary_password);
-       }},
       {"primary-user", "NAME", "the user to log in as at the primary (default)",
        [](Text text, Configuration& to) {
          to.settings.primary_user = text;

@@ -20,6 +20,10 @@ std::string text_of(const Configuration& configuration, const std::string& name)
   return found == configuration.texts.end() ? "" : found->second;
 }
 
+const std::string& link_password(const Settings& settings) {
+  return settings.primary_password.empty() ? settings.password : settings.primary_password;
+}
+
 }  // namespace
 
 Status reload_configuration(Server& server, const Configuration& started, Configuration next,
@@ -33,6 +37,9 @@ Status reload_configuration(Server& server, const Configuration& started, Config
       const int64_t value = configured_value(next, tunable);
       if (value != configured_value(*current, tunable)) tunable.set(tunables, value);
     }
+    if (link_password(next.settings) == link_password(current->settings)) return;
+    const Locked lock(tunables.mutex);
+    tunables.primary_password = link_password(next.settings);
   }));
   for (const SettingSpec& spec : setting_specs()) {
     if (spec.is_reloaded || text_of(next, spec.name) == text_of(started, spec.name)) continue;
