@@ -111,6 +111,7 @@ class Ashlar(System):
         if not secret.exists():
             secret.write_text(secrets.token_hex(32))
         node.start(self.setup.server, {
+            "admin-port": 0,
             "dir": node.folder, "bind": HOST, "port": node.port, "cluster-port": node.peer_port,
             "memory": f"{self.setup.memory_mib}M", "cluster-secret-file": secret,
             "cluster-init": ",".join(each.peer_address for each in self.nodes),

@@ -1,5 +1,9 @@
 """A cluster's main paths: founding, failover, snapshots, growing, splitting and shrinking."""
+import os
 import shutil
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
 
 
 def fill(client, name, count):
@@ -65,3 +69,32 @@ def test_a_standalone_folder_becomes_the_first_shard(make_cluster):
     cluster.start()
     assert node.cluster_info()["cluster_shards"] == "2"
     check(cluster.client(), "key", 100)
+
+
+@pytest.mark.long
+@pytest.mark.skipif("ASHLAR_SANITIZED" in os.environ, reason="a sanitizer's memory is not bounded")
+def test_a_node_stays_within_its_memory_with_three_times_as_much_data(make_cluster):
+    setting, value_bytes, keys_per_command = 256 << 20, 500, 400
+    cluster = make_cluster("--memory", setting).start()
+    batches = range(3 * setting // value_bytes // keys_per_command)
+
+    def keys(batch):
+        return [f"{{{batch % 997}}}{batch}:{number}" for number in range(keys_per_command)]
+
+    def load_and_read(part):
+        client = cluster.client()
+        for batch in batches[part::8]:
+            pairs = [text for key in keys(batch) for text in (key, os.urandom(value_bytes))]
+            # A slow host may cause an election.
+            while (reply := client("MSET", *pairs)) != "OK":
+                assert reply.startswith("UNCERTAIN")
+        for batch in batches[part::32]:
+            assert {len(value) for value in client("MGET", *keys(batch))} == {value_bytes}
+
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(load_and_read, range(8)))
+    cluster.join()
+    cluster.settle(600)
+    peaks = [node.memory_bytes("VmHWM") for node in cluster.nodes]
+    print("peak resident MiB:", [peak >> 20 for peak in peaks])
+    assert max(peaks) <= setting * 1.15

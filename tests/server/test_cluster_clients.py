@@ -11,6 +11,7 @@ import pytest
 
 from cluster import Cluster
 from programs import CLIENTS, ROOT, bare_environment, run_node_script, run_program
+from servers import wait_until
 
 PASSWORD = "open sesame"
 
@@ -70,6 +71,16 @@ def test_redis_cli_follows_redirections(cluster):
         assert ask(cluster.nodes[1], "GET cli:{0}") == [str(number) for number in range(20)]
 
     cluster.tolerate_elections(check)
+
+
+def test_redis_cli_reads_and_writes_after_a_failover(cluster):
+    leader = cluster.leader_of("cli:failover")
+    other = next(node for node in cluster.nodes if node is not leader)
+    start = ["-c", "-h", "127.0.0.1", "-p", other.port]
+    cluster.tolerate_elections(lambda: redis_cli(*start, "SET", "cli:failover", "kept"))
+    leader.kill()
+    wait_until(lambda: all(row[2][1] != leader.port for row in other.call("CLUSTER", "SLOTS")))
+    assert redis_cli(*start, "GETSET", "cli:failover", "new") == "kept\n"
 
 
 def test_redis_cli_checks_the_cluster(cluster):
