@@ -105,6 +105,7 @@ endif()
 
 if(ASHLAR_TOOLS)
   add_subdirectory(tools)
+  ashlar_compile_quickly_if_sanitized(ashlar_tools_io ashlar_tools_import ashlar_tools)
 endif()
 if(ASHLAR_SERVER)
   add_subdirectory(tools/server)

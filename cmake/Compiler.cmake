@@ -74,3 +74,13 @@ elseif(ASHLAR_SANITIZE STREQUAL "thread")
 elseif(ASHLAR_SANITIZE)
   message(FATAL_ERROR "ASHLAR_SANITIZE is '${ASHLAR_SANITIZE}'; it may be address or thread")
 endif()
+
+# ashlar_compile_quickly_if_sanitized(TARGET...): for code that takes longer to optimise than its
+# tests take to run.
+function(ashlar_compile_quickly_if_sanitized)
+  if(ASHLAR_SANITIZE AND NOT ASHLAR_FUZZ)
+    foreach(target IN LISTS ARGN)
+      target_compile_options(${target} PRIVATE -O0)
+    endforeach()
+  endif()
+endfunction()

@@ -1,5 +1,9 @@
 """Clusters of real server processes on loopback, and a client that follows redirections."""
+import os
+import pathlib
 import time
+
+import pytest
 
 from client import Client, Error
 from servers import Ashlar, free_port, wait_until
@@ -43,6 +47,8 @@ class Cluster:
     """`flags` go to every node. Call start() once the founders' folders are as wanted."""
 
     def __init__(self, folder, *flags, nodes=3, shards=None):
+        if not pathlib.Path(os.environ["ASHLAR_SERVER"]).with_name("libashlar_raft.so").exists():
+            pytest.skip("the server was built without Go: scripts/dependencies cluster")
         self.folder = folder
         self.secret = folder / "secret"
         folder.mkdir(parents=True, exist_ok=True)
