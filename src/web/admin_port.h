@@ -7,11 +7,23 @@
 
 namespace ashlar::web {
 
+class HttpServer;
+class Routes;
+
 // Ownership: destroy it before the server stops.
 class AdminPort {
  public:
   // Listens as Settings::admin says. Fails with kBusy if the address is in use.
   static Result<std::unique_ptr<AdminPort>> start(redis::Server& server);
+  // Closes the connections, and cancels the requests that are running.
+  ~AdminPort();
+
+ private:
+  explicit AdminPort(redis::Server& server);
+
+  // Declared first: the threads of `routes_` post to its event loop until they end.
+  const std::unique_ptr<HttpServer> http_;
+  const std::unique_ptr<Routes> routes_;
 };
 
 }  // namespace ashlar::web

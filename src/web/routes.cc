@@ -1,0 +1,263 @@
+#include "web/routes.h"
+
+#include <new>
+#include <utility>
+#include <vector>
+
+#include "base/json_object.h"
+#include "document/utf8.h"
+#include "web/assets.h"
+#include "web/metrics.h"
+
+namespace ashlar::web {
+namespace {
+
+constexpr std::size_t kLargestLoginBytes = std::size_t{8} << 10;
+constexpr std::size_t kLargestCommandsBytes = std::size_t{16} << 20;
+constexpr std::chrono::seconds kRequestTime{30};
+// A client that has closed its half of the connection may still be waiting for the response.
+constexpr std::chrono::seconds kHalfClosedTime{2};
+
+// Threads, and requests that are running or waiting.
+constexpr std::size_t kMonitoringThreads = 2;
+constexpr std::size_t kMonitoringTasks = 32;
+constexpr std::size_t kLoginThreads = 8;
+constexpr std::size_t kLoginTasks = 16;
+constexpr std::size_t kCommandThreads = 8;
+constexpr std::size_t kCommandTasks = 64;
+// A guess may be slowed, and holds a thread meanwhile.
+constexpr std::size_t kLoginsPerHost = 4;
+
+Admission answered(HttpResponse response) {
+  return {.response = std::move(response)};
+}
+
+Admission refused(HttpStatus status, std::string_view message) {
+  return answered(HttpResponse::error(status, message));
+}
+
+bool is_get(const HttpRequest& head) {
+  return head.method == "GET" || head.method == "HEAD";
+}
+
+Admission refused_method(std::string_view allowed) {
+  HttpResponse response = HttpResponse::error(HttpStatus::kMethodNotAllowed,
+                                              "this path allows only " + std::string(allowed));
+  response.allowed_methods = allowed;
+  return answered(std::move(response));
+}
+
+Admission refused_path() {
+  return refused(HttpStatus::kNotFound,
+                 "no such path; the console is at /, and there are /metrics, /healthz and /readyz");
+}
+
+bool is_json(const HttpRequest& head) {
+  const std::string type = lower_case(head.field("content-type").value_or(""));
+  return type.substr(0, type.find_first_of("; \t")) == "application/json";
+}
+
+// Empty if the field has another scheme.
+std::optional<std::string_view> bearer_token(const HttpRequest& head) {
+  constexpr std::string_view kScheme = "bearer ";
+  const std::optional<std::string_view> field = head.field("authorization");
+  if (!field) return std::nullopt;
+  if (lower_case(field->substr(0, kScheme.size())) != kScheme) return std::string_view();
+  return field->substr(kScheme.size());
+}
+
+HttpResponse bad_body_response(const Status& status) {
+  return HttpResponse::error(
+      status.is(StatusCode::kTooLarge) ? HttpStatus::kContentTooLarge : HttpStatus::kBadRequest,
+      status.message());
+}
+
+HttpResponse failed_link_response(const Status& status) {
+  if (status.is(StatusCode::kAborted)) {
+    return HttpResponse::error(HttpStatus::kGatewayTimeout,
+                               "no reply within " + std::to_string(kRequestTime.count()) +
+                                   " s, or the client left; the commands may have run");
+  }
+  if (status.is(StatusCode::kTooLarge)) return bad_body_response(status);
+  return HttpResponse::error(
+      status.is(StatusCode::kIoError) ? HttpStatus::kUnavailable : HttpStatus::kForbidden,
+      status.message());
+}
+
+// Nullopt if the server has accepted the user. `wrong_user` is the message for 401.
+std::optional<HttpResponse> login_refusal(const Result<client::Reply>& reply,
+                                          std::string_view wrong_user) {
+  if (!reply.ok()) return failed_link_response(reply.status());
+  if (!client::is_error(*reply)) return std::nullopt;
+  if (lower_case(reply->text).find("too many") != std::string::npos)
+    return HttpResponse::error(HttpStatus::kTooManyRequests, reply->text);
+  const std::string_view code = client::error_code(*reply);
+  if (code == "WRONGPASS" || code == "NOAUTH")
+    return HttpResponse::error(HttpStatus::kUnauthorized, wrong_user);
+  return HttpResponse::error(HttpStatus::kUnavailable, reply->text);
+}
+
+// `work` takes the exchange and the time of its arrival, and returns the response.
+template <typename Work>
+void submit_to(TaskPool& pool, const std::shared_ptr<Exchange>& exchange, Work work) {
+  const bool is_taken = pool.submit([exchange, work = std::move(work), begun = Clock::now()] {
+    try {
+      exchange->respond(work(*exchange, begun));
+    } catch (const std::bad_alloc&) {
+      exchange->respond(HttpResponse::error(HttpStatus::kUnavailable, "out of memory"));
+    }
+  });
+  if (!is_taken) exchange->respond(busy_response());
+}
+
+template <typename Work>
+Admission on_pool(TaskPool& pool, std::size_t most_body_bytes, Work work) {
+  return {.most_body_bytes = most_body_bytes,
+          .handle = [&pool, work = std::move(work)](const std::shared_ptr<Exchange>& exchange) {
+            submit_to(pool, exchange, work);
+          }};
+}
+
+}  // namespace
+
+Routes::Routes(redis::Server& server)
+    : server_(server),
+      guard_(server.state().settings.admin.hosts, server.state().tls != nullptr),
+      monitoring_pool_(kMonitoringThreads, kMonitoringTasks),
+      login_pool_(kLoginThreads, kLoginTasks),
+      command_pool_(kCommandThreads, kCommandTasks) {}
+
+Routes::~Routes() {
+  is_stopping_ = true;
+}
+
+Admission Routes::admit(const HttpRequest& head) {
+  if (auto admission = admit_monitoring(head)) return std::move(*admission);
+  const bool is_api = head.path.starts_with("/api/");
+  if (auto refusal = guard_.check(head, !is_api)) return answered(std::move(*refusal));
+  if (is_api) return admit_api(head);
+  const std::optional<Asset> asset = find_asset(head.path);
+  if (!asset) return refused_path();
+  if (!is_get(head)) return refused_method("GET, HEAD");
+  return answered({HttpStatus::kOk, asset->content_type, std::string(asset->content)});
+}
+
+// These hold no key and no secret, and monitoring systems reach them under any name.
+std::optional<Admission> Routes::admit_monitoring(const HttpRequest& head) {
+  if (head.path != "/healthz" && head.path != "/readyz" && head.path != "/metrics")
+    return std::nullopt;
+  if (!is_get(head)) return refused_method("GET, HEAD");
+  if (head.path == "/healthz") return answered(HttpResponse::text(HttpStatus::kOk, "ok\n"));
+  return on_pool(monitoring_pool_, 0, [this](const Exchange& exchange, Clock::time_point) {
+    if (exchange.request.path == "/metrics") return metrics();
+    const Status status = check_readiness(server_.state());
+    if (status.ok()) return HttpResponse::text(HttpStatus::kOk, "ready\n");
+    return HttpResponse::text(HttpStatus::kUnavailable, utf8_or_printable(status.message()) + "\n");
+  });
+}
+
+HttpResponse Routes::metrics() const {
+  return {HttpStatus::kOk, "text/plain; version=0.0.4; charset=utf-8",
+          metrics_text(server_.state())};
+}
+
+Admission Routes::admit_api(const HttpRequest& head) {
+  const std::string_view name = std::string_view(head.path).substr(std::size("/api/") - 1);
+  if (name == "login" || name == "logout" || name == "commands") {
+    if (head.method != "POST") return refused_method("POST");
+    // A browser sends this type to another origin only after a preflight, which fails here.
+    if (!is_json(head))
+      return refused(HttpStatus::kUnsupportedMediaType, "Content-Type must be application/json");
+  } else if (name != "session" && name != "metrics") {
+    return refused_path();
+  } else if (!is_get(head)) {
+    return refused_method("GET, HEAD");
+  }
+  if (name == "login") return admit_login();
+  const std::optional<std::string_view> token = bearer_token(head);
+  if (name == "logout") {
+    sessions_.close(token.value_or(""));
+    return {.most_body_bytes = kLargestLoginBytes,
+            .handle = [](const auto& exchange) { exchange->respond(HttpResponse::json("{}\n")); }};
+  }
+  std::optional<Credentials> credentials = token ? sessions_.find(*token) : std::nullopt;
+  if (token && !credentials)
+    return refused(HttpStatus::kUnauthorized, "the session has ended; log in again");
+  if (name == "commands") {
+    return as_user(std::move(credentials), kLargestCommandsBytes,
+                   std::bind_front(&Routes::run_commands, this));
+  }
+  if (name == "metrics")
+    return as_user(std::move(credentials), 0, [this](auto&, auto&) { return metrics(); });
+  JsonObject session;
+  session.add("user", utf8_or_printable(credentials ? credentials->user : "default"));
+  session.add("needs_password", credentials.has_value());
+  return as_user(std::move(credentials), 0, [text = session.finish() + "\n"](auto&, auto&) {
+    return HttpResponse::json(text);
+  });
+}
+
+UserLink Routes::link_for(const Exchange& exchange, Clock::time_point begun,
+                          std::optional<Credentials> credentials) {
+  return {server_, exchange.address, std::move(credentials), [this, &exchange, begun] {
+            return is_stopping_ || Clock::now() - begun >
+                                       (exchange.has_client_left ? kHalfClosedTime : kRequestTime);
+          }};
+}
+
+Admission Routes::as_user(std::optional<Credentials> credentials, std::size_t most_body_bytes,
+                          UserHandler handler) {
+  auto work = [this, credentials = std::move(credentials), handler = std::move(handler)](
+                  const Exchange& exchange, Clock::time_point begun) {
+    UserLink link = link_for(exchange, begun, credentials);
+    std::optional<HttpResponse> refusal = login_refusal(
+        link.log_in(), credentials ? "the user or its password has changed; log in again"
+                                   : "this server needs a password; log in first");
+    if (!refusal) return handler(exchange, link);
+    if (refusal->status == HttpStatus::kUnauthorized)
+      sessions_.close(bearer_token(exchange.request).value_or(""));
+    return std::move(*refusal);
+  };
+  return on_pool(command_pool_, most_body_bytes, std::move(work));
+}
+
+Admission Routes::admit_login() {
+  const auto handle = [this](const std::shared_ptr<Exchange>& exchange) {
+    std::erase_if(logins_, [](const auto& each) { return each.second.expired(); });
+    const std::string host = exchange->address.substr(0, exchange->address.rfind(':'));
+    if (logins_.count(host) >= kLoginsPerHost) {
+      return exchange->respond(HttpResponse::error(
+          HttpStatus::kTooManyRequests, "too many logins from this address; try again shortly"));
+    }
+    logins_.emplace(host, exchange);
+    submit_to(login_pool_, exchange, std::bind_front(&Routes::log_in, this));
+  };
+  return {.most_body_bytes = kLargestLoginBytes, .handle = handle};
+}
+
+HttpResponse Routes::log_in(const Exchange& exchange, Clock::time_point begun) {
+  const Result<Credentials> credentials = parse_login(exchange.request.body);
+  if (!credentials.ok()) return bad_body_response(credentials.status());
+  if (auto refusal = login_refusal(link_for(exchange, begun, *credentials).log_in(),
+                                   "wrong user or password")) {
+    return std::move(*refusal);
+  }
+  const Result<std::string> token = sessions_.open(*credentials);
+  if (!token.ok()) return failed_link_response(token.status());
+  return HttpResponse::json(R"({"token":")" + *token + "\"}\n");
+}
+
+HttpResponse Routes::run_commands(const Exchange& exchange, UserLink& link) const {
+  const Result<std::vector<CommandLine>> commands = parse_commands(exchange.request.body);
+  if (!commands.ok()) return bad_body_response(commands.status());
+  for (const CommandLine& command : *commands) {
+    const Status status = check_usable_over_http(*server_.state().commands, command);
+    if (!status.ok()) return bad_body_response(status);
+  }
+  const Result<std::vector<client::Reply>> replies = link.run(*commands);
+  if (!replies.ok()) return failed_link_response(replies.status());
+  Result<std::string> text = replies_json(*replies);
+  return text.ok() ? HttpResponse::json(std::move(*text)) : failed_link_response(text.status());
+}
+
+}  // namespace ashlar::web
