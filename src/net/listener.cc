@@ -83,6 +83,10 @@ bool is_stale_socket(EventLoop& loop, const std::string& path) {
 
 }  // namespace
 
+std::string peer_address(int descriptor) {
+  return address_text(endpoint_of(descriptor, ::getpeername));
+}
+
 void refuse(const Accepted& connection, std::string_view bytes) {
   ::send(connection.descriptor, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
   ::close(connection.descriptor);
@@ -154,7 +158,7 @@ void Listener::accept_all() {
       continue;
     }
     tune_tcp(descriptor);
-    receiver_({descriptor, address_text(endpoint_of(descriptor, ::getpeername)),
+    receiver_({descriptor, peer_address(descriptor),
                address_text(endpoint_of(descriptor, ::getsockname)), false});
   }
   wait();

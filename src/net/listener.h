@@ -12,12 +12,18 @@
 
 namespace ashlar::net {
 
+class TlsSession;
+
 struct Accepted {
   int descriptor = -1;  // nonblocking; the receiver closes it
   std::string address;  // "host:port", or "path:0" for a Unix socket
   std::string local_address;
   bool is_unix = false;
+  std::shared_ptr<TlsSession> session{};  // if a Stream has made the handshake already
 };
+
+// "host:port" of the other end of a TCP connection.
+std::string peer_address(int descriptor);
 
 // Sends `bytes` if they fit, and closes the descriptor.
 void refuse(const Accepted& connection, std::string_view bytes);

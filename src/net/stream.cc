@@ -15,15 +15,28 @@
 #include <system_error>
 
 #include "base/try.h"
+#include "net/listener.h"
+#include "net/tls_session.h"
 
 namespace ashlar::net {
 namespace {
 
 constexpr std::size_t kLongestHost = 253;
 constexpr int kConnectPollMs = 50;
+constexpr Stream::Timeout kShortestHandshakeTimeout{5000};
 
 Status stream_error(int number) {
   return Status::io_error(std::generic_category().message(number));
+}
+
+// `result` is that of recv() or send().
+Result<std::size_t> transferred(ssize_t result) {
+  if (result < 0 && errno != EAGAIN && errno != EINTR) return stream_error(errno);
+  return static_cast<std::size_t>(std::max<ssize_t>(result, 0));
+}
+
+bool has_passed(std::chrono::steady_clock::time_point deadline) {
+  return std::chrono::steady_clock::now() > deadline;
 }
 
 // Returns 0, or the number of the error.
@@ -33,7 +46,7 @@ int finish_connecting(int descriptor, Stream::Timeout timeout,
   pollfd watched{descriptor, POLLOUT, 0};
   while (::poll(&watched, 1, kConnectPollMs) <= 0) {
     if (is_cancelled()) return ECANCELED;
-    if (std::chrono::steady_clock::now() > deadline) return ETIMEDOUT;
+    if (has_passed(deadline)) return ETIMEDOUT;
   }
   int error = 0;
   socklen_t size = sizeof(error);
@@ -84,7 +97,8 @@ std::string Address::to_string() const {
 }
 
 Result<std::unique_ptr<Stream>> Stream::connect(const Address& address, Timeout timeout,
-                                                const std::function<bool()>& is_cancelled) {
+                                                const std::function<bool()>& is_cancelled,
+                                                const TlsContext* tls) {
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
@@ -108,7 +122,13 @@ Result<std::unique_ptr<Stream>> Stream::connect(const Address& address, Timeout 
     error = ::connect(descriptor, each->ai_addr, each->ai_addrlen) == 0 ? 0 : errno;
     if (error == EINPROGRESS) error = finish_connecting(descriptor, timeout, is_cancelled);
     if (error == 0 && is_connected_to_itself(descriptor)) error = ECONNREFUSED;
-    if (error == 0) return stream;
+    if (error != 0) continue;
+    if (tls == nullptr) return stream;
+    stream->session_ = TlsSession::dial(*tls, address.host);
+    const Status shaken =
+        stream->shake_hands(std::max(timeout, kShortestHandshakeTimeout), is_cancelled);
+    if (shaken.ok()) return stream;
+    return Status::io_error(failed + std::string(shaken.message()));
   }
   return Status::io_error(failed + std::generic_category().message(error));
 }
@@ -126,38 +146,81 @@ Status Stream::wait(short events, Timeout timeout) const {
   return Status::io_error("the peer was silent for " + std::to_string(timeout.count()) + " ms");
 }
 
+Status Stream::shake_hands(Timeout timeout, const std::function<bool()>& is_cancelled) {
+  using Progress = TlsSession::Progress;
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  while (true) {
+    ASHLAR_TRY_ASSIGN(const Progress progress, session_->shake_hands(descriptor_));
+    if (progress == Progress::kDone) return {};
+    if (is_cancelled()) return stream_error(ECANCELED);
+    if (has_passed(deadline)) return Status::io_error(std::string(kHandshakeTooSlow));
+    const short events = progress == Progress::kWantsInput ? POLLIN : POLLOUT;
+    static_cast<void>(wait(events, Timeout(kConnectPollMs)).ok());
+  }
+}
+
+Status Stream::accept_server(const TlsContext& tls, std::string_view refusal) {
+  const std::string address = peer_address(descriptor_);
+  session_ = TlsSession::accept(tls, refusal, true);
+  Status accepted = shake_hands(kHandshakeTime, [] { return false; });
+  if (accepted.ok()) return {};
+  session_->report(tls, accepted.message(), address);
+  ::shutdown(descriptor_, SHUT_WR);
+  const auto deadline = std::chrono::steady_clock::now() + kRefusalTime;
+  while (discard_input(descriptor_) && !has_passed(deadline)) {
+    static_cast<void>(wait(POLLIN, Timeout(kConnectPollMs)).ok());
+  }
+  return accepted;
+}
+
+Result<std::size_t> Stream::try_read(std::span<char> buffer) {
+  if (session_ != nullptr) {
+    ASHLAR_TRY_ASSIGN(const Socket::Received received, session_->read(descriptor_, buffer));
+    if (!received.has_ended) return received.bytes;
+  } else if (const ssize_t bytes = ::recv(descriptor_, buffer.data(), buffer.size(), MSG_DONTWAIT);
+             bytes != 0) {
+    return transferred(bytes);
+  }
+  return Status::io_error("the connection was closed");
+}
+
+Result<std::size_t> Stream::try_write(std::string_view bytes) const {
+  if (session_ != nullptr) return session_->write(descriptor_, bytes, false);
+  return transferred(::send(descriptor_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL));
+}
+
 Result<std::size_t> Stream::read(std::span<char> buffer, Timeout timeout) {
   while (true) {
-    const ssize_t bytes = ::recv(descriptor_, buffer.data(), buffer.size(), MSG_DONTWAIT);
-    if (bytes > 0) return static_cast<std::size_t>(bytes);
-    if (bytes == 0) return Status::io_error("the connection was closed");
-    if (errno != EAGAIN && errno != EINTR) return stream_error(errno);
+    ASHLAR_TRY_ASSIGN(const std::size_t bytes, try_read(buffer));
+    if (bytes > 0) return bytes;
     ASHLAR_TRY(wait(POLLIN, timeout));
   }
 }
 
 Status Stream::write(std::string_view bytes, Timeout timeout) {
   while (!bytes.empty()) {
-    const ssize_t sent =
-        ::send(descriptor_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (sent >= 0) {
-      bytes.remove_prefix(static_cast<std::size_t>(sent));
-    } else if (errno == EAGAIN || errno == EINTR) {
-      ASHLAR_TRY(wait(POLLOUT, timeout));
-    } else {
-      return stream_error(errno);
-    }
+    ASHLAR_TRY_ASSIGN(const std::size_t sent, try_write(bytes));
+    bytes.remove_prefix(sent);
+    if (sent == 0) ASHLAR_TRY(wait(POLLOUT, timeout));
   }
   return {};
 }
 
 std::size_t Stream::write_some(std::string_view bytes) const {
-  const ssize_t sent = ::send(descriptor_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-  return sent < 0 ? 0 : static_cast<std::size_t>(sent);
+  return try_write(bytes).value_or(0);
 }
 
 bool Stream::has_input(Timeout timeout) const {
-  return wait(POLLIN, timeout).ok();
+  if (session_ == nullptr) return wait(POLLIN, timeout).ok();
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  // A readable socket may hold only a part of a record, or a message of TLS itself.
+  for (Timeout left = timeout; session_->has_pending() || wait(POLLIN, left).ok();) {
+    if (session_->has_input(descriptor_)) return true;
+    if (timeout == kNoTimeout) continue;
+    left = std::chrono::ceil<Timeout>(deadline - std::chrono::steady_clock::now());
+    if (left.count() <= 0) break;
+  }
+  return false;
 }
 
 void Stream::fail_unless_acknowledged_within(Timeout timeout) const {

@@ -9,10 +9,14 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "ashlar/result.h"
 
 namespace ashlar::net {
+
+class TlsContext;
+class TlsSession;
 
 struct Address {
   // "host:port" or "[IPv6]:port". kInvalidArgument says what is wrong.
@@ -34,19 +38,29 @@ class Stream {
   static constexpr Timeout kNoTimeout{-1};
 
   // Gives up within 50 ms after `is_cancelled` becomes true, unless it is resolving a name.
+  // With `tls`, the server's certificate must verify and name the address's host. The handshake has
+  // the same timeout again, but at least 5 s. If the server refuses this side's certificate, the
+  // first read may be the call that fails.
   static Result<std::unique_ptr<Stream>> connect(const Address& address, Timeout timeout,
-                                                 const std::function<bool()>& is_cancelled);
-  // Takes over a nonblocking descriptor.
-  explicit Stream(int descriptor) : descriptor_(descriptor) {}
+                                                 const std::function<bool()>& is_cancelled,
+                                                 const TlsContext* tls = nullptr);
+  // Takes over a nonblocking descriptor, and any TLS that is established on it.
+  explicit Stream(int descriptor, std::shared_ptr<TlsSession> session = nullptr)
+      : descriptor_(descriptor), session_(std::move(session)) {}
   ~Stream();
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
+
+  // Accepts a handshake from another server, whose certificate must verify. A caller that does not
+  // speak TLS is sent `refusal`. Call it before the first read or write.
+  Status accept_server(const TlsContext& tls, std::string_view refusal);
 
   // Waits for at least one byte.
   Result<std::size_t> read(std::span<char> buffer, Timeout timeout);
   // The timeout is for each part that the peer takes.
   Status write(std::string_view bytes, Timeout timeout = kNoTimeout);
-  // What the socket takes at once; 0 also after an error.
+  // What the socket takes at once; 0 also after an error. With TLS, the next write must begin with
+  // the rest.
   std::size_t write_some(std::string_view bytes) const;
   // Whether a read would return or fail, after waiting at most so long.
   bool has_input(Timeout timeout) const;
@@ -54,13 +68,20 @@ class Stream {
   void fail_unless_acknowledged_within(Timeout timeout) const;
   // Another descriptor of the socket, which the caller closes.
   Result<int> duplicate() const;
+  // Null without TLS. Whoever uses a duplicate needs it.
+  const std::shared_ptr<TlsSession>& session() const { return session_; }
   // Makes present and later reads and writes fail.
   void shut_down();
 
  private:
   Status wait(short events, Timeout timeout) const;
+  Status shake_hands(Timeout timeout, const std::function<bool()>& is_cancelled);
+  // These return 0 instead of waiting.
+  Result<std::size_t> try_read(std::span<char> buffer);
+  Result<std::size_t> try_write(std::string_view bytes) const;
 
   const int descriptor_;
+  std::shared_ptr<TlsSession> session_;
 };
 
 }  // namespace ashlar::net
