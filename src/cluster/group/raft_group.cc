@@ -25,6 +25,7 @@ RaftGroup::RaftGroup(Parts parts, std::shared_ptr<Replica> replica, Applier* app
       reads_(parts_.context.env.random()),
       term_(log_->record().term),
       eager_term_(is_eager ? term_ : UINT64_MAX) {
+  replica_->raft_progress.term = term_;
   if (applier_ == nullptr) return;
   const auto applied = [this] {
     ShardState state = replica_->state();
@@ -186,7 +187,11 @@ void RaftGroup::truncate_log() {
 }
 
 void RaftGroup::note_role(const raft::Ready& ready) {
+  Replica::RaftProgress& progress = replica_->raft_progress;
+  progress.term.store(ready.term, std::memory_order_relaxed);
+  progress.commit_index.store(ready.commit, std::memory_order_relaxed);
   if (ready.leader != leader_ && ready.leader != 0) {
+    ++progress.leader_changes;
     parts_.context.server.log(LogLevel::kInfo, "leader elected",
                               {{"group", folder_name_of(replica_->group)},
                                {"node", std::to_string(node_of(ready.leader))},

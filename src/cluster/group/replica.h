@@ -29,6 +29,12 @@ class Replica final : public CommitRelay {
     std::function<void(ReadCallback)> confirm_lead;
     std::function<void()> changed;  // something that the node's report shows
   };
+  // For monitoring. The Raft loop writes it.
+  struct RaftProgress {
+    std::atomic<uint64_t> term{0};
+    std::atomic<uint64_t> commit_index{0};
+    std::atomic<uint64_t> leader_changes{0};
+  };
 
   Replica(const NodeContext& context, GroupId group_id, ReplicaId replica_id, Hooks hooks);
   ~Replica() override;
@@ -65,6 +71,7 @@ class Replica final : public CommitRelay {
   const ReplicaId id;
   const std::shared_ptr<redis::Shard> shard = std::make_shared<redis::Shard>();
   Leadership leadership;
+  RaftProgress raft_progress;
   // An error suggests damage, so the steward verifies the database.
   std::atomic<bool> is_suspect{false};
   // The sequence of the present term's first commit.
