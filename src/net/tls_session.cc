@@ -1,5 +1,7 @@
 #include "net/tls_session.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -231,7 +233,13 @@ Result<TlsSession::Progress> TlsSession::shake_hands(int descriptor) {
   ASHLAR_TRY(explain_stop(result));
   if (!wire_->unsent.empty()) return Progress::kWantsOutput;
   has_pending_ = SSL_has_pending(ssl_) == 1;
-  if (result == 1) return Progress::kDone;
+  if (result == 1) {
+    // Nothing answers the client's last message, and Nagle's algorithm would hold its first request
+    // until the delayed acknowledgement.
+    const int on = 1;
+    ::setsockopt(descriptor, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on));
+    return Progress::kDone;
+  }
   if (!wire_->has_ended) return Progress::kWantsInput;
   return failure_ = Status::io_error("the connection was closed during the TLS handshake");
 }
@@ -254,6 +262,7 @@ Result<Socket::Received> TlsSession::read(int descriptor, std::span<char> buffer
     filled += bytes;
     has_pending_ = result == 1 && SSL_has_pending(ssl_) == 1;
   } while (result == 1 && filled < buffer.size() && (has_pending_ || wire_->receives_left > 0));
+  wire_->flush();  // such as the refusal of a renegotiation
   const bool is_broken = !explain_stop(result).ok();
   if (filled == 0 && is_broken) return failure_;
   const bool has_ended = result != 1 && wire_->has_ended;
