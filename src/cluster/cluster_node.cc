@@ -121,8 +121,8 @@ void ClusterNode::attach(const redis::ServerParts& parts) {
       std::make_unique<NodeContext>(parts, server, *env_, identity_, *directory_, *log_store_,
                                     MemoryShares(server.settings.memory.value_or(0)));
   steward_ = std::make_unique<Steward>(*context_);
-  dialer_ = std::make_unique<Dialer>(server.settings.cluster.secret, &identity_, directory_.get(),
-                                     [this] { note_removal(); });
+  dialer_ = std::make_unique<Dialer>(server.settings.cluster.secret, server.tls.get(), &identity_,
+                                     directory_.get(), [this] { note_removal(); });
   client_ = std::make_unique<ShardClient>(dialer_.get(), directory_.get());
   view_ = std::make_unique<ClusterView>(*context_, *client_);
   router_ = std::make_unique<SlotRouter>(view_.get());
@@ -184,7 +184,8 @@ Status ClusterNode::start() {
   }
   formation_ = std::make_unique<Formation>(&settings, dialer_.get(), identity_, std::move(seeds));
   service_ = std::make_unique<PeerService>(view_.get(), formation_.get());
-  listener_ = std::make_unique<PeerListener>(settings.cluster.secret, context_->server.log,
+  listener_ = std::make_unique<PeerListener>(settings.cluster.secret, context_->server.tls.get(),
+                                             context_->server.log,
                                              std::bind_front(&PeerService::serve, service_.get()));
   ASHLAR_TRY(listener_->listen(settings.bind, settings.cluster.port));
   if (identity_.cluster != 0) return run_as(identity_);

@@ -25,6 +25,7 @@ Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& f
   if (hello.purpose == Purpose::kClient) {
     net::Accepted connection = from;
     ASHLAR_TRY_ASSIGN(connection.descriptor, peer.stream->duplicate());
+    connection.session = peer.stream->session();
     context.parts.adopt_peer(std::move(connection));
     return {};
   }

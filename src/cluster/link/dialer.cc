@@ -6,9 +6,10 @@
 
 namespace ashlar::cluster {
 
-Dialer::Dialer(std::string secret, const Identity* identity, const Directory* directory,
-               std::function<void()> on_removed)
+Dialer::Dialer(std::string secret, const net::TlsContext* tls, const Identity* identity,
+               const Directory* directory, std::function<void()> on_removed)
     : secret_(std::move(secret)),
+      tls_(tls),
       identity_(*identity),
       directory_(*directory),
       on_removed_(std::move(on_removed)) {}
@@ -16,7 +17,8 @@ Dialer::Dialer(std::string secret, const Identity* identity, const Directory* di
 Result<Dialer::Connection> Dialer::dial(const net::Address& address, Hello hello) {
   constexpr std::chrono::milliseconds kConnectTimeout{1000};
   ASHLAR_TRY_ASSIGN(
-      auto stream, net::Stream::connect(address, kConnectTimeout, [this] { return is_stopped(); }));
+      auto stream,
+      net::Stream::connect(address, kConnectTimeout, [this] { return is_stopped(); }, tls_));
   Connection connection{std::make_unique<Peer>(std::move(stream)), {}};
   {
     const Locked lock(mutex_);

@@ -23,9 +23,9 @@ class Dialer {
   };
 
   // `identity` is used only for nodes, and must not change after the first. `on_removed` is called
-  // when a node says that this one was removed.
-  Dialer(std::string secret, const Identity* identity, const Directory* directory,
-         std::function<void()> on_removed);
+  // when a node says that this one was removed. `tls` may be null.
+  Dialer(std::string secret, const net::TlsContext* tls, const Identity* identity,
+         const Directory* directory, std::function<void()> on_removed);
 
   Result<Connection> dial(const net::Address& address, Hello hello);
   // kNotFound for a node that is unknown or removed.
@@ -37,6 +37,7 @@ class Dialer {
 
  private:
   const std::string secret_;
+  const net::TlsContext* const tls_;
   const Identity& identity_;
   const Directory& directory_;
   const std::function<void()> on_removed_;

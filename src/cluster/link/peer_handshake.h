@@ -6,7 +6,8 @@
 //   callee  kProof   HMAC-SHA256(secret, "callee", Hello, nonce)
 //   callee  kAnswer, or kError if it refuses
 //
-// The secret never crosses the network, and what follows is not encrypted.
+// The secret never crosses the network. With TLS, its handshake comes first; without, what follows
+// is not encrypted.
 #pragma once
 
 #include <chrono>

@@ -14,10 +14,21 @@ namespace {
 constexpr std::size_t kMostUnproved = 64;
 constexpr uint64_t kRefusalLogIntervalNs = 1'000'000'000;
 
+// In the form that a node without TLS can read, and then logs.
+std::string refusal_of_plain_node() {
+  std::string bytes;
+  replication::ChannelWriter channel([&](std::string_view part) {
+    bytes.append(part);
+    return Status();
+  });
+  return channel.send_error(Status::io_error("this port requires TLS")).ok() ? bytes : "";
+}
+
 }  // namespace
 
-PeerListener::PeerListener(std::string secret, redis::Log log, Serve serve)
-    : secret_(std::move(secret)), log_(std::move(log)), serve_(std::move(serve)) {}
+PeerListener::PeerListener(std::string secret, const net::TlsContext* tls, redis::Log log,
+                           Serve serve)
+    : secret_(std::move(secret)), tls_(tls), log_(std::move(log)), serve_(std::move(serve)) {}
 
 PeerListener::~PeerListener() {
   loop_.stop();
@@ -68,6 +79,8 @@ void PeerListener::run(Peer& peer, const net::Accepted& from, Connection* connec
   pthread_setname_np(pthread_self(), "ashlar-peer-in");
   Status ended;
   try {
+    // The context logs a failure.
+    if (tls_ != nullptr && !peer.stream->accept_server(*tls_, refusal_of_plain_node()).ok()) return;
     const Result<Hello> hello = peer.greet(secret_);
     connection->is_proved = hello.ok();
     ended = hello.ok() ? serve_(peer, *hello, from) : hello.status();

@@ -24,7 +24,8 @@ class PeerListener {
   // Serves a connection after its proof, and must send kAnswer first. An error goes to the caller.
   using Serve = std::function<Status(Peer& peer, const Hello& hello, const net::Accepted& from)>;
 
-  PeerListener(std::string secret, redis::Log log, Serve serve);
+  // `tls` may be null.
+  PeerListener(std::string secret, const net::TlsContext* tls, redis::Log log, Serve serve);
   // Breaks the connections, and waits for their threads.
   ~PeerListener();
 
@@ -42,6 +43,7 @@ class PeerListener {
   void run(Peer& peer, const net::Accepted& from, Connection* connection);
 
   const std::string secret_;
+  const net::TlsContext* const tls_;
   const redis::Log log_;
   const Serve serve_;
   std::atomic<uint64_t> last_logged_ns_{0};

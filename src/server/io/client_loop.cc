@@ -26,8 +26,8 @@ ClientLoop::ClientLoop(const Parts& parts)
                parts.pubsub,
                parts.memory,
                [this](const ClientPointer& client) { dispatch(client); },
-               [this](uint64_t client_id) { connection_count_ -= connections_.erase(client_id); }} {
-}
+               [this](uint64_t client_id) { connection_count_ -= connections_.erase(client_id); },
+               handshake_failure_log(parts.server.log)} {}
 
 ClientLoop::~ClientLoop() {
   join();
@@ -83,9 +83,8 @@ void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, bool is_peer)
   client->home = &mailbox_;
   client->shard = parts_.server.shard;
   ++connection_count_;
-  events_.post([this, client = std::move(client)] {
-    const auto connection =
-        std::make_shared<Connection>(context_, client->record->descriptor, client);
+  events_.post([this, client = std::move(client), session = std::move(accepted.session)] {
+    const auto connection = std::make_shared<Connection>(context_, client, session);
     connections_.emplace(client->id, connection);
     parts_.server.clients.add(client->record);
     is_stopping_ ? connection->stop() : connection->advance();

@@ -10,6 +10,7 @@
 
 #include "net/listener.h"
 #include "server/io/connection.h"
+#include "server/io/refusals.h"
 #include "server/run/workers.h"
 
 namespace ashlar::redis {
@@ -38,6 +39,7 @@ class ClientLoop {
 
   // The connection counts at once, and is served soon.
   void adopt(net::Accepted accepted, uint64_t client_id, bool is_peer = false);
+  Refuser& refuser() { return refuser_; }
   // Ends the subscriptions of a client, if the caller is this loop and the client is its.
   void unsubscribe(uint64_t client_id);
 
@@ -57,6 +59,7 @@ class ClientLoop {
 
   const Parts parts_;
   net::EventLoop events_;
+  Refuser refuser_{&events_, parts_.server.tls.get()};
   Mailbox mailbox_;
   const ConnectionContext context_;
   std::atomic<std::size_t> connection_count_{0};

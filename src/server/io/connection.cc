@@ -21,10 +21,21 @@ constexpr std::chrono::milliseconds kStallTime{100};
 constexpr std::chrono::milliseconds kLingerTime{500};
 constexpr uint64_t kSecondNs = 1'000'000'000;
 
+net::Socket socket_for(const ConnectionContext& context, const ClientRecord& record,
+                       std::shared_ptr<net::TlsSession> session) {
+  if (session != nullptr) return {context.loop, record.descriptor, std::move(session)};
+  return {context.loop, record.descriptor, record.is_unix ? nullptr : context.server.tls.get()};
+}
+
 }  // namespace
 
-Connection::Connection(const ConnectionContext& context, int descriptor, ClientPointer client)
-    : context_(context), client_(std::move(client)), socket_(context.loop, descriptor) {}
+Connection::Connection(const ConnectionContext& context, ClientPointer client,
+                       std::shared_ptr<net::TlsSession> session)
+    : context_(context),
+      client_(std::move(client)),
+      socket_(socket_for(context, *client_->record, std::move(session))) {
+  client_->socket = &socket_;
+}
 
 void Connection::on_readable() {
   is_reading_ = false;
@@ -34,6 +45,9 @@ void Connection::on_readable() {
   const std::optional<net::Socket::Received> received = socket_.read(buffer);
   if (!received) return abort();
   if (received->has_ended) {
+    if (received->was_tls) {
+      context_.report_handshake(client_->record->address, "this port does not use TLS");
+    }
     has_input_ended_ = true;
     note_hang_up();
   } else if (!is_lingering_) {
@@ -78,7 +92,10 @@ void Connection::receive(Notice& notice) {
 void Connection::advance() {
   if (is_closed_) return;
   if (!is_away_ && !is_lingering_) serve();
-  if (!is_away_ && client_->is_handed_over) return abort();
+  if (!is_away_ && client_->is_handed_over) {
+    socket_.release();
+    return abort();
+  }
   flush();
   if (is_closed_) return;
   if (!is_away_ && has_work()) {

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "net/socket.h"
+#include "net/tls.h"
 #include "server/io/client_memory.h"
 #include "server/io/output_queue.h"
 #include "server/io/request_buffer.h"
@@ -27,6 +28,8 @@ struct ConnectionContext {
   std::function<void(const ClientPointer& client)> dispatch;
   // The connection has ended, and no other thread holds its client.
   std::function<void(uint64_t client_id)> forget;
+  // For TLS clients on a plain port.
+  net::TlsContext::Reporter report_handshake;
 };
 
 // Backpressure: requests do not run while many replies are unsent, and the socket is not read while
@@ -36,7 +39,9 @@ struct ConnectionContext {
 // Threads: its event loop.
 class Connection final : public net::SocketEvents, public std::enable_shared_from_this<Connection> {
  public:
-  Connection(const ConnectionContext& context, int descriptor, ClientPointer client);
+  // Takes over the descriptor in the client's record. `session`: see net::Accepted.
+  Connection(const ConnectionContext& context, ClientPointer client,
+             std::shared_ptr<net::TlsSession> session);
 
   Client& client() { return *client_; }
 

@@ -131,8 +131,10 @@ void PrimaryLink::work() {
 }
 
 Result<std::shared_ptr<net::Stream>> PrimaryLink::connect() {
-  ASHLAR_TRY_ASSIGN(auto stream, net::Stream::connect(primary_, kConnectTimeout,
-                                                      [this] { return is_stopping_.load(); }));
+  ASHLAR_TRY_ASSIGN(auto stream,
+                    net::Stream::connect(
+                        primary_, kConnectTimeout, [this] { return is_stopping_.load(); },
+                        parts_.server.tls.get()));
   const std::lock_guard lock(mutex_);
   if (is_stopping_) return Status::aborted("the link was closed");
   stream_ = std::move(stream);
@@ -160,8 +162,12 @@ Status PrimaryLink::shake_hands(net::Stream& stream) {
   }
   if (password.empty()) password = server.settings.primary_password;
   if (password.empty()) password = server.settings.password;
-  Status greeted =
-      password.empty() ? Status() : send_command(stream, {"AUTH", password}, timeout());
+  Status greeted;
+  if (const std::string& user = server.settings.primary_user; !user.empty()) {
+    greeted = send_command(stream, {"AUTH", user, password}, timeout());
+  } else if (!password.empty()) {
+    greeted = send_command(stream, {"AUTH", password}, timeout());
+  }
   // A primary without a password answers ERR.
   if (!greeted.message().starts_with("ERR AUTH")) ASHLAR_TRY(greeted);
   const Position position = own_position(shard_.engine());

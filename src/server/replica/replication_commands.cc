@@ -1,11 +1,10 @@
 #include "server/replica/replication_commands.h"
 
-#include <fcntl.h>
-
 #include <functional>
 #include <utility>
 
 #include "feed/token.h"
+#include "net/socket.h"
 
 namespace ashlar::redis::replication_commands {
 namespace {
@@ -154,9 +153,9 @@ Result<SyncRequest> parse_sync(const Replication& replication, const Call& call)
 Status sync(Replication* replication, Call& call) {
   ASHLAR_TRY_ASSIGN(const SyncRequest request, parse_sync(*replication, call));
   Client& client = client_of(call);
-  const int descriptor = ::fcntl(client.record->descriptor, F_DUPFD_CLOEXEC, 0);
-  if (descriptor < 0) return command_error("ERR the server has no file descriptor left");
-  ASHLAR_TRY(replication->replicas().add(std::make_shared<net::Stream>(descriptor), request));
+  Result<std::unique_ptr<net::Stream>> stream = client.socket->share();
+  if (!stream.ok()) return command_error("ERR " + std::string(stream.status().message()));
+  ASHLAR_TRY(replication->replicas().add(std::move(*stream), request));
   client.is_closing = client.is_handed_over = true;
   return {};
 }
