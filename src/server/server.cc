@@ -115,6 +115,7 @@ Status Server::Parts::open_shard() {
 Status Server::Parts::open() {
   if (state.settings.tls.is_enabled()) {
     ASHLAR_TRY_ASSIGN(state.tls, net::TlsContext::load(state.settings.tls));
+    state.tls->report_failures_to(handshake_failure_log(state.log));
   }
   ASHLAR_TRY_ASSIGN(state.users, Users::load(state.settings));
   ASHLAR_TRY(open_shard());
@@ -243,7 +244,7 @@ std::size_t Server::Parts::connection_count() const {
 void Server::Parts::accept(net::Accepted accepted) {
   if (connection_count() >= std::min(state.tunables.max_clients.load(), client_descriptors)) {
     ++state.counters.rejected_connections;
-    return net::refuse(accepted, "-ERR max number of clients reached\r\n");
+    return loops.front()->refuser().refuse(accepted, "-ERR max number of clients reached\r\n");
   }
   ++state.counters.connections;
   const uint64_t id = state.clients.new_id();

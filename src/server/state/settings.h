@@ -61,7 +61,7 @@ struct Settings {
   std::string password{};
   std::string users_file{};
   bool allows_remote_without_password = false;
-  net::TlsSettings tls{};
+  net::TlsSettings tls{.accepts = true};
   AdminSettings admin{};
   // Starts as a replica of this server.
   std::optional<net::Address> primary{};
