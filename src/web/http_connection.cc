@@ -14,11 +14,21 @@ constexpr std::size_t kSlowestBytesPerSecond = std::size_t{256} << 10;
 constexpr std::chrono::seconds kKeepAliveTime{75};
 constexpr std::chrono::seconds kHttpLingerTime{2};
 
+std::string_view plain_http_refusal() {
+  static const HttpResponse kResponse =
+      HttpResponse::error(HttpStatus::kBadRequest, "this port requires TLS; use https://");
+  static const std::string kBytes = kResponse.head(false) + kResponse.body;
+  return kBytes;
+}
+
 }  // namespace
 
 HttpConnection::HttpConnection(net::EventLoop& loop, const net::Accepted& accepted,
-                               const net::TlsContext* /*tls*/, Owner& owner)
-    : loop_(loop), owner_(owner), socket_(loop, accepted.descriptor), address_(accepted.address) {}
+                               const net::TlsContext* tls, Owner& owner)
+    : loop_(loop),
+      owner_(owner),
+      socket_(loop, accepted.descriptor, tls, plain_http_refusal()),
+      address_(accepted.address) {}
 
 void HttpConnection::enter(Phase phase) {
   phase_ = phase;
@@ -92,7 +102,7 @@ void HttpConnection::parse() {
 
 void HttpConnection::admit() {
   admission_ = owner_.admit(parser_->request());
-  if (admission_.response && parser_->has_body()) return refuse(std::move(*admission_.response));
+  if (admission_.response && parser_->has_body()) return refuse(*admission_.response);
   parser_->allow_body(admission_.most_body_bytes);
   enter(Phase::kBody);
   if (!parser_->has_body() || !parser_->request().field("expect")) return;
@@ -106,7 +116,7 @@ void HttpConnection::start_work() {
   exchange->request = parser_->take_request();
   keeps_alive_ = exchange->request.keeps_alive;
   wants_only_head_ = exchange->request.method == "HEAD";
-  if (admission_.response) return send(std::move(*admission_.response));
+  if (admission_.response) return send(*admission_.response);
   if (!owner_.may_start_work()) return send(busy_response());
   enter(Phase::kWorking);
   working_bytes_ = exchange->request.body.size();
@@ -114,27 +124,28 @@ void HttpConnection::start_work() {
   exchange->address = address_;
   exchange->has_client_left = has_input_ended_;
   exchange->respond = [&loop = loop_, connection = weak_from_this()](HttpResponse response) {
-    loop.post([connection, response = std::move(response)]() mutable {
+    loop.post([connection, response = std::move(response)] {
       const auto self = connection.lock();
-      if (self != nullptr && self->is_working()) self->send(std::move(response));
+      if (self != nullptr && self->is_working()) self->send(response);
     });
   };
-  admission_.handle(exchange);
+  std::exchange(admission_.handle, nullptr)(exchange);
 }
 
 // What follows in the input cannot be told from the rest of this request.
-void HttpConnection::refuse(HttpResponse response) {
+void HttpConnection::refuse(const HttpResponse& response) {
   wants_only_head_ = parser_->request().method == "HEAD";
   keeps_alive_ = false;
-  parser_.reset();
-  send(std::move(response));
+  const std::unique_ptr<HttpParser> parser = std::move(parser_);  // it may own the response
+  send(response);
 }
 
-void HttpConnection::send(HttpResponse response) {
+void HttpConnection::send(const HttpResponse& response) {
   enter(Phase::kSending);
   working_bytes_ = 0;
   output_.append(response.head(keeps_alive_));
   if (!wants_only_head_) output_.append(response.body);
+  admission_.response.reset();  // after its last use: it may be `response`
   flush();
   if (phase_ == Phase::kSending) owner_.on_growth(*this);
 }

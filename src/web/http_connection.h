@@ -83,8 +83,8 @@ class HttpConnection final : public net::SocketEvents,
   void parse();
   void admit();
   void start_work();
-  void refuse(HttpResponse response);
-  void send(HttpResponse response);
+  void refuse(const HttpResponse& response);
+  void send(const HttpResponse& response);
   void flush();
   void finish_response();
 

@@ -89,8 +89,6 @@ std::optional<HttpResponse> login_refusal(const Result<client::Reply>& reply,
                                           std::string_view wrong_user) {
   if (!reply.ok()) return failed_link_response(reply.status());
   if (!client::is_error(*reply)) return std::nullopt;
-  if (lower_case(reply->text).find("too many") != std::string::npos)
-    return HttpResponse::error(HttpStatus::kTooManyRequests, reply->text);
   const std::string_view code = client::error_code(*reply);
   if (code == "WRONGPASS" || code == "NOAUTH")
     return HttpResponse::error(HttpStatus::kUnauthorized, wrong_user);

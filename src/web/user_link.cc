@@ -98,7 +98,8 @@ Result<client::Reply> UserLink::connect(const std::string& address) {
     stream = std::make_unique<net::Stream>(descriptor);
   } else {
     ASHLAR_TRY_ASSIGN(const net::Address node, net::Address::parse(address));
-    ASHLAR_TRY_ASSIGN(stream, net::Stream::connect(node, kNodeConnectTime, is_cancelled_));
+    ASHLAR_TRY_ASSIGN(stream, net::Stream::connect(node, kNodeConnectTime, is_cancelled_,
+                                                   server_.state().tls.get()));
   }
   auto connection = std::make_unique<client::Connection>(
       std::move(stream), address.empty() ? "this server" : address,
