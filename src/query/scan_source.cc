@@ -12,7 +12,10 @@ class ScanSource : public RowSource {
     const QuerySpec& spec = context.spec;
     CursorBounds bounds{spec.prefix, end_of_prefix(spec.prefix)};
     bounds.user_keys = true;
-    if (context.order == RowOrder::kByKey && spec.after) bounds.from = spec.after->key + '\0';
+    // A client can forge a token, so its key may be outside the prefix.
+    if (context.order == RowOrder::kByKey && spec.after && spec.after->key >= spec.prefix) {
+      bounds.from = spec.after->key + '\0';
+    }
     cursor_ = context.moment.new_cursor(std::move(bounds));
   }
 
