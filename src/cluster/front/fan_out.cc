@@ -187,6 +187,13 @@ Words with_arguments(Words words, redis::Arguments arguments) {
   return words;
 }
 
+Words with_visible_keys(const redis::Call& call, Words command) {
+  const redis::KeyFilter filter = call.visible_keys();
+  if (!filter.shows_all())
+    command.insert(command.begin(), {"ASH.PART", "VISIBLE", filter.encode()});
+  return command;
+}
+
 SlotRange slots_of_prefix(std::string_view prefix) {
   const std::size_t open = prefix.find('{');
   const std::size_t close = prefix.find('}', open);

@@ -303,6 +303,20 @@ Status backup(const ClusterView& view, Call& call) {
   return {};
 }
 
+// An encoded KeyFilter, and a command that only reads.
+Status visible(const ClusterView& view, Call& call) {
+  const redis::KeyFilter filter = redis::KeyFilter::decode(call.args[2]);
+  const redis::Arguments arguments = call.args.subspan(3);
+  const redis::Command* const command = view.context.server.commands->resolve(arguments);
+  if (command == nullptr || !command->accepts_count(arguments.size()) ||
+      !command->has(redis::kRead) || command->has(redis::kWrite | redis::kNoScript)) {
+    return redis::syntax_error();
+  }
+  Call inner{*command,     arguments,    call.reply, call.store, call.database,
+             call.session, call.effects, nullptr,    &filter};
+  return command->handler(inner);
+}
+
 Status ready(Call& call) {
   call.reply.ok();
   return {};
@@ -326,6 +340,8 @@ void add_part_commands(redis::CommandTable* table, const ClusterView* view) {
                           "Internal: counts or lists the keys of a slot."},
                          {"ash.part|backup", 2, kScan, kNoKeys, with_view(view, run::backup),
                           "Internal: backs up the shard."},
+                         {"ash.part|visible", -4, kScan, kNoKeys, with_view(view, run::visible),
+                          "Internal: runs a read on the keys that a user may see."},
                          {"ash.part|ready", 2, kPart | redis::kRead, kNoKeys, run::ready,
                           "Internal: checks that the shard is served."}});
 }

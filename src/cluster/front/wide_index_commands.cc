@@ -55,8 +55,7 @@ Result<std::vector<IndexInfo>> list_indexes(const FanOut& fan_out) {
 
 Status list(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, list_indexes(FanOut(&view, &call)));
-  call.reply.array(indexes.size());
-  for (const IndexInfo& index : indexes) steps::reply_index(call.reply, index);
+  steps::reply_indexes(call, indexes);
   return {};
 }
 

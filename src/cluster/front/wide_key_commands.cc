@@ -19,7 +19,7 @@ using Answers = std::vector<FanOut::Answer>;
 Result<Answers> read_led(const ClusterView& view, const Call& call) {
   const FanOut fan_out(&view, &call);
   ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
-  return fan_out.read(led, with_arguments({}, call.args));
+  return fan_out.read(led, with_visible_keys(call, with_arguments({}, call.args)));
 }
 
 // Of SCAN and the flushes. Some clients, such as redis-py, take a leader for a replica if it is
@@ -107,12 +107,14 @@ struct ScanState {
 };
 
 // Takes a page of the last part. A cursor stands for a key, so it serves both halves of a split.
-Status scan_part(const FanOut& fan_out, Words words, ScanState* state,
+Status scan_part(const FanOut& fan_out, const Call& call, ScanState* state,
                  std::vector<std::string>* names) {
   const ScanState::Part part = state->parts.back();
   state->parts.pop_back();
+  Words words = with_arguments({}, call.args);
   words[1] = std::to_string(part.cursor);
-  ASHLAR_TRY_ASSIGN(Answers answers, fan_out.read({part.slots}, words));
+  ASHLAR_TRY_ASSIGN(Answers answers,
+                    fan_out.read({part.slots}, with_visible_keys(call, std::move(words))));
   for (FanOut::Answer& answer : answers) {
     std::vector<redis::ReplyValue>& page = answer.reply.items;
     if (page.size() != 2) return unexpected_reply();
@@ -135,7 +137,7 @@ Status scan(const ClusterView& view, redis::ScanCursors& cursors, Call& call) {
   std::vector<std::string> names;
   // A page goes on into the next shard while it is short.
   for (bool goes_on = !state.parts.empty(); goes_on;) {
-    ASHLAR_TRY(scan_part(fan_out, with_arguments({}, call.args), &state, &names));
+    ASHLAR_TRY(scan_part(fan_out, call, &state, &names));
     goes_on = !state.parts.empty() && state.parts.back().cursor == 0 &&
               names.size() < asked.count &&
               call.allowance().memory_used() < call.allowance().memory_limit() / 4;

@@ -101,6 +101,17 @@ std::string to_lower(std::string_view text) {
   return lower;
 }
 
+std::vector<std::string_view> split_words(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r";
+  std::vector<std::string_view> words;
+  for (std::size_t begin = text.find_first_not_of(kBlanks); begin != std::string_view::npos;) {
+    const std::size_t end = text.find_first_of(kBlanks, begin);
+    words.push_back(text.substr(begin, end - begin));
+    begin = text.find_first_not_of(kBlanks, end);
+  }
+  return words;
+}
+
 Result<int64_t> integer_argument(std::string_view text, std::string_view error) {
   if (const std::optional<int64_t> value = parse_integer(text)) return *value;
   return error_or(error, "ERR value is not an integer or out of range");
@@ -154,6 +165,16 @@ bool matches_pattern(std::string_view pattern, std::string_view text, bool ignor
 Result<bool> matches_pattern(std::string_view pattern, std::string_view text,
                              Allowance& allowance) {
   return match(pattern, text, false, allowance);
+}
+
+bool matches_all_with_prefix(std::string_view pattern, std::string_view prefix) {
+  // A star may also be quoted, or be inside brackets.
+  bool ends_with_star = false;
+  for (std::size_t at = 0; at < pattern.size();) {
+    ends_with_star = pattern[at] == '*';
+    matches_element(pattern, &at, '\0', false);
+  }
+  return ends_with_star && matches_pattern(pattern, prefix);
 }
 
 Result<uint64_t> cursor_argument(std::string_view text) {

@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "ashlar/result.h"
 #include "types/allowance.h"
@@ -17,6 +18,8 @@ using Arguments = std::span<const std::string_view>;
 // Compares without regard to case. `word` is in lower case.
 bool is_word(std::string_view argument, std::string_view word);
 std::string to_lower(std::string_view text);
+// The parts between spaces, tabs and carriage returns. None is empty.
+std::vector<std::string_view> split_words(std::string_view text);
 
 // `error` replaces the usual text, and begins with its code.
 Result<int64_t> integer_argument(std::string_view text, std::string_view error = {});
@@ -36,6 +39,8 @@ Result<uint64_t> timeout_in_milliseconds(std::string_view text);
 bool matches_pattern(std::string_view pattern, std::string_view text, bool ignore_case = false);
 // The same for a client's pattern and data of any length: it spends from the allowance as it goes.
 Result<bool> matches_pattern(std::string_view pattern, std::string_view text, Allowance& allowance);
+// Whether the pattern matches the prefix and ends with a star, and so matches all that follows.
+bool matches_all_with_prefix(std::string_view pattern, std::string_view prefix);
 
 // The arguments of SCAN, HSCAN, SSCAN and ZSCAN.
 struct ScanArguments {

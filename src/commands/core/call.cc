@@ -28,6 +28,11 @@ Status Call::keep_going() const {
   return reply.overflowed() ? reply_too_large() : allowance().spend();
 }
 
+KeyFilter Call::visible_keys() const {
+  if (filter != nullptr) return *filter;
+  return session.is_restricted ? session.access->visible_keys(*this) : KeyFilter();
+}
+
 Status run_atomically(Call& call, const std::function<bool()>& was_cut_short) {
   const std::size_t position = call.reply.position();
   const std::size_t messages = call.effects.messages.size();
@@ -51,7 +56,9 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   const std::size_t memory_used = outer.allowance().memory_used();
   const Status* const refusal = outer.session.write_refusal;
   const bool is_refused = refusal != nullptr && command.has(kWrite) && !command.has(kScript);
-  Status status = is_refused ? *refusal : Status();
+  const AccessGuard* const access = outer.session.access;
+  Status status = access != nullptr ? access->check_nested(outer, command, args) : Status();
+  if (status.ok() && is_refused) status = *refusal;
   if (const NestedGuard* const guard = outer.session.guard; guard != nullptr && status.ok()) {
     status = guard->check_nested(outer.session, command, args);
   }
@@ -61,7 +68,7 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   if (status.ok()) return {};
   command.counters.failed.fetch_add(1, std::memory_order_relaxed);
   if (!is_command_error(status)) return status;
-  reply->error(error_text(status));
+  reply->error(outer.session.error_text(status));
   return {};
 }
 

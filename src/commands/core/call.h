@@ -13,6 +13,7 @@
 #include "commands/core/arguments.h"
 #include "commands/core/command.h"
 #include "commands/core/errors.h"
+#include "commands/core/key_filter.h"
 #include "resp/reply.h"
 #include "types/store.h"
 
@@ -45,9 +46,13 @@ struct Call {
   Effects& effects;
   // Null where a command cannot wait: inside MULTI, a script or ASH.BEGIN.
   Wait* wait = nullptr;
+  // From the cluster's node that coordinates the command; it replaces the session's.
+  const KeyFilter* filter = nullptr;
 
   Key key(std::size_t position) const { return {database, args[position]}; }
   Allowance& allowance() const { return store.allowance(); }
+  // The keys that the user may read with this command.
+  KeyFilter visible_keys() const;
 
   // For a blocking command that has found nothing; it replies and writes nothing itself. It runs
   // again whenever one of the keys is written and has this type. At the timeout the server replies

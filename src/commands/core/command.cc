@@ -84,6 +84,7 @@ Command& CommandTable::find_or_add(std::string_view name, std::string_view group
   command.name = name;
   command.arity = -2;
   command.group = group;
+  if (const CatalogueEntry* const entry = find_in_catalogue(name)) command.access = entry;
   slots_[slot_of(name)] = &command;
   const std::size_t bar = name.find('|');
   if (bar == std::string_view::npos) {

@@ -12,6 +12,7 @@
 
 #include "ashlar/status.h"
 #include "commands/core/arguments.h"
+#include "commands/core/catalogue.h"
 #include "commands/core/latency_histogram.h"
 
 namespace ashlar::redis {
@@ -100,6 +101,7 @@ struct Command : CommandSpec {
 
   // As in Redis's documentation: "string", "sorted-set", "connection" and so on.
   std::string_view group;
+  const CatalogueEntry* access = &command_catalogue().front();
   std::vector<const Command*> subcommands;
   mutable CommandCounters counters;
 };

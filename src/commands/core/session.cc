@@ -21,6 +21,15 @@ std::size_t OpenTransaction::memory_bytes() const {
          savepoint_bytes;
 }
 
+// A unique index names the key that has the values already. EXEC passes only the text on.
+std::string Session::error_text(const Status& status) const {
+  std::string text = redis::error_text(status);
+  const std::size_t details =
+      hides_keys ? text.find("': the values ", text.find("unique index '")) : std::string::npos;
+  return details == std::string::npos ? text
+                                      : text.substr(0, details) + "': another key has these values";
+}
+
 void Session::discard() {
   BatchState fresh;
   fresh.database = database;

@@ -12,6 +12,7 @@
 
 #include "ashlar/status.h"
 #include "commands/core/effects.h"
+#include "commands/core/key_filter.h"
 #include "commands/core/watch_table.h"
 #include "resp/reply.h"
 
@@ -21,6 +22,7 @@ class TransactionState;
 
 namespace ashlar::redis {
 
+struct Call;
 struct Command;
 
 // A command between MULTI and EXEC, with a copy of its arguments.
@@ -57,6 +59,8 @@ struct OpenTransaction {
   std::optional<uint32_t> group;
   int slot = -1;
   Effects effects;
+  // Its user or the rules have changed, so its writes so far may no longer be permitted.
+  bool has_outdated_permissions = false;
   std::size_t savepoint_bytes = 0;
   // Names, and the number of messages in `effects` at each.
   std::vector<std::pair<std::string, std::size_t>> savepoints;
@@ -72,6 +76,18 @@ class NestedGuard {
                               std::span<const std::string_view> arguments) const = 0;
 };
 
+// Applies the rules of a session's user where a handler has to ask for them.
+class AccessGuard {
+ public:
+  using Words = std::span<const std::string_view>;
+
+  virtual ~AccessGuard() = default;
+  // For a command inside the EXEC or script `outer`. A refusal is logged.
+  virtual Status check_nested(const Call& outer, const Command& command, Words arguments) const = 0;
+  virtual bool permits(const Session& session, const Command& command, Words arguments) const = 0;
+  virtual KeyFilter visible_keys(const Call& call) const = 0;
+};
+
 enum class ReplyMode : unsigned char { kOn, kOff, kSkipNext, kSkipThis };
 
 // Threads: the one that runs the client's commands at the time.
@@ -79,6 +95,8 @@ struct Session : BatchState {
   uint64_t id = 0;
   Protocol protocol = Protocol::kResp2;
   bool is_authenticated = false;
+  bool is_restricted = false;  // its user may not do everything; then it has `access`
+  bool hides_keys = false;     // its user may not read all keys
   // Close the connection after the replies so far.
   bool is_closing = false;
   ReplyMode reply_mode = ReplyMode::kOn;
@@ -87,9 +105,12 @@ struct Session : BatchState {
   std::unique_ptr<OpenTransaction> transaction;
   // The error of any command that writes, as of the running request; null if it may.
   const Status* write_refusal = nullptr;
-  const NestedGuard* guard = nullptr;  // null: none
+  const NestedGuard* guard = nullptr;   // null: none
+  const AccessGuard* access = nullptr;  // null: none
 
   bool is_in_multi() const { return queue != nullptr; }
+  // The text of an error reply, without keys that its user may not read.
+  std::string error_text(const Status& status) const;
   // Ends MULTI and WATCH.
   void discard();
   // Ends ASH.BEGIN, if it is open, without committing.

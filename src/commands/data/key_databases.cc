@@ -5,7 +5,6 @@
 #include <optional>
 
 #include "base/key_prefix.h"
-#include "base/limits.h"
 #include "commands/core/call.h"
 #include "commands/core/session.h"
 #include "commands/data/key_commands.h"
@@ -21,17 +20,22 @@ namespace {
 // SCAN ends a page at this size, whatever its COUNT.
 constexpr std::size_t kMaximumPageBytes = std::size_t{16} << 20;
 
-// The range of names that can match a pattern, from the literal text that it begins with.
-StoredRange names_matching(std::string_view pattern) {
-  std::string prefix;
-  for (std::size_t i = 0; i < pattern.size(); ++i) {
-    const char next = pattern[i];
-    if (next == '*' || next == '?' || next == '[' || prefix.size() > kMaximumKeyBytes) {
-      return {prefix, end_of_prefix(prefix)};
-    }
-    prefix += next == '\\' && i + 1 < pattern.size() ? pattern[++i] : next;
+// Visits the keys that the user may read. Others have no effect on a reply, not even on a cursor.
+Status for_each_visible(const Call& call, const StoredRange& within, const Store::VisitKey& visit) {
+  const KeyFilter filter = call.visible_keys();
+  if (filter.shows_all())
+    return call.store.for_each_key(call.database, within.from, within.to, visit);
+  bool goes_on = true;
+  const auto visit_if_shown = [&](std::string_view name) -> Result<bool> {
+    if (!filter.shows(name)) return true;
+    ASHLAR_TRY_ASSIGN(goes_on, visit(name));
+    return goes_on;
+  };
+  for (const StoredRange& range : filter.ranges(within)) {
+    ASHLAR_TRY(call.store.for_each_key(call.database, range.from, range.to, visit_if_shown));
+    if (!goes_on) break;
   }
-  return {prefix, prefix + '\0'};
+  return {};
 }
 
 Result<bool> is_wanted(const Call& call, const ScanArguments& filter, std::string_view name) {
@@ -56,7 +60,7 @@ Status keys(Call& call) {
     ASHLAR_TRY(call.keep_going());
     return true;
   };
-  ASHLAR_TRY(call.store.for_each_key(call.database, range.from, range.to, visit));
+  ASHLAR_TRY(for_each_visible(call, range, visit));
   call.reply.insert_array(start, count);
   return {};
 }
@@ -87,7 +91,7 @@ Result<Page> read_page(const Call& call, const ScanArguments& filter, std::strin
     return true;
   };
   const std::string_view from = std::max<std::string_view>(range.from, position);
-  ASHLAR_TRY(call.store.for_each_key(call.database, from, range.to, visit));
+  ASHLAR_TRY(for_each_visible(call, {std::string(from), range.to}, visit));
   return page;
 }
 
@@ -102,9 +106,31 @@ Status scan(const Call& call, ScanCursors& cursors) {
   return {};
 }
 
+// Reservoir sampling.
+Result<std::optional<std::string>> random_visible_key(const Call& call) {
+  std::optional<std::string> chosen;
+  uint64_t count = 0;
+  ASHLAR_TRY(for_each_visible(call, {}, [&](std::string_view name) -> Result<bool> {
+    if (random_number() % ++count == 0) chosen = name;
+    return true;
+  }));
+  return chosen;
+}
+
+Result<uint64_t> count_visible_keys(const Call& call) {
+  uint64_t count = 0;
+  ASHLAR_TRY(for_each_visible(call, {}, [&](std::string_view) -> Result<bool> {
+    ++count;
+    return true;
+  }));
+  return count;
+}
+
 Status randomkey(Call& call) {
   ASHLAR_TRY_ASSIGN(const std::optional<std::string> name,
-                    random_key(call.store, call.database, random_number));
+                    call.visible_keys().shows_all()
+                        ? random_key(call.store, call.database, random_number)
+                        : random_visible_key(call));
   name ? call.reply.bulk(*name) : call.reply.null();
   return {};
 }
@@ -137,7 +163,9 @@ class KeyCounters {
 Status dbsize(const Call& call, KeyCounter& counter) {
   const bool validates_reads = call.session.transaction != nullptr;
   ASHLAR_TRY_ASSIGN(const uint64_t count,
-                    counter.count(call.store, call.database, validates_reads));
+                    call.visible_keys().shows_all()
+                        ? counter.count(call.store, call.database, validates_reads)
+                        : count_visible_keys(call));
   call.reply.integer(static_cast<int64_t>(count));
   return {};
 }

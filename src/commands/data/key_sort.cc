@@ -25,7 +25,8 @@ struct SortOptions {
   int64_t count = -1;  // negative: all
   std::optional<std::string_view> by;
   std::vector<std::string_view> gets;
-  std::size_t destination = 0;  // the position of the argument; 0: none
+  std::string_view reading_option;  // the first that may read other keys
+  std::size_t destination = 0;      // the position of the argument; 0: none
 };
 
 struct Row {
@@ -50,8 +51,11 @@ Result<SortOptions> parse_sort_options(Arguments args, bool allows_store) {
     } else if (is_word(args[i], "by") && left >= 1) {
       options.by = args[++i];
       options.keeps_order |= args[i].find('*') == std::string_view::npos;
+      if (options.reading_option.empty() && args[i].find('*') != std::string_view::npos)
+        options.reading_option = "BY";
     } else if (is_word(args[i], "get") && left >= 1) {
       options.gets.push_back(args[++i]);
+      if (options.reading_option.empty()) options.reading_option = "GET";
     } else {
       return syntax_error();
     }
@@ -221,6 +225,10 @@ Status store_rows(const Call& call, const SortOptions& options, const std::vecto
 template <bool kAllowsStore>
 Status sort(Call& call) {
   ASHLAR_TRY_ASSIGN(const SortOptions options, parse_sort_options(call.args, kAllowsStore));
+  if (!options.reading_option.empty() && !call.visible_keys().shows_all()) {
+    return command_error("ERR " + std::string(options.reading_option) +
+                         " option of SORT denied due to insufficient ACL permissions.");
+  }
   ASHLAR_TRY_ASSIGN(const std::vector<Row> rows, select_rows(call, options));
   if (options.destination != 0) return store_rows(call, options, rows);
   call.reply.array(rows.size() * options.gets.size());

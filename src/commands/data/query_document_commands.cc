@@ -101,9 +101,24 @@ Status count_matches(const Call& call, Query& query) {
                      count_documents(moment_of(call), query.prefix, query.filter, query.query));
 }
 
+// An explanation counts index entries, which would tell the values of keys outside the prefix.
+Status check_explained_indexes(const Call& call, const Query& query, const QueryMoment& moment) {
+  const KeyFilter filter = call.visible_keys();
+  for (const auto& index : moment.indexes) {
+    const std::string& prefix = index->options().prefix;
+    if (query.prefix.starts_with(prefix) && !filter.shows_prefix(prefix)) {
+      return command_error(
+          "NOPERM this user has no permissions to access all keys of an index over this prefix");
+    }
+  }
+  return {};
+}
+
 Status explain(const Call& call, Query& query) {
+  QueryMoment moment = moment_of(call);
+  ASHLAR_TRY(check_explained_indexes(call, query, moment));
   ASHLAR_TRY_ASSIGN(const Explanation explanation,
-                    explain_query(moment_of(call), query.prefix, query.filter, query.query));
+                    explain_query(std::move(moment), query.prefix, query.filter, query.query));
   query.as_json ? call.reply.bulk(explanation.json) : call.reply.verbatim(explanation.text);
   return {};
 }

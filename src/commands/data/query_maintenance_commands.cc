@@ -79,10 +79,31 @@ void reply_number(Reply& reply, std::string_view name, uint64_t number) {
   reply.integer(static_cast<int64_t>(number));
 }
 
+void reply_index(Reply& reply, const IndexInfo& index) {
+  const IndexOptions& options = index.options;
+  reply.map(12);
+  reply_text(reply, "name", index.name);
+  reply_text(reply, "state", to_string(index.state));
+  reply_text(reply, "prefix", options.prefix);
+  reply.bulk("fields");
+  reply.array(options.fields.size());
+  for (const IndexField& field : options.fields) {
+    reply.array(2);
+    reply_text(reply, field.path, field.descending ? "desc" : "asc");
+  }
+  reply_number(reply, "unique", options.unique ? 1 : 0);
+  reply_number(reply, "sparse", options.sparse ? 1 : 0);
+  reply_text(reply, "where", options.where);
+  reply_text(reply, "collation", options.collation);
+  reply_number(reply, "entries", index.entries);
+  reply_number(reply, "documents_done", index.documents_done);
+  reply_number(reply, "documents_total", index.documents_total);
+  reply_text(reply, "message", index.message);
+}
+
 Status list_indexes(const Call& call, Database& database) {
   ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, database.indexes());
-  call.reply.array(indexes.size());
-  for (const IndexInfo& index : indexes) reply_index(call.reply, index);
+  reply_indexes(call, indexes);
   return {};
 }
 
@@ -116,26 +137,15 @@ Result<Clauses> index_clauses(const Call& call) {
   return clauses;
 }
 
-void reply_index(Reply& reply, const IndexInfo& index) {
-  const IndexOptions& options = index.options;
-  reply.map(12);
-  reply_text(reply, "name", index.name);
-  reply_text(reply, "state", to_string(index.state));
-  reply_text(reply, "prefix", options.prefix);
-  reply.bulk("fields");
-  reply.array(options.fields.size());
-  for (const IndexField& field : options.fields) {
-    reply.array(2);
-    reply_text(reply, field.path, field.descending ? "desc" : "asc");
+void reply_indexes(const Call& call, const std::vector<IndexInfo>& indexes) {
+  const KeyFilter filter = call.visible_keys();
+  const auto is_shown = [&](const IndexInfo& index) {
+    return filter.shows_prefix(index.options.prefix);
+  };
+  call.reply.array(static_cast<std::size_t>(std::ranges::count_if(indexes, is_shown)));
+  for (const IndexInfo& index : indexes) {
+    if (is_shown(index)) reply_index(call.reply, index);
   }
-  reply_number(reply, "unique", options.unique ? 1 : 0);
-  reply_number(reply, "sparse", options.sparse ? 1 : 0);
-  reply_text(reply, "where", options.where);
-  reply_text(reply, "collation", options.collation);
-  reply_number(reply, "entries", index.entries);
-  reply_number(reply, "documents_done", index.documents_done);
-  reply_number(reply, "documents_total", index.documents_total);
-  reply_text(reply, "message", index.message);
 }
 
 Result<VerifyReport> verify_database(Database& database, const KeepGoing& keep_going) {

@@ -54,8 +54,8 @@ Status update_document(Store& store, Key key, const JsonUpdate& update);
 
 // The clauses of ASH.INDEX CREATE, REBUILD or DROP. The index's name is then call.args[2].
 Result<Clauses> index_clauses(const Call& call);
-// One element of ASH.INDEX LIST.
-void reply_index(Reply& reply, const IndexInfo& index);
+// The reply of ASH.INDEX LIST. It has the indexes of which the user may read all keys.
+void reply_indexes(const Call& call, const std::vector<IndexInfo>& indexes);
 
 // Is asked now and then; an error ends the work.
 using KeepGoing = std::function<Status()>;

@@ -145,14 +145,24 @@ int redis_pcall(lua_State* lua) {
   return 1;
 }
 
-// There are no access control lists, so every known command is permitted.
+// False also if memory runs out. Does not call Lua.
+bool is_permitted(const ScriptRun& run, const Command& command) {
+  const Session& session = run.call.session;
+  try {
+    return !session.is_restricted || session.access->permits(session, command, run.arguments);
+  } catch (const std::bad_alloc&) {
+    return false;
+  }
+}
+
 int redis_acl_check_cmd(lua_State* lua) {
   ScriptRun& run = ScriptRun::of(lua);
   if (const char* error = collect_arguments(lua, &run)) return raise_reply(lua, error);
-  if (run.table.resolve(run.arguments) == nullptr) {
+  const Command* const command = run.table.resolve(run.arguments);
+  if (command == nullptr) {
     return raise_reply(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   }
-  lua_pushboolean(lua, 1);
+  lua_pushboolean(lua, is_permitted(run, *command) ? 1 : 0);
   return 1;
 }
 

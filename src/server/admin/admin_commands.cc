@@ -10,6 +10,7 @@ namespace ashlar::redis {
 void add_admin_commands(ServerState* state) {
   const auto backups = std::make_shared<Backups>(state);
   add_connection_commands(state);
+  add_acl_commands(state);
   add_client_commands(state);
   add_introspection_commands(state);
   add_config_commands(state);

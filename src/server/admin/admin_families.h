@@ -16,8 +16,6 @@ inline constexpr std::string_view kRedisVersion = "7.0.15";
 // The one module that is listed: clients offer the JSON commands only if it is.
 inline constexpr std::string_view kJsonModuleName = "ReJSON";
 inline constexpr int kJsonModuleVersion = 20600;
-// The only user.
-inline constexpr std::string_view kDefaultUser = "default";
 // The group of the commands that only answer an error. COMMAND and INFO leave them out.
 inline constexpr std::string_view kUnsupportedGroup = "unsupported";
 
@@ -48,6 +46,7 @@ Status set_client_name(ServerState& state, const Call& call, std::string_view na
 void reply_modules(Reply& reply);
 
 void add_connection_commands(ServerState* state);
+void add_acl_commands(ServerState* state);
 void add_client_commands(ServerState* state);
 void add_introspection_commands(ServerState* state);
 void add_config_commands(ServerState* state);

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "commands/core/session.h"
+#include "server/access/client_description.h"
+#include "server/access/users.h"
 #include "server/admin/admin_families.h"
 
 namespace ashlar::redis::client_commands {
@@ -34,11 +36,6 @@ Status set_label(ServerState& state, const Call& call, std::string ClientRecord:
   return {};
 }
 
-ClientRecord::Labels labels_of(const ClientRecord& client) {
-  const Locked lock(client.mutex);
-  return client.labels;
-}
-
 Status id(Call& call) {
   call.reply.integer(static_cast<int64_t>(call.session.id));
   return {};
@@ -52,7 +49,11 @@ Status setname(ServerState& state, Call& call) {
 
 Status getname(ServerState& state, Call& call) {
   const auto client = state.clients.find(call.session.id);
-  const std::string name = client ? labels_of(*client).name : "";
+  std::string name;
+  if (client != nullptr) {
+    const Locked lock(client->mutex);
+    name = client->labels.name;
+  }
   name.empty() ? call.reply.null() : call.reply.bulk(name);
   return {};
 }
@@ -72,15 +73,6 @@ Status setinfo(ServerState& state, Call& call) {
 
 // --- Listing ---
 
-enum class ClientType { kNormal, kPubSub, kReplica, kPrimary };
-
-ClientType type_of(const ClientRecord& client) {
-  if (client.kind == ClientRecord::Kind::kReplica) return ClientType::kReplica;
-  if (client.kind == ClientRecord::Kind::kPrimary) return ClientType::kPrimary;
-  const bool is_subscribed = client.channels + client.patterns + client.shard_channels > 0;
-  return is_subscribed ? ClientType::kPubSub : ClientType::kNormal;
-}
-
 Result<ClientType> type_argument(std::string_view text) {
   if (is_word(text, "normal")) return ClientType::kNormal;
   if (is_word(text, "pubsub")) return ClientType::kPubSub;
@@ -89,61 +81,11 @@ Result<ClientType> type_argument(std::string_view text) {
   return command_error("ERR Unknown client type '" + excerpt(text) + "'");
 }
 
-std::string flags_of(const ClientRecord& client) {
-  std::string flags;
-  if (type_of(client) == ClientType::kPubSub) flags += 'P';
-  if (type_of(client) == ClientType::kReplica) flags += 'S';
-  if (type_of(client) == ClientType::kPrimary) flags += 'M';
-  if (client.queued_commands >= 0) flags += 'x';
-  if (client.is_blocked) flags += 'b';
-  if (client.is_unix) flags += 'U';
-  return flags.empty() ? "N" : flags;
-}
-
-uint64_t seconds_since(uint64_t then_ns) {
-  const uint64_t now_ns = steady_ns();
-  return (now_ns - std::min(then_ns, now_ns)) / 1'000'000'000;
-}
-
-// One line of CLIENT LIST. The record of the caller does not show its running command yet.
 std::string describe(const ClientRecord& client, const Call& call) {
   const bool is_caller = client.id == call.session.id;
-  const Command* command = is_caller ? &call.command : client.last_command.load();
-  const uint64_t active_ns = std::max(client.active_ns.load(), client.connected_ns);
-  const ClientRecord::Labels labels = labels_of(client);
-  std::string line;
-  const auto text = [&](std::string_view name, std::string_view value) {
-    line.append(name).append("=").append(value).append(" ");
-  };
-  const auto number = [&](std::string_view name, auto value) { text(name, std::to_string(value)); };
-  number("id", client.id);
-  text("addr", client.address);
-  text("laddr", client.local_address);
-  number("fd", client.descriptor);
-  text("name", labels.name);
-  number("age", seconds_since(client.connected_ns));
-  number("idle", is_caller ? 0 : seconds_since(active_ns));
-  text("flags", flags_of(client));
-  number("db", is_caller ? call.database : client.database.load());
-  number("sub", client.channels.load());
-  number("psub", client.patterns.load());
-  number("ssub", client.shard_channels.load());
-  number("multi", client.queued_commands.load());
-  number("qbuf", client.input_bytes.load());
-  // Clients expect these fields, which describe buffers that this server does not have.
-  line += "qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 ";
-  number("omem", client.output_bytes.load());
-  number("tot-mem", client.memory_bytes.load());
-  text("events", !is_caller && client.output_bytes > 0 ? "rw" : "r");
-  text("cmd", command != nullptr ? command->name : "NULL");
-  text("user", kDefaultUser);
-  number("redir", -1);
-  number("resp", is_caller ? static_cast<int>(call.session.protocol) : client.protocol.load());
-  text("lib-name", labels.library_name);
-  text("lib-ver", labels.library_version);
-  number("txn", client.is_in_transaction ? 1 : 0);
-  line.back() = '\n';
-  return line;
+  return describe_client(client, is_caller ? &call.session : nullptr,
+                         is_caller ? &call.command : nullptr) +
+         "\n";
 }
 
 Result<Clients> listed_clients(const ServerState& state, const Call& call) {
@@ -193,16 +135,18 @@ struct KillFilter {
   std::optional<ClientType> type;
   std::optional<std::string_view> address;
   std::optional<std::string_view> local_address;
+  std::optional<std::string_view> user;
   bool skips_caller = true;
 
   bool matches(const ClientRecord& client) const {
     return (!id || *id == client.id) && (!type || *type == type_of(client)) &&
-           (!address || *address == client.address) &&
+           (!user || *user == user_name_of(client)) && (!address || *address == client.address) &&
            (!local_address || *local_address == client.local_address);
   }
 };
 
-Status add_to_filter(std::string_view name, std::string_view value, KillFilter* filter) {
+Status add_to_filter(const Users& users, std::string_view name, std::string_view value,
+                     KillFilter* filter) {
   if (is_word(name, "id")) {
     ASHLAR_TRY_ASSIGN(filter->id, integer_argument(value, 1, INT64_MAX,
                                                    "ERR client-id should be greater than 0"));
@@ -213,7 +157,9 @@ Status add_to_filter(std::string_view name, std::string_view value, KillFilter* 
   } else if (is_word(name, "laddr")) {
     filter->local_address = value;
   } else if (is_word(name, "user")) {
-    if (value != kDefaultUser) return command_error("ERR No such user '" + excerpt(value) + "'");
+    if (users.find(value) == nullptr)
+      return command_error("ERR No such user '" + excerpt(value) + "'");
+    filter->user = value;
   } else if (is_word(name, "skipme") && (is_word(value, "yes") || is_word(value, "no"))) {
     filter->skips_caller = is_word(value, "yes");
   } else {
@@ -249,7 +195,7 @@ Status kill(ServerState& state, Call& call) {
   }
   for (std::size_t i = 2; i < call.args.size(); i += 2) {
     if (i + 1 == call.args.size()) return syntax_error();
-    ASHLAR_TRY(add_to_filter(call.args[i], call.args[i + 1], &filter));
+    ASHLAR_TRY(add_to_filter(*state.users, call.args[i], call.args[i + 1], &filter));
   }
   call.reply.integer(kill_matching(state, call.session, filter));
   return {};

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/access/denial_log.h"
 #include "server/admin/admin_families.h"
 #include "server/admin/tunable_specs.h"
 
@@ -98,6 +99,10 @@ std::vector<Parameter> fixed_parameters(const Settings& settings) {
   return {
       fixed("dir", settings.dir),
       fixed("backup-dir", settings.backup_dir),
+      fixed("aclfile", settings.users_file),
+      fixed("acl-pubsub-default", "resetchannels"),
+      fixed("acllog-max-len", std::to_string(DenialLog::kLength)),
+      fixed("masteruser", settings.primary_user),
       fixed("bind", bind),
       fixed("port", std::to_string(settings.port.value_or(0))),
       fixed("unixsocket", settings.unix_socket),

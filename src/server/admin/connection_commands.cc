@@ -4,6 +4,7 @@
 #include <string>
 
 #include "commands/core/session.h"
+#include "server/access/users.h"
 #include "server/admin/admin_families.h"
 
 namespace ashlar::redis::connection_commands {
@@ -35,38 +36,18 @@ Status select(Call& call) {
   return {};
 }
 
-// The time does not depend on the content of either. `password` is not empty.
-bool is_password(std::string_view offered, std::string_view password) {
-  volatile std::size_t difference = offered.size() ^ password.size();
-  for (std::size_t i = 0; i < password.size(); ++i) {
-    const char byte = i < offered.size() ? offered[i] : '\0';
-    difference = difference | static_cast<unsigned char>(byte ^ password[i]);
-  }
-  return difference == 0;
-}
-
-Status authenticate(const ServerState& state, Session& session, std::string_view user,
-                    std::string_view offered) {
-  const std::string& password = state.settings.password;
-  const bool matches = password.empty() || is_password(offered, password);
-  if (!matches || user != kDefaultUser) {
-    return command_error("WRONGPASS invalid username-password pair or user is disabled.");
-  }
-  session.is_authenticated = true;
-  return {};
-}
-
 Status auth(ServerState& state, Call& call) {
   if (call.args.size() > 3) return syntax_error();
   const bool names_user = call.args.size() == 3;
-  if (!names_user && state.settings.password.empty()) {
+  if (!names_user && state.users->find(kDefaultUser)->needs_no_password) {
     return command_error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
   }
-  ASHLAR_TRY(authenticate(state, call.session, names_user ? call.args[1] : kDefaultUser,
-                          call.args.back()));
-  call.reply.ok();
+  ASHLAR_TRY_ASSIGN(
+      const bool is_done,
+      state.controls.log_in(call, names_user ? call.args[1] : kDefaultUser, call.args.back()));
+  if (is_done) call.reply.ok();
   return {};
 }
 
@@ -104,7 +85,8 @@ Status hello(ServerState& state, Call& call) {
   std::optional<std::string_view> name;
   for (std::size_t i = 2; i < args.size(); ++i) {
     if (is_word(args[i], "auth") && i + 2 < args.size()) {
-      ASHLAR_TRY(authenticate(state, call.session, args[i + 1], args[i + 2]));
+      ASHLAR_TRY_ASSIGN(const bool is_done, state.controls.log_in(call, args[i + 1], args[i + 2]));
+      if (!is_done) return {};
       i += 2;
     } else if (is_word(args[i], "setname") && i + 1 < args.size()) {
       name = args[++i];
@@ -130,7 +112,7 @@ Status reset(ServerState& state, Call& call) {
   session.roll_back();
   state.controls.unsubscribe(session.id);
   session.reply_mode = ReplyMode::kOn;
-  session.is_authenticated = state.settings.password.empty();
+  state.controls.log_out(call);
   call.database = 0;
   set_protocol(call, Protocol::kResp2);
   ASHLAR_TRY(set_client_name(state, call, ""));
@@ -160,7 +142,7 @@ void add_connection_commands(ServerState* state) {
           {"echo", 2, 0, kNoKeys, run::echo, "Answers the message."},
           {"select", 2, 0, kNoKeys, run::select, "Switches to another numbered database."},
           {"auth", -2, kLogin, kNoKeys, with_state(state, run::auth),
-           "Logs in with the server's password."},
+           "Logs in as a user, or as the default one."},
           {"hello", -1, kLogin, kNoKeys, with_state(state, run::hello),
            "Chooses the protocol version, and can log in."},
           {"reset", 1, kAlways, kNoKeys, with_state(state, run::reset),

@@ -43,19 +43,10 @@ Words flags_of(const Command& command) {
 // Redis's ACL categories, with their "@".
 Words categories_of(const Command& command) {
   Words categories;
-  if (command.has(kWrite | kRead))
-    categories.emplace_back(command.has(kWrite) ? "@write" : "@read");
-  if (command.group == "generic") {
-    categories.emplace_back("@keyspace");
-  } else if (command.group == "sorted-set") {
-    categories.emplace_back("@sortedset");
-  } else if (command.group == "transactions") {
-    categories.emplace_back("@transaction");
-  } else if (command.group != "server") {
-    categories.push_back("@" + std::string(command.group));
+  for (std::size_t i = 0; i < category_names().size(); ++i) {
+    if ((command.access->categories >> i & 1U) != 0)
+      categories.push_back("@" + std::string(category_names()[i]));
   }
-  if (command.has(kBlocking)) categories.emplace_back("@blocking");
-  if (command.has(kAdmin)) categories.insert(categories.end(), {"@admin", "@dangerous"});
   return categories;
 }
 

@@ -61,11 +61,6 @@ Status module_list(Call& call) {
   return {};
 }
 
-Status acl_whoami(Call& call) {
-  call.reply.bulk(kDefaultUser);
-  return {};
-}
-
 Status save(Backups& backups, Call& call) {
   ASHLAR_TRY(backups.save());
   call.reply.ok();
@@ -142,7 +137,6 @@ void add_server_commands(ServerState* state, const std::shared_ptr<Backups>& bac
           {"time", 1, 0, kNoKeys, run::time, "Gives the seconds and microseconds since 1970."},
           {"module|list", 2, kAdmin | kNoScript, kNoKeys, run::module_list,
            "Lists the modules whose commands are built in."},
-          {"acl|whoami", 2, kNoScript, kNoKeys, run::acl_whoami, "Names the only user."},
           {"save", 1, kBackup, kNoKeys, with_backups(run::save),
            "Adds a backup to the backup folder."},
           {"bgsave", -1, kBackup, kNoKeys, with_backups(run::bgsave),

@@ -106,6 +106,10 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   std::vector<std::string_view> arguments;
   std::vector<Request> requests;
   std::size_t next_request = 0;
+  // As of this Users::version(). Null: not logged in.
+  std::shared_ptr<const User> user;
+  uint64_t users_version = 0;
+  bool has_failed_login = false;
   // Where the next request has to go.
   std::shared_ptr<Shard> shard;
   Place destination = Place::kLoop;

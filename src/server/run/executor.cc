@@ -149,6 +149,7 @@ Venue::Venue(Shard& of, Place at, bool may_write)
 Executor::Executor(ServerState* state, PubSub* pubsub)
     : state_(*state),
       pubsub_(*pubsub),
+      gatekeeper_(state, pubsub),
       command_bytes_(state->settings.client_memory.value_or(0) / 2) {}
 
 void Executor::collect_keys(const Client& client, std::size_t most,
@@ -250,6 +251,9 @@ Status Executor::admit(const Client& client, const Command* command, Arguments a
   if (!client.is_authenticated && !command->has(kNoAuth)) {
     return command_error("NOAUTH Authentication required.");
   }
+  if (client.is_restricted && !command->has(kNoAuth)) {
+    ASHLAR_TRY(gatekeeper_.check(client, *command, arguments));
+  }
   if (client.subscription_count > 0 && client.protocol == Protocol::kResp2 &&
       !command->has(kWhileSubscribed)) {
     return command_error("ERR Can't execute '" + std::string(command->name) +
@@ -270,9 +274,9 @@ Status Executor::admit(const Client& client, const Command* command, Arguments a
   return command->has(kDataFlags) ? client.transaction->check_age() : Status();
 }
 
-void Executor::reply_error(const Status& status, Reply* reply) {
+void Executor::reply_error(const Client& client, const Status& status, Reply* reply) {
   state_.counters.error_replies.fetch_add(1, std::memory_order_relaxed);
-  reply->error(error_text(status));
+  reply->error(client.error_text(status));
 }
 
 Executor::Step Executor::step(Client& client, Venue& venue) {
@@ -286,6 +290,7 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
     client.suspension.is_over = nullptr;
     client.suspension.wake_ns = UINT64_MAX;
   }
+  gatekeeper_.refresh(client);
   Status refusal = admit(client, command, arguments);
   if (state_.router != nullptr && refusal.ok()) {
     const Result<bool> runs_here = state_.router->route(client, venue);
@@ -301,13 +306,15 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
       // A cluster's client follows a redirection only in its own form.
       if (!is_redirection(refusal)) refusal = aborted_exec(refusal);
     }
-    reply_error(refusal, &reply);
+    reply_error(client, refusal, &reply);
   } else if (client.is_in_multi() && !command->has(kNotQueued)) {
     enqueue(client, *command, arguments);
     reply.status("QUEUED");
   } else if (const Step result = execute(client, venue, *command, &reply); result != Step::kDone) {
     return result;
   }
+  // A change of the rules may have missed a subscription that began meanwhile.
+  if (client.subscription_count > 0) gatekeeper_.refresh(client);
   finish_request(client, begin);
   return Step::kDone;
 }
@@ -350,7 +357,7 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
     status = confirm_with_replicas(state_, client.written_sequence);
     if (!status.ok()) reply->truncate(reply_begin);
   }
-  if (!status.ok()) reply_error(status, reply);
+  if (!status.ok()) reply_error(client, status, reply);
   account(client, venue, command, status);
   return Step::kDone;
 }
@@ -426,7 +433,7 @@ void Executor::answer(Client& client, const Status& status) {
   const Command& command = *client.request().command;
   command.counters.calls.fetch_add(1, std::memory_order_relaxed);
   if (command.name == "exec") client.discard();
-  status.ok() ? reply.null_array() : reply_error(status, &reply);
+  status.ok() ? reply.null_array() : reply_error(client, status, &reply);
   finish_request(client, begin);
 }
 

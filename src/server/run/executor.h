@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/run/client.h"
+#include "server/run/gatekeeper.h"
 #include "server/run/pubsub.h"
 #include "server/state/server_state.h"
 #include "txn/transaction_state.h"
@@ -71,10 +72,11 @@ class Executor {
   Step execute(Client& client, Venue& venue, const Command& command, Reply* reply);
   Status attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply, bool* must_move);
   void account(const Client& client, Venue& venue, const Command& command, const Status& status);
-  void reply_error(const Status& status, Reply* reply);
+  void reply_error(const Client& client, const Status& status, Reply* reply);
 
   ServerState& state_;
   PubSub& pubsub_;
+  Gatekeeper gatekeeper_;
   // For the reply of one command, and for its other memory.
   const std::size_t command_bytes_;
   Mutex large_command_mutex_;  // held by the one worker that may use all of them

@@ -51,9 +51,10 @@ void PubSub::unsubscribe(Client& client, SubscriptionKind kind, std::string_view
   --client.subscription_count;
   client.subscription_bytes -= subscription_bytes(name);
   const Locked lock(mutex_);
-  const auto topic = topics_[kind].find(name);
-  topic->second.erase(client.id);
-  if (topic->second.empty()) topics_[kind].erase(topic);
+  if (const auto topic = topics_[kind].find(name); topic != topics_[kind].end()) {  // see silence()
+    topic->second.erase(client.id);
+    if (topic->second.empty()) topics_[kind].erase(topic);
+  }
   client.subscriptions[kind].erase(own);  // last, as `name` may be a view of it
   publish_counts(client);
 }
@@ -63,6 +64,19 @@ void PubSub::unsubscribe_all(Client& client) {
     while (!client.subscriptions[kind].empty()) {
       unsubscribe(client, kind, *client.subscriptions[kind].begin());
     }
+  }
+}
+
+void PubSub::silence(const std::function<bool(uint64_t client_id, SubscriptionKind kind,
+                                              std::string_view name)>& is_revoked) {
+  const Locked lock(mutex_);
+  for (const SubscriptionKind kind : {kChannel, kPattern, kShardChannel}) {
+    for (auto& topic : topics_[kind]) {
+      std::erase_if(topic.second, [&](const auto& subscriber) {
+        return is_revoked(subscriber.first, kind, topic.first);
+      });
+    }
+    std::erase_if(topics_[kind], [](const auto& topic) { return topic.second.empty(); });
   }
 }
 

@@ -26,6 +26,9 @@ class PubSub {
   void subscribe(Client& client, SubscriptionKind kind, std::string_view name);
   void unsubscribe(Client& client, SubscriptionKind kind, std::string_view name);
   void unsubscribe_all(Client& client);
+  // Sends no more messages for the subscriptions that `is_revoked` picks. Their clients must close.
+  void silence(const std::function<bool(uint64_t client_id, SubscriptionKind kind,
+                                        std::string_view name)>& is_revoked);
 
   // Matching patterns holds the lock, so it is limited: these two fail if it takes too long.
   // Also sets message->fan_out_bytes.

@@ -120,6 +120,12 @@ Status commit(ServerState* state, Call& call) {
   const std::unique_ptr<OpenTransaction> open = std::move(call.session.transaction);
   ASHLAR_TRY(open->check_age());
   TransactionState& transaction = *open->state;
+  if (open->has_outdated_permissions &&
+      (!transaction.writes().empty() || !open->effects.messages.empty())) {
+    return command_error(
+        "NOPERM the transaction was rolled back, because the user's rules changed while it was "
+        "open");
+  }
   const Status* const refusal = call.session.write_refusal;
   if (refusal != nullptr && !transaction.writes().empty()) return *refusal;
   Status status = writer->commit(transaction);

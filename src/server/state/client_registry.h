@@ -15,6 +15,7 @@
 namespace ashlar::redis {
 
 struct Command;
+struct User;
 
 // Threads: any. The plain fields do not change after the client is registered.
 struct ClientRecord {
@@ -56,6 +57,7 @@ struct ClientRecord {
 
   mutable Mutex mutex;
   Labels labels ASHLAR_GUARDED_BY(mutex);
+  std::shared_ptr<const User> user ASHLAR_GUARDED_BY(mutex);  // null: not logged in
 };
 
 // A monotonic clock in nanoseconds.

@@ -67,6 +67,13 @@ struct ServerControls {
   std::function<void(uint64_t client_id, bool with_error)> end_wait;
   // Ends all subscriptions of a client, without replies. On its event loop only.
   std::function<void(uint64_t client_id)> unsubscribe;
+  // On the client's event loop. False if the command must reply nothing, and will run again.
+  std::function<Result<bool>(const Call& call, std::string_view user, std::string_view password)>
+      log_in;
+  // Returns to the login of a new connection.
+  std::function<void(const Call& call)> log_out;
+  // After a change of the users: closes the connections that it no longer permits.
+  std::function<void(const Call& call)> enforce_rules;
   // Makes Server::wait() return.
   std::function<void()> request_stop;
   // Those with clients' data. In a cluster that leaves out ServerState::shard.

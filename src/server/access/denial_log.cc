@@ -1,0 +1,35 @@
+#include "server/access/denial_log.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ashlar::redis {
+
+void DenialLog::add(Entry entry) {
+  constexpr uint64_t kRepetitionNs = 60'000'000'000;
+  ++(entry.reason == "auth" ? failed_logins_ : denied_commands_);
+  const Locked lock(mutex_);
+  const auto earlier = std::ranges::find_if(entries_, [&](const Entry& other) {
+    return other.reason == entry.reason && other.context == entry.context &&
+           other.object == entry.object && other.user == entry.user &&
+           entry.time_ns <= other.time_ns + kRepetitionNs;
+  });
+  if (earlier != entries_.end()) {
+    entry.count += earlier->count;
+    entries_.erase(earlier);
+  }
+  entries_.push_front(std::move(entry));
+  if (entries_.size() > kLength) entries_.pop_back();
+}
+
+std::deque<DenialLog::Entry> DenialLog::entries() const {
+  const Locked lock(mutex_);
+  return entries_;
+}
+
+void DenialLog::clear() {
+  const Locked lock(mutex_);
+  entries_.clear();
+}
+
+}  // namespace ashlar::redis

@@ -1,0 +1,46 @@
+// The recent refusals, for ACL LOG.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+
+#include "base/mutex.h"
+
+namespace ashlar::redis {
+
+// Threads: any.
+class DenialLog {
+ public:
+  static constexpr std::size_t kLength = 128;
+
+  struct Entry {
+    std::string_view reason;  // a constant, as is the context
+    std::string_view context;
+    std::string object;
+    std::string user;
+    std::string client;  // its line of CLIENT LIST
+    uint64_t time_ns = 0;
+    uint64_t count = 1;
+  };
+
+  // A repetition of a recent entry replaces it, and adds to its count.
+  void add(Entry entry);
+  // Newest first.
+  std::deque<Entry> entries() const;
+  void clear();
+  // Since the start; clear() leaves them.
+  uint64_t failed_logins() const { return failed_logins_; }
+  uint64_t denied_commands() const { return denied_commands_; }
+
+ private:
+  std::atomic<uint64_t> failed_logins_{0};
+  std::atomic<uint64_t> denied_commands_{0};
+  mutable Mutex mutex_;
+  std::deque<Entry> entries_ ASHLAR_GUARDED_BY(mutex_);
+};
+
+}  // namespace ashlar::redis

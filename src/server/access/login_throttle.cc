@@ -1,0 +1,56 @@
+#include "server/access/login_throttle.h"
+
+#include <arpa/inet.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ashlar::redis {
+namespace {
+
+constexpr uint64_t kFreeFailures = 3;
+// The pause doubles with each further failure, up to kMostFailures: 50, 100, 200 and 400 ms.
+constexpr uint64_t kFirstPauseNs = 50'000'000;
+constexpr uint64_t kMostFailures = kFreeFailures + 4;
+constexpr uint64_t kYieldNs = 20'000'000;
+// One failure is forgiven for each such time without another.
+constexpr uint64_t kForgivingNs = 10'000'000'000;
+constexpr std::size_t kSourcesPerTable = 32'768;
+
+// The host of "host:port". One IPv6 host usually has a whole /64.
+std::string source_of(std::string_view address) {
+  std::string host(address.substr(0, address.rfind(':')));
+  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
+  in6_addr v6{};
+  const bool is_v4 = inet_pton(AF_INET6, ("::ffff:" + host).c_str(), &v6) == 1 &&
+                     host.find(':') == std::string::npos;
+  if (!is_v4 && inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &v6) != 1) return host;
+  return {std::begin(v6.s6_addr), std::begin(v6.s6_addr) + (IN6_IS_ADDR_V4MAPPED(&v6) ? 16 : 8)};
+}
+
+}  // namespace
+
+LoginThrottle::Verdict LoginThrottle::judge(const Attempt& attempt, uint64_t now_ns) {
+  const std::string name = source_of(attempt.address);
+  const Locked lock(mutex_);
+  Source source;
+  for (const Sources* table : {&older_, &recent_}) {
+    if (const auto found = table->find(name); found != table->end()) source = found->second;
+  }
+  if (source.opens_ns != 0) {
+    const uint64_t turn_ns = source.opens_ns + (attempt.has_failed_before ? kYieldNs : 0);
+    if (now_ns < turn_ns) return {.retry_ns = turn_ns};
+  }
+  if (attempt.is_correct) return {};
+  const uint64_t forgiven = (now_ns - std::min(now_ns, source.failed_ns)) / kForgivingNs;
+  const uint64_t earlier = source.failures - std::min(source.failures, forgiven);
+  source = {std::min(earlier + 1, kMostFailures), now_ns};
+  if (source.failures > kFreeFailures) {
+    source.opens_ns = now_ns + (kFirstPauseNs << (source.failures - kFreeFailures - 1));
+  }
+  if (recent_.size() == kSourcesPerTable) older_ = std::exchange(recent_, {});
+  recent_[name] = source;
+  return {.begins_pauses = earlier == kFreeFailures};
+}
+
+}  // namespace ashlar::redis
