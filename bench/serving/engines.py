@@ -6,6 +6,7 @@ import pathlib
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import time
 from collections.abc import Iterator
@@ -25,6 +26,13 @@ class Setup:
     keys: int
     repetitions: int
     seconds: int
+    certificate: pathlib.Path | None = None  # with its key; Ashlar and Valkey then use TLS
+
+
+def free_port() -> int:
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return int(probe.getsockname()[1])
 
 
 class Engine:
@@ -39,19 +47,23 @@ class Engine:
         self.folder = setup.folder / name
         self.log = setup.folder / f"{name}.log"
         self.port = 0
+        self.tls = (ssl.create_default_context(cafile=setup.certificate) if setup.certificate
+                    else None)
         self.process: subprocess.Popen[bytes] | None = None
 
     def flags(self) -> dict[str, object]:
         """Besides the address and the folder."""
         raise NotImplementedError
 
+    def tls_flags(self) -> dict[str, object]:
+        return dict.fromkeys(["tls-cert-file", "tls-key-file"], self.setup.certificate)
+
     def start(self, key: bytes = b"absent", value: bytes | None = None) -> float:
         """Returns the seconds until a GET of `key` is answered. The answer must be `value`."""
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            self.port = probe.getsockname()[1]
+        self.port = free_port()
         self.folder.mkdir(exist_ok=True)
-        flags = {"bind": "127.0.0.1", "port": self.port, "dir": self.folder, **self.flags()}
+        flags = {"bind": "127.0.0.1", "port": self.port, "dir": self.folder, **self.flags(),
+                 **(self.tls_flags() if self.tls else {})}
         words = [word for name, setting in flags.items() for word in (f"--{name}", str(setting))]
         began = time.monotonic()
         with self.log.open("wb") as log:
@@ -78,7 +90,7 @@ class Engine:
             self.process.wait()
 
     def ask(self, *arguments: bytes | str | int) -> Answer:
-        return ask(self.port, *arguments)
+        return ask(self.port, *arguments, tls=self.tls)
 
     def expect(self, is_right: bool, what: str) -> None:
         if not is_right:
@@ -108,7 +120,8 @@ class Engine:
                 return
 
     def benchmark_command(self, *arguments: object) -> list[str]:
-        return [self.setup.benchmark, "-h", "127.0.0.1", "-p", str(self.port), "--csv",
+        tls = ["--tls", "--cacert", str(self.setup.certificate)] if self.tls else []
+        return [self.setup.benchmark, "-h", "127.0.0.1", "-p", str(self.port), "--csv", *tls,
                 "-d", str(VALUE_BYTES), *map(str, arguments)]
 
     def benchmark(self, *arguments: object) -> float:
@@ -121,10 +134,11 @@ class Engine:
 
 class Ashlar(Engine):
     title = "Ashlar"
+    admin_port = 0  # none
 
     def flags(self) -> dict[str, object]:
         return {"durability": "disk" if self.is_synced else "process",
-                "memory": f"{self.setup.memory_mib}M"}
+                "memory": f"{self.setup.memory_mib}M", "admin-port": self.admin_port}
 
 
 class Valkey(Engine):
@@ -135,6 +149,9 @@ class Valkey(Engine):
     def flags(self) -> dict[str, object]:
         return {"save": "", "appendonly": "yes",
                 "appendfsync": "always" if self.is_synced else "everysec"}
+
+    def tls_flags(self) -> dict[str, object]:
+        return {**super().tls_flags(), "port": 0, "tls-port": self.port, "tls-auth-clients": "no"}
 
     def has_busy_child(self) -> bool:
         info = self.ask("INFO", "persistence")

@@ -1,5 +1,6 @@
 """A small RESP2 client for checking answers."""
 import socket
+import ssl
 from typing import TypeAlias
 
 Answer: TypeAlias = "bytes | int | None | list[Answer]"
@@ -18,15 +19,15 @@ def encode(*arguments: bytes | str | int) -> bytes:
     return b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(p), p) for p in parts)
 
 
-def connect(port: int) -> socket.socket:
+def connect(port: int, tls: ssl.SSLContext | None = None) -> socket.socket:
     connection = socket.create_connection(("127.0.0.1", port), timeout=120)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    return connection
+    return tls.wrap_socket(connection, server_hostname="127.0.0.1") if tls else connection
 
 
-def ask(port: int, *arguments: bytes | str | int) -> Answer:
+def ask(port: int, *arguments: bytes | str | int, tls: ssl.SSLContext | None = None) -> Answer:
     """Sends one command over a new connection."""
-    with connect(port) as connection, connection.makefile("rb") as file:
+    with connect(port, tls) as connection, connection.makefile("rb") as file:
         def read() -> Answer:
             line = file.readline()
             kind, text = line[:1], line[1:-2]
