@@ -354,6 +354,17 @@ def test_subscribers_that_lose_a_channel_are_closed(server, client):
         assert_closed(each)
 
 
+def test_a_replica_needs_all_keys_and_is_cut_off_without_them(start_server, users_file, tmp_path):
+    users_file.write_text(ADMIN + f"user copier on #{HASH} %R~* &* +ash.sync\n")
+    (tmp_path / "password").write_text(PASSWORD)
+    primary = start_server("--users-file", users_file)
+    replica = start_server("--replicaof", f"127.0.0.1:{primary.port}", "--primary-user", "copier",
+                           "--primary-password-file", tmp_path / "password")
+    wait_for_link(replica)
+    assert log_in(primary, "admin")("ACL", "SETUSER", "copier", "resetkeys", "~a*") == "OK"
+    wait_for_error(replica, "NOPERM")
+
+
 # --- The users file ---
 
 BAD_LINES = [
@@ -401,6 +412,7 @@ def test_default_is_off_unless_it_is_configured(start_server, users_file, tmp_pa
     stranger = server.connect()
     assert stranger("PING").startswith("NOAUTH")
     assert stranger("AUTH", "default", "").startswith("WRONGPASS")
+    assert "unauthenticated" in server.connect()("PING", *range(20))
     admin = log_in(server, "admin")
     assert admin("RESET") == "RESET" and admin("PING").startswith("NOAUTH")
 

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "server/access/users.h"
 #include "server/run/router.h"
 
 namespace ashlar::redis {
@@ -75,7 +76,7 @@ void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, bool is_peer)
   };
   auto client = std::make_shared<Client>();
   client->id = client_id;
-  client->is_authenticated = is_peer || parts_.server.settings.password.empty();
+  client->is_authenticated = is_peer || parts_.server.users->is_open();
   client->route.is_peer = is_peer;
   if (is_peer) client->protocol = Protocol::kResp3;
   client->guard = parts_.server.router;

@@ -1,4 +1,4 @@
-// Shows a replication link in CLIENT LIST, so that CLIENT KILL can cut it.
+// Shows a replication link in CLIENT LIST, so that CLIENT KILL or a change of its user can cut it.
 #pragma once
 
 #include <memory>
@@ -14,13 +14,17 @@ namespace ashlar::redis {
 class LinkRecord {
  public:
   LinkRecord(ClientRegistry* registry, ClientRecord::Kind kind, std::string address,
-             std::shared_ptr<net::Stream> stream)
+             std::shared_ptr<net::Stream> stream, std::shared_ptr<const User> user = nullptr)
       : registry_(*registry), record_(std::make_shared<ClientRecord>()) {
     record_->id = registry_.new_id();
     record_->kind = kind;
     record_->address = std::move(address);
     record_->active_ns = record_->connected_ns = steady_ns();
     record_->kill = [stream = std::move(stream)] { stream->shut_down(); };
+    {
+      const Locked lock(record_->mutex);
+      record_->user = std::move(user);
+    }
     registry_.add(record_);
   }
   ~LinkRecord() { registry_.remove(record_->id); }

@@ -10,6 +10,7 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "replication/commit_transfer.h"
+#include "server/access/users.h"
 
 namespace ashlar::redis {
 namespace {
@@ -242,7 +243,9 @@ void ReplicaSession::note_last_commit(SequenceNumber last) {
 void ReplicaSession::read_acks() {
   pthread_setname_np(pthread_self(), "ashlar-acks");
   const LinkRecord record(&server_.clients, ClientRecord::Kind::kReplica,
-                          request_.address.to_string(), stream_);
+                          request_.address.to_string(), stream_, request_.user);
+  // A change of the users may have missed the record. The replica connects again.
+  if (server_.users->version() != request_.users_version) stream_->shut_down();
   replication::ChannelReader channel(
       [&](std::span<char> buffer) {
         record.note_activity();

@@ -25,6 +25,9 @@ struct SyncRequest {
   net::Address address;  // where it listens
   Position position;     // the epoch is 0 if it has no history
   bool wants_copy = false;
+  // Who was permitted to ask, as of which Users::version().
+  std::shared_ptr<const User> user;
+  uint64_t users_version = 0;
 };
 
 struct ReplicaStatus {

@@ -146,6 +146,8 @@ Result<SyncRequest> parse_sync(const Replication& replication, const Call& call)
   request.address.port = static_cast<uint16_t>(port);
   ASHLAR_TRY_ASSIGN(request.position, parse_token(call.args[4]));
   request.wants_copy = is_word(call.args[5], "copy");
+  request.user = client_of(call).user;
+  request.users_version = client_of(call).users_version;
   return request;
 }
 
