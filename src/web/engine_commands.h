@@ -5,6 +5,7 @@
 
 namespace ashlar::web {
 
+// ASH.ENGINE, ASH.LOCATE and ASH.FLUSH.
 void add_engine_commands(redis::ServerState* server);
 
 }  // namespace ashlar::web
