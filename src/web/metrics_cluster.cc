@@ -1,0 +1,105 @@
+// Metrics of a node's Raft groups, and of the cluster as the node sees it.
+#include <algorithm>
+
+#include "web/engine_shards.h"
+#include "web/metrics_sources.h"
+
+namespace ashlar::web::cluster_metrics {
+namespace {
+
+using cluster::Topology;
+
+void add_raft(const cluster::Replica& replica, MetricSet* metrics) {
+  const uint64_t applied = replica.state().applied_index;
+  const cluster::Replica::RaftProgress& raft = replica.raft_progress;
+  metrics->gauge("raft_is_leader", replica.leadership.serves(),
+                 "Whether this node leads the shard and serves its clients.");
+  metrics->gauge("raft_term", raft.term, "The replica's Raft term.");
+  metrics->gauge("raft_commit_index", std::max(raft.commit_index.load(), applied),
+                 "The last Raft entry that the replica knows to be committed.");
+  metrics->gauge("raft_applied_index", applied, "The last Raft entry in the replica's database.");
+  metrics->counter("raft_leader_changes_total", raft.leader_changes,
+                   "Elections of a leader that the replica has seen.");
+  metrics->gauge("raft_receiving_snapshot", replica.is_receiving.load(),
+                 "Whether the replica receives a snapshot.");
+  metrics->gauge("raft_replica_failed", !replica.problem().ok(),
+                 "Whether the replica is damaged or cannot apply entries.");
+}
+
+void add_shard(const Topology& topology, const cluster::ShardView& shard, MetricSet* metrics) {
+  const std::vector<cluster::ReplicaId>& voters = shard.shape.members.voters;
+  const auto is_up = [&](cluster::ReplicaId voter) {
+    const cluster::NodeView* const node = topology.node(cluster::node_of(voter));
+    return node != nullptr && node->is_alive;
+  };
+  metrics->gauge("cluster_shard_leader", shard.leader, "The node that leads the shard; 0 if none.");
+  metrics->gauge("cluster_shard_voters", voters.size(), "The shard's voting replicas.");
+  metrics->gauge("cluster_shard_voters_up", std::ranges::count_if(voters, is_up),
+                 "Those of them whose nodes are up.");
+}
+
+void add_totals(const Topology& topology, MetricSet* metrics) {
+  std::size_t nodes = 0;
+  std::size_t nodes_down = 0;
+  for (const auto& [id, node] : topology.nodes) {
+    if (node.entry.state == cluster::NodeState::kRemoved) continue;
+    ++nodes;
+    nodes_down += node.is_alive ? 0 : 1;
+    metrics->gauge("cluster_node_up", node.is_alive, "Whether this node hears from that one.",
+                   {{"node", std::to_string(id)}});
+  }
+  metrics->gauge("cluster_nodes", nodes, "Nodes of the cluster.");
+  metrics->gauge("cluster_nodes_down", nodes_down, "Nodes that this one does not hear from.");
+  metrics->gauge("cluster_shards", topology.shards.size(), "Shards of the cluster.");
+  metrics->gauge("cluster_shards_down",
+                 std::ranges::count(topology.shards, 0U, &cluster::ShardView::leader),
+                 "Shards for which this node knows no leader.");
+}
+
+Status check_replicas(const cluster::ClusterView& view) {
+  for (const auto& replica : view.replicas()) {
+    const std::string name = "the replica of shard " + shard_label(replica->group);
+    if (!replica->problem().ok()) return Status::busy(name + " has failed; see the server's log");
+    if (replica->is_receiving) return Status::busy(name + " is copying its leader");
+  }
+  return {};
+}
+
+}  // namespace
+}  // namespace ashlar::web::cluster_metrics
+
+namespace ashlar::web {
+
+void add_cluster_metrics(const redis::ServerState& server, MetricSet* metrics) {
+  const cluster::ClusterView& view = slot_router_of(server)->view();
+  const auto topology = view.context.directory.topology();
+  metrics->gauge("cluster_node_id", view.self(), "This node's number; 0 until it has joined.");
+  cluster_metrics::add_totals(*topology, metrics);
+  const auto add_shard = [&](const cluster::ShardView& shard) {
+    metrics->set_shard(shard_label(shard.group));
+    cluster_metrics::add_shard(*topology, shard, metrics);
+  };
+  std::ranges::for_each(topology->shards, add_shard);
+  add_shard(topology->meta);
+  for (const auto& replica : view.replicas()) {
+    metrics->set_shard(shard_label(replica->group));
+    cluster_metrics::add_raft(*replica, metrics);
+  }
+  metrics->set_shard("");
+}
+
+// Keys are served without a leader of the meta group.
+Status check_cluster(const redis::ServerState& server) {
+  const cluster::ClusterView& view = slot_router_of(server)->view();
+  if (view.self() == 0) return Status::busy("the node belongs to no cluster yet");
+  ASHLAR_TRY(cluster_metrics::check_replicas(view));
+  const auto topology = view.context.directory.topology();
+  if (!topology->is_complete()) return Status::busy("the node does not know all shards yet");
+  for (const cluster::ShardView& shard : topology->shards) {
+    if (shard.leader == 0)
+      return Status::busy("shard " + shard_label(shard.group) + " has no leader");
+  }
+  return {};
+}
+
+}  // namespace ashlar::web

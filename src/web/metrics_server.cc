@@ -1,0 +1,153 @@
+// Metrics of the process, its clients and their commands.
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <functional>
+#include <map>
+
+#include "net/tls.h"
+#include "server/access/users.h"
+#include "server/admin/admin_families.h"
+#include "web/engine_shards.h"
+#include "web/metrics_sources.h"
+
+namespace ashlar::web::server_metrics {
+namespace {
+
+using redis::ServerState;
+
+// There is a histogram for each command, so it has fewer buckets.
+constexpr std::size_t kBucketsPerCommandBound = 2;
+
+struct CommandTotals {
+  uint64_t calls = 0;
+  uint64_t rejected = 0;
+  uint64_t failed = 0;
+  Durations durations;
+};
+
+void add_process(const ServerState& server, MetricSet* metrics) {
+  const bool is_synced = server.settings.durability == Durability::kDisk;
+  metrics->gauge("build_info", 1, "The server's version and fixed settings, in the labels.",
+                 {{"version", ASHLAR_VERSION},
+                  {"mode", server.router != nullptr ? "cluster" : "standalone"},
+                  {"durability", is_synced ? "disk" : "process"}});
+  metrics->gauge("uptime_seconds", seconds_of(redis::steady_ns() - server.started_ns, 1e9),
+                 "Time since the server started.");
+  rusage usage{};
+  getrusage(RUSAGE_SELF, &usage);
+  for (const auto& [mode, time] : {std::pair("user", usage.ru_utime), {"system", usage.ru_stime}}) {
+    metrics->counter("cpu_seconds_total", seconds_of(time.tv_sec * 1'000'000 + time.tv_usec, 1e6),
+                     "CPU time of all threads.", {{"mode", mode}});
+  }
+  uint64_t mapped_pages = 0;
+  uint64_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
+  metrics->gauge("resident_memory_bytes", resident_pages * sysconf(_SC_PAGESIZE),
+                 "Resident memory of the process.");
+}
+
+void add_clients(const ServerState& server, MetricSet* metrics) {
+  const redis::ServerCounters& counters = server.counters;
+  const redis::ServerGauges& gauges = server.gauges;
+  metrics->gauge("connected_clients", server.clients.size(),
+                 "Open connections, including replication links and the console's.");
+  metrics->gauge("max_clients", server.tunables.max_clients, "The limit on connections.");
+  metrics->gauge("blocked_clients", gauges.blocked_clients + gauges.parked_clients,
+                 "Clients that wait in a blocking command, for replicas or for a leader.");
+  metrics->counter("connections_total", counters.connections, "Connections accepted.");
+  metrics->counter("rejected_connections_total", counters.rejected_connections,
+                   "Connections refused because of the limit.");
+  metrics->counter("evicted_clients_total", counters.evicted_clients,
+                   "Clients disconnected because of the limit on client memory.");
+  metrics->gauge("client_memory_bytes", gauges.client_memory_bytes,
+                 "Memory of requests, replies and open transactions.");
+  metrics->gauge("client_memory_limit_bytes", server.settings.client_memory.value_or(0),
+                 "The limit on client memory.");
+  metrics->counter("network_received_bytes_total", counters.input_bytes, "Bytes from clients.");
+  metrics->counter("network_sent_bytes_total", counters.output_bytes, "Bytes to clients.");
+  metrics->gauge("pubsub_channels", gauges.channels + gauges.shard_channels,
+                 "Channels with a subscriber.");
+}
+
+void add_security(const ServerState& server, MetricSet* metrics) {
+  const redis::DenialLog& denials = server.users->denials();
+  metrics->counter("failed_logins_total", denials.failed_logins(),
+                   "Logins with a wrong user or password.");
+  metrics->counter("denied_commands_total", denials.denied_commands(),
+                   "Commands refused by ACL rules.");
+  if (server.tls == nullptr) return;
+  metrics->counter("tls_failed_handshakes_total", server.tls->failed_handshakes(),
+                   "Failed TLS handshakes of accepted connections.");
+  if (const auto expiry = server.tls->expiry()) {
+    metrics->gauge("tls_certificate_expiry_timestamp_seconds", expiry->time_since_epoch().count(),
+                   "When the certificate, or one of its chain, expires.");
+  }
+}
+
+// Of the commands that were used. A cluster has a second table for those that span shards.
+std::map<std::string_view, CommandTotals> sum_commands(const ServerState& server) {
+  std::map<std::string_view, CommandTotals> totals;
+  const auto add = [&](const redis::Command& command) {
+    const redis::CommandCounters& counters = command.counters;
+    if (counters.calls == 0 && counters.rejected == 0) return;
+    CommandTotals& sum = totals[command.name];
+    sum.calls += counters.calls;
+    sum.rejected += counters.rejected;
+    sum.failed += counters.failed;
+    sum.durations.add(counters.latencies, counters.nanoseconds);
+  };
+  redis::for_each_command(*server.commands, add);
+  if (cluster::SlotRouter* const router = slot_router_of(server))
+    redis::for_each_command(router->wide_commands(), add);
+  return totals;
+}
+
+void add_commands(const ServerState& server, MetricSet* metrics) {
+  Durations all;
+  for (const auto& [name, sum] : sum_commands(server)) {
+    const MetricSet::Labels labels{{"command", std::string(name)}};
+    metrics->counter("commands_total", sum.calls,
+                     "Commands executed, including those inside EXEC and scripts.", labels);
+    metrics->counter("commands_failed_total", sum.failed,
+                     "Commands that were executed and returned an error.", labels);
+    metrics->counter("commands_rejected_total", sum.rejected,
+                     "Commands refused or redirected before their execution.", labels);
+    metrics->histogram("command_latency_seconds", sum.durations,
+                       "Execution time of each command, without its commit.", labels,
+                       kBucketsPerCommandBound);
+    std::ranges::transform(all.counts, sum.durations.counts, all.counts.begin(), std::plus());
+    all.total_ns += sum.durations.total_ns;
+  }
+  metrics->histogram("command_duration_seconds", all,
+                     "Execution time of all commands together, without their commits.");
+}
+
+void add_outcomes(const redis::ServerCounters& counters, MetricSet* metrics) {
+  Durations commits;
+  commits.add(counters.commit_latencies, counters.commit_ns);
+  metrics->histogram("commit_duration_seconds", commits,
+                     "Time to commit a batch of writes, with its sync, replicas or Raft round.");
+  metrics->counter("written_keys_total", counters.writes, "Stored keys written or deleted.");
+  metrics->counter("error_replies_total", counters.error_replies, "Error replies of any kind.");
+  metrics->counter("protocol_errors_total", counters.protocol_errors, "Malformed requests.");
+  metrics->counter("transaction_conflicts_total", counters.transaction_conflicts,
+                   "Transactions that failed because of a concurrent write.");
+}
+
+}  // namespace
+}  // namespace ashlar::web::server_metrics
+
+namespace ashlar::web {
+
+void add_server_metrics(const redis::ServerState& server, MetricSet* metrics) {
+  server_metrics::add_process(server, metrics);
+  server_metrics::add_clients(server, metrics);
+  server_metrics::add_security(server, metrics);
+  server_metrics::add_commands(server, metrics);
+  server_metrics::add_outcomes(server.counters, metrics);
+}
+
+}  // namespace ashlar::web
