@@ -46,11 +46,12 @@ Result<std::unique_ptr<net::Stream>> connect_socket(const std::string& path) {
 Result<std::unique_ptr<net::Stream>> connect_stream(const Url& url,
                                                     const ConnectionOptions& options) {
   if (!url.socket_path.empty()) return connect_socket(url.socket_path);
-  if (url.uses_tls) return Status::invalid_argument("TLS is not set up");
+  if (url.uses_tls && options.tls == nullptr) return Status::invalid_argument("TLS is not set up");
   const auto is_cancelled = [&, begin = Clock::now()] {
     return options.is_cancelled(time_since(begin));
   };
-  auto stream = net::Stream::connect(url.address, options.connect_timeout, is_cancelled);
+  auto stream = net::Stream::connect(url.address, options.connect_timeout, is_cancelled,
+                                     url.uses_tls ? options.tls : nullptr);
   if (!stream.ok() && is_cancelled()) return Status::aborted("cancelled");
   return stream;
 }
@@ -138,10 +139,15 @@ Status Connection::flush() {
       continue;
     }
     // The server may take no more until its replies are read. Reading also reveals a failure.
-    const Status status = stream_->has_input(kFullSocketPoll) ? read_ahead() : check_wait(since);
+    const Status status = has_input(kFullSocketPoll) ? read_ahead() : check_wait(since);
     if (!status.ok()) return fail(status);
   }
   return {};
+}
+
+// Stream::has_input() is also true when a signal has ended its wait, and a read would then block.
+bool Connection::has_input(Timeout timeout) const {
+  return stream_->has_input(timeout) && stream_->has_input(Timeout(0));
 }
 
 Status Connection::read_ahead() {
@@ -163,10 +169,9 @@ Result<std::size_t> Connection::read(std::span<char> buffer) {
     if (early_begin_ == early_input_.size()) early_input_.resize(early_begin_ = 0);
     return bytes;
   }
-  for (const Clock::time_point since = Clock::now(); !stream_->has_input(kCancelPoll);) {
+  for (const Clock::time_point since = Clock::now(); !has_input(kCancelPoll);) {
     ASHLAR_TRY(check_wait(since));
   }
-  // Still waits after a signal, or for the rest of a TLS record.
   return stream_->read(buffer, timeout_);
 }
 

@@ -77,6 +77,7 @@ class Connection {
  private:
   Status log_in(const Url& url);
   Result<std::size_t> read(std::span<char> buffer);
+  bool has_input(Timeout timeout) const;
   Status read_ahead();
   // Fails if a wait that began at `since` is cancelled or has timed out.
   Status check_wait(std::chrono::steady_clock::time_point since) const;
