@@ -7,10 +7,8 @@
 #include "base/head_mark.h"
 #include "base/key_space.h"
 #include "base/try.h"
-#include "table/cache/page_cache.h"
-#include "table/page_reader.h"
+#include "table/key_records.h"
 #include "table/storage/table_file.h"
-#include "table/table_cursor.h"
 #include "tools/inspect/inspection.h"
 #include "tools/inspect/log_inspection.h"
 #include "tools/inspect/manifest_inspection.h"
@@ -22,8 +20,6 @@
 namespace ashlar::tools {
 
 namespace {
-
-constexpr std::size_t kReadBytes = 1;  // the least: one page or group at a time
 
 // A version of the key, or a deletion that covers it.
 struct Sighting {
@@ -122,21 +118,13 @@ class KeyLocator {
   }
 
   Status look_for_records(const TableFile& file, const std::string& place) {
-    if (file.header().data_page_count == 0) return {};
-    StreamPageReader data(file, kReadBytes, &budget_);
-    PageCache cache(&budget_, kReadBytes);
-    CachedPageReader index(file, cache);
-    TableCursor cursor(file, data, index);
-    ASHLAR_TRY(cursor.seek(key_, kMaximumSequence));
-    while (cursor.valid() && cursor.key_is(key_)) {
-      const Record& record = cursor.record();
-      sightings_.push_back({record.sequence,
-                            fmt::format("{}, page {}, offset {}", place, cursor.page(),
-                                        file.file_offset(cursor.page())),
-                            record_text(record)});
-      ASHLAR_TRY(cursor.next());
-    }
-    return {};
+    return visit_records_of_key(file, key_, [&](const Record& record, uint32_t page) {
+      sightings_.push_back(
+          {record.sequence,
+           fmt::format("{}, page {}, offset {}", place, page, file.file_offset(page)),
+           record_text(record)});
+      return true;
+    });
   }
 
   std::string record_text(const Record& record) const {
