@@ -41,7 +41,7 @@ ashlar_precompile(ashlar_tools_import)
 add_library(ashlar_tools STATIC ${sources})
 target_compile_definitions(ashlar_tools PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
 target_link_libraries(ashlar_tools PRIVATE ashlar_flags PUBLIC ashlar_tools_import ashlar_simulation
-  ashlar_dep_libedit ashlar_dep_cli11)
+  ashlar_client ashlar_dep_libedit ashlar_dep_cli11)
 ashlar_precompile(ashlar_tools)
 
 add_executable(ashlar_program main.cc)
@@ -49,6 +49,7 @@ set_target_properties(ashlar_program PROPERTIES OUTPUT_NAME ashlar)
 target_link_libraries(ashlar_program PRIVATE ashlar_tools ashlar_flags)
 
 if(ASHLAR_INSTALL)
+  set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME program)
   install(TARGETS ashlar_program RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   install(FILES ${PROJECT_SOURCE_DIR}/docs/man/ashlar.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
   install(FILES completion/ashlar.bash RENAME ashlar

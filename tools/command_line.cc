@@ -6,12 +6,15 @@
 #include <iostream>
 #include <map>
 #include <sstream>
+#include <utility>
 
+#include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/habits.h"
 #include "tools/commands/suggestions.h"
 #include "tools/io/backslashes.h"
 #include "tools/io/exit_code.h"
+#include "tools/io/output.h"
 #include "tools/io/text.h"
 #include "tools/io/units.h"
 
@@ -37,12 +40,33 @@ struct Typed {
   std::string compression = "lz4";
   std::string wait;
   bool no_create = false;
+  TargetOptions server;
+  std::string timeout;
 };
+
+constexpr char kServerGroup[] = "With a URL";
+
+void declare_server_options(CLI::App& app, Typed& typed) {
+  const auto add = [&](const char* name, const char* type, std::string& value, const char* help) {
+    return app.add_option(name, value, help)->type_name(type)->group(kServerGroup);
+  };
+  net::TlsSettings& tls = typed.server.tls;
+  add("--user", "NAME", typed.server.user, "log in as this user (default)");
+  add("--password-file", "FILE", typed.server.password_file,
+      "its first line is the password (ASHLAR_PASSWORD)");
+  add("--tls-ca-file", "FILE", tls.ca_file, "trust these authorities (the system's)");
+  add("--tls-cert-file", "FILE", tls.certificate_file, "present this client certificate");
+  add("--tls-key-file", "FILE", tls.key_file, "the certificate's private key");
+  add("--timeout", "TIME", typed.timeout, "for each reply; 0s: none (30s; none for queries)")
+      ->check(readable_by(parse_duration));
+}
 
 void declare(CLI::App& app, CommandLine& line, Typed& typed) {
   app.set_version_flag("--version", "ashlar " ASHLAR_VERSION, "print the version");
   app.set_help_flag("-h,--help", "print this help");
-  app.add_option("DB", line.path, "folder of the database");
+  app.add_option(
+      "DB", line.path,
+      "folder of the database, or a server: redis://HOST:PORT, rediss://… or unix:///PATH");
   app.add_option("--memory", typed.memory,
                  "memory that the engine may use: 64M, 4G (a quarter of the machine's)")
       ->type_name("SIZE")
@@ -62,6 +86,7 @@ void declare(CLI::App& app, CommandLine& line, Typed& typed) {
   app.add_flag("--read-only", line.options.read_only, "write nothing; works beside a live writer");
   app.add_flag("--no-create", typed.no_create, "fail when there is no database");
   app.add_flag("--json", line.json, "print results as JSON");
+  declare_server_options(app, typed);
   app.footer(
       [] { return "\nCommands (ashlar DB COMMAND --help describes one):\n\n" + help_overview(); });
   app.prefix_command();
@@ -78,6 +103,29 @@ void apply(const Typed& typed, Options* options) {
   options->create_if_missing = !typed.no_create;
   if (!typed.wait.empty()) options->lock_wait = *parse_duration(typed.wait);
   options->log_archive = expand_home(options->log_archive);
+}
+
+Status choose_server(const CLI::App& app, Typed typed, CommandLine* line) {
+  if (is_mistaken_url(line->path)) return client::Url::parse({}, 0).status();
+  if (!client::is_url(line->path)) {
+    for (const CLI::Option* const option : app.get_options()) {
+      if (option->get_group() != kServerGroup || option->count() == 0) continue;
+      return Status::invalid_argument(fmt::format(
+          "{} before the command is for a server's URL, not a folder", option->get_name()));
+    }
+    return {};
+  }
+  for (const char* const name : {"--memory", "--durability", "--compression", "--log-archive"}) {
+    if (app.count(name) > 0) fmt::print(stderr, "note: {} has no effect on a server\n", name);
+  }
+  TargetOptions& options = typed.server;
+  for (std::string* const path : {&options.password_file, &options.tls.ca_file,
+                                  &options.tls.certificate_file, &options.tls.key_file}) {
+    *path = expand_home(*path);
+  }
+  if (!typed.timeout.empty()) options.timeout = *parse_duration(typed.timeout);
+  ASHLAR_TRY_ASSIGN(line->server, Target::make(line->path, options));
+  return {};
 }
 
 // `ashlar help set` and `ashlar inspect FILE` name no database; a folder that has a command's name
@@ -102,7 +150,7 @@ std::optional<CommandLine> parse_command_line(int argc, const char* const* argv,
     const bool asked_for = error.get_exit_code() == 0;
     std::ostringstream message;
     app.exit(error, std::cout, message);
-    std::cerr << for_terminal(message.str());
+    std::cerr << for_terminal(client::hide_passwords(message.str()));
     *exit_code = asked_for ? kExitOk : kExitUsage;
     return std::nullopt;
   }
@@ -120,13 +168,18 @@ std::optional<CommandLine> parse_command_line(int argc, const char* const* argv,
   if (!line.words.empty() && line.words.front().starts_with('-')) {
     const std::string& option = line.words.front();
     fmt::print(stderr, "ashlar: unknown option {}{}\n'ashlar --help' lists them\n",
-               for_terminal(excerpt(option)),
+               for_terminal(excerpt(client::hide_passwords(option))),
                did_you_mean(option.substr(0, option.find('=')),
                             {std::begin(kProgramOptions), std::end(kProgramOptions)}));
     *exit_code = kExitUsage;
     return std::nullopt;
   }
   apply(typed, &line.options);
+  if (const Status chosen = choose_server(app, std::move(typed), &line); !chosen.ok()) {
+    Output(line.json).failure(chosen);
+    *exit_code = kExitUsage;
+    return std::nullopt;
+  }
   return line;
 }
 

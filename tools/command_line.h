@@ -6,12 +6,14 @@
 #include <vector>
 
 #include "ashlar/options.h"
+#include "tools/remote/target.h"
 
 namespace ashlar::tools {
 
 struct CommandLine {
   std::string path;                // of the database; may be empty
   std::vector<std::string> words;  // command and arguments as typed; none opens the shell
+  std::optional<Target> server;    // if `path` is a URL
   Options options;
   bool json = false;
 };

@@ -28,7 +28,8 @@ int run(int argc, char** argv) {
   int exit_code = kExitOk;
   const auto line = parse_command_line(argc, argv, &exit_code);
   if (!line) return exit_code;
-  Session session(line->path, line->options, line->json);
+  Session session = line->server ? Session(*line->server, line->options, line->json)
+                                 : Session(line->path, line->options, line->json);
   if (!line->words.empty()) return session.close(session.run(line->words));
   return session.close(isatty(STDIN_FILENO) != 0 ? run_shell(session) : run_script(session));
 }

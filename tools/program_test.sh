@@ -661,6 +661,7 @@ completed() {
 expect 'completion of a command' 0 verify completed ashlar db verif
 expect 'completion behind an option' 0 verify completed ashlar --durability = process db verif
 expect 'completion after --wait' 0 verify completed ashlar --wait 5s db verif
+expect 'completion after a URL' 0 verify completed ashlar --user ann redis : //host : 6479 verif
 expect 'completion of a format' 0 $'json\njsonl' completed ashlar db import --format j
 expect 'completion of its value' 0 process completed ashlar --durability = pr
 expect 'completion of any value' 0 $'disk\nprocess' completed ashlar --durability =

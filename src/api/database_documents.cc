@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/database_parts.h"
+#include "api/document_calls.h"
 #include "ashlar/database.h"
 #include "ashlar/update.h"
 #include "base/key_space.h"
@@ -30,16 +31,6 @@ Result<JsonValue> parse_at(std::string_view key, std::string_view value, const J
   if (document.ok()) return document;
   if (document.status().is(StatusCode::kTooLarge)) return about_document(key, document.status());
   return with_front("the value of key '" + printable(key) + "' is no document", document.status());
-}
-
-Result<std::string> text_at(std::string_view key, std::string_view value, std::string_view path) {
-  ASHLAR_TRY_ASSIGN(const SingularPath parsed, parse_path_or_names(path));
-  JsonRoutes routes;
-  routes.add_parents_of(parsed);
-  ASHLAR_TRY_ASSIGN(const JsonValue document, parse_at(key, value, routes));
-  const JsonValue* const found = parsed.find(document);
-  if (found == nullptr) return Status::not_found("nothing at " + parsed.to_string());
-  return to_json(*found);
 }
 
 // Of the changes that are operators.
@@ -89,6 +80,18 @@ Status add_change(const Update::Change& change, JsonUpdate* update) {
   return {};
 }
 
+}  // namespace
+
+Result<std::string> text_at(std::string_view key, std::string_view value, std::string_view path) {
+  ASHLAR_TRY_ASSIGN(const SingularPath parsed, parse_path_or_names(path));
+  JsonRoutes routes;
+  routes.add_parents_of(parsed);
+  ASHLAR_TRY_ASSIGN(const JsonValue document, parse_at(key, value, routes));
+  const JsonValue* const found = parsed.find(document);
+  if (found == nullptr) return Status::not_found("nothing at " + parsed.to_string());
+  return to_json(*found);
+}
+
 Result<JsonUpdate> parse_changes(const Update& update) {
   PatternBudget budget;  // NOLINT(misc-const-correctness): compiling patterns changes it
   JsonUpdate parsed;
@@ -100,7 +103,12 @@ Result<JsonUpdate> parse_changes(const Update& update) {
   return parsed;
 }
 
-}  // namespace
+Result<std::string> changed_text(std::string_view key, std::string_view value,
+                                 const JsonUpdate& changes, bool is_insert) {
+  ASHLAR_TRY_ASSIGN(JsonValue document, parse_at(key, value, changes.routes()));
+  ASHLAR_TRY(changes.apply(&document, is_insert));
+  return to_json(document, KeptSpelling::kAll);
+}
 
 Result<std::string> Database::get_path(std::string_view key, std::string_view path,
                                        const ReadOptions& options) const {
@@ -131,10 +139,8 @@ Status Transaction::update(std::string_view key, const Update& update) {
   const bool is_insert = update.is_upsert() && found.is(StatusCode::kNotFound);
   if (!is_insert) ASHLAR_TRY(found);
   if (is_insert) value = "{}";
-  ASHLAR_TRY_ASSIGN(JsonValue document, parse_at(key, value, changes.routes()));
-  ASHLAR_TRY(changes.apply(&document, is_insert));
-  return state_->set_until(stored, to_json(document, KeptSpelling::kAll),
-                           is_insert ? 0 : expires_at_ms);
+  ASHLAR_TRY_ASSIGN(const std::string changed, changed_text(key, value, changes, is_insert));
+  return state_->set_until(stored, changed, is_insert ? 0 : expires_at_ms);
 }
 
 }  // namespace ashlar

@@ -20,8 +20,10 @@ struct CommandOption {
 
 // The options that stand before the command; tools/command_line.cc defines them.
 inline constexpr std::string_view kProgramOptions[] = {
-    "--memory",    "--durability", "--compression", "--log-archive", "--read-only",
-    "--no-create", "--wait",       "--json",        "--help",        "--version"};
+    "--memory",      "--durability",    "--compression",  "--log-archive",
+    "--read-only",   "--no-create",     "--wait",         "--json",
+    "--help",        "--version",       "--user",         "--password-file",
+    "--tls-ca-file", "--tls-cert-file", "--tls-key-file", "--timeout"};
 
 // `words` in order. Options may stand anywhere, as "--limit 5" or "--limit=5"; behind a word "--"
 // everything is an argument.

@@ -202,6 +202,7 @@ std::vector<Command> backup_commands() {
            "may go on meanwhile. The copy is a database of its own.",
        .minimum_words = 1,
        .maximum_words = 1,
+       .needs_folder = true,
        .run = checkpoint},
       {.name = "backup",
        .group = kGroup,
@@ -210,6 +211,7 @@ std::vector<Command> backup_commands() {
        .details = "Only what no earlier backup there has is copied.",
        .minimum_words = 1,
        .maximum_words = 1,
+       .needs_folder = true,
        .run = backup},
       {.name = "backups",
        .group = kGroup,
@@ -248,6 +250,7 @@ std::vector<Command> backup_commands() {
        .maximum_words = 1,
        .options = {{"--leave-out-doubtful", "", "leave out what may be an older value"}},
        .access = Access::kNone,
+       .needs_folder = true,
        .run = repair_database},
   };
 }

@@ -127,6 +127,7 @@ std::vector<Command> bench_commands() {
                    {"--threads", "N", "threads at once (1)"},
                    {"--here", "", "in the database itself, which must be empty"}},
        .access = Access::kNone,
+       .needs_folder = true,
        .run = bench},
   };
 }

@@ -130,17 +130,17 @@ class CallEvaluator {
   }
 
   Result<CallValue> stored_value(const std::string& key) {
-    auto value = session_.db().get(key);
+    const auto value = session_.backend().get(key);
     if (value.status().is(StatusCode::kNotFound)) return CallValue{"null", true};
     ASHLAR_TRY(value.status());
     const bool is_stored_json = is_json(*value);
-    return CallValue{std::move(value).value(), is_stored_json};
+    return CallValue{std::string(value->view()), is_stored_json};
   }
 
   Result<std::string> scalar(std::string_view name, const Arguments& arguments) {
-    Database& db = session_.db();
+    Backend& db = session_.backend();
     if (name == "exists") {
-      ASHLAR_TRY_ASSIGN(const bool exists, db.exists(arguments[0]));
+      ASHLAR_TRY_ASSIGN(const bool exists, db.exists(arguments[0], {}));
       return std::string(exists ? "true" : "false");
     }
     if (name == "increment") {
@@ -161,7 +161,7 @@ class CallEvaluator {
     options.reverse = arguments.has("--reverse");
     ASHLAR_TRY_ASSIGN(options.limit, arguments.count("--limit", UINT64_MAX));
     const std::string prefix = arguments.size() > 0 ? arguments[0] : "";
-    const auto keys = session_.db().keys(prefix, options);
+    const auto keys = session_.backend().keys(prefix, options);
     std::string json;
     for (const std::string_view key : keys) {
       ASHLAR_TRY_ASSIGN(const std::string part, call_value_as_json({std::string(key)}));

@@ -10,14 +10,13 @@
 #include "tools/io/progress_bar.h"
 #include "tools/io/statistics_table.h"
 #include "tools/io/units.h"
-#include "types/collection_check.h"
 
 namespace ashlar::tools {
 
 namespace {
 
 Outcome stats(Session& session, const Arguments&) {
-  const Statistics statistics = session.db().statistics();
+  ASHLAR_TRY_ASSIGN(const Statistics statistics, session.backend().statistics());
   if (session.out().json()) {
     session.out().line(statistics.to_json());
   } else {
@@ -40,17 +39,12 @@ Outcome verify(Session& session, const Arguments&) {
   Result<VerifyReport> report = Status();
   {
     ProgressBar bar(stderr, "verify", "KiB");
-    report = session.db().verify([&](uint64_t done, uint64_t total) {
+    report = session.backend().verify([&](uint64_t done, uint64_t total) {
       bar.update(done, total, done >> 10);
       return !interrupted();
     });
   }
   ASHLAR_TRY(report.status());
-  // Damaged files would only be reported again, for each collection in them.
-  if (report->problems.empty()) {
-    const auto go_on = [] { return !interrupted(); };
-    ASHLAR_TRY(redis::verify_collections(session.db(), go_on, &report->problems));
-  }
   const Output& out = session.out();
   if (out.json()) {
     out.line(json_of(*report));
@@ -73,7 +67,7 @@ Outcome maintenance_done(Session& session) {
 }
 
 Outcome compact(Session& session, const Arguments&) {
-  ASHLAR_TRY(session.db().compact());
+  ASHLAR_TRY(session.backend().compact());
   return maintenance_done(session);
 }
 
@@ -107,6 +101,7 @@ std::vector<Command> care_commands() {
        .group = kGroup,
        .summary = "Write what is in memory to tables.",
        .access = Access::kWrite,
+       .needs_folder = true,
        .run = flush},
   };
 }

@@ -76,6 +76,7 @@ std::string usage_of(const Command& command) {
 std::string help_for(const Command& command) {
   std::string help = fmt::format("{}\n\n{}\n", usage_of(command), command.summary);
   if (!command.details.empty()) help += fmt::format("\n{}\n", command.details);
+  if (command.needs_folder) help += "\nIt needs the database's folder, not a server's URL.\n";
   help += "\nOptions:\n";
   for (const auto* options : {&command.options, &common_options()}) {
     for (const CommandOption& option : *options) {

@@ -33,6 +33,7 @@ struct Command {
   std::size_t maximum_words = 0;
   std::vector<CommandOption> options = {};
   Access access = Access::kRead;
+  bool needs_folder = false;    // it refuses a server's URL
   bool completes_keys = false;  // its arguments are keys
   Outcome (*run)(Session& session, const Arguments& arguments) = nullptr;
 };

@@ -26,8 +26,9 @@ constexpr uint64_t kDocumentsPerProbe = 2000;
 constexpr std::size_t kMaximumProbes = 8;
 
 bool has_key_with(Session& session, std::string_view prefix) {
-  const Snapshot now = session.db().snapshot();
-  return session.db().keys(prefix, {.limit = 1, .snapshot = &now}).begin() != std::default_sentinel;
+  const Snapshot now = session.backend().snapshot();
+  return session.backend().keys(prefix, {.limit = 1, .snapshot = &now}).begin() !=
+         std::default_sentinel;
 }
 
 bool is_filter(std::string_view text) {
@@ -146,14 +147,7 @@ void add_probes(const FilterNode& node, std::vector<Probe>* probes) {
 // Fails if the first kDocumentsPerProbe documents do not settle it.
 Result<bool> finds_a_document(Session& session, std::string_view prefix,
                               const FilterNodePtr& filter) {
-  const Snapshot now = session.db().snapshot();
-  QueryOptions options;
-  options.limit = 1;
-  options.snapshot = &now;
-  options.progress = [](uint64_t looked_at) { return looked_at < kDocumentsPerProbe; };
-  ASHLAR_TRY_ASSIGN(const uint64_t found,
-                    session.db().count_where(prefix, Filter(filter).to_text(), options));
-  return found > 0;
+  return session.backend().has_match(prefix, Filter(filter).to_text(), kDocumentsPerProbe);
 }
 
 void hint_for_query(Session& session, std::string_view command, std::string_view text) {
@@ -176,13 +170,13 @@ void hint_for_query(Session& session, std::string_view command, std::string_view
 void hint_for_range(Session& session, const Arguments& arguments) {
   if (hint_for_prefix(session, "prefix", arguments[0])) return;
   if (arguments.size() < 2 || arguments[1].empty()) return;
-  const Snapshot now = session.db().snapshot();
+  const Snapshot now = session.backend().snapshot();
   if (arguments[0] > arguments[1]) {
     session.hint(
         "FROM sorts after TO: keys are ordered by their bytes, so 10 comes before 9; "
         "--reverse lists a range backwards");
   } else if (!arguments.has("--inclusive") &&
-             session.db().exists(arguments[1], {.snapshot = &now}).value_or(false)) {
+             session.backend().exists(arguments[1], {.snapshot = &now}).value_or(false)) {
     session.hint("a range excludes its end; --inclusive includes it");
   }
 }

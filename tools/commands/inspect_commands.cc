@@ -28,6 +28,7 @@ Outcome inspect(Session& session, const Arguments& arguments) {
   const PrintLine print = printer(session.out());
   if (arguments.size() == 0) {
     if (session.path().empty()) return Status::invalid_argument("inspect needs FILE");
+    ASHLAR_TRY(session.require_folder("inspect"));
     ASHLAR_TRY(inspect_folder(*real_env(), session.path(), print));
     return true;
   }
@@ -66,6 +67,7 @@ std::vector<Command> inspect_commands() {
        .minimum_words = 1,
        .maximum_words = 1,
        .access = Access::kNone,
+       .needs_folder = true,
        .completes_keys = true,
        .run = where},
   };

@@ -43,7 +43,7 @@ Outcome set(Session& session, const Arguments& arguments) {
     ASHLAR_TRY_ASSIGN(options.ttl, parse_duration(arguments.value("--ttl")));
     if (options.ttl.count() == 0) return Status::invalid_argument("--ttl must be at least 1ms");
   }
-  ASHLAR_TRY(session.db().set(arguments[0], value, options));
+  ASHLAR_TRY(session.backend().set(arguments[0], value, options.ttl));
   warn_if_no_document(session.out(), arguments[1], value);
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
@@ -51,7 +51,7 @@ Outcome set(Session& session, const Arguments& arguments) {
 
 Outcome get(Session& session, const Arguments& arguments) {
   const std::string& key = arguments[0];
-  const auto value = session.db().get_pinned(key);
+  const auto value = session.backend().get(key);
   if (value.status().is(StatusCode::kNotFound)) return no_such_key(key);
   ASHLAR_TRY(value.status());
   const Output& out = session.out();
@@ -66,22 +66,15 @@ Outcome get(Session& session, const Arguments& arguments) {
 }
 
 Outcome del(Session& session, const Arguments& arguments) {
-  Batch batch;
-  uint64_t found = 0;
   const std::set<std::string> keys(arguments.words().begin(), arguments.words().end());
-  for (const std::string& key : keys) {
-    ASHLAR_TRY_ASSIGN(const bool exists, session.db().exists(key));
-    found += exists ? 1 : 0;
-    batch.del(key);
-  }
-  ASHLAR_TRY(session.db().write(batch));
+  ASHLAR_TRY_ASSIGN(const uint64_t found, session.backend().del(keys));
   if (found == 0) hint_why_nothing(session, "del", arguments);
   session.out().result(fmt::format("{} deleted", found), fmt::format("{{\"deleted\": {}}}", found));
   return true;
 }
 
 Outcome exists(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY_ASSIGN(const bool found, session.db().exists(arguments[0]));
+  ASHLAR_TRY_ASSIGN(const bool found, session.backend().exists(arguments[0], {}));
   session.out().result(found ? "true" : "false", fmt::format("{{\"exists\": {}}}", found));
   return found;
 }
@@ -91,7 +84,7 @@ Outcome increment(Session& session, const Arguments& arguments) {
   if (arguments.size() > 1) {
     ASHLAR_TRY_ASSIGN(delta, parse_integer(arguments[1]));
   }
-  ASHLAR_TRY_ASSIGN(const int64_t sum, session.db().increment(arguments[0], delta));
+  ASHLAR_TRY_ASSIGN(const int64_t sum, session.backend().increment(arguments[0], delta));
   session.out().result(std::to_string(sum), fmt::format("{{\"value\": {}}}", sum));
   return true;
 }
@@ -113,7 +106,7 @@ Outcome cas(Session& session, const Arguments& arguments) {
     ASHLAR_TRY_ASSIGN(desired, read_value_argument(arguments[next]));
   }
   ASHLAR_TRY_ASSIGN(const bool stored,
-                    session.db().compare_and_set(arguments[0], expected, desired));
+                    session.backend().compare_and_set(arguments[0], expected, desired));
   if (stored && !deletes) warn_if_no_document(session.out(), arguments[next], *desired);
   session.out().result(stored ? "true" : "false", fmt::format("{{\"stored\": {}}}", stored));
   return stored;

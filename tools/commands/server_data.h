@@ -5,7 +5,6 @@
 #include <functional>
 #include <string_view>
 
-#include "ashlar/database.h"
 #include "tools/commands/session.h"
 #include "tools/io/output_file.h"
 
@@ -13,7 +12,7 @@ namespace ashlar::tools {
 
 // Writes the lines of such keys that begin with `prefix`, and calls on_key() after each key. It
 // reads the thread's transaction if there is one, and else the newest commit.
-Status export_server_keys(const Database& db, std::string_view prefix, OutputFile& output,
+Status export_server_keys(Backend& db, std::string_view prefix, OutputFile& output,
                           const std::function<void()>& on_key);
 
 // Tells the user that a listing of [from, to) has left such keys out. It looks at a bounded number

@@ -15,8 +15,10 @@
 #include "tools/commands/hints.h"
 #include "tools/commands/statement.h"
 #include "tools/io/exit_code.h"
+#include "tools/io/folder_backend.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/words.h"
+#include "tools/remote/remote_backend.h"
 
 namespace ashlar::tools {
 
@@ -30,10 +32,28 @@ Status usage_error(const Command& command, std::string_view reason) {
       fmt::format("{}: {}\nusage: {}", command.name, reason, usage_of(command)));
 }
 
+Status with_url_of_holder(const Status& failure, const std::string& folder) {
+  const std::optional<std::string> url = url_of_holder(folder, failure);
+  if (!url) return failure;
+  const std::string reason = is_locked_out(failure) ? std::string(failure.message())
+                                                    : folder + " belongs to a cluster's node";
+  return Status::busy(
+      fmt::format("{}; ashlar-server holds it, so use 'ashlar {} COMMAND'", reason, *url));
+}
+
+Status without_passwords(const Status& failure) {
+  return {failure.code(), client::hide_passwords(failure.message())};
+}
+
 }  // namespace
 
 Session::Session(std::string path, Options options, bool json)
     : path_(std::move(path)), options_(std::move(options)), out_(json) {}
+
+Session::Session(Target server, const Options& options, bool json)
+    : Session(server.url.to_string(), options, json) {
+  server_ = std::move(server);
+}
 
 Session::~Session() {
   abandon_transaction();
@@ -47,6 +67,7 @@ void Session::abandon_transaction() {
 
 int Session::close(int code) {
   abandon_transaction();
+  backend_.reset();
   const Status closed = Database::close(std::move(database_));
   if (closed.ok()) return code;
   const bool has_failed = code > kExitNo;
@@ -58,7 +79,7 @@ int Session::close(int code) {
 Status Session::begin(TransactionOptions options) {
   // So that the first write is refused, and not the commit.
   options.read_only = options.read_only || options_.read_only;
-  ASHLAR_TRY(database_->begin_transaction(options));
+  ASHLAR_TRY(backend_->begin_transaction(options));
   in_transaction_ = true;
   read_only_transaction_ = options.read_only;
   return {};
@@ -66,22 +87,24 @@ Status Session::begin(TransactionOptions options) {
 
 Status Session::commit() {
   in_transaction_ = false;
-  return database_->commit();
+  return backend_->commit();
 }
 
 Status Session::rollback() {
   in_transaction_ = false;
-  return database_->rollback();
+  return backend_->rollback();
 }
 
 Status Session::open(Access access) {
   if (access == Access::kNone) return {};
   // A transaction ends with its database, which refuses what it can't do.
   if (in_transaction_) return {};
+  if (server_) return is_open() ? Status() : connect(*server_);
   const bool may_write = !read_only_view_ || options_.read_only;
   const bool suits = database_ != nullptr && (access == Access::kRead || may_write);
   if (suits && !(follows_others_ && database_->is_outdated())) return {};
   if (path_.empty()) return Status::invalid_argument("no database is named: ashlar DB COMMAND");
+  backend_.reset();
   database_.reset();
   Options options = options_;
   options.read_only = options.read_only || access == Access::kRead;
@@ -95,11 +118,46 @@ Status Session::open(Access access) {
   };
   auto opened = open_database(std::move(options));
   *is_opening = false;
-  database_missing_ = opened.status().is(StatusCode::kNotFound);
-  if (!opened.ok()) return std::move(opened).status();
+  Status status = opened.ok() ? Status() : with_url_of_holder(opened.status(), path_);
+  database_missing_ = status.is(StatusCode::kNotFound);
+  if (!status.ok()) return status;
   database_ = std::move(opened).value();
+  backend_ = make_folder_backend(*database_);
   read_only_view_ = options_.read_only || access == Access::kRead;
+  if (!read_only_view_) remove_stale_url(path_);
   return {};
+}
+
+Status Session::connect(const Target& server) {
+  const auto note = [this](const std::string& message) { out_.note(message); };
+  auto link = remote::Link::open(server, options_.read_only, note);
+  if (link.status().message().ends_with("needs a password")) {
+    hint("'ashlar --password-file FILE URL ...' or the variable ASHLAR_PASSWORD gives it");
+  } else if (link.status().message().find("does not verify") != std::string_view::npos) {
+    hint("'ashlar --tls-ca-file FILE URL ...' names the authority that signed it");
+  }
+  ASHLAR_TRY(link.status());
+  backend_ = std::make_unique<remote::RemoteBackend>(*std::move(link));
+  return {};
+}
+
+Status Session::require_folder(std::string_view command) const {
+  if (!is_remote()) return {};
+  const bool is_copy = command == "backup" || command == "checkpoint";
+  return Status::invalid_argument(fmt::format(
+      "{0} needs the database's folder, not a URL: run 'ashlar FOLDER {0}' on the server's host{1}",
+      command, is_copy ? ", or send the server BGSAVE" : ""));
+}
+
+// Commands that take folders as arguments would create one named "redis:".
+Status Session::check_places(const Command& command, const Arguments& arguments) const {
+  if (command.needs_folder) ASHLAR_TRY(require_folder(command.name));
+  const bool takes_folders = command.group == find_command("backup")->group;
+  const auto is_no_folder = [](const std::string& word) {
+    return client::is_url(word) || is_mistaken_url(word);
+  };
+  if (!takes_folders || std::ranges::none_of(arguments.words(), is_no_folder)) return {};
+  return Status::invalid_argument(fmt::format("{} takes folders, not URLs", command.name));
 }
 
 Result<std::unique_ptr<Database>> Session::open_database(Options options) {
@@ -109,6 +167,7 @@ Result<std::unique_ptr<Database>> Session::open_database(Options options) {
     left -= options.lock_wait;
     auto opened = Database::open(path_, options);
     if (!is_locked_out(opened.status())) return opened;
+    if (url_of_holder(path_, opened.status()) && left.count() == 0) return opened;
     if (options_.lock_wait.count() == 0) hint("'ashlar --wait 30s DB ...' waits for the lock");
     if (left.count() == 0) return opened;
     if (interrupted()) return interrupted_error();
@@ -116,6 +175,7 @@ Result<std::unique_ptr<Database>> Session::open_database(Options options) {
 }
 
 Status Session::reopen() {
+  backend_.reset();
   database_.reset();
   return open(Access::kRead);
 }
@@ -130,6 +190,7 @@ Outcome Session::execute(const Command& command, const Result<Arguments>& parsed
   }
   if (arguments.size() < command.minimum_words) return usage_error(command, "too few arguments");
   if (arguments.size() > command.maximum_words) return usage_error(command, "too many arguments");
+  ASHLAR_TRY(check_places(command, arguments));
   ASHLAR_TRY(open(command.access));
   Outcome outcome = command.run(*this, arguments);
   if (outcome.ok() ? !*outcome || prints_without_matches(command.name)
@@ -168,11 +229,12 @@ int Session::report(const std::function<Outcome()>& statement, std::string_view 
   }
   const Status shown = out_.flush();
   if (outcome.ok() && !shown.ok() && !interrupted()) outcome = shown;
-  if (!outcome.ok()) out_.failure(name_interrupt(outcome.status()), where);
+  if (!outcome.ok()) out_.failure(without_passwords(name_interrupt(outcome.status())), where);
   for (const std::string& text : std::exchange(hints_, {})) {
     // An error in JSON is for a program, which expects nothing after it.
     if (!outcome.ok() && out_.json()) break;
-    out_.note(fmt::format("hint: {}{}{}", where, where.empty() ? "" : ": ", text));
+    out_.note(fmt::format("hint: {}{}{}", where, where.empty() ? "" : ": ",
+                          client::hide_passwords(text)));
   }
   out_.set_json(json);
   if (outcome.ok()) return *outcome ? kExitOk : kExitNo;
@@ -180,6 +242,7 @@ int Session::report(const std::function<Outcome()>& statement, std::string_view 
 }
 
 std::string Session::prompt() const {
+  if (server_) return fmt::format("{}{}> ", server_->url.place(), in_transaction_ ? "*" : "");
   auto folder = std::filesystem::path(path_).lexically_normal();
   if (!folder.has_filename()) folder = folder.parent_path();
   return fmt::format("{}{}> ", folder.filename().string(), in_transaction_ ? "*" : "");

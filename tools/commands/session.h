@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,7 +11,9 @@
 #include "ashlar/database.h"
 #include "tools/commands/command.h"
 #include "tools/commands/dialect.h"
+#include "tools/io/backend.h"
 #include "tools/io/output.h"
+#include "tools/remote/target.h"
 
 namespace ashlar::tools {
 
@@ -19,11 +22,17 @@ class Session {
  public:
   // `path` is the database's folder; empty when the command line names none.
   Session(std::string path, Options options, bool json);
+  // On a server. Of the options, only read_only counts.
+  Session(Target server, const Options& options, bool json);
   // Rolls back an open transaction.
   ~Session();
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
+  bool is_remote() const { return server_.has_value(); }
+  // kInvalidArgument, which names the command, on a server.
+  Status require_folder(std::string_view command) const;
+  // The folder, or the server's URL without its password.
   const std::string& path() const { return path_; }
   const Options& options() const { return options_; }
   const Output& out() const { return out_; }
@@ -31,7 +40,7 @@ class Session {
   // Opens the database unless it is open: read-only, so that others can write, until a command
   // writes; from then on it stays open for writing.
   Status open(Access access);
-  bool is_open() const { return database_ != nullptr; }
+  bool is_open() const { return backend_ != nullptr; }
   // Whether what is open is a read-only view, which reopen() brings up to date.
   bool is_read_only_view() const { return read_only_view_; }
   Status reopen();
@@ -39,6 +48,8 @@ class Session {
   // `code`, unless that reports no failure and acknowledged writes may be lost.
   int close(int code);
   // Must be open.
+  Backend& backend() { return *backend_; }
+  // Must be open, and a folder.
   Database& db() { return *database_; }
 
   // The transaction that all commands belong to while it is open. Errors as of Database.
@@ -73,6 +84,8 @@ class Session {
 
  private:
   void abandon_transaction();
+  Status connect(const Target& server);
+  Status check_places(const Command& command, const Arguments& arguments) const;
   // Runs one statement, prints its error and hints, and returns the exit code.
   int report(const std::function<Outcome()>& statement, std::string_view where);
   Result<std::unique_ptr<Database>> open_database(Options options);
@@ -80,7 +93,9 @@ class Session {
   std::string path_;
   Options options_;
   Output out_;
+  std::optional<Target> server_;
   std::unique_ptr<Database> database_;
+  std::unique_ptr<Backend> backend_;  // of one of the two
   Dialect dialect_;
   std::vector<std::string> hints_;
   bool follows_others_ = false;

@@ -13,6 +13,7 @@ namespace {
 constexpr std::string_view kProgramHelp =
     "ashlar DB              open a shell on the database in folder DB\n"
     "ashlar DB COMMAND …    run one command\n"
+    "ashlar URL …           the same on a server: redis://HOST:PORT, rediss://… or unix:///PATH\n"
     "ashlar --help          options of the program\n\n";
 
 constexpr std::string_view kClosingHelp =

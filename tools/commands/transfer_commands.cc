@@ -104,14 +104,14 @@ Result<ImportOptions> read_import_options(const Session& session, const Argument
 Outcome import(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const ImportOptions options, read_import_options(session, arguments));
   ASHLAR_TRY_ASSIGN(SourceOptions source_options, read_source_options(arguments));
-  const auto open_database = [&]() -> Result<Database*> {
+  const auto open_database = [&]() -> Result<Backend*> {
     ASHLAR_TRY(session.open(Access::kWrite));
-    return &session.db();
+    return &session.backend();
   };
   // Only the creation of a database waits for the first entry. Other failures to open come first.
   std::error_code ignored;
   const bool may_create = session.options().create_if_missing && !session.options().read_only &&
-                          !session.path().empty() &&
+                          !session.path().empty() && !session.is_remote() &&
                           !std::filesystem::exists(session.path() + "/CURRENT", ignored);
   if (!options.check_only && !may_create) ASHLAR_TRY(open_database().status());
   ASHLAR_TRY_ASSIGN(const auto input, InputFile::open(arguments[0]));
@@ -131,43 +131,33 @@ Outcome import(Session& session, const Arguments& arguments) {
   return importer.report().bad == 0;
 }
 
-using WriteEntry = std::function<Status(std::string_view key, std::string_view value,
-                                        std::optional<uint64_t> expires_at_ms)>;
-
-// Of one moment, or of the session's transaction.
-Result<uint64_t> export_entries(const Session& session, const Database& db, std::string_view prefix,
-                                const WriteEntry& write_entry, ProgressBar& bar) {
-  std::optional<Snapshot> moment;
-  if (!session.in_transaction()) moment = db.snapshot();
-  const Snapshot* const snapshot = moment ? &*moment : nullptr;
+Result<uint64_t> export_entries(Backend& db, std::string_view prefix,
+                                const Backend::VisitEntry& write_entry, ProgressBar& bar) {
   uint64_t total = 0;
   if (bar.visible()) {
-    ASHLAR_TRY_ASSIGN(total, db.count(prefix, {.snapshot = snapshot}));
+    ASHLAR_TRY_ASSIGN(total, db.count(prefix));
   }
   uint64_t done = 0;
-  const EntryRange entries = db.prefix(prefix, {.snapshot = snapshot});
-  for (const auto& [key, value] : entries) {
+  const auto visit = [&](auto key, auto value, auto expires_at_ms) -> Status {
     if (interrupted()) return interrupted_error();
-    const auto expires_at_ms = db.expires_at_ms(key, {.snapshot = snapshot});
-    // Written without its expiry, what has expired since would come back for ever.
-    if (expires_at_ms.status().is(StatusCode::kNotFound)) continue;
-    ASHLAR_TRY(expires_at_ms.status());
-    ASHLAR_TRY(write_entry(key, value, *expires_at_ms));
+    ASHLAR_TRY(write_entry(key, value, expires_at_ms));
     ++done;
     bar.update(done, total, done);
-  }
-  ASHLAR_TRY(entries.status());
+    return {};
+  };
+  ASHLAR_TRY(db.for_each_entry(prefix, visit));
   return done;
 }
 
 Result<uint64_t> export_lines(Session& session, std::string_view prefix, OutputFile& output,
                               ProgressBar& bar) {
-  const Database& db = session.db();
+  Backend& db = session.backend();
   const auto write_line = [&](auto key, auto value, auto expires_at_ms) {
     return output.write(format_json_line(key, value, expires_at_ms) + "\n");
   };
-  ASHLAR_TRY_ASSIGN(uint64_t done, export_entries(session, db, prefix, write_line, bar));
-  // The same snapshot: a read-only view never advances, and a writer has no one writing beside it.
+  ASHLAR_TRY_ASSIGN(uint64_t done, export_entries(db, prefix, write_line, bar));
+  // A folder shows the same snapshot: a read-only view never advances, and a writer has no one
+  // writing beside it.
   ASHLAR_TRY(export_server_keys(db, prefix, output, [&] {
     ++done;
     bar.update(done, done, done);
@@ -184,8 +174,7 @@ Result<uint64_t> export_table(Session& session, std::string_view prefix, CsvStyl
     if (expires_at_ms) ++expiring;
     return table.add(key, value);
   };
-  ASHLAR_TRY_ASSIGN(const uint64_t done,
-                    export_entries(session, session.db(), prefix, add_row, bar));
+  ASHLAR_TRY_ASSIGN(const uint64_t done, export_entries(session.backend(), prefix, add_row, bar));
   ASHLAR_TRY(table.finish());
   if (expiring > 0) {
     session.out().note(fmt::format("note: a table omits the expiry of {}; JSON Lines keep it",

@@ -2,6 +2,7 @@
 _ashlar() {
   local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} index positional=()
   local options='--memory --durability --compression --log-archive --wait --read-only --no-create --json --help --version'
+  options+=' --user --password-file --tls-ca-file --tls-cert-file --tls-key-file --timeout'
   COMPREPLY=()
 
   # --option=value is three words to bash.
@@ -11,10 +12,10 @@ _ashlar() {
   case $previous in
     --durability) mapfile -t COMPREPLY < <(compgen -W 'disk process' -- "$word"); return ;;
     --compression) mapfile -t COMPREPLY < <(compgen -W 'none lz4 snappy zstd' -- "$word"); return ;;
-    --memory | --wait | --after) return ;;
+    --memory | --wait | --after | --user | --timeout) return ;;
     --encoding) mapfile -t COMPREPLY < <(compgen -W 'utf-8 utf-16 windows-1252' -- "$word"); return ;;
     --decimal) mapfile -t COMPREPLY < <(compgen -W 'point comma' -- "$word"); return ;;
-    --output)
+    --output | --password-file | --tls-*-file)
       compopt -o filenames
       mapfile -t COMPREPLY < <(compgen -f -- "$word")
       return ;;
@@ -27,10 +28,12 @@ _ashlar() {
   # positional: the database, the command, …
   for ((index = 1; index < COMP_CWORD; index++)); do
     case ${COMP_WORDS[index]} in
-      --memory | --durability | --compression | --log-archive | --wait)
+      --memory | --durability | --compression | --log-archive | --wait | --user | --timeout | --*-file)
         [[ ${COMP_WORDS[++index]} == = ]] && ((index++))
         ;;
       -*) ;;
+      # Bash splits a URL at each : and @, so these join the word before to the word after.
+      : | @ | :@) ((index++)) ;;
       *) positional+=("${COMP_WORDS[index]}") ;;
     esac
   done

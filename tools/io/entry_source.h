@@ -28,6 +28,9 @@ class EntrySource {
   virtual Result<bool> next(SourceEntry* read) = 0;
   // Whether keys are made from documents, as opposed to the lines of an export, which state them.
   virtual bool makes_keys() const = 0;
+  // For a source without lines: takes over the report of a key that the database refuses, and drops
+  // the key's remaining parts. False leaves it to the importer.
+  virtual bool leave_out(redis::Key /*key*/, const Status& /*problem*/) { return false; }
 };
 
 }  // namespace ashlar::tools

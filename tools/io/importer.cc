@@ -18,8 +18,6 @@ namespace {
 
 // A batch is in memory as a whole; large values make it end early.
 constexpr uint64_t kMostBatchBytes = uint64_t{8} << 20;
-// Of the memory budget. One commit may take an eighth, with what the engine adds to each entry.
-constexpr uint64_t kShareOfBudget = 32;
 // Every process that opens the database replays the entries that are only in the WAL. An import of
 // this size, counting kReplayBytesPerEntry more for each entry, therefore ends with a flush.
 constexpr uint64_t kFlushedImportBytes = uint64_t{1} << 20;
@@ -78,7 +76,7 @@ Status Importer::open_database() {
   if (db_ != nullptr || options_.check_only) return {};
   ASHLAR_TRY_ASSIGN(db_, open_database_());
   server_keys_.write_to(db_);
-  most_batch_bytes_ = std::min(kMostBatchBytes, db_->statistics().memory_budget / kShareOfBudget);
+  most_batch_bytes_ = std::min(kMostBatchBytes, db_->most_batch_bytes());
   if (source_.makes_keys()) {
     const KeyRange keys = db_->keys("", {.limit = 1});
     counts_overwritten_ = keys.begin() != keys.end();
@@ -152,7 +150,8 @@ Status Importer::add_server_key(const JsonLine& entry) {
     if (!server_keys_.is_unfinished())
       count_key(entry.key, entry.database.value_or(0), line_, false);
   }
-  return added.is(StatusCode::kTooLarge) ? refuse(line_, added) : std::move(added);
+  if (!added.is(StatusCode::kTooLarge)) return added;
+  return refuse_key({entry.database.value_or(0), entry.key}, line_, added);
 }
 
 Status Importer::abandon_collection() {
@@ -165,6 +164,10 @@ Status Importer::refuse(uint64_t line, const Status& problem) {
   if (!options_.skip_bad) return Status(problem.code(), message);
   on_note_(message);
   return {};
+}
+
+Status Importer::refuse_key(redis::Key key, uint64_t line, const Status& problem) {
+  return source_.leave_out(key, problem) ? Status() : refuse(line, problem);
 }
 
 void Importer::warn_if_unqueryable(std::string_view value) {
@@ -202,24 +205,13 @@ void Importer::count_key(std::string_view key, int database, uint64_t line, bool
   }
 }
 
-Result<std::vector<bool>> Importer::find_existing(const Batch& batch) const {
-  std::vector<bool> existing;
-  if (!counts_overwritten_) return existing;
-  Status failure;
-  batch.for_each_write([&](const Batch::Write& write) {
-    const Result<bool> found = db_->exists(write.key);
-    if (!found.ok()) failure = found.status();
-    existing.push_back(found.ok() && *found);
-  });
-  ASHLAR_TRY(failure);
-  return existing;
-}
-
 Status Importer::write(const Batch& batch, const uint64_t* lines) {
-  ASHLAR_TRY_ASSIGN(const std::vector<bool> existing, find_existing(batch));
+  std::vector<bool> existing;
+  if (counts_overwritten_) {
+    ASHLAR_TRY_ASSIGN(existing, db_->find_existing(batch));
+  }
   // One sync in finish() serves all batches.
-  const Status written =
-      options_.check_only ? Status() : db_->write(batch, {.durability = Durability::kProcess});
+  const Status written = options_.check_only ? Status() : db_->write(batch);
   if (written.ok()) {
     report_.imported += batch.size();
     std::size_t at = 0;
@@ -229,7 +221,11 @@ Status Importer::write(const Batch& batch, const uint64_t* lines) {
     });
   }
   if (!written.is(StatusCode::kTooLarge) && !written.is(StatusCode::kDuplicate)) return written;
-  if (batch.size() == 1) return refuse(*lines, written);
+  if (batch.size() == 1) {
+    std::string_view key;
+    batch.for_each_write([&](const Batch::Write& write) { key = write.key; });
+    return refuse_key({0, key}, *lines, written);
+  }
   std::array<Batch, 2> halves;
   std::size_t number = 0;
   batch.for_each_write([&](const Batch::Write& write) {

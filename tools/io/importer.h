@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "ashlar/database.h"
+#include "tools/io/backend.h"
 #include "tools/io/entry_source.h"
 #include "tools/io/json_lines.h"
 #include "tools/io/repeated_keys.h"
@@ -39,7 +39,7 @@ struct ImportReport {
 class Importer {
  public:
   // Called once the first entry is to be stored, so that a refused file creates no database.
-  using OpenDatabase = std::function<Result<Database*>()>;
+  using OpenDatabase = std::function<Result<Backend*>()>;
   // Called after each batch.
   using OnProgress = std::function<void(const ImportReport& report)>;
 
@@ -64,10 +64,10 @@ class Importer {
   Status finish();
   // `existed`: whether the database had the key before this line's batch.
   void count_key(std::string_view key, int database, uint64_t line, bool existed);
-  // Which of the batch's keys the database has; empty if that is not of interest.
-  Result<std::vector<bool>> find_existing(const Batch& batch) const;
   // Counts and reports a bad line; ok if they are skipped.
   Status refuse(uint64_t line, const Status& problem);
+  // The same for a key that the database refuses, unless the source takes that over.
+  Status refuse_key(redis::Key key, uint64_t line, const Status& problem);
   void warn_if_unqueryable(std::string_view value);
   // Writes the batch first if the entry makes it too large.
   Status add(const JsonLine& entry);
@@ -81,7 +81,7 @@ class Importer {
   Status write(const Batch& batch, const uint64_t* lines);
 
   const OpenDatabase open_database_;
-  Database* db_ = nullptr;
+  Backend* db_ = nullptr;
   EntrySource& source_;
   const std::string name_;
   const ImportOptions options_;

@@ -97,8 +97,7 @@ Status ServerKeyImporter::write_or_hold(const JsonLine& line) {
 
 Status ServerKeyImporter::write(const JsonLine& line) {
   if (!writer_) {
-    ASHLAR_TRY_ASSIGN(redis::BulkWriter opened, redis::BulkWriter::open(*db_));
-    writer_.emplace(std::move(opened));
+    ASHLAR_TRY_ASSIGN(writer_, db_->open_key_writer());
   }
   const redis::Key key{line.database.value_or(0), line.key};
   const uint64_t expires_at_ms = line.expires_at_ms.value_or(0);
@@ -106,7 +105,7 @@ Status ServerKeyImporter::write(const JsonLine& line) {
   const CollectionPart& part = *line.part;
   if (part.offset == 0) ASHLAR_TRY(writer_->begin(key, part.type, expires_at_ms));
   for (const redis::Element& element : part.elements) ASHLAR_TRY(writer_->add(element));
-  return part.has_more ? Status() : writer_->finish(part.history).status();
+  return part.has_more ? Status() : writer_->finish(part.history);
 }
 
 Status ServerKeyImporter::commit(uint64_t* imported, uint64_t* expired) {

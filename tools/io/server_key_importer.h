@@ -2,13 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "ashlar/database.h"
+#include "tools/io/backend.h"
 #include "tools/io/json_lines.h"
-#include "types/bulk_writer.h"
 
 namespace ashlar::tools {
 
@@ -18,7 +18,7 @@ namespace ashlar::tools {
 class ServerKeyImporter {
  public:
   // Until it has a database, the lines are only checked.
-  void write_to(Database* db) { db_ = db; }
+  void write_to(Backend* db) { db_ = db; }
 
   // Whether add() can keep the line in memory until its collection is complete. Such a line needs
   // no database yet, so a file that starts with an incomplete collection creates none.
@@ -55,8 +55,8 @@ class ServerKeyImporter {
   Status write_or_hold(const JsonLine& line);
   Status write(const JsonLine& line);
 
-  Database* db_ = nullptr;
-  std::optional<redis::BulkWriter> writer_;  // opened by the first line that needs it
+  Backend* db_ = nullptr;
+  std::unique_ptr<KeyWriter> writer_;  // opened by the first line that needs it
   std::optional<OpenCollection> open_;
   std::vector<JsonLine> held_;  // the lines of open_ that came before the database
   uint64_t held_bytes_ = 0;

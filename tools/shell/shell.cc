@@ -5,6 +5,7 @@
 #include <clocale>
 #include <cstdlib>
 
+#include "client/url.h"
 #include "tools/io/exit_code.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/words.h"
@@ -63,7 +64,7 @@ int run_shell(Session& session) {
   std::string command;
   while (!session.leaving() && !terminated() && read_command(editor, &command)) {
     if (is_blank_line(command)) continue;
-    editor.remember(command);
+    editor.remember(client::hide_passwords(command));
     session.run_line(command);
   }
   return kExitOk;

@@ -1,0 +1,20 @@
+// What Database::get_path and Database::update do with a value, for callers that read and write the
+// value themselves. `key` is for messages.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "ashlar/result.h"
+#include "ashlar/update.h"
+#include "document/json_update.h"
+
+namespace ashlar {
+
+Result<std::string> text_at(std::string_view key, std::string_view value, std::string_view path);
+
+Result<JsonUpdate> parse_changes(const Update& update);
+Result<std::string> changed_text(std::string_view key, std::string_view value,
+                                 const JsonUpdate& changes, bool is_insert);
+
+}  // namespace ashlar

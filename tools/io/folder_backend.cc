@@ -1,0 +1,307 @@
+#include "tools/io/folder_backend.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "api/database_internals.h"
+#include "base/key_prefix.h"
+#include "base/try.h"
+#include "tools/io/interrupt.h"
+#include "txn/transaction_state.h"
+#include "types/bulk_writer.h"
+#include "types/collection_check.h"
+#include "types/server_keys.h"
+
+namespace ashlar::tools {
+namespace {
+
+// Of the memory budget. One commit may take an eighth, with what the engine adds to each entry.
+constexpr uint64_t kBatchShareOfBudget = 32;
+
+class FolderKeyWriter final : public KeyWriter {
+ public:
+  explicit FolderKeyWriter(redis::BulkWriter writer) : writer_(std::move(writer)) {}
+
+  Status put_string(redis::Key key, std::string_view value, uint64_t expires_at_ms) override {
+    return writer_.put_string(key, value, expires_at_ms);
+  }
+  Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {
+    return writer_.begin(key, type, expires_at_ms);
+  }
+  Status add(const redis::Element& element) override { return writer_.add(element); }
+  Status finish(const std::optional<redis::StreamHistory>& history) override {
+    return writer_.finish(history).status();
+  }
+  Status commit() override { return writer_.commit(); }
+  uint64_t committed_keys() const override { return writer_.committed_keys(); }
+  uint64_t pending_keys() const override { return writer_.pending_keys(); }
+
+ private:
+  redis::BulkWriter writer_;
+};
+
+class FolderFeed final : public Feed {
+ public:
+  explicit FolderFeed(ChangeFeed feed) : feed_(std::move(feed)) {}
+
+  Result<std::optional<ChangeSet>> next(std::chrono::milliseconds timeout) override {
+    return feed_.next(timeout);
+  }
+  std::string token() const override { return feed_.token(); }
+  void interrupt() override { feed_.interrupt(); }
+
+ private:
+  ChangeFeed feed_;
+};
+
+// Reads `transaction`, or if that is null the newest commit.
+Status with_store(const Database& db, TransactionState* transaction,
+                  const std::function<Status(redis::Store& store)>& use) {
+  std::optional<TransactionState> own;
+  if (transaction == nullptr) {
+    transaction =
+        &own.emplace(DatabaseInternals::engine(db), TransactionOptions{.read_only = true});
+  }
+  redis::CollectionIds unused_ids(0);
+  redis::Store store(*transaction, unused_ids);
+  return use(store);
+}
+
+Result<bool> visit_stored_key(redis::Store& store, redis::Key key,
+                              const Backend::VisitServerKey& visit) {
+  redis::Object object;
+  ASHLAR_TRY(store.load(key, &object));
+  ServerKey found{key, object.type, object.expires_at_ms, object.value.size()};
+  if (object.type == redis::KeyType::kString) {
+    found.value = std::move(object.value);
+    return visit(found);
+  }
+  ASHLAR_TRY_ASSIGN(const redis::Collection collection,
+                    redis::Collection::open(store, key, object));
+  found.size = collection.size();
+  found.for_each_element = [&](const redis::VisitElement& each) {
+    return redis::for_each_element(collection, each);
+  };
+  return visit(found);
+}
+
+class FolderBackend final : public Backend {
+ public:
+  explicit FolderBackend(Database& db) : db_(db) {}
+
+  Status set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) override {
+    WriteOptions options;
+    options.ttl = ttl;
+    return db_.set(key, value, options);
+  }
+  Result<PinnedValue> get(std::string_view key) override { return db_.get_pinned(key); }
+  Result<bool> exists(std::string_view key, const ReadOptions& options) override {
+    return db_.exists(key, options);
+  }
+  Result<uint64_t> del(const std::set<std::string>& keys) override;
+  Result<int64_t> increment(std::string_view key, int64_t delta) override {
+    return db_.increment(key, delta);
+  }
+  Result<bool> compare_and_set(std::string_view key, std::optional<std::string_view> expected,
+                               std::optional<std::string_view> desired) override {
+    return db_.compare_and_set(key, expected, desired);
+  }
+  Status update(std::string_view key, const Update& update) override {
+    return db_.update(key, update);
+  }
+  Result<std::optional<std::chrono::milliseconds>> ttl(std::string_view key) override {
+    return db_.ttl(key);
+  }
+  Status persist(std::string_view key) override { return db_.persist(key); }
+  Status expire(std::string_view key, std::chrono::system_clock::time_point at) override {
+    return db_.expire(key, at);
+  }
+
+  Snapshot snapshot() override { return db_.snapshot(); }
+  EntryRange range(std::string_view from, std::string_view to,
+                   const RangeOptions& options) override {
+    return db_.range(from, to, options);
+  }
+  KeyRange keys(std::string_view prefix, const RangeOptions& options) override {
+    return db_.keys(prefix, options);
+  }
+  Result<uint64_t> count(std::string_view prefix) override { return db_.count(prefix); }
+  Status del_range(std::string_view from, std::string_view to) override {
+    return db_.del_range(from, to);
+  }
+
+  DocumentRange find(std::string_view prefix, std::string_view filter,
+                     const QueryOptions& options) override {
+    return db_.find(prefix, filter, options);
+  }
+  Result<uint64_t> count_where(std::string_view prefix, std::string_view filter,
+                               const QueryOptions& options) override {
+    return db_.count_where(prefix, filter, options);
+  }
+  Result<bool> has_match(std::string_view prefix, std::string_view filter,
+                         uint64_t most_documents) override;
+  JsonRange distinct(std::string_view prefix, std::string_view field, std::string_view filter,
+                     const QueryOptions& options) override {
+    return db_.distinct(prefix, field, filter, options);
+  }
+  JsonRange group(std::string_view prefix, const Grouping& grouping, std::string_view filter,
+                  const QueryOptions& options) override {
+    return db_.group(prefix, grouping, filter, options);
+  }
+  Result<uint64_t> update_where(std::string_view prefix, std::string_view filter,
+                                std::string_view update, const QueryOptions& options) override {
+    return db_.update_where(prefix, filter, update, options);
+  }
+  Result<uint64_t> delete_where(std::string_view prefix, std::string_view filter,
+                                const QueryOptions& options) override {
+    return db_.delete_where(prefix, filter, options);
+  }
+  Result<Explanation> explain(std::string_view prefix, std::string_view filter,
+                              const QueryOptions& options, bool /*as_json*/) override {
+    return db_.explain(prefix, filter, options);
+  }
+
+  Status create_index(std::string_view name, const IndexOptions& options) override {
+    return db_.create_index(name, options);
+  }
+  Status drop_index(std::string_view name) override { return db_.drop_index(name); }
+  Result<std::vector<IndexInfo>> indexes() override { return db_.indexes(); }
+
+  Status begin_transaction(const TransactionOptions& options) override {
+    return db_.begin_transaction(options);
+  }
+  Status commit() override { return db_.commit(); }
+  Status rollback() override { return db_.rollback(); }
+  Status savepoint(std::string_view name) override { return db_.savepoint(name); }
+  Status rollback_to(std::string_view name) override { return db_.rollback_to(name); }
+
+  Status for_each_entry(std::string_view prefix, const VisitEntry& visit) override;
+  Status for_each_server_key(std::string_view prefix, Detail detail,
+                             const VisitServerKey& visit) override;
+  bool may_have_server_keys(std::string_view from, std::string_view to,
+                            uint64_t most_keys) override;
+
+  uint64_t most_batch_bytes() override {
+    return db_.statistics().memory_budget / kBatchShareOfBudget;
+  }
+  Result<std::vector<bool>> find_existing(const Batch& batch) override;
+  Status write(const Batch& batch) override {
+    return db_.write(batch, {.durability = Durability::kProcess});
+  }
+  Result<std::unique_ptr<KeyWriter>> open_key_writer() override {
+    ASHLAR_TRY_ASSIGN(redis::BulkWriter writer, redis::BulkWriter::open(db_));
+    return {std::make_unique<FolderKeyWriter>(std::move(writer))};
+  }
+  Status sync() override { return db_.sync(); }
+  Status flush() override { return db_.flush(); }
+
+  Result<std::unique_ptr<Feed>> changes(const ChangeOptions& options) override {
+    ASHLAR_TRY_ASSIGN(ChangeFeed feed, db_.changes(options));
+    return {std::make_unique<FolderFeed>(std::move(feed))};
+  }
+  Result<Statistics> statistics() override { return db_.statistics(); }
+  Result<VerifyReport> verify(const Progress& progress) override;
+  Status compact() override { return db_.compact(); }
+
+ private:
+  Database& db_;
+};
+
+Result<uint64_t> FolderBackend::del(const std::set<std::string>& keys) {
+  Batch batch;
+  uint64_t found = 0;
+  for (const std::string& key : keys) {
+    ASHLAR_TRY_ASSIGN(const bool exists, db_.exists(key));
+    found += exists ? 1 : 0;
+    batch.del(key);
+  }
+  ASHLAR_TRY(db_.write(batch));
+  return found;
+}
+
+Result<bool> FolderBackend::has_match(std::string_view prefix, std::string_view filter,
+                                      uint64_t most_documents) {
+  const Snapshot now = db_.snapshot();
+  QueryOptions options;
+  options.limit = 1;
+  options.snapshot = &now;
+  options.progress = [&](uint64_t looked_at) { return looked_at < most_documents; };
+  ASHLAR_TRY_ASSIGN(const uint64_t found, db_.count_where(prefix, filter, options));
+  return found > 0;
+}
+
+// Of one snapshot, or of the open transaction.
+Status FolderBackend::for_each_entry(std::string_view prefix, const VisitEntry& visit) {
+  std::optional<Snapshot> moment;
+  if (DatabaseInternals::bound_transaction(db_) == nullptr) moment = db_.snapshot();
+  const Snapshot* const snapshot = moment ? &*moment : nullptr;
+  const EntryRange entries = db_.prefix(prefix, {.snapshot = snapshot});
+  for (const auto& [key, value] : entries) {
+    const auto expires_at_ms = db_.expires_at_ms(key, {.snapshot = snapshot});
+    // Written without its expiry, what has expired since would come back for ever.
+    if (expires_at_ms.status().is(StatusCode::kNotFound)) continue;
+    ASHLAR_TRY(expires_at_ms.status());
+    ASHLAR_TRY(visit(key, value, *expires_at_ms));
+  }
+  return entries.status();
+}
+
+// It searches even without has_collection_format(): beside a live server, a read-only view may have
+// read the manifest before the first collection, and the log after it.
+Status FolderBackend::for_each_server_key(std::string_view prefix, Detail /*detail*/,
+                                          const VisitServerKey& visit) {
+  return with_store(db_, DatabaseInternals::bound_transaction(db_), [&](redis::Store& store) {
+    const auto visit_key = [&](redis::Key key) -> Result<bool> {
+      Result<bool> goes_on = visit_stored_key(store, key, visit);
+      if (!goes_on.status().is(StatusCode::kCorruption)) return goes_on;
+      return Status::corruption(
+          fmt::format("{}: {}", redis::key_text(key), goes_on.status().message()));
+    };
+    return redis::for_each_server_key(store, prefix, end_of_prefix(prefix), visit_key);
+  });
+}
+
+bool FolderBackend::may_have_server_keys(std::string_view from, std::string_view to,
+                                         uint64_t most_keys) {
+  if (!DatabaseInternals::engine(db_).has_collection_format()) return false;
+  bool found = false;
+  // Not in the open transaction, whose reads would grow by the search.
+  const Status searched = with_store(db_, nullptr, [&](redis::Store& store) {
+    store.allowance() = redis::Allowance(most_keys);
+    return redis::for_each_server_key(store, from, to, [&](redis::Key) {
+      found = true;
+      return false;
+    });
+  });
+  return found || searched.is(StatusCode::kBusy);
+}
+
+Result<std::vector<bool>> FolderBackend::find_existing(const Batch& batch) {
+  std::vector<bool> existing;
+  Status failure;
+  batch.for_each_write([&](const Batch::Write& write) {
+    const Result<bool> found = db_.exists(write.key);
+    if (!found.ok()) failure = found.status();
+    existing.push_back(found.ok() && *found);
+  });
+  ASHLAR_TRY(failure);
+  return existing;
+}
+
+Result<VerifyReport> FolderBackend::verify(const Progress& progress) {
+  ASHLAR_TRY_ASSIGN(VerifyReport report, db_.verify(progress));
+  // Damaged files would only be reported again, for each collection in them.
+  if (report.problems.empty()) {
+    ASHLAR_TRY(redis::verify_collections(db_, [] { return !interrupted(); }, &report.problems));
+  }
+  return report;
+}
+
+}  // namespace
+
+std::unique_ptr<Backend> make_folder_backend(Database& db) {
+  return std::make_unique<FolderBackend>(db);
+}
+
+}  // namespace ashlar::tools

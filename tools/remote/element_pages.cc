@@ -1,0 +1,114 @@
+#include "tools/remote/element_pages.h"
+
+#include "base/try.h"
+#include "resp/numbers.h"
+#include "tools/remote/server_errors.h"
+
+namespace ashlar::tools::remote {
+namespace {
+
+using redis::KeyType;
+
+// The first pages of many collections are in memory together.
+constexpr uint64_t kFirstPageElements = 32;
+constexpr uint64_t kLaterPageElements = 512;
+
+Result<redis::StreamHistory> history_of(const Reply& info) {
+  const auto id_at = [&](std::string_view name) {
+    const Reply* const id = info.find(name);
+    return id != nullptr ? redis::parse_stream_id(id->text) : std::nullopt;
+  };
+  const auto last = id_at("last-generated-id");
+  const auto deleted = id_at("max-deleted-entry-id");
+  const Reply* const added = info.find("entries-added");
+  if (!last || !deleted || added == nullptr) return unexpected_reply();
+  return redis::StreamHistory{*last, *deleted, static_cast<uint64_t>(added->number)};
+}
+
+}  // namespace
+
+Request ElementPages::size_request() const {
+  constexpr const char* kSizeCommands[] = {"STRLEN", "HLEN", "LLEN", "SCARD", "ZCARD", "XLEN"};
+  return key_read(
+      {kSizeCommands[type_ <= KeyType::kStream ? static_cast<std::size_t>(type_) : 0], key_});
+}
+
+uint64_t ElementPages::page_elements() const {
+  return position_.empty() && taken_ == 0 ? kFirstPageElements : kLaterPageElements;
+}
+
+Request ElementPages::request() const {
+  const std::string count = std::to_string(page_elements());
+  const bool is_first = position_.empty();
+  switch (type_) {
+    case KeyType::kList:
+      return key_read(
+          {"LRANGE", key_, std::to_string(taken_), std::to_string(taken_ + page_elements() - 1)});
+    case KeyType::kSortedSet:  // by score, since ranks are not indexed
+      return key_read({"ZRANGE", key_, is_first ? "-inf" : position_, "+inf", "BYSCORE", "LIMIT",
+                       std::to_string(ties_), count, "WITHSCORES"});
+    case KeyType::kStream:
+      return key_read({"XRANGE", key_, is_first ? "-" : "(" + position_, "+", "COUNT", count});
+    default:
+      return key_read({type_ == KeyType::kHash ? "HSCAN" : "SSCAN", key_,
+                       is_first ? "0" : position_, "COUNT", count});
+  }
+}
+
+bool ElementPages::is_gone(const Reply& first) const {
+  if (!is_scanned()) return first.items.empty() && type_ != KeyType::kStream;
+  return first.items.size() == 2 && first.items[0].text == "0" && first.items[1].items.empty();
+}
+
+Result<redis::Element> ElementPages::take_element(std::span<const Reply> parts) {
+  redis::Element element;
+  if (type_ == KeyType::kStream) {
+    const std::vector<Reply>& entry = parts[0].items;
+    const auto id = entry.size() == 2 ? redis::parse_stream_id(entry[0].text) : std::nullopt;
+    if (!id) return unexpected_reply();
+    element.id = *id;
+    position_ = entry[0].text;
+    parts = entry[1].items;
+  } else if (type_ == KeyType::kSortedSet) {
+    const std::optional<double> score = redis::parse_double(parts[1].text);
+    if (!score) return unexpected_reply();
+    element.score = *score;
+    ties_ = parts[1].text == position_ ? ties_ + 1 : 1;
+    position_ = parts[1].text;
+    parts = parts.first(1);
+  }
+  for (const Reply& part : parts) element.texts.push_back(part.text);
+  ++taken_;
+  return element;
+}
+
+Result<bool> ElementPages::take(const Reply& page, const redis::VisitElement& visit) {
+  if (is_scanned() && page.items.size() != 2) return unexpected_reply();
+  const std::span<const Reply> parts = is_scanned() ? page.items[1].items : page.items;
+  const std::size_t width = type_ == KeyType::kHash || type_ == KeyType::kSortedSet ? 2 : 1;
+  const bool is_full = parts.size() == width * page_elements();
+  for (std::size_t at = 0; at + width <= parts.size(); at += width) {
+    ASHLAR_TRY_ASSIGN(const redis::Element element, take_element(parts.subspan(at, width)));
+    ASHLAR_TRY(visit(element));
+  }
+  if (!is_scanned()) return is_full && position_ != to_string(redis::kGreatestStreamId);
+  position_ = page.items[0].text;
+  return position_ != "0";
+}
+
+Result<std::optional<redis::StreamHistory>> ElementPages::read(Link& link, const Reply& first,
+                                                               const redis::VisitElement& visit) {
+  ASHLAR_TRY_ASSIGN(bool has_more, take(first, visit));
+  while (has_more) {
+    ASHLAR_TRY_ASSIGN(const Reply page, link.call(request()));
+    ASHLAR_TRY_ASSIGN(has_more, take(page, visit));
+  }
+  if (type_ != KeyType::kStream) return std::optional<redis::StreamHistory>();
+  const Request info{
+      .words = {"XINFO", "STREAM", key_}, .slot = redis::hash_slot(key_), .is_repeatable = true};
+  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(info));
+  ASHLAR_TRY_ASSIGN(const redis::StreamHistory history, history_of(reply));
+  return std::optional(history);
+}
+
+}  // namespace ashlar::tools::remote

@@ -1,0 +1,102 @@
+// The program's connections to a server or a cluster, and the transaction that is open on them.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ashlar/transaction.h"
+#include "client/router.h"
+#include "tools/io/entry_source.h"
+#include "tools/remote/target.h"
+
+namespace ashlar::tools::remote {
+
+using client::Reply;
+using client::Request;
+using client::Words;
+
+// For a command whose first argument is its key.
+Request key_read(Words words);
+Request key_write(Words words);
+// For one or more such writes in one slot, which make one commit.
+Request atomic_write(std::vector<Words> commands);
+// For a command without a key, which may take long.
+Request long_read(Words words);
+Request long_write(Words words);
+
+// Errors are those of status_of_reply() and client::Router. Control-C ends a wait of over a second.
+// Requests that are not repeatable count as writes.
+//
+// Threads: one, except for call_alone().
+class Link {
+ public:
+  enum class Scope : unsigned char { kTransaction, kOutside };
+
+  // kUnsupported if the server is not ashlar-server.
+  static Result<std::unique_ptr<Link>> open(Target target, bool is_read_only, OnNote on_note);
+
+  bool is_cluster() const { return router_->is_cluster(); }
+  int database() const { return target_.url.database; }
+  bool in_transaction() const { return transaction_.has_value(); }
+  void note(const std::string& message) const { on_note_(message); }
+  Status check_writable() const;
+
+  // In the open transaction, if there is one and `scope` allows it.
+  Result<Reply> call(Request request, Scope scope = Scope::kTransaction);
+  // Fails if one of them does. In a cluster their order must not matter, except in a transaction.
+  Result<std::vector<Reply>> pipeline(std::vector<Request> requests,
+                                      Scope scope = Scope::kTransaction);
+  // The same with error replies, which status_of() explains.
+  Result<std::vector<Reply>> exchange(std::vector<Request> requests,
+                                      Scope scope = Scope::kTransaction);
+  Status status_of(const Reply& reply) const;
+  // On a new connection, so from any thread.
+  Result<Reply> call_alone(Request request) const;
+
+  // Runs `use` with all requests going to another database.
+  Status in_database(int database, const std::function<Status()>& use);
+
+  // As in Database. In a cluster a transaction lives on the node of its first key.
+  Status begin(const TransactionOptions& options);
+  Status commit();
+  Status rollback();
+  Status savepoint(std::string_view name);
+  Status rollback_to(std::string_view name);
+  // Runs `body` in the open transaction, or else in one of its own, again after a conflict.
+  Status transact(const std::function<Status()>& body);
+
+ private:
+  struct OpenTransaction {
+    TransactionOptions options;
+    // What it has sent before its first key, to be sent again to that key's node.
+    std::vector<Words> preamble{};
+    bool has_key = false;
+    Status failure{};  // of its connection, which has taken the transaction with it
+  };
+
+  Link(Target target, bool is_read_only, OnNote on_note);
+
+  Status check_server();
+  Status prepare(std::vector<Request>* requests);
+  Result<std::vector<Reply>> run_in(OpenTransaction& open, std::span<const Request> requests);
+  Result<std::vector<Reply>> send_pinned(std::span<const Request> requests);
+  Status move_to_node_of(const Request& request, const OpenTransaction& open);
+  Status control(Words words);
+
+  const Target target_;
+  const bool is_read_only_;
+  const OnNote on_note_;
+  client::ConnectionOptions options_;
+  std::unique_ptr<client::Router> router_;
+  std::unique_ptr<client::Connection> pinned_;  // of the open or the last transaction
+  std::optional<OpenTransaction> transaction_;
+  int selected_;
+  bool may_use_multi_ = false;
+};
+
+}  // namespace ashlar::tools::remote

@@ -1,0 +1,96 @@
+#include "tools/remote/paged_cursor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "tools/io/interrupt.h"
+#include "tools/remote/server_errors.h"
+
+namespace ashlar::tools::remote {
+namespace {
+
+constexpr uint64_t kServerPageRows = 1000;  // without LIMIT
+constexpr uint64_t kPageMemoryBytes = uint64_t{8} << 20;
+constexpr uint64_t kLargestCount = INT64_MAX;
+
+}  // namespace
+
+PagedCursor::PagedCursor(Link& link, PagedQuery query)
+    : link_(link),
+      query_(std::move(query)),
+      rows_to_drop_(query_.after.empty() ? 0 : std::min(query_.skip, kLargestCount)),
+      rows_left_(std::min(query_.limit, kLargestCount) + rows_to_drop_),
+      next_token_(query_.after) {
+  next();
+}
+
+void PagedCursor::next() {
+  do {
+    while (at_ == page_.size() && !is_last_page_ && rows_left_ > 0 && status_.ok())
+      status_ = fetch();
+    valid_ = at_ < page_.size();
+    if (!valid_) return;
+    entry_ = {};
+    if (query_.rows != PagedQuery::Rows::kValues) entry_.key = page_[at_++].text;
+    if (query_.rows != PagedQuery::Rows::kKeys) entry_.value = page_[at_++].text;
+  } while (rows_to_drop_ > 0 && rows_to_drop_-- > 0);
+}
+
+Result<Reply> PagedCursor::request_page(const std::string& after, uint64_t rows) const {
+  Words words = query_.words;
+  if (rows != 0) words.insert(words.end(), {"LIMIT", std::to_string(rows)});
+  if (!after.empty()) {
+    words.insert(words.end(), {"AFTER", after});
+  } else if (query_.skip != 0) {
+    words.insert(words.end(), {"SKIP", std::to_string(std::min(query_.skip, kLargestCount))});
+  }
+  ASHLAR_TRY_ASSIGN(Reply reply, link_.call(long_read(std::move(words)), query_.scope));
+  if (reply.items.size() != 2) return unexpected_reply();
+  const std::size_t elements = reply.items[1].items.size();
+  if (elements % width() != 0 || elements / width() > (rows != 0 ? rows : rows_left_))
+    return unexpected_reply();
+  return reply;
+}
+
+Status PagedCursor::fetch() {
+  if (rows_fetched_ > 0 && query_.progress && !query_.progress(rows_fetched_))
+    return interrupted_error();
+  const bool is_free = page_rows_ == 0 && rows_left_ > kServerPageRows;
+  uint64_t rows = is_free ? 0 : std::min(rows_left_, page_rows_ != 0 ? page_rows_ : UINT64_MAX);
+  Result<Reply> reply = request_page(next_token_, rows);
+  // The rows may be much larger than those before them.
+  while (reply.status().is(StatusCode::kTooLarge) && rows > 1) {
+    rows = std::max<uint64_t>(1, rows / 8);
+    reply = request_page(next_token_, rows);
+  }
+  ASHLAR_TRY(reply.status());
+  is_last_page_ = reply->items[0].text.empty();
+  if (reply->items[1].items.empty()) {
+    if (!is_last_page_) next_token_ = std::move(reply->items[0].text);
+    return {};
+  }
+  page_token_ = std::exchange(next_token_, std::move(reply->items[0].text));
+  page_ = std::move(reply->items[1].items);
+  at_ = 0;
+  uint64_t bytes = 0;
+  for (const Reply& element : page_) bytes += sizeof(Reply) + element.text.size();
+  const uint64_t fetched = page_.size() / width();
+  page_rows_ = std::max<uint64_t>(1, kPageMemoryBytes * fetched / std::max<uint64_t>(1, bytes));
+  rows_fetched_ += fetched;
+  rows_left_ -= fetched;
+  return {};
+}
+
+std::string PagedCursor::resume_token() const {
+  if (!next_token_.empty() || page_.empty()) return next_token_;
+  // Only a full page has a token, so the last one is asked for again, with its exact size.
+  const Result<Reply> again = request_page(page_token_, page_.size() / width());
+  const std::size_t last = page_.size() - width();
+  const bool is_same = again.ok() && again->items[1].items.size() == page_.size() &&
+                       again->items[1].items[last].text == page_[last].text;
+  // Otherwise rows are repeated, rather than missed.
+  return is_same ? again->items[0].text : page_token_;
+}
+
+}  // namespace ashlar::tools::remote

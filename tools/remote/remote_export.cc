@@ -1,0 +1,221 @@
+// RemoteBackend: all keys with their expiry times and contents.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/key_prefix.h"
+#include "base/try.h"
+#include "tools/remote/element_pages.h"
+#include "tools/remote/paged_cursor.h"
+#include "tools/remote/remote_backend.h"
+
+namespace ashlar::tools::remote {
+namespace {
+
+// Of the keys whose details are asked for in one pipeline.
+constexpr std::size_t kChunkKeys = 1000;
+constexpr std::size_t kChunkBytes = std::size_t{4} << 20;
+constexpr int64_t kKeyIsGone = -2;  // PEXPIRETIME's answer
+
+struct ListedKey {
+  std::string name;
+  std::string value;
+  redis::KeyType type = redis::KeyType::kString;
+};
+
+// The strings and collections of a range, in the order of their names.
+class KeyListing {
+ public:
+  KeyListing(EntryRange strings, EntryRange collections)
+      : strings_(std::move(strings)), collections_(std::move(collections)) {}
+
+  // Empty at the end.
+  Result<std::vector<ListedKey>> next_chunk() {
+    std::vector<ListedKey> chunk;
+    for (std::size_t bytes = 0; chunk.size() < kChunkKeys && bytes < kChunkBytes;) {
+      ASHLAR_TRY(strings_.status());
+      ASHLAR_TRY(collections_.status());
+      auto string = strings_.begin();
+      auto collection = collections_.begin();
+      const bool has_string = string != strings_.end();
+      if (collection != collections_.end() && (!has_string || (*collection).key < (*string).key)) {
+        chunk.push_back({std::string((*collection).key), {}, type_named((*collection).value)});
+        ++collection;
+      } else if (has_string) {
+        chunk.push_back({std::string((*string).key), std::string((*string).value)});
+        ++string;
+      } else {
+        break;
+      }
+      bytes += chunk.back().name.size() + chunk.back().value.size();
+    }
+    return chunk;
+  }
+
+ private:
+  static redis::KeyType type_named(std::string_view name) {
+    using enum redis::KeyType;
+    for (const redis::KeyType type : {kHash, kList, kSet, kSortedSet}) {
+      if (to_string(type) == name) return type;
+    }
+    return kStream;
+  }
+
+  EntryRange strings_;
+  EntryRange collections_;
+};
+
+EntryRange entry_pages(Link& link, Words words) {
+  return EntryRange(std::make_unique<PagedCursor>(link, PagedQuery{.words = std::move(words)}));
+}
+
+// Visits one key. `replies` are those to its requests in visit_chunk().
+Result<bool> visit_listed(Link& link, int database, ListedKey& listed,
+                          std::span<const Reply> replies, Backend::Detail detail,
+                          const Backend::VisitServerKey& visit) {
+  // It may have been deleted, or replaced by another type, since it was listed.
+  if (replies[0].number == kKeyIsGone || client::error_code(replies.back()) == "WRONGTYPE")
+    return true;
+  for (const Reply& reply : replies) ASHLAR_TRY(link.status_of(reply));
+  const auto expires_at_ms = static_cast<uint64_t>(std::max<int64_t>(0, replies[0].number));
+  ServerKey key{{database, listed.name},
+                listed.type,
+                expires_at_ms,
+                listed.value.size(),
+                std::move(listed.value)};
+  if (listed.type == redis::KeyType::kString) return visit(key);
+  ElementPages pages(listed.name, listed.type);
+  if (detail == Backend::Detail::kElements && pages.is_gone(replies[1])) return true;
+  key.size = static_cast<uint64_t>(replies[1].number);
+  key.for_each_element = [&](const redis::VisitElement& each) {
+    return pages.read(link, replies[1], each);
+  };
+  return visit(key);
+}
+
+// Returns whether to go on.
+Result<bool> visit_chunk(Link& link, int database, std::vector<ListedKey> chunk,
+                         Backend::Detail detail, const Backend::VisitServerKey& visit) {
+  std::vector<Request> requests;
+  for (const ListedKey& key : chunk) {
+    requests.push_back(key_read({"PEXPIRETIME", key.name}));
+    if (key.type == redis::KeyType::kString) continue;
+    const ElementPages pages(key.name, key.type);
+    requests.push_back(detail == Backend::Detail::kSize ? pages.size_request()
+                                                        : pages.first_request());
+  }
+  ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link.exchange(std::move(requests)));
+  std::span<const Reply> left = replies;
+  for (ListedKey& key : chunk) {
+    const std::size_t count = key.type == redis::KeyType::kString ? 1 : 2;
+    ASHLAR_TRY_ASSIGN(const bool goes_on,
+                      visit_listed(link, database, key, left.first(count), detail, visit));
+    if (!goes_on) return false;
+    left = left.subspan(count);
+  }
+  return true;
+}
+
+// Returns whether to go on.
+Result<bool> visit_listing(Link& link, int database, KeyListing listing, Backend::Detail detail,
+                           const Backend::VisitServerKey& visit) {
+  while (true) {
+    ASHLAR_TRY_ASSIGN(std::vector<ListedKey> chunk, listing.next_chunk());
+    if (chunk.empty()) return true;
+    ASHLAR_TRY_ASSIGN(const bool goes_on,
+                      visit_chunk(link, database, std::move(chunk), detail, visit));
+    if (!goes_on) return false;
+  }
+}
+
+// Those of 1 to 15 that have keys. A URL that names one of them stands for that one alone.
+Result<std::vector<int>> other_databases(Link& link) {
+  std::vector<int> databases;
+  if (link.is_cluster() || link.database() != 0) return databases;
+  ASHLAR_TRY_ASSIGN(
+      const Reply info,
+      link.call({.words = {"INFO", "keyspace"}, .is_repeatable = true}, Link::Scope::kOutside));
+  for (int database = 1; database < redis::kDatabaseCount; ++database) {
+    if (info.text.find(fmt::format("\ndb{}:", database)) != std::string::npos)
+      databases.push_back(database);
+  }
+  return databases;
+}
+
+// The bound before which only the empty key lies.
+std::string after_empty_key() {
+  return {'\0'};
+}
+
+// Whether [from, to) may have a collection, or there is a string in [from, strings_to).
+bool may_have_keys(Link& link, const std::string& from, const std::string& to,
+                   const std::optional<std::string>& strings_to, uint64_t most_keys) {
+  std::vector<Request> requests = {long_read(
+      {"ASH.RANGE", from, to, "LIMIT", "1", "COLLECTIONS", "WITHIN", std::to_string(most_keys)})};
+  if (strings_to)
+    requests.push_back(long_read({"ASH.RANGE", from, *strings_to, "LIMIT", "1", "KEYSONLY"}));
+  const auto replies = link.exchange(std::move(requests), Link::Scope::kOutside);
+  return replies.ok() && std::ranges::any_of(*replies, [](const Reply& reply) {
+           return reply.text.starts_with("ERR WITHIN") ||
+                  (reply.items.size() == 2 && !reply.items[1].items.empty());
+         });
+}
+
+}  // namespace
+
+Status RemoteBackend::for_each_entry(std::string_view prefix, const VisitEntry& visit) {
+  const auto visit_string = [&](const ServerKey& key) -> Result<bool> {
+    ASHLAR_TRY(visit(key.key.name, key.value,
+                     key.expires_at_ms != 0 ? std::optional(key.expires_at_ms) : std::nullopt));
+    return true;
+  };
+  return visit_listing(*link_, 0, {range(prefix, end_of_prefix(prefix), {}), {}}, Detail::kSize,
+                       visit_string)
+      .status();
+}
+
+Status RemoteBackend::for_each_server_key(std::string_view prefix, Detail detail,
+                                          const VisitServerKey& visit) {
+  bool goes_on = true;
+  const auto visit_database = [&](int database) -> Status {
+    const Words strings = database != 0 ? Words{"ASH.PREFIX", std::string(prefix)}
+                                        : Words{"ASH.RANGE", "", after_empty_key()};
+    KeyListing listing(
+        database != 0 || prefix.empty() ? entry_pages(*link_, strings) : EntryRange(),
+        entry_pages(*link_, {"ASH.PREFIX", std::string(prefix), "COLLECTIONS"}));
+    ASHLAR_TRY_ASSIGN(goes_on, visit_listing(*link_, database, std::move(listing), detail, visit));
+    return {};
+  };
+  ASHLAR_TRY(visit_database(0));
+  const Result<std::vector<int>> others = other_databases(*link_);
+  if (others.status().is(StatusCode::kInvalidArgument)) {
+    link_->note(
+        fmt::format("note: the databases 1 to 15 are left out: {}", others.status().message()));
+    return {};
+  }
+  ASHLAR_TRY(others.status());
+  for (const int database : *others) {
+    if (goes_on) ASHLAR_TRY(link_->in_database(database, [&] { return visit_database(database); }));
+  }
+  return {};
+}
+
+bool RemoteBackend::may_have_server_keys(std::string_view from, std::string_view to,
+                                         uint64_t most_keys) {
+  const std::string begin(from);
+  const std::string end(to);
+  bool found =
+      may_have_keys(*link_, begin, end,
+                    from.empty() ? std::optional(after_empty_key()) : std::nullopt, most_keys);
+  if (found) return true;
+  for (const int database : other_databases(*link_).value_or(std::vector<int>())) {
+    (void)link_->in_database(database, [&] {
+      found = found || may_have_keys(*link_, begin, end, end, most_keys);
+      return Status();
+    });
+  }
+  return found;
+}
+
+}  // namespace ashlar::tools::remote

@@ -1,0 +1,181 @@
+// RemoteBackend: an import's collections, and its keys of other databases.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <random>
+#include <set>
+#include <utility>
+
+#include "base/try.h"
+#include "resp/numbers.h"
+#include "tools/remote/remote_backend.h"
+
+namespace ashlar::tools::remote {
+namespace {
+
+// Of what one MULTI writes, and of the keys that are sent in one pipeline.
+constexpr std::size_t kWriterPartBytes = std::size_t{256} << 10;
+constexpr std::size_t kWriterBytesPerText = 48;
+constexpr std::size_t kScratchStemBytes = 1024;
+// After which a collection that was never finished disappears.
+constexpr char kScratchLifeMs[] = "86400000";
+
+std::string time_argument(uint64_t at_ms) {
+  return std::to_string(std::min<uint64_t>(at_ms, INT64_MAX));
+}
+
+// A new name that starts like `key`, and so falls under the same ACL rules, in the same hash slot.
+std::string scratch_name(std::string_view key) {
+  const int slot = redis::hash_slot(key);
+  const std::string stem = fmt::format("{}:ashlar-import:{:08x}:", key.substr(0, kScratchStemBytes),
+                                       std::random_device()());
+  for (uint64_t number = 0;; ++number) {
+    std::string name = stem + std::to_string(number);
+    if (redis::hash_slot(name) == slot) return name;
+  }
+}
+
+// A small collection replaces its key in one MULTI. A large one is built under another name, and
+// then renamed.
+class RemoteKeyWriter final : public KeyWriter {
+ public:
+  explicit RemoteKeyWriter(Link& link) : link_(link) {}
+  RemoteKeyWriter(const RemoteKeyWriter&) = delete;
+  RemoteKeyWriter& operator=(const RemoteKeyWriter&) = delete;
+  ~RemoteKeyWriter() override { abandon(); }
+
+  Status put_string(redis::Key key, std::string_view value, uint64_t expires_at_ms) override {
+    ASHLAR_TRY(begin(key, redis::KeyType::kString, expires_at_ms));
+    Words words = {"SET", name_, std::string(value)};
+    if (expires_at_ms != 0) words.insert(words.end(), {"PXAT", time_argument(expires_at_ms)});
+    part_bytes_ = value.size();
+    return enqueue({std::move(words)});
+  }
+
+  Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {
+    abandon();
+    const int database = key.database == 0 ? link_.database() : key.database;
+    // The requests of a pipeline may run in any order.
+    if (database != database_ || queued_names_.contains(key.name)) ASHLAR_TRY(commit());
+    database_ = database;
+    name_ = key.name;
+    type_ = type;
+    expires_at_ms_ = expires_at_ms;
+    size_ = 0;
+    last_id_ = {};
+    return {};
+  }
+
+  Status add(const redis::Element& element) override {
+    if (part_bytes_ >= kWriterPartBytes) ASHLAR_TRY(write_part());
+    constexpr const char* kAddCommands[] = {"", "HSET", "RPUSH", "SADD", "ZADD", "XADD"};
+    if (part_.empty() || type_ == redis::KeyType::kStream) {
+      part_.push_back({kAddCommands[static_cast<std::size_t>(type_)], name_});
+    }
+    Words& words = part_.back();
+    if (type_ == redis::KeyType::kStream) words.push_back(to_string(last_id_ = element.id));
+    if (type_ == redis::KeyType::kSortedSet) words.push_back(redis::format_double(element.score));
+    for (const std::string& text : element.texts) {
+      words.push_back(text);
+      part_bytes_ += text.size() + kWriterBytesPerText;
+    }
+    ++size_;
+    return {};
+  }
+
+  Status finish(const std::optional<redis::StreamHistory>& history) override {
+    if (!scratch_.empty()) ASHLAR_TRY(write_part());
+    std::vector<Words> commands = std::exchange(part_, {});
+    commands.insert(commands.begin(),
+                    scratch_.empty() ? Words{"DEL", name_} : Words{"RENAME", scratch_, name_});
+    if (!scratch_.empty()) commands.push_back({"PERSIST", name_});
+    if (type_ == redis::KeyType::kStream)
+      add_history(history.value_or(redis::StreamHistory()), &commands);
+    if (expires_at_ms_ != 0)
+      commands.push_back({"PEXPIREAT", name_, time_argument(expires_at_ms_)});
+    scratch_.clear();
+    return enqueue(std::move(commands));
+  }
+
+  Status commit() override {
+    std::vector<Request> requests = std::exchange(queue_, {});
+    queued_names_.clear();
+    queued_bytes_ = 0;
+    if (requests.empty()) return {};
+    return link_.in_database(database_, [&]() -> Status {
+      ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link_.exchange(std::move(requests)));
+      Status failure;
+      for (const Reply& reply : replies) {
+        Status status = link_.status_of(reply);
+        if (status.ok()) ++committed_keys_;
+        // The importer may skip a key that is too large, and must not miss another failure.
+        if (!status.ok() && (failure.ok() || failure.is(StatusCode::kTooLarge)))
+          failure = std::move(status);
+      }
+      return failure;
+    });
+  }
+
+  uint64_t committed_keys() const override { return committed_keys_; }
+  uint64_t pending_keys() const override { return queue_.size(); }
+
+ private:
+  Status send(Request request) {
+    return link_.in_database(database_, [&] { return link_.call(std::move(request)).status(); });
+  }
+
+  Status enqueue(std::vector<Words> commands) {
+    queue_.push_back(atomic_write(std::move(commands)));
+    queued_names_.insert(name_);
+    queued_bytes_ += name_.size() + std::exchange(part_bytes_, 0);
+    return queued_bytes_ >= kWriterPartBytes ? commit() : Status();
+  }
+
+  Status write_part() {
+    if (scratch_.empty()) scratch_ = scratch_name(name_);
+    std::vector<Words> commands = std::exchange(part_, {});
+    part_bytes_ = 0;
+    for (Words& words : commands) words[1] = scratch_;
+    commands.push_back({"PEXPIRE", scratch_, kScratchLifeMs});
+    return send(atomic_write(std::move(commands)));
+  }
+
+  void add_history(const redis::StreamHistory& history, std::vector<Words>* commands) const {
+    // Only XADD creates a stream.
+    if (size_ == 0) commands->push_back({"XADD", name_, "MAXLEN", "0", "0-1", "", ""});
+    commands->push_back({"XSETID", name_, to_string(std::max(history.last_id, last_id_)),
+                         "ENTRIESADDED", std::to_string(std::max(history.entries_added, size_)),
+                         "MAXDELETEDID", to_string(history.max_deleted_id)});
+  }
+
+  void abandon() {
+    part_.clear();
+    part_bytes_ = 0;
+    if (!scratch_.empty()) (void)send(key_write({"DEL", std::exchange(scratch_, {})}));
+  }
+
+  Link& link_;
+  int database_ = 0;  // of the queue, and of the open collection
+
+  std::string name_;
+  redis::KeyType type_ = redis::KeyType::kNone;
+  uint64_t expires_at_ms_ = 0;
+  uint64_t size_ = 0;
+  redis::StreamId last_id_;
+  std::string scratch_;      // holds the parts that are written; empty if there are none
+  std::vector<Words> part_;  // adds the other elements
+  std::size_t part_bytes_ = 0;
+
+  std::vector<Request> queue_;  // one for each finished key
+  std::set<std::string, std::less<>> queued_names_;
+  std::size_t queued_bytes_ = 0;
+  uint64_t committed_keys_ = 0;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<KeyWriter>> RemoteBackend::open_key_writer() {
+  return {std::make_unique<RemoteKeyWriter>(*link_)};
+}
+
+}  // namespace ashlar::tools::remote
