@@ -177,7 +177,7 @@ Result<std::string> replies_json(const std::vector<ReplyValue>& replies) {
 Status replies_too_large() {
   return Status::too_large("the replies are larger than " +
                            std::to_string(kLargestRepliesBytes >> 20) +
-                           " MiB; the commands may have run. Ask for less at a time");
+                           " MiB, so ask for less at a time");
 }
 
 }  // namespace ashlar::web

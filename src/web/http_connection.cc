@@ -117,7 +117,7 @@ void HttpConnection::start_work() {
   keeps_alive_ = exchange->request.keeps_alive;
   wants_only_head_ = exchange->request.method == "HEAD";
   if (admission_.response) return send(*admission_.response);
-  if (!owner_.may_start_work()) return send(busy_response());
+  if (!owner_.may_start_work(admission_.has_priority)) return send(busy_response());
   enter(Phase::kWorking);
   working_bytes_ = exchange->request.body.size();
   exchange_ = exchange;

@@ -34,6 +34,7 @@ struct Admission {
   std::size_t most_body_bytes = 0;
   // Runs on the event loop, so it must not wait.
   std::function<void(const std::shared_ptr<Exchange>& exchange)> handle{};
+  bool has_priority = false;  // some connections are reserved for such requests
 };
 
 // For a request that finds no free worker.
@@ -50,7 +51,7 @@ class HttpConnection final : public net::SocketEvents,
    public:
     virtual ~Owner() = default;
     virtual Admission admit(const HttpRequest& head) = 0;
-    virtual bool may_start_work() const = 0;
+    virtual bool may_start_work(bool has_priority) const = 0;
     // The connection's memory has grown. The owner may evict any connection that is not working.
     virtual void on_growth(HttpConnection& connection) = 0;
     virtual void on_closed(HttpConnection& connection) = 0;

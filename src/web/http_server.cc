@@ -70,9 +70,9 @@ void HttpServer::accept(const net::Accepted& accepted) {
 }
 
 // So there is always a connection to evict.
-bool HttpServer::may_start_work() const {
+bool HttpServer::may_start_work(bool has_priority) const {
   const auto working = std::ranges::count_if(connections_, &HttpConnection::is_working);
-  return static_cast<std::size_t>(working) < most_connections_ / 2;
+  return static_cast<std::size_t>(working) < most_connections_ / 4 * (has_priority ? 3 : 2);
 }
 
 HttpServer::Connection HttpServer::oldest(std::size_t least_bytes) const {

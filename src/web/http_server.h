@@ -36,7 +36,7 @@ class HttpServer final : private HttpConnection::Owner {
   using Connection = std::shared_ptr<HttpConnection>;
 
   Admission admit(const HttpRequest& head) override { return router_(head); }
-  bool may_start_work() const override;
+  bool may_start_work(bool has_priority) const override;
   void on_growth(HttpConnection& connection) override;
   void on_closed(HttpConnection& connection) override;
 

@@ -72,16 +72,21 @@ HttpResponse bad_body_response(const Status& status) {
       status.message());
 }
 
-HttpResponse failed_link_response(const Status& status) {
+// For an error of UserLink.
+HttpResponse failed_link_response(const Status& status, std::string_view consequence = {}) {
+  HttpStatus code = HttpStatus::kUnavailable;
+  std::string message(status.message());
+  if (status.is(StatusCode::kTooLarge)) code = HttpStatus::kContentTooLarge;
+  if (status.is(StatusCode::kInvalidArgument)) code = HttpStatus::kForbidden;
   if (status.is(StatusCode::kAborted)) {
-    return HttpResponse::error(HttpStatus::kGatewayTimeout,
-                               "no reply within " + std::to_string(kRequestTime.count()) +
-                                   " s, or the client left; the commands may have run");
+    code = HttpStatus::kGatewayTimeout;
+    message = "no reply within " + std::to_string(kRequestTime.count()) + " s, or the client left";
   }
-  if (status.is(StatusCode::kTooLarge)) return bad_body_response(status);
-  return HttpResponse::error(
-      status.is(StatusCode::kIoError) ? HttpStatus::kUnavailable : HttpStatus::kForbidden,
-      status.message());
+  return HttpResponse::error(code, message.append(consequence));
+}
+
+HttpResponse failed_run_response(const Status& status) {
+  return failed_link_response(status, "; the commands may have run");
 }
 
 // Nullopt if the server has accepted the user. `wrong_user` is the message for 401.
@@ -146,12 +151,15 @@ std::optional<Admission> Routes::admit_monitoring(const HttpRequest& head) {
     return std::nullopt;
   if (!is_get(head)) return refused_method("GET, HEAD");
   if (head.path == "/healthz") return answered(HttpResponse::text(HttpStatus::kOk, "ok\n"));
-  return on_pool(monitoring_pool_, 0, [this](const Exchange& exchange, Clock::time_point) {
+  const auto work = [this](const Exchange& exchange, Clock::time_point) {
     if (exchange.request.path == "/metrics") return metrics();
     const Status status = check_readiness(server_.state());
     if (status.ok()) return HttpResponse::text(HttpStatus::kOk, "ready\n");
     return HttpResponse::text(HttpStatus::kUnavailable, utf8_or_printable(status.message()) + "\n");
-  });
+  };
+  Admission admission = on_pool(monitoring_pool_, 0, work);
+  admission.has_priority = true;
+  return admission;
 }
 
 HttpResponse Routes::metrics() const {
@@ -253,9 +261,9 @@ HttpResponse Routes::run_commands(const Exchange& exchange, UserLink& link) cons
     if (!status.ok()) return bad_body_response(status);
   }
   const Result<std::vector<client::Reply>> replies = link.run(*commands);
-  if (!replies.ok()) return failed_link_response(replies.status());
+  if (!replies.ok()) return failed_run_response(replies.status());
   Result<std::string> text = replies_json(*replies);
-  return text.ok() ? HttpResponse::json(std::move(*text)) : failed_link_response(text.status());
+  return text.ok() ? HttpResponse::json(std::move(*text)) : failed_run_response(text.status());
 }
 
 }  // namespace ashlar::web
