@@ -5,6 +5,7 @@
 #include <string>
 
 #include "commands/core/call.h"
+#include "commands/core/session.h"
 #include "web/engine_json.h"
 #include "web/engine_key_versions.h"
 #include "web/engine_picture.h"
@@ -97,7 +98,7 @@ Status locate(const ServerState& server, Call& call) {
   add_nullable(&json, "shard", shard_number(local));
   std::string buffer;
   const std::string_view stored = redis::stored_key(call.key(1), &buffer);
-  ASHLAR_TRY(add_key_versions(local.shard->engine(), stored, &json));
+  ASHLAR_TRY(add_key_versions(local.shard->engine(), stored, !call.session.is_restricted, &json));
   call.reply.bulk(json.finish());
   return {};
 }

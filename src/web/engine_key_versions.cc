@@ -114,6 +114,11 @@ class Search {
     return {};
   }
 
+  void hide_old_values() {
+    for (std::size_t i = status() == "live" ? 1 : 0; i < sightings_.size(); ++i)
+      sightings_[i].value.reset();
+  }
+
   void add_to(JsonObject* json) const {
     json->add("sequence", visible_);
     json->add("status", status());
@@ -245,9 +250,11 @@ class Search {
 
 namespace ashlar::web {
 
-Status add_key_versions(const Engine& engine, std::string_view stored_key, JsonObject* json) {
+Status add_key_versions(const Engine& engine, std::string_view stored_key, bool shows_old_values,
+                        JsonObject* json) {
   key_versions::Search search(engine, stored_key);
   ASHLAR_TRY(search.run());
+  if (!shows_old_values) search.hide_old_values();
   search.add_to(json);
   return {};
 }

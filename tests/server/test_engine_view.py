@@ -156,6 +156,16 @@ def test_a_hot_key_is_truncated_in_each_place(client):
     assert [each["value"] for each in located["versions"]] == [*map(str, range(49, 29, -1)), "old"]
 
 
+def test_a_restricted_user_sees_no_value_that_a_read_would_not_return(server, client):
+    send(client, ("ACL", "SETUSER", "r", "on", ">pw", "~k", "+@read"), ("SET", "k", "old"))
+    client("SET", "k", "new")
+    reader = server.connect()
+    assert reader("AUTH", "r", "pw") == "OK"
+    assert summary(locate(reader, "k")) == [("set", "new", False), ("set", None, True)]
+    client("DEL", "k")
+    assert [each["value"] for each in locate(reader, "k")["versions"]] == [None] * 3
+
+
 def test_bad_calls_are_refused(client):
     assert locate(client, "")["status"] == locate(client, b"x" * (1 << 20))["status"] == "absent"
     for command in ("ASH.LOCATE",), ("ASH.ENGINE", "x"), ("ASH.FLUSH", "x"):

@@ -152,8 +152,8 @@ def test_commands_errors_and_clients_are_counted(admin):  # noqa: F811
     scrape = wait_until(lambda: (now := Scrape(admin))("blocked_clients") == 1 and now)
     assert scrape("commands_total", command="set") == 10
     assert scrape("command_latency_seconds_bucket", command="set", le="+Inf") == 10
-    assert scrape("commands_rejected_total") == scrape("commands_rejected_total", command="get") == 1
-    assert scrape("commands_failed_total") == scrape("commands_failed_total", command="incr") == 1
+    for name, command in ("commands_rejected_total", "get"), ("commands_failed_total", "incr"):
+        assert scrape(name) == scrape(name, command=command) == 1
     assert scrape("error_replies_total") == 3
     assert scrape("command_duration_seconds_count") == scrape("commands_total") == 12
     assert scrape("commit_duration_seconds_count") == scrape("written_keys_total") == 10
