@@ -155,11 +155,12 @@ Status Connection::read_ahead() {
   const Result<std::size_t> bytes = stream_->read(buffer, options_.connect_timeout);
   if (bytes.ok()) {
     early_input_.append(buffer.data(), *bytes);
-    return early_input_.size() <= options_.most_reply_bytes ? Status() : Status::too_large({});
+    if (early_input_.size() <= options_.most_reply_bytes) return {};
+    return Status::io_error("too many replies are unread");
   }
   // A server that refuses a huge request says why, and then closes the connection.
-  if (!early_input_.starts_with('-')) return bytes.status();
-  return Status::io_error(printable(early_input_.substr(1, early_input_.find('\r') - 1)));
+  if (!early_input_.starts_with("-ERR Protocol error")) return bytes.status();
+  return Status::too_large(printable(early_input_.substr(1, early_input_.find('\r') - 1)));
 }
 
 Result<std::size_t> Connection::read(std::span<char> buffer) {
@@ -186,7 +187,9 @@ Status Connection::fail(const Status& cause) {
   if (cause.is(StatusCode::kAborted)) {
     failure_ = cause;
   } else if (cause.is(StatusCode::kTooLarge)) {
-    failure_ = Status::too_large(name_ + ": a reply is too large");
+    const bool is_request = cause.message().starts_with("ERR ");
+    failure_ = Status::too_large(
+        name_ + ": " + std::string(is_request ? cause.message() : "a reply is too large"));
   } else {
     failure_ = Status::io_error(name_ + ": " + std::string(cause.message()));
   }

@@ -47,7 +47,7 @@ struct ConnectionOptions {
 
 // An error reply is a Reply, not a failure. After a failure the connection is of no more use.
 //   kIoError   it broke, timed out, or did not carry the protocol. The message names the server.
-//   kTooLarge  a reply exceeds `most_reply_bytes`.
+//   kTooLarge  a reply exceeds `most_reply_bytes`, or the server has refused a huge request unread.
 //   kAborted   cancelled.
 //
 // Threads: one at a time.

@@ -219,8 +219,8 @@ Status Router::run_round(Round* round) {
     (void)node->connection->flush();  // collect() meets the failure
   }
   for (const auto& [node, share] : shares) {
-    if (fatal.ok()) fatal = collect(node, share, round);
-    if (!fatal.ok()) node->connection.reset();  // its replies would be taken for later ones
+    if (Status collected = collect(node, share, round); !collected.ok())
+      fatal = std::move(collected);
   }
   return fatal;
 }

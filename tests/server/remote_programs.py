@@ -69,12 +69,13 @@ class FakeServer:
         requests = Client.__new__(Client)  # a request has the form of a reply
         with peer, peer.makefile("rb") as requests.file:
             try:
-                while (reply := self._reply([word.decode() for word in requests.read()])) is not None:
+                while (reply := self._reply(requests.read())) is not None:
                     peer.sendall(reply)
             except ConnectionError:
                 return
 
-    def _reply(self, words):
+    def _reply(self, request):
+        words = [word.decode() for word in request]
         if words[0] in self.greetings:
             return self.greetings[words[0]]
         self.seen.append(words)

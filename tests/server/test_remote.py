@@ -150,7 +150,8 @@ FAILURES = [
     "--read-only set a 1", "watch --after nonsense",
 ]
 SERVER_KEYS = [
-    {"key": "h", "type": "hash", "elements": [["f", "v"], ["e", ""]], "expires_at_ms": 4102444800000},
+    {"key": "h", "type": "hash", "elements": [["f", "v"], ["e", ""]],
+     "expires_at_ms": 4102444800000},
     {"key": "h2", "type": "hash", "elements": [[f"f{n}", "v"] for n in range(100)]},
     {"key": "l", "type": "list", "elements": [f"{n:0500}" for n in range(700)]},
     {"key": "s", "type": "set", "elements": ["x", {"base64": "/w=="}]},
@@ -281,10 +282,20 @@ def test_a_token_resumes_a_query(server):
     assert re.findall(r"user:\d+", output) == ["user:0005", "user:0006"]
 
 
+def test_values_near_and_above_the_servers_limit(tmp_path, start_server):
+    url = url_of(start_server("--client-memory", "16M"))
+    for name, millions in ("near", 6), ("above", 40):
+        (tmp_path / name).write_text("x" * millions * 10 ** 6)
+    script = "set a 1\nset b @near\nset c 3\nrange a\nset d @above"
+    code, output, errors = ashlar(url, stdin=script, cwd=tmp_path)
+    assert [len(line) for line in output.splitlines()] == [3, 6_000_002, 3]
+    assert code == 3 and "the limit is" in errors
+
+
 def test_statistics_plans_and_maintenance(tmp_path, server):
     results = []
     for target in tmp_path / "twin", url_of(server):
-        script = "set k {}\ncompact\nverify --json\nexplain k --json\nstats --json\nstats\nexplain k"
+        script = "set k {}\ncompact\nverify --json\nexplain --json\nstats --json\nstats\nexplain"
         code, output, errors = ashlar(target, stdin=script)
         assert (code, errors) == (0, "")
         verified, plan, statistics = map(json.loads, output.splitlines()[:3])

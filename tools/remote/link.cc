@@ -228,7 +228,7 @@ Result<std::vector<Reply>> Link::run_in(OpenTransaction& open, std::span<const R
     return replies;
   }
   pinned_.reset();
-  open.failure = {replies.status().code(),
+  open.failure = {interrupted() ? StatusCode::kAborted : StatusCode::kIoError,
                   fmt::format("{}; the transaction is lost, and none of it is written",
                               replies.status().message())};
   return open.failure;
@@ -249,8 +249,9 @@ Status Link::begin(const TransactionOptions& options) {
 
 Status Link::commit() {
   if (!transaction_) return no_open_transaction();
-  const OpenTransaction open = *std::exchange(transaction_, std::nullopt);
-  ASHLAR_TRY(open.failure);
+  const Status failure = transaction_->failure;
+  transaction_.reset();
+  ASHLAR_TRY(failure);
   if (!pinned_->is_usable()) {
     return Status::io_error(
         "the server has closed the connection; none of the transaction is written");

@@ -26,7 +26,7 @@ PagedCursor::PagedCursor(Link& link, PagedQuery query)
 }
 
 void PagedCursor::next() {
-  do {
+  for (;; --rows_to_drop_) {
     while (at_ == page_.size() && !is_last_page_ && rows_left_ > 0 && status_.ok())
       status_ = fetch();
     valid_ = at_ < page_.size();
@@ -34,7 +34,8 @@ void PagedCursor::next() {
     entry_ = {};
     if (query_.rows != PagedQuery::Rows::kValues) entry_.key = page_[at_++].text;
     if (query_.rows != PagedQuery::Rows::kKeys) entry_.value = page_[at_++].text;
-  } while (rows_to_drop_ > 0 && rows_to_drop_-- > 0);
+    if (rows_to_drop_ == 0) return;
+  }
 }
 
 Result<Reply> PagedCursor::request_page(const std::string& after, uint64_t rows) const {
@@ -53,6 +54,23 @@ Result<Reply> PagedCursor::request_page(const std::string& after, uint64_t rows)
   return reply;
 }
 
+// A range needs twice the memory of GET, so a server may hold values that only GET can return.
+Result<Reply> PagedCursor::request_huge_entry() const {
+  Words words = query_.words;
+  words.insert(words.end(), {"KEYSONLY", "LIMIT", "1", "AFTER", next_token_});
+  ASHLAR_TRY_ASSIGN(Reply page, link_.call(long_read(std::move(words)), query_.scope));
+  if (page.items.size() != 2 || page.items[1].items.size() > 1) return unexpected_reply();
+  std::vector<Reply>& row = page.items[1].items;
+  if (row.empty()) return page;
+  ASHLAR_TRY_ASSIGN(Reply value, link_.call(key_read({"GET", row[0].text}), query_.scope));
+  if (value.kind == Reply::Kind::kNull) {
+    row.clear();
+  } else {
+    row.push_back(std::move(value));
+  }
+  return page;
+}
+
 Status PagedCursor::fetch() {
   if (rows_fetched_ > 0 && query_.progress && !query_.progress(rows_fetched_))
     return interrupted_error();
@@ -60,9 +78,12 @@ Status PagedCursor::fetch() {
   uint64_t rows = is_free ? 0 : std::min(rows_left_, page_rows_ != 0 ? page_rows_ : UINT64_MAX);
   Result<Reply> reply = request_page(next_token_, rows);
   // The rows may be much larger than those before them.
-  while (reply.status().is(StatusCode::kTooLarge) && rows > 1) {
+  while (reply.status().is(StatusCode::kTooLarge) && rows != 1) {
     rows = std::max<uint64_t>(1, rows / 8);
     reply = request_page(next_token_, rows);
+  }
+  if (reply.status().is(StatusCode::kTooLarge) && width() == 2 && query_.words[0] != "ASH.FIND") {
+    reply = request_huge_entry();
   }
   ASHLAR_TRY(reply.status());
   is_last_page_ = reply->items[0].text.empty();

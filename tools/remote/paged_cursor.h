@@ -42,6 +42,7 @@ class PagedCursor final : public DocumentCursor {
   std::size_t width() const { return query_.rows == PagedQuery::Rows::kEntries ? 2 : 1; }
   // `rows` is 0 for the server's own limit.
   Result<Reply> request_page(const std::string& after, uint64_t rows) const;
+  Result<Reply> request_huge_entry() const;
   Status fetch();
 
   Link& link_;
