@@ -3,7 +3,10 @@
 #
 # A program that links the static library also links its dependencies; both ways of finding Ashlar
 # name these by their pkg-config modules.
+#
+# Every installed file belongs to a component: library, development, program or server.
 include(CMakePackageConfigHelpers)
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 
 set(ASHLAR_PKGCONFIG_MODULES libisal libxxhash liblz4 libzstd snappy simdjson re2 icu-i18n)
 set(ASHLAR_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/Ashlar)
@@ -17,7 +20,8 @@ install(TARGETS ashlar EXPORT AshlarTargets
   FILE_SET HEADERS DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(EXPORT AshlarTargets NAMESPACE Ashlar:: DESTINATION ${ASHLAR_CMAKE_DIR})
 install(TARGETS ashlar_shared EXPORT AshlarSharedTargets
-  LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+  LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library NAMELINK_COMPONENT development
+  INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(EXPORT AshlarSharedTargets NAMESPACE Ashlar:: DESTINATION ${ASHLAR_CMAKE_DIR})
 
 # -lashlar finds the shared library first, so ashlar.pc needs a name that only the static one has.
@@ -27,9 +31,9 @@ install(FILES ${PROJECT_BINARY_DIR}/libashlar-static.a DESTINATION ${CMAKE_INSTA
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/AshlarConfig.cmake.in
   ${PROJECT_BINARY_DIR}/AshlarConfig.cmake INSTALL_DESTINATION ${ASHLAR_CMAKE_DIR})
-# Before 1.0, a minor version may change the interface.
+# Source code that was written against an earlier minor version still compiles.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/AshlarConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/AshlarConfig.cmake ${CMAKE_CURRENT_LIST_DIR}/AshlarPkgConfig.cmake
   ${PROJECT_BINARY_DIR}/AshlarConfigVersion.cmake DESTINATION ${ASHLAR_CMAKE_DIR})
 
@@ -42,4 +46,9 @@ foreach(module ashlar ashlar-shared)
   install(FILES ${PROJECT_BINARY_DIR}/${module}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 endforeach()
 
-install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT library)
+
+if(ASHLAR_SERVER)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/dist/ DESTINATION ${CMAKE_INSTALL_DATADIR}/ashlar
+    COMPONENT server PATTERN debian EXCLUDE)
+endif()

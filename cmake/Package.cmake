@@ -1,17 +1,93 @@
-# cpack -G DEB: one package with the library, the headers and the programs.
+# cpack -G DEB: one Debian package for each install component. docs/INSTALL.md describes them, and
+# cmake/PackageFiles.cmake adds the files that `cmake --install` leaves out.
+set(CPACK_PACKAGE_CONTACT "The Ashlar authors <maintainers@ashlar.invalid>" CACHE STRING
+  "the maintainer of the Debian packages")
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME ashlar)
-set(CPACK_PACKAGE_CONTACT "The Ashlar authors")
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
+set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
-set(CPACK_DEBIAN_PACKAGE_SECTION database)
+set(CPACK_DEBIAN_PACKAGE_SOURCE ashlar)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 find_program(ASHLAR_SHLIBDEPS dpkg-shlibdeps)  # package dpkg-dev
 if(ASHLAR_SHLIBDEPS)
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 endif()
-set(CPACK_DEBIAN_PACKAGE_DEPENDS
-  "libisal-dev, libxxhash-dev, liblz4-dev, libzstd-dev, libsnappy-dev, libsimdjson-dev, libre2-dev, libicu-dev, pkg-config")
-# Makes dpkg run ldconfig for libashlar.so, and lets other packages compute their dependency on it.
-set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+# Otherwise CPack gives every package the project's description as its summary.
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")
+set(CPACK_VERBATIM_VARIABLES ON)
+
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/PackageFiles.cmake)
+set(CPACK_ASHLAR_SOURCES ${PROJECT_SOURCE_DIR})
+set(CPACK_ASHLAR_CONSOLE ${ASHLAR_CONSOLE})
+set(CPACK_ASHLAR_STRIP ${CMAKE_STRIP})
+
+# ashlar_package(COMPONENT NAME SECTION SUMMARY TEXT [BUNDLES DEBIAN-PACKAGE...])
+#
+# BUNDLES names the libraries, besides PEGTL, whose code is compiled into the package.
+function(ashlar_package component name section summary text)
+  cmake_parse_arguments(PACKAGE "" "" "BUNDLES" ${ARGN})
+  string(TOUPPER ${component} upper)
+  set(prefix CPACK_DEBIAN_${upper})
+  set(${prefix}_PACKAGE_NAME ${name} PARENT_SCOPE)
+  set(${prefix}_PACKAGE_SECTION ${section} PARENT_SCOPE)
+  string(CONCAT description "key-value and JSON database (${summary})\n"
+    "Ashlar is an ordered key-value and JSON database with transactions, secondary\n"
+    "indexes and queries. It runs inside a program or as a server.\n\n${text}")
+  set(${prefix}_DESCRIPTION "${description}" PARENT_SCOPE)
+  set(CPACK_ASHLAR_${upper}_BUNDLES tao-pegtl-dev ${PACKAGE_BUNDLES} PARENT_SCOPE)
+  # Before 0.2.0, the package ashlar held all files.
+  if(NOT name STREQUAL "ashlar")
+    set(${prefix}_PACKAGE_BREAKS "ashlar (<< 0.2.0)" PARENT_SCOPE)
+    set(${prefix}_PACKAGE_REPLACES "ashlar (<< 0.2.0)" PARENT_SCOPE)
+  endif()
+endfunction()
+
+set(debian ${PROJECT_SOURCE_DIR}/dist/debian)
+get_target_property(soversion ashlar_shared SOVERSION)
+set(library_package libashlar${soversion})
+
+ashlar_package(library ${library_package} libs "shared library"
+  "This package contains the shared library.")
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/debian/shlibs
+  CONTENT "libashlar ${soversion} ${library_package} (>= ${PROJECT_VERSION})\n")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA
+  ${PROJECT_BINARY_DIR}/debian/shlibs ${debian}/triggers)
+
+ashlar_package(development libashlar-dev libdevel "development files"
+  "This package contains the C and C++ headers, the static library, and the files
+for CMake and pkg-config.")
+string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
+  "${library_package} (= ${PROJECT_VERSION})" libisal-dev libxxhash-dev liblz4-dev libzstd-dev
+  libsnappy-dev libsimdjson-dev libre2-dev libicu-dev "pkgconf | pkg-config")
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS nlohmann-json3-dev)
+
+ashlar_package(program ashlar database "command-line program"
+  "This package contains the ashlar program: a shell, queries, import and export,
+backup and repair, for a database folder or a running server."
+  BUNDLES libcli11-dev nlohmann-json3-dev libasio-dev)
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_RECOMMENDS ca-certificates)
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_SUGGESTS "ashlar-server, libashlar-dev")
+
+ashlar_package(server ashlar-server database "server"
+  "This package contains the server, which speaks the Redis protocol, with
+replication, a Raft cluster, metrics, a web console and a systemd unit."
+  BUNDLES libcli11-dev nlohmann-json3-dev libasio-dev libboost-dev libtomlplusplus-dev)
+if(ASHLAR_HAS_BRIDGE)
+  list(APPEND CPACK_ASHLAR_SERVER_BUNDLES golang-go golang-etcd-server-dev
+    golang-github-gogo-protobuf-dev golang-github-golang-protobuf-1-3-dev)
+endif()
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)
+set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "ashlar, ca-certificates")
+set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS redis-tools)
+set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
+  ${debian}/conffiles ${debian}/postinst ${debian}/prerm ${debian}/postrm)
+
 include(CPack)
+
+if(ASHLAR_TESTS AND ASHLAR_INSTALL AND ASHLAR_TOOLS AND ASHLAR_HAS_BRIDGE AND NOT ASHLAR_SANITIZE)
+  add_test(NAME packages COMMAND ${PROJECT_SOURCE_DIR}/scripts/packages_test ${PROJECT_BINARY_DIR}
+    ${PROJECT_BINARY_DIR}/packages-test)
+  set_tests_properties(packages PROPERTIES TIMEOUT 3000 LABELS long SKIP_RETURN_CODE 77)
+endif()

@@ -27,5 +27,5 @@ add_custom_command(OUTPUT ${bridge}
   VERBATIM)
 add_custom_target(ashlar_raft_bridge ALL DEPENDS ${bridge})
 if(ASHLAR_INSTALL)
-  install(FILES ${bridge} DESTINATION ${CMAKE_INSTALL_LIBDIR}/ashlar)
+  install(FILES ${bridge} DESTINATION ${CMAKE_INSTALL_LIBDIR}/ashlar COMPONENT server)
 endif()

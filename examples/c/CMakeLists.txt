@@ -5,7 +5,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(ashlar_c_example LANGUAGES C)
 
-find_package(Ashlar 0.1 REQUIRED COMPONENTS shared)
+find_package(Ashlar 0.2 REQUIRED COMPONENTS shared)
 
 add_executable(users users.c)
 target_link_libraries(users PRIVATE Ashlar::shared)

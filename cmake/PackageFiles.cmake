@@ -1,0 +1,72 @@
+# Completes the staged components for Debian. CPack runs it before it builds the packages.
+if(NOT CPACK_GENERATOR STREQUAL "DEB")
+  return()
+endif()
+cmake_policy(VERSION 3.25)
+set(dist ${CPACK_ASHLAR_SOURCES}/dist)
+
+function(run)
+  execute_process(COMMAND ${ARGN} COMMAND_ERROR_IS_FATAL ANY)
+endfunction()
+
+function(add_documents root package bundles)
+  set(folder ${root}/usr/share/doc/${package})
+  file(COPY ${dist}/debian/copyright DESTINATION ${folder})
+  foreach(library IN LISTS bundles)
+    if(EXISTS /usr/share/doc/${library}/copyright)
+      configure_file(/usr/share/doc/${library}/copyright ${folder}/third-party/${library} COPYONLY)
+    else()
+      message(WARNING "${package} will lack the copyright notice of ${library}")
+    endif()
+  endforeach()
+  string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
+  configure_file(${dist}/debian/changelog.in ${folder}/changelog @ONLY)
+  configure_file(${CPACK_ASHLAR_SOURCES}/CHANGELOG.md ${folder}/NEWS COPYONLY)
+  file(GLOB manual_pages ${root}/usr/share/man/*/*)
+  run(gzip --best --no-name ${folder}/changelog ${folder}/NEWS ${manual_pages})
+endfunction()
+
+function(add_console_notices root)
+  execute_process(COMMAND scripts/node_packages --optional console
+    WORKING_DIRECTORY ${CPACK_ASHLAR_SOURCES} RESULT_VARIABLE status
+    OUTPUT_VARIABLE node_modules OUTPUT_STRIP_TRAILING_WHITESPACE)
+  if(NOT status EQUAL 0)
+    message(FATAL_ERROR "The console's npm packages are missing. To pack a server without the "
+      "console, configure with -DASHLAR_CONSOLE=OFF.")
+  endif()
+  foreach(library preact uplot)
+    configure_file(${node_modules}/${library}/LICENSE
+      ${root}/usr/share/doc/ashlar-server/third-party/${library} COPYONLY)
+  endforeach()
+endfunction()
+
+function(add_service root)
+  file(COPY ${dist}/ashlar.toml ${dist}/users.acl DESTINATION ${root}/etc/ashlar)
+  file(COPY ${dist}/ashlar-server.service DESTINATION ${root}/usr/lib/systemd/system)
+  # CPack strips only what CMake has linked.
+  file(GLOB_RECURSE bridge ${root}/libashlar_raft.so)
+  if(bridge)
+    run(${CPACK_ASHLAR_STRIP} --strip-unneeded ${bridge})
+  endif()
+endfunction()
+
+file(GLOB components RELATIVE ${CPACK_TEMPORARY_DIRECTORY} ${CPACK_TEMPORARY_DIRECTORY}/*)
+foreach(component IN LISTS components)
+  string(TOUPPER ${component} upper)
+  set(root ${CPACK_TEMPORARY_DIRECTORY}/${component})
+  if(NOT DEFINED CPACK_DEBIAN_${upper}_PACKAGE_NAME)
+    message(FATAL_ERROR "cmake/Package.cmake has no package for the install component ${component}")
+  endif()
+  if(component STREQUAL "library")
+    # The copyright file refers to Debian's copy of the licence.
+    file(REMOVE_RECURSE ${root}/usr/share/doc)
+  elseif(component STREQUAL "server")
+    add_service(${root})
+    if(CPACK_ASHLAR_CONSOLE)
+      add_console_notices(${root})
+    endif()
+  endif()
+  add_documents(${root} ${CPACK_DEBIAN_${upper}_PACKAGE_NAME} "${CPACK_ASHLAR_${upper}_BUNDLES}")
+  # Independent of the umask of the checkout and of the build.
+  run(chmod -R u=rwX,go=rX ${root})
+endforeach()
