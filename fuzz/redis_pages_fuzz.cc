@@ -1,0 +1,60 @@
+// The replies of a Redis that an import reads. Every page is refused or is one that the importer
+// can store, and it comes out of the queue as it went in.
+#include <vector>
+
+#include "base/check.h"
+#include "fuzz.h"
+#include "tools/migrate/key_pages.h"
+#include "tools/migrate/page_queue.h"
+
+namespace ashlar::redis_pages_fuzz {
+namespace {
+
+using tools::migrate::KeyPages;
+
+void check_page(redis::KeyType type, const std::vector<redis::Element>& page) {
+  const bool has_pairs = type == redis::KeyType::kHash || type == redis::KeyType::kStream;
+  tools::migrate::PageQueue queue;
+  ASHLAR_CHECK(queue.push(page).ok() && queue.push(page).ok() && queue.pop().ok());
+  const auto spooled = queue.pop();
+  ASHLAR_CHECK(spooled.ok() && spooled->size() == page.size() && queue.empty());
+  for (std::size_t i = 0; i < page.size(); ++i) {
+    const redis::Element& element = (*spooled)[i];
+    ASHLAR_CHECK(element.texts == page[i].texts && element.score == page[i].score &&
+                 element.id == page[i].id);
+    ASHLAR_CHECK(!element.texts.empty() && element.texts.size() % 2 == (has_pairs ? 0 : 1));
+  }
+}
+
+// The first reply is TYPE's.
+void check(std::string_view bytes) {
+  constexpr std::size_t kMostBytes = std::size_t{1} << 16;
+  redis::ReplyParser parser([&](std::span<char> buffer) -> Result<std::size_t> {
+    if (bytes.empty()) return Status::io_error("the end");
+    const std::size_t count = bytes.copy(buffer.data(), buffer.size());
+    bytes.remove_prefix(count);
+    return count;
+  });
+  const auto type = parser.next(kMostBytes);
+  std::optional<KeyPages> pages = KeyPages::of("k", type.ok() ? type->text : "", {}, false);
+  while (pages) {
+    std::vector<redis::ReplyValue> replies(pages->next_commands().size());
+    for (redis::ReplyValue& reply : replies) {
+      auto parsed = parser.next(kMostBytes);
+      if (!parsed.ok()) return;
+      reply = std::move(*parsed);
+    }
+    const auto page = pages->take(replies);
+    if (!page.ok()) return;
+    check_page(pages->type(), page->elements);
+    if (page->outcome != KeyPages::Outcome::kMore) return;
+  }
+}
+
+}  // namespace
+}  // namespace ashlar::redis_pages_fuzz
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  ashlar::redis_pages_fuzz::check(ashlar::fuzz_input(data, size));
+  return 0;
+}

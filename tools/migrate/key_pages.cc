@@ -1,0 +1,180 @@
+#include "tools/migrate/key_pages.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <utility>
+
+#include "base/try.h"
+
+namespace ashlar::tools::migrate {
+namespace {
+
+using redis::KeyType;
+
+// Keeps each command on the source to a few milliseconds.
+constexpr uint64_t kMostPageElements = 4096;
+// For a key whose elements may be huge. Each further page may be this many times as long.
+constexpr uint64_t kFirstPageElements = 4;
+// A busy queue shifts between any two pages, so up to these limits it is read with one command.
+constexpr uint64_t kMostBusyListBytes = uint64_t{64} << 20;
+constexpr uint64_t kMostBusyListElements = uint64_t{1} << 20;
+
+bool is_array_of_strings(const Reply& reply) {
+  return reply.kind == Reply::Kind::kArray &&
+         std::ranges::all_of(reply.items,
+                             [](const Reply& item) { return item.kind == Reply::Kind::kBulk; });
+}
+
+std::optional<double> parse_score(const std::string& text) {
+  double score = 0;
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, score);
+  if (error != std::errc() || stop != end || std::isnan(score)) return std::nullopt;
+  return score;
+}
+
+}  // namespace
+
+std::optional<KeyPages> KeyPages::of(std::string name, std::string_view type_name,
+                                     std::optional<uint64_t> memory_bytes, bool has_changed) {
+  KeyPages pages;
+  pages.name_ = std::move(name);
+  const bool is_small = memory_bytes && *memory_bytes <= kPageBytes;
+  pages.count_ = is_small ? kMostPageElements : kFirstPageElements;
+  if (has_changed && type_name == "list" && memory_bytes && *memory_bytes <= kMostBusyListBytes) {
+    pages.count_ = kMostBusyListElements;
+  }
+  pages.is_json_ = type_name == "ReJSON-RL";
+  if (pages.is_json_) return pages;
+  for (const KeyType type : {KeyType::kString, KeyType::kHash, KeyType::kList, KeyType::kSet,
+                             KeyType::kSortedSet, KeyType::kStream}) {
+    pages.type_ = type;
+    if (type_name == to_string(type)) return pages;
+  }
+  return std::nullopt;
+}
+
+std::vector<client::Words> KeyPages::next_commands() const {
+  const std::string count = std::to_string(count_);
+  switch (type_) {
+    case KeyType::kHash:
+      return {{"HSCAN", name_, cursor_, "COUNT", count}};
+    case KeyType::kSet:
+      return {{"SSCAN", name_, cursor_, "COUNT", count}};
+    case KeyType::kSortedSet:
+      return {{"ZSCAN", name_, cursor_, "COUNT", count}};
+    case KeyType::kList:
+      // Pages overlap by one element, which reveals pushes and pops before them.
+      return {{"LRANGE", name_, std::to_string(list_index_ == 0 ? 0 : list_index_ - 1),
+               std::to_string(list_index_ + count_ - 1)}};
+    case KeyType::kStream:
+      return {{"XRANGE", name_, to_string(last_id_.next().value_or(last_id_)), "+", "COUNT", count},
+              {"XINFO", "STREAM", name_}};
+    default:
+      return {{is_json_ ? "JSON.GET" : "GET", name_}};
+  }
+}
+
+Result<KeyPages::Page> KeyPages::take(std::span<Reply> replies) {
+  Reply& reply = replies.front();
+  Page page;
+  if (type_ == KeyType::kString) {
+    if (reply.kind == Reply::Kind::kNull) return Page{Outcome::kChanged};
+    if (reply.kind != Reply::Kind::kBulk) return unexpected("GET", reply);
+    page.value = std::move(reply.text);
+  } else if (type_ == KeyType::kList) {
+    ASHLAR_TRY(take_list_elements(reply, &page));
+  } else if (type_ == KeyType::kStream) {
+    ASHLAR_TRY(take_stream_entries(reply, &page));
+    ASHLAR_TRY(take_stream_info(replies.back()));
+  } else {
+    ASHLAR_TRY(take_members(reply, &page));
+  }
+  adapt_count(page);
+  return page;
+}
+
+Status KeyPages::take_members(Reply& reply, Page* page) {
+  const std::size_t width = type_ == KeyType::kSet ? 1 : 2;
+  if (reply.items.size() != 2 || reply.items[0].text.empty() ||
+      !is_array_of_strings(reply.items[1]) || reply.items[1].items.size() % width != 0) {
+    return unexpected(next_commands()[0][0], reply);
+  }
+  std::vector<Reply>& items = reply.items[1].items;
+  for (std::size_t at = 0; at < items.size(); at += width) {
+    redis::Element& element = page->elements.emplace_back();
+    element.texts.push_back(std::move(items[at].text));
+    if (type_ == KeyType::kHash) element.texts.push_back(std::move(items[at + 1].text));
+    if (type_ != KeyType::kSortedSet) continue;
+    const std::optional<double> score = parse_score(items[at + 1].text);
+    if (!score) return unexpected("ZSCAN", reply);
+    element.score = *score;
+  }
+  cursor_ = std::move(reply.items[0].text);
+  if (cursor_ != "0") page->outcome = Outcome::kMore;
+  return {};
+}
+
+Status KeyPages::take_list_elements(Reply& reply, Page* page) {
+  if (!is_array_of_strings(reply)) return unexpected("LRANGE", reply);
+  const bool overlaps = list_index_ > 0;
+  if (reply.items.empty() || (overlaps && reply.items.front().text != last_list_element_)) {
+    page->outcome = Outcome::kChanged;
+    return {};
+  }
+  for (Reply& item : std::span(reply.items).subspan(overlaps ? 1 : 0)) {
+    page->elements.emplace_back().texts.push_back(std::move(item.text));
+  }
+  list_index_ += page->elements.size();
+  if (page->elements.size() < count_) return {};
+  page->outcome = Outcome::kMore;
+  last_list_element_ = page->elements.back().texts.front();
+  return {};
+}
+
+Status KeyPages::take_stream_entries(Reply& reply, Page* page) {
+  if (reply.kind != Reply::Kind::kArray) return unexpected("XRANGE", reply);
+  for (Reply& entry : reply.items) {
+    if (entry.items.size() != 2) return unexpected("XRANGE", reply);
+    const std::optional<redis::StreamId> id = redis::parse_stream_id(entry.items[0].text);
+    std::vector<Reply>& fields = entry.items[1].items;
+    if (!id || *id <= last_id_ || fields.empty() || fields.size() % 2 != 0) {
+      return unexpected("XRANGE", reply);
+    }
+    redis::Element& element = page->elements.emplace_back();
+    element.id = last_id_ = *id;
+    for (Reply& field : fields) element.texts.push_back(std::move(field.text));
+  }
+  if (reply.items.size() >= count_ && last_id_.next()) page->outcome = Outcome::kMore;
+  return {};
+}
+
+Status KeyPages::take_stream_info(const Reply& info) {
+  const auto id_of = [&](std::string_view name) {
+    return redis::parse_stream_id(field_of(info, name).text);
+  };
+  const auto count_of = [&](std::string_view name) {
+    return static_cast<uint64_t>(std::max<int64_t>(0, field_of(info, name).number));
+  };
+  const std::optional<redis::StreamId> last_id = id_of("last-generated-id");
+  if (!last_id) return unexpected("XINFO", info);
+  // Redis 7 added the other two fields.
+  history_ = {std::max(*last_id, last_id_),
+              id_of("max-deleted-entry-id").value_or(redis::StreamId()), count_of("entries-added")};
+  consumer_groups_ = count_of("groups");
+  return {};
+}
+
+void KeyPages::adapt_count(const Page& page) {
+  if (page.outcome != Outcome::kMore) return;
+  uint64_t bytes = 1;
+  for (const redis::Element& element : page.elements) {
+    for (const std::string& text : element.texts) bytes += text.size();
+  }
+  const uint64_t fitting = kPageBytes * std::max<uint64_t>(1, page.elements.size()) / bytes;
+  count_ =
+      std::clamp<uint64_t>(fitting, 1, std::min(count_ * kFirstPageElements, kMostPageElements));
+}
+
+}  // namespace ashlar::tools::migrate

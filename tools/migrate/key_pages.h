@@ -1,0 +1,71 @@
+// Reads one Redis key in pages: the commands for each page, and what their replies mean. No I/O.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/io/json_lines.h"
+#include "tools/migrate/replies.h"
+
+namespace ashlar::tools::migrate {
+
+// A page of a collection, and the values of one pipeline, are meant to have about this size.
+inline constexpr uint64_t kPageBytes = uint64_t{2} << 20;
+
+// Threads: one.
+class KeyPages {
+ public:
+  enum class Outcome : unsigned char {
+    kMore,
+    kComplete,
+    kChanged,  // the key is gone or has another type, or a list's elements have shifted
+  };
+
+  struct Page {
+    Outcome outcome = Outcome::kComplete;
+    std::string value{};  // of a string or a JSON document
+    std::vector<redis::Element> elements{};
+  };
+
+  // `type_name` is TYPE's answer; nullopt if Ashlar lacks that type. `memory_bytes` is an estimate
+  // of the key's size. `has_changed` is true after a reading that ended with kChanged.
+  static std::optional<KeyPages> of(std::string name, std::string_view type_name,
+                                    std::optional<uint64_t> memory_bytes, bool has_changed);
+
+  std::vector<client::Words> next_commands() const;
+  // Takes a reply to each of those commands; none is an error. A member may be in several pages.
+  //   kIoError  a reply has the wrong form.
+  Result<Page> take(std::span<Reply> replies);
+
+  const std::string& name() const { return name_; }
+  redis::KeyType type() const { return type_; }
+  // Of a stream, after its last page.
+  const std::optional<redis::StreamHistory>& history() const { return history_; }
+  uint64_t consumer_groups() const { return consumer_groups_; }
+
+ private:
+  KeyPages() = default;
+
+  Status take_members(Reply& reply, Page* page);
+  Status take_list_elements(Reply& reply, Page* page);
+  Status take_stream_entries(Reply& reply, Page* page);
+  Status take_stream_info(const Reply& info);
+  void adapt_count(const Page& page);
+
+  std::string name_;
+  redis::KeyType type_ = redis::KeyType::kString;
+  bool is_json_ = false;
+  uint64_t count_ = 0;  // of elements to ask for
+  std::string cursor_ = "0";
+  uint64_t list_index_ = 0;
+  std::string last_list_element_;
+  redis::StreamId last_id_;
+  std::optional<redis::StreamHistory> history_;
+  uint64_t consumer_groups_ = 0;
+};
+
+}  // namespace ashlar::tools::migrate

@@ -1,0 +1,50 @@
+#include "tools/migrate/left_out.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "tools/io/units.h"
+#include "types/server_keys.h"
+
+namespace ashlar::tools::migrate {
+namespace {
+
+constexpr std::size_t kMostGroups = 32;
+constexpr std::size_t kMostExamples = 5;
+
+}  // namespace
+
+void LeftOut::add_key(const std::string& what, redis::Key key) {
+  if (seen_.add(key.name, key.database)) return;
+  ++key_count_;
+  add_other(what, redis::key_text(key));
+}
+
+void LeftOut::add_database(const std::string& what, int database, uint64_t keys) {
+  key_count_ += keys;
+  add_other(what, "database " + std::to_string(database), keys);
+}
+
+void LeftOut::add_other(const std::string& what, const std::string& example, uint64_t count) {
+  const bool is_listed = groups_.size() < kMostGroups || groups_.contains(what);
+  Group& group = groups_[is_listed ? what : "items for other reasons"];
+  group.count += count;
+  if (group.examples.size() < kMostExamples && std::ranges::count(group.examples, example) == 0) {
+    group.examples.push_back(example);
+  }
+}
+
+std::vector<std::string> LeftOut::lines() const {
+  std::vector<std::string> lines;
+  lines.reserve(groups_.size());
+  for (const auto& [what, group] : groups_) {
+    const bool has_more = group.examples.size() == kMostExamples && group.count > kMostExamples;
+    lines.push_back(fmt::format("left out, {}: {} ({}{})", what, human_count(group.count),
+                                fmt::join(group.examples, ", "), has_more ? ", ..." : ""));
+  }
+  return lines;
+}
+
+}  // namespace ashlar::tools::migrate

@@ -1,0 +1,92 @@
+#include "tools/migrate/redis_import.h"
+
+#include <utility>
+
+#include "base/limits.h"
+#include "base/try.h"
+#include "tools/io/interrupt.h"
+
+namespace ashlar::tools::migrate {
+
+RedisSource::RedisSource(Options options) : options_(std::move(options)) {
+  connection_options_.tls = options_.tls.get();
+  connection_options_.is_cancelled = [](client::Timeout /*waited*/) { return interrupted(); };
+}
+
+Result<std::unique_ptr<RedisSource>> RedisSource::open(Options options) {
+  auto source = std::make_unique<RedisSource>(std::move(options));
+  const Options& kept = source->options_;
+  ASHLAR_TRY_ASSIGN(source->survey_, survey_source(kept.url, source->connection_options_,
+                                                   kept.on_note, &source->left_out_));
+  for (const KeySpace& space : source->survey_.key_spaces) source->total_keys_ += space.keys;
+  return source;
+}
+
+Result<bool> RedisSource::next(SourceEntry* read) {
+  if (!copy_) ASHLAR_TRY(name_interrupt(read_key()));
+  if (copy_) {
+    *read = {};
+    ASHLAR_TRY(take_entry(&read->entry));
+    return true;
+  }
+  ASHLAR_TRY(check_slot_owners(options_.url, connection_options_, survey_));
+  if (read_keys_ > 0 || left_out_.key_count() == 0) return false;
+  return Status::invalid_argument("no key of " + options_.url.place() + " could be copied");
+}
+
+Status RedisSource::read_key() {
+  while (!copy_ && (reader_ || next_key_space_ < survey_.key_spaces.size())) {
+    if (!reader_) {
+      const KeySpace& space = survey_.key_spaces[next_key_space_++];
+      ASHLAR_TRY_ASSIGN(auto connection, client::Connection::open(space.url, connection_options_));
+      database_ = space.url.database;
+      reader_ = std::make_unique<KeyReader>(
+          std::move(connection), space, [this] { return step(); }, &left_out_);
+    }
+    ASHLAR_TRY_ASSIGN(copy_, reader_->next());
+    if (!copy_) {
+      reader_.reset();
+    } else if (copy_->name.insert(0, options_.key_prefix).size() > kMaximumKeyBytes) {
+      left_out_.add_key("keys whose names exceed 64 KiB", {database_, copy_->name});
+      copy_.reset();
+    }
+  }
+  if (copy_) ++read_keys_;
+  offset_ = 0;
+  return {};
+}
+
+Status RedisSource::step() const {
+  options_.on_progress(read_keys_, total_keys_);
+  return interrupted() ? interrupted_error() : Status();
+}
+
+Status RedisSource::take_entry(JsonLine* entry) {
+  entry->key = copy_->name;
+  entry->database = database_;
+  entry->expires_at_ms = copy_->expires_at_ms;
+  entry->value = std::move(copy_->value);
+  if (copy_->type != redis::KeyType::kString) {
+    CollectionPart& part = entry->part.emplace();
+    part.type = copy_->type;
+    part.offset = offset_;
+    ASHLAR_TRY_ASSIGN(part.elements, copy_->pages.pop());
+    offset_ += part.elements.size();
+    part.has_more = !copy_->pages.empty();
+    if (!part.has_more) part.history = copy_->history;
+    options_.on_progress(read_keys_, total_keys_);
+  }
+  if (copy_->pages.empty()) copy_.reset();
+  return {};
+}
+
+bool RedisSource::leave_out(redis::Key key, const Status& problem) {
+  left_out_.add_key(problem.is(StatusCode::kDuplicate)
+                        ? "keys that a unique index refuses"
+                        : "keys too large for an index or for a commit",
+                    key);
+  if (copy_ && key == redis::Key{database_, copy_->name}) copy_.reset();
+  return true;
+}
+
+}  // namespace ashlar::tools::migrate

@@ -1,0 +1,64 @@
+// A running Redis or Valkey as the source of an import. docs/IMPORT.md describes the behaviour.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/connection.h"
+#include "net/tls.h"
+#include "tools/io/entry_source.h"
+#include "tools/migrate/key_reader.h"
+#include "tools/migrate/left_out.h"
+#include "tools/migrate/survey.h"
+
+namespace ashlar::tools::migrate {
+
+// The parts of a collection are handed out only once all of it has been read.
+//
+// Threads: one.
+class RedisSource final : public EntrySource {
+ public:
+  struct Options {
+    client::Url url;
+    std::shared_ptr<const net::TlsContext> tls;
+    std::string key_prefix;
+    OnNote on_note;
+    // `total` is the number of keys at the start.
+    std::function<void(uint64_t done, uint64_t total)> on_progress;
+  };
+
+  // Errors are those of survey_source().
+  static Result<std::unique_ptr<RedisSource>> open(Options options);
+  explicit RedisSource(Options options);
+
+  // Also fails if there were keys and none could be read, so that no empty database is created.
+  Result<bool> next(SourceEntry* read) override;
+  bool makes_keys() const override { return false; }
+  bool leave_out(redis::Key key, const Status& problem) override;
+
+  const LeftOut& left_out() const { return left_out_; }
+
+ private:
+  // Into copy_, which is null at the end.
+  Status read_key();
+  Status step() const;
+  Status take_entry(JsonLine* entry);
+
+  const Options options_;
+  client::ConnectionOptions connection_options_;
+  LeftOut left_out_;
+  Survey survey_;
+  std::size_t next_key_space_ = 0;
+  int database_ = 0;
+  std::unique_ptr<KeyReader> reader_;
+  std::unique_ptr<CopiedKey> copy_;
+  uint64_t offset_ = 0;  // the elements of copy_ that were handed out
+  uint64_t read_keys_ = 0;
+  uint64_t total_keys_ = 0;
+};
+
+}  // namespace ashlar::tools::migrate

@@ -1,0 +1,32 @@
+// Helpers for reading the RESP2 replies of the server that an import copies.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "base/printable.h"
+#include "client/connection.h"
+
+namespace ashlar::tools::migrate {
+
+using client::Reply;
+
+// The value after `name` in an array of names and values; a null reply if there is none.
+inline const Reply& field_of(const Reply& pairs, std::string_view name) {
+  static const Reply absent;
+  for (std::size_t at = 0; at + 1 < pairs.items.size(); at += 2) {
+    if (pairs.items[at].text == name) return pairs.items[at + 1];
+  }
+  return absent;
+}
+
+// An error reply as a failure, or any other reply as one that the command never gives.
+inline Status unexpected(std::string_view command, const Reply& reply) {
+  constexpr std::size_t kShownBytes = 200;
+  const std::string answer = client::is_error(reply)
+                                 ? "the error " + printable(reply.text.substr(0, kShownBytes))
+                                 : "a reply of the wrong form";
+  return Status::io_error("the source answers " + std::string(command) + " with " + answer);
+}
+
+}  // namespace ashlar::tools::migrate

@@ -1,0 +1,36 @@
+// What a Redis holds, found before any key is copied.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "client/connection.h"
+#include "tools/io/entry_source.h"
+#include "tools/migrate/left_out.h"
+
+namespace ashlar::tools::migrate {
+
+// One database of one server.
+struct KeySpace {
+  client::Url url;  // with the database
+  uint64_t keys = 0;
+  bool may_have_field_expiry = true;
+};
+
+struct Survey {
+  std::vector<KeySpace> key_spaces;
+  std::string slot_owners;  // empty unless it is a cluster
+};
+
+// Visits the server, or every master of its cluster.
+//   kInvalidArgument  the login is refused, it is a Sentinel, or Ashlar lacks the URL's database.
+//   kIoError          a server cannot be reached, or a slot has no master.
+Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
+                             const OnNote& on_note, LeftOut* left_out);
+
+// kConflict if slots have moved since the survey, because SCAN may then have missed keys.
+Status check_slot_owners(const client::Url& url, const client::ConnectionOptions& options,
+                         const Survey& survey);
+
+}  // namespace ashlar::tools::migrate
