@@ -1,0 +1,130 @@
+// Turns the query form into commands, and their replies into a table.
+import { type Bytes, fromEscaped } from "../lib/bytes";
+import {
+  type Argument,
+  type Command,
+  asArray,
+  asBytes,
+  asText,
+  chunks,
+  run,
+} from "../lib/commands";
+import { members } from "../lib/json";
+
+const MOST_COLUMNS = 40;
+const AGGREGATE = /^(count|sum|avg|min|max)(?:\s*\((.*)\)|\s+(.+))?$/i;
+
+export const BLANK_QUERY = {
+  mode: "Find",
+  prefix: "",
+  filter: "",
+  sort: "",
+  fields: "",
+  by: "",
+  compute: "",
+  limit: "100",
+};
+export type Query = typeof BLANK_QUERY;
+
+/** Splits at commas, except those in quotes as in $['a,b']. */
+const itemsOf = (text: string) =>
+  (text.match(/(?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|[^,])+/g) ?? [])
+    .map((item) => item.trim())
+    .filter(Boolean);
+
+/** With SORTBY, "age desc, name" gives SORTBY age desc SORTBY name. */
+export const orderedFields = (keyword: string, text: string): Argument[] =>
+  itemsOf(text).flatMap((item) => {
+    const match = /^(.*\S)\s+(asc|desc)$/i.exec(item);
+    return [keyword, ...(match ? match.slice(1) : [item])];
+  });
+
+function aggregate(item: string): Argument[] {
+  const [, name = "", inBrackets, afterSpace] = AGGREGATE.exec(item) ?? [];
+  if (name.toLowerCase() === "count") return ["COUNT"];
+  const field = inBrackets ?? afterSpace;
+  if (!field)
+    throw new Error(`Cannot compute "${item}". Use count, or sum, avg, min or max with a field.`);
+  return [name, field.trim()];
+}
+
+const each = (keyword: string, text: string) => itemsOf(text).flatMap((item) => [keyword, item]);
+const targetOf = (query: Query) => [fromEscaped(query.prefix), query.filter];
+
+const findOptions = (query: Query) => [
+  ...orderedFields("SORTBY", query.sort),
+  ...each("FIELD", query.fields),
+  ...["LIMIT", query.limit],
+];
+
+function commandOf(query: Query): Command {
+  if (query.mode === "Find") return ["ASH.FIND", ...targetOf(query), ...findOptions(query)];
+  const aggregates = itemsOf(query.compute).flatMap(aggregate);
+  return [
+    "ASH.GROUP",
+    ...targetOf(query),
+    ...each("BY", query.by),
+    ...aggregates,
+    "LIMIT",
+    query.limit,
+  ];
+}
+
+export interface Result {
+  columns: string[];
+  omittedColumns: number;
+  /** The cells are JSON texts. A group has no key. */
+  rows: { key?: Bytes; cells: Map<string, string> }[];
+  next: Bytes | null;
+}
+
+const cellsOf = (json: string) => members(json) ?? new Map([["$", json]]);
+
+export async function readResult(query: Query, after: Bytes | null): Promise<Result> {
+  const [token, items] = asArray(
+    await run([...commandOf(query), ...(after ? ["AFTER", after] : [])]),
+  );
+  const rows =
+    query.mode === "Find"
+      ? chunks(asArray(items), 2).map(([key, json]) => ({
+          key: asBytes(key),
+          cells: cellsOf(asText(json)),
+        }))
+      : asArray(items).map((json) => ({ cells: cellsOf(asText(json)) }));
+  const names = [...new Set(rows.flatMap(({ cells }) => [...cells.keys()]))];
+  const columns = names.slice(0, MOST_COLUMNS);
+  return {
+    columns,
+    omittedColumns: names.length - columns.length,
+    rows,
+    next: token === null ? null : asBytes(token),
+  };
+}
+
+export interface Step {
+  step: string;
+  details?: string;
+  estimated_rows: number;
+  rows: number;
+  entries_read: number;
+  documents_read: number;
+  time_us: number;
+  steps: Step[];
+}
+
+export interface Plan {
+  plan: string;
+  rows: number;
+  documents_read: number;
+  time_us: number;
+  root: Step;
+  shards?: (Plan & { shard: number })[];
+}
+
+/** Runs the query once more. For groups it is the plan that finds their documents. */
+export async function readPlan(query: Query): Promise<Plan> {
+  const options = query.mode === "Find" ? findOptions(query) : [];
+  return JSON.parse(
+    asText(await run(["ASH.EXPLAIN", ...targetOf(query), "JSON", ...options])),
+  ) as Plan;
+}

@@ -1,0 +1,176 @@
+import { useLayoutEffect, useState } from "preact/hooks";
+import { type Bytes, toEscaped } from "../lib/bytes";
+import { isDenied } from "../lib/commands";
+import { plural } from "../lib/format";
+import { useLoad } from "../lib/load";
+import { type Route, link, navigate } from "../lib/route";
+import { Button, Field, Form, Pager, Segments } from "../ui/controls";
+import { Card, Page, Table } from "../ui/layout";
+import { Await, Empty, Notice, Problem } from "../ui/states";
+import { Stored, Visible } from "../ui/stored";
+import { PlanTable } from "./plan";
+import { BLANK_QUERY, type Query, type Result, readPlan, readResult } from "./query";
+
+const isNumber = (json = "0") => /^[-\d]/.test(json);
+
+function Cell({ json }: { json?: string }) {
+  if (json === undefined) return null;
+  if (json.startsWith('"')) return <Stored value={JSON.parse(json) as string} />;
+  return (
+    <span class={/^[[{]/.test(json) ? "muted" : "json-literal"}>
+      <Stored value={json} />
+    </span>
+  );
+}
+
+function ResultTable({ result: { columns, rows } }: { result: Result }) {
+  if (rows.length === 0) return <Empty icon="search" title="No documents match" />;
+  const first = rows[0].key ? ["Key"] : [];
+  const keyLink = (key: Bytes) => (
+    <a href={link("keys", { key: toEscaped(key) })}>
+      <Stored value={key} />
+    </a>
+  );
+  return (
+    <Table
+      label="Rows"
+      columns={[...first, ...columns.map((name) => <Stored value={name} />)]}
+      numeric={columns.flatMap((name, i) =>
+        rows.every(({ cells }) => isNumber(cells.get(name))) ? [first.length + i] : [],
+      )}
+      rows={rows.map(({ key, cells }) => [
+        ...(key ? [keyLink(key)] : []),
+        ...columns.map((name) => <Cell json={cells.get(name)} />),
+      ])}
+    />
+  );
+}
+
+/** The server sends a syntax error, the filter and a caret as one line. This restores the lines. */
+function QueryProblem({ error, filter }: { error: Error; filter: string }) {
+  const match = /^ERR (filter: .* at line 1, column (\d+)) /.exec(error.message);
+  if (!match) return <Problem error={error} />;
+  return (
+    <Notice tone="bad">
+      <Visible value={match[1]} />
+      <pre>
+        <Visible value={`${filter}\n${"^".padStart(Number(match[2]))}`} />
+      </pre>
+    </Notice>
+  );
+}
+
+function PlanCard({ query }: { query: Query }) {
+  const plan = useLoad(() => readPlan(query), []);
+  return (
+    <Card
+      title="Plan"
+      about="Rows flow from the innermost step to the top. A step's time includes the steps under it."
+    >
+      <Await loaded={plan}>{(whole) => <PlanTable whole={whole} />}</Await>
+    </Card>
+  );
+}
+
+function Outcome({ query }: { query: Query }) {
+  const [tokens, setTokens] = useState<Bytes[]>([]);
+  const loaded = useLoad(() => readResult(query, tokens.at(-1) ?? null), [tokens], {
+    keepsData: true,
+  });
+  if (loaded.error && !isDenied(loaded.error))
+    return <QueryProblem error={loaded.error} filter={query.filter} />;
+  const { next, rows = [], omittedColumns } = loaded.data ?? {};
+  const pager = loaded.data && (
+    <Pager
+      of="rows"
+      onPrevious={tokens.length > 0 && (() => setTokens(tokens.slice(0, -1)))}
+      onNext={next && next !== tokens.at(-1) ? () => setTokens([...tokens, next]) : false}
+    >
+      Page {tokens.length + 1}, {plural(rows.length, "row")}
+    </Pager>
+  );
+  return (
+    <>
+      <Card
+        title="Result"
+        class="result"
+        about={omittedColumns ? `Not shown: ${plural(omittedColumns, "more field")}.` : undefined}
+        actions={pager}
+      >
+        <Await loaded={loaded}>{(result) => <ResultTable result={result} />}</Await>
+      </Card>
+      {loaded.data && <PlanCard query={query} />}
+    </>
+  );
+}
+
+export function QueryView({ parameters }: Route) {
+  const asked = { ...BLANK_QUERY, ...parameters } as Query;
+  const [draft, setDraft] = useState(asked);
+  const [runs, setRuns] = useState(0);
+  useLayoutEffect(() => setDraft(asked), [parameters]);
+
+  const field = (name: keyof Query) => ({
+    value: draft[name],
+    onChange: (value: string) => setDraft((old) => ({ ...old, [name]: value })),
+  });
+  const submit = () => {
+    navigate(link("query", Object.fromEntries(Object.entries(draft).filter(([, value]) => value))));
+    setRuns(runs + 1);
+  };
+
+  return (
+    <Page
+      title="Query"
+      about="Search the JSON documents of database 0, and see how the server found them."
+      actions={<Segments label="Kind of query" options={["Find", "Group"]} {...field("mode")} />}
+    >
+      <Form class="card code-fields" onSubmit={submit}>
+        <div class="row">
+          <Field label="Key prefix" placeholder="user:" {...field("prefix")} />
+          <Field
+            label="Filter"
+            class="triple"
+            placeholder={'age > 30 and city = "Rome"'}
+            data-search
+            {...field("filter")}
+          />
+        </div>
+        <div class="row">
+          {draft.mode === "Find" ? (
+            <>
+              <Field label="Sort by" placeholder="age desc, name" {...field("sort")} />
+              <Field label="Fields" placeholder="all" {...field("fields")} />
+            </>
+          ) : (
+            <>
+              <Field label="Group by" placeholder="city" {...field("by")} />
+              <Field label="Compute" placeholder="count, avg age" {...field("compute")} />
+            </>
+          )}
+          <Field
+            label="Rows per page"
+            class="fixed"
+            type="number"
+            min={1}
+            max={1000}
+            required
+            {...field("limit")}
+          />
+          <Button kind="primary">Run query</Button>
+        </div>
+      </Form>
+      {parameters.mode ? (
+        <Outcome key={`${runs} ${JSON.stringify(asked)}`} query={asked} />
+      ) : (
+        <div class="card">
+          <Empty icon="search" title="Run a query to see its rows and plan">
+            <p>An empty filter matches every document. Filters are text, or JSON as in MongoDB:</p>
+            <code>tags contains "new" and name starts with "A"</code>
+            <code>{'{"age": {"$gte": 18}}'}</code>
+          </Empty>
+        </div>
+      )}
+    </Page>
+  );
+}

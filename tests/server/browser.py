@@ -1,0 +1,87 @@
+"""Real Chromium, driven by Playwright through console/test/driver.cjs."""
+import json
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+# These return a locator, which stays in the driver.
+LOCATING = {"getByRole", "getByLabel", "getByText", "locator", "filter", "first", "last", "nth"}
+
+
+class Remote:
+    """One of Playwright's objects. Keyword arguments become a call's object of options."""
+
+    def __init__(self, send, steps):
+        self._send = send
+        self._steps = steps
+
+    def __getattr__(self, name):
+        return Remote(self._send, [*self._steps, name])
+
+    def __call__(self, *arguments, **options):
+        steps = [*self._steps, [*arguments, *([options] if options else [])]]
+        return Remote(self._send, steps) if self._steps[-1] in LOCATING else self._send(steps)
+
+
+class Tab:
+    """A browser with one page, and the steps that a user takes on it."""
+
+    def __init__(self):
+        program = shutil.which("chromium")
+        assert program, "chromium is missing; run scripts/dependencies test"
+        modules = subprocess.check_output([ROOT / "scripts/node_packages", ROOT / "console/test"],
+                                          text=True).strip()
+        self._driver = subprocess.Popen(
+            ["node", ROOT / "console/test/driver.cjs", program], encoding="utf-8",
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={**os.environ, "NODE_PATH": modules})
+        self.page = Remote(self._send, ["page"])
+        self.dialog = self.page.getByRole("dialog")
+
+    def _send(self, steps):
+        print(json.dumps(steps), file=self._driver.stdin, flush=True)
+        line = self._driver.stdout.readline()
+        assert line, "the driver has exited"
+        reply = json.loads(line)
+        assert "error" not in reply, reply["error"]
+        return reply.get("result")
+
+    def close(self):
+        self._driver.communicate(timeout=60)
+
+    def requests(self):
+        return self._send(["requests"])
+
+    def take_logs(self):
+        """Returns the requests and the page's errors since the last call."""
+        return [self._send([log, "splice", [0]]) for log in ("requests", "problems")]
+
+    def go(self, fragment):
+        self.page.evaluate(f"location.hash = {json.dumps(fragment)}")
+
+    def role(self, role, name):
+        return self.page.getByRole(role, name=name, exact=True)
+
+    def click(self, name):
+        self.role("button", name).press("Enter")
+
+    def fill(self, label, text):
+        self.page.getByLabel(label, exact=True).last().fill(text)
+
+    def submit(self, verb):
+        """Confirms the open dialog, and waits until it has gone."""
+        self.dialog.getByRole("button", name=verb, exact=True).press("Enter")
+        self.page.locator("dialog").waitFor(state="detached")
+
+    def see(self, text, within=None):
+        (within or self.page).getByText(text).first().waitFor()
+
+    def press(self, *keys):
+        for key in keys:
+            self.page.keyboard.press(key)
+
+    def rows(self, table):
+        self.role("table", table).waitFor()
+        rows = self.role("table", table).locator("tbody tr").allInnerTexts()
+        return [[cell.strip() for cell in row.split("\t")] for row in rows]
