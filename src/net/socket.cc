@@ -9,6 +9,9 @@
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 #include <cerrno>
+#include <chrono>
+#include <deque>
+#include <functional>
 #include <tuple>
 #include <utility>
 
@@ -21,6 +24,42 @@ namespace {
 
 constexpr auto kReadable = asio::socket_base::wait_read;
 constexpr auto kWritable = asio::socket_base::wait_write;
+
+// A step of a handshake can take milliseconds of CPU time. In each turn of its loop, the waiting
+// steps get as much time as the other callbacks have just had, and at least one of them runs. So a
+// burst of handshakes does not stall established clients, and busy clients do not starve it.
+class HandshakeQueue final : public asio::execution_context::service {
+ public:
+  static inline asio::execution_context::id id;  // for asio::use_service()
+
+  explicit HandshakeQueue(asio::io_context& context) : service(context), context_(context) {}
+
+  void add(std::function<void()> step) {
+    steps_.push_back(std::move(step));
+    if (steps_.size() == 1) post_turn();
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  void shutdown() override { steps_.clear(); }
+
+  void post_turn() {
+    asio::post(context_, [this, posted = Clock::now()] { run_for(Clock::now() - posted); });
+  }
+
+  void run_for(Clock::duration share) {
+    const Clock::time_point end = Clock::now() + share;
+    do {
+      steps_.front()();
+      steps_.pop_front();
+    } while (!steps_.empty() && Clock::now() < end);
+    if (!steps_.empty()) post_turn();
+  }
+
+  asio::io_context& context_;
+  std::deque<std::function<void()>> steps_;  // a turn is posted or running unless it is empty
+};
 
 }  // namespace
 
@@ -88,7 +127,10 @@ void Socket::State::begin_handshake(const TlsContext& context) {
 
 void Socket::State::continue_handshake_when(asio::socket_base::wait_type type) {
   socket.async_wait(type, [self = shared_from_this()](const std::error_code& error) {
-    error ? self->close() : self->continue_handshake();
+    if (error) return self->close();
+    asio::use_service<HandshakeQueue>(self->loop.context()).add([self] {
+      self->continue_handshake();
+    });
   });
 }
 

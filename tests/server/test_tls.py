@@ -2,6 +2,7 @@
 import contextlib
 import os
 import re
+import select
 import signal
 import socket
 import ssl
@@ -251,6 +252,32 @@ def test_silent_handshakes_delay_neither_clients_nor_the_exit(start_server, good
         assert connect(server)("PING") == "PONG"
         assert server.stop() == 0
     assert "took too long" not in server.log.read_text()
+
+
+def test_a_request_does_not_wait_for_a_burst_of_handshakes(start_server, ca, good, connect):
+    server = start_server(*good.flags(), "--threads", 1)
+    client, context = connect(server), ca.context()
+    with contextlib.ExitStack() as stack:
+        peers = [Records(server.port, context) for _ in range(60)]
+        sockets = [stack.enter_context(peer.socket) for peer in peers] + [client.socket]
+        wait_until(lambda: client("CLIENT", "LIST").count(b"addr=127") >= 2 * len(sockets))
+        arrivals = stack.enter_context(select.epoll())  # it keeps the order of its events
+        for each in sockets:
+            arrivals.register(each, select.EPOLLIN | select.EPOLLONESHOT)
+        server.process.send_signal(signal.SIGSTOP)
+        try:
+            os.waitpid(server.process.pid, os.WUNTRACED)
+            for peer in peers:
+                with pytest.raises(ssl.SSLWantReadError):
+                    peer.tls.do_handshake()
+                peer.send(peer.outgoing.read())
+            client.socket.sendall(encode("PING"))
+        finally:
+            server.process.send_signal(signal.SIGCONT)
+        order = []
+        wait_until(lambda: order.extend(fd for fd, _ in arrivals.poll(1)) or len(order) == 61)
+        assert order.index(client.socket.fileno()) < 30
+        assert client.read() == "PONG"
 
 
 @pytest.mark.long
