@@ -203,9 +203,9 @@ Admission Routes::admit_api(const HttpRequest& head) {
   });
 }
 
-UserLink Routes::link_for(const Exchange& exchange, Clock::time_point begun,
+UserLink Routes::link_for(const Exchange& exchange, std::string address, Clock::time_point begun,
                           std::optional<Credentials> credentials) {
-  return {server_, exchange.address, std::move(credentials), [this, &exchange, begun] {
+  return {server_, std::move(address), std::move(credentials), [this, &exchange, begun] {
             return is_stopping_ || Clock::now() - begun >
                                        (exchange.has_client_left ? kHalfClosedTime : kRequestTime);
           }};
@@ -215,7 +215,9 @@ Admission Routes::as_user(std::optional<Credentials> credentials, std::size_t mo
                           UserHandler handler) {
   auto work = [this, credentials = std::move(credentials), handler = std::move(handler)](
                   const Exchange& exchange, Clock::time_point begun) {
-    UserLink link = link_for(exchange, begun, credentials);
+    // A session's password is no guess, so it must not wait for the guesses from its address.
+    const std::string address = (credentials ? "session:" : "") + exchange.address;
+    UserLink link = link_for(exchange, address, begun, credentials);
     std::optional<HttpResponse> refusal = login_refusal(
         link.log_in(), credentials ? "the user or its password has changed; log in again"
                                    : "this server needs a password; log in first");
@@ -244,8 +246,9 @@ Admission Routes::admit_login() {
 HttpResponse Routes::log_in(const Exchange& exchange, Clock::time_point begun) {
   const Result<Credentials> credentials = parse_login(exchange.request.body);
   if (!credentials.ok()) return bad_body_response(credentials.status());
-  if (auto refusal = login_refusal(link_for(exchange, begun, *credentials).log_in(),
-                                   "wrong user or password")) {
+  if (auto refusal =
+          login_refusal(link_for(exchange, exchange.address, begun, *credentials).log_in(),
+                        "wrong user or password")) {
     return std::move(*refusal);
   }
   const Result<std::string> token = sessions_.open(*credentials);

@@ -40,7 +40,7 @@ class Routes {
   Admission as_user(std::optional<Credentials> credentials, std::size_t most_body_bytes,
                     UserHandler handler);
 
-  UserLink link_for(const Exchange& exchange, Clock::time_point begun,
+  UserLink link_for(const Exchange& exchange, std::string address, Clock::time_point begun,
                     std::optional<Credentials> credentials);
   HttpResponse log_in(const Exchange& exchange, Clock::time_point begun);
   HttpResponse run_commands(const Exchange& exchange, UserLink& link) const;

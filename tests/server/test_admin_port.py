@@ -429,6 +429,17 @@ def test_guesses_are_slowed_and_concurrent_ones_are_limited(start_admin, users_f
     assert set(statuses) == {401, 429}
 
 
+def test_guesses_from_its_address_do_not_delay_a_session(start_admin, users_file):
+    port = start_admin("--users-file", users_file)
+    port.log_in("default", "root secret")
+    for _ in range(200):
+        port.server.connect().socket.sendall(b"AUTH reader guess\r\n")
+    wait_until(lambda: "failed logins are throttled" in port.server.log.read_text())
+    # A login behind these guesses would end with TRYAGAIN after 20 s.
+    assert [port("PING") for _ in range(20)] == ["PONG"] * 20
+    assert "addr=session:127.0.0.1:" in port("CLIENT", "INFO")
+
+
 def test_tls(start_admin, tmp_path):
     authority = Authority(tmp_path / "ca")
     certificate = authority.issue("server")
