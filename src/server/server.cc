@@ -325,7 +325,7 @@ Status Server::reload(const Settings& settings, const Tuner& tune) {
     return Status::invalid_argument("turning TLS on or off needs a restart");
   }
   ASHLAR_TRY(check(settings));
-  // Only the users can still be refused, for rules that name commands.
+  // The users come first, since ACL SETUSER may have made one that the new settings forbid.
   ASHLAR_TRY(state.users->reload(settings));
   if (state.tls != nullptr) ASHLAR_TRY(state.tls->reload(settings.tls));
   tune(state.tunables);

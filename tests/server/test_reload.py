@@ -3,6 +3,7 @@ import os
 import signal
 import socket
 import subprocess
+import threading
 
 import pytest
 
@@ -74,6 +75,17 @@ def test_a_new_password_is_required_of_new_connections(start_server, tmp_path):
     client = server.connect()
     assert client("AUTH", "first secret").startswith("WRONGPASS")
     assert client("AUTH", "second secret") == "OK"
+
+
+def test_a_password_from_a_pipe_is_kept(start_server, config, tmp_path):
+    pipe = tmp_path / "pipe"
+    os.mkfifo(pipe)
+    threading.Thread(target=pipe.write_text, args=["secret\n"], daemon=True).start()
+    server = start_server("--config", config, "--password-file", pipe)
+    config.write_text("maxclients = 200\n")
+    assert "configuration reloaded" in reload(server)
+    client = server.connect()
+    assert client("AUTH", "secret") == "OK" and setting(client, "maxclients") == "200"
 
 
 def test_a_replica_reconnects_with_the_new_password(start_server, tmp_path):
