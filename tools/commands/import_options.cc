@@ -76,6 +76,36 @@ Status read_table_options(const Arguments& arguments, SourceOptions* options) {
   return {};
 }
 
+// Refuses the options that belong to the other kind of source.
+Status check_source_kind(const Arguments& arguments, bool is_redis) {
+  constexpr std::array<std::string_view, 4> kShared = {"--prefix", "--batch", "--skip-bad",
+                                                       "--check"};
+  for (const CommandOption& option : import_options()) {
+    if (arguments.has(option.name) && std::ranges::count(kShared, option.name) == 0 &&
+        option.name.starts_with("--source-") != is_redis) {
+      return Status::invalid_argument(
+          fmt::format("{} does not apply to {}", option.name, is_redis ? "a URL" : "a file"));
+    }
+  }
+  return {};
+}
+
+Status read_source_tls(const Arguments& arguments, migrate::RedisSource::Options* options) {
+  const net::TlsSettings files = {
+      .certificate_file = std::string(arguments.value("--source-cert-file")),
+      .key_file = std::string(arguments.value("--source-key-file")),
+      .ca_file = std::string(arguments.value("--source-ca-file"))};
+  if (files.certificate_file.empty() != files.key_file.empty()) {
+    return Status::invalid_argument("--source-cert-file and --source-key-file belong together");
+  }
+  if (options->url.uses_tls) {
+    ASHLAR_TRY_ASSIGN(options->tls, net::TlsContext::load(files));
+  } else if (files.is_enabled() || !files.ca_file.empty()) {
+    return Status::invalid_argument("certificates need a URL with rediss://");
+  }
+  return {};
+}
+
 }  // namespace
 
 std::vector<CommandOption> import_options() {
@@ -91,12 +121,30 @@ std::vector<CommandOption> import_options() {
           {"--columns", "NAMES", "CSV: the column names if there is no header, as id,name"},
           {"--text", "COLUMNS", "CSV: store these columns as text"},
           {"--null", "TEXTS", "CSV: store these cells as null, as n/a,NULL"},
+          {"--source-password-file", "FILE", "Redis: its password, unless the URL has one"},
+          {"--source-ca-file", "FILE", "Redis: the authority that signed its certificate"},
+          {"--source-cert-file", "FILE", "Redis: a client certificate for it"},
+          {"--source-key-file", "FILE", "Redis: the key of that certificate"},
           {"--batch", "N", "write N entries in one step (1000)"},
           {"--skip-bad", "", "report bad lines and go on; the exit code is 1 then"},
           {"--check", "", "read everything and write nothing"}};
 }
 
+Result<migrate::RedisSource::Options> read_redis_options(const Arguments& arguments) {
+  ASHLAR_TRY(check_source_kind(arguments, true));
+  migrate::RedisSource::Options options;
+  ASHLAR_TRY_ASSIGN(options.url, client::Url::parse(arguments[0], client::kRedisPort));
+  if (!options.url.password && arguments.has("--source-password-file")) {
+    const std::string path(arguments.value("--source-password-file"));
+    ASHLAR_TRY_ASSIGN(options.url.password, client::read_password_file(path));
+  }
+  ASHLAR_TRY(read_source_tls(arguments, &options));
+  options.key_prefix = arguments.value("--prefix");
+  return options;
+}
+
 Result<SourceOptions> read_source_options(const Arguments& arguments) {
+  ASHLAR_TRY(check_source_kind(arguments, false));
   SourceOptions options;
   options.encoding = arguments.value("--encoding");
   options.key_field = arguments.value("--key");

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <functional>
 #include <optional>
+#include <utility>
 
 #include "base/key_prefix.h"
 #include "base/try.h"
@@ -101,10 +102,8 @@ Result<ImportOptions> read_import_options(const Session& session, const Argument
   return options;
 }
 
-Outcome import(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY_ASSIGN(const ImportOptions options, read_import_options(session, arguments));
-  ASHLAR_TRY_ASSIGN(SourceOptions source_options, read_source_options(arguments));
-  const auto open_database = [&]() -> Result<Backend*> {
+Result<Importer::OpenDatabase> prepare_import(Session& session, const ImportOptions& options) {
+  const auto open_database = [&session]() -> Result<Backend*> {
     ASHLAR_TRY(session.open(Access::kWrite));
     return &session.backend();
   };
@@ -114,6 +113,39 @@ Outcome import(Session& session, const Arguments& arguments) {
                           !session.path().empty() && !session.is_remote() &&
                           !std::filesystem::exists(session.path() + "/CURRENT", ignored);
   if (!options.check_only && !may_create) ASHLAR_TRY(open_database().status());
+  return Importer::OpenDatabase(open_database);
+}
+
+Outcome import_redis(Session& session, const Arguments& arguments) {
+  ASHLAR_TRY_ASSIGN(ImportOptions options, read_import_options(session, arguments));
+  options.skip_bad = false;  // the source itself reports the keys that it leaves out
+  ASHLAR_TRY_ASSIGN(auto redis_options, read_redis_options(arguments));
+  ASHLAR_TRY_ASSIGN(const auto open_database, prepare_import(session, options));
+  const OnNote note = [&](const std::string& message) { session.out().note(message); };
+  std::optional<ProgressBar> bar(std::in_place, stderr, options.check_only ? "check" : "import",
+                                 "keys");
+  redis_options.on_note = note;
+  redis_options.on_progress = [&](uint64_t done, uint64_t all) { bar->update(done, all, done); };
+  ASHLAR_TRY_ASSIGN(const auto source, migrate::RedisSource::open(redis_options));
+  Importer importer(open_database, *source, redis_options.url.to_string(), options, note);
+  const Status status = importer.run([](const ImportReport& /*report*/) {});
+  const milliseconds elapsed = bar->elapsed();
+  bar.reset();
+  for (const std::string& line : source->left_out().lines()) note(line);
+  ImportReport report = importer.report();
+  // SCAN may return a key more than once.
+  report.imported -= std::min(report.imported, std::exchange(report.replaced, 0));
+  report.bad = source->left_out().key_count();
+  report_import(session.out(), report, options, false, elapsed);
+  ASHLAR_TRY(status);
+  return report.bad == 0;
+}
+
+Outcome import(Session& session, const Arguments& arguments) {
+  if (client::is_url(arguments[0])) return import_redis(session, arguments);
+  ASHLAR_TRY_ASSIGN(const ImportOptions options, read_import_options(session, arguments));
+  ASHLAR_TRY_ASSIGN(SourceOptions source_options, read_source_options(arguments));
+  ASHLAR_TRY_ASSIGN(const auto open_database, prepare_import(session, options));
   ASHLAR_TRY_ASSIGN(const auto input, InputFile::open(arguments[0]));
   const OnNote note = [&](const std::string& message) { session.out().note(message); };
   std::optional<ProgressBar> bar(std::in_place, stderr, options.check_only ? "check" : "import",
@@ -223,8 +255,8 @@ std::vector<Command> transfer_commands() {
   return {
       {.name = "import",
        .group = kGroup,
-       .synopsis = "FILE",
-       .summary = "Store the content of a JSON, JSON Lines or CSV file; - is standard input.",
+       .synopsis = "FILE|URL",
+       .summary = "Store a JSON, JSON Lines or CSV file (- is standard input), or copy a Redis.",
        .details =
            "  import people.csv --key email --prefix user:\n"
            "The format is recognised by content: JSON Lines, a JSON array, indented JSON,\n"
@@ -232,7 +264,11 @@ std::vector<Command> transfer_commands() {
            "becomes a document. The lines that export writes, {\"key\": \"…\", \"value\": …}, are\n"
            "stored as the entries that they describe; the manual page has their forms.\n"
            "A bad line, or one that a unique index refuses, ends the import with its number. JSON\n"
-           "before that line is stored; a table is checked before any row is stored.",
+           "before that line is stored; a table is checked before any row is stored.\n"
+           "  import redis://127.0.0.1:6379\n"
+           "copies a running Redis or Valkey (also rediss:// and unix:///PATH), with expiry "
+           "times,\n"
+           "and names what it leaves out. The exit code is 1 if that includes whole keys.",
        .minimum_words = 1,
        .maximum_words = 1,
        .options = import_options(),

@@ -14,7 +14,7 @@ namespace ashlar::tools {
 using OnNote = std::function<void(const std::string& message)>;
 
 struct SourceEntry {
-  uint64_t line = 0;  // where the entry begins, or where the problem is
+  uint64_t line = 0;  // where the entry begins, or where the problem is; 0 without lines
   Status problem;     // why this part of the file is not an entry
   JsonLine entry;
 };

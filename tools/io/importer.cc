@@ -11,6 +11,7 @@
 #include "document/json_reader.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/json_text.h"
+#include "types/server_keys.h"
 
 namespace ashlar::tools {
 
@@ -170,11 +171,14 @@ Status Importer::refuse_key(redis::Key key, uint64_t line, const Status& problem
   return source_.leave_out(key, problem) ? Status() : refuse(line, problem);
 }
 
-void Importer::warn_if_unqueryable(std::string_view value) {
+void Importer::warn_if_unqueryable(const JsonLine& entry) {
+  const std::string_view value = entry.value;
   if (!value.starts_with('{') && !value.starts_with('[')) return;
   const Status document = check_json_document(value);
   if (document.ok() || !is_json(value) || ++report_.unqueryable > 1) return;
-  on_note_(fmt::format("{}, line {}, stored as text, which queries skip: {}", name_, line_,
+  const std::string place =
+      line_ == 0 ? redis::key_text({0, entry.key}) : fmt::format("line {}", line_);
+  on_note_(fmt::format("{}, {}, stored as text, which queries skip: {}", name_, place,
                        document.message()));
 }
 
@@ -184,7 +188,7 @@ Status Importer::add(const JsonLine& entry) {
     return {};
   }
   ASHLAR_TRY(open_database());
-  if (!entry.is_document) warn_if_unqueryable(entry.value);
+  if (!entry.is_document) warn_if_unqueryable(entry);
   const uint64_t bytes = entry.key.size() + entry.value.size();
   if (batch_bytes_ + bytes > most_batch_bytes_ || server_keys_.pending_keys() > 0) {
     ASHLAR_TRY(write_batch());

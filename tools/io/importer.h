@@ -68,7 +68,7 @@ class Importer {
   Status refuse(uint64_t line, const Status& problem);
   // The same for a key that the database refuses, unless the source takes that over.
   Status refuse_key(redis::Key key, uint64_t line, const Status& problem);
-  void warn_if_unqueryable(std::string_view value);
+  void warn_if_unqueryable(const JsonLine& entry);
   // Writes the batch first if the entry makes it too large.
   Status add(const JsonLine& entry);
   Status add_server_key(const JsonLine& entry);
