@@ -5,8 +5,9 @@ const { chromium } = require("playwright-core");
 
 const FLAGS = ["--disable-gpu", "--disable-quic", "--disable-sync"];
 const TIMEOUT_MS = 60_000;
-// Failed requests are logged as errors too, and tests provoke those on purpose.
-const EXPECTED_ERROR = /^Failed to load resource/;
+// Failed requests are logged as errors too, and tests provoke those on purpose. Chromium may also
+// fetch a page's icon after a test has left for about:blank, and then blocks its own request.
+const EXPECTED_ERROR = /^Failed to load resource|icon\.svg' from origin 'null'/;
 
 // One page serves all tests, because a new one starts a process. Each server's port is an origin
 // with storage of its own.

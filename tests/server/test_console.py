@@ -112,10 +112,11 @@ def test_the_first_page_of_many_keys_shows_within_a_second(admin, redis, visit):
         assert redis("EVAL", fill, 0, first) is None
     times = []
     for prefix in ("", "key:19", "key:5"):
-        visit(admin).page.goto("about:blank")
         start = time.monotonic()
-        visit(admin, "keys", prefix=prefix).see("Keys 1–50")
+        tab = visit(admin, "keys", prefix=prefix)
+        tab.see("Keys 1–50")
         times.append(time.monotonic() - start)
+        tab.page.goto("about:blank")
     print("seconds to load the page and show 50 keys:", times)
     assert sorted(times)[1] < 1
 
@@ -195,7 +196,10 @@ def test_another_clients_change_is_not_overwritten_silently(admin, redis, visit)
     redis("SET", "k", "old")
     redis("RPUSH", "list", "a", "b")
     tab = visit(admin, "keys", key="k")
+    tab.see("old")
+    redis("SET", "k", "newer")
     tab.click("Edit value")
+    assert tab.dialog.getByLabel("Value", exact=True).inputValue() == "newer"
     tab.fill("Value", "mine")
     redis("SET", "k", "theirs")
     tab.click("Save")
@@ -475,8 +479,11 @@ def test_login_and_logout(start_admin, visit, tmp_path):
     tab.see("Your session has ended")
 
 
-@pytest.mark.parametrize("commands", ["+@all -@dangerous", "+@read +@write +@transaction",
-                                      "+@read +@write"])
+@pytest.mark.parametrize("commands", [
+    "+@read +@write +@transaction",
+    pytest.param("+@read +@write", marks=pytest.mark.long),
+    pytest.param("+@all -@dangerous", marks=pytest.mark.long),
+])
 def test_a_restricted_user_edits_its_keys_and_is_told_the_rest(start_admin, visit, tmp_path,
                                                                commands):
     users = users_file(tmp_path, root="~* +@all", shop=f"~shop:* %R~price:* {commands}")

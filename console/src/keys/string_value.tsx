@@ -61,6 +61,11 @@ export function StringValue(props: { summary: Summary; canWrite: boolean; onChan
   const [error, setError] = useState<Error>();
   const start = wantedOffset < summary.length ? wantedOffset : 0;
   const part = useLoad(() => readPart(summary, start), [summary, start], { keepsData: true });
+  // The editor starts from the current value, since the one on show may be old or partial.
+  const edit = () => {
+    setError(undefined);
+    readWhole(summary).then(setEdited, (thrown) => setError(asError(thrown)));
+  };
 
   return (
     <>
@@ -68,10 +73,6 @@ export function StringValue(props: { summary: Summary; canWrite: boolean; onChan
       <Await loaded={part}>
         {({ offset, bytes, length }) => {
           const isWhole = offset === 0 && length <= PART_BYTES && bytes.length === length;
-          const edit = () =>
-            isWhole
-              ? setEdited(bytes)
-              : readWhole(summary).then(setEdited, (e) => setError(asError(e)));
           return (
             <>
               <ValueText bytes={bytes} offset={offset}>
