@@ -229,6 +229,19 @@ def test_collections_and_other_databases_are_imported_and_exported(tmp_path, ser
     assert ashlar(url_of(server) + "/3", "get", "k") == (0, "three\n", "")
 
 
+@pytest.mark.parametrize("late_padding", [0, 600])
+def test_members_with_equal_scores_are_exported_in_few_pages(start_server, late_padding):
+    server = start_server("--client-memory", "4M")  # too little for a long page of padded members
+    client = server.connect()
+    members = [f"{number:05}" + "x" * late_padding * (number >= 9000) for number in range(14_000)]
+    for at in range(0, len(members), 200):
+        client("ZADD", "z", *(word for member in members[at:at + 200] for word in (0, member)))
+    code, output, errors = ashlar(url_of(server), "export")
+    assert code == 0 and re.findall(r'"(\d{5}x*)"', output) == members, errors
+    calls = re.search(r"calls=(\d+)", client.info("commandstats")["cmdstat_zrange"])
+    assert late_padding or int(calls[1]) < 10
+
+
 def test_a_unix_socket_behaves_as_a_folder(tmp_path, start_server):
     start_server("--unix-socket", "socket", cwd=tmp_path)
     Twins(tmp_path, f"unix://{tmp_path}/socket").compare_commands()

@@ -1,5 +1,7 @@
 #include "tools/remote/element_pages.h"
 
+#include <algorithm>
+
 #include "base/try.h"
 #include "resp/numbers.h"
 #include "tools/remote/server_errors.h"
@@ -12,6 +14,7 @@ using redis::KeyType;
 // The first pages of many collections are in memory together.
 constexpr uint64_t kFirstPageElements = 32;
 constexpr uint64_t kLaterPageElements = 512;
+constexpr uint64_t kTiesPageBytes = uint64_t{8} << 20;
 
 Result<redis::StreamHistory> history_of(const Reply& info) {
   const auto id_at = [&](std::string_view name) {
@@ -34,7 +37,11 @@ Request ElementPages::size_request() const {
 }
 
 uint64_t ElementPages::page_elements() const {
-  return position_.empty() && taken_ == 0 ? kFirstPageElements : kLaterPageElements;
+  if (position_.empty() && taken_ == 0) return kFirstPageElements;
+  if (ties_ <= kLaterPageElements || !may_grow_) return kLaterPageElements;
+  // The server passes all ties again for each page, so pages grow with them.
+  const uint64_t fitting = kTiesPageBytes / (2 * sizeof(Reply) + longest_member_bytes_);
+  return std::max(kLaterPageElements, std::min(ties_, fitting));
 }
 
 Request ElementPages::request() const {
@@ -75,6 +82,7 @@ Result<redis::Element> ElementPages::take_element(std::span<const Reply> parts) 
     element.score = *score;
     ties_ = parts[1].text == position_ ? ties_ + 1 : 1;
     position_ = parts[1].text;
+    longest_member_bytes_ = std::max<uint64_t>(longest_member_bytes_, parts[0].text.size());
     parts = parts.first(1);
   }
   for (const Reply& part : parts) element.texts.push_back(part.text);
@@ -100,8 +108,13 @@ Result<std::optional<redis::StreamHistory>> ElementPages::read(Link& link, const
                                                                const redis::VisitElement& visit) {
   ASHLAR_TRY_ASSIGN(bool has_more, take(first, visit));
   while (has_more) {
-    ASHLAR_TRY_ASSIGN(const Reply page, link.call(request()));
-    ASHLAR_TRY_ASSIGN(has_more, take(page, visit));
+    const Result<Reply> page = link.call(request());
+    if (page.status().is(StatusCode::kTooLarge) && page_elements() > kLaterPageElements) {
+      may_grow_ = false;
+      continue;
+    }
+    ASHLAR_TRY(page.status());
+    ASHLAR_TRY_ASSIGN(has_more, take(*page, visit));
   }
   if (type_ != KeyType::kStream) return std::optional<redis::StreamHistory>();
   const Request info{

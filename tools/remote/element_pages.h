@@ -38,6 +38,8 @@ class ElementPages {
   uint64_t taken_ = 0;
   std::string position_;  // a scan's cursor, or the last score or id
   uint64_t ties_ = 0;     // how many members with the last score were taken
+  uint64_t longest_member_bytes_ = 0;
+  bool may_grow_ = true;  // until a longer page was refused
 };
 
 }  // namespace ashlar::tools::remote
