@@ -409,11 +409,14 @@ def test_charts_follow_the_load_and_rest_while_the_tab_is_hidden(admin, redis, v
           Object.defineProperty(document, "hidden", {{value: {is_hidden}, configurable: true}});
           document.dispatchEvent(new Event("visibilitychange"))""")
 
+    def is_quiet():
+        earlier = len(tab.requests())
+        time.sleep(1.5)
+        return len(tab.requests()) == earlier
+
     hide("true")
-    time.sleep(0.3)
+    wait_until(is_quiet)  # a request that has begun may be reported late
     before = len(tab.requests())
-    time.sleep(1.5)
-    assert len(tab.requests()) == before
     hide("false")
     wait_until(lambda: len(tab.requests()) > before)
 
