@@ -357,6 +357,15 @@ def test_shows_progress_and_stops_at_an_interrupt(redis, scripted, target):
     os.close(near)
 
 
+def test_a_server_is_not_copied_into_itself_with_a_prefix(server, redis_server, redis, target):
+    client = server.connect()
+    assert client("SET", "k", "v") == redis("SET", "r", "v") == "OK"
+    for url in url_of(server), f"redis://localhost:{server.port}":
+        assert "its own copies" in target.run(url, "--prefix", "p:", place=url_of(server), code=2)
+    target.run(url_of(redis_server), "--prefix", "p:", place=url_of(server))
+    assert client("KEYS", "*") == [b"k", b"p:r"]
+
+
 def folder_bytes(folder):
     sizes = subprocess.run(["du", "-sb", folder], capture_output=True, text=True).stdout.split()
     return int(sizes[0]) if sizes else 0

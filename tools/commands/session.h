@@ -30,6 +30,7 @@ class Session {
   Session& operator=(const Session&) = delete;
 
   bool is_remote() const { return server_.has_value(); }
+  const std::optional<Target>& server() const { return server_; }
   // kInvalidArgument, which names the command, on a server.
   Status require_folder(std::string_view command) const;
   // The folder, or the server's URL without its password.

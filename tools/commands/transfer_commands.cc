@@ -116,10 +116,26 @@ Result<Importer::OpenDatabase> prepare_import(Session& session, const ImportOpti
   return Importer::OpenDatabase(open_database);
 }
 
+// The scan would find the prefixed copies, and copy them again until the disk is full.
+Status refuse_copy_onto_itself(const Session& session,
+                               const migrate::RedisSource::Options& source) {
+  const std::optional<Target>& target = session.server();
+  if (!target || source.key_prefix.empty()) return {};
+  const std::string identity = migrate::identity_of(source.url, source.tls.get());
+  const bool is_same = identity.empty()
+                           ? source.url.place() == target->url.place()
+                           : identity == migrate::identity_of(target->url, target->tls.get());
+  if (!is_same) return {};
+  return Status::invalid_argument(
+      "the source is the server that is imported into, so --prefix would copy its own copies; "
+      "export to a file, and import that");
+}
+
 Outcome import_redis(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(ImportOptions options, read_import_options(session, arguments));
   options.skip_bad = false;  // the source itself reports the keys that it leaves out
   ASHLAR_TRY_ASSIGN(auto redis_options, read_redis_options(arguments));
+  if (!options.check_only) ASHLAR_TRY(refuse_copy_onto_itself(session, redis_options));
   ASHLAR_TRY_ASSIGN(const auto open_database, prepare_import(session, options));
   const OnNote note = [&](const std::string& message) { session.out().note(message); };
   std::optional<ProgressBar> bar(std::in_place, stderr, options.check_only ? "check" : "import",

@@ -189,4 +189,17 @@ Status check_slot_owners(const client::Url& url, const client::ConnectionOptions
           "slots of the cluster moved during the import, so keys may be missing; run it again"};
 }
 
+std::string identity_of(const client::Url& url, const net::TlsContext* tls) {
+  client::ConnectionOptions options;
+  options.tls = tls;
+  const auto connection = client::Connection::open(url, options);
+  if (!connection.ok()) return "";
+  if (const Result<Masters> masters = find_masters(**connection, url); masters.ok()) {
+    return masters->slot_owners;
+  }
+  const Result<Reply> info = (*connection)->call({"INFO", "server"});
+  const std::size_t at = info.ok() ? info->text.find("run_id:") : std::string::npos;
+  return at == std::string::npos ? "" : info->text.substr(at, info->text.find('\r', at) - at);
+}
+
 }  // namespace ashlar::tools::migrate

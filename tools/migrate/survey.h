@@ -33,4 +33,7 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
 Status check_slot_owners(const client::Url& url, const client::ConnectionOptions& options,
                          const Survey& survey);
 
+// A text that is the same under all names of one server or cluster. Empty if it cannot be learned.
+std::string identity_of(const client::Url& url, const net::TlsContext* tls);
+
 }  // namespace ashlar::tools::migrate
