@@ -43,9 +43,9 @@ if(TEST server-cluster_histories-long)
 endif()
 # In CI, the sanitizers see the paths on which clients move between threads.
 ashlar_sanitize(ci server_crash server-blocking server-connections server-pubsub
-  server-transactions)
+  server-transactions server-replication server-cluster server-tls server-reload)
 if(ASHLAR_SANITIZE STREQUAL "address")
-  ashlar_sanitize(ci server-scripts)
+  ashlar_sanitize(ci server-scripts server-admin_port)
 endif()
 if(ASHLAR_SANITIZE AND ASHLAR_TOOLS)
   add_dependencies(sanitize-server ashlar_program)

@@ -21,7 +21,7 @@ using testing::KilledBySignal;
 
 TEST(InterruptDeathTest, WhatNeverAsksIsEndedAtOnce) {
   const auto run_and_raise = [](int signal) {
-    Session session({}, Options(), false);
+    Session session(std::string(), Options(), false);
     session.run({"exit"});
     raise_and_exit(signal, 1);
   };
