@@ -43,7 +43,11 @@ test("abstract-level's suite passes", async (t) => {
 
   function remove(db) {
     databases.delete(db);
-    const removeFolder = () => fs.rm(db.location, { recursive: true, force: true });
+    // This only frees memory early. On a slow host a test may still reopen the database meanwhile.
+    const removeFolder = () =>
+      fs.rm(db.location, { recursive: true, force: true }).catch((error) => {
+        if (error.code !== "ENOTEMPTY") throw error;
+      });
     // The tests of hooks leave databases with a resource that refuses to close.
     removals.push(db.close().then(removeFolder, () => {}));
   }
