@@ -10,7 +10,7 @@ namespace ashlar::tools {
 
 namespace {
 
-constexpr std::size_t kExcerptBytes = 200;
+constexpr std::size_t kQuotedBytes = 200;
 
 struct Backslashes {
   bool has_stray = false;       // one that starts no escape
@@ -90,7 +90,7 @@ std::string backslash_warning(std::string_view typed) {
 }
 
 std::string excerpt(std::string_view text) {
-  const std::string_view start = text.substr(0, kExcerptBytes);
+  const std::string_view start = text.substr(0, kQuotedBytes);
   return (is_printable(start) ? std::string(start) : escape(start)) +
          (start.size() < text.size() ? "..." : "");
 }
