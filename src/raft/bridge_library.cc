@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 
 #include <filesystem>
+#include <mutex>
 #include <string>
 
 namespace ashlar::raft {
@@ -43,7 +44,18 @@ Result<BridgeLibrary> BridgeLibrary::load() {
 }
 
 void BridgeLibrary::run_on_go_thread(std::function<void()> body) const {
-  run([](void* function) { (*static_cast<std::function<void()>*>(function))(); }, &body);
+  // Go orders the two threads, but ThreadSanitizer sees only this mutex.
+  static std::mutex handover;
+  static constexpr auto kSynchronize = [] { const std::lock_guard lock(handover); };
+  kSynchronize();
+  run(
+      [](void* function) {
+        kSynchronize();
+        (*static_cast<std::function<void()>*>(function))();
+        kSynchronize();
+      },
+      &body);
+  kSynchronize();
 }
 
 }  // namespace ashlar::raft
