@@ -93,7 +93,7 @@ endif()
 ashlar_library()
 include(cmake/Shared.cmake)
 
-# What `./test --all` builds under a sanitizer: the whole library, and for ThreadSanitizer the unit
+# The group ci, which `./test --all` builds: the whole library, and for ThreadSanitizer the unit
 # tests of the lock-free structures. tests/ and fuzz/ add their own.
 if(ASHLAR_SANITIZE)
   ashlar_sanitize(ci)

@@ -24,7 +24,7 @@ endif()
 
 # cmake/Tests.cmake explains these functions. The files are joined into three programs:
 #
-#   threaded_tests  several threads or processes; CI runs them under both sanitizers
+#   threaded_tests  several threads or processes; the group ci has them under both sanitizers
 #   fault_tests     models, crashes and injected faults; CI runs them under AddressSanitizer
 #   feature_tests   the rest; under the sanitizers in `./test --long` only
 #

@@ -41,7 +41,7 @@ endforeach()
 if(TEST server-cluster_histories-long)
   set_tests_properties(server-cluster_histories-long PROPERTIES TIMEOUT 7200)
 endif()
-# In CI, the sanitizers see the paths on which clients move between threads.
+# The group ci has the paths on which clients move between threads.
 ashlar_sanitize(ci server_crash server-blocking server-connections server-pubsub
   server-transactions server-replication server-cluster server-tls server-reload)
 if(ASHLAR_SANITIZE STREQUAL "address")
