@@ -32,6 +32,9 @@ enum class StatusCode : unsigned char {
 // The code's name as printed: "not found", "invalid argument", …
 std::string_view to_string(StatusCode code);
 
+// Refines a code for Ashlar's own layers. Its values are not part of the API.
+enum class StatusSubcode : unsigned char;
+
 // Success, or a code with a message. One pointer wide; null means success, so passing it is free.
 //
 // Threads: a Status is a value; distinct objects may be used freely from distinct threads.
@@ -39,6 +42,7 @@ class [[nodiscard]] Status {
  public:
   Status() noexcept = default;
   Status(StatusCode code, std::string message);
+  Status(StatusCode code, StatusSubcode subcode, std::string message);
   Status(const Status& other) : state_(other.state_ == nullptr ? nullptr : copy(*other.state_)) {}
   Status& operator=(const Status& other) { return *this = Status(other); }
   Status(Status&&) noexcept = default;
@@ -67,6 +71,7 @@ class [[nodiscard]] Status {
   explicit operator bool() const noexcept { return ok(); }
   StatusCode code() const noexcept { return state_ ? state_->code : StatusCode::kOk; }
   bool is(StatusCode code) const noexcept { return this->code() == code; }
+  StatusSubcode subcode() const noexcept { return state_ ? state_->subcode : StatusSubcode{}; }
   // What went wrong and where; empty on success.
   std::string_view message() const noexcept {
     return state_ ? std::string_view(state_->message) : std::string_view();
@@ -79,6 +84,7 @@ class [[nodiscard]] Status {
     StatusCode code;
     std::string message;
     bool shared = false;  // by all who have it, and never deleted
+    StatusSubcode subcode{};
   };
   struct Deleter {
     void operator()(const State* state) const noexcept;

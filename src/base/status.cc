@@ -45,6 +45,10 @@ std::string_view to_string(StatusCode code) {
 Status::Status(StatusCode code, std::string message)
     : state_(code == StatusCode::kOk ? nullptr : new State{code, std::move(message)}) {}
 
+Status::Status(StatusCode code, StatusSubcode subcode, std::string message)
+    : state_(code == StatusCode::kOk ? nullptr
+                                     : new State{code, std::move(message), false, subcode}) {}
+
 // Out of the way of those who pass success on, in whose code it would take more room than the rest.
 void Status::Deleter::operator()(const State* state) const noexcept {
   if (!state->shared) delete state;
