@@ -427,7 +427,7 @@ ashlar_status ashlar_txn_delete_where(ashlar_txn* txn, const void* prefix, size_
 ashlar_status ashlar_sync(ashlar_db* db);
 ashlar_status ashlar_flush(ashlar_db* db);
 ashlar_status ashlar_compact(ashlar_db* db);
-// Reads and checks every file and index. ASHLAR_CORRUPTION lists the problems in its message.
+// Checks every file, index and collection. ASHLAR_CORRUPTION lists the problems in its message.
 ashlar_status ashlar_verify(ashlar_db* db);
 // Whether a read-only database must be reopened to see the newest commits.
 ashlar_status ashlar_is_outdated(ashlar_db* db, bool* outdated);

@@ -77,7 +77,7 @@ class Database {
   //   kNotFound         there is none, and create_if_missing is off.
   //   kBusy             another process still writes after `lock_wait`; the message names its id.
   //   kInvalidArgument  the folder holds other files and no database, or an option is out of range.
-  //                     Hidden files, lost+found and the like do not count.
+  //                     Hidden files, lost+found and the like do not count. Or `path` is a URL.
   //   kCorruption       a file is damaged or missing; the message says which, and where.
   //   kUnsupported      written by a newer version.
   static Result<std::unique_ptr<Database>> open(std::string_view path, const Options& options = {});
@@ -198,6 +198,9 @@ class Database {
   // transaction, but for begin(). One that its thread leaves open is rolled back when another
   // thread begins one. WriteOptions::durability has no effect on these calls: the transaction is
   // one commit, and TransactionOptions::durability is for all of it.
+  // A warning goes to Options::logger, or to standard error without one, if a write joins a
+  // transaction that is 10 s old and has no age limit, and if the thread's end or closing the
+  // database discards writes.
   //   kInvalidArgument  this thread has a transaction open already; or, for the others, has none.
   Status begin_transaction(const TransactionOptions& options = {});
   Status commit();
@@ -307,8 +310,8 @@ class Database {
   // there is always one.
   Status wait_for_background();
   // Reads every byte of every file, checks every checksum and ordering rule, and compares every
-  // index with its documents, beside writers. Problems are listed in the report; an error means
-  // that the check itself could not be done.
+  // index with its documents and every collection with its head, beside writers. Problems are
+  // listed in the report; an error means that the check itself could not be done.
   Result<VerifyReport> verify(const Progress& progress = {}) const;
 
   // Makes a copy of the database as it is now in the folder `destination`, which must not exist and
@@ -343,6 +346,8 @@ class Database {
   explicit Database(std::unique_ptr<Parts> parts);
   // The calling thread's transaction; null if it has none.
   Transaction* bound_transaction() const;
+  // As bound_transaction(), and records the write for the warnings about lost writes.
+  Transaction* bound_for_write();
   // The one that reads at `snapshot` go to: a snapshot that was asked for comes before it.
   Transaction* reading_transaction(const Snapshot* snapshot) const;
   Result<Transaction*> require_bound() const;

@@ -82,6 +82,7 @@ struct RepairReport {
 // to a new database in the folder `destination`, which must not exist, and appears when it is
 // complete and verified. Nothing in `path` is
 // changed, but for the process id in LOCK. Indexes are built anew if anything was lost.
+// A collection that lost records is rebuilt from the rest, with a note in the report.
 // An existing `destination` is accepted if it holds lost+found or hidden files, and nothing else.
 // For each key the newest version that can be read counts, so that nothing deleted or overwritten
 // comes back, except as the report says.

@@ -95,7 +95,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   const WriteSet& writes() const { return writes_; }
   std::size_t commit_limit() const { return ashlar::commit_limit(engine_.memory_budget().total()); }
 
-  Status commit();
+  virtual Status commit();
   // Whether commit() appended to the WAL. If it failed nevertheless, the writes may take effect.
   bool was_logged() const { return was_logged_; }
   void rollback();
