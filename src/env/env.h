@@ -200,6 +200,9 @@ class Env {
   // The size in bytes, whatever is free of it, of the file system that `folder` lies on or, if it
   // is not there yet, its parent; UINT64_MAX if that can't be known.
   virtual uint64_t volume_bytes(const std::string& folder) = 0;
+  // An upper bound of the bytes that this process can still write to the folder's file system: a
+  // quota may allow fewer. UINT64_MAX if that is not known.
+  virtual uint64_t free_bytes(const std::string& /*folder*/) { return UINT64_MAX; }
 
   virtual CacheIdentity cache_identity(const std::string& /*folder*/) { return {}; }
 

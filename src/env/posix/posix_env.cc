@@ -88,6 +88,7 @@ class PosixEnv final : public Env {
   }
 
   uint64_t volume_bytes(const std::string& folder) override;
+  uint64_t free_bytes(const std::string& folder) override;
   CacheIdentity cache_identity(const std::string& folder) override {
     return posix_cache_identity(folder);
   }
@@ -113,6 +114,12 @@ uint64_t PosixEnv::volume_bytes(const std::string& folder) {
   }
   const uint64_t bytes = uint64_t{state.f_blocks} * state.f_frsize;
   return bytes == 0 ? UINT64_MAX : bytes;  // some file systems do not say
+}
+
+uint64_t PosixEnv::free_bytes(const std::string& folder) {
+  struct statvfs state{};
+  if (statvfs(folder.c_str(), &state) != 0 || state.f_blocks == 0) return UINT64_MAX;
+  return uint64_t{geteuid() == 0 ? state.f_bfree : state.f_bavail} * state.f_frsize;
 }
 
 std::string PosixEnv::absolute_path(const std::string& path) {

@@ -52,6 +52,13 @@ Result<std::unique_ptr<FileLock>> SimEnv::lock(const std::string& path) {
   return std::unique_ptr<FileLock>(std::make_unique<SimFileLock>(&volume_, std::move(handle)));
 }
 
+uint64_t SimEnv::free_bytes(const std::string& /*folder*/) {
+  const uint64_t capacity = volume_.capacity();
+  if (capacity == UINT64_MAX) return capacity;
+  const uint64_t used = used_bytes();
+  return used < capacity ? capacity - used : 0;
+}
+
 CacheIdentity SimEnv::cache_identity(const std::string& folder) {
   const uint64_t path = hash_key(folder.starts_with('/') ? folder.substr(1) : folder);
   return {.boot = boot_, .folder = path + remounts_};

@@ -63,6 +63,7 @@ class SimEnv : public Env {
 
   uint64_t wall_clock_us() override { return clock_.wall_us(); }
   uint64_t volume_bytes(const std::string&) override { return volume_.capacity(); }
+  uint64_t free_bytes(const std::string& folder) override;
   CacheIdentity cache_identity(const std::string& folder) override;
   uint64_t monotonic_ns() override { return clock_.monotonic_ns(); }
   void sleep(std::chrono::microseconds duration) override { advance(duration); }

@@ -178,7 +178,9 @@ TEST(SimEnv, FullDiskRefusesAndRecoversWhenSpaceIsFreed) {
   SimEnv sim(1);
   const auto file = create(&sim, "f");
   const auto other = create(&sim, "g");
+  EXPECT_EQ(sim.free_bytes("/"), UINT64_MAX);
   sim.set_capacity(4 * 4096);
+  EXPECT_EQ(sim.free_bytes("/") + sim.used_bytes(), 4u * 4096);
   ASSERT_TRUE(other->allocate(2 * 4096).ok());
   const Status status = file->write(0, std::string(3 * 4096, 'x'));
   EXPECT_TRUE(status.is(StatusCode::kNoSpace)) << status.to_string();
