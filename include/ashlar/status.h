@@ -97,4 +97,7 @@ class [[nodiscard]] Status {
   StatePointer state_;
 };
 
+// Whether the failure is the kBusy of a folder whose lock another process or handle holds.
+bool is_locked_out(const Status& status);
+
 }  // namespace ashlar

@@ -15,11 +15,6 @@ constexpr uint64_t kLongestLockPauseMs = 16;
 
 }  // namespace
 
-bool is_locked_out(const Status& status) {
-  return status.is(StatusCode::kBusy) &&
-         status.message().find(": locked by process ") != std::string_view::npos;
-}
-
 LockWait::LockWait(std::string_view folder, const Options& options)
     : env_(options.env != nullptr ? *options.env : *real_env()),
       lock_path_(env_.absolute_path(join_path(folder, kLockFileName))),

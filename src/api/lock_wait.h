@@ -11,10 +11,6 @@
 
 namespace ashlar {
 
-// Whether a call failed because another holder has the folder's lock. Other causes of kBusy, such
-// as a lack of file descriptors, are not worth waiting for.
-bool is_locked_out(const Status& status);
-
 // The time that one call may spend waiting, counted from construction:
 //
 //   LockWait wait(folder, options);

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <new>
 
+#include "base/status_subcode.h"
+
 namespace ashlar {
 
 std::string_view to_string(StatusCode code) {
@@ -71,6 +73,10 @@ std::string Status::to_string() const {
   std::string text(ashlar::to_string(code()));
   if (!message().empty()) text.append(": ").append(message());
   return text;
+}
+
+bool is_locked_out(const Status& status) {
+  return status.subcode() == StatusSubcode::kLockedOut;
 }
 
 }  // namespace ashlar

@@ -7,7 +7,11 @@ namespace ashlar {
 
 enum class StatusSubcode : unsigned char {
   kNone = 0,
-  kErrorReply,  // the message is the wire text of an error reply; see resp/error.h
+  kErrorReply,            // the message is the wire text of an error reply; see resp/error.h
+  kLockedOut,             // another process holds the folder's lock
+  kUntrustedCertificate,  // the peer's TLS certificate does not verify
+  kPasswordRequired,      // the server wants a password, and the client has none
+  kUntaggedError,         // the server has answered ERR without naming a kind
 };
 
 }  // namespace ashlar

@@ -34,7 +34,7 @@ function openOptionsOf(options) {
 
 // Gives an error the code and words that software built on level looks for.
 function asOpenError(error, location) {
-  if (error.code === "ASHLAR_BUSY" && /locked by/.test(error.message)) error.code = "LEVEL_LOCKED";
+  if (error.locked) error.code = "LEVEL_LOCKED";
   if (error.code === "ASHLAR_NOT_FOUND") {
     error.message = `Database ${location} does not exist (${error.message})`;
   }

@@ -200,6 +200,7 @@ napi_value Js::error(const Status& status) const {
   if (status.is(StatusCode::kAborted)) {
     check(napi_set_named_property(env, result, "name", text("AbortError")));
   }
+  if (is_locked_out(status)) check(napi_set_named_property(env, result, "locked", boolean(true)));
   return result;
 }
 

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/status_subcode.h"
 #include "base/try.h"
 #include "env/posix/posix_error.h"
 #include "env/posix/posix_open.h"
@@ -148,7 +149,8 @@ Status held_by_another(int descriptor, const std::string& path) {
   const char* const end = std::find_if_not(text, text + std::max<ssize_t>(got, 0),
                                            [](char c) { return c >= '0' && c <= '9'; });
   const std::string id(static_cast<const char*>(text), end);
-  return Status::busy(path + ": locked by process " + (id.empty() ? "unknown" : id));
+  return Status(StatusCode::kBusy, StatusSubcode::kLockedOut,
+                path + ": locked by process " + (id.empty() ? "unknown" : id));
 }
 
 Status lock_descriptor(int descriptor, const std::string& path) {

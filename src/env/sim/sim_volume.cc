@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/status_subcode.h"
 #include "base/try.h"
 
 namespace ashlar {
@@ -452,8 +453,9 @@ Result<SimHandle> SimVolume::lock(const std::string& path) {
                     is_new ? create(path, options) : open_existing(path, options));
   if (!locked_.insert(handle.file).second) {
     --users_[handle.file];
-    return Status::busy(path + ": locked by process " +
-                        std::string(kProcessId.substr(0, kProcessId.size() - 1)));
+    return Status(
+        StatusCode::kBusy, StatusSubcode::kLockedOut,
+        path + ": locked by process " + std::string(kProcessId.substr(0, kProcessId.size() - 1)));
   }
   store(handle, 0, kProcessId, Stored::kPending);
   return handle;
