@@ -8,6 +8,7 @@ namespace ashlar {
 enum class StatusSubcode : unsigned char {
   kNone = 0,
   kErrorReply,            // the message is the wire text of an error reply; see resp/error.h
+  kDamagedFile,           // a check of the bytes of an SSTable or a value file has failed
   kLockedOut,             // another process holds the folder's lock
   kUntrustedCertificate,  // the peer's TLS certificate does not verify
   kPasswordRequired,      // the server wants a password, and the client has none

@@ -4,6 +4,7 @@
 
 #include "base/checksum.h"
 #include "base/coding.h"
+#include "base/status_subcode.h"
 #include "table/format/maplet.h"
 
 namespace ashlar {
@@ -62,7 +63,8 @@ const char* find_misplacement(const TableHeader& header) {
 }  // namespace
 
 Status damaged(const std::string& path, uint64_t offset, std::string_view what) {
-  return Status::corruption(path + ": offset " + std::to_string(offset) + ": " + std::string(what));
+  return {StatusCode::kCorruption, StatusSubcode::kDamagedFile,
+          path + ": offset " + std::to_string(offset) + ": " + std::string(what)};
 }
 
 void seal_page(char* page, uint64_t file_number, uint64_t page_number) {
