@@ -24,6 +24,7 @@ void apply(const VersionEdit& edit, FolderSurvey* survey) {
     survey->named[placement.table.file_number] = placement.table;
   }
   if (edit.has_collection_format) survey->has_collection_format = true;
+  survey->raised_format = std::max(survey->raised_format, edit.raised_format.value_or(0));
   if (edit.log_start) survey->log_start = std::max(survey->log_start.value_or(0), *edit.log_start);
   if (edit.log_synced) survey->log_synced = std::max(survey->log_synced, *edit.log_synced);
   if (edit.last_sequence) {

@@ -19,6 +19,7 @@ struct FolderSurvey {
   std::set<uint64_t> tables;  // numbers of the files that are there
   bool has_log = false;
   bool has_collection_format = false;
+  uint64_t raised_format = 0;              // 0: none
   std::map<uint64_t, TableSummary> named;  // by the manifest
   std::set<uint64_t> removed;              // named once, and not any more
   std::optional<uint64_t> log_start;

@@ -85,6 +85,7 @@ std::unique_ptr<EntryIterator> merge_in_groups(EntryIterators children) {
 
 Status RepairSources::collect(const FolderSurvey& survey) {
   has_collection_format_ = survey.has_collection_format;
+  raised_format_ = survey.raised_format;
   bool start_missing = false;
   ASHLAR_TRY(read_log(survey, &start_missing));
   // Files that the manifest does not name are leftovers, unless it may have lost their names.

@@ -49,6 +49,8 @@ class RepairSources {
   ValueSalvage& values() { return values_; }
   // Whether what could be read of the manifest has kCollectionFormat.
   bool has_collection_format() const { return has_collection_format_; }
+  // The highest VersionEdit::raised_format that could be read, or 0.
+  uint64_t raised_format() const { return raised_format_; }
 
  private:
   Status read_log(const FolderSurvey& survey, bool* start_missing);
@@ -77,6 +79,7 @@ class RepairSources {
   // The manifest does not say which tables count: some may be what a merge left behind.
   bool unplaced_ = false;
   bool has_collection_format_ = false;
+  uint64_t raised_format_ = 0;
   RangeTombstones range_tombstones_;
   std::vector<Doubt> doubts_;
 };

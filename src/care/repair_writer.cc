@@ -39,7 +39,8 @@ class RepairWriter {
         report_(*report),
         retention_({}, context.now_ms(), sources->range_tombstones()),
         writer_(context, PageSize::kHuge, context.compression),
-        has_collection_format_(sources->has_collection_format()) {}
+        has_collection_format_(sources->has_collection_format()),
+        raised_format_(sources->raised_format()) {}
 
   Status run() {
     ASHLAR_TRY_ASSIGN(const auto entries, sources_.new_iterator());
@@ -98,6 +99,10 @@ class RepairWriter {
     }
     ++report_.entries;
     if (needs_collection_format(entry.key, entry.expires_at_ms)) has_collection_format_ = true;
+    if (entry.key == kFormatKey) {
+      raised_format_ = std::max(raised_format_, decode_format_record(entry.value));
+      if (raised_format_ > kNewestFormat) return unknown_format(raised_format_);
+    }
     return writer_.add(entry);
   }
 
@@ -114,9 +119,10 @@ class RepairWriter {
   }
 
   Status install() {
-    if (writer_.outputs().empty() && !has_collection_format_) return {};
+    if (writer_.outputs().empty() && !has_collection_format_ && raised_format_ == 0) return {};
     VersionEdit edit;
     edit.has_collection_format = has_collection_format_;
+    if (raised_format_ > kBaselineFormat) edit.raised_format = raised_format_;
     for (const OutputWriter::Output& output : writer_.outputs()) {
       const uint64_t partition = context_.versions.new_file_number();
       const bool first = edit.added_partitions.empty();  // [VER-3]
@@ -135,6 +141,7 @@ class RepairWriter {
   Retention retention_;
   OutputWriter writer_;
   bool has_collection_format_;  // the source had it, or an entry needs it
+  uint64_t raised_format_;      // of the source's manifest or format record
   std::vector<std::string> first_keys_;
   std::size_t next_doubt_ = 0;
   std::vector<const Doubt*> active_;

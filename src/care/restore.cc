@@ -128,9 +128,7 @@ class Replayer {
         ASHLAR_TRY(read);
         value = *kept->back();
       }
-      if (needs_collection_format(operation.key, operation.expires_at_ms)) {
-        ASHLAR_TRY(engine_.require_collection_format());
-      }
+      ASHLAR_TRY(engine_.require_format_for(operation.key, value, operation.expires_at_ms));
       return engine_.add_set(operation.key, value, operation.expires_at_ms, commit);
     }
     return {};

@@ -102,10 +102,16 @@ Status Engine::admit_range_deletion() {
   return {};
 }
 
-Status Engine::write_collection_format() {
+Status Engine::require_format(uint64_t version) {
+  if (version <= format_version()) return {};
+  return version <= kNewestFormat ? write_format(version) : unknown_format(version);
+}
+
+Status Engine::write_format(uint64_t version) {
   ASHLAR_TRY(health_.writable());
   VersionEdit edit;
-  edit.has_collection_format = true;
+  edit.has_collection_format = version == kCollectionFormat;
+  if (version > kBaselineFormat) edit.raised_format = version;
   Status written = versions_.apply(std::move(edit), {}, memory_.publisher());
   if (written.is(StatusCode::kNoSpace)) health_.note_write_failure(written);
   return written;

@@ -22,6 +22,7 @@
 #include "ashlar/snapshot.h"
 #include "ashlar/statistics.h"
 #include "ashlar/value.h"
+#include "base/key_space.h"
 #include "base/limits.h"
 #include "db/background/compaction_triggers.h"
 #include "db/background/damage_watch.h"
@@ -121,10 +122,16 @@ class Engine {
   bool is_out_of_space() const { return health_.is_out_of_space(); }
   // False if the folder has never had a head or another key of the server.
   bool has_collection_format() const { return versions_.has_collection_format(); }
-  // Makes sure that the manifest durably has kCollectionFormat. To be called, without the commit
-  // lock, before committing a set that needs_collection_format(). Only the first call writes.
-  Status require_collection_format() {
-    return versions_.has_collection_format() ? Status() : write_collection_format();
+  // The version that a release must support to open the folder; at least kBaselineFormat.
+  uint64_t format_version() const { return versions_.format_version(); }
+  // Durably raises format_version() to `version` if it is lower. kUnsupported above kNewestFormat.
+  Status require_format(uint64_t version);
+  // Makes sure that the manifest durably names the format that a set needs. To be called, without
+  // the commit lock, before committing a set that may be a head or have a system key.
+  Status require_format_for(std::string_view key, std::string_view value, uint64_t expiry) {
+    if (key == kFormatKey) return require_format(decode_format_record(value));  // [FMT-2]
+    const bool is_missing = needs_collection_format(key, expiry) && !has_collection_format();
+    return is_missing ? write_format(kCollectionFormat) : Status();
   }
   void stop_yielding_to_readers() { throttle_.stop_yielding_to_readers(); }
   void count_conflict() { counters_.conflicts.fetch_add(1, std::memory_order_relaxed); }
@@ -155,6 +162,7 @@ class Engine {
   LogBacklog& backlog() const { return log_.backlog(); }
   void set_log_retention(uint64_t bytes) { log_.set_backlog_limit(bytes); }
   ExpiryClock& clock() const { return context_.clock; }
+  bool has_history() const { return versions_.has_history(); }
   History history() const { return versions_.history(); }
   // Begins the first epoch, and with it the backlog, unless there is one.
   Status require_history();
@@ -237,7 +245,7 @@ class Engine {
   // Waits for a compaction, or until the background is idle. False if no job has ended meanwhile.
   Result<bool> wait_for_job();
   Status admit_range_deletion();
-  Status write_collection_format();
+  Status write_format(uint64_t version);
 
   Status write_history(History history);
   Status begin_epoch_at_opening();

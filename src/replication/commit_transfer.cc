@@ -75,9 +75,7 @@ Status CommitCopy::add(std::string_view operations, ChannelReader* channel) {
 }
 
 Status CommitCopy::add_set(const Operation& set, ChannelReader* channel) {
-  if (needs_collection_format(set.key, set.expires_at_ms)) {
-    ASHLAR_TRY(engine_.require_collection_format());
-  }
+  ASHLAR_TRY(engine_.require_format_for(set.key, set.value, set.expires_at_ms));
   if (!set.value_is_pointer)
     return engine_.add_set(set.key, set.value, set.expires_at_ms, &commit());
   ValuePointer pointer;

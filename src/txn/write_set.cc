@@ -222,9 +222,7 @@ Status WriteSet::fill(Engine& engine, Commit* commit) const {
     if (write.kind == EntryKind::kDelete) {
       commit->del(write.key);
     } else {
-      if (needs_collection_format(write.key, write.expires_at_ms)) {
-        ASHLAR_TRY(engine.require_collection_format());
-      }
+      ASHLAR_TRY(engine.require_format_for(write.key, write.value, write.expires_at_ms));
       ASHLAR_TRY(engine.add_set(write.key, write.value, write.expires_at_ms, commit));
     }
   }

@@ -119,10 +119,11 @@ void read_value_file(ValueFileKind kind, bool in_key_order, ByteReader* in, Vers
 
 Status read_format_version(ByteReader* in, VersionEdit* edit) {
   const uint64_t version = in->varint();
-  if (version > kCollectionFormat) {
-    return Status::unsupported("format version " + std::to_string(version) +
-                               " is unknown: the database was written by a newer version");
+  if (version > kBaselineFormat && version <= kNewestFormat) {
+    edit->raised_format = version;
+    return {};
   }
+  if (version > kCollectionFormat) return unknown_format(version);
   if (version < kCollectionFormat)
     return Status::corruption("format version is cut off or too low");
   edit->has_collection_format = true;
@@ -210,6 +211,7 @@ void VersionEdit::append_to(std::string* out) const {
   }
   out->reserve(bytes);
   if (has_collection_format) append_tagged(out, Tag::kFormatVersion, kCollectionFormat);
+  append_if(out, Tag::kFormatVersion, raised_format);
   append_if(out, Tag::kDatabaseId, database_id);
   append_if(out, Tag::kNextFileNumber, next_file_number);
   append_if(out, Tag::kLastSequence, last_sequence);

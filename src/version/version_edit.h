@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format_version.h"
 #include "table/format/table_summary.h"
 #include "table/values/value_file_builder.h"
 #include "version/history.h"
@@ -41,8 +42,9 @@ inline constexpr uint64_t kCollectionFormat = 3;
 inline constexpr uint64_t kHistoryFormat = 4;
 
 struct VersionEdit {
-  bool has_collection_format = false;   // from this edit on, for ever
-  std::optional<uint64_t> database_id;  // random; the same for the life of a database
+  bool has_collection_format = false;     // from this edit on, for ever
+  std::optional<uint64_t> raised_format;  // above kBaselineFormat; from this edit on
+  std::optional<uint64_t> database_id;    // random; the same for the life of a database
   std::optional<uint64_t> next_file_number;
   std::optional<SequenceNumber> last_sequence;  // at least that of everything in tables
   std::optional<uint64_t> log_start;            // position from which on the log is not in tables

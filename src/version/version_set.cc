@@ -184,6 +184,7 @@ void VersionSet::set_state(State state) {
 void VersionSet::note(const VersionEdit& edit) {
   const std::lock_guard lock(mutex_);
   if (edit.has_collection_format) has_collection_format_ = true;
+  format_version_ = std::max(format_version(), edit.raised_format.value_or(0));
   if (edit.database_id) database_id_ = *edit.database_id;
   if (edit.history) {
     history_ = *edit.history;
@@ -222,6 +223,7 @@ History VersionSet::history() const {
 VersionEdit VersionSet::describe(const State& state) const {
   VersionEdit whole = state.whole();
   whole.has_collection_format = has_collection_format();
+  if (format_version() > kBaselineFormat) whole.raised_format = format_version();
   whole.database_id = database_id_;
   if (has_history()) whole.history = history();
   whole.next_file_number = next_file_number_.load();

@@ -50,6 +50,8 @@ class VersionSet {
   uint64_t database_id() const { return database_id_; }
   // Whether the manifest durably has kCollectionFormat.
   bool has_collection_format() const { return has_collection_format_.load(); }
+  // The highest version that the manifest durably names; at least kBaselineFormat.
+  uint64_t format_version() const { return format_version_.load(); }
   // Whether history() has epochs. Without any, its origin is the database's id.
   bool has_history() const { return has_history_.load(); }
   History history() const;
@@ -147,6 +149,7 @@ class VersionSet {
   std::atomic<uint64_t> next_file_number_{1};
   std::atomic<SequenceNumber> last_sequence_{0};
   std::atomic<bool> has_collection_format_{false};
+  std::atomic<uint64_t> format_version_{kBaselineFormat};
   std::atomic<bool> has_history_{false};
 };
 

@@ -39,6 +39,7 @@ void print_history(const History& history, const PrintLine& print) {
 
 void print_edit(const VersionEdit& edit, const PrintLine& print) {
   if (edit.has_collection_format) print(fmt::format("  format version {}", kCollectionFormat));
+  print_number(print, "format version", edit.raised_format);
   if (edit.database_id) print(fmt::format("  database id {:016x}", *edit.database_id));
   print_number(print, "next file number", edit.next_file_number);
   print_number(print, "last sequence in tables", edit.last_sequence);

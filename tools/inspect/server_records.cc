@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/format_version.h"
 #include "base/head_mark.h"
 #include "tools/inspect/inspection.h"
 #include "types/collection_ids.h"
@@ -48,6 +49,9 @@ std::string collection_record_text(std::string_view stored, std::optional<std::s
 
 std::string server_record_text(std::string_view stored, std::optional<std::string_view> value,
                                uint64_t expiry) {
+  if (stored == kFormatKey && value) {
+    return fmt::format("format version {}", decode_format_record(*value));
+  }
   std::string text;
   if (is_system_key(stored)) {
     const std::optional<redis::Key> key = redis::key_of_stored(stored);
