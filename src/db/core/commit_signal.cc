@@ -17,7 +17,7 @@ bool CommitSignal::wait_for(std::chrono::nanoseconds timeout,
   // A commit has no fence between its store and notify(), so it can miss a flag that is set at that
   // moment. The first wait after setting it is therefore short.
   constexpr std::chrono::nanoseconds kFirstWait = std::chrono::milliseconds(1);
-  constexpr std::chrono::nanoseconds kLongestWait = std::chrono::hours(1);
+  constexpr std::chrono::nanoseconds kMaximumCommitWait = std::chrono::hours(1);
   const auto start = std::chrono::steady_clock::now();
   std::unique_lock lock(mutex_);
   for (bool is_first = true;;) {
@@ -26,7 +26,7 @@ bool CommitSignal::wait_for(std::chrono::nanoseconds timeout,
     const std::chrono::nanoseconds left = timeout - (std::chrono::steady_clock::now() - start);
     if (left.count() <= 0) return false;
     const auto woken =
-        changed_.wait_for(lock, std::min(left, is_first ? kFirstWait : kLongestWait));
+        changed_.wait_for(lock, std::min(left, is_first ? kFirstWait : kMaximumCommitWait));
     is_first = woken == std::cv_status::no_timeout;
   }
 }
