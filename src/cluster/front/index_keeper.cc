@@ -68,7 +68,8 @@ void IndexKeeper::work() {
       due += is_aligned.ok() ? kKeeperIdlePause : kKeeperRetryPause;
     // Elections and splits are in the log already.
     const std::string problem = is_aligned.ok() ? "" : redis::error_text(is_aligned.status());
-    if (std::exchange(logged, problem) != problem && problem.starts_with("ERR ") && !is_stopping_) {
+    if (std::exchange(logged, problem) != problem &&
+        redis::is_generic(redis::kind_of(is_aligned.status())) && !is_stopping_) {
       view_.context.server.log(LogLevel::kWarning, "cannot update a shard's indexes",
                                {{"error", problem}});
     }

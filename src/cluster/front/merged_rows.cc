@@ -65,7 +65,7 @@ Status MergedRows::start() {
       batches_, [](const Batch& batch) { return !batch.item(Batch::kPlan).text.empty(); });
   if (indexed == batches_.end()) return unexpected_reply();
   Status status = restart(indexed->item(Batch::kPlan).text);
-  const bool is_refused = !status.ok() && redis::error_text(status).starts_with("ERR ");
+  const bool is_refused = redis::is_generic(redis::kind_of(status));
   return is_refused || (status.ok() && !have_one_order()) ? restart("scan") : status;
 }
 

@@ -71,8 +71,9 @@ bool uses_whole_shard(const Command& command) {
 
 Status refuse_several_shards(const Command& command) {
   return command_error(
-      "ERR '" + std::string(command.name) +
-      "' would cover several shards here; send it by itself, or choose a shard with ASH.SHARD");
+      redis::ErrorKind::kCrossShard,
+      "'" + std::string(command.name) +
+          "' would cover several shards here; send it by itself, or choose a shard with ASH.SHARD");
 }
 
 // False if the client has to move for that.

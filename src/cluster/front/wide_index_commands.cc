@@ -143,7 +143,7 @@ class IndexChange {
          std::chrono::steady_clock::now() < deadline;) {
       const Result<bool> is_over = (this->*check)();
       if (!call_.allowance().spend(0).ok()) break;
-      if (is_over.ok() ? *is_over : redis::error_text(is_over.status()).starts_with("ERR "))
+      if (is_over.ok() ? *is_over : redis::is_generic(redis::kind_of(is_over.status())))
         return is_over.status();
       if (is_over.ok() && is_endless) deadline = std::chrono::steady_clock::now() + kPatience;
       std::this_thread::sleep_for(kPoll);

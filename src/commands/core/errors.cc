@@ -1,40 +1,30 @@
 #include "commands/core/errors.h"
 
+#include <utility>
+
 namespace ashlar::redis {
 namespace {
 
-// Begins the message of a command_error(). No message of the engine has a control character.
-constexpr char kVerbatimMark = '\x01';
-constexpr std::string_view kTryAgainCode = "TRYAGAIN ";
-constexpr std::string_view kUncertainCode = "UNCERTAIN ";
 constexpr std::size_t kExcerptBytes = 128;
 
-std::string_view code_of(StatusCode code) {
-  switch (code) {
-    case StatusCode::kWrongType:
-      return "WRONGTYPE ";
-    case StatusCode::kConflict:
-      return "TXCONFLICT ";
-    case StatusCode::kDuplicate:
-      return "DUPLICATE ";
-    case StatusCode::kNoSpace:
-      return "NOSPACE ";
-    case StatusCode::kOutOfMemory:
-      return "OOM ";
-    case StatusCode::kReadOnly:
-      return "MISCONF ";
-    case StatusCode::kIoError:
-    case StatusCode::kCorruption:
-      return "IOERR ";
-    default:
-      return "ERR ";
-  }
+// EXECABORT has the kind of its reason, but does not stand for it.
+bool is_bare(const Status& status, ErrorKind kind) {
+  return kind_of(status) == kind && !error_of(status).aborts_exec;
 }
 
 }  // namespace
 
 Status command_error(std::string_view text) {
-  return Status::invalid_argument(kVerbatimMark + std::string(text));
+  return error_status(error_by_first_word(text));
+}
+
+Status command_error(ErrorKind kind, std::string_view message) {
+  return error_status({kind, std::string(message)});
+}
+
+Status unknown_command(std::string_view name, std::string_view details) {
+  return command_error(ErrorKind::kUnknownCommand,
+                       "unknown command '" + excerpt(name) + "', " + std::string(details));
 }
 
 Status syntax_error() {
@@ -50,32 +40,30 @@ Status replica_refusal() {
 }
 
 Status try_again(std::string_view reason) {
-  return command_error(std::string(kTryAgainCode).append(reason));
+  return command_error(ErrorKind::kTryAgain, reason);
 }
 
 bool is_try_again(const Status& status) {
-  return !status.ok() && error_text(status).starts_with(kTryAgainCode);
+  return is_bare(status, ErrorKind::kTryAgain);
 }
 
 Status uncertain_error(std::string_view reason) {
-  return command_error(std::string(kUncertainCode) +
+  return command_error(ErrorKind::kUncertain,
                        "the write may or may not have taken effect: " + std::string(reason));
 }
 
 bool is_uncertain(const Status& status) {
-  return !status.ok() && error_text(status).starts_with(kUncertainCode);
+  return is_bare(status, ErrorKind::kUncertain);
 }
 
 Status aborted_exec(const Status& reason) {
-  std::string text = error_text(reason);
-  if (text.starts_with("ERR ")) text.erase(0, 4);
-  return command_error("EXECABORT Transaction discarded because of: " + text);
+  Error error = error_of(reason);
+  error.aborts_exec = true;
+  return error_status(std::move(error));
 }
 
 std::string error_text(const Status& status) {
-  const std::string_view message = status.message();
-  if (message.starts_with(kVerbatimMark)) return std::string(message.substr(1));
-  return std::string(code_of(status.code())).append(message);
+  return write_error(error_of(status));
 }
 
 bool is_command_error(const Status& status) {

@@ -5,11 +5,17 @@
 #include <string_view>
 
 #include "ashlar/status.h"
+#include "resp/error.h"
 
 namespace ashlar::redis {
 
-// An error that is sent as it is. `text` begins with its code: "ERR no such key".
+// `text` begins with the word that gives its kind: "ERR no such key". For text that came from
+// another server or from a script, use error_status(read_error(text)).
 Status command_error(std::string_view text);
+// `message` is without the first word.
+Status command_error(ErrorKind kind, std::string_view message);
+// `name` is as the client sent it.
+Status unknown_command(std::string_view name, std::string_view details);
 Status syntax_error();
 // `name` in lower case, such as "mset" or "client|kill".
 Status arity_error(std::string_view name);
@@ -23,7 +29,7 @@ bool is_try_again(const Status& status);
 Status uncertain_error(std::string_view reason);
 bool is_uncertain(const Status& status);
 
-// For an EXEC of which nothing took effect.
+// For an EXEC of which nothing took effect. The error keeps the kind of its reason.
 Status aborted_exec(const Status& reason);
 
 // The text of the error reply for any failure, with its code.

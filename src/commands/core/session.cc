@@ -11,9 +11,9 @@ Status OpenTransaction::check_age() {
   if (state != nullptr && state->usable().ok()) return {};
   state.reset();  // before its lease
   *this = {};
-  return command_error(
-      "TXABORTED the transaction was open for too long and was rolled back; end it with "
-      "ASH.ROLLBACK");
+  return command_error(ErrorKind::kTransactionExpired,
+                       "the transaction was open for too long and was rolled back; end it with "
+                       "ASH.ROLLBACK");
 }
 
 std::size_t OpenTransaction::memory_bytes() const {
@@ -21,13 +21,13 @@ std::size_t OpenTransaction::memory_bytes() const {
          savepoint_bytes;
 }
 
-// A unique index names the key that has the values already. EXEC passes only the text on.
 std::string Session::error_text(const Status& status) const {
-  std::string text = redis::error_text(status);
-  const std::size_t details =
-      hides_keys ? text.find("': the values ", text.find("unique index '")) : std::string::npos;
-  return details == std::string::npos ? text
-                                      : text.substr(0, details) + "': another key has these values";
+  Error error = error_of(status);
+  // The engine's message names the key that has the values already.
+  if (hides_keys && error.kind == ErrorKind::kDuplicate) {
+    error.message = "unique index: another key has these values";
+  }
+  return write_error(std::move(error));
 }
 
 void Session::discard() {

@@ -136,8 +136,8 @@ Result<Matches> Document::find(const Path& path) {
 
 Status Document::save() {
   if (depth_of(root_) > kMaximumJsonDepth) {
-    return command_error("ERR the document would be nested deeper than " +
-                         std::to_string(kMaximumJsonDepth));
+    return command_error(ErrorKind::kTooLarge, "the document would be nested deeper than " +
+                                                   std::to_string(kMaximumJsonDepth));
   }
   const std::string json = to_json(root_, KeptSpelling::kAll);
   ASHLAR_TRY(budget_->allocate(json.size()));

@@ -74,7 +74,8 @@ int describe_error(lua_State* lua) {
     run.error_line = frame.currentline;
     run.error_source = std::string_view(frame.source).substr(0, kMaxSourceNameBytes);
   }
-  if (lua_istable(lua, 1)) {
+  run.has_raised_reply = lua_istable(lua, 1);
+  if (run.has_raised_reply) {
     lua_pushliteral(lua, "err");
     lua_rawget(lua, 1);
     if (lua_isstring(lua, -1) == 0) lua_pushliteral(lua, "ERR unknown error");
@@ -90,15 +91,19 @@ int describe_error(lua_State* lua) {
 
 // Does not call Lua.
 void write_script_error(const ScriptRun& run, std::string_view message) {
-  std::string text(message);
-  text.append(" script: ").append(digest_text(run.script.digest));
+  std::string place = " script: " + std::string(digest_text(run.script.digest));
   if (run.error_line > 0) {
-    text += ", on " + run.error_source + ":" + std::to_string(run.error_line);
+    place += ", on " + run.error_source + ":" + std::to_string(run.error_line);
   } else if (run.script.code.find('\n') == std::string_view::npos) {
     // A tail call such as `return redis.call(...)` leaves no frame of the script.
-    text.append(", on ").append(kChunkName).append(":1");
+    place.append(", on ").append(kChunkName).append(":1");
   }
-  run.call.reply.error(text + ".");
+  place += '.';
+  // The error of a command keeps its kind. A script's own text is passed on as it is.
+  Error error = read_error(message);
+  const bool has_kind = run.has_raised_reply && error.kind != ErrorKind::kOther;
+  error.message += place;
+  run.call.reply.error(has_kind ? write_error(std::move(error)) : std::string(message) + place);
 }
 
 int execute_script(lua_State* lua) {

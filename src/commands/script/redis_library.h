@@ -31,6 +31,7 @@ struct ScriptRun {
   // Where an error was raised; the line is 0 if that is unknown.
   std::string error_source{};
   int error_line = 0;
+  bool has_raised_reply = false;  // the error was a table with the text of an error reply
 
   static ScriptRun& of(lua_State* lua);
 };

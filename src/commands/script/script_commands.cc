@@ -70,8 +70,9 @@ Status script_load(Scripting& scripting, Call& call) {
   ASHLAR_TRY_ASSIGN(const Script script, parse_script(call.args[2]));
   ASHLAR_TRY(scripting.interpreter.compile(script));
   if (!scripting.cache.add(script, Origin::kLoad)) {
-    return command_error("ERR the script is larger than the script cache of " +
-                         std::to_string(ScriptCache::kCapacityBytes) + " bytes");
+    return command_error(ErrorKind::kTooLarge, "the script is larger than the script cache of " +
+                                                   std::to_string(ScriptCache::kCapacityBytes) +
+                                                   " bytes");
   }
   call.reply.bulk(digest_text(script.digest));
   return {};

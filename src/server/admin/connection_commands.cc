@@ -41,7 +41,8 @@ Status auth(ServerState& state, Call& call) {
   const bool names_user = call.args.size() == 3;
   if (!names_user && state.users->find(kDefaultUser)->needs_no_password) {
     return command_error(
-        "ERR AUTH <password> called without any password configured for the default user. Are you "
+        ErrorKind::kNoPasswordSet,
+        "AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
   }
   ASHLAR_TRY_ASSIGN(

@@ -154,7 +154,8 @@ bool Connection::take_requests() {
   input_.parse(*context_.server.commands, limits, &client);
   if (!client.has_request() && !input_.error().empty()) {
     ++context_.server.counters.protocol_errors;
-    Reply(&client.output, client.protocol).error("ERR " + input_.error());
+    Reply(&client.output, client.protocol)
+        .error(write_error({ErrorKind::kProtocol, input_.error()}));
     client.is_closing = true;
   }
   return client.has_request();

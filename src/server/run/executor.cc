@@ -94,11 +94,6 @@ void park(Client& client, std::function<bool()> is_over) {
   client.destination = Place::kParked;
 }
 
-bool is_redirection(const Status& status) {
-  const std::string text = error_text(status);
-  return text.starts_with("MOVED ") || text.starts_with("CLUSTERDOWN ") || is_try_again(status);
-}
-
 // The router has found a key of another shard inside the command.
 bool has_strayed(const Route::Running& running) {
   return running.slot >= 0 &&
@@ -304,7 +299,7 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
     if (command != nullptr && command->name == "exec") {
       client.discard();
       // A cluster's client follows a redirection only in its own form.
-      if (!is_redirection(refusal)) refusal = aborted_exec(refusal);
+      if (!is_retryable(kind_of(refusal))) refusal = aborted_exec(refusal);
     }
     reply_error(client, refusal, &reply);
   } else if (client.is_in_multi() && !command->has(kNotQueued)) {
@@ -397,10 +392,8 @@ Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* re
            has_strayed(client.route.running);
   };
   Status status = run_atomically(call, was_cut_short);
-  // EXEC does not pass on the code of its failure.
-  const bool is_too_large = status.is(StatusCode::kTooLarge) || met_large_value() ||
-                            (!status.ok() && command.name == "exec");
-  venue.lacked_memory = is_too_large && venue.memory_divisor > 1;
+  venue.lacked_memory =
+      venue.memory_divisor > 1 && (kind_of(status) == ErrorKind::kTooLarge || met_large_value());
   *must_move = was_cut_short() || venue.lacked_memory;
   return status;
 }

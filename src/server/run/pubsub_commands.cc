@@ -14,8 +14,9 @@ constexpr std::size_t kMaximumPatternBytes = 1024;
 Status check_name(SubscriptionKind kind, std::string_view name) {
   const std::size_t limit = kind == kPattern ? kMaximumPatternBytes : kMaximumChannelBytes;
   if (name.size() <= limit) return {};
-  return command_error(std::string("ERR a ") + (kind == kPattern ? "pattern" : "channel") +
-                       " has at most " + std::to_string(limit) + " bytes");
+  return command_error(ErrorKind::kTooLarge,
+                       std::string("a ") + (kind == kPattern ? "pattern" : "channel") +
+                           " has at most " + std::to_string(limit) + " bytes");
 }
 
 void confirm(Call& call, SubscriptionKind kind, std::optional<std::string_view> name) {

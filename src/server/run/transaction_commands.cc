@@ -155,7 +155,7 @@ Status roll_back_to(OpenTransaction& open, std::string_view name) {
   const auto found = std::find_if(open.savepoints.rbegin(), open.savepoints.rend(),
                                   [&](const auto& savepoint) { return savepoint.first == name; });
   if (found == open.savepoints.rend()) {
-    return command_error("ERR no savepoint '" + excerpt(name) + "'");
+    return command_error(ErrorKind::kNotFound, "no savepoint '" + excerpt(name) + "'");
   }
   ASHLAR_TRY(open.state->rollback_to(name));
   open.effects.truncate(found->second);
