@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/check.h"
 #include "cluster/control/balancer.h"
 #include "cluster/control/set_up.h"
 #include "cluster/front/command_families.h"
@@ -39,7 +40,6 @@ class ClusterNode final : public redis::Clustering {
 
   Result<std::unique_ptr<Database>> open_database(redis::ServerState* server) override;
   void attach(const redis::ServerParts& parts) override;
-  void add_commands() override;
   Status start() override;
   void resign() override;
   Status stop() override;
@@ -154,21 +154,6 @@ void ClusterNode::connect_controls() {
         replication::Type::kPublish,
         replication::Publication{message.channel, message.payload, message.is_sharded}.encode());
   });
-}
-
-void ClusterNode::add_commands() {
-  redis::CommandTable* const table = context_->server.commands.get();
-  add_discovery_commands(table, view_.get());
-  add_script_broadcast(&router_->wide_commands(), view_.get());
-  add_operator_commands(table, view_.get());
-  add_peer_commands(table, view_.get());
-  redis::CommandTable* const wide = &router_->wide_commands();
-  add_wide_queries(wide, view_.get());
-  add_wide_changes(wide, view_.get());
-  add_wide_index_commands(table, wide, view_.get());
-  add_wide_key_commands(table, wide, view_.get());
-  add_wide_maintenance(table, wide, view_.get());
-  add_part_commands(table, view_.get());
 }
 
 Status ClusterNode::start() {
@@ -300,6 +285,23 @@ Status ClusterNode::stop() {
 
 std::unique_ptr<redis::Clustering> make_cluster_node() {
   return std::make_unique<ClusterNode>();
+}
+
+void add_cluster_commands(redis::CommandTable* table) {
+  add_discovery_commands(table);
+  add_script_broadcast(table);
+  add_operator_commands(table);
+  add_peer_commands(table);
+  add_wide_queries(table);
+  add_wide_changes(table);
+  add_wide_index_commands(table);
+  add_wide_key_commands(table);
+  add_wide_maintenance(table);
+  add_part_commands(table);
+  for (const redis::Command& command : table->all()) {
+    ASHLAR_CHECK(!command.has(redis::kFansOut | redis::kBroadcasts) ||
+                 command.coordinator != nullptr);
+  }
 }
 
 }  // namespace ashlar::cluster

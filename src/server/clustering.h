@@ -29,7 +29,6 @@ class Clustering {
   virtual Result<std::unique_ptr<Database>> open_database(ServerState* server) = 0;
   // Sets the router and the controls for replication.
   virtual void attach(const ServerParts& parts) = 0;
-  virtual void add_commands() = 0;
   // Does not wait for other nodes.
   virtual Status start() = 0;
   // Hands its shards' leadership over, while clients are still served.

@@ -54,6 +54,11 @@ void fill_in_defaults(Settings* settings) {
     settings->threads = std::max(1U, std::thread::hardware_concurrency() / 2);
 }
 
+Status check_files(const CommandTable& commands, const Settings& settings) {
+  if (settings.tls.is_enabled()) ASHLAR_TRY(net::TlsContext::load(settings.tls).status());
+  return Users::load(commands, settings).status();
+}
+
 }  // namespace
 
 // Each part refers only to those before it, except that threads reach the loops' mailboxes.
@@ -81,7 +86,7 @@ struct Server::Parts {
   std::unique_ptr<Sweeper> sweeper;
   std::unique_ptr<Replication> replication;
   std::unique_ptr<Clustering> cluster;
-  std::function<void(ServerState*)> add_further_commands;
+  AddCommands add_further_commands;
   bool is_serving = false;
   std::vector<std::unique_ptr<ClientLoop>> loops;
   std::vector<std::unique_ptr<net::Listener>> listeners;  // on the first loop
@@ -117,7 +122,8 @@ Status Server::Parts::open() {
     ASHLAR_TRY_ASSIGN(state.tls, net::TlsContext::load(state.settings.tls));
     state.tls->report_failures_to(handshake_failure_log(state.log));
   }
-  ASHLAR_TRY_ASSIGN(state.users, Users::load(state.settings));
+  add_commands();
+  ASHLAR_TRY_ASSIGN(state.users, Users::load(*state.commands, state.settings));
   ASHLAR_TRY(open_shard());
   fill_in_defaults(&state.settings);
   Shard* const shard = state.shard.get();
@@ -143,7 +149,6 @@ Status Server::Parts::open() {
         state, *executor, *parking, *readers, *scanners, coordinators.get(), pubsub, *memory}));
   }
   ASHLAR_TRY(listen());
-  add_commands();
   if (cluster != nullptr) {
     ASHLAR_TRY(cluster->start());
   } else {
@@ -157,7 +162,9 @@ Status Server::Parts::open() {
 }
 
 void Server::Parts::add_commands() {
-  state.commands = std::make_unique<CommandTable>();
+  state.commands = std::make_unique<CommandTable>(state.settings.cluster.is_enabled()
+                                                      ? CommandTable::Mode::kCluster
+                                                      : CommandTable::Mode::kStandalone);
   CommandTable* const table = state.commands.get();
   add_string_commands(table);
   add_key_commands(table);
@@ -170,8 +177,7 @@ void Server::Parts::add_commands() {
   add_query_commands(
       table, [](const Call& call) -> Database& { return client_of(call).shard->database(); });
   add_change_commands(table);
-  cluster != nullptr ? cluster->add_commands()
-                     : add_replication_commands(&state, replication.get());
+  add_replication_commands(&state, &replication);
   add_script_commands(table, &state.tunables.scripts, [this](int level, std::string_view message) {
     constexpr LogLevel kLevels[] = {LogLevel::kDebug, LogLevel::kDebug, LogLevel::kInfo,
                                     LogLevel::kWarning};
@@ -179,8 +185,8 @@ void Server::Parts::add_commands() {
   });
   add_pubsub_commands(table, &pubsub);
   add_transaction_commands(&state);
-  if (add_further_commands) add_further_commands(&state);
   add_admin_commands(&state);
+  if (add_further_commands) add_further_commands(&state);
 }
 
 void Server::Parts::connect_controls() {
@@ -296,9 +302,11 @@ Server::~Server() {
   static_cast<void>(stop());  // the engine logs a failure
 }
 
-Status Server::check(const Settings& settings) {
-  if (settings.tls.is_enabled()) ASHLAR_TRY(net::TlsContext::load(settings.tls).status());
-  return Users::load(settings).status();
+Status Server::check(const Settings& settings, AddCommands add_commands) {
+  const auto parts = std::make_unique<Parts>();
+  parts->add_further_commands = std::move(add_commands);
+  parts->add_commands();
+  return check_files(*parts->state.commands, settings);
 }
 
 Result<std::unique_ptr<Server>> Server::start(Settings settings, Log log, Extensions extensions) {
@@ -324,7 +332,7 @@ Status Server::reload(const Settings& settings, const Tuner& tune) {
   if (settings.tls.is_enabled() != (state.tls != nullptr)) {
     return Status::invalid_argument("turning TLS on or off needs a restart");
   }
-  ASHLAR_TRY(check(settings));
+  ASHLAR_TRY(check_files(*state.commands, settings));
   // The users come first, since ACL SETUSER may have made one that the new settings forbid.
   ASHLAR_TRY(state.users->reload(settings));
   if (state.tls != nullptr) ASHLAR_TRY(state.tls->reload(settings.tls));

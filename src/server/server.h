@@ -11,11 +11,13 @@
 namespace ashlar::redis {
 
 using Tuner = std::function<void(Tunables&)>;
+// Is called before the database is open, and in both modes; see CommandTable.
+using AddCommands = std::function<void(ServerState*)>;
 
 // What the program adds to a server. Each may be empty.
 struct Extensions {
   Tuner tune{};  // sets the tunables before the first client connects
-  std::function<void(ServerState*)> add_commands{};
+  AddCommands add_commands{};
   std::unique_ptr<Clustering> cluster{};  // makes it a node of a cluster
 };
 
@@ -23,7 +25,7 @@ struct Extensions {
 class Server {
  public:
   // Reads the certificates and the users file as start() does. Fails with kInvalidArgument.
-  static Status check(const Settings& settings);
+  static Status check(const Settings& settings, AddCommands add_commands);
   // Opens the database and listens. Clients are served when it returns. Fails as check() and
   // Database::open() do, or with kIoError or kBusy if an address cannot be listened on.
   static Result<std::unique_ptr<Server>> start(Settings settings, Log log,

@@ -123,18 +123,20 @@ namespace ashlar::web {
 void add_engine_commands(redis::ServerState* server) {
   namespace run = engine_commands;
   // On a worker, they see the client's earlier writes and delay no event loop.
-  constexpr uint32_t kFlags = redis::kAdmin | redis::kSlow | redis::kOnNode | redis::kNoMulti |
-                              redis::kNoScript | redis::kNoTransaction;
+  constexpr redis::CommandFlags kFlags =
+      redis::kSlow | redis::kOnNode | redis::kNoMulti | redis::kNoScript | redis::kNoTransaction;
   const auto with_server = [server](Status (*handler)(const redis::ServerState&, redis::Call&)) {
     return [server, handler](redis::Call& call) { return handler(*server, call); };
   };
   server->commands->add(
-      "ashlar", {{"ash.engine", 1, kFlags, redis::kNoKeys, with_server(run::describe),
-                  "Describes the WAL, memtables, SSTables, flushes and compactions, as JSON."},
-                 {"ash.locate", 2, kFlags, redis::kFirstKey, with_server(run::locate),
-                  "Tells where each version of a key is stored, as JSON."},
-                 {"ash.flush", 1, kFlags, redis::kNoKeys, with_server(run::flush),
-                  "Writes the memtables to SSTables. It deletes nothing."}});
+      "ashlar",
+      {{"ash.engine", 1, kFlags | redis::kAdmin, "@ashlar", redis::all_keys(redis::use::kRead),
+        with_server(run::describe),
+        "Describes the WAL, memtables, SSTables, flushes and compactions, as JSON."},
+       {"ash.locate", 2, kFlags, "@read @dangerous @ashlar", redis::key_at(1, redis::use::kRead),
+        with_server(run::locate), "Tells where each version of a key is stored, as JSON."},
+       {"ash.flush", 1, kFlags | redis::kAdmin, "@ashlar", redis::kNoKeys, with_server(run::flush),
+        "Writes the memtables to SSTables. It deletes nothing."}});
 }
 
 }  // namespace ashlar::web

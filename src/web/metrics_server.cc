@@ -10,7 +10,6 @@
 #include "net/tls.h"
 #include "server/access/users.h"
 #include "server/admin/admin_families.h"
-#include "web/engine_shards.h"
 #include "web/metrics_sources.h"
 
 namespace ashlar::web::server_metrics {
@@ -87,7 +86,7 @@ void add_security(const ServerState& server, MetricSet* metrics) {
   }
 }
 
-// Of the commands that were used. A cluster has a second table for those that span shards.
+// Of the commands that were used.
 std::map<std::string_view, CommandTotals> sum_commands(const ServerState& server) {
   std::map<std::string_view, CommandTotals> totals;
   const auto add = [&](const redis::Command& command) {
@@ -100,8 +99,6 @@ std::map<std::string_view, CommandTotals> sum_commands(const ServerState& server
     sum.durations.add(counters.latencies, counters.nanoseconds);
   };
   redis::for_each_command(*server.commands, add);
-  if (cluster::SlotRouter* const router = slot_router_of(server))
-    redis::for_each_command(router->wide_commands(), add);
   return totals;
 }
 

@@ -70,11 +70,8 @@ client::Reply try_again_reply(std::string_view reason) {
 Status check_usable_over_http(const redis::CommandTable& table, const CommandLine& command) {
   const redis::Command* const found = resolve(table, command);
   if (found == nullptr) return {};
-  const bool always_blocks = found->has(redis::kBlocking) && found->group != "stream";
-  if (!always_blocks && !found->name.ends_with("subscribe") &&
-      !is_one_of(found->name, {"auth", "hello", "reset", "quit", "client|reply", "ash.sync"})) {
-    return {};
-  }
+  const bool always_blocks = found->has(redis::kBlocking) && !found->has(redis::kBlocksByOption);
+  if (!always_blocks && !found->has(redis::kNeedsConnection)) return {};
   return Status::invalid_argument("'" + std::string(found->name) +
                                   "' blocks or takes over its connection, so it needs a Redis "
                                   "client; no command was run");

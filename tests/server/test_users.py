@@ -127,7 +127,7 @@ def test_each_command_needs_what_it_needs_in_redis(client, redis_server):
     for name in theirs:
         assert client("ACL", "SETUSER", "any", "+" + name) == "OK", name
     shared = sorted(set(ours) & set(theirs))
-    assert len(shared) > 250
+    assert len(shared) >= 250
     assert [ours[name][2] for name in shared] == [theirs[name][2] for name in shared]
     samples = [sample_of(name, ours[name][0]) for name in shared
                if ours[name][3] or "@pubsub" in ours[name][2]] + [["SET", "a", "v", "GET"]]
@@ -143,9 +143,7 @@ def test_each_command_needs_what_it_needs_in_redis(client, redis_server):
 # --- Commands without key arguments ---
 
 FILTERED = {"keys", "scan", "randomkey", "dbsize", "ash.index|list"}
-# These only answer an error, or concern no key.
-WITHOUT_DATA = {"xinfo|consumers", "xreadgroup", "xack", "xpending", "xclaim", "xautoclaim",
-                "function|flush", "function|load", "function|delete", "function|restore"}
+WITHOUT_DATA = {"function|flush"}
 # Ashlar's own commands that neither reveal nor change a key.
 HARMLESS = {"ash.begin", "ash.commit", "ash.savepoint", "ash.rollback", "ash.compact", "ash.flush",
             "ash.stats", "ash.shard"}

@@ -113,12 +113,17 @@ Result<std::unique_ptr<web::AdminPort>> open_admin_port(Server& server, bool is_
   return std::unique_ptr<web::AdminPort>();
 }
 
+void add_program_commands(ServerState* state) {
+  cluster::add_cluster_commands(state->commands.get());
+  web::add_engine_commands(state);
+}
+
 Extensions extensions_for(const Configuration& configuration) {
   return {.tune =
               [&configuration](Tunables& tunables) {
                 for (const auto& [spec, value] : configuration.tunables) spec->set(tunables, value);
               },
-          .add_commands = web::add_engine_commands,
+          .add_commands = add_program_commands,
           .cluster =
               configuration.settings.cluster.is_enabled() ? cluster::make_cluster_node() : nullptr};
 }
@@ -160,7 +165,8 @@ int run(int argc, char** argv) {
   const Result<Configuration> configuration = read_configuration(*flags);
   if (!configuration.ok()) return refuse(configuration.status());
   const Log log = make_event_log(configuration->log_format, configuration->log_level);
-  if (const Status checked = Server::check(configuration->settings); !checked.ok()) {
+  if (const Status checked = Server::check(configuration->settings, add_program_commands);
+      !checked.ok()) {
     return refuse(checked);
   }
   if (flags->only_checks) {

@@ -186,16 +186,16 @@ Status answer_none(Call& call) {
   return {};
 }
 
+template <bool kReadsStale>
 Status set_read_mode(Call& call) {
-  redis::client_of(call).route.reads_stale = call.command.name == "readonly";
+  redis::client_of(call).route.reads_stale = kReadsStale;
   return answer_ok(call);
 }
 
 Status choose_shard(Call& call) {
   redis::Route& route = redis::client_of(call).route;
   if (call.args.size() != 2 && call.args.size() != 4) return redis::syntax_error();
-  route.group.reset();
-  route.first_slot = route.last_slot = -1;
+  route.forget_shard();
   if (redis::is_word(call.args[1], "none")) return answer_ok(call);
   ASHLAR_TRY_ASSIGN(const int64_t group,
                     redis::integer_argument(call.args[1], route.is_peer ? 0 : 1, UINT32_MAX));
@@ -220,6 +220,7 @@ Status role(Call& call) {
 }
 
 // Every acknowledged write is on the disks of a majority, so there is nothing to wait for.
+template <bool kCountsOwnDisk>
 Status wait(const ClusterView& view, Call& call) {
   for (const std::string_view number : call.args.subspan(1))
     ASHLAR_TRY(redis::count_argument(number).status());
@@ -227,7 +228,7 @@ Status wait(const ClusterView& view, Call& call) {
   const auto topology = view.context.directory.topology();
   for (const ShardView& shard : topology->shards)
     voters = std::min(voters, shard.shape.members.voters.size());
-  if (call.command.name == "waitaof") {
+  if (kCountsOwnDisk) {
     call.reply.array(2);
     call.reply.integer(1);
   }
@@ -235,9 +236,8 @@ Status wait(const ClusterView& view, Call& call) {
   return {};
 }
 
-Status refuse_replication(Call& call) {
-  return redis::command_error("ERR '" + std::string(call.command.name) +
-                              "' is not allowed in cluster mode");
+Status refuse_cluster(Call& /*call*/) {
+  return redis::command_error("ERR This instance has cluster support disabled");
 }
 
 }  // namespace
@@ -245,41 +245,45 @@ Status refuse_replication(Call& call) {
 
 namespace ashlar::cluster {
 
-void add_discovery_commands(redis::CommandTable* table, const ClusterView* view) {
+void add_discovery_commands(redis::CommandTable* table) {
   namespace run = discovery_commands;
   using redis::kNoKeys;
-  constexpr uint32_t kPlain = redis::kNoScript;
-  constexpr uint32_t kMode =
-      redis::kLoopThread | redis::kNoMulti | redis::kNoScript | redis::kNoTransaction;
+  constexpr redis::CommandFlags kPlain = redis::kClusterOnly | redis::kNoScript;
+  constexpr redis::CommandFlags kMode = kPlain | redis::kLoopThread | redis::kNoTransaction;
   table->add(
       "cluster",
-      {{"cluster|slots", 2, kPlain, kNoKeys, with_view(view, run::slots),
+      {{"cluster|slots", 2, kPlain | redis::kNondeterministic, "", kNoKeys, with_view(run::slots),
         "Lists each range of slots with its nodes."},
-       {"cluster|shards", 2, kPlain, kNoKeys, with_view(view, run::shards),
+       {"cluster|shards", 2, kPlain | redis::kNondeterministic, "", kNoKeys, with_view(run::shards),
         "Lists the shards with their replicas."},
-       {"cluster|nodes", 2, kPlain, kNoKeys, with_view(view, run::nodes),
+       {"cluster|nodes", 2, kPlain | redis::kNondeterministic, "", kNoKeys, with_view(run::nodes),
         "Lists the nodes with the slots that they lead."},
-       {"cluster|info", 2, kPlain, kNoKeys, with_view(view, run::info),
+       {"cluster|info", 2, kPlain | redis::kNondeterministic, "", kNoKeys, with_view(run::info),
         "Tells whether all slots are served."},
-       {"cluster|myid", 2, kPlain, kNoKeys, with_view(view, run::myid), "Gives this node's name."},
-       {"cluster|keyslot", 3, 0, kNoKeys, run::keyslot, "Gives the hash slot of a key."},
-       {"cluster|replicas", 3, kPlain, kNoKeys, run::answer_none,
-        "Returns an empty list: shards have replicas, nodes do not."},
-       {"readonly", 1, kMode, kNoKeys, run::set_read_mode,
+       {"cluster|myid", 2, kPlain, "", kNoKeys, with_view(run::myid), "Gives this node's name."},
+       {"cluster|keyslot", 3, redis::kClusterOnly, "", kNoKeys, run::keyslot,
+        "Gives the hash slot of a key."},
+       {"cluster|replicas", 3, kPlain | redis::kAdmin | redis::kNondeterministic, "", kNoKeys,
+        run::answer_none, "Returns an empty list: shards have replicas, nodes do not."},
+       {"readonly", 1, kMode, "@fast @connection", kNoKeys, run::set_read_mode<true>,
         "Lets this connection read from followers, possibly old data."},
-       {"readwrite", 1, kMode, kNoKeys, run::set_read_mode, "Ends READONLY."},
-       {"asking", 1, kPlain, kNoKeys, run::answer_ok, "Does nothing: no reply is ever ASK."},
-       {"ash.shard", -2, kMode, kNoKeys, run::choose_shard,
+       {"readwrite", 1, kMode, "@fast @connection", kNoKeys, run::set_read_mode<false>,
+        "Ends READONLY."},
+       {"asking", 1, kPlain, "@fast @connection", kNoKeys, run::answer_ok,
+        "Does nothing: no reply is ever ASK."},
+       {"ash.shard", -2, kMode, "@fast @connection", kNoKeys, run::choose_shard,
         "Makes commands without keys run on one shard."}});
-  table->add("server",
-             {{"role", 1, kPlain, kNoKeys, run::role, "Answers that this node is a master."},
-              {"wait", 3, kPlain, kNoKeys, with_view(view, run::wait),
-               "Counts the followers that are sure to have each write."},
-              {"waitaof", 4, kPlain, kNoKeys, with_view(view, run::wait),
-               "The same, with this node's disk."}});
-  for (const std::string_view name : {"replicaof", "slaveof", "failover", "ash.sync"}) {
-    table->add("server", {{name, -1, redis::kAdmin | kPlain, kNoKeys, run::refuse_replication,
-                           "Not allowed in cluster mode."}});
+  table->reserve(
+      "cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|count-failure-reports "
+      "cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget "
+      "cluster|links cluster|meet cluster|myshardid cluster|replicate cluster|reset "
+      "cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|slaves");
+  table->set_cluster_handler("role", run::role);
+  table->set_cluster_handler("wait", with_view(run::wait<false>));
+  table->set_cluster_handler("waitaof", with_view(run::wait<true>));
+  if (table->is_for_cluster()) return;
+  for (const std::string_view name : {"cluster", "readonly", "readwrite", "asking"}) {
+    table->set_refusal(name, run::refuse_cluster);
   }
 }
 

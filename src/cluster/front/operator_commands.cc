@@ -121,23 +121,24 @@ Status split(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
-void add_operator_commands(redis::CommandTable* table, const ClusterView* view) {
+void add_operator_commands(redis::CommandTable* table) {
   namespace run = operator_commands;
   using redis::kNoKeys;
-  constexpr uint32_t kFlags = kCoordinatorFlags | redis::kAdmin;
-  table->add("cluster", {{"ash.cluster|status", 2, redis::kAdmin | redis::kNoScript, kNoKeys,
-                          with_view(view, run::status),
-                          "Shows the nodes, the shards, and what is being moved."},
-                         {"ash.cluster|remove", 3, kFlags, kNoKeys, with_view(view, run::remove),
-                          "Moves a node's replicas to the others, and forgets it."},
-                         {"ash.cluster|replace", 4, kFlags, kNoKeys, with_view(view, run::replace),
-                          "Rebuilds a dead node's replicas on one that has joined."},
-                         {"ash.cluster|drain", 3, kFlags, kNoKeys, with_view(view, run::drain),
-                          "Moves a node's leaders away until it restarts."},
-                         {"ash.cluster|resume", 3, kFlags, kNoKeys, with_view(view, run::resume),
-                          "Ends a drain, or an unfinished removal."},
-                         {"ash.cluster|split", -3, kFlags, kNoKeys, with_view(view, run::split),
-                          "Gives a shard's upper slots to a new shard."}});
+  constexpr redis::CommandFlags kFlags = kCoordinatorFlags | redis::kAdmin;
+  table->add(
+      "cluster",
+      {{"ash.cluster|status", 2, redis::kAdmin | redis::kNoScript | redis::kClusterOnly, "@ashlar",
+        kNoKeys, with_view(run::status), "Shows the nodes, the shards, and what is being moved."},
+       {"ash.cluster|remove", 3, kFlags, "@ashlar", kNoKeys, with_view(run::remove),
+        "Moves a node's replicas to the others, and forgets it."},
+       {"ash.cluster|replace", 4, kFlags, "@ashlar", kNoKeys, with_view(run::replace),
+        "Rebuilds a dead node's replicas on one that has joined."},
+       {"ash.cluster|drain", 3, kFlags, "@ashlar", kNoKeys, with_view(run::drain),
+        "Moves a node's leaders away until it restarts."},
+       {"ash.cluster|resume", 3, kFlags, "@ashlar", kNoKeys, with_view(run::resume),
+        "Ends a drain, or an unfinished removal."},
+       {"ash.cluster|split", -3, kFlags, "@ashlar", kNoKeys, with_view(run::split),
+        "Gives a shard's upper slots to a new shard."}});
 }
 
 }  // namespace ashlar::cluster

@@ -205,10 +205,9 @@ Status rows(Call& call) {
   ASHLAR_TRY_ASSIGN(const int64_t most_rows, redis::integer_argument(call.args[2], 1, INT64_MAX));
   ASHLAR_TRY_ASSIGN(const int64_t most_bytes, redis::count_argument(call.args[3]));
   const redis::Arguments command = call.args.subspan(6);
-  const auto is = [&](std::string_view name) { return redis::is_word(command[0], name); };
   BatchWriter batch(call, static_cast<uint64_t>(most_rows),
                     std::min(static_cast<std::size_t>(most_bytes), call.reply.remaining() / 2));
-  if (is("ash.range") || is("ash.prefix")) {
+  if (!steps::is_query(command)) {
     ASHLAR_TRY_ASSIGN(steps::RangeQuery range, steps::parse_range(command));
     range.query.after = call.args[4];
     ASHLAR_TRY(range_rows(call, range, batch));
@@ -216,11 +215,12 @@ Status rows(Call& call) {
     ASHLAR_TRY_ASSIGN(steps::Query query, steps::parse_query(command));
     query.query.after = call.args[4];
     if (!call.args[5].empty()) query.query.plan = call.args[5];
+    using enum steps::QueryKind;
     // The rows of a change are the keys of its matches.
-    if (is("ash.update") || is("ash.delete")) query.query.keys_only = true;
-    const auto write = is("ash.group")      ? group_rows
-                       : is("ash.distinct") ? distinct_rows
-                                            : document_rows;
+    if (query.kind == kUpdate || query.kind == kDelete) query.query.keys_only = true;
+    const auto write = query.kind == kGroup      ? group_rows
+                       : query.kind == kDistinct ? distinct_rows
+                                                 : document_rows;
     ASHLAR_TRY(steps::run_query(call, query, [&] { return write(call, query, batch); }));
   }
   batch.finish();
@@ -243,7 +243,7 @@ Status change(Call& call) {
   ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args.subspan(3)));
   ASHLAR_TRY_ASSIGN(const QuerySpec spec, QuerySpec::make(query.prefix, query.filter, {}));
   std::optional<JsonUpdate> update;
-  if (redis::is_word(call.args[3], "ash.update")) {
+  if (query.kind == steps::QueryKind::kUpdate) {
     ASHLAR_TRY_ASSIGN(update, steps::parse_query_update(call, query));
   }
   const WantedParts wanted = spec.wanted_parts();
@@ -327,23 +327,25 @@ Status ready(Call& call) {
 
 namespace ashlar::cluster {
 
-void add_part_commands(redis::CommandTable* table, const ClusterView* view) {
+void add_part_commands(redis::CommandTable* table) {
   namespace run = part_commands;
   using redis::kNoKeys;
-  constexpr uint32_t kPart = redis::kPeersOnly | redis::kAdmin | redis::kNoMulti | redis::kNoScript;
-  constexpr uint32_t kScan = kPart | redis::kRead | redis::kSlow;
-  table->add("cluster", {{"ash.part|rows", -7, kScan, kNoKeys, run::rows,
-                          "Internal: returns a batch of a query's rows."},
-                         {"ash.part|change", -6, kPart | redis::kWrite | redis::kSlow, kNoKeys,
-                          run::change, "Internal: updates or deletes chosen documents."},
-                         {"ash.part|slot", -3, kScan, kNoKeys, run::slot_keys,
-                          "Internal: counts or lists the keys of a slot."},
-                         {"ash.part|backup", 2, kScan, kNoKeys, with_view(view, run::backup),
-                          "Internal: backs up the shard."},
-                         {"ash.part|visible", -4, kScan, kNoKeys, with_view(view, run::visible),
-                          "Internal: runs a read on the keys that a user may see."},
-                         {"ash.part|ready", 2, kPart | redis::kRead, kNoKeys, run::ready,
-                          "Internal: checks that the shard is served."}});
+  constexpr redis::CommandFlags kPart =
+      redis::kPeersOnly | redis::kAdmin | redis::kNoMulti | redis::kNoScript;
+  constexpr redis::CommandFlags kScan = kPart | redis::kRead | redis::kSlow;
+  table->add("cluster",
+             {{"ash.part|rows", -7, kScan, "@ashlar", kNoKeys, run::rows,
+               "Internal: returns a batch of a query's rows."},
+              {"ash.part|change", -6, kPart | redis::kWrite | redis::kSlow, "@ashlar", kNoKeys,
+               run::change, "Internal: updates or deletes chosen documents."},
+              {"ash.part|slot", -3, kScan, "@ashlar", kNoKeys, run::slot_keys,
+               "Internal: counts or lists the keys of a slot."},
+              {"ash.part|backup", 2, kScan, "@ashlar", kNoKeys, with_view(run::backup),
+               "Internal: backs up the shard."},
+              {"ash.part|visible", -4, kScan, "@ashlar", kNoKeys, with_view(run::visible),
+               "Internal: runs a read on the keys that a user may see."},
+              {"ash.part|ready", 2, kPart | redis::kRead, "@ashlar", kNoKeys, run::ready,
+               "Internal: checks that the shard is served."}});
 }
 
 }  // namespace ashlar::cluster

@@ -97,12 +97,13 @@ Result<std::shared_ptr<Replica>> led_replica(const ClusterView& view, std::strin
 }
 
 // group, members_index, target
-Status change_members(const ClusterView* view, MemberChange change, Call& call) {
-  ASHLAR_TRY_ASSIGN(const auto replica, led_replica(*view, call.args[2]));
+Status change_members(MemberChange change, Call& call) {
+  const ClusterView& view = view_of(call);
+  ASHLAR_TRY_ASSIGN(const auto replica, led_replica(view, call.args[2]));
   ASHLAR_TRY_ASSIGN(const uint64_t members_index, number_argument(call.args[3]));
   ASHLAR_TRY_ASSIGN(const uint64_t target, number_argument(call.args[4]));
   const auto begun = std::make_shared<std::promise<Status>>();
-  view->host.load()->loop().post(
+  view.host.load()->loop().post(
       replica->group, replica->id,
       [=](RaftGroup* group) {
         begun->set_value(group == nullptr ? redis::try_again("the replica is not running")
@@ -149,38 +150,39 @@ Status split(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
-void add_peer_commands(redis::CommandTable* table, const ClusterView* view) {
+void add_peer_commands(redis::CommandTable* table) {
   namespace run = peer_commands;
   using redis::kNoKeys;
-  constexpr uint32_t kMeta = redis::kPeersOnly | redis::kAdmin | redis::kWrite | redis::kNoScript;
-  constexpr uint32_t kRaft = redis::kPeersOnly | redis::kAdmin | redis::kSlow | redis::kOnNode |
-                             redis::kNoMulti | redis::kNoScript;
+  constexpr redis::CommandFlags kMeta =
+      redis::kPeersOnly | redis::kAdmin | redis::kWrite | redis::kNoScript;
+  constexpr redis::CommandFlags kRaft = redis::kPeersOnly | redis::kAdmin | redis::kSlow |
+                                        redis::kOnNode | redis::kNoMulti | redis::kNoScript;
   const auto edit = [](auto change) -> redis::Handler {
     return std::bind_front(run::edit_table, change);
   };
-  const auto members = [view](MemberChange change) -> redis::Handler {
-    return std::bind_front(run::change_members, view, change);
+  const auto members = [](MemberChange change) -> redis::Handler {
+    return std::bind_front(run::change_members, change);
   };
-  table->add(
-      "cluster",
-      {{"ash.meta|join", 4, kMeta, kNoKeys, edit(run::join), "Internal: gives a new node its id."},
-       {"ash.meta|leave", 3, kMeta, kNoKeys, edit(run::leave),
-        "Internal: begins to remove a node."},
-       {"ash.meta|retire", 3, kMeta, kNoKeys, edit(run::retire),
-        "Internal: forgets a node without replicas."},
-       {"ash.meta|drain", 4, kMeta, kNoKeys, edit(run::drain), "Internal: begins or ends a drain."},
-       {"ash.meta|newgroup", 2, kMeta, kNoKeys, edit(run::new_group),
-        "Internal: gives a new shard its number."},
-       {"ash.raft|add", 5, kRaft, kNoKeys, members(MemberChange::kAdd),
-        "Internal: adds a learner."},
-       {"ash.raft|promote", 5, kRaft, kNoKeys, members(MemberChange::kPromote),
-        "Internal: makes a learner a voter."},
-       {"ash.raft|remove", 5, kRaft, kNoKeys, members(MemberChange::kRemove),
-        "Internal: removes a member."},
-       {"ash.raft|transfer", 5, kRaft, kNoKeys, members(MemberChange::kTransfer),
-        "Internal: hands leadership over."},
-       {"ash.raft|split", 6, kRaft, kNoKeys, with_view(view, run::split),
-        "Internal: splits a shard."}});
+  table->add("cluster", {{"ash.meta|join", 4, kMeta, "@ashlar", kNoKeys, edit(run::join),
+                          "Internal: gives a new node its id."},
+                         {"ash.meta|leave", 3, kMeta, "@ashlar", kNoKeys, edit(run::leave),
+                          "Internal: begins to remove a node."},
+                         {"ash.meta|retire", 3, kMeta, "@ashlar", kNoKeys, edit(run::retire),
+                          "Internal: forgets a node without replicas."},
+                         {"ash.meta|drain", 4, kMeta, "@ashlar", kNoKeys, edit(run::drain),
+                          "Internal: begins or ends a drain."},
+                         {"ash.meta|newgroup", 2, kMeta, "@ashlar", kNoKeys, edit(run::new_group),
+                          "Internal: gives a new shard its number."},
+                         {"ash.raft|add", 5, kRaft, "@ashlar", kNoKeys, members(MemberChange::kAdd),
+                          "Internal: adds a learner."},
+                         {"ash.raft|promote", 5, kRaft, "@ashlar", kNoKeys,
+                          members(MemberChange::kPromote), "Internal: makes a learner a voter."},
+                         {"ash.raft|remove", 5, kRaft, "@ashlar", kNoKeys,
+                          members(MemberChange::kRemove), "Internal: removes a member."},
+                         {"ash.raft|transfer", 5, kRaft, "@ashlar", kNoKeys,
+                          members(MemberChange::kTransfer), "Internal: hands leadership over."},
+                         {"ash.raft|split", 6, kRaft, "@ashlar", kNoKeys, with_view(run::split),
+                          "Internal: splits a shard."}});
 }
 
 }  // namespace ashlar::cluster

@@ -17,7 +17,7 @@ Status run_everywhere(const ClusterView& view, redis::Call& call) {
     if (id != view.self() && node.is_alive)
       static_cast<void>(view.client.call_node(id, command).ok());
   }
-  call.command.name == "script|load" ? call.reply.bulk(own.text) : call.reply.ok();
+  own.write_to(call.reply);
   return {};
 }
 
@@ -26,10 +26,10 @@ Status run_everywhere(const ClusterView& view, redis::Call& call) {
 
 namespace ashlar::cluster {
 
-void add_script_broadcast(redis::CommandTable* wide, const ClusterView* view) {
-  const redis::Handler handler = with_view(view, script_broadcast::run_everywhere);
-  wide->add("scripting", {{"script|load", 3, kCoordinatorFlags, redis::kNoKeys, handler},
-                          {"script|flush", -2, kCoordinatorFlags, redis::kNoKeys, handler}});
+void add_script_broadcast(redis::CommandTable* table) {
+  const redis::Handler handler = with_view(script_broadcast::run_everywhere);
+  table->set_coordinator("script|load", handler);
+  table->set_coordinator("script|flush", handler);
 }
 
 }  // namespace ashlar::cluster

@@ -17,7 +17,8 @@ using redis::command_error;
 // A request waits for a leader until its shard has had none for so long.
 constexpr uint64_t kLeaderWaitNs = 3'000'000'000;
 constexpr uint64_t kRoutePollNs = 20'000'000;
-constexpr uint32_t kWriteFlags = redis::kWrite | redis::kOwnCommit | redis::kCommitsAside;
+constexpr redis::CommandFlags kWriteFlags =
+    redis::kWrite | redis::kOwnCommit | redis::kCommitsAside;
 
 Status cross_slot() {
   return command_error("CROSSSLOT Keys in request don't hash to the same slot");
@@ -25,11 +26,7 @@ Status cross_slot() {
 
 // -1 if it has no keys.
 Result<int> slot_of_keys(const Command& command, redis::Arguments arguments) {
-  if (command.has(redis::kPubSub)) return -1;  // messages reach every node
-  if (command.keys.first == 1 && command.keys.last == 1 && command.keys.count_at == 0 &&
-      command.keys.find_option_key == nullptr) {
-    return arguments.size() > 1 ? slot_of(arguments[1]) : -1;
-  }
+  if (command.has_single_key) return arguments.size() > 1 ? slot_of(arguments[1]) : -1;
   int slot = -1;
   for (const std::size_t position : command.key_positions(arguments)) {
     const int of_key = slot_of(arguments[position]);
@@ -39,34 +36,20 @@ Result<int> slot_of_keys(const Command& command, redis::Arguments arguments) {
   return slot;
 }
 
-// Options that name another database, or keys of any slot.
-Status check_options(const Command& command, redis::Arguments arguments) {
-  const auto refuse = [](const std::string& what) {
-    return command_error("ERR " + what + " is not allowed in cluster mode");
-  };
-  if (command.name == "move") return refuse("MOVE");
-  if (command.name == "select" && arguments[1] != "0") return refuse("SELECT");
-  const bool sorts = command.name == "sort" || command.name == "sort_ro";
-  for (std::size_t i = 2; (sorts || command.name == "copy") && i + 1 < arguments.size(); ++i) {
-    const bool has_pattern = arguments[i + 1].find('*') != std::string_view::npos;
-    if (sorts && has_pattern &&
-        (redis::is_word(arguments[i], "by") || redis::is_word(arguments[i], "get"))) {
-      return refuse("SORT with a pattern in BY or GET");
-    }
-    if (!sorts && i > 2 && redis::is_word(arguments[i], "db") && arguments[i + 1] != "0") {
-      return refuse("Copying to another database");
-    }
+// Refuses what the command's declaration does not allow this client in a cluster.
+Status check_policy(const Client& client, const Command& command, redis::Arguments arguments) {
+  if (command.has(redis::kPeersOnly) && !client.route.is_peer) {
+    return command_error("ERR only the cluster's nodes may send that");
   }
-  return {};
-}
-
-bool is_script(const Command& command) {
-  return command.group == "scripting";
+  if (command.cluster.check != nullptr) ASHLAR_TRY(command.cluster.check(arguments));
+  if (!command.has(redis::kStandaloneOnly)) return {};
+  return redis::not_in_cluster("'" + std::string(command.name) + "'");
 }
 
 // Whether, lacking keys, it concerns a whole shard.
 bool uses_whole_shard(const Command& command) {
-  return command.has(redis::kRead | redis::kWrite | redis::kWholeShard) && !is_script(command);
+  return command.has(redis::kRead | redis::kWrite | redis::kWholeShard) &&
+         !command.has(redis::kScript);
 }
 
 Status refuse_several_shards(const Command& command) {
@@ -100,7 +83,7 @@ bool SlotRouter::has_node_at(std::string_view address) const {
 Result<bool> SlotRouter::route(Client& client, redis::Venue& venue) {
   Result<bool> runs_here = route_request(client, venue);
   // A commit ends its transaction however it fails, or later writes would silently join that.
-  if (!runs_here.ok() && client.request().command->name == "ash.commit") client.roll_back();
+  if (!runs_here.ok() && client.request().command->has(redis::kOwnCommit)) client.roll_back();
   return runs_here;
 }
 
@@ -108,34 +91,30 @@ Result<bool> SlotRouter::route_request(Client& client, redis::Venue& venue) {
   const Command& command = *client.request().command;
   const redis::Arguments arguments = client.arguments_of(client.request());
   client.route.running = {};
-  if (command.has(redis::kPeersOnly) && !client.route.is_peer)
-    return command_error("ERR only the cluster's nodes may send that");
+  ASHLAR_TRY(check_policy(client, command, arguments));
   // These hold no shard while they wait for others.
   if (command.has(redis::kCoordinates | redis::kOnNode)) return run_on_node(client, venue);
-  ASHLAR_TRY(check_options(command, arguments));
-  const bool is_exec = command.name == "exec" && client.is_in_multi();
+  const bool is_exec = command.has(redis::kRunsQueue) && client.is_in_multi();
   if (is_exec && client.queue_has_error) return true;
   Need need{.flags = is_exec ? client.queued_flags | command.flags : command.flags};
   if (client.route.group == kMetaGroup) {
-    if (!is_exec && !command.has(redis::kRead | kWriteFlags | redis::kWholeShard) &&
-        command.name != "watch")
+    if (!is_exec && !command.has(redis::kRead | kWriteFlags | redis::kWholeShard | redis::kWatches))
       return true;
     need.group = kMetaGroup;
     return route_to(client, venue, need);
   }
   ASHLAR_TRY_ASSIGN(need.slot, slot_of_keys(command, arguments));
-  const bool shares_slot = client.is_in_multi() || command.name == "watch";
+  const bool shares_slot = client.is_in_multi() || command.has(redis::kWatches);
   int* const shared_slot = client.transaction != nullptr ? &client.transaction->slot
                            : shares_slot                 ? &client.slot
                                                          : nullptr;
   if (shared_slot != nullptr && *shared_slot >= 0) {
     if (need.slot >= 0 && need.slot != *shared_slot) return cross_slot();
-    if (is_exec || command.has(redis::kOwnCommit) ||
-        (is_script(command) && command.has(redis::kRead | redis::kWrite))) {
+    if (is_exec || command.has(redis::kOwnCommit | redis::kScript)) {
       need.slot = *shared_slot;
     }
   }
-  if (need.slot < 0 && client.suspension.has_begun && (is_exec || is_script(command)))
+  if (need.slot < 0 && client.suspension.has_begun && (is_exec || command.has(redis::kScript)))
     need.slot = slot_of(client.suspension.memo);  // see check_nested()
   if (need.slot < 0) return route_without_keys(client, venue, need);
   ASHLAR_TRY_ASSIGN(const bool runs_here, route_to(client, venue, need));
@@ -151,15 +130,9 @@ Result<bool> SlotRouter::route_without_keys(Client& client, redis::Venue& venue,
     need.group = open->group;
     return route_to(client, venue, need);
   }
-  if (command.name == "reset") {
-    client.route.reads_stale = false;
-    client.route.group.reset();
-    client.route.first_slot = client.route.last_slot = -1;
-  }
-  const bool is_passed_on = client.route.is_peer && is_script(command);
-  if (const Command* const wide =
-          is_alone && !client.route.group && !is_passed_on ? wide_.find(command.name) : nullptr) {
-    client.requests[client.next_request].command = wide;
+  const bool is_passed_on = client.route.is_peer && command.has(redis::kBroadcasts);
+  if (command.coordinator && is_alone && !client.route.group && !is_passed_on) {
+    client.route.running.is_coordinator = true;
     return run_on_node(client, venue);
   }
   need.group = client.route.group;
@@ -194,7 +167,7 @@ Result<bool> SlotRouter::route_to(Client& client, redis::Venue& venue, const Nee
       (need.group || replica->owns(need.slot))) {
     if (replica->leadership.serves()) return run_on(client, venue, need, *replica, false);
     const bool only_reads = (need.flags & kWriteFlags) == 0 && client.transaction == nullptr &&
-                            client.watches.empty() && client.request().command->name != "watch";
+                            client.watches.empty() && (need.flags & redis::kWatches) == 0;
     if (client.route.reads_stale && only_reads && !replica->is_damaged() &&
         shard->shape.members.has_voter(replica->id) && replica->state().applied_index != 0) {
       return run_on(client, venue, need, *replica, true);
@@ -291,9 +264,7 @@ Status SlotRouter::check_nested(redis::Session& session, const Command& command,
   auto& client = static_cast<Client&>(session);
   redis::Route::Running& running = client.route.running;
   if (running.is_meta) return {};
-  if (command.has(redis::kPeersOnly))
-    return command_error("ERR only the cluster's nodes may send that");
-  ASHLAR_TRY(check_options(command, arguments));
+  ASHLAR_TRY(check_policy(client, command, arguments));
   ASHLAR_TRY_ASSIGN(const int slot, slot_of_keys(command, arguments));
   if (slot < 0)
     return !uses_whole_shard(command) || running.has_all ? Status()

@@ -16,10 +16,6 @@ class SlotRouter final : public redis::Router {
  public:
   explicit SlotRouter(const ClusterView* view) : view_(*view) {}
 
-  // Commands without keys that cover several shards. One of these takes the place of the command of
-  // the same name, unless the client has chosen a shard or is in a transaction. They have the flag
-  // kCoordinates.
-  redis::CommandTable& wide_commands() { return wide_; }
   const ClusterView& view() const { return view_; }
 
   Result<bool> route(redis::Client& client, redis::Venue& venue) override;
@@ -34,7 +30,7 @@ class SlotRouter final : public redis::Router {
     int slot = -1;
     std::optional<GroupId> group{};  // instead of a slot
     bool reads_all = false;          // of its shard's keys
-    uint32_t flags = 0;
+    redis::CommandFlags flags = 0;
   };
 
   Result<bool> route_request(redis::Client& client, redis::Venue& venue);
@@ -47,7 +43,6 @@ class SlotRouter final : public redis::Router {
   bool run_on_node(redis::Client& client, const redis::Venue& venue) const;
 
   const ClusterView& view_;
-  redis::CommandTable wide_;
 };
 
 }  // namespace ashlar::cluster

@@ -157,13 +157,11 @@ Status erase_range(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
-void add_wide_changes(redis::CommandTable* wide, const ClusterView* view) {
+void add_wide_changes(redis::CommandTable* table) {
   namespace run = wide_changes;
-  wide->add(
-      "ashlar",
-      {{"ash.update", -1, kCoordinatorFlags, redis::kNoKeys, with_view(view, run::update)},
-       {"ash.delete", -1, kCoordinatorFlags, redis::kNoKeys, with_view(view, run::erase)},
-       {"ash.delrange", 3, kCoordinatorFlags, redis::kNoKeys, with_view(view, run::erase_range)}});
+  table->set_coordinator("ash.update", with_view(run::update));
+  table->set_coordinator("ash.delete", with_view(run::erase));
+  table->set_coordinator("ash.delrange", with_view(run::erase_range));
 }
 
 }  // namespace ashlar::cluster

@@ -172,22 +172,17 @@ Status change(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
-void add_wide_index_commands(redis::CommandTable* table, redis::CommandTable* wide,
-                             const ClusterView* view) {
+void add_wide_index_commands(redis::CommandTable* table) {
   namespace run = wide_index_commands;
   using redis::kNoKeys;
-  using Action = IndexRecord::Action;
-  constexpr uint32_t kFlags = kCoordinatorFlags | redis::kAdmin;
-  wide->add(
-      "ashlar",
-      {{"ash.index|create", -2, kFlags, kNoKeys, with_view(view, run::change<Action::kCreate>)},
-       {"ash.index|rebuild", -2, kFlags, kNoKeys, with_view(view, run::change<Action::kRebuild>)},
-       {"ash.index|drop", -2, kFlags, kNoKeys, with_view(view, run::change<Action::kDrop>)},
-       {"ash.index|list", 2, kCoordinatorFlags, kNoKeys, with_view(view, run::list)}});
+  table->set_coordinator("ash.index|create", with_view(run::change<run::Action::kCreate>));
+  table->set_coordinator("ash.index|rebuild", with_view(run::change<run::Action::kRebuild>));
+  table->set_coordinator("ash.index|drop", with_view(run::change<run::Action::kDrop>));
+  table->set_coordinator("ash.index|list", with_view(run::list));
   table->add(
       "cluster",
       {{"ash.meta|index", 4, redis::kPeersOnly | redis::kAdmin | redis::kWrite | redis::kNoScript,
-        kNoKeys, replace_index_record, "Internal: stores a change of an index."}});
+        "@ashlar", kNoKeys, replace_index_record, "Internal: stores a change of an index."}});
 }
 
 }  // namespace ashlar::cluster

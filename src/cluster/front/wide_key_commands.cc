@@ -179,26 +179,24 @@ Status keys_in_slot(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
-void add_wide_key_commands(redis::CommandTable* table, redis::CommandTable* wide,
-                           const ClusterView* view) {
+void add_wide_key_commands(redis::CommandTable* table) {
   namespace run = wide_key_commands;
   using redis::kNoKeys;
-  const auto scan = [view, cursors = std::make_shared<redis::ScanCursors>()](redis::Call& call) {
-    return run::scan(*view, *cursors, call);
+  const auto scan = [cursors = std::make_shared<redis::ScanCursors>()](redis::Call& call) {
+    return run::scan(view_of(call), *cursors, call);
   };
-  wide->add("generic",
-            {{"keys", 2, kCoordinatorFlags, kNoKeys, with_view(view, run::keys)},
-             {"scan", -2, kCoordinatorFlags, kNoKeys, scan},
-             {"randomkey", 1, kCoordinatorFlags, kNoKeys, with_view(view, run::randomkey)}});
-  wide->add("server", {{"dbsize", 1, kCoordinatorFlags, kNoKeys, with_view(view, run::dbsize)},
-                       {"flushdb", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::flush)},
-                       {"flushall", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::flush)}});
-  table->add(
-      "cluster",
-      {{"cluster|countkeysinslot", 3, kCoordinatorFlags, kNoKeys,
-        with_view(view, run::keys_in_slot), "Counts the keys of a slot by scanning its shard."},
-       {"cluster|getkeysinslot", 4, kCoordinatorFlags, kNoKeys, with_view(view, run::keys_in_slot),
-        "Lists keys of a slot by scanning its shard."}});
+  table->set_coordinator("keys", with_view(run::keys));
+  table->set_coordinator("scan", scan);
+  table->set_coordinator("randomkey", with_view(run::randomkey));
+  table->set_coordinator("dbsize", with_view(run::dbsize));
+  table->set_coordinator("flushdb", with_view(run::flush));
+  table->set_coordinator("flushall", with_view(run::flush));
+  table->add("cluster", {{"cluster|countkeysinslot", 3, kCoordinatorFlags, "",
+                          redis::all_keys(redis::use::kRead), with_view(run::keys_in_slot),
+                          "Counts the keys of a slot by scanning its shard."},
+                         {"cluster|getkeysinslot", 4, kCoordinatorFlags | redis::kNondeterministic,
+                          "", redis::all_keys(redis::use::kRead), with_view(run::keys_in_slot),
+                          "Lists keys of a slot by scanning its shard."}});
 }
 
 }  // namespace ashlar::cluster

@@ -86,15 +86,15 @@ Status backup(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
-void add_wide_maintenance(redis::CommandTable* table, redis::CommandTable* wide,
-                          const ClusterView* view) {
+void add_wide_maintenance(redis::CommandTable* table) {
   namespace run = wide_maintenance;
   using redis::kNoKeys;
-  constexpr uint32_t kFlags = kCoordinatorFlags | redis::kAdmin;
-  wide->add("ashlar", {{"ash.verify", 1, kFlags, kNoKeys, with_view(view, run::verify)},
-                       {"ash.compact", 1, kFlags, kNoKeys, with_view(view, run::compact)}});
-  table->add("cluster", {{"ash.cluster|backup", 2, kFlags, kNoKeys, with_view(view, run::backup),
-                          "Has each shard's leader add a backup, and tells where they are."}});
+  constexpr redis::CommandFlags kFlags = kCoordinatorFlags | redis::kAdmin;
+  table->set_coordinator("ash.verify", with_view(run::verify));
+  table->set_coordinator("ash.compact", with_view(run::compact));
+  table->add("cluster",
+             {{"ash.cluster|backup", 2, kFlags, "@ashlar", kNoKeys, with_view(run::backup),
+               "Has each shard's leader add a backup, and tells where they are."}});
 }
 
 }  // namespace ashlar::cluster

@@ -41,9 +41,8 @@ Status reply_entries(const ClusterView& view, const Call& call, const steps::Cla
 
 Status range(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const steps::RangeQuery query, steps::parse_range(call.args));
-  const bool is_prefix = call.command.name == "ash.prefix";
   return reply_entries(view, call, query,
-                       is_prefix ? slots_of_prefix(query.from) : SlotRange::all());
+                       query.is_prefix ? slots_of_prefix(query.from) : SlotRange::all());
 }
 
 Status find(const ClusterView& view, Call& call) {
@@ -189,17 +188,15 @@ Status explain(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
-void add_wide_queries(redis::CommandTable* wide, const ClusterView* view) {
+void add_wide_queries(redis::CommandTable* table) {
   namespace run = wide_queries;
-  using redis::kNoKeys;
-  wide->add("ashlar",
-            {{"ash.range", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::range)},
-             {"ash.prefix", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::range)},
-             {"ash.find", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::find)},
-             {"ash.count", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::count)},
-             {"ash.group", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::group)},
-             {"ash.distinct", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::distinct)},
-             {"ash.explain", -1, kCoordinatorFlags, kNoKeys, with_view(view, run::explain)}});
+  table->set_coordinator("ash.range", with_view(run::range));
+  table->set_coordinator("ash.prefix", with_view(run::range));
+  table->set_coordinator("ash.find", with_view(run::find));
+  table->set_coordinator("ash.count", with_view(run::count));
+  table->set_coordinator("ash.group", with_view(run::group));
+  table->set_coordinator("ash.distinct", with_view(run::distinct));
+  table->set_coordinator("ash.explain", with_view(run::explain));
 }
 
 }  // namespace ashlar::cluster

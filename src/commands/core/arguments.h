@@ -18,6 +18,7 @@ using Arguments = std::span<const std::string_view>;
 // Compares without regard to case. `word` is in lower case.
 bool is_word(std::string_view argument, std::string_view word);
 std::string to_lower(std::string_view text);
+std::string to_upper(std::string_view text);
 // The parts between spaces, tabs and carriage returns. None is empty.
 std::vector<std::string_view> split_words(std::string_view text);
 

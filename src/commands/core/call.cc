@@ -16,7 +16,7 @@ namespace {
 
 Status run_handler(Call& call) {
   try {
-    return call.command.handler(call);
+    return call.is_coordinator ? call.command.coordinator(call) : call.command.handler(call);
   } catch (const std::bad_alloc&) {
     return Status::out_of_memory("the server ran out of memory");
   }
@@ -53,6 +53,7 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   if (reply->overflowed()) return reply_too_large();
   ASHLAR_TRY(outer.allowance().spend());
   Call call{command, args, *reply, outer.store, *database, outer.session, outer.effects};
+  call.is_in_script = outer.command.has(kScript);
   const std::size_t memory_used = outer.allowance().memory_used();
   const Status* const refusal = outer.session.write_refusal;
   const bool is_refused = refusal != nullptr && command.has(kWrite) && !command.has(kScript);

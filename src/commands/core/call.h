@@ -48,6 +48,8 @@ struct Call {
   Wait* wait = nullptr;
   // From the cluster's node that coordinates the command; it replaces the session's.
   const KeyFilter* filter = nullptr;
+  bool is_in_script = false;
+  bool is_coordinator = false;  // Command::coordinator runs instead of the handler
 
   Key key(std::size_t position) const { return {database, args[position]}; }
   Allowance& allowance() const { return store.allowance(); }

@@ -1,18 +1,18 @@
-// What the server knows about a command, and the table of all of them.
+// The declaration of a command. The executor, the router, access control, scripts and COMMAND take
+// all that they know about a command from it, and never compare its name.
 #pragma once
 
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
-#include <string>
 #include <string_view>
 #include <vector>
 
 #include "ashlar/status.h"
 #include "commands/core/arguments.h"
-#include "commands/core/catalogue.h"
+#include "commands/core/categories.h"
+#include "commands/core/key_spec.h"
 #include "commands/core/latency_histogram.h"
 
 namespace ashlar::redis {
@@ -26,63 +26,103 @@ struct Call;
 // its Call that a second run would repeat.
 using Handler = std::function<Status(Call& call)>;
 
-// A command without kWrite runs on the event loop until it needs the disk or too many steps, and
-// then on a worker. If it follows a write in a pipeline, it may run in the writer's batch.
-enum CommandFlag : uint32_t {
-  kWrite = 1U << 0,             // may change data: runs in the writer's batch
-  kRead = 1U << 1,              // reads data
-  kBlocking = 1U << 2,          // may call Call::wait_for()
-  kSlow = 1U << 3,              // always long: never runs on an event loop
-  kWriterThread = 1U << 4,      // runs on the writer's thread only, also inside ASH.BEGIN
-  kLoopThread = 1U << 5,        // runs on the connection's event loop only; implies kNoMulti
-  kNoMulti = 1U << 6,           // is refused inside MULTI
-  kNoScript = 1U << 7,          // is refused inside a script
-  kNoTransaction = 1U << 8,     // is refused inside ASH.BEGIN
-  kNoAuth = 1U << 9,            // is allowed before AUTH
-  kWhileSubscribed = 1U << 10,  // is allowed on a subscribed RESP2 connection
-  kNotQueued = 1U << 11,        // runs at once inside MULTI
-  kAdmin = 1U << 12,
-  kPubSub = 1U << 13,
-  kSecret = 1U << 14,        // its arguments are never logged
-  kOwnCommit = 1U << 15,     // runs on the writer's thread between batches, and commits by itself
-  kCommitsAside = 1U << 16,  // changes data from a worker, outside the writer
-  kScript = 1U << 17,        // has kWrite, but a replica runs it until it writes
-  kAfterBatch =
-      1U << 18,  // outside MULTI, runs only once the client's earlier writes are committed
-  // In a cluster.
-  kWholeShard = 1U << 19,   // needs a shard, although it has neither kRead nor kWrite
-  kOnNode = 1U << 20,       // runs without holding a shard
-  kCoordinates = 1U << 21,  // the same, on a thread that may wait for other nodes
-  kPeersOnly = 1U << 22,
+using CommandFlags = uint64_t;
+enum CommandFlag : CommandFlags {
+  // What the command does.
+  kWrite = 1ULL << 0,           // may change data: runs in the writer's batch
+  kRead = 1ULL << 1,            // reads data
+  kBlocking = 1ULL << 2,        // may call Call::wait_for()
+  kBlocksByOption = 1ULL << 3,  // has kBlocking, but waits only if an option asks for it
+  kAdmin = 1ULL << 4,
+  kPubSub = 1ULL << 5,
+  kPublishes = 1ULL << 6,    // counts as a write in a read-only script
+  kScript = 1ULL << 7,       // may use undeclared keys; a replica runs it until it writes
+  kRunsQueue = 1ULL << 8,    // ends MULTI, and is routed like the queued commands
+  kWatches = 1ULL << 9,      // ties its keys to the client's next transaction
+  kBlindWrite = 1ULL << 10,  // usually does not read its key, so the key is not prefetched
+  kSecret = 1ULL << 11,      // its arguments are never logged
+
+  // Its reply.
+  kPushes = 1ULL << 12,            // replies with pushes, which CLIENT REPLY does not suppress
+  kNondeterministic = 1ULL << 13,  // may differ for the same data
+  kUnordered = 1ULL << 14,         // has its elements in no defined order
+
+  // Its thread. A command without kWrite runs on the event loop until it needs the disk or too many
+  // steps, and then on a worker. After a write in a pipeline, it may run in the writer's batch.
+  kSlow = 1ULL << 15,          // always long: never runs on an event loop
+  kWriterThread = 1ULL << 16,  // runs on the writer's thread only, also inside ASH.BEGIN
+  kLoopThread = 1ULL << 17,    // runs on the connection's event loop only; implies kNoMulti
+  kOwnCommit = 1ULL << 18,     // commits the open transaction, between the writer's batches
+  kCommitsAside = 1ULL << 19,  // changes data from a worker, outside the writer
+  kAfterBatch = 1ULL << 20,    // outside MULTI, waits for the commit of the client's writes
+
+  // Where it is allowed.
+  kNoMulti = 1ULL << 21,          // is refused inside MULTI; implies kNoScript
+  kNotQueued = 1ULL << 22,        // runs at once inside MULTI
+  kNoScript = 1ULL << 23,         // is refused inside a script
+  kNoTransaction = 1ULL << 24,    // is refused inside ASH.BEGIN
+  kNoAuth = 1ULL << 25,           // is allowed before AUTH
+  kWhileSubscribed = 1ULL << 26,  // is allowed on a subscribed RESP2 connection
+  kNeedsConnection = 1ULL << 27,  // takes over its connection, so the HTTP API refuses it
+  kStandaloneOnly = 1ULL << 28,   // in a cluster it gets kUnsupported, and the router refuses it
+  kClusterOnly = 1ULL << 29,      // outside a cluster it gets kUnsupported, and is unknown
+  kPeersOnly = 1ULL << 30,        // only the cluster's nodes may send it; implies kClusterOnly
+  kUnsupported = 1ULL << 31,      // only answers an error, but ACL rules may name it
+
+  // Where a cluster runs it. By default that is the shard of its keys; a command with kRead or
+  // kWrite but without keys needs a whole shard.
+  kWholeShard = 1ULL << 32,   // needs a shard, although it has neither kRead nor kWrite
+  kOnNode = 1ULL << 33,       // runs without holding a shard
+  kCoordinates = 1ULL << 34,  // like kOnNode, on a thread that may wait for other nodes
+  // With these two, Command::coordinator runs instead of the handler, unless the client has chosen
+  // a shard or is in a transaction.
+  kFansOut = 1ULL << 35,     // to several shards
+  kBroadcasts = 1ULL << 36,  // to every node
 };
 
-// Which arguments are keys, as COMMAND reports it. A negative `last` counts from the end.
-struct KeyPositions {
-  int first = 0;  // 0: none
-  int last = 0;
-  int step = 0;
-  // The position of an argument that gives the number of further keys, which follow it; 0: none.
-  int count_at = 0;
-  // A word that is followed by keys and then by as many other arguments, as in XREAD.
-  std::string_view keyword{};
-  // Finds the position of one more key among the options, as in SORT; it gives 0 for none.
-  std::size_t (*find_option_key)(Arguments arguments) = nullptr;
+// Where a cluster client should send a command, and how it should merge the replies: Redis's tips
+// request_policy and response_policy.
+enum class RequestPolicy : unsigned char { kDefault, kAllNodes, kAllShards, kMultiShard, kSpecial };
+enum class ResponsePolicy : unsigned char {
+  kDefault,
+  kOneSucceeded,
+  kAllSucceeded,
+  kLogicalAnd,
+  kMinimum,
+  kSum,
+  kSpecial
 };
-inline constexpr KeyPositions kNoKeys{};
-inline constexpr KeyPositions kFirstKey{1, 1, 1};
-inline constexpr KeyPositions kTwoKeys{1, 2, 1};
-inline constexpr KeyPositions kAllKeys{1, -1, 1};
+
+struct ClusterPolicy {
+  RequestPolicy request = RequestPolicy::kDefault;
+  ResponsePolicy response = ResponsePolicy::kDefault;
+  // Refuses arguments that name another database, or keys of any slot. The arity is checked first.
+  Status (*check)(Arguments arguments) = nullptr;
+};
+
+constexpr ClusterPolicy cluster_tips(RequestPolicy request,
+                                     ResponsePolicy response = ResponsePolicy::kDefault) {
+  return {request, response};
+}
+
+constexpr ClusterPolicy cluster_check(Status (*check)(Arguments arguments)) {
+  return {.check = check};
+}
 
 struct CommandSpec {
   // In lower case. A subcommand is "client|kill"; its container is created with it.
   std::string_view name;
   // The number of arguments with the name and the subcommand; negative: at least that many.
   int arity = 0;
-  uint32_t flags = 0;
-  KeyPositions keys{};
+  CommandFlags flags = 0;
+  // Such as "@hash @fast". The flags add @read, @write, @blocking, @pubsub, and @admin with
+  // @dangerous. A command without @fast is @slow.
+  std::string_view acl_categories{};
+  KeySpecs keys{};
   Handler handler{};
   // One short sentence, for COMMAND DOCS and HELP.
   std::string_view summary{};
+  ClusterPolicy cluster{};
 };
 
 struct CommandCounters {
@@ -93,45 +133,28 @@ struct CommandCounters {
   LatencyHistogram latencies;  // of the calls outside EXEC and scripts
 };
 
-struct Command : CommandSpec {
-  bool has(uint32_t any_of) const { return (flags & any_of) != 0; }
-  bool accepts_count(std::size_t arguments) const;
-  // The positions of the keys among `arguments`, whose count it accepts.
-  std::vector<std::size_t> key_positions(Arguments arguments) const;
+inline constexpr std::size_t kMaximumCommands = 1024;  // with subcommands and reserved names
 
+// A declaration in a CommandTable, with what the table derives from it.
+struct Command : CommandSpec {
+  bool has(CommandFlags any_of) const { return (flags & any_of) != 0; }
+  // Whether clients can use it on this server. COMMAND, HELP and ACL CAT leave the others out.
+  bool is_listed() const { return !has(kUnsupported | kPeersOnly); }
+  bool accepts_count(std::size_t arguments) const;
+  // The positions of the keys among `arguments`.
+  std::vector<std::size_t> key_positions(Arguments arguments) const;
+  std::vector<const Command*> listed_subcommands() const;
+
+  std::size_t index = 0;  // below kMaximumCommands
   // As in Redis's documentation: "string", "sorted-set", "connection" and so on.
   std::string_view group;
-  const CatalogueEntry* access = &command_catalogue().front();
+  Categories categories = 0;
+  bool begins_with_key = false;  // its first argument is a key
+  bool has_single_key = false;   // its first argument is its only key
+  bool is_subcommand = false;
   std::vector<const Command*> subcommands;
+  Handler coordinator;  // see kFansOut
   mutable CommandCounters counters;
-};
-
-// Threads: one while commands are added, any afterwards.
-class CommandTable {
- public:
-  CommandTable();
-
-  // The texts of a spec must outlive the table. A container answers HELP by itself. It has a
-  // handler only if a spec of its own name is added, which is then used without a subcommand.
-  void add(std::string_view group, std::vector<CommandSpec> specs);
-
-  // By a name in any case, which may be "client|kill"; null if there is none.
-  const Command* find(std::string_view name) const;
-  // The command or subcommand that the arguments name. Null if there is none.
-  const Command* resolve(Arguments arguments) const;
-  // The error for arguments that resolve() finds nothing for.
-  Status refuse_unknown(Arguments arguments) const;
-  // The commands that are not subcommands, in the order in which they were added.
-  const std::vector<const Command*>& commands() const { return top_level_; }
-
- private:
-  Command& find_or_add(std::string_view name, std::string_view group);
-  std::size_t slot_of(std::string_view name) const;
-
-  std::deque<Command> all_;
-  std::deque<std::string> help_names_;
-  std::vector<Command*> slots_;  // open addressing
-  std::vector<const Command*> top_level_;
 };
 
 }  // namespace ashlar::redis

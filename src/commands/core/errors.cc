@@ -35,6 +35,10 @@ Status arity_error(std::string_view name) {
   return command_error("ERR wrong number of arguments for '" + std::string(name) + "' command");
 }
 
+Status not_in_cluster(std::string_view what) {
+  return command_error("ERR " + std::string(what) + " is not allowed in cluster mode");
+}
+
 Status replica_refusal() {
   return command_error("READONLY You can't write against a read only replica.");
 }

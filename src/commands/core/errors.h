@@ -20,6 +20,8 @@ Status syntax_error();
 // `name` in lower case, such as "mset" or "client|kill".
 Status arity_error(std::string_view name);
 
+// `what` is a command or an option.
+Status not_in_cluster(std::string_view what);
 // READONLY.
 Status replica_refusal();
 // For a command that was not executed, and may succeed soon.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "ashlar/status.h"
+#include "commands/core/command.h"
 #include "commands/core/effects.h"
 #include "commands/core/key_filter.h"
 #include "commands/core/watch_table.h"
@@ -21,9 +22,6 @@ class TransactionState;
 }
 
 namespace ashlar::redis {
-
-struct Call;
-struct Command;
 
 // A command between MULTI and EXEC, with a copy of its arguments.
 struct QueuedCommand {
@@ -39,7 +37,7 @@ struct BatchState {
   std::shared_ptr<std::vector<QueuedCommand>> queue;
   std::size_t queued_count = 0;
   std::size_t queued_bytes = 0;
-  uint32_t queued_flags = 0;  // of all queued commands
+  CommandFlags queued_flags = 0;  // of all queued commands
   bool queue_has_error = false;
   std::vector<Watch> watches;
   int slot = -1;  // in a cluster: of the watched and queued keys

@@ -1,7 +1,7 @@
 // The commands on data, one function for each family.
 #pragma once
 
-#include "commands/core/command.h"
+#include "commands/core/command_table.h"
 
 namespace ashlar {
 class Database;

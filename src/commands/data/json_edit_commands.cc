@@ -252,21 +252,22 @@ Status trim_arrays(Call& call) {
 
 std::vector<CommandSpec> edit_specs() {
   return {
-      {"json.numincrby", 4, kWrite, kFirstKey,
+      {"json.numincrby", 4, kWrite, "@json", key_at(1, use::kReadUpdate),
        [](Call& call) { return calculate(call, add_numbers); }, "Adds to the numbers at a path."},
-      {"json.nummultby", 4, kWrite, kFirstKey,
+      {"json.nummultby", 4, kWrite, "@json", key_at(1, use::kReadUpdate),
        [](Call& call) { return calculate(call, multiply_numbers); },
        "Multiplies the numbers at a path."},
-      {"json.toggle", 3, kWrite, kFirstKey, toggle, "Inverts the booleans at a path."},
-      {"json.strappend", -3, kWrite, kFirstKey, append_to_strings,
+      {"json.toggle", 3, kWrite, "@json", key_at(1, use::kReadUpdate), toggle,
+       "Inverts the booleans at a path."},
+      {"json.strappend", -3, kWrite, "@json", key_at(1, use::kReadUpdate), append_to_strings,
        "Appends to the strings at a path."},
-      {"json.arrappend", -4, kWrite, kFirstKey, append_to_arrays,
+      {"json.arrappend", -4, kWrite, "@json", key_at(1, use::kReadUpdate), append_to_arrays,
        "Appends values to the arrays at a path."},
-      {"json.arrinsert", -5, kWrite, kFirstKey, insert_into_arrays,
+      {"json.arrinsert", -5, kWrite, "@json", key_at(1, use::kReadUpdate), insert_into_arrays,
        "Inserts values into the arrays at a path."},
-      {"json.arrpop", -2, kWrite, kFirstKey, pop_from_arrays,
+      {"json.arrpop", -2, kWrite, "@json", key_at(1, use::kReadDelete), pop_from_arrays,
        "Removes and returns an element of the arrays at a path."},
-      {"json.arrtrim", 5, kWrite, kFirstKey, trim_arrays,
+      {"json.arrtrim", 5, kWrite, "@json", key_at(1, use::kReadDelete), trim_arrays,
        "Keeps only a range of the arrays at a path."},
   };
 }

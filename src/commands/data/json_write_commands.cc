@@ -167,13 +167,17 @@ Status clear(Call& call) {
 
 std::vector<CommandSpec> write_specs() {
   return {
-      {"json.set", -4, kWrite, kFirstKey, set, "Sets the values at a path."},
-      {"json.mset", -4, kWrite, {1, -1, 3}, set_many, "Sets values in several keys, all or none."},
-      {"json.merge", -4, kWrite, kFirstKey, merge,
+      {"json.set", -4, kWrite, "@json", key_at(1, use::kReadUpdate), set,
+       "Sets the values at a path."},
+      {"json.mset", -4, kWrite, "@json", key_range(1, -1, use::kReadUpdate, 3), set_many,
+       "Sets values in several keys, all or none."},
+      {"json.merge", -4, kWrite, "@json", key_at(1, use::kReadUpdate), merge,
        "Applies a merge patch to the values at a path."},
-      {"json.del", -2, kWrite, kFirstKey, delete_values, "Removes the values at a path."},
-      {"json.forget", -2, kWrite, kFirstKey, delete_values, "Another name for JSON.DEL."},
-      {"json.clear", -2, kWrite, kFirstKey, clear,
+      {"json.del", -2, kWrite, "@json", key_at(1, use::kReadDelete), delete_values,
+       "Removes the values at a path."},
+      {"json.forget", -2, kWrite, "@json", key_at(1, use::kReadDelete), delete_values,
+       "Another name for JSON.DEL."},
+      {"json.clear", -2, kWrite, "@json", key_at(1, use::kReadDelete), clear,
        "Empties the arrays and objects at a path, and sets numbers to 0."},
   };
 }

@@ -101,18 +101,42 @@ Status copy_key(Call& call) {
   return move_or_copy(call, asked);
 }
 
+Status refuse_move_in_cluster(Arguments /*args*/) {
+  return not_in_cluster("MOVE");
+}
+
+Status check_copy_in_cluster(Arguments args) {
+  for (std::size_t i = 3; i + 1 < args.size(); ++i) {
+    if (is_word(args[i], "db") && args[i + 1] != "0") {
+      return not_in_cluster("Copying to another database");
+    }
+  }
+  return {};
+}
+
 std::vector<CommandSpec> specs() {
   return {
-      {"del", -2, kWrite, kAllKeys, del, "Deletes keys."},
-      {"unlink", -2, kWrite, kAllKeys, del, "Deletes keys."},
-      {"exists", -2, kRead, kAllKeys, exists, "Counts the given keys that exist."},
-      {"touch", -2, kRead, kAllKeys, exists, "Counts the given keys that exist."},
-      {"type", 2, kRead, kFirstKey, type, "Returns the type of a key."},
-      {"rename", 3, kWrite, kTwoKeys, rename_key<true>, "Renames a key, replacing the target."},
-      {"renamenx", 3, kWrite, kTwoKeys, rename_key<false>,
+      {"del", -2, kWrite, "@keyspace", key_range(1, -1, use::kRemove), del, "Deletes keys.",
+       cluster_tips(RequestPolicy::kMultiShard, ResponsePolicy::kSum)},
+      {"unlink", -2, kWrite, "@keyspace @fast", key_range(1, -1, use::kRemove), del,
+       "Deletes keys.", cluster_tips(RequestPolicy::kMultiShard, ResponsePolicy::kSum)},
+      {"exists", -2, kRead, "@keyspace @fast", key_range(1, -1, use::kInspect), exists,
+       "Counts the given keys that exist.",
+       cluster_tips(RequestPolicy::kMultiShard, ResponsePolicy::kSum)},
+      {"touch", -2, kRead, "@keyspace @fast", key_range(1, -1, use::kInspect), exists,
+       "Counts the given keys that exist.",
+       cluster_tips(RequestPolicy::kMultiShard, ResponsePolicy::kSum)},
+      {"type", 2, kRead, "@keyspace @fast", key_at(1, use::kInspect), type,
+       "Returns the type of a key."},
+      {"rename", 3, kWrite, "@keyspace", key_at(1, use::kReadDelete) + key_at(2, use::kOverwrite),
+       rename_key<true>, "Renames a key, replacing the target."},
+      {"renamenx", 3, kWrite, "@keyspace @fast",
+       key_at(1, use::kReadDelete) + key_at(2, use::kCreate), rename_key<false>,
        "Renames a key if the target is absent."},
-      {"move", 3, kWrite, kFirstKey, move_key, "Moves a key to another database."},
-      {"copy", -3, kWrite, kTwoKeys, copy_key, "Copies a key."},
+      {"move", 3, kWrite | kStandaloneOnly, "@keyspace @fast", key_at(1, use::kReadUpdate),
+       move_key, "Moves a key to another database.", cluster_check(refuse_move_in_cluster)},
+      {"copy", -3, kWrite, "@keyspace", key_at(1, use::kRead) + key_at(2, use::kOverwrite),
+       copy_key, "Copies a key.", cluster_check(check_copy_in_cluster)},
   };
 }
 

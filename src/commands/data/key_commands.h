@@ -1,7 +1,7 @@
 // The parts of add_key_commands().
 #pragma once
 
-#include "commands/core/command.h"
+#include "commands/core/command_table.h"
 
 namespace ashlar::redis::key_commands {
 

@@ -191,20 +191,29 @@ void add_database_commands(CommandTable* table) {
   const auto dbsize_with_counter = [counters = std::make_shared<KeyCounters>()](Call& call) {
     return dbsize(call, *counters->of(call.store.transaction().engine()));
   };
-  table->add("generic",
+  table->add(
+      "generic",
+      {
+          {"keys", 2, kRead | kFansOut | kUnordered, "@keyspace @dangerous", kNoKeys, keys,
+           "Returns all keys that match a pattern.", cluster_tips(RequestPolicy::kAllShards)},
+          {"scan", -2, kRead | kFansOut | kNondeterministic, "@keyspace", kNoKeys,
+           scan_with_cursors, "Returns the next page of keys.",
+           cluster_tips(RequestPolicy::kSpecial)},
+          {"randomkey", 1, kRead | kFansOut | kNondeterministic, "@keyspace", kNoKeys, randomkey,
+           "Returns a random key.", cluster_tips(RequestPolicy::kAllShards)},
+      });
+  table->add("server",
              {
-                 {"keys", 2, kRead, kNoKeys, keys, "Returns all keys that match a pattern."},
-                 {"scan", -2, kRead, kNoKeys, scan_with_cursors, "Returns the next page of keys."},
-                 {"randomkey", 1, kRead, kNoKeys, randomkey, "Returns a random key."},
+                 {"dbsize", 1, kRead | kFansOut, "@keyspace @fast", kNoKeys, dbsize_with_counter,
+                  "Counts the keys of the database.",
+                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kSum)},
+                 {"flushdb", -1, kWrite | kSlow | kFansOut, "@keyspace @dangerous",
+                  all_keys(use::kRemove), flush<false>, "Deletes all keys of the database.",
+                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded)},
+                 {"flushall", -1, kWrite | kSlow | kFansOut, "@keyspace @dangerous",
+                  all_keys(use::kRemove), flush<true>, "Deletes all keys of all databases.",
+                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded)},
              });
-  table->add("server", {
-                           {"dbsize", 1, kRead, kNoKeys, dbsize_with_counter,
-                            "Counts the keys of the database."},
-                           {"flushdb", -1, kWrite | kSlow, kNoKeys, flush<false>,
-                            "Deletes all keys of the database."},
-                           {"flushall", -1, kWrite | kSlow, kNoKeys, flush<true>,
-                            "Deletes all keys of all databases."},
-                       });
 }
 
 }  // namespace ashlar::redis::key_commands

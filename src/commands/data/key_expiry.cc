@@ -86,25 +86,27 @@ Status expiry_time(Call& call) {
 }  // namespace
 
 void add_expiry_commands(CommandTable* table) {
-  table->add(
-      "generic",
-      {
-          {"expire", -3, kWrite, kFirstKey, expire<kSecondsFromNow>, "Sets a TTL in seconds."},
-          {"pexpire", -3, kWrite, kFirstKey, expire<kMillisecondsFromNow>,
-           "Sets a TTL in milliseconds."},
-          {"expireat", -3, kWrite, kFirstKey, expire<kUnixSeconds>,
-           "Sets an expiry time in Unix seconds."},
-          {"pexpireat", -3, kWrite, kFirstKey, expire<kUnixMilliseconds>,
-           "Sets an expiry time in Unix milliseconds."},
-          {"persist", 2, kWrite, kFirstKey, persist, "Removes an expiry time."},
-          {"ttl", 2, kRead, kFirstKey, expiry_time<kSecondsFromNow>, "Returns the TTL in seconds."},
-          {"pttl", 2, kRead, kFirstKey, expiry_time<kMillisecondsFromNow>,
-           "Returns the TTL in milliseconds."},
-          {"expiretime", 2, kRead, kFirstKey, expiry_time<kUnixSeconds>,
-           "Returns the expiry time in Unix seconds."},
-          {"pexpiretime", 2, kRead, kFirstKey, expiry_time<kUnixMilliseconds>,
-           "Returns the expiry time in Unix milliseconds."},
-      });
+  table->add("generic",
+             {
+                 {"expire", -3, kWrite, "@keyspace @fast", key_at(1, use::kUpdate),
+                  expire<kSecondsFromNow>, "Sets a TTL in seconds."},
+                 {"pexpire", -3, kWrite, "@keyspace @fast", key_at(1, use::kUpdate),
+                  expire<kMillisecondsFromNow>, "Sets a TTL in milliseconds."},
+                 {"expireat", -3, kWrite, "@keyspace @fast", key_at(1, use::kUpdate),
+                  expire<kUnixSeconds>, "Sets an expiry time in Unix seconds."},
+                 {"pexpireat", -3, kWrite, "@keyspace @fast", key_at(1, use::kUpdate),
+                  expire<kUnixMilliseconds>, "Sets an expiry time in Unix milliseconds."},
+                 {"persist", 2, kWrite, "@keyspace @fast", key_at(1, use::kUpdate), persist,
+                  "Removes an expiry time."},
+                 {"ttl", 2, kRead | kNondeterministic, "@keyspace @fast", key_at(1, use::kRead),
+                  expiry_time<kSecondsFromNow>, "Returns the TTL in seconds."},
+                 {"pttl", 2, kRead | kNondeterministic, "@keyspace @fast", key_at(1, use::kRead),
+                  expiry_time<kMillisecondsFromNow>, "Returns the TTL in milliseconds."},
+                 {"expiretime", 2, kRead, "@keyspace @fast", key_at(1, use::kRead),
+                  expiry_time<kUnixSeconds>, "Returns the expiry time in Unix seconds."},
+                 {"pexpiretime", 2, kRead, "@keyspace @fast", key_at(1, use::kRead),
+                  expiry_time<kUnixMilliseconds>, "Returns the expiry time in Unix milliseconds."},
+             });
 }
 
 }  // namespace ashlar::redis::key_commands

@@ -139,18 +139,19 @@ Status memory_usage(Call& call) {
 }  // namespace
 
 void add_object_commands(CommandTable* table) {
-  constexpr KeyPositions kKey{2, 2, 1};
-  table->add("generic", {
-                            {"object|encoding", 3, kRead, kKey, object_encoding,
-                             "Returns Redis's nearest name for how a value is stored."},
-                            {"object|refcount", 3, kRead, kKey, object_constant<1>,
-                             "Returns 1: values are not shared."},
-                            {"object|idletime", 3, kRead, kKey, object_constant<0>,
-                             "Returns 0: access times are not tracked."},
-                            {"object|freq", 3, kRead, kKey, object_freq,
-                             "Fails: access frequencies are not tracked."},
-                        });
-  table->add("server", {{"memory|usage", -3, kRead, kKey, memory_usage,
+  table->add(
+      "generic",
+      {
+          {"object|encoding", 3, kRead | kNondeterministic, "@keyspace", key_at(2, use::kInspect),
+           object_encoding, "Returns Redis's nearest name for how a value is stored."},
+          {"object|refcount", 3, kRead | kNondeterministic, "@keyspace", key_at(2, use::kInspect),
+           object_constant<1>, "Returns 1: values are not shared."},
+          {"object|idletime", 3, kRead | kNondeterministic, "@keyspace", key_at(2, use::kInspect),
+           object_constant<0>, "Returns 0: access times are not tracked."},
+          {"object|freq", 3, kRead | kNondeterministic, "@keyspace", key_at(2, use::kInspect),
+           object_freq, "Fails: access frequencies are not tracked."},
+      });
+  table->add("server", {{"memory|usage", -3, kRead, "", key_at(2, use::kInspect), memory_usage,
                          "Estimates the uncompressed size of a key and its value."}});
 }
 

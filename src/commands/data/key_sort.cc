@@ -69,6 +69,16 @@ std::size_t find_sort_destination(Arguments args) {
   return options.ok() ? options->destination : 0;
 }
 
+Status check_sort_in_cluster(Arguments args) {
+  for (std::size_t i = 2; i + 1 < args.size(); ++i) {
+    const bool has_pattern = args[i + 1].find('*') != std::string_view::npos;
+    if (has_pattern && (is_word(args[i], "by") || is_word(args[i], "get"))) {
+      return not_in_cluster("SORT with a pattern in BY or GET");
+    }
+  }
+  return {};
+}
+
 // The value that a pattern of BY or GET names: "#" is the element, "a*b" a string, and "a*b->f" a
 // field of a hash. Nullopt if it is absent or has another type.
 Result<std::optional<std::string>> look_up(const Call& call, std::string_view pattern,
@@ -241,14 +251,16 @@ Status sort(Call& call) {
 }  // namespace
 
 void add_sort_commands(CommandTable* table) {
-  constexpr KeyPositions kSortKeys{
-      .first = 1, .last = 1, .step = 1, .find_option_key = find_sort_destination};
-  table->add("generic", {
-                            {"sort", -2, kWrite, kSortKeys, sort<true>,
-                             "Returns or stores the sorted elements of a list, set or sorted set."},
-                            {"sort_ro", -2, kRead, kFirstKey, sort<false>,
-                             "Returns the sorted elements of a list, set or sorted set."},
-                        });
+  table->add("generic",
+             {
+                 {"sort", -2, kWrite, "@set @sortedset @list @dangerous",
+                  key_at(1, use::kRead) + key_in_option(find_sort_destination, use::kOverwrite),
+                  sort<true>, "Returns or stores the sorted elements of a list, set or sorted set.",
+                  cluster_check(check_sort_in_cluster)},
+                 {"sort_ro", -2, kRead, "@set @sortedset @list @dangerous", key_at(1, use::kRead),
+                  sort<false>, "Returns the sorted elements of a list, set or sorted set.",
+                  cluster_check(check_sort_in_cluster)},
+             });
 }
 
 }  // namespace ashlar::redis::key_commands

@@ -1,5 +1,6 @@
 // ASH.FIND and its relatives: queries over the JSON documents of database 0.
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -57,18 +58,6 @@ constexpr QuerySyntax kDeleteSyntax{
      "count] [LIMIT count] [PLAN plan]"},
     0,
     true};
-
-const QuerySyntax* syntax_of(std::string_view command) {
-  static constexpr std::pair<std::string_view, const QuerySyntax*> kSyntaxes[] = {
-      {"ash.find", &kFindSyntax},         {"ash.explain", &kExplainSyntax},
-      {"ash.count", &kCountSyntax},       {"ash.group", &kGroupSyntax},
-      {"ash.distinct", &kDistinctSyntax}, {"ash.update", &kUpdateSyntax},
-      {"ash.delete", &kDeleteSyntax}};
-  for (const auto& [name, syntax] : kSyntaxes) {
-    if (is_word(command, name)) return syntax;
-  }
-  return nullptr;
-}
 
 using QueryHandler = Status (*)(const Call& call, Query& query);
 
@@ -214,22 +203,64 @@ Status delete_matches(const Call& call, Query& query) {
       call, delete_documents(call.store.transaction(), query.prefix, query.filter, query.query));
 }
 
-CommandSpec query_spec(std::string_view name, uint32_t flags, QueryHandler handler,
-                       std::string_view summary) {
-  const auto run = [handler](Call& call) -> Status {
+// What differs between the declarations of ASH.FIND and its relatives.
+struct QueryCommand {
+  std::string_view name;
+  QueryKind kind;
+  const QuerySyntax* syntax;
+  KeyFlags key_flags;
+  std::string_view acl_categories;
+  QueryHandler handler;
+  std::string_view summary;
+};
+
+constexpr QueryCommand kQueryCommands[] = {
+    {"ash.find", QueryKind::kFind, &kFindSyntax, use::kRead, "@ashlar", find_page,
+     "Returns a page of the documents that match a filter."},
+    {"ash.count", QueryKind::kCount, &kCountSyntax, use::kRead, "@ashlar", count_matches,
+     "Counts the documents that match a filter."},
+    {"ash.explain", QueryKind::kExplain, &kExplainSyntax, use::kRead, "@ashlar", explain,
+     "Runs a query, and returns its plan and costs."},
+    {"ash.group", QueryKind::kGroup, &kGroupSyntax, use::kRead, "@ashlar", group_page,
+     "Groups the matching documents, and returns a page of aggregates."},
+    {"ash.distinct", QueryKind::kDistinct, &kDistinctSyntax, use::kRead, "@ashlar", distinct_page,
+     "Returns a page of the distinct values of a field."},
+    {"ash.update", QueryKind::kUpdate, &kUpdateSyntax, use::kReadUpdate, "@ashlar", update_matches,
+     "Changes the documents that match a filter, all or none."},
+    // It deletes whole keys, so it has the categories of DEL.
+    {"ash.delete", QueryKind::kDelete, &kDeleteSyntax, use::kReadDelete, "@keyspace @ashlar",
+     delete_matches, "Deletes the documents that match a filter, all or none."},
+};
+
+const QueryCommand* find_query_command(Arguments arguments) {
+  for (const QueryCommand& command : kQueryCommands) {
+    if (is_word(arguments[0], command.name)) return &command;
+  }
+  return nullptr;
+}
+
+CommandSpec query_spec(const QueryCommand& command) {
+  const auto run = [handler = command.handler](Call& call) -> Status {
     ASHLAR_TRY_ASSIGN(Query query, parse_query(call.args));
     if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
     return run_query(call, query, [&] { return handler(call, query); });
   };
+  const CommandFlags flags = (command.key_flags == use::kRead ? kRead : kWrite) | kSlow | kFansOut;
+  const KeySpecs keys = keys_with_prefix(first_argument, command.key_flags);
   // parse_query() checks the arity, with an error that states the usage.
-  return {name, -1, flags | kSlow, kNoKeys, run, summary};
+  return {command.name, -1, flags, command.acl_categories, keys, run, command.summary};
 }
 
 }  // namespace
 
+bool is_query(Arguments arguments) {
+  return find_query_command(arguments) != nullptr;
+}
+
 Result<Query> parse_query(Arguments arguments) {
-  const QuerySyntax* const syntax = syntax_of(arguments[0]);
-  if (syntax == nullptr) return syntax_error();
+  const QueryCommand* const command = find_query_command(arguments);
+  if (command == nullptr) return syntax_error();
+  const QuerySyntax* const syntax = command->syntax;
   const std::size_t clauses_at = 3 + syntax->operands;
   if (arguments.size() < (syntax->needs_filter ? clauses_at : 2)) {
     return usage_error(*syntax, "an argument is missing");
@@ -239,8 +270,8 @@ Result<Query> parse_query(Arguments arguments) {
   if (syntax == &kGroupSyntax && clauses.grouping.values.empty()) {
     clauses.grouping.values.push_back(ashlar::count());
   }
-  return Query{std::move(clauses), arguments[1], arguments.size() > 2 ? arguments[2] : "",
-               syntax->operands > 0 ? arguments[3] : ""};
+  return Query{std::move(clauses), command->kind, arguments[1],
+               arguments.size() > 2 ? arguments[2] : "", syntax->operands > 0 ? arguments[3] : ""};
 }
 
 Status run_query(const Call& call, Query& query, const std::function<Status()>& run) {
@@ -286,20 +317,9 @@ Status update_document(Store& store, Key key, const JsonUpdate& update) {
 }
 
 std::vector<CommandSpec> document_specs() {
-  return {
-      query_spec("ash.find", kRead, find_page,
-                 "Returns a page of the documents that match a filter."),
-      query_spec("ash.count", kRead, count_matches, "Counts the documents that match a filter."),
-      query_spec("ash.explain", kRead, explain, "Runs a query, and returns its plan and costs."),
-      query_spec("ash.group", kRead, group_page,
-                 "Groups the matching documents, and returns a page of aggregates."),
-      query_spec("ash.distinct", kRead, distinct_page,
-                 "Returns a page of the distinct values of a field."),
-      query_spec("ash.update", kWrite, update_matches,
-                 "Changes the documents that match a filter, all or none."),
-      query_spec("ash.delete", kWrite, delete_matches,
-                 "Deletes the documents that match a filter, all or none."),
-  };
+  std::vector<CommandSpec> specs;
+  std::ranges::transform(kQueryCommands, std::back_inserter(specs), query_spec);
+  return specs;
 }
 
 }  // namespace ashlar::redis::query_commands

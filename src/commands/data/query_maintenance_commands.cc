@@ -19,8 +19,8 @@ namespace ashlar::redis::query_commands {
 namespace {
 
 constexpr std::chrono::milliseconds kLongestPoll{20};
-constexpr uint32_t kMaintenanceFlags =
-    kSlow | kNoMulti | kNoScript | kNoTransaction | kAdmin | kWholeShard;
+constexpr CommandFlags kMaintenanceFlags =
+    kSlow | kNoMulti | kNoScript | kNoTransaction | kAdmin | kWholeShard | kFansOut;
 
 constexpr Syntax kCreateSyntax{
     kIndex | kNoWait,
@@ -28,6 +28,12 @@ constexpr Syntax kCreateSyntax{
     "[WHERE filter] [COLLATION locale] [NOWAIT]"};
 constexpr Syntax kRebuildSyntax{kNoWait, "ASH.INDEX REBUILD name [NOWAIT]"};
 constexpr Syntax kDropSyntax{0, "ASH.INDEX DROP name"};
+
+std::optional<std::string> prefix_of_index(Arguments arguments) {
+  if (arguments.size() < 3) return std::nullopt;
+  const Result<Clauses> clauses = parse_clauses(arguments.subspan(3), kCreateSyntax);
+  return clauses.ok() ? std::optional(clauses->index.prefix) : std::nullopt;
+}
 
 // True once queries use the index.
 Result<bool> is_built(const Database& database, std::string_view name) {
@@ -190,17 +196,18 @@ std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database) {
     return [database, handler](Call& call) { return handler(call, database(call)); };
   };
   return {
-      {"ash.index|create", -2, kMaintenanceFlags | kCommitsAside, kNoKeys,
-       on_database(create_index), "Creates an index over fields of documents."},
-      {"ash.index|rebuild", -2, kMaintenanceFlags | kCommitsAside, kNoKeys,
-       on_database(rebuild_index), "Builds an index again."},
-      {"ash.index|drop", -2, kMaintenanceFlags | kCommitsAside, kNoKeys, on_database(drop_index),
-       "Removes an index."},
-      {"ash.index|list", 2, kSlow | kWholeShard, kNoKeys, on_database(list_indexes),
-       "Returns the definition and state of each index."},
-      {"ash.verify", 1, kMaintenanceFlags, kNoKeys, on_database(verify),
+      {"ash.index|create", -2, kMaintenanceFlags | kCommitsAside, "@ashlar",
+       keys_with_prefix(prefix_of_index, use::kReadUpdate), on_database(create_index),
+       "Creates an index over fields of documents."},
+      {"ash.index|rebuild", -2, kMaintenanceFlags | kCommitsAside, "@ashlar",
+       all_keys(use::kReadUpdate), on_database(rebuild_index), "Builds an index again."},
+      {"ash.index|drop", -2, kMaintenanceFlags | kCommitsAside, "@ashlar",
+       all_keys(use::kReadUpdate), on_database(drop_index), "Removes an index."},
+      {"ash.index|list", 2, kSlow | kWholeShard | kFansOut, "@read @ashlar", kNoKeys,
+       on_database(list_indexes), "Returns the definition and state of each index."},
+      {"ash.verify", 1, kMaintenanceFlags, "@ashlar", all_keys(use::kRead), on_database(verify),
        "Checks every file, index and collection, and returns the problems found."},
-      {"ash.compact", 1, kMaintenanceFlags, kNoKeys, on_database(compact),
+      {"ash.compact", 1, kMaintenanceFlags, "@ashlar", kNoKeys, on_database(compact),
        "Compacts the whole database."},
   };
 }

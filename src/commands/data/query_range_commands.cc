@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/key_prefix.h"
+#include "base/limits.h"
 #include "commands/data/query_commands.h"
 #include "commands/data/query_page.h"
 #include "commands/data/query_steps.h"
@@ -75,6 +76,18 @@ Status scan_collections(const Call& call, const RangeQuery& range,
   return {};
 }
 
+// The longest prefix that all keys in [from, to) have. An empty `to` means no end.
+std::optional<std::string> prefix_of_range(Arguments arguments) {
+  if (arguments.size() < 3) return std::nullopt;
+  const std::string_view from = arguments[1].substr(0, kMaximumKeyBytes);
+  const std::string_view to = arguments[2];
+  std::size_t length = common_prefix_bytes(from, to, from.size());
+  if (length < from.size() && end_of_prefix(from.substr(0, length + 1)) == to) {
+    length = from.find_first_not_of('\xff', length + 1);
+  }
+  return std::string(from.substr(0, length));
+}
+
 Status delete_range(Call& call) {
   ASHLAR_TRY(check_range(call.args[1], call.args[2]));
   ASHLAR_TRY(flush_names(call.store, call.database, call.args[1], call.args[2]));
@@ -101,7 +114,8 @@ Result<RangeQuery> parse_range(Arguments arguments) {
   if (is_word(arguments[0], "ash.prefix")) {
     if (arguments.size() < 2) return usage_error(kPrefixSyntax, "the prefix is missing");
     ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(arguments.subspan(2), kPrefixSyntax));
-    return RangeQuery{std::move(clauses), std::string(arguments[1]), end_of_prefix(arguments[1])};
+    return RangeQuery{std::move(clauses), std::string(arguments[1]), end_of_prefix(arguments[1]),
+                      true};
   }
   if (arguments.size() < 3) return usage_error(kRangeSyntax, "a bound is missing");
   ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(arguments.subspan(3), kRangeSyntax));
@@ -138,11 +152,15 @@ Status scan_range(const Call& call, const RangeQuery& range, const VisitString& 
 // checked by the handlers, whose errors state the usage.
 std::vector<CommandSpec> range_specs() {
   return {
-      {"ash.range", -1, kRead | kSlow, kNoKeys, reply_range,
+      {"ash.range", -1, kRead | kSlow | kFansOut, "@ashlar",
+       keys_with_prefix(prefix_of_range, use::kRead), reply_range,
        "Returns a page of the strings from one key up to another, in key order."},
-      {"ash.prefix", -1, kRead | kSlow, kNoKeys, reply_range,
+      {"ash.prefix", -1, kRead | kSlow | kFansOut, "@ashlar",
+       keys_with_prefix(first_argument, use::kRead), reply_range,
        "Returns a page of the strings whose keys have a prefix, in key order."},
-      {"ash.delrange", 3, kWrite | kSlow, kNoKeys, delete_range,
+      // It can empty the database, so it has the categories of FLUSHDB.
+      {"ash.delrange", 3, kWrite | kSlow | kFansOut, "@keyspace @dangerous @ashlar",
+       keys_with_prefix(prefix_of_range, use::kRemove), delete_range,
        "Deletes the keys of all types from one key up to another."},
   };
 }

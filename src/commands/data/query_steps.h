@@ -18,6 +18,7 @@ namespace ashlar::redis::query_commands {
 struct RangeQuery : Clauses {
   std::string from;
   std::string to;  // empty: no end
+  bool is_prefix = false;
 };
 
 // `arguments` is a whole ASH.RANGE or ASH.PREFIX.
@@ -34,12 +35,25 @@ std::string range_token(const RangeQuery& range, std::string_view key);
 inline constexpr char kGroupToken = 'g';
 inline constexpr char kDistinctToken = 'd';
 
+enum class QueryKind : unsigned char {
+  kFind,
+  kExplain,
+  kCount,
+  kGroup,
+  kDistinct,
+  kUpdate,
+  kDelete
+};
+
 struct Query : Clauses {
+  QueryKind kind = QueryKind::kFind;
   std::string_view prefix;
   std::string_view filter;
   std::string_view operand;  // the field of ASH.DISTINCT, or the update
 };
 
+// Whether parse_query() knows the command.
+bool is_query(Arguments arguments);
 // `arguments` is a whole ASH.FIND or one of its relatives, and must outlive the result.
 Result<Query> parse_query(Arguments arguments);
 // Calls `run` while the query's progress spends from the call's allowance.

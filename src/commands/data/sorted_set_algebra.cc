@@ -200,17 +200,23 @@ Status zintercard(Call& call) {
 
 std::vector<CommandSpec> algebra_specs() {
   using enum Operation;
-  constexpr KeyPositions kCounted{.count_at = 1};
-  constexpr KeyPositions kTargetAndCounted{1, 1, 1, 2};
   return {
-      {"zunion", -3, kRead, kCounted, list_formula<kUnion>, "Lists a union."},
-      {"zinter", -3, kRead, kCounted, list_formula<kIntersection>, "Lists an intersection."},
-      {"zdiff", -3, kRead, kCounted, list_formula<kDifference>, "Lists a difference."},
-      {"zintercard", -3, kRead, kCounted, zintercard, "Counts an intersection's members."},
-      {"zunionstore", -4, kWrite, kTargetAndCounted, store_formula<kUnion>, "Stores a union."},
-      {"zinterstore", -4, kWrite, kTargetAndCounted, store_formula<kIntersection>,
+      {"zunion", -3, kRead, "@sortedset", keys_counted_at(1, use::kRead), list_formula<kUnion>,
+       "Lists a union."},
+      {"zinter", -3, kRead, "@sortedset", keys_counted_at(1, use::kRead),
+       list_formula<kIntersection>, "Lists an intersection."},
+      {"zdiff", -3, kRead, "@sortedset", keys_counted_at(1, use::kRead), list_formula<kDifference>,
+       "Lists a difference."},
+      {"zintercard", -3, kRead, "@sortedset", keys_counted_at(1, use::kRead), zintercard,
+       "Counts an intersection's members."},
+      {"zunionstore", -4, kWrite, "@sortedset",
+       key_at(1, use::kOverwrite) + keys_counted_at(2, use::kRead), store_formula<kUnion>,
+       "Stores a union."},
+      {"zinterstore", -4, kWrite, "@sortedset",
+       key_at(1, use::kOverwrite) + keys_counted_at(2, use::kRead), store_formula<kIntersection>,
        "Stores an intersection."},
-      {"zdiffstore", -4, kWrite, kTargetAndCounted, store_formula<kDifference>,
+      {"zdiffstore", -4, kWrite, "@sortedset",
+       key_at(1, use::kOverwrite) + keys_counted_at(2, use::kRead), store_formula<kDifference>,
        "Stores a difference."},
   };
 }

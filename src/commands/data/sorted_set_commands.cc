@@ -206,16 +206,26 @@ Status zscan(Call& call) {
 
 std::vector<CommandSpec> member_specs() {
   return {
-      {"zadd", -4, kWrite, kFirstKey, zadd, "Adds members, or changes their scores."},
-      {"zincrby", 4, kWrite, kFirstKey, zincrby, "Adds a number to a member's score."},
-      {"zrem", -3, kWrite, kFirstKey, zrem, "Removes members by name."},
-      {"zcard", 2, kRead, kFirstKey, zcard, "Counts the members."},
-      {"zscore", 3, kRead, kFirstKey, zscore, "Reads a member's score."},
-      {"zmscore", -3, kRead, kFirstKey, zmscore, "Reads the scores of several members."},
-      {"zrank", 3, kRead, kFirstKey, zrank<false>, "Counts the members before a member."},
-      {"zrevrank", 3, kRead, kFirstKey, zrank<true>, "Counts the members after a member."},
-      {"zrandmember", -2, kRead, kFirstKey, zrandmember, "Picks members at random."},
-      {"zscan", -3, kRead, kFirstKey, zscan, "Lists members and scores page by page."},
+      {"zadd", -4, kWrite, "@sortedset @fast", key_at(1, use::kUpdate), zadd,
+       "Adds members, or changes their scores."},
+      {"zincrby", 4, kWrite, "@sortedset @fast", key_at(1, use::kReadUpdate), zincrby,
+       "Adds a number to a member's score."},
+      {"zrem", -3, kWrite, "@sortedset @fast", key_at(1, use::kDelete), zrem,
+       "Removes members by name."},
+      {"zcard", 2, kRead, "@sortedset @fast", key_at(1, use::kInspect), zcard,
+       "Counts the members."},
+      {"zscore", 3, kRead, "@sortedset @fast", key_at(1, use::kRead), zscore,
+       "Reads a member's score."},
+      {"zmscore", -3, kRead, "@sortedset @fast", key_at(1, use::kRead), zmscore,
+       "Reads the scores of several members."},
+      {"zrank", 3, kRead, "@sortedset @fast", key_at(1, use::kRead), zrank<false>,
+       "Counts the members before a member."},
+      {"zrevrank", 3, kRead, "@sortedset @fast", key_at(1, use::kRead), zrank<true>,
+       "Counts the members after a member."},
+      {"zrandmember", -2, kRead | kNondeterministic, "@sortedset", key_at(1, use::kRead),
+       zrandmember, "Picks members at random."},
+      {"zscan", -3, kRead | kNondeterministic, "@sortedset", key_at(1, use::kRead), zscan,
+       "Lists members and scores page by page."},
   };
 }
 

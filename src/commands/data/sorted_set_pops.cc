@@ -113,18 +113,20 @@ Status bzmpop(Call& call) {
 }  // namespace
 
 std::vector<CommandSpec> pop_specs() {
-  constexpr KeyPositions kAllButLast{1, -2, 1};
-  constexpr KeyPositions kCounted{.count_at = 1};
-  constexpr KeyPositions kCountedAfterTimeout{.count_at = 2};
   return {
-      {"zpopmin", -2, kWrite, kFirstKey, zpop<false>, "Takes out the lowest members."},
-      {"zpopmax", -2, kWrite, kFirstKey, zpop<true>, "Takes out the highest members."},
-      {"zmpop", -4, kWrite, kCounted, zmpop, "Takes members from the first set that has any."},
-      {"bzpopmin", -3, kWrite | kBlocking, kAllButLast, bzpop<false>,
+      {"zpopmin", -2, kWrite, "@sortedset @fast", key_at(1, use::kReadDelete), zpop<false>,
+       "Takes out the lowest members."},
+      {"zpopmax", -2, kWrite, "@sortedset @fast", key_at(1, use::kReadDelete), zpop<true>,
+       "Takes out the highest members."},
+      {"zmpop", -4, kWrite, "@sortedset", keys_counted_at(1, use::kReadDelete), zmpop,
+       "Takes members from the first set that has any."},
+      {"bzpopmin", -3, kWrite | kBlocking | kNoScript, "@sortedset @fast",
+       key_range(1, -2, use::kReadDelete), bzpop<false>,
        "Takes out the lowest member, or waits for one."},
-      {"bzpopmax", -3, kWrite | kBlocking, kAllButLast, bzpop<true>,
+      {"bzpopmax", -3, kWrite | kBlocking | kNoScript, "@sortedset @fast",
+       key_range(1, -2, use::kReadDelete), bzpop<true>,
        "Takes out the highest member, or waits for one."},
-      {"bzmpop", -5, kWrite | kBlocking, kCountedAfterTimeout, bzmpop,
+      {"bzmpop", -5, kWrite | kBlocking, "@sortedset", keys_counted_at(2, use::kReadDelete), bzmpop,
        "Takes members from the first set that has any, or waits for some."},
   };
 }

@@ -326,12 +326,17 @@ Status refuse_reading_option(Arguments rest) {
                        " option is only supported by XREADGROUP. You called XREAD instead.");
 }
 
-Result<Reading> reading_arguments(Arguments rest) {
+Result<Reading> reading_arguments(const Call& call) {
+  Arguments rest = call.args.subspan(1);
   Reading reading;
   for (; rest.size() >= 2; rest = rest.subspan(2)) {
     if (is_word(rest[0], "count")) {
       ASHLAR_TRY_ASSIGN(reading.count, integer_argument(rest[1]));
     } else if (is_word(rest[0], "block")) {
+      if (call.is_in_script) {
+        return command_error("ERR " + std::string(call.command.name) +
+                             " command is not allowed with BLOCK option from scripts");
+      }
       ASHLAR_TRY_ASSIGN(reading.timeout_ms, timeout_in_milliseconds(rest[1]));
     } else {
       break;
@@ -378,7 +383,7 @@ Result<bool> reply_news(Call& call, std::string_view name, Stream& stream, Strea
 }
 
 Status xread(Call& call) {
-  ASHLAR_TRY_ASSIGN(const Reading reading, reading_arguments(call.args.subspan(1)));
+  ASHLAR_TRY_ASSIGN(const Reading reading, reading_arguments(call));
   const std::string_view memo = call.wait != nullptr ? std::string_view(call.wait->memo) : "";
   const uint64_t usual = call.wait != nullptr && call.wait->ready_key ? kDefaultWokenCount : kAll;
   const uint64_t count = reading.count > 0 ? static_cast<uint64_t>(reading.count) : usual;
@@ -478,27 +483,40 @@ Status refuse_groups(Call& /*call*/) {
 }
 
 void add_to(CommandTable* table) {
-  constexpr KeyPositions kThirdWord{2, 2, 1};
-  constexpr KeyPositions kStreams{.keyword = "streams"};
-  constexpr std::string_view kUnsupported = "Not supported: there are no consumer groups.";
   table->add(
       "stream",
       {
-          {"xadd", -5, kWrite, kFirstKey, xadd, "Appends an entry."},
-          {"xtrim", -4, kWrite, kFirstKey, xtrim, "Removes the oldest entries."},
-          {"xdel", -3, kWrite, kFirstKey, xdel, "Removes entries by id."},
-          {"xsetid", -3, kWrite, kFirstKey, xsetid, "Sets the last id and the counters."},
-          {"xlen", 2, kRead, kFirstKey, xlen, "Counts the entries."},
-          {"xrange", -4, kRead, kFirstKey, xrange<false>, "Reads the entries between two ids."},
-          {"xrevrange", -4, kRead, kFirstKey, xrange<true>, "XRANGE, newest entry first."},
-          {"xread", -4, kRead | kBlocking, kStreams, xread, "Reads or waits for newer entries."},
-          {"xinfo|stream", -3, kRead, kThirdWord, xinfo_stream, "Describes a stream."},
-          {"xinfo|groups", 3, kRead, kThirdWord, xinfo_groups, "Answers an empty array."},
-          {"xinfo|consumers", 4, 0, kNoKeys, refuse_groups, kUnsupported},
+          {"xadd", -5, kWrite | kNondeterministic, "@stream @fast", key_at(1, use::kUpdate), xadd,
+           "Appends an entry."},
+          {"xtrim", -4, kWrite | kNondeterministic, "@stream", key_at(1, use::kDelete), xtrim,
+           "Removes the oldest entries."},
+          {"xdel", -3, kWrite, "@stream @fast", key_at(1, use::kDelete), xdel,
+           "Removes entries by id."},
+          {"xsetid", -3, kWrite, "@stream @fast", key_at(1, use::kUpdate), xsetid,
+           "Sets the last id and the counters."},
+          {"xlen", 2, kRead, "@stream @fast", key_at(1, use::kInspect), xlen,
+           "Counts the entries."},
+          {"xrange", -4, kRead, "@stream", key_at(1, use::kRead), xrange<false>,
+           "Reads the entries between two ids."},
+          {"xrevrange", -4, kRead, "@stream", key_at(1, use::kRead), xrange<true>,
+           "XRANGE, newest entry first."},
+          {"xread", -4, kRead | kBlocking | kBlocksByOption, "@stream",
+           keys_after("streams", 1, use::kRead), xread, "Reads or waits for newer entries."},
+          {"xinfo|stream", -3, kRead, "@stream", key_at(2, use::kRead), xinfo_stream,
+           "Describes a stream."},
+          {"xinfo|groups", 3, kRead, "@stream", key_at(2, use::kRead), xinfo_groups,
+           "Answers an empty array."},
+          {"xinfo|consumers", 4, kUnsupported | kNondeterministic, "@read @stream", kNoKeys,
+           refuse_groups},
+          {"xgroup", -2, kUnsupported, "", kNoKeys, refuse_groups},
+          {"xreadgroup", -2, kUnsupported, "@write @stream @blocking", kNoKeys, refuse_groups},
+          {"xack", -2, kUnsupported, "@write @stream @fast", kNoKeys, refuse_groups},
+          {"xpending", -2, kUnsupported, "@read @stream", kNoKeys, refuse_groups},
+          {"xclaim", -2, kUnsupported, "@write @stream @fast", kNoKeys, refuse_groups},
+          {"xautoclaim", -2, kUnsupported, "@write @stream @fast", kNoKeys, refuse_groups},
       });
-  for (const char* name : {"xgroup", "xreadgroup", "xack", "xpending", "xclaim", "xautoclaim"}) {
-    table->add("stream", {{name, -2, 0, kNoKeys, refuse_groups, kUnsupported}});
-  }
+  table->reserve(
+      "xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|setid");
 }
 
 }  // namespace

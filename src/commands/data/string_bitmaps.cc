@@ -189,15 +189,19 @@ Status bitop(Call& call) {
 }  // namespace
 
 void add_bitmap_commands(CommandTable* table) {
-  table->add(
-      "bitmap",
-      {
-          {"getbit", 3, kRead, kFirstKey, getbit, "Returns one bit of a string."},
-          {"setbit", 4, kWrite, kFirstKey, setbit, "Changes one bit of a string."},
-          {"bitcount", -2, kRead, kFirstKey, bitcount, "Counts the 1 bits of a string."},
-          {"bitpos", -3, kRead, kFirstKey, bitpos, "Finds the first 0 or 1 bit of a string."},
-          {"bitop", -4, kWrite, {2, -1, 1}, bitop, "Stores the bitwise combination of strings."},
-      });
+  table->add("bitmap", {
+                           {"getbit", 3, kRead, "@bitmap @fast", key_at(1, use::kRead), getbit,
+                            "Returns one bit of a string."},
+                           {"setbit", 4, kWrite, "@bitmap", key_at(1, use::kReadUpdate), setbit,
+                            "Changes one bit of a string."},
+                           {"bitcount", -2, kRead, "@bitmap", key_at(1, use::kRead), bitcount,
+                            "Counts the 1 bits of a string."},
+                           {"bitpos", -3, kRead, "@bitmap", key_at(1, use::kRead), bitpos,
+                            "Finds the first 0 or 1 bit of a string."},
+                           {"bitop", -4, kWrite, "@bitmap",
+                            key_at(2, use::kOverwrite) + key_range(3, -1, use::kRead), bitop,
+                            "Stores the bitwise combination of strings."},
+                       });
 }
 
 }  // namespace ashlar::redis::string_commands

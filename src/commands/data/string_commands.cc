@@ -271,35 +271,60 @@ Status incrbyfloat(Call& call) {
   return call.store.put_string(call.key(1), text, object->expires_at_ms);
 }
 
+// SET with GET also reads. The value of another option that is spelled "get" is an error anyway.
+KeyFlags key_flags_of_set(Arguments args) {
+  for (std::size_t i = 3; i < args.size(); ++i) {
+    if (is_word(args[i], "get")) return use::kReadUpdate;
+  }
+  return use::kOverwrite;
+}
+
 std::vector<CommandSpec> specs() {
-  constexpr KeyPositions kPairs{1, -1, 2};
   return {
-      {"get", 2, kRead, kFirstKey, get, "Returns a string."},
-      {"mget", -2, kRead, kAllKeys, mget, "Returns several strings."},
-      {"strlen", 2, kRead, kFirstKey, length, "Returns the length of a string."},
-      {"getrange", 4, kRead, kFirstKey, getrange, "Returns part of a string."},
-      {"substr", 4, kRead, kFirstKey, getrange, "Returns part of a string."},
-      {"lcs", -3, kRead, kTwoKeys, lcs, "Finds the longest common subsequence of two strings."},
-      {"set", -3, kWrite, kFirstKey, set, "Stores a string, replacing a value of any type."},
-      {"setnx", 3, kWrite, kFirstKey, setnx, "Stores a string if the key is absent."},
-      {"setex", 4, kWrite, kFirstKey, setex<kSecondsFromNow>,
+      {"get", 2, kRead, "@string @fast", key_at(1, use::kRead), get, "Returns a string."},
+      {"mget", -2, kRead, "@string @fast", key_range(1, -1, use::kRead), mget,
+       "Returns several strings.", cluster_tips(RequestPolicy::kMultiShard)},
+      {"strlen", 2, kRead, "@string @fast", key_at(1, use::kInspect), length,
+       "Returns the length of a string."},
+      {"getrange", 4, kRead, "@string", key_at(1, use::kRead), getrange,
+       "Returns part of a string."},
+      {"substr", 4, kRead, "@string", key_at(1, use::kRead), getrange, "Returns part of a string."},
+      {"lcs", -3, kRead, "@string", key_range(1, 2, use::kRead), lcs,
+       "Finds the longest common subsequence of two strings."},
+      {"set", -3, kWrite | kBlindWrite, "@string", key_at(1, use::kReadUpdate, key_flags_of_set),
+       set, "Stores a string, replacing a value of any type."},
+      {"setnx", 3, kWrite, "@string @fast", key_at(1, use::kCreate), setnx,
+       "Stores a string if the key is absent."},
+      {"setex", 4, kWrite, "@string", key_at(1, use::kOverwrite), setex<kSecondsFromNow>,
        "Stores a string with a TTL in seconds."},
-      {"psetex", 4, kWrite, kFirstKey, setex<kMillisecondsFromNow>,
+      {"psetex", 4, kWrite, "@string", key_at(1, use::kOverwrite), setex<kMillisecondsFromNow>,
        "Stores a string with a TTL in milliseconds."},
-      {"getset", 3, kWrite, kFirstKey, getset, "Stores a string and returns the old one."},
-      {"getdel", 2, kWrite, kFirstKey, getdel, "Returns a string and deletes it."},
-      {"getex", -2, kWrite, kFirstKey, getex, "Returns a string and changes its expiry time."},
-      {"mset", -3, kWrite, kPairs, mset, "Stores several strings atomically."},
-      {"msetnx", -3, kWrite, kPairs, msetnx, "Stores several strings if all keys are absent."},
-      {"append", 3, kWrite, kFirstKey, append, "Appends bytes to a string."},
-      {"setrange", 4, kWrite, kFirstKey, setrange, "Overwrites part of a string."},
-      {"incr", 2, kWrite, kFirstKey, [](Call& call) { return add(call, 1); },
-       "Adds 1 to an integer."},
-      {"decr", 2, kWrite, kFirstKey, [](Call& call) { return add(call, -1); },
-       "Subtracts 1 from an integer."},
-      {"incrby", 3, kWrite, kFirstKey, incrby, "Adds to an integer."},
-      {"decrby", 3, kWrite, kFirstKey, decrby, "Subtracts from an integer."},
-      {"incrbyfloat", 3, kWrite, kFirstKey, incrbyfloat, "Adds to a floating-point number."},
+      {"getset", 3, kWrite, "@string @fast", key_at(1, use::kReadUpdate), getset,
+       "Stores a string and returns the old one."},
+      {"getdel", 2, kWrite, "@string @fast", key_at(1, use::kReadDelete), getdel,
+       "Returns a string and deletes it."},
+      {"getex", -2, kWrite, "@string @fast", key_at(1, use::kReadUpdate), getex,
+       "Returns a string and changes its expiry time."},
+      {"mset", -3, kWrite, "@string", key_range(1, -1, use::kOverwrite, 2), mset,
+       "Stores several strings atomically.",
+       cluster_tips(RequestPolicy::kMultiShard, ResponsePolicy::kAllSucceeded)},
+      // It has no tips, because a client that split it by slot would break its condition.
+      {"msetnx", -3, kWrite, "@string", key_range(1, -1, use::kCreate, 2), msetnx,
+       "Stores several strings if all keys are absent."},
+      {"append", 3, kWrite, "@string @fast", key_at(1, use::kInsert), append,
+       "Appends bytes to a string."},
+      {"setrange", 4, kWrite, "@string", key_at(1, use::kUpdate), setrange,
+       "Overwrites part of a string."},
+      {"incr", 2, kWrite, "@string @fast", key_at(1, use::kReadUpdate),
+       [](Call& call) { return add(call, 1); }, "Adds 1 to an integer."},
+      {"decr", 2, kWrite, "@string @fast", key_at(1, use::kReadUpdate),
+       [](Call& call) { return add(call, -1); }, "Subtracts 1 from an integer."},
+      {"incrby", 3, kWrite, "@string @fast", key_at(1, use::kReadUpdate), incrby,
+       "Adds to an integer."},
+      {"decrby", 3, kWrite, "@string @fast", key_at(1, use::kReadUpdate), decrby,
+       "Subtracts from an integer."},
+      {"incrbyfloat", 3, kWrite, "@string @fast", key_at(1, use::kReadUpdate), incrbyfloat,
+       "Adds to a floating-point number."},
   };
 }
 

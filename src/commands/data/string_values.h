@@ -7,6 +7,7 @@
 #include <string>
 
 #include "commands/core/call.h"
+#include "commands/core/command_table.h"
 
 namespace ashlar::redis::string_commands {
 

@@ -37,14 +37,6 @@ void replace_number_by_text(lua_State* lua, int index) {
   lua_replace(lua, index);
 }
 
-// Of XREAD, whose options all have one value.
-bool has_block_option(Arguments arguments) {
-  for (std::size_t i = 1; i + 1 < arguments.size() && !is_word(arguments[i], "streams"); i += 2) {
-    if (is_word(arguments[i], "block")) return true;
-  }
-  return false;
-}
-
 // Fills run->arguments with views of the values on the stack. Returns an error text or null.
 const char* collect_arguments(lua_State* lua, ScriptRun* run) {
   const int count = lua_gettop(lua);
@@ -60,28 +52,18 @@ const char* collect_arguments(lua_State* lua, ScriptRun* run) {
   return nullptr;
 }
 
-// Redis 7.0 refuses the blocking commands, except these, which return at once.
-bool is_refused_for_blocking(const Command& command) {
-  return command.has(kBlocking) && command.name != "blmpop" && command.name != "bzmpop" &&
-         command.name != "xread";
-}
-
 // Why the script may not call the command, or null.
 const char* refusal_of(const Command* command, const ScriptRun& run) {
   if (command == nullptr) return "ERR Unknown Redis command called from script";
   if (!command->accepts_count(run.arguments.size())) {
     return "ERR Wrong number of args calling Redis command from script";
   }
-  if (command->has(kNoScript | kNoMulti | kLoopThread | kOwnCommit) ||
-      is_refused_for_blocking(*command) ||
+  if (command->has(kNoScript) ||
       (command->has(kNoTransaction) && run.call.session.transaction != nullptr)) {
     return "ERR This Redis command is not allowed from script";
   }
-  if (run.is_read_only && (command->has(kWrite) || command->name.ends_with("publish"))) {
+  if (run.is_read_only && command->has(kWrite | kPublishes)) {
     return "ERR Write commands are not allowed from read-only scripts.";
-  }
-  if (command->name == "xread" && has_block_option(run.arguments)) {
-    return "ERR xread command is not allowed with BLOCK option from scripts";
   }
   return nullptr;
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "commands/core/call.h"
+#include "commands/core/command_table.h"
 #include "commands/script/script.h"
 #include "commands/script/script_commands.h"
 

@@ -131,8 +131,6 @@ Status refuse_debugger(Call& /*call*/) {
   return command_error("ERR the Lua debugger is not supported");
 }
 
-constexpr KeyPositions kCountedKeys{.count_at = 2};
-
 void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scripting) {
   const auto bound = [&scripting](Status (*handler)(Scripting&, Call&)) -> Handler {
     return [scripting, handler](Call& call) {
@@ -141,39 +139,50 @@ void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scriptin
       return handler(*scripting, call);
     };
   };
-  constexpr uint32_t kUsesLua = kWriterThread | kNoScript;
+  constexpr CommandFlags kUsesLua = kWriterThread | kNoScript;
   table->add(
       "scripting",
-      {{"eval", -3, kUsesLua | kWrite | kScript, kCountedKeys, bound(eval), "Runs a Lua script."},
-       {"evalsha", -3, kUsesLua | kWrite | kScript, kCountedKeys, bound(evalsha),
-        "Runs a cached script by its SHA-1."},
-       {"eval_ro", -3, kUsesLua | kRead, kCountedKeys, bound(eval),
-        "Runs a Lua script that may not write."},
-       {"evalsha_ro", -3, kUsesLua | kRead, kCountedKeys, bound(evalsha),
-        "Runs a cached script that may not write."},
-       {"script|load", 3, kUsesLua, kNoKeys, bound(script_load),
-        "Caches a script and returns its SHA-1."},
-       {"script|exists", -3, kNoScript, kNoKeys, bound(script_exists),
-        "Tells which of the scripts are cached."},
-       {"script|flush", -2, kUsesLua, kNoKeys, bound(script_flush), "Empties the script cache."},
-       {"script|kill", 2, kNoScript, kNoKeys, bound(script_kill),
-        "Stops the running script and undoes its writes."},
-       {"script|debug", 3, kNoScript, kNoKeys, refuse_debugger, "Not supported."}});
+      {{"eval", -3, kUsesLua | kWrite | kScript, "@scripting", keys_counted_at(2, use::kReadUpdate),
+        bound(eval), "Runs a Lua script."},
+       {"evalsha", -3, kUsesLua | kWrite | kScript, "@scripting",
+        keys_counted_at(2, use::kReadUpdate), bound(evalsha), "Runs a cached script by its SHA-1."},
+       {"eval_ro", -3, kUsesLua | kRead | kScript, "@scripting", keys_counted_at(2, use::kRead),
+        bound(eval), "Runs a Lua script that may not write."},
+       {"evalsha_ro", -3, kUsesLua | kRead | kScript, "@scripting", keys_counted_at(2, use::kRead),
+        bound(evalsha), "Runs a cached script that may not write."},
+       {"script|load", 3, kUsesLua | kBroadcasts, "@scripting", kNoKeys, bound(script_load),
+        "Caches a script and returns its SHA-1.",
+        cluster_tips(RequestPolicy::kAllNodes, ResponsePolicy::kAllSucceeded)},
+       {"script|exists", -3, kNoScript, "@scripting", kNoKeys, bound(script_exists),
+        "Tells which of the scripts are cached.",
+        cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kLogicalAnd)},
+       {"script|flush", -2, kUsesLua | kBroadcasts, "@scripting", kNoKeys, bound(script_flush),
+        "Empties the script cache.",
+        cluster_tips(RequestPolicy::kAllNodes, ResponsePolicy::kAllSucceeded)},
+       {"script|kill", 2, kNoScript, "@scripting", kNoKeys, bound(script_kill),
+        "Stops the running script and undoes its writes.",
+        cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kOneSucceeded)},
+       {"script|debug", 3, kNoScript | kUnsupported, "@scripting", kNoKeys, refuse_debugger}});
 }
 
 void add_functions(CommandTable* table) {
-  table->add("scripting",
-             {{"function|flush", -2, kNoScript, kNoKeys, function_flush,
-               "Does nothing, as there are no functions."},
-              {"function|list", -2, kNoScript, kNoKeys, function_list, "Returns an empty list."}});
-  for (const std::string_view name : {"function|load", "function|delete", "function|dump",
-                                      "function|restore", "function|kill", "function|stats"}) {
-    table->add("scripting", {{name, -2, kNoScript, kNoKeys, refuse_functions, "Not supported."}});
-  }
-  for (const std::string_view name : {"fcall", "fcall_ro"}) {
-    table->add("scripting",
-               {{name, -3, kNoScript, kCountedKeys, refuse_functions, "Not supported."}});
-  }
+  table->add("scripting", {{"function|flush", -2, kNoScript, "@write @scripting", kNoKeys,
+                            function_flush, "Does nothing, as there are no functions.",
+                            cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded)},
+                           {"function|list", -2, kNoScript | kUnordered, "@scripting", kNoKeys,
+                            function_list, "Returns an empty list."}});
+  constexpr CommandFlags kRefused = kUnsupported | kNoScript;
+  table->add(
+      "scripting",
+      {{"function|load", -2, kRefused, "@write @scripting", kNoKeys, refuse_functions},
+       {"function|delete", -2, kRefused, "@write @scripting", kNoKeys, refuse_functions},
+       {"function|restore", -2, kRefused, "@write @scripting", kNoKeys, refuse_functions},
+       {"function|dump", -2, kRefused, "@scripting", kNoKeys, refuse_functions},
+       {"function|kill", -2, kRefused, "@scripting", kNoKeys, refuse_functions},
+       {"function|stats", -2, kRefused, "@scripting", kNoKeys, refuse_functions},
+       {"fcall", -3, kRefused, "@scripting", keys_counted_at(2, use::kReadUpdate),
+        refuse_functions},
+       {"fcall_ro", -3, kRefused, "@scripting", keys_counted_at(2, use::kRead), refuse_functions}});
 }
 
 }  // namespace

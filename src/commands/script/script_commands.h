@@ -7,7 +7,7 @@
 #include <functional>
 #include <string_view>
 
-#include "commands/core/command.h"
+#include "commands/core/command_table.h"
 
 namespace ashlar::redis {
 

@@ -66,29 +66,28 @@ bool is_part_of(std::string_view name, std::string_view command) {
          (name.size() == command.size() || name[command.size()] == '|');
 }
 
-void permit(const CatalogueEntry& entry, bool is_permitted, Selector* selector) {
+void permit(const Command& entry, bool is_permitted, Selector* selector) {
   selector->commands[entry.index] = is_permitted;
   std::erase_if(selector->first_arguments,
                 [&](const auto& first) { return first.first == entry.index; });
 }
 
-Status permit_first_argument(std::string_view name, Selector* selector) {
+Status permit_first_argument(const CommandTable& table, std::string_view name, Selector* selector) {
   const std::size_t bar = name.rfind('|');
   const std::string_view command = name.substr(0, bar);
-  const CatalogueEntry* const entry = find_in_catalogue(command);
+  const Command* const entry = table.find(command);
   if (bar == std::string_view::npos || entry == nullptr) return unknown_name();
   if (command.find('|') != std::string_view::npos) {
     return Status::invalid_argument("Allowing first-arg of a subcommand is not supported");
   }
   if (bar + 1 == name.size()) return bad_rule();
-  // Every command with subcommands has this one.
-  if (find_in_catalogue(std::string(command) + "|help") != nullptr) return unknown_name();
+  if (!entry->subcommands.empty()) return unknown_name();
   selector->first_arguments.emplace_back(entry->index, name.substr(bar + 1));
   return {};
 }
 
 // `rule` is in lower case, and begins with "+" or "-".
-Status add_command_rule(const std::string& rule, Selector* selector) {
+Status add_command_rule(const CommandTable& table, const std::string& rule, Selector* selector) {
   const bool adds = rule[0] == '+';
   const std::string_view name = std::string_view(rule).substr(1);
   if (name == "@all") {
@@ -98,14 +97,14 @@ Status add_command_rule(const std::string& rule, Selector* selector) {
     return {};
   }
   const Categories category = name.starts_with('@') ? find_category(name.substr(1)).value_or(0) : 0;
-  if (category != 0 || find_in_catalogue(name) != nullptr) {
-    for (const CatalogueEntry& entry : command_catalogue()) {
+  if (category != 0 || table.find(name) != nullptr) {
+    for (const Command& entry : table.all()) {
       if ((entry.categories & category) != 0 || is_part_of(entry.name, name)) {
         permit(entry, adds, selector);
       }
     }
   } else {
-    ASHLAR_TRY(adds ? permit_first_argument(name, selector) : unknown_name());
+    ASHLAR_TRY(adds ? permit_first_argument(table, name, selector) : unknown_name());
   }
   // These earlier rules have no effect any more.
   std::erase_if(selector->command_rules,
@@ -114,7 +113,7 @@ Status add_command_rule(const std::string& rule, Selector* selector) {
   return {};
 }
 
-Status apply_to_selector(std::string_view rule, Selector* selector) {
+Status apply_to_selector(const CommandTable& table, std::string_view rule, Selector* selector) {
   if (has_separator(rule)) return bad_rule();
   const std::string word = to_lower(rule);
   if (word == "allkeys" || word == "~*") {
@@ -125,13 +124,13 @@ Status apply_to_selector(std::string_view rule, Selector* selector) {
     selector->has_all_channels = word != "resetchannels";
     selector->channels.clear();
   } else if (word == "allcommands" || word == "nocommands") {
-    return add_command_rule(word == "allcommands" ? "+@all" : "-@all", selector);
+    return add_command_rule(table, word == "allcommands" ? "+@all" : "-@all", selector);
   } else if (word[0] == '~' || word[0] == '%') {
     return add_key_pattern(rule, selector);
   } else if (word[0] == '&') {
     return add_channel_pattern(rule.substr(1), selector);
   } else {
-    return word[0] == '+' || word[0] == '-' ? add_command_rule(word, selector) : bad_rule();
+    return word[0] == '+' || word[0] == '-' ? add_command_rule(table, word, selector) : bad_rule();
   }
   return {};
 }
@@ -166,12 +165,12 @@ Status change_password(char mark, std::string_view text, User* user) {
   return {};
 }
 
-Status add_selector(std::string_view rules, User* user) {
+Status add_selector(const CommandTable& table, std::string_view rules, User* user) {
   Selector& selector = user->selectors.emplace_back();
   for (const std::string_view rule : split_words(rules)) {
     // In the users file it would end the selector.
     if (rule.ends_with(')')) return bad_rule();
-    ASHLAR_TRY(apply_to_selector(rule, &selector));
+    ASHLAR_TRY(apply_to_selector(table, rule, &selector));
   }
   return {};
 }
@@ -180,10 +179,10 @@ bool is_password_rule(std::string_view rule) {
   return rule.find_first_of("><#!") == 0;
 }
 
-Status apply_to_user(std::string_view rule, User* user) {
+Status apply_to_user(const CommandTable& table, std::string_view rule, User* user) {
   if (rule.empty()) return {};
   if (is_password_rule(rule)) return change_password(rule[0], rule.substr(1), user);
-  if (rule[0] == '(') return add_selector(rule.substr(1, rule.size() - 2), user);
+  if (rule[0] == '(') return add_selector(table, rule.substr(1, rule.size() - 2), user);
   const std::string word = to_lower(rule);
   if (word == "on" || word == "off") {
     user->is_enabled = word == "on";
@@ -199,7 +198,7 @@ Status apply_to_user(std::string_view rule, User* user) {
   } else if (word == "reset") {
     *user = {.name = user->name, .payload_flag = "sanitize-payload"};
   } else {
-    return apply_to_selector(rule, &user->selectors.front());
+    return apply_to_selector(table, rule, &user->selectors.front());
   }
   return {};
 }
@@ -215,7 +214,7 @@ bool is_user_name(std::string_view name) {
   return !name.empty() && name.size() <= kMostUserNameBytes && !has_separator(name);
 }
 
-std::optional<RuleError> apply_rules(Arguments words, User* user) {
+std::optional<RuleError> apply_rules(const CommandTable& table, Arguments words, User* user) {
   std::size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size() + 1;
   if (bytes > kMostRuleBytes) return too_many_rules();
@@ -230,7 +229,7 @@ std::optional<RuleError> apply_rules(Arguments words, User* user) {
       }
       rule.append(" ").append(words[next++]);
     }
-    const Status status = apply_to_user(rule, user);
+    const Status status = apply_to_user(table, rule, user);
     if (!status.ok()) return RuleError{first, std::move(rule), std::string(status.message())};
   }
   if (user->describe().size() > kMostRuleBytes) return too_many_rules();

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "commands/core/arguments.h"
+#include "commands/core/command_table.h"
 #include "server/access/user.h"
 
 namespace ashlar::redis {
@@ -25,7 +26,7 @@ struct RuleError {
 bool is_user_name(std::string_view name);
 
 // A selector in parentheses may be one word or several. After an error, discard the user.
-std::optional<RuleError> apply_rules(Arguments words, User* user);
+std::optional<RuleError> apply_rules(const CommandTable& table, Arguments words, User* user);
 
 // The rule for an error message, without anything that may be a password or a hash.
 std::string censor_rule(std::string_view rule);

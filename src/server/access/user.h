@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "commands/core/catalogue.h"
+#include "commands/core/command.h"
 
 namespace ashlar::redis {
 
@@ -23,6 +23,9 @@ using PasswordHash = std::array<unsigned char, 32>;
 // SHA-256.
 PasswordHash hash_password(std::string_view password);
 std::string to_hexadecimal(std::span<const unsigned char> bytes);
+
+// A set of two bits. A command that only learns a key's existence, type or size needs either.
+enum KeyAccess : unsigned char { kAnyAccess, kReadAccess, kWriteAccess, kFullAccess };
 
 struct KeyPattern {
   bool operator==(const KeyPattern&) const = default;
@@ -42,7 +45,7 @@ struct Selector {
   std::string describe_channels() const;
   std::string describe() const;
 
-  std::bitset<kMostCatalogueEntries> commands;  // by CatalogueEntry::index
+  std::bitset<kMaximumCommands> commands;  // by Command::index
   // Further commands that are permitted with this first argument, which is in lower case.
   std::vector<std::pair<std::size_t, std::string>> first_arguments;
   // The rules that gave those two, beginning with "+@all" or "-@all".

@@ -14,10 +14,10 @@ namespace ashlar::redis {
 namespace {
 
 // Without a password, and therefore open.
-User all_powerful_default() {
+User all_powerful_default(const CommandTable& table) {
   constexpr std::array<std::string_view, 5> kRules = {"on", "nopass", "~*", "&*", "+@all"};
   User user{.name = std::string(kDefaultUser)};
-  const bool is_refused = apply_rules(kRules, &user).has_value();
+  const bool is_refused = apply_rules(table, kRules, &user).has_value();
   ASHLAR_CHECK(!is_refused);
   return user;
 }
@@ -30,8 +30,8 @@ Status no_users_file() {
 
 }  // namespace
 
-Result<std::shared_ptr<Users>> Users::load(const Settings& settings) {
-  auto users = std::make_shared<Users>();
+Result<std::shared_ptr<Users>> Users::load(const CommandTable& table, const Settings& settings) {
+  auto users = std::make_shared<Users>(table);
   // Only a restart changes the addresses.
   users->listens_remotely_ = settings.remote_address().has_value();
   ASHLAR_TRY(users->reload(settings));
@@ -58,10 +58,10 @@ void Users::set_reload_listener(std::function<void()> listener) {
 Status Users::read(const Source& source) {
   UserMap users;
   if (!source.file.empty()) {
-    ASHLAR_TRY_ASSIGN(users, read_users_file(source.file, source.needs_passwords));
+    ASHLAR_TRY_ASSIGN(users, read_users_file(table_, source.file, source.needs_passwords));
   }
   UserPointer& listed = users[std::string(kDefaultUser)];
-  User user = listed != nullptr ? *listed : all_powerful_default();
+  User user = listed != nullptr ? *listed : all_powerful_default(table_);
   if (source.password) {
     user.needs_no_password = false;
     if (!user.has_password(*source.password)) user.passwords.push_back(*source.password);
@@ -122,7 +122,7 @@ Status Users::set(std::string_view name, Arguments rules) {
     return command_error("ERR there may be at most " + std::to_string(kMostUsers) + " users");
   }
   User user = listed != nullptr ? *listed : User{.name = std::string(name)};
-  if (const std::optional<RuleError> error = apply_rules(rules, &user)) {
+  if (const std::optional<RuleError> error = apply_rules(table_, rules, &user)) {
     if (error->rule.empty()) return command_error("ERR " + error->problem);
     return command_error("ERR Error in ACL SETUSER modifier '" + censor_rule(error->rule) +
                          "': " + error->problem);

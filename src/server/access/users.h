@@ -13,6 +13,7 @@
 #include "ashlar/result.h"
 #include "base/mutex.h"
 #include "commands/core/arguments.h"
+#include "commands/core/command_table.h"
 #include "server/access/denial_log.h"
 #include "server/access/user.h"
 #include "server/state/settings.h"
@@ -24,8 +25,11 @@ namespace ashlar::redis {
 // Threads: any.
 class Users {
  public:
+  // Rules name the commands of `table`, which must outlive every change of the users.
+  explicit Users(const CommandTable& table) : table_(table) {}
+
   // From the password and the users file. Fails with kInvalidArgument, naming the line.
-  static Result<std::shared_ptr<Users>> load(const Settings& settings);
+  static Result<std::shared_ptr<Users>> load(const CommandTable& table, const Settings& settings);
   // The same, and then calls the listener. Without a users file, only a changed password counts.
   Status reload(const Settings& settings);
   // Null: none. It must not call reload(), load_file() or save_file().
@@ -61,6 +65,7 @@ class Users {
   UserPointer succeed(User user, bool ends_open_logins) ASHLAR_REQUIRES(mutex_);
   void publish(UserMap users) ASHLAR_REQUIRES(mutex_);
 
+  const CommandTable& table_;
   bool listens_remotely_ = false;  // constant
   DenialLog denials_;
 

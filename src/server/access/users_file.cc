@@ -27,7 +27,8 @@ Status describe_rule_error(const RuleError& error) {
                                   error.problem);
 }
 
-Status parse_user_line(std::string_view line, bool needs_passwords, UserMap* users) {
+Status parse_user_line(const CommandTable& table, std::string_view line, bool needs_passwords,
+                       UserMap* users) {
   const std::vector<std::string_view> words = split_words(line);
   if (words.empty() || words[0].starts_with('#')) return {};
   if (words[0] != "user" || words.size() < 2) {
@@ -50,7 +51,7 @@ Status parse_user_line(std::string_view line, bool needs_passwords, UserMap* use
         "`printf %s 'PASSWORD' | sha256sum` prints");
   }
   User user{.name = std::string(words[1])};
-  if (const auto error = apply_rules(rules, &user)) return describe_rule_error(*error);
+  if (const auto error = apply_rules(table, rules, &user)) return describe_rule_error(*error);
   if (needs_passwords && user.is_open()) return refuse_open_user();
   users->emplace(words[1], std::make_shared<const User>(std::move(user)));
   return {};
@@ -79,12 +80,13 @@ Status write_successor(const std::string& path, const std::string& original,
 
 }  // namespace
 
-Result<UserMap> parse_users(std::string_view text, const std::string& path, bool needs_passwords) {
+Result<UserMap> parse_users(const CommandTable& table, std::string_view text,
+                            const std::string& path, bool needs_passwords) {
   UserMap users;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(text.size(), line.size() + 1));
-    const Status status = parse_user_line(line, needs_passwords, &users);
+    const Status status = parse_user_line(table, line, needs_passwords, &users);
     if (status.ok()) continue;
     return Status::invalid_argument(path + ":" + std::to_string(number) + ": " +
                                     std::string(status.message()));
@@ -92,7 +94,8 @@ Result<UserMap> parse_users(std::string_view text, const std::string& path, bool
   return users;
 }
 
-Result<UserMap> read_users_file(const std::string& path, bool needs_passwords) {
+Result<UserMap> read_users_file(const CommandTable& table, const std::string& path,
+                                bool needs_passwords) {
   std::error_code error;
   const uintmax_t bytes = std::filesystem::file_size(path, error);
   const auto refusal = [&](std::string_view reason) {
@@ -104,7 +107,8 @@ Result<UserMap> read_users_file(const std::string& path, bool needs_passwords) {
     return refusal("it has more than " + std::to_string(kMostUsersFileBytes) + " bytes");
   }
   const Result<std::string> text = read_file(*real_env(), path, kMostUsersFileBytes);
-  return text.ok() ? parse_users(*text, path, needs_passwords) : refusal(text.status().message());
+  return text.ok() ? parse_users(table, *text, path, needs_passwords)
+                   : refusal(text.status().message());
 }
 
 Status write_users_file(const std::string& path, std::string_view text) {

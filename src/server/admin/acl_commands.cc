@@ -116,7 +116,8 @@ Status cat(ServerState& state, Call& call) {
     if (category == 0) return command_error("ERR Unknown category '" + excerpt(call.args[2]) + "'");
     names.clear();
     for_each_command(*state.commands, [&](const Command& command) {
-      if ((command.access->categories & category) != 0) names.push_back(command.name);
+      if (command.is_listed() && (command.categories & category) != 0)
+        names.push_back(command.name);
     });
   }
   call.reply.array(names.size());
@@ -162,7 +163,7 @@ Status dryrun(ServerState& state, Call& call) {
   if (user == nullptr) return command_error("ERR User '" + excerpt(call.args[2]) + "' not found");
   const Arguments arguments = call.args.subspan(3);
   const Command* const command = state.commands->resolve(arguments);
-  if (command == nullptr || command->group == kUnsupportedGroup) {
+  if (command == nullptr || !command->is_listed()) {
     return command_error("ERR Command '" + excerpt(arguments[0]) + "' not found");
   }
   if (!command->accepts_count(arguments.size())) return arity_error(command->name);
@@ -209,35 +210,35 @@ namespace ashlar::redis {
 
 void add_acl_commands(ServerState* state) {
   namespace run = acl_commands;
-  constexpr uint32_t kInspects = kAdmin | kNoScript;
+  constexpr CommandFlags kInspects = kAdmin | kNoScript;
   // A change cannot be undone. It runs outside a batch, and in an EXEC where that is not cut short.
-  constexpr uint32_t kChanges = kInspects | kAfterBatch | kSlow | kSecret;
-  constexpr uint32_t kUsesFile = kInspects | kSlow | kNoMulti | kNoTransaction;
+  constexpr CommandFlags kChanges = kInspects | kAfterBatch | kSlow | kSecret;
+  constexpr CommandFlags kUsesFile = kInspects | kSlow | kNoMulti | kNoTransaction;
   state->commands->add(
       "server",
       {
-          {"acl|whoami", 2, kNoScript, kNoKeys, with_state(state, run::whoami),
+          {"acl|whoami", 2, kNoScript, "", kNoKeys, with_state(state, run::whoami),
            "Names this connection's user."},
-          {"acl|users", 2, kInspects, kNoKeys, with_state(state, run::list<false>),
+          {"acl|users", 2, kInspects, "", kNoKeys, with_state(state, run::list<false>),
            "Lists the names of the users."},
-          {"acl|list", 2, kInspects, kNoKeys, with_state(state, run::list<true>),
+          {"acl|list", 2, kInspects, "", kNoKeys, with_state(state, run::list<true>),
            "Lists the users with their rules."},
-          {"acl|getuser", 3, kInspects, kNoKeys, with_state(state, run::getuser),
+          {"acl|getuser", 3, kInspects, "", kNoKeys, with_state(state, run::getuser),
            "Describes a user."},
-          {"acl|setuser", -3, kChanges, kNoKeys, with_state(state, run::setuser),
+          {"acl|setuser", -3, kChanges, "", kNoKeys, with_state(state, run::setuser),
            "Creates a user, or applies rules to one."},
-          {"acl|deluser", -3, kChanges, kNoKeys, with_state(state, run::deluser),
+          {"acl|deluser", -3, kChanges, "", kNoKeys, with_state(state, run::deluser),
            "Deletes users, and closes their connections."},
-          {"acl|load", 2, kUsesFile, kNoKeys, with_state(state, run::load),
+          {"acl|load", 2, kUsesFile, "", kNoKeys, with_state(state, run::load),
            "Replaces the users by those of the users file."},
-          {"acl|save", 2, kUsesFile, kNoKeys, with_state(state, run::save),
+          {"acl|save", 2, kUsesFile, "", kNoKeys, with_state(state, run::save),
            "Writes the users to the users file."},
-          {"acl|cat", -2, kNoScript, kNoKeys, with_state(state, run::cat),
+          {"acl|cat", -2, kNoScript, "", kNoKeys, with_state(state, run::cat),
            "Lists the categories, or the commands of one."},
-          {"acl|genpass", -2, kNoScript, kNoKeys, run::genpass, "Gives a random password."},
-          {"acl|dryrun", -4, kInspects | kSecret, kNoKeys, with_state(state, run::dryrun),
+          {"acl|genpass", -2, kNoScript, "", kNoKeys, run::genpass, "Gives a random password."},
+          {"acl|dryrun", -4, kInspects | kSecret, "", kNoKeys, with_state(state, run::dryrun),
            "Tells whether a user may run a command."},
-          {"acl|log", -2, kInspects, kNoKeys, with_state(state, run::log),
+          {"acl|log", -2, kInspects, "", kNoKeys, with_state(state, run::log),
            "Gives the recent refusals, or forgets them."},
       });
 }

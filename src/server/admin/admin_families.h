@@ -16,21 +16,17 @@ inline constexpr std::string_view kRedisVersion = "7.0.15";
 // The one module that is listed: clients offer the JSON commands only if it is.
 inline constexpr std::string_view kJsonModuleName = "ReJSON";
 inline constexpr int kJsonModuleVersion = 20600;
-// The group of the commands that only answer an error. COMMAND and INFO leave them out.
-inline constexpr std::string_view kUnsupportedGroup = "unsupported";
 
 // A handler that passes the state to `run`.
 inline Handler with_state(ServerState* state, Status (*run)(ServerState&, Call&)) {
   return [state, run](Call& call) { return run(*state, call); };
 }
 
-// Calls visit(command) for every command and subcommand outside kUnsupportedGroup.
+// Calls visit(command) for every command and subcommand without kUnsupported.
 template <typename Visit>
 void for_each_command(const CommandTable& table, const Visit& visit) {
-  for (const Command* command : table.commands()) {
-    if (command->group == kUnsupportedGroup) continue;
-    visit(*command);
-    for (const Command* subcommand : command->subcommands) visit(*subcommand);
+  for (const Command& command : table.all()) {
+    if (!command.has(kUnsupported)) visit(command);
   }
 }
 

@@ -3,6 +3,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -154,23 +155,26 @@ std::vector<Parameter> inert_parameters() {
   };
 }
 
+std::vector<Parameter> all_parameters(ServerState* state) {
+  std::vector<Parameter> parameters = fixed_parameters(state->settings);
+  parameters.push_back(primary_password(&state->tunables));
+  parameters.push_back(primary_address(state));
+  for (Parameter& parameter : inert_parameters()) parameters.push_back(std::move(parameter));
+  for (const TunableSpec& spec : tunable_specs()) {
+    parameters.push_back(tunable(&state->tunables, &spec));
+  }
+  return parameters;
+}
+
 // Threads: any.
 class Configuration {
  public:
-  explicit Configuration(ServerState* state)
-      : state_(*state), parameters_(fixed_parameters(state->settings)) {
-    parameters_.push_back(primary_password(&state->tunables));
-    parameters_.push_back(primary_address(state));
-    for (Parameter& parameter : inert_parameters()) parameters_.push_back(std::move(parameter));
-    for (const TunableSpec& spec : tunable_specs()) {
-      parameters_.push_back(tunable(&state->tunables, &spec));
-    }
-  }
+  explicit Configuration(ServerState* state) : state_(*state) {}
 
   Status get(Call& call) {
     std::map<std::string_view, const Parameter*> found;
     for (const std::string_view pattern : call.args.subspan(2)) {
-      for (const Parameter& parameter : parameters_) {
+      for (const Parameter& parameter : parameters()) {
         for (const std::string_view name : {parameter.name, parameter.alias}) {
           ASHLAR_TRY_ASSIGN(const bool matches, matches_name(call, pattern, name));
           if (matches && !name.empty()) found[name] = &parameter;
@@ -219,8 +223,14 @@ class Configuration {
                          std::string(reason));
   }
 
-  const Parameter* find(std::string_view name) const {
-    for (const Parameter& parameter : parameters_) {
+  // The list is made at its first use, when the server has filled in its port and its defaults.
+  const std::vector<Parameter>& parameters() {
+    std::call_once(listed_, [this] { parameters_ = all_parameters(&state_); });
+    return parameters_;
+  }
+
+  const Parameter* find(std::string_view name) {
+    for (const Parameter& parameter : parameters()) {
       if (is_word(name, parameter.name) || (!name.empty() && is_word(name, parameter.alias))) {
         return &parameter;
       }
@@ -228,7 +238,8 @@ class Configuration {
     return nullptr;
   }
 
-  const ServerState& state_;
+  ServerState& state_;
+  std::once_flag listed_;
   std::vector<Parameter> parameters_;
   Mutex mutex_;  // held while their values are read or changed
 };
@@ -260,19 +271,21 @@ namespace ashlar::redis {
 
 void add_config_commands(ServerState* state) {
   const auto configuration = std::make_shared<config_commands::Configuration>(state);
-  constexpr uint32_t kFlags = kAdmin | kNoScript;
-  state->commands->add(
-      "server",
-      {
-          {"config|get", -3, kFlags, kNoKeys, [=](Call& call) { return configuration->get(call); },
-           "Gives the settings whose names match the patterns."},
-          // Secret, because operators of Redis try to set passwords with it.
-          {"config|set", -4, kFlags | kSecret, kNoKeys,
-           [=](Call& call) { return configuration->set(call); },
-           "Changes settings until the server stops."},
-          {"config|resetstat", 2, kFlags, kNoKeys, with_state(state, config_commands::resetstat),
-           "Sets the server's counters in INFO to zero."},
-      });
+  constexpr CommandFlags kFlags = kAdmin | kNoScript;
+  state->commands->add("server",
+                       {
+                           {"config|get", -3, kFlags, "", kNoKeys,
+                            [=](Call& call) { return configuration->get(call); },
+                            "Gives the settings whose names match the patterns."},
+                           // Secret, because operators of Redis try to set passwords with it.
+                           {"config|set", -4, kFlags | kSecret, "", kNoKeys,
+                            [=](Call& call) { return configuration->set(call); },
+                            "Changes settings until the server stops.",
+                            cluster_tips(RequestPolicy::kAllNodes, ResponsePolicy::kAllSucceeded)},
+                           {"config|resetstat", 2, kFlags, "", kNoKeys,
+                            with_state(state, config_commands::resetstat),
+                            "Sets the server's counters in INFO to zero."},
+                       });
 }
 
 }  // namespace ashlar::redis

@@ -36,6 +36,10 @@ Status select(Call& call) {
   return {};
 }
 
+Status check_select_in_cluster(Arguments args) {
+  return args[1] == "0" ? Status() : not_in_cluster("SELECT");
+}
+
 Status auth(ServerState& state, Call& call) {
   if (call.args.size() > 3) return syntax_error();
   const bool names_user = call.args.size() == 3;
@@ -134,21 +138,26 @@ namespace ashlar::redis {
 
 void add_connection_commands(ServerState* state) {
   namespace run = connection_commands;
-  constexpr uint32_t kLogin = kLoopThread | kNoAuth | kNoScript | kSecret;
-  constexpr uint32_t kAlways = kLoopThread | kNoAuth | kNoScript | kNotQueued | kWhileSubscribed;
+  constexpr CommandFlags kLogin = kLoopThread | kNoAuth | kNoScript | kSecret | kNeedsConnection;
+  constexpr CommandFlags kAlways =
+      kLoopThread | kNoAuth | kNoScript | kNotQueued | kWhileSubscribed | kNeedsConnection;
   state->commands->add(
       "connection",
       {
-          {"ping", -1, kWhileSubscribed, kNoKeys, run::ping, "Answers PONG, or the message."},
-          {"echo", 2, 0, kNoKeys, run::echo, "Answers the message."},
-          {"select", 2, 0, kNoKeys, run::select, "Switches to another numbered database."},
-          {"auth", -2, kLogin, kNoKeys, with_state(state, run::auth),
+          {"ping", -1, kWhileSubscribed, "@fast @connection", kNoKeys, run::ping,
+           "Answers PONG, or the message.",
+           cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded)},
+          {"echo", 2, 0, "@fast @connection", kNoKeys, run::echo, "Answers the message."},
+          {"select", 2, 0, "@fast @connection", kNoKeys, run::select,
+           "Switches to another numbered database.", cluster_check(run::check_select_in_cluster)},
+          {"auth", -2, kLogin, "@fast @connection", kNoKeys, with_state(state, run::auth),
            "Logs in as a user, or as the default one."},
-          {"hello", -1, kLogin, kNoKeys, with_state(state, run::hello),
+          {"hello", -1, kLogin, "@fast @connection", kNoKeys, with_state(state, run::hello),
            "Chooses the protocol version, and can log in."},
-          {"reset", 1, kAlways, kNoKeys, with_state(state, run::reset),
+          {"reset", 1, kAlways, "@fast @connection", kNoKeys, with_state(state, run::reset),
            "Puts the connection back into its initial state."},
-          {"quit", -1, kAlways, kNoKeys, run::quit, "Ends the connection after this reply."},
+          {"quit", -1, kAlways, "@fast @connection", kNoKeys, run::quit,
+           "Ends the connection after this reply."},
       });
 }
 

@@ -318,10 +318,12 @@ void add_info_command(ServerState* state, std::shared_ptr<const Backups> backups
   const auto statistics = [state](Call& call) {
     return info_command::reply_statistics(*state, call);
   };
-  state->commands->add(
-      "server",
-      {{"info", -1, 0, kNoKeys, info, "Reports the server's state and counters."},
-       {"ash.stats", 1, 0, kNoKeys, statistics, "Returns the statistics of each engine as JSON."}});
+  state->commands->add("server",
+                       {{"info", -1, kNondeterministic, "@dangerous", kNoKeys, info,
+                         "Reports the server's state and counters.",
+                         cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kSpecial)},
+                        {"ash.stats", 1, 0, "@dangerous @ashlar", kNoKeys, statistics,
+                         "Returns the statistics of each engine as JSON."}});
 }
 
 }  // namespace ashlar::redis

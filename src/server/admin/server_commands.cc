@@ -124,28 +124,32 @@ void add_server_commands(ServerState* state, const std::shared_ptr<Backups>& bac
     return [backups, handler](Call& call) { return handler(*backups, call); };
   };
   // Never part of a batch, so a backup holds the writes that precede it in a pipeline.
-  constexpr uint32_t kBackup = kAdmin | kSlow | kNoMulti | kNoScript | kNoTransaction;
+  constexpr CommandFlags kBackup = kAdmin | kSlow | kNoMulti | kNoScript | kNoTransaction;
   state->commands->add(
-      "server",
-      {
-          {"slowlog|get", -2, kAdmin, kNoKeys, with_state(state, run::slowlog_get),
-           "Gives the newest slow commands."},
-          {"slowlog|len", 2, kAdmin, kNoKeys, with_state(state, run::slowlog_len),
-           "Counts the entries of the slow log."},
-          {"slowlog|reset", 2, kAdmin, kNoKeys, with_state(state, run::slowlog_reset),
-           "Empties the slow log."},
-          {"time", 1, 0, kNoKeys, run::time, "Gives the seconds and microseconds since 1970."},
-          {"module|list", 2, kAdmin | kNoScript, kNoKeys, run::module_list,
-           "Lists the modules whose commands are built in."},
-          {"save", 1, kBackup, kNoKeys, with_backups(run::save),
-           "Adds a backup to the backup folder."},
-          {"bgsave", -1, kBackup, kNoKeys, with_backups(run::bgsave),
-           "Starts a backup without waiting for it."},
-          {"lastsave", 1, 0, kNoKeys, with_backups(run::lastsave),
-           "Gives the time of the last backup, or of the server's start."},
-          {"shutdown", -1, kAdmin | kLoopThread | kNoScript, kNoKeys,
-           with_state(state, run::shutdown), "Stops the server cleanly."},
-      });
+      "server", {
+                    {"slowlog|get", -2, kAdmin | kNondeterministic, "", all_keys(use::kRead),
+                     with_state(state, run::slowlog_get), "Gives the newest slow commands.",
+                     cluster_tips(RequestPolicy::kAllNodes)},
+                    {"slowlog|len", 2, kAdmin | kNondeterministic, "", kNoKeys,
+                     with_state(state, run::slowlog_len), "Counts the entries of the slow log.",
+                     cluster_tips(RequestPolicy::kAllNodes, ResponsePolicy::kSum)},
+                    {"slowlog|reset", 2, kAdmin, "", kNoKeys, with_state(state, run::slowlog_reset),
+                     "Empties the slow log.",
+                     cluster_tips(RequestPolicy::kAllNodes, ResponsePolicy::kAllSucceeded)},
+                    {"time", 1, kNondeterministic, "@fast", kNoKeys, run::time,
+                     "Gives the seconds and microseconds since 1970."},
+                    {"module|list", 2, kAdmin | kNoScript | kUnordered, "", kNoKeys,
+                     run::module_list, "Lists the modules whose commands are built in."},
+                    {"save", 1, kBackup, "", kNoKeys, with_backups(run::save),
+                     "Adds a backup to the backup folder."},
+                    {"bgsave", -1, kBackup, "", kNoKeys, with_backups(run::bgsave),
+                     "Starts a backup without waiting for it."},
+                    {"lastsave", 1, kNondeterministic, "@admin @fast @dangerous", kNoKeys,
+                     with_backups(run::lastsave),
+                     "Gives the time of the last backup, or of the server's start."},
+                    {"shutdown", -1, kAdmin | kLoopThread | kNoScript, "", kNoKeys,
+                     with_state(state, run::shutdown), "Stops the server cleanly."},
+                });
 }
 
 }  // namespace ashlar::redis

@@ -1,33 +1,27 @@
-// The commands of Redis that Ashlar lacks. Each answers an error that says what is missing.
+// The commands of Redis that Ashlar lacks. ACL rules may name them.
 #include <initializer_list>
-#include <string>
+#include <string_view>
 
-#include "base/check.h"
 #include "server/admin/admin_families.h"
 
 namespace ashlar::redis::unsupported_commands {
 namespace {
 
-using Names = std::initializer_list<std::string_view>;
-
-// kNoMulti makes EXEC fail as a whole, as it does after an unknown command.
-void add(CommandTable& table, Names names, const Handler& handler) {
-  for (const std::string_view name : names) {
-    ASHLAR_CHECK(table.find(name) == nullptr);
-    table.add(kUnsupportedGroup, {{name, -1, kNoMulti | kSecret, kNoKeys, handler}});
-  }
-}
+struct Missing {
+  std::string_view names;  // separated by spaces
+  std::string_view acl_categories;
+};
 
 // Clients that probe for a feature look for "unknown command".
-void add_missing(CommandTable& table, std::string_view reason, Names names) {
-  add(table, names, [reason](Call& call) {
-    return command_error("ERR unknown command '" + excerpt(call.args[0]) + "', " +
-                         std::string(reason));
-  });
-}
-
-Status refuse_cluster(Call& /*call*/) {
-  return command_error("ERR This instance has cluster support disabled");
+void add_missing(CommandTable& table, std::string_view reason,
+                 std::initializer_list<Missing> rows) {
+  for (const Missing& row : rows) {
+    for (const std::string_view name : split_words(row.names)) {
+      table.add("", {{name, -1, kUnsupported, row.acl_categories}});
+      table.set_refusal(name,
+                        [reason](Call& call) { return unknown_command(call.args[0], reason); });
+    }
+  }
 }
 
 }  // namespace
@@ -36,23 +30,34 @@ Status refuse_cluster(Call& /*call*/) {
 namespace ashlar::redis {
 
 void add_unsupported_commands(ServerState* state) {
-  namespace run = unsupported_commands;
+  using unsupported_commands::add_missing;
   CommandTable& table = *state->commands;
-  if (state->router == nullptr)
-    run::add(table, {"cluster", "readonly", "readwrite", "asking"}, run::refuse_cluster);
-  run::add_missing(table, "Ashlar replicates only to Ashlar, by a protocol of its own",
-                   {"sync", "psync", "replconf"});
-  run::add_missing(table, "Ashlar has only INFO and SLOWLOG for diagnosis",
-                   {"debug", "monitor", "latency"});
-  run::add_missing(table, "Ashlar compacts its files by itself; see ASH.COMPACT", {"bgrewriteaof"});
-  run::add_missing(table, "Ashlar does not read or write the RDB format",
-                   {"dump", "restore", "migrate"});
-  run::add_missing(table, "Ashlar cannot swap databases", {"swapdb"});
-  run::add_missing(table, "Ashlar has no bit fields", {"bitfield", "bitfield_ro"});
-  run::add_missing(table, "Ashlar has no HyperLogLogs", {"pfadd", "pfcount", "pfmerge"});
-  run::add_missing(table, "Ashlar has no geospatial commands",
-                   {"geoadd", "geodist", "geohash", "geopos", "georadius", "georadius_ro",
-                    "georadiusbymember", "georadiusbymember_ro", "geosearch", "geosearchstore"});
+  add_missing(table, "Ashlar replicates only to Ashlar, by a protocol of its own",
+              {{"sync psync replconf", "@admin @dangerous"}});
+  add_missing(table, "Ashlar has only INFO and SLOWLOG for diagnosis",
+              {{"debug monitor", "@admin @dangerous"}, {"latency", ""}});
+  add_missing(table, "Ashlar compacts its files by itself; see ASH.COMPACT",
+              {{"bgrewriteaof", "@admin @dangerous"}});
+  add_missing(table, "Ashlar does not read or write the RDB format",
+              {{"dump", "@keyspace @read"}, {"restore migrate", "@keyspace @write @dangerous"}});
+  add_missing(table, "Ashlar cannot swap databases",
+              {{"swapdb", "@keyspace @write @fast @dangerous"}});
+  add_missing(table, "Ashlar has no bit fields",
+              {{"bitfield", "@write @bitmap"}, {"bitfield_ro", "@read @bitmap @fast"}});
+  add_missing(table, "Ashlar has no HyperLogLogs",
+              {{"pfadd", "@write @hyperloglog @fast"},
+               {"pfcount", "@read @hyperloglog"},
+               {"pfmerge", "@write @hyperloglog"}});
+  add_missing(
+      table, "Ashlar has no geospatial commands",
+      {{"geoadd georadius georadiusbymember geosearchstore", "@write @geo"},
+       {"geodist geohash geopos georadius_ro georadiusbymember_ro geosearch", "@read @geo"}});
+  table.reserve(
+      "client|caching client|getredir client|no-touch client|pause client|tracking "
+      "client|trackinginfo client|unpause config|rewrite latency|doctor latency|graph "
+      "latency|histogram latency|history latency|latest latency|reset lolwut memory|doctor "
+      "memory|malloc-stats memory|purge memory|stats module|load module|loadex module|unload "
+      "pfdebug pfselftest restore-asking");
 }
 
 }  // namespace ashlar::redis

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "commands/core/command_table.h"
 #include "resp/request_parser.h"
 #include "server/run/client.h"
 

@@ -174,28 +174,36 @@ Status takeover(Replication* replication, Call& call) {
 
 namespace ashlar::redis {
 
-void add_replication_commands(ServerState* state, Replication* replication) {
+void add_replication_commands(ServerState* state, const std::unique_ptr<Replication>* replication) {
   namespace run = replication_commands;
   const auto bound = [replication](Status (*handler)(Replication*, Call&)) -> Handler {
-    return std::bind_front(handler, replication);
+    return [replication, handler](Call& call) { return handler(replication->get(), call); };
   };
-  constexpr uint32_t kChange = kAdmin | kSlow | kNoMulti | kNoScript | kNoTransaction;
+  constexpr CommandFlags kChange =
+      kAdmin | kSlow | kNoMulti | kNoScript | kNoTransaction | kStandaloneOnly;
   state->commands->add(
-      "server",
-      {{"replicaof", 3, kChange, kNoKeys, bound(run::replicaof),
-        "Makes this server a replica, or with NO ONE a primary."},
-       {"slaveof", 3, kChange, kNoKeys, bound(run::replicaof), "The old name of REPLICAOF."},
-       {"failover", -1, kChange, kNoKeys, bound(run::failover),
-        "Swaps roles with a replica, without losing a write."},
-       {"role", 1, kNoScript, kNoKeys, bound(run::role), "Tells the role and the replicas."},
-       {"wait", 3, kAfterBatch | kNoScript, kNoKeys, bound(run::wait),
-        "Waits until replicas have applied this client's writes."},
-       {"waitaof", 4, kSlow | kNoScript, kNoKeys, bound(run::waitaof),
-        "Waits until this client's writes are on disk here and on replicas."},
-       {"ash.sync", -2, kAdmin | kLoopThread | kNoMulti | kNoScript | kNoTransaction, kNoKeys,
-        bound(run::sync), "Internal: a replica asks for the stream of commits."},
-       {"ash.takeover", 3, kChange, kNoKeys, bound(run::takeover),
-        "Internal: a primary hands its role over."}});
+      "server", {{"replicaof", 3, kChange, "", all_keys(use::kReadUpdate), bound(run::replicaof),
+                  "Makes this server a replica, or with NO ONE a primary."},
+                 {"slaveof", 3, kChange, "", all_keys(use::kReadUpdate), bound(run::replicaof),
+                  "The old name of REPLICAOF."},
+                 {"failover", -1, kChange, "", all_keys(use::kReadUpdate), bound(run::failover),
+                  "Swaps roles with a replica, without losing a write."},
+                 {"role", 1, kNoScript, "@admin @fast @dangerous", kNoKeys, bound(run::role),
+                  "Tells the role and the replicas."},
+                 {"wait", 3, kAfterBatch | kNoScript, "@connection", kNoKeys, bound(run::wait),
+                  "Waits until replicas have applied this client's writes.",
+                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kMinimum)},
+                 {"waitaof", 4, kSlow | kNoScript, "@connection", kNoKeys, bound(run::waitaof),
+                  "Waits until this client's writes are on disk here and on replicas.",
+                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kMinimum)},
+                 {"ash.sync", -2,
+                  kAdmin | kLoopThread | kNoMulti | kNoScript | kNoTransaction | kNeedsConnection |
+                      kStandaloneOnly,
+                  "@ashlar", all_keys(use::kRead) + kAllChannels, bound(run::sync),
+                  "Internal: a replica asks for the stream of commits."},
+                 {"ash.takeover", 3, kChange, "@ashlar", all_keys(use::kRead), bound(run::takeover),
+                  "Internal: a primary hands its role over."}});
+  state->replica_command = state->commands->find("ash.sync");
 }
 
 }  // namespace ashlar::redis

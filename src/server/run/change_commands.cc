@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/key_prefix.h"
+#include "base/limits.h"
 #include "feed/change_reader.h"
 #include "replication/digest.h"
 #include "server/run/client.h"
@@ -49,6 +50,15 @@ Result<Request> parse_request(Arguments arguments) {
     }
   }
   return request;
+}
+
+// The last PREFIX counts, as in parse_request().
+std::optional<std::string> prefix_of_feed(Arguments arguments) {
+  std::string_view prefix;
+  for (std::size_t i = 1; i + 1 < arguments.size(); i += 2) {
+    if (is_word(arguments[i], "prefix")) prefix = arguments[i + 1];
+  }
+  return std::string(prefix.substr(0, kMaximumKeyBytes));
 }
 
 void reply_change(Reply& reply, const Change& change) {
@@ -176,10 +186,12 @@ namespace ashlar::redis {
 void add_change_commands(CommandTable* table) {
   table->add(
       "ashlar",
-      {{"ash.changes", -1, kRead | kSlow | kNoScript, kNoKeys, change_commands::changes,
+      {{"ash.changes", -1, kRead | kSlow | kNoScript, "@ashlar",
+        keys_with_prefix(change_commands::prefix_of_feed, use::kRead), change_commands::changes,
         "Returns the commits after a token, or waits for one."},
        {"ash.digest", 1, kSlow | kWholeShard | kAdmin | kNoMulti | kNoScript | kNoTransaction,
-        kNoKeys, change_commands::digest, "Hashes all data, to compare it with a replica's."}});
+        "@ashlar", all_keys(use::kRead), change_commands::digest,
+        "Hashes all data, to compare it with a replica's."}});
 }
 
 }  // namespace ashlar::redis

@@ -1,7 +1,7 @@
 // ASH.CHANGES and ASH.DIGEST.
 #pragma once
 
-#include "commands/core/command.h"
+#include "commands/core/command_table.h"
 
 namespace ashlar::redis {
 

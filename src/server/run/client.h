@@ -72,7 +72,14 @@ struct Route {
     int last_slot = -1;
     bool has_all = false;  // commands without keys
     bool is_meta = false;
+    bool is_coordinator = false;  // the request runs Command::coordinator
   };
+
+  // Ends ASH.SHARD.
+  void forget_shard() {
+    group.reset();
+    first_slot = last_slot = -1;
+  }
 
   bool is_peer = false;      // another node
   bool reads_stale = false;  // READONLY

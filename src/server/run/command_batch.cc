@@ -52,7 +52,7 @@ Executor::Step CommandBatch::step(Client& client) {
   const Command* const command = client.request().command;
   const bool uses_data =
       command != nullptr &&
-      (client.is_in_multi() ? command->name == "exec"
+      (client.is_in_multi() ? command->has(kRunsQueue)
                             : command->has(kRead | kWrite | kWriterThread | kPubSub));
   const std::size_t first_write = write_count();
   const std::size_t begin = client.output.size();

@@ -22,30 +22,30 @@ constexpr std::size_t kPrefetchedKeys = 64;
 // Many workers run at once, so each starts with this fraction of the memory that a command may use.
 constexpr std::size_t kReaderMemoryDivisor = 32;
 constexpr std::size_t kScannerMemoryDivisor = 8;
-constexpr uint32_t kDataFlags = kRead | kWrite | kWriterThread;
+constexpr CommandFlags kDataFlags = kRead | kWrite | kWriterThread;
 
 // EXEC is routed like its commands. Only the writer can check watches.
-uint32_t routing_flags(const Client& client, const Command& command) {
-  if (!client.is_in_multi() || command.name != "exec") return command.flags;
-  const uint32_t queued = client.queued_flags & (kDataFlags | kSlow);
-  return command.flags | queued | (client.watches.empty() ? 0U : kWrite);
+CommandFlags routing_flags(const Client& client, const Command& command) {
+  if (!client.is_in_multi() || !command.has(kRunsQueue)) return command.flags;
+  const CommandFlags queued = client.queued_flags & (kDataFlags | kSlow);
+  return command.flags | queued | (client.watches.empty() ? CommandFlags{0} : kWrite);
 }
 
 bool is_for_long_commands(Place place) {
   return place == Place::kScanner || place == Place::kCoordinator;
 }
 
-bool needs_batch(const Client& client, uint32_t flags) {
+bool needs_batch(const Client& client, CommandFlags flags) {
   return client.transaction == nullptr && (flags & (kWrite | kWriterThread)) != 0;
 }
 
-bool needs_solitude(const Client& client, uint32_t flags) {
+bool needs_solitude(const Client& client, CommandFlags flags) {
   return (flags & kOwnCommit) != 0 ||
          (client.transaction != nullptr && (flags & kWriterThread) != 0);
 }
 
 // Where a command has to go; nullopt if it can run at the venue.
-std::optional<Place> relocation(const Client& client, uint32_t flags, const Venue& venue) {
+std::optional<Place> relocation(const Client& client, CommandFlags flags, const Venue& venue) {
   const auto unless = [](bool is_there, Place place) {
     return is_there ? std::nullopt : std::optional(place);
   };
@@ -63,7 +63,7 @@ std::optional<Place> relocation(const Client& client, uint32_t flags, const Venu
   return unless(client.transaction == nullptr || !venue.is_batch, Place::kLoop);
 }
 
-uint64_t step_limit(const Client& client, uint32_t flags, Place place) {
+uint64_t step_limit(const Client& client, CommandFlags flags, Place place) {
   if (place == Place::kReader) return kReaderSteps;
   const bool must_run_here =
       needs_batch(client, flags) || needs_solitude(client, flags) || !client.wait.keys.empty();
@@ -73,7 +73,7 @@ uint64_t step_limit(const Client& client, uint32_t flags, Place place) {
 }
 
 // For a command that needs the disk or more steps than `place` allows.
-Place next_resort(const Client& client, uint32_t flags, Place place) {
+Place next_resort(const Client& client, CommandFlags flags, Place place) {
   if (needs_batch(client, flags)) return Place::kWriter;
   return place == Place::kReader ? Place::kScanner : Place::kReader;
 }
@@ -100,7 +100,7 @@ bool has_strayed(const Route::Running& running) {
          (running.slot < running.first_slot || running.slot > running.last_slot);
 }
 
-bool may_commit(uint32_t flags) {
+bool may_commit(CommandFlags flags) {
   return (flags & (kWrite | kOwnCommit | kCommitsAside)) != 0;
 }
 
@@ -109,7 +109,7 @@ void finish_request(Client& client, std::size_t begin) {
   const Command* const command = client.request().command;
   if (client.reply_mode != ReplyMode::kOn) {
     // Confirmations of subscriptions are pushes, which CLIENT REPLY does not suppress.
-    const bool is_push = command != nullptr && command->name.ends_with("subscribe") &&
+    const bool is_push = command != nullptr && command->has(kPushes) &&
                          client.output.find_first_of("*>", begin) == begin;
     if (!is_push) client.output.resize(begin);
     if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
@@ -153,8 +153,8 @@ void Executor::collect_keys(const Client& client, std::size_t most,
   const std::size_t end = std::min(client.requests.size(), client.next_request + most);
   for (std::size_t i = client.next_request; i < end && keys->size() < most; ++i) {
     const Request& request = client.requests[i];
-    if (request.command == nullptr || request.command->keys.first != 1) continue;
-    if (request.argument_count < 2 || request.command->name == "set") continue;
+    if (request.command == nullptr || !request.command->begins_with_key) continue;
+    if (request.argument_count < 2 || request.command->has(kBlindWrite)) continue;
     const std::string_view key = client.arguments[request.first_argument + 1];
     const bool is_repeated = !keys->empty() && keys->back() == key;
     if (!is_repeated && check_key(key).ok()) keys->push_back(key);
@@ -275,7 +275,7 @@ void Executor::reply_error(const Client& client, const Status& status, Reply* re
 }
 
 Executor::Step Executor::step(Client& client, Venue& venue) {
-  const Command* command = client.request().command;
+  const Command* const command = client.request().command;
   const Arguments arguments = client.arguments_of(client.request());
   const std::size_t begin = client.output.size();
   Reply reply(&client.output, client.protocol, command_bytes_ / venue.memory_divisor);
@@ -291,12 +291,11 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
     const Result<bool> runs_here = state_.router->route(client, venue);
     if (runs_here.ok() && !*runs_here) return Step::kMoved;
     refusal = runs_here.status();
-    command = client.request().command;
   }
   if (!refusal.ok()) {
     if (command != nullptr) command->counters.rejected.fetch_add(1, std::memory_order_relaxed);
     client.queue_has_error = client.is_in_multi();
-    if (command != nullptr && command->name == "exec") {
+    if (command != nullptr && command->has(kRunsQueue)) {
       client.discard();
       // A cluster's client follows a redirection only in its own form.
       if (!is_retryable(kind_of(refusal))) refusal = aborted_exec(refusal);
@@ -316,7 +315,8 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
 
 Executor::Step Executor::execute(Client& client, Venue& venue, const Command& command,
                                  Reply* reply) {
-  const uint32_t flags = routing_flags(client, command);
+  const CommandFlags flags = client.route.running.is_coordinator ? CommandFlags{kCoordinates}
+                                                                 : routing_flags(client, command);
   if (venue.shard.is_paused && may_commit(flags)) {
     park(client, [shard = client.shard] { return !shard->is_paused; });
     return Step::kMoved;
@@ -347,7 +347,7 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
     client.destination = Place::kParked;
     return Step::kMoved;
   }
-  if (status.ok() && command.has(kCommitsAside)) {
+  if (status.ok() && (flags & kCommitsAside) != 0) {
     client.written_sequence = venue.shard.engine().last_visible();
     status = confirm_with_replicas(state_, client.written_sequence);
     if (!status.ok()) reply->truncate(reply_begin);
@@ -359,7 +359,7 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
 
 // *must_move: the command was undone because it needs the disk, more steps or memory, or another
 // shard.
-Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply,
+Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply* reply,
                          bool* must_move) {
   const Command& command = *client.request().command;
   OpenTransaction* const open = client.transaction.get();
@@ -375,6 +375,7 @@ Status Executor::attempt(Client& client, Venue& venue, uint32_t flags, Reply* re
             // A command that ends the transaction must not refer to it.
             open != nullptr && !command.has(kNoMulti) ? open->effects : venue.effects,
             open == nullptr && command.has(kBlocking) ? &client.wait : nullptr};
+  call.is_coordinator = client.route.running.is_coordinator;
 
   std::optional<NoWaitScope> no_wait;
   std::optional<ValueSizeLimit> value_limit;
@@ -425,7 +426,7 @@ void Executor::answer(Client& client, const Status& status) {
   Reply reply(&client.output, client.protocol);
   const Command& command = *client.request().command;
   command.counters.calls.fetch_add(1, std::memory_order_relaxed);
-  if (command.name == "exec") client.discard();
+  if (command.has(kRunsQueue)) client.discard();
   status.ok() ? reply.null_array() : reply_error(client, status, &reply);
   finish_request(client, begin);
 }

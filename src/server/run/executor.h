@@ -70,7 +70,7 @@ class Executor {
   bool run_on_shard(Client& client, Place place);
   Step step_on_scanner(Client& client, Venue& venue);
   Step execute(Client& client, Venue& venue, const Command& command, Reply* reply);
-  Status attempt(Client& client, Venue& venue, uint32_t flags, Reply* reply, bool* must_move);
+  Status attempt(Client& client, Venue& venue, CommandFlags flags, Reply* reply, bool* must_move);
   void account(const Client& client, Venue& venue, const Command& command, const Status& status);
   void reply_error(const Client& client, const Status& status, Reply* reply);
 

@@ -73,6 +73,8 @@ Gatekeeper::Gatekeeper(ServerState* state, PubSub* pubsub)
   };
   controls.log_out = [this](const Call& call) {
     Client& client = client_of(call);
+    client.route.reads_stale = false;
+    client.route.forget_shard();
     if (client.route.is_peer) return;
     assign(client, nullptr);
     look_up_user(client);
@@ -137,7 +139,7 @@ Result<bool> Gatekeeper::log_in(Client& client, std::string_view name, std::stri
     return true;
   }
   client.has_failed_login = true;
-  const char* const command = client.request().command->name == "hello" ? "HELLO" : "AUTH";
+  const std::string command = to_upper(client.request().command->name);
   // An unknown name may be a password in the wrong place.
   log_refusal(client,
               {"auth", "toplevel", command, user != nullptr ? user->name : "(unknown)", ""});
@@ -162,7 +164,7 @@ Status Gatekeeper::check_nested(const Call& outer, const Command& command,
   if (client.user == nullptr) return command_error("NOAUTH Authentication required.");
   const std::optional<Denial> denial = find_denial(*client.user, command, arguments);
   if (!denial) return {};
-  const bool is_exec = outer.command.name == "exec";
+  const bool is_exec = outer.command.has(kRunsQueue);
   log_denial(client, *denial, is_exec ? "multi" : "lua");
   if (!is_exec) {
     return command_error("ERR The user executing the script can't " +
@@ -211,8 +213,8 @@ bool Gatekeeper::is_still_permitted(const ClientRecord& record) const {
   if (known == nullptr) return true;
   const UserPointer user = successor_of(*known, users_);
   if (user == nullptr || record.kind != ClientRecord::Kind::kReplica) return user != nullptr;
-  constexpr std::array<std::string_view, 1> kSync = {"ash.sync"};
-  return !find_denial(*user, *state_.commands->find(kSync[0]), kSync);
+  const Command& command = *state_.replica_command;
+  return !find_denial(*user, command, Arguments(&command.name, 1));
 }
 
 void Gatekeeper::log_denial(const Client& client, const Denial& denial,

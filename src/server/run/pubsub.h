@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "commands/core/command_table.h"
 #include "server/run/client.h"
 #include "server/run/mailbox.h"
 #include "server/state/server_state.h"

@@ -96,29 +96,35 @@ void add(CommandTable* table, PubSub* pubsub) {
   const auto with = [pubsub](auto handler, SubscriptionKind kind) {
     return std::bind_front(handler, pubsub, kind);
   };
-  constexpr uint32_t kOwn = kPubSub | kLoopThread | kWhileSubscribed | kNoTransaction;
+  constexpr CommandFlags kOwn =
+      kPubSub | kLoopThread | kWhileSubscribed | kNoTransaction | kPushes | kNeedsConnection;
+  const KeySpecs patterns = channel_range(1, -1, 0, KeySpec::Resource::kChannelPattern);
+  // Leaving a channel needs no permission.
+  const KeySpecs left_channels = channel_range(1, -1, kNotKey, KeySpec::Resource::kNone);
   table->add(
       "pubsub",
-      {{"subscribe", -2, kOwn, kNoKeys, with(subscribe, kChannel), "Subscribes to channels."},
-       {"psubscribe", -2, kOwn, kNoKeys, with(subscribe, kPattern), "Subscribes to patterns."},
-       {"ssubscribe", -2, kOwn, kAllKeys, with(subscribe, kShardChannel),
+      {{"subscribe", -2, kOwn, "", channel_range(1, -1), with(subscribe, kChannel),
+        "Subscribes to channels."},
+       {"psubscribe", -2, kOwn, "", patterns, with(subscribe, kPattern), "Subscribes to patterns."},
+       {"ssubscribe", -2, kOwn, "", channel_range(1, -1, kNotKey), with(subscribe, kShardChannel),
         "Subscribes to shard channels."},
-       {"unsubscribe", -1, kOwn, kNoKeys, with(unsubscribe, kChannel), "Leaves channels."},
-       {"punsubscribe", -1, kOwn, kNoKeys, with(unsubscribe, kPattern), "Leaves patterns."},
-       {"sunsubscribe", -1, kOwn, kAllKeys, with(unsubscribe, kShardChannel),
+       {"unsubscribe", -1, kOwn, "", kNoKeys, with(unsubscribe, kChannel), "Leaves channels."},
+       {"punsubscribe", -1, kOwn, "", kNoKeys, with(unsubscribe, kPattern), "Leaves patterns."},
+       {"sunsubscribe", -1, kOwn, "", left_channels, with(unsubscribe, kShardChannel),
         "Leaves shard channels."},
-       {"publish", 3, kPubSub, kNoKeys, with(publish, kChannel), "Sends a message to a channel."},
-       {"spublish", 3, kPubSub, kFirstKey, with(publish, kShardChannel),
-        "Sends a message to a shard channel."},
-       {"pubsub|channels", -2, kPubSub, kNoKeys, with(list_channels, kChannel),
+       {"publish", 3, kPubSub | kPublishes, "@fast", channel_range(1, 1), with(publish, kChannel),
+        "Sends a message to a channel."},
+       {"spublish", 3, kPubSub | kPublishes, "@fast", channel_range(1, 1, kNotKey),
+        with(publish, kShardChannel), "Sends a message to a shard channel."},
+       {"pubsub|channels", -2, kPubSub, "", kNoKeys, with(list_channels, kChannel),
         "Lists the channels that have subscribers."},
-       {"pubsub|shardchannels", -2, kPubSub, kNoKeys, with(list_channels, kShardChannel),
+       {"pubsub|shardchannels", -2, kPubSub, "", kNoKeys, with(list_channels, kShardChannel),
         "Lists the shard channels that have subscribers."},
-       {"pubsub|numsub", -2, kPubSub, kNoKeys, with(count_subscribers, kChannel),
+       {"pubsub|numsub", -2, kPubSub, "", kNoKeys, with(count_subscribers, kChannel),
         "Counts the subscribers of channels."},
-       {"pubsub|shardnumsub", -2, kPubSub, kNoKeys, with(count_subscribers, kShardChannel),
+       {"pubsub|shardnumsub", -2, kPubSub, "", kNoKeys, with(count_subscribers, kShardChannel),
         "Counts the subscribers of shard channels."},
-       {"pubsub|numpat", 2, kPubSub, kNoKeys, with(count_patterns, kPattern),
+       {"pubsub|numpat", 2, kPubSub, "", kNoKeys, with(count_patterns, kPattern),
         "Counts the patterns that have subscribers."}});
 }
 

@@ -9,7 +9,7 @@ namespace ashlar::redis {
 class Router : public NestedGuard {
  public:
   // Is called before each request. True if it may run at the venue; false if the client has to go
-  // to its `destination` first. An error is the reply. It may replace the request's command.
+  // to its `destination` first. An error is the reply. It sets Route::running.
   virtual Result<bool> route(Client& client, Venue& venue) = 0;
   // Takes a client whose destination is kConfirming. It comes back through its mailbox.
   virtual void confirm(ClientPointer client) = 0;

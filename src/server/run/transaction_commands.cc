@@ -179,23 +179,27 @@ Status roll_back(Call& call) {
 }
 
 void add(ServerState* state) {
-  constexpr uint32_t kControl = kNotQueued | kNoScript | kNoTransaction;
-  constexpr uint32_t kInteractive = kNoMulti | kNoScript;
+  constexpr CommandFlags kControl = kNotQueued | kNoScript | kNoTransaction;
+  constexpr CommandFlags kInteractive = kNoMulti | kNoScript;
   state->commands->add(
       "transactions",
-      {{"multi", 1, kControl, kNoKeys, multi, "Starts to queue commands."},
-       {"exec", 1, kControl, kNoKeys, exec, "Runs the queued commands as one commit."},
-       {"discard", 1, kControl, kNoKeys, discard, "Drops the queued commands."},
-       {"watch", -2, kControl | kWriterThread, kAllKeys, watch,
-        "Makes EXEC fail if one of the keys changes."},
-       {"unwatch", 1, kNoScript, kNoKeys, unwatch, "Forgets the watched keys."},
-       {"ash.begin", -1, kInteractive | kNoTransaction | kLoopThread | kOnNode, kNoKeys,
-        std::bind_front(begin, state), "Starts a serializable transaction."},
-       {"ash.commit", 1, kOwnCommit, kNoKeys, std::bind_front(commit, state),
+      {{"multi", 1, kControl, "@fast @transaction", kNoKeys, multi, "Starts to queue commands."},
+       {"exec", 1, kControl | kRunsQueue, "@transaction", kNoKeys, exec,
+        "Runs the queued commands as one commit."},
+       {"discard", 1, kControl, "@fast @transaction", kNoKeys, discard,
+        "Drops the queued commands."},
+       {"watch", -2, kControl | kWriterThread | kWatches, "@fast @transaction",
+        key_range(1, -1, use::kInspect), watch, "Makes EXEC fail if one of the keys changes."},
+       {"unwatch", 1, kNoScript, "@fast @transaction", kNoKeys, unwatch,
+        "Forgets the watched keys."},
+       {"ash.begin", -1, kInteractive | kNoTransaction | kLoopThread | kOnNode,
+        "@fast @transaction", kNoKeys, std::bind_front(begin, state),
+        "Starts a serializable transaction."},
+       {"ash.commit", 1, kOwnCommit, "@transaction", kNoKeys, std::bind_front(commit, state),
         "Commits the transaction, or fails with TXCONFLICT."},
-       {"ash.savepoint", 2, kInteractive, kNoKeys, savepoint,
+       {"ash.savepoint", 2, kInteractive, "@fast @transaction", kNoKeys, savepoint,
         "Names the transaction's writes so far."},
-       {"ash.rollback", -1, kInteractive, kNoKeys, roll_back,
+       {"ash.rollback", -1, kInteractive, "@fast @transaction", kNoKeys, roll_back,
         "Undoes the transaction, or its writes since a savepoint."}});
 }
 

@@ -101,7 +101,7 @@ void Writer::note_commits() {
   parking_.poke();
 }
 
-void Writer::end_waits(uint32_t flags, const Status& error) {
+void Writer::end_waits(CommandFlags flags, const Status& error) {
   std::vector<ClientPointer> clients = state_.waiters.all();
   std::erase_if(clients,
                 [&](const auto& client) { return !client->request().command->has(flags); });

@@ -41,7 +41,7 @@ class Writer {
   // Runs the task on the calling thread with the role, between two batches.
   void run_exclusively(const std::function<void()>& task);
   // With the role: answers the waiting clients whose commands have one of these flags.
-  void end_waits(uint32_t flags, const Status& error);
+  void end_waits(CommandFlags flags, const Status& error);
   // For a shard that this node has stopped leading, or that was split: before the next batch, every
   // WATCH is violated and the waiting clients are routed anew. Does not wait.
   void redirect_clients();

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "ashlar/database.h"
-#include "commands/core/command.h"
+#include "commands/core/command_table.h"
 #include "server/state/client_registry.h"
 #include "server/state/log.h"
 #include "server/state/settings.h"
@@ -70,7 +70,7 @@ struct ServerControls {
   // On the client's event loop. False if the command must reply nothing, and will run again.
   std::function<Result<bool>(const Call& call, std::string_view user, std::string_view password)>
       log_in;
-  // Returns to the login of a new connection.
+  // Returns to the login and the routing of a new connection.
   std::function<void(const Call& call)> log_out;
   // After a change of the users: closes the connections that it no longer permits.
   std::function<void(const Call& call)> enforce_rules;
@@ -97,7 +97,8 @@ struct ServerState {
   // Declared before `commands`, whose handlers may own threads that use it.
   std::shared_ptr<Shard> shard = std::make_shared<Shard>();
   std::unique_ptr<CommandTable> commands;
-  Router* router = nullptr;  // of a cluster
+  const Command* replica_command = nullptr;  // what the user of a replica must be permitted
+  Router* router = nullptr;                  // of a cluster
   ClientRegistry clients;
   SlowLog slow_log;
   ServerCounters counters;

@@ -19,7 +19,7 @@ std::string logged_argument(std::string_view argument) {
 }
 
 std::vector<std::string> logged_arguments(const Command& command, Arguments arguments) {
-  const std::size_t name_words = command.name.find('|') == std::string_view::npos ? 1 : 2;
+  const std::size_t name_words = command.is_subcommand ? 2 : 1;
   const bool is_cut = arguments.size() > kLoggedArguments;
   const std::size_t shown = is_cut ? kLoggedArguments - 1 : arguments.size();
   std::vector<std::string> logged;
