@@ -313,6 +313,16 @@ def test_a_leader_that_reads_damage_stops_leading_and_is_rebuilt(cluster, reader
     assert cluster.client()(*reader, key) == value
 
 
+@pytest.mark.long
+def test_a_leader_that_reads_damage_in_exec_is_rebuilt(cluster):
+    leader, value = damage_a_value(cluster, "queued")
+    with rebuilding(cluster, leader):
+        move_leader_to(cluster, leader)
+        replies = leader.connect().pipeline([["MULTI"], ["GET", "queued"], ["EXEC"]])
+        assert code_of(replies[2]) is not None
+    assert cluster.client()("GET", "queued") == value
+
+
 def test_a_leader_that_sends_damage_stops_leading_and_is_rebuilt(cluster):
     leader, value = damage_a_value(cluster, "sent")
     with rebuilding(cluster, leader):

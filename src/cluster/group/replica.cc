@@ -5,7 +5,9 @@
 
 #include "api/database_internals.h"
 #include "base/hash.h"
+#include "base/status_subcode.h"
 #include "db/write/commit_size.h"
+#include "resp/error.h"
 #include "server/run/database_swap.h"
 #include "server/run/writer.h"
 
@@ -39,8 +41,7 @@ Replica::Replica(const NodeContext& context, GroupId group_id, ReplicaId replica
       id(replica_id),
       leadership({[this](bool serves) { note_serving(serves); }, hooks.has_proposal}),
       context_(context),
-      hooks_(std::move(hooks)),
-      files_prefix_(folder_name_of(group_id) + "/") {
+      hooks_(std::move(hooks)) {
   shard->is_standby = true;
   shard->confirm_lead = [this] { return await_confirmation(); };
   shard->note_error = [this](const Status& error) { note_error(error); };
@@ -165,12 +166,13 @@ void Replica::note_serving(bool serves) {
   context_.parts.parking.poke();
 }
 
-// EXEC and scripts pass on only the text of an error, and a script can make up any text.
+// Other corruption may lie in the data that all replicas share, or in a file of another folder, so
+// the steward verifies the replica's files first.
 void Replica::note_error(const Status& error) {
-  if (error.message().find(files_prefix_) == std::string_view::npos) return;
-  const bool is_own_file = error.message().starts_with(context_.folder_of(group) + "/");
-  if (is_own_file && error.is(StatusCode::kCorruption)) return mark_damaged(error);
-  is_suspect = true;
+  if (error.subcode() == StatusSubcode::kDamagedFile) return mark_damaged(error);
+  const redis::ErrorKind kind = redis::kind_of(error);
+  if (kind == redis::ErrorKind::kCorruption || kind == redis::ErrorKind::kIoError)
+    is_suspect = true;
 }
 
 Status Replica::await_confirmation() const {

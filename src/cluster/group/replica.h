@@ -92,7 +92,6 @@ class Replica final : public CommitRelay {
 
   const NodeContext& context_;
   const Hooks hooks_;
-  const std::string files_prefix_;  // a part of the path of each of its files
   alignas(8) std::atomic<SlotRange> slots_{SlotRange()};
   std::atomic<SequenceNumber> clean_from_{UINT64_MAX};
   std::atomic<bool> is_damaged_{false};

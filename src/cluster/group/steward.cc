@@ -130,12 +130,13 @@ void Steward::check_suspect(const std::shared_ptr<Replica>& replica) {
     const std::shared_ptr<Replica> suspect = watched.lock();
     const redis::Shard::Lease lease = suspect ? suspect->shard->try_lease() : redis::Shard::Lease();
     if (!lease) return;
-    const Result<VerifyReport> report =
-        suspect->shard->database().verify([&](uint64_t /*done*/, uint64_t /*total*/) {
-          return !is_stopping_ && !suspect->shard->is_closed();
-        });
-    if (report.ok() && !report->problems.empty()) {
-      suspect->mark_damaged(Status::corruption(report->problems.front()));
+    // Only the files: a rebuild cannot cure a fault in the data that all replicas share.
+    const auto goes_on = [&](uint64_t /*done*/, uint64_t /*total*/) {
+      return !is_stopping_ && !suspect->shard->is_closed();
+    };
+    VerifyFindings findings;
+    if (suspect->shard->engine().verify(goes_on, &findings).ok() && !findings.problems.empty()) {
+      suspect->mark_damaged(Status::corruption(findings.problems.front()));
     }
   });
 }

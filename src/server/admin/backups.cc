@@ -61,6 +61,8 @@ Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard) {
   if (!backup.ok()) {
     const std::string error = backup.status().to_string();
     state.log(LogLevel::kError, "backup failed", {{"folder", folder}, {"error", error}});
+    // Without the subcode, because a corrupt file may be one of an earlier backup.
+    if (shard.note_error) shard.note_error(Status(backup.status().code(), error));
     return command_error("ERR the backup failed: " + error);
   }
   state.log(LogLevel::kInfo, "backup finished",
