@@ -9,8 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "ashlar/repair.h"
+#include "api/verify.h"
 #include "base/coding.h"
+#include "care/repair.h"
 #include "env/sim/sim_env.h"
 #include "index/index_keys.h"
 #include "support/expect.h"
@@ -99,7 +100,8 @@ class Heads : public testing::Test {
     return std::chrono::system_clock::time_point(std::chrono::milliseconds(engine().now_ms()) +
                                                  time);
   }
-  void expect_sound() { EXPECT_EQ(db_->verify().value().problems, Keys{}); }
+  // The heads of these tests are arbitrary bytes, which verify() reports and repair() deletes.
+  void expect_sound() { EXPECT_EQ(verify_files_and_indexes(*db_).value().problems, Keys{}); }
 
   // Heads that are stored inline, in a value file, and in a file of their own.
   void write_samples(const std::string& prefix) {
@@ -129,7 +131,14 @@ class Heads : public testing::Test {
   RepairReport repair_to(const std::string& folder) {
     db_.reset();
     RepairReport report;
-    EXPECT_OK(repair("/db", folder, {.memory_budget = kBudget, .env = &sim_}, &report));
+    const auto finish = [&](const std::string& copy, RepairReport*) {
+      const auto opened = Database::open(copy, {.memory_budget = kBudget, .env = &sim_});
+      if (!opened.ok()) return opened.status();
+      const Keys problems = verify_files_and_indexes(**opened).value().problems;
+      return problems.empty() ? Status() : Status::corruption(problems.front());
+    };
+    EXPECT_OK(repair_and_finish("/db", folder, {.memory_budget = kBudget, .env = &sim_}, finish,
+                                &report));
     return report;
   }
 

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "api/verify.h"
 #include "ashlar/database.h"
 #include "support/expect.h"
 #include "support/hexadecimal.h"
@@ -75,7 +76,10 @@ TEST_P(FormatCorpus, OpensWithEveryEntry) {
     ASSERT_OK(database);
     expect_entries(**database);
     if (HasFatalFailure()) return;
-    const auto report = (*database)->verify();
+    // The heads that make_format_corpus writes are arbitrary bytes.
+    const auto report = fs::exists(folder_ / (name_ + ".heads"))
+                            ? verify_files_and_indexes(**database)
+                            : (*database)->verify();
     ASSERT_OK(report);
     EXPECT_TRUE(report->problems.empty()) << report->problems.front();
   }

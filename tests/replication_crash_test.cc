@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "api/database_internals.h"
+#include "api/verify.h"
 #include "db/folder_swap.h"
 #include "env/sim/sim_env.h"
 #include "replication/commit_transfer.h"
@@ -42,7 +43,7 @@ std::string digest(const Database& db) {
 }
 
 std::string verified_digest(const Database& db) {
-  EXPECT_EQ(db.verify().value().problems, std::vector<std::string>{});
+  EXPECT_EQ(verify_files_and_indexes(db).value().problems, std::vector<std::string>{});
   return digest(db);
 }
 

@@ -21,7 +21,6 @@
 #include "db/engine.h"
 #include "filter/filter_limits.h"
 #include "index/index_catalogue.h"
-#include "index/index_check.h"
 #include "index/indexed_write.h"
 #include "txn/transaction_state.h"
 
@@ -473,28 +472,6 @@ bool Database::is_outdated() const {
 
 Statistics Database::statistics() const {
   return engine_->statistics();
-}
-
-Result<VerifyReport> Database::verify(const Progress& progress) const {
-  VerifyFindings findings;
-  ASHLAR_TRY(engine_->verify(progress, &findings));
-  // All files have been read; the indexes are compared with what the documents say.
-  const auto go_on = [&] { return !progress || progress(findings.bytes, findings.bytes); };
-  const Status compared =
-      check_indexes(*engine_, *parts_->indexes, go_on,
-                    [&](std::string problem) { findings.problems.push_back(std::move(problem)); });
-  if (compared.is(StatusCode::kCorruption) || compared.is(StatusCode::kIoError)) {
-    findings.problems.push_back("the indexes could not be compared with their documents: " +
-                                compared.to_string());
-  } else {
-    ASHLAR_TRY(compared);
-  }
-  VerifyReport report;
-  report.files = findings.files;
-  report.bytes = findings.bytes;
-  report.entries = findings.entries;
-  report.problems = std::move(findings.problems);
-  return report;
 }
 
 }  // namespace ashlar

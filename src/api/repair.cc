@@ -1,9 +1,10 @@
 #include "ashlar/repair.h"
 
-#include "api/repair_with.h"
+#include "api/database_internals.h"
 #include "ashlar/database.h"
 #include "base/try.h"
 #include "care/repair.h"
+#include "types/collection_check.h"
 
 namespace ashlar {
 namespace {
@@ -20,8 +21,7 @@ Status rebuild_indexes(Database& database, RepairReport* report) {
   return database.wait_for_background();
 }
 
-Status finish(const std::string& folder, const RepairOptions& options, const MendRepaired& mend,
-              RepairReport* report) {
+Status finish(const std::string& folder, const RepairOptions& options, RepairReport* report) {
   Options opening;
   opening.memory_budget = options.memory_budget;
   opening.compression = options.compression;
@@ -31,7 +31,8 @@ Status finish(const std::string& folder, const RepairOptions& options, const Men
   ASHLAR_TRY_ASSIGN(const auto database, Database::open(folder, opening));
   const bool sound = report->complete() && report->manifest == RepairReport::Manifest::kSound;
   if (!sound) ASHLAR_TRY(rebuild_indexes(*database, report));
-  if (mend) ASHLAR_TRY(mend(*database, report));
+  ASHLAR_TRY(redis::mend_collections(DatabaseInternals::engine(*database),
+                                     DatabaseInternals::indexes(*database), &report->notes));
   ASHLAR_TRY_ASSIGN(const VerifyReport verified, database->verify());
   if (verified.problems.empty()) return {};
   return Status::corruption("the repaired database does not verify: " + verified.problems.front());
@@ -41,15 +42,10 @@ Status finish(const std::string& folder, const RepairOptions& options, const Men
 
 Status repair(std::string_view path, std::string_view destination, const RepairOptions& options,
               RepairReport* report) {
-  return repair_with(path, destination, options, nullptr, report);
-}
-
-Status repair_with(std::string_view path, std::string_view destination,
-                   const RepairOptions& options, const MendRepaired& mend, RepairReport* report) {
   return repair_and_finish(
       path, destination, options,
       [&](const std::string& folder, RepairReport* so_far) {
-        return finish(folder, options, mend, so_far);
+        return finish(folder, options, so_far);
       },
       report);
 }

@@ -5,7 +5,6 @@
 #include <variant>
 #include <vector>
 
-#include "api/database_internals.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "txn/transaction_state.h"
@@ -18,17 +17,16 @@ struct BulkWriter::State {
   // A commit ends at this share of the limit, which leaves space for the next element.
   static constexpr std::size_t kShareOfCommitLimit = 4;
 
-  State(Database& db, uint64_t first_id)
-      : database(db), outer(DatabaseInternals::bound_transaction(db)), ids(first_id) {
+  State(Engine& target, const WriteCompanionSource& companions, TransactionState* enclosing,
+        uint64_t first_id)
+      : engine(target), indexes(companions), outer(enclosing), ids(first_id) {
     start();
   }
 
   // The open collection points to the store, so both objects are replaced in place.
   void start() {
     if (outer == nullptr) {
-      own.emplace(DatabaseInternals::engine(database),
-                  TransactionOptions{.isolation = Isolation::kSnapshot},
-                  &DatabaseInternals::indexes(database));
+      own.emplace(engine, TransactionOptions{.isolation = Isolation::kSnapshot}, &indexes);
     }
     store = &store_slot.emplace(own ? *own : *outer, ids);
   }
@@ -77,7 +75,8 @@ struct BulkWriter::State {
     return typed->save();
   }
 
-  Database& database;
+  Engine& engine;
+  const WriteCompanionSource& indexes;
   TransactionState* const outer;
   CollectionIds ids;
   std::optional<TransactionState> own;
@@ -89,10 +88,10 @@ struct BulkWriter::State {
   uint64_t pending_keys = 0;
 };
 
-Result<BulkWriter> BulkWriter::open(Database& database) {
-  ASHLAR_TRY_ASSIGN(const uint64_t first_id,
-                    first_free_collection_id(DatabaseInternals::engine(database)));
-  return BulkWriter(std::make_unique<State>(database, first_id));
+Result<BulkWriter> BulkWriter::open(Engine& engine, const WriteCompanionSource& indexes,
+                                    TransactionState* outer) {
+  ASHLAR_TRY_ASSIGN(const uint64_t first_id, first_free_collection_id(engine));
+  return BulkWriter(std::make_unique<State>(engine, indexes, outer, first_id));
 }
 
 BulkWriter::BulkWriter(std::unique_ptr<State> state) : state_(std::move(state)) {}

@@ -11,22 +11,25 @@
 #include "types/elements.h"
 
 namespace ashlar {
-class Database;
-}
+class Engine;
+class TransactionState;
+class WriteCompanionSource;
+}  // namespace ashlar
 
 namespace ashlar::redis {
 
 // A collection is built under a new id, and its head is written last. Until then the key keeps what
 // it held, and the records of a collection that is never finished are garbage for the sweeper.
 //
-// A call that fails writes nothing and abandons the open collection. If the calling thread has a
-// transaction from Database::begin_transaction(), all writes go there, and none is committed.
+// A call that fails writes nothing and abandons the open collection.
 //
 // Ownership: the database must outlive it, and no server may be running on it.
 // Threads:   one.
 class BulkWriter {
  public:
-  static Result<BulkWriter> open(Database& database);
+  // With an `outer` transaction, all writes go there, and none is committed.
+  static Result<BulkWriter> open(Engine& engine, const WriteCompanionSource& indexes,
+                                 TransactionState* outer = nullptr);
   BulkWriter(BulkWriter&&) noexcept;
   // Drops what is not committed.
   ~BulkWriter();

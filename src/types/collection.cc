@@ -7,8 +7,6 @@
 // random seek finds a random member and a hash is a scan's cursor.
 #include "types/collection.h"
 
-#include <openssl/sha.h>
-
 #include <memory>
 #include <utility>
 
@@ -17,6 +15,7 @@
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "types/inline_pairs.h"
+#include "types/sha256.h"
 
 namespace ashlar::redis {
 namespace {
@@ -82,13 +81,6 @@ class MemberCursor final : public Cursor {
 
 }  // namespace
 
-std::string name_digest(std::string_view name) {
-  std::string digest(SHA256_DIGEST_LENGTH, '\0');
-  SHA256(reinterpret_cast<const unsigned char*>(name.data()), name.size(),
-         reinterpret_cast<unsigned char*>(digest.data()));
-  return digest;
-}
-
 Collection::Collection(Store& store, Key key, KeyType type) : store_(&store), key_(key) {
   head_.type = type;
 }
@@ -121,7 +113,7 @@ std::string_view Collection::member_key(std::string_view name) {
   key_buffer_.assign(kMemberPrefix);
   append_big_endian(&key_buffer_, head_.id);
   append_big_endian(&key_buffer_, name_hash(name), kNameHashBytes);
-  return is_long_name(name) ? key_buffer_.append(1, '\1').append(name_digest(name))
+  return is_long_name(name) ? key_buffer_.append(1, '\1').append(sha256_digest(name))
                             : key_buffer_.append(1, '\0').append(name);
 }
 

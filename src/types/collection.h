@@ -117,7 +117,4 @@ class Collection {
   std::string key_buffer_;
 };
 
-// The SHA-256 of a name, for keys that stand for long names.
-std::string name_digest(std::string_view name);
-
 }  // namespace ashlar::redis

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "api/database_internals.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "txn/transaction_state.h"
@@ -17,8 +16,7 @@ namespace {
 
 // The newest commit, for reading.
 struct View {
-  explicit View(const Database& database)
-      : transaction(DatabaseInternals::engine(database), {.read_only = true}) {}
+  explicit View(Engine& engine) : transaction(engine, {.read_only = true}) {}
 
   TransactionState transaction;
   CollectionIds unused_ids{0};
@@ -57,7 +55,6 @@ Status check_key(Store& store, Key key) {
 using HandleFault = std::function<Result<std::string>(Key key, const Status& fault)>;
 Status for_each_fault(Store& store, const std::function<bool()>& go_on, const HandleFault& handle,
                       std::vector<std::string>* lines) {
-  if (!store.transaction().engine().has_collection_format()) return {};
   uint64_t faults = 0;
   ASHLAR_TRY(for_each_server_key(store, {}, {}, [&](Key key) -> Result<bool> {
     if (!go_on()) return Status::aborted("the check of the collections was stopped");
@@ -116,17 +113,20 @@ Status remove_ownerless(Store& store, std::string_view prefix, BulkWriter& write
 }  // namespace
 }  // namespace collection_check
 
-Status verify_collections(const Database& database, const std::function<bool()>& go_on,
+Status verify_collections(Engine& engine, const std::function<bool()>& go_on,
                           std::vector<std::string>* problems) {
-  collection_check::View view(database);
+  if (!engine.has_collection_format()) return {};
+  collection_check::View view(engine);
   const auto describe = [](Key, const Status& fault) { return std::string(fault.message()); };
   return collection_check::for_each_fault(view.store, go_on, describe, problems);
 }
 
-Status mend_collections(Database& database, std::vector<std::string>* notes) {
+Status mend_collections(Engine& engine, const WriteCompanionSource& indexes,
+                        std::vector<std::string>* notes) {
   using namespace collection_check;
-  View view(database);
-  ASHLAR_TRY_ASSIGN(BulkWriter writer, BulkWriter::open(database));
+  if (!engine.has_collection_format()) return {};
+  View view(engine);
+  ASHLAR_TRY_ASSIGN(BulkWriter writer, BulkWriter::open(engine, indexes));
   const auto mend = [&](Key key, const Status&) { return rebuild(view.store, key, writer); };
   ASHLAR_TRY(for_each_fault(view.store, [] { return true; }, mend, notes));
   // A head without an owner record has been rebuilt under another id by now.

@@ -13,8 +13,9 @@
 #include "ashlar/status.h"
 
 namespace ashlar {
-class Database;
-}
+class Engine;
+class WriteCompanionSource;
+}  // namespace ashlar
 
 namespace ashlar::redis {
 
@@ -22,12 +23,13 @@ namespace ashlar::redis {
 inline constexpr std::size_t kMaximumCollectionsListed = 10'000;
 
 // Appends a line for each collection that is not sound. kAborted once go_on() returns false.
-Status verify_collections(const Database& database, const std::function<bool()>& go_on,
+Status verify_collections(Engine& engine, const std::function<bool()>& go_on,
                           std::vector<std::string>* problems);
 
 // Rebuilds each such collection from its remaining records, or deletes its key if none remains, and
 // appends a line that says so. Also removes records without an owner, which the sweeper would never
 // find. The files must be undamaged, and no server may be running on the database.
-Status mend_collections(Database& database, std::vector<std::string>* notes);
+Status mend_collections(Engine& engine, const WriteCompanionSource& indexes,
+                        std::vector<std::string>* notes);
 
 }  // namespace ashlar::redis

@@ -9,6 +9,7 @@
 #include "base/coding.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "types/sha256.h"
 
 namespace ashlar::redis {
 namespace {
@@ -35,7 +36,7 @@ std::string encode_score(double score, bool after = false) {
 
 std::string scored_item_key(std::string_view name, double score) {
   std::string key = encode_score(score).append(name.substr(0, kStemBytes));
-  if (name.size() >= kStemBytes) key += name_digest(name);
+  if (name.size() >= kStemBytes) key += sha256_digest(name);
   return key;
 }
 

@@ -7,7 +7,6 @@
 #include <thread>
 
 #include "api/lock_wait.h"
-#include "api/repair_with.h"
 #include "ashlar/backup.h"
 #include "ashlar/repair.h"
 #include "base/json_object.h"
@@ -17,7 +16,6 @@
 #include "tools/io/interrupt.h"
 #include "tools/io/progress_bar.h"
 #include "tools/io/units.h"
-#include "types/collection_check.h"
 
 namespace ashlar::tools {
 
@@ -171,13 +169,10 @@ Outcome repair_database(Session& session, const Arguments& arguments) {
   options.memory_budget = session.options().memory_budget;
   options.env = session.options().env;
   RepairReport report;
-  const auto mend = [](Database& database, RepairReport* so_far) {
-    return redis::mend_collections(database, &so_far->notes);
-  };
   LockWait wait(session.path(), session.options());
   Status repaired;
   do {
-    repaired = repair_with(session.path(), arguments[0], options, mend, &report);
+    repaired = ashlar::repair(session.path(), arguments[0], options, &report);
   } while (wait.should_retry(repaired));
   ASHLAR_TRY(repaired);
   if (session.out().json()) {

@@ -7,10 +7,8 @@
 #include "api/database_internals.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
-#include "tools/io/interrupt.h"
 #include "txn/transaction_state.h"
 #include "types/bulk_writer.h"
-#include "types/collection_check.h"
 #include "types/server_keys.h"
 
 namespace ashlar::tools {
@@ -190,7 +188,10 @@ class FolderBackend final : public Backend {
     return db_.write(batch, {.durability = Durability::kProcess});
   }
   Result<std::unique_ptr<KeyWriter>> open_key_writer() override {
-    ASHLAR_TRY_ASSIGN(redis::BulkWriter writer, redis::BulkWriter::open(db_));
+    ASHLAR_TRY_ASSIGN(
+        redis::BulkWriter writer,
+        redis::BulkWriter::open(DatabaseInternals::engine(db_), DatabaseInternals::indexes(db_),
+                                DatabaseInternals::bound_transaction(db_)));
     return {std::make_unique<FolderKeyWriter>(std::move(writer))};
   }
   Status sync() override { return db_.sync(); }
@@ -201,7 +202,7 @@ class FolderBackend final : public Backend {
     return {std::make_unique<FolderFeed>(std::move(feed))};
   }
   Result<Statistics> statistics() override { return db_.statistics(); }
-  Result<VerifyReport> verify(const Progress& progress) override;
+  Result<VerifyReport> verify(const Progress& progress) override { return db_.verify(progress); }
   Status compact() override { return db_.compact(); }
 
  private:
@@ -287,15 +288,6 @@ Result<std::vector<bool>> FolderBackend::find_existing(const Batch& batch) {
   });
   ASHLAR_TRY(failure);
   return existing;
-}
-
-Result<VerifyReport> FolderBackend::verify(const Progress& progress) {
-  ASHLAR_TRY_ASSIGN(VerifyReport report, db_.verify(progress));
-  // Damaged files would only be reported again, for each collection in them.
-  if (report.problems.empty()) {
-    ASHLAR_TRY(redis::verify_collections(db_, [] { return !interrupted(); }, &report.problems));
-  }
-  return report;
 }
 
 }  // namespace

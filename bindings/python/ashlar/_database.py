@@ -258,7 +258,7 @@ class Database(Documents):
         self._compact()
 
     def verify(self) -> list[str]:
-        """Check every file and index, and return the problems found."""
+        """Check every file, index and collection, and return the problems found."""
         return self._verify()
 
     def statistics(self) -> dict[str, Any]:

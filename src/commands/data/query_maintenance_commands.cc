@@ -13,7 +13,6 @@
 #include "commands/data/query_clauses.h"
 #include "commands/data/query_commands.h"
 #include "commands/data/query_steps.h"
-#include "types/collection_check.h"
 
 namespace ashlar::redis::query_commands {
 namespace {
@@ -156,14 +155,9 @@ void reply_indexes(const Call& call, const std::vector<IndexInfo>& indexes) {
 
 Result<VerifyReport> verify_database(Database& database, const KeepGoing& keep_going) {
   Status refusal;
-  const auto go_on = [&] { return (refusal = keep_going()).ok(); };
-  Result<VerifyReport> report = database.verify([&](uint64_t, uint64_t) { return go_on(); });
-  Status checked = report.status();
-  // A damaged file would be reported again for each collection in it.
-  if (checked.ok() && report->problems.empty()) {
-    checked = verify_collections(database, go_on, &report->problems);
-  }
-  if (!checked.ok()) return refusal.ok() ? checked : refusal;
+  Result<VerifyReport> report =
+      database.verify([&](uint64_t, uint64_t) { return (refusal = keep_going()).ok(); });
+  if (!report.ok() && !refusal.ok()) return refusal;
   return report;
 }
 

@@ -1,5 +1,4 @@
-#include "types/collection_check.h"
-
+// Database::verify() finds a collection that disagrees with its head, and repair() rebuilds it.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -8,6 +7,7 @@
 #include <vector>
 
 #include "api/database_internals.h"
+#include "ashlar/repair.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "env/sim/sim_env.h"
@@ -23,17 +23,21 @@ using testing::IsEmpty;
 
 constexpr Key kChecked{2, "k"};
 constexpr uint64_t kElements = 100;
+constexpr std::size_t kBudget = std::size_t{64} << 20;
 
 class CollectionCheckTest : public testing::TestWithParam<KeyType> {
  protected:
   void SetUp() override {
-    db_ = Database::open("/db", {.memory_budget = std::size_t{64} << 20, .env = &env_}).value();
+    open();
     ASSERT_TRUE(fill().ok());
     ASSERT_THAT(problems(), IsEmpty());
   }
 
+  void open() { db_ = Database::open(folder_, {.memory_budget = kBudget, .env = &env_}).value(); }
+
   Status fill() {
-    ASHLAR_TRY_ASSIGN(BulkWriter writer, BulkWriter::open(*db_));
+    ASHLAR_TRY_ASSIGN(BulkWriter writer, BulkWriter::open(DatabaseInternals::engine(*db_),
+                                                          DatabaseInternals::indexes(*db_)));
     ASHLAR_TRY(writer.begin(kChecked, GetParam(), 0));
     for (uint64_t n = 1; n <= kElements; ++n) {
       Element element{{"element " + std::to_string(n)}, static_cast<double>(n), {n, 0}};
@@ -69,19 +73,21 @@ class CollectionCheckTest : public testing::TestWithParam<KeyType> {
     change([&](Store& store) { return store.remove(stored); });
   }
 
-  std::vector<std::string> problems() {
-    std::vector<std::string> lines;
-    EXPECT_TRUE(verify_collections(*db_, [] { return true; }, &lines).ok());
-    return lines;
-  }
+  std::vector<std::string> problems() { return db_->verify().value().problems; }
+  // Continues on a repaired copy, and returns the notes of the repair.
   std::vector<std::string> mend() {
-    std::vector<std::string> notes;
-    EXPECT_TRUE(mend_collections(*db_, &notes).ok());
+    db_.reset();
+    const std::string damaged = folder_;
+    folder_ += ".repaired";
+    RepairReport report;
+    EXPECT_TRUE(repair(damaged, folder_, {.memory_budget = kBudget, .env = &env_}, &report).ok());
+    open();
     EXPECT_THAT(problems(), IsEmpty());
-    return notes;
+    return report.notes;
   }
 
   SimEnv env_{1};
+  std::string folder_ = "/db";
   std::unique_ptr<Database> db_;
 };
 
