@@ -59,6 +59,7 @@ ashlar_test(faults IN fault_tests)
 ashlar_long_test(faults ASHLAR_FLIPS=500)
 ashlar_test(file_systems IN feature_tests)
 set_tests_properties(file_systems PROPERTIES SKIP_REGULAR_EXPRESSION "lacking: ")
+ashlar_test(folder_path IN feature_tests)
 ashlar_test(format IN feature_tests)
 ashlar_test(full_memory IN threaded_tests)
 target_compile_definitions(format_test PRIVATE

@@ -8,7 +8,9 @@
 #include "api/plain_batch.h"
 #include "api/read_modify_write.h"
 #include "api/thread_transactions.h"
+#include "api/usage_warning.h"
 #include "api/write_path.h"
+#include "ashlar/path.h"
 #include "base/epoch.h"
 #include "base/head_mark.h"
 #include "base/key_prefix.h"
@@ -46,6 +48,15 @@ CursorBoundsView keys_of(std::string_view from, std::string_view to, const Range
   return bounds;
 }
 
+Status check_folders_to_create(std::string_view path, const Options& options) {
+  if (options.read_only) return {};
+  ASHLAR_TRY(check_folder_path(options.log_archive, options.env).status());
+  if (!options.create_if_missing) return {};
+  ASHLAR_TRY_ASSIGN(const std::string warning, check_folder_path(path, options.env));
+  if (!warning.empty()) warn_of_usage(options.logger, warning.c_str());
+  return {};
+}
+
 Result<std::unique_ptr<Engine>> open_engine(const std::string& path, const Options& options) {
   if (options.lock_wait.count() < 0) return Status::invalid_argument("lock_wait is negative");
   if (options.lock_wait.count() == 0) return Engine::open(path, options);
@@ -75,6 +86,7 @@ Status Database::close(std::unique_ptr<Database> database) {
 }
 
 Result<std::unique_ptr<Database>> Database::open(std::string_view path, const Options& options) {
+  ASHLAR_TRY(check_folders_to_create(path, options));
   ASHLAR_TRY_ASSIGN(auto engine, open_engine(std::string(path), options));
   auto parts = std::make_unique<Parts>(std::move(engine));
   ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger));
@@ -457,10 +469,12 @@ Status Database::wait_for_background() {
 }
 
 Status Database::checkpoint(std::string_view destination) const {
+  ASHLAR_TRY(check_folder_path(destination, &engine_->env()).status());
   return engine_->checkpoint(std::string(destination));
 }
 
 Result<BackupInfo> Database::backup(std::string_view folder) const {
+  ASHLAR_TRY(check_folder_path(folder, &engine_->env()).status());
   // Tables are copied once, the log with each backup. If that can't be flushed, it will do.
   static_cast<void>(engine_->flush().ok());
   return write_backup(*engine_, std::string(folder));

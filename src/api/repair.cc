@@ -2,6 +2,7 @@
 
 #include "api/database_internals.h"
 #include "ashlar/database.h"
+#include "ashlar/path.h"
 #include "base/try.h"
 #include "care/repair.h"
 #include "types/collection_check.h"
@@ -42,6 +43,7 @@ Status finish(const std::string& folder, const RepairOptions& options, RepairRep
 
 Status repair(std::string_view path, std::string_view destination, const RepairOptions& options,
               RepairReport* report) {
+  ASHLAR_TRY(check_folder_path(destination, options.env).status());
   return repair_and_finish(
       path, destination, options,
       [&](const std::string& folder, RepairReport* so_far) {

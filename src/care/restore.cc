@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "ashlar/backup.h"
+#include "ashlar/path.h"
 #include "base/key_space.h"
 #include "base/operation.h"
 #include "base/try.h"
@@ -204,6 +205,7 @@ Status verify(const Engine& engine) {
 Result<RestoreReport> restore_backup(std::string_view folder, std::string_view destination,
                                      const RestoreOptions& options) {
   Env& env = options.env != nullptr ? *options.env : *real_env();
+  ASHLAR_TRY(check_folder_path(destination, &env).status());
   const std::string from(folder);
   RestoreReport report;
   uint64_t number = 0;

@@ -1,9 +1,12 @@
 #include "tools/server/setting_values.h"
 
 #include <cctype>
+#include <cstdio>
 #include <filesystem>
 #include <sstream>
 
+#include "ashlar/path.h"
+#include "base/try.h"
 #include "tools/server/small_file.h"
 
 namespace ashlar::redis {
@@ -20,6 +23,8 @@ Status take_size(std::string_view text, int64_t minimum, std::optional<std::size
 }
 
 Status take_folder(const std::string& text, std::string* target) {
+  ASHLAR_TRY_ASSIGN(const std::string warning, check_folder_path(text));
+  if (!warning.empty()) std::fprintf(stderr, "ashlar-server: warning: %s\n", warning.c_str());
   std::error_code error;
   const auto path = std::filesystem::weakly_canonical(std::filesystem::absolute(text), error);
   if (error) return Status::invalid_argument("cannot use '" + text + "': " + error.message());
