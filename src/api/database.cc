@@ -16,7 +16,6 @@
 #include "base/key_prefix.h"
 #include "base/key_space.h"
 #include "base/limits.h"
-#include "base/recycled.h"
 #include "base/try.h"
 #include "care/backup.h"
 #include "db/begun_commit.h"
@@ -88,13 +87,19 @@ Status Database::close(std::unique_ptr<Database> database) {
 Result<std::unique_ptr<Database>> Database::open(std::string_view path, const Options& options) {
   ASHLAR_TRY(check_folders_to_create(path, options));
   ASHLAR_TRY_ASSIGN(auto engine, open_engine(std::string(path), options));
-  auto parts = std::make_unique<Parts>(std::move(engine));
+  auto parts = std::make_unique<Parts>(std::move(engine), options);
   ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger));
   return std::unique_ptr<Database>(new Database(std::move(parts)));
 }
 
 Transaction* Database::bound_transaction() const {
   return parts_->bound.mine();
+}
+
+Transaction* Database::bound_for_write() {
+  Transaction* const bound = parts_->bound.mine_for_write();
+  if (bound == nullptr) parts_->bypass_check.note_direct_write();
+  return bound;
 }
 
 Transaction* Database::reading_transaction(const Snapshot* snapshot) const {
@@ -108,7 +113,7 @@ const std::string& Database::path() const {
 // --- One key ---------------------------------------------------------------------------------
 
 Status Database::set(std::string_view key, std::string_view value, const WriteOptions& options) {
-  if (auto* tx = bound_transaction()) return tx->set(key, value, options.ttl);
+  if (auto* tx = bound_for_write()) return tx->set(key, value, options.ttl);
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
   return parts_->write_path().run_with_entries(
@@ -161,7 +166,7 @@ Result<PinnedValue> Database::get_pinned(std::string_view key, const ReadOptions
 }
 
 Status Database::del(std::string_view key, const WriteOptions& options) {
-  if (auto* tx = bound_transaction()) return tx->del(key);
+  if (auto* tx = bound_for_write()) return tx->del(key);
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
   return parts_->write_path().run_with_entries(
@@ -253,7 +258,7 @@ Result<uint64_t> Database::count_range(std::string_view from, std::string_view t
 }
 
 Status Database::write(const Batch& batch, const WriteOptions& options) {
-  if (auto* tx = bound_transaction()) return tx->write(batch, options.ttl);
+  if (auto* tx = bound_for_write()) return tx->write(batch, options.ttl);
   const PlainBatch plain(batch, options.ttl);
   bool done = true;
   const Status status = parts_->write_path().run_with_entries(
@@ -270,7 +275,7 @@ Status Database::write(const Batch& batch, const WriteOptions& options) {
 
 Status Database::del_range(std::string_view from, std::string_view to,
                            const WriteOptions& options) {
-  if (auto* tx = bound_transaction()) return tx->del_range(from, to);
+  if (auto* tx = bound_for_write()) return tx->del_range(from, to);
   Batch batch;
   batch.del_range(from, to);
   return write(batch, options);
@@ -280,7 +285,7 @@ Status Database::del_range(std::string_view from, std::string_view to,
 
 Result<int64_t> Database::increment(std::string_view key, int64_t delta,
                                     const WriteOptions& options) {
-  if (auto* tx = bound_transaction()) return tx->increment(key, delta, options.ttl);
+  if (auto* tx = bound_for_write()) return tx->increment(key, delta, options.ttl);
   ASHLAR_TRY(check_key(key));
   ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_->expiry_of(options.ttl));
   const StoredKey stored(key);
@@ -300,7 +305,7 @@ Result<bool> Database::compare_and_set(std::string_view key,
                                        std::optional<std::string_view> expected,
                                        std::optional<std::string_view> desired,
                                        const WriteOptions& options) {
-  if (auto* tx = bound_transaction()) {
+  if (auto* tx = bound_for_write()) {
     return tx->compare_and_set(key, expected, desired, options.ttl);
   }
   ASHLAR_TRY(check_key(key));
@@ -350,14 +355,14 @@ Result<std::optional<uint64_t>> Database::expires_at_ms(std::string_view key,
 }
 
 Status Database::persist(std::string_view key, const WriteOptions& options) {
-  if (auto* tx = bound_transaction()) return tx->persist(key);
+  if (auto* tx = bound_for_write()) return tx->persist(key);
   return parts_->write_path().run_transaction(options, "persist",
                                               [&](Transaction& tx) { return tx.persist(key); });
 }
 
 Status Database::expire(std::string_view key, std::chrono::system_clock::time_point at,
                         const WriteOptions& options) {
-  if (auto* tx = bound_transaction()) return tx->expire(key, at);
+  if (auto* tx = bound_for_write()) return tx->expire(key, at);
   return parts_->write_path().run_transaction(options, "expire",
                                               [&](Transaction& tx) { return tx.expire(key, at); });
 }
@@ -365,13 +370,12 @@ Status Database::expire(std::string_view key, std::chrono::system_clock::time_po
 // --- Transactions ----------------------------------------------------------------------------
 
 Transaction Database::begin(const TransactionOptions& options) {
-  return Transaction(std::allocate_shared<TransactionState>(
-      RecyclingAllocator<TransactionState>(), *engine_, options, parts_->indexes.get()));
+  return parts_->bypass_check.begin(*engine_, options, parts_->indexes.get());
 }
 
 Status Database::begin_transaction(const TransactionOptions& options) {
   ASHLAR_TRY(require_unbound());
-  parts_->bound.bind(begin(options));
+  parts_->bound.bind(begin(options), options);
   return {};
 }
 

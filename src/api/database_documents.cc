@@ -118,7 +118,7 @@ Result<std::string> Database::get_path(std::string_view key, std::string_view pa
 
 Status Database::update(std::string_view key, const Update& update, const WriteOptions& options) {
   ASHLAR_TRY(engine_->expiry_of(options.ttl).status());
-  if (auto* tx = bound_transaction()) return tx->update(key, update);
+  if (auto* tx = bound_for_write()) return tx->update(key, update);
   return parts_->write_path().run_transaction(
       options, "update", [&](Transaction& tx) { return tx.update(key, update); });
 }

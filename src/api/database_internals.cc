@@ -10,7 +10,7 @@ Result<std::unique_ptr<Database>> DatabaseInternals::open_follower(const std::st
                                                                    const Options& options) {
   constexpr Engine::Role kRole = Engine::Role::kFollower;
   ASHLAR_TRY_ASSIGN(auto engine, Engine::open(path, options, kRole));
-  auto parts = std::make_unique<Database::Parts>(std::move(engine));
+  auto parts = std::make_unique<Database::Parts>(std::move(engine), options);
   ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger, kRole));
   return std::unique_ptr<Database>(new Database(std::move(parts)));
 }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "api/bypass_check.h"
 #include "api/thread_transactions.h"
 #include "api/write_path.h"
 #include "ashlar/database.h"
@@ -14,13 +15,16 @@ namespace ashlar {
 
 // In the order in which they depend on one another: transactions go first at the end.
 struct Database::Parts {
-  explicit Parts(std::unique_ptr<Engine> opened) : engine(std::move(opened)) {}
+  Parts(std::unique_ptr<Engine> opened, const Options& options)
+      : logger(options.logger), engine(std::move(opened)) {}
 
   WritePath write_path() { return WritePath(*engine, *indexes); }
 
+  const Logger logger;
   std::unique_ptr<Engine> engine;
   std::unique_ptr<IndexCatalogue> indexes;
-  ThreadTransactions bound;
+  BypassCheck bypass_check{logger};
+  ThreadTransactions bound{engine->env(), logger};
 };
 
 }  // namespace ashlar

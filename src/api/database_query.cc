@@ -70,7 +70,7 @@ JsonRange Database::group(std::string_view prefix, const Grouping& grouping,
 Result<uint64_t> Database::update_where(std::string_view prefix, std::string_view filter,
                                         std::string_view update, const QueryOptions& options) {
   ASHLAR_TRY(check_change(options));
-  if (auto* tx = bound_transaction()) return tx->update_where(prefix, filter, update, options);
+  if (auto* tx = bound_for_write()) return tx->update_where(prefix, filter, update, options);
   return transact([&](Transaction& tx) { return tx.update_where(prefix, filter, update, options); },
                   {.owner = "update_where"});
 }
@@ -78,7 +78,7 @@ Result<uint64_t> Database::update_where(std::string_view prefix, std::string_vie
 Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_view filter,
                                         const QueryOptions& options) {
   ASHLAR_TRY(check_change(options));
-  if (auto* tx = bound_transaction()) return tx->delete_where(prefix, filter, options);
+  if (auto* tx = bound_for_write()) return tx->delete_where(prefix, filter, options);
   return transact([&](Transaction& tx) { return tx.delete_where(prefix, filter, options); },
                   {.owner = "delete_where"});
 }

@@ -5,73 +5,59 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 
 #include "ashlar/transaction.h"
+#include "base/mutex.h"
+#include "env/env.h"
 #include "env/forks.h"
 
 namespace ashlar {
 
 // A thread that ends with its transaction open leaves it to nobody: it is rolled back when another
-// thread begins one, or with this object.
+// thread begins one, or with this object. Discarding writes in that way gives a warning, as does a
+// write that joins an old transaction.
 //
-// Threads: any; each sees only its own transaction.
+// Ownership: the environment and the logger must outlive it.
+// Threads:   any; each sees only its own transaction.
 class ThreadTransactions {
  public:
-  // Null if the calling thread has none; costs one load while no thread has. A child process has
-  // none of its parent's: another thread may have held the lock when it was forked.
-  Transaction* mine() {
-    if (count_.load(std::memory_order_acquire) == 0 || forks_ != fork_count()) return nullptr;
-    const std::lock_guard lock(mutex_);
-    const auto found = by_thread_.find(this_thread());
-    return found == by_thread_.end() ? nullptr : &found->second.transaction;
-  }
-  void bind(Transaction transaction) {
-    const std::lock_guard lock(mutex_);
-    std::erase_if(by_thread_, [](const auto& bound) { return bound.second.has_ended(); });
-    by_thread_.emplace(this_thread(), Bound{std::move(transaction), Life::of_this_thread()});
-    count_.store(by_thread_.size(), std::memory_order_release);
-  }
-  void unbind() {
-    const std::lock_guard lock(mutex_);
-    by_thread_.erase(this_thread());
-    count_.store(by_thread_.size(), std::memory_order_release);
-  }
+  ThreadTransactions(Env& env, const Logger& logger) : env_(env), logger_(logger) {}
+  ~ThreadTransactions();
+
+  // Null if the calling thread has none; costs one load while no thread has.
+  Transaction* mine() { return has_any() ? find(false) : nullptr; }
+  Transaction* mine_for_write() { return has_any() ? find(true) : nullptr; }
+  void bind(Transaction transaction, const TransactionOptions& options);
+  void unbind();
 
  private:
-  // Ends with the thread; nothing for one that is ending and still uses the database.
-  class Life {
-   public:
-    ~Life() { is_over_ = true; }
-    static std::optional<std::weak_ptr<const char>> of_this_thread() {
-      if (is_over_) return std::nullopt;
-      thread_local const Life life;
-      return life.sign_;
-    }
-
-   private:
-    static inline thread_local bool is_over_ = false;
-    const std::shared_ptr<const char> sign_ = std::make_shared<const char>();
-  };
+  class Life;
   struct Bound {
     bool has_ended() const { return life && life->expired(); }
 
     Transaction transaction;
-    std::optional<std::weak_ptr<const char>> life;
+    std::optional<std::weak_ptr<Life>> life;
+    uint64_t old_at_ns;  // UINT64_MAX: no warning about its age is due
+    bool is_read_only;
+    bool has_writes = false;
   };
 
-  // Not the system's number, which another thread may get afterwards.
-  static uint64_t this_thread() {
-    static std::atomic<uint64_t> newest{0};
-    thread_local const uint64_t number = ++newest;
-    return number;
+  // A child process has none of its parent's: another thread may have held the lock when it was
+  // forked.
+  bool has_any() const {
+    return count_.load(std::memory_order_acquire) != 0 && forks_ == fork_count();
   }
+  Transaction* find(bool writes);
+  void set_has_writes(Bound& bound, bool has_writes) const;
+  void report_discarded(Bound& bound) const;
 
+  Env& env_;
+  const Logger& logger_;
   const unsigned forks_ = watch_forks();
   std::atomic<std::size_t> count_{0};
-  std::mutex mutex_;
-  std::map<uint64_t, Bound> by_thread_;
+  Mutex mutex_;
+  std::map<uint64_t, Bound> by_thread_ ASHLAR_GUARDED_BY(mutex_);
 };
 
 }  // namespace ashlar

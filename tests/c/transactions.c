@@ -129,7 +129,32 @@ static void threads_share_a_database_but_not_error_messages(ashlar_db* db) {
   EQUALS("name is NULL", ashlar_error_message());
 }
 
+static void count_bypass_warnings(void* count, int level, const char* message, size_t size) {
+  static const char start[] = "a transaction was committed unused";
+  if (size < strlen(start) || memcmp(message, BYTES(start)) != 0) return;
+  CHECK(level == ASHLAR_LOG_WARNING);
+  ++*(int*)count;
+}
+
+static void writing_past_an_unused_transaction_warns(ashlar_db* other) {
+  int warnings = 0;
+  const ashlar_options options = {
+      .memory_budget = 16 << 20, .log = count_bypass_warnings, .log_context = &warnings};
+  ashlar_db* db;
+  OK(ashlar_open("logged", &options, &db));
+  for (int is_same = 0; is_same <= 1; ++is_same) {
+    ashlar_txn* txn;
+    OK(ashlar_txn_begin(db, NULL, &txn));
+    OK(ashlar_set(is_same ? db : other, BYTES("k"), BYTES("v"), NULL));
+    OK(ashlar_txn_commit(txn));
+    ashlar_txn_free(txn);
+    CHECK(warnings == is_same);
+  }
+  OK(ashlar_close(db));
+}
+
 void run_transaction_tests(void) {
+  RUN(writing_past_an_unused_transaction_warns);
   RUN(a_transaction_sees_its_own_writes);
   RUN(savepoints_undo_writes);
   RUN(options_decide_what_commits);
