@@ -13,7 +13,7 @@ with _explaining_missing_libraries():
     from ._native import VERSION as _VERSION, Cursor
 
 from ._backups import list_backups, restore_backup, verify_backups
-from ._database import Database, Snapshot, Transaction, open
+from ._database import Database, open
 from ._documents import Documents
 from ._errors import (
     AbortedError, BusyError, ClosedError, ConflictError, CorruptionError, DecodeError,
@@ -21,18 +21,20 @@ from ._errors import (
     OutOfMemoryError, ReadOnlyError, StorageError, TooLargeError, UnsupportedError, WrongTypeError)
 from ._records import BackupInfo, Explanation, IndexInfo
 from ._store import MISSING, Batch, Store
+from ._transactions import Snapshot, Transaction
+from ._warnings import PathWarning, TransactionWarning
 
 __version__ = _VERSION
 __all__ = [
     "AbortedError", "BackupInfo", "Batch", "BusyError", "ClosedError", "ConflictError",
     "CorruptionError", "Cursor", "Database", "DecodeError", "Documents", "DuplicateError", "Error",
     "Explanation", "ForkError", "IndexInfo", "InvalidArgumentError", "MISSING", "NoSpaceError",
-    "NotFoundError", "OutOfMemoryError", "ReadOnlyError", "Snapshot", "StorageError", "Store",
-    "TooLargeError", "Transaction", "UnsupportedError", "WrongTypeError", "list_backups", "open",
-    "restore_backup", "verify_backups",
+    "NotFoundError", "OutOfMemoryError", "PathWarning", "ReadOnlyError", "Snapshot", "StorageError",
+    "Store", "TooLargeError", "Transaction", "TransactionWarning", "UnsupportedError",
+    "WrongTypeError", "list_backups", "open", "restore_backup", "verify_backups",
 ]
 
 # Tracebacks then say ashlar.ConflictError, not ashlar._errors.ConflictError.
 for _error in map(globals().get, __all__):
-    if isinstance(_error, type) and issubclass(_error, Error):
+    if isinstance(_error, type) and issubclass(_error, (Error, Warning)):
         _error.__module__ = __name__

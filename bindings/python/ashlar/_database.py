@@ -1,10 +1,9 @@
-"""Databases and transactions."""
+"""Databases."""
 from __future__ import annotations
 
 import os
 import pathlib
 import random
-import threading
 import time
 from collections.abc import Callable
 from datetime import timedelta
@@ -12,12 +11,15 @@ from typing import Any, TypeVar
 
 from ._documents import Documents, ordered_paths
 from ._errors import BusyError, ConflictError, InvalidArgumentError
+from ._native import check_folder_path
 from ._records import BackupInfo, IndexInfo
+from ._router import Router, current_task
+from ._transactions import BoundTransaction, Snapshot, Transaction
 from ._types import (
     Compression, Durability, Duration, Filter, Isolation, Key, Order, Path, encode_path)
+from ._warnings import PathWarning, warn
 
 T = TypeVar("T")
-TransactionT = TypeVar("TransactionT", bound="Transaction")
 
 LOCK_POLL_SECONDS = 0.02
 INDEX_POLL_SECONDS = 0.02
@@ -34,15 +36,17 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
     process. `memory_budget` is in bytes. If another writer has the database open, BusyError is
     raised after `lock_wait`.
     """
+    if create and not read_only and (warning := check_folder_path(encode_path(path))):
+        warn(warning, PathWarning)
     seconds = lock_wait.total_seconds() if isinstance(lock_wait, timedelta) else lock_wait
     deadline = time.monotonic() + seconds
     database = Database.__new__(Database)
     database.path = pathlib.Path(os.fsdecode(path))
-    database._local = threading.local()
+    database._router = Router()
     while True:
         try:
             database._open(encode_path(path), durability, memory_budget, compression, create,
-                           read_only, encode_path(log_archive or ""))
+                           read_only, encode_path(log_archive or ""), database._router.route)
             return database
         except BusyError:
             if not time.monotonic() < deadline:
@@ -50,55 +54,19 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
         time.sleep(LOCK_POLL_SECONDS)  # here rather than in the engine, so that Control-C works
 
 
+def owner_kind() -> str:
+    return "thread" if current_task() is None else "task"
+
+
 def as_text(key: Key) -> str:
     return key if isinstance(key, str) else str(key, "utf-8", "surrogateescape")
-
-
-class Transaction(Documents):
-    """Reads one snapshot plus its own writes, and commits all of them or none.
-
-    A `with` block commits at its end, or rolls back after an exception.
-    """
-
-    def __enter__(self: TransactionT) -> TransactionT:
-        return self
-
-    def __exit__(self, exception_type: object, *_: object) -> None:
-        if not self._has_ended():
-            self._end(exception_type is None)
-
-    def commit(self) -> None:
-        """End the transaction. ConflictError means that nothing was written."""
-        self._end(True)
-
-    def rollback(self) -> None:
-        """End the transaction without writing. Does nothing if it has ended."""
-        self._end(False)
-
-    def savepoint(self, name: str) -> None:
-        self._savepoint(name)
-
-    def rollback_to(self, name: str) -> None:
-        """Undo the writes since the savepoint."""
-        self._rollback_to(name)
-
-
-class Snapshot(Transaction):
-    """A read-only view of one point in time. It holds disk space until it is closed."""
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
-
-    def close(self) -> None:
-        self.rollback()
 
 
 class Database(Documents):
     """An open database, from ashlar.open(). Any number of threads may share it."""
 
     path: pathlib.Path
-    # Owns each thread's begin_transaction(), which therefore rolls back when the thread ends.
-    _local: threading.local
+    _router: Router
 
     def __init__(self, *_: object, **__: object) -> None:
         raise TypeError("use ashlar.open(path) to open a database")
@@ -119,7 +87,11 @@ class Database(Documents):
 
     def close(self) -> None:
         """Stop queries, roll back open transactions, sync and release the folder."""
+        discards_writes = self._take_unreported_writes()
         self._close()
+        if discards_writes:
+            warn("the database was closed with a transaction open; its uncommitted writes are "
+                 "discarded")
 
     def transaction(self, *, isolation: Isolation = "serializable", read_only: bool = False,
                     durability: Durability | None = None,
@@ -127,6 +99,8 @@ class Database(Documents):
         """Begin a transaction. Only calls on the returned object are part of it."""
         transaction = Transaction()
         transaction._begin(self, isolation, read_only, durability, timeout, False)
+        if not read_only:
+            self._router.watch(transaction)
         return transaction
 
     def transact(self, body: Callable[[Transaction], T], *, retries: int = 100,
@@ -155,25 +129,29 @@ class Database(Documents):
 
     def begin_transaction(self, *, isolation: Isolation = "serializable",
                           durability: Durability | None = None,
-                          timeout: Duration | None = None) -> None:
-        """Make this thread's calls on the database a transaction, until commit() or rollback()."""
+                          timeout: Duration | None = None) -> Transaction:
+        """Make the calls of this thread or asyncio task on the database a transaction.
+
+        It lasts until commit() or rollback(), or until the end of `with db.begin_transaction():`.
+        Other tasks and threads can take part through the returned object.
+        """
         self._require_no_transaction()
-        transaction = Transaction()
+        transaction = BoundTransaction(has_timeout=bool(timeout))
         transaction._begin(self, isolation, False, durability, timeout, True)
-        self._local.transaction = transaction
+        self._router.bind(transaction)
+        return transaction
 
     @property
     def in_transaction(self) -> bool:
-        """Whether this thread is between begin_transaction() and commit() or rollback()."""
-        transaction: Transaction | None = getattr(self._local, "transaction", None)
-        return transaction is not None and not transaction._has_ended() and not self.closed
+        """Whether the caller is between begin_transaction() and commit() or rollback()."""
+        return not self.closed and self._router.bound() is not None
 
     def commit(self) -> None:
-        """End this thread's transaction. ConflictError means that nothing was written."""
+        """End the caller's transaction. ConflictError means that nothing was written."""
         self._own_transaction().commit()
 
     def rollback(self) -> None:
-        """End this thread's transaction without writing.
+        """End the caller's transaction without writing.
 
         Does nothing if there is none, so it is safe in a handler for a failed commit().
         """
@@ -186,19 +164,18 @@ class Database(Documents):
         self._savepoint(name)
 
     def rollback_to(self, name: str) -> None:
-        """Undo the writes of this thread's transaction since the savepoint."""
+        """Undo the writes of the caller's transaction since the savepoint."""
         self._rollback_to(name)
 
     def _own_transaction(self) -> Transaction:
-        if not self.in_transaction:
-            self._require_open()
-            raise InvalidArgumentError("this thread has no transaction open")
-        transaction: Transaction = self._local.transaction
+        self._require_open()
+        if (transaction := self._router.bound()) is None:
+            raise InvalidArgumentError(f"this {owner_kind()} has no transaction open")
         return transaction
 
     def _require_no_transaction(self) -> None:
         if self.in_transaction:
-            raise InvalidArgumentError("this thread has a transaction open already")
+            raise InvalidArgumentError(f"this {owner_kind()} has a transaction open already")
 
     def create_index(self, name: str, prefix: Key, fields: Order, *, unique: bool = False,
                      sparse: bool = False, where: Filter | None = None, collation: str = "",

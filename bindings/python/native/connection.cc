@@ -79,6 +79,12 @@ Status Connection::close() {
   return closed;
 }
 
+int Connection::take_unreported_writes() {
+  int count = 0;
+  for (Dependent* dependent : dependents_) count += dependent->take_unreported_writes() ? 1 : 0;
+  return count;
+}
+
 void Connection::wait_for_calls() const {
   while (calls_ != 0) std::this_thread::sleep_for(kClosePollInterval);
 }
@@ -107,13 +113,32 @@ Dependent::~Dependent() {
 }
 
 OpenTransaction::~OpenTransaction() {
+  set_needs_routing(false);
+  report_lost_writes();
   if (!connection().is_inherited()) return;
   // [PY-3]
   [[maybe_unused]] const void* leaked = transaction.release();
   for (auto& cursor : discarded_) leaked = cursor.release();
 }
 
+bool OpenTransaction::take_unreported_writes() {
+  return std::exchange(has_unreported_writes_, false) && !has_ended && !connection().is_inherited();
+}
+
+// The package's Python code normally warns first, but it cannot once the interpreter is ending.
+void OpenTransaction::report_lost_writes() {
+  if (!take_unreported_writes()) return;
+  std::fputs("ashlar: warning: a transaction was never committed; its writes are discarded\n",
+             stderr);
+}
+
+void OpenTransaction::set_needs_routing(bool needs_routing) {
+  if (std::exchange(needs_routing_, needs_routing) == needs_routing) return;
+  connection().routed_transactions_ += needs_routing ? 1 : -1;
+}
+
 void OpenTransaction::release() {
+  report_lost_writes();
   discarded_.clear();
   transaction.reset();
 }

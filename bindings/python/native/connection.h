@@ -10,7 +10,6 @@
 
 #include <atomic>
 #include <chrono>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <unordered_set>
@@ -23,6 +22,8 @@ namespace ashlar::python {
 
 class Dependent;
 class OpenTransaction;
+
+enum class Access : unsigned char { kRead, kWrite };
 
 // Ownership: shared by the handles, transactions and iterators of one database.
 // Threads:   any, with the GIL.
@@ -42,14 +43,17 @@ class Connection {
   // Stops running queries, waits for all calls, and releases the dependents and the database. In a
   // signal handler that interrupted a call, the interrupted call does this when it returns.
   Status close();
+  // Whether calls on the database must ask its router; see OpenTransaction::set_needs_routing().
+  bool needs_routing() const { return routed_transactions_ != 0; }
+  // Returns the number of transactions for which Dependent::take_unreported_writes() is true.
+  int take_unreported_writes();
 
   std::unique_ptr<Database> database;
-  // The transactions of begin_transaction(), by PyThreadState_GetID().
-  std::map<uint64_t, std::weak_ptr<OpenTransaction>> bound;
 
  private:
   friend class Call;
   friend class Dependent;
+  friend class OpenTransaction;
 
   [[noreturn]] void refuse() const;
   void wait_for_calls() const;
@@ -61,6 +65,7 @@ class Connection {
   std::atomic<bool> closed_{false};
   std::atomic<int> calls_{0};
   bool close_is_deferred_ = false;
+  int routed_transactions_ = 0;
   std::unordered_set<Dependent*> dependents_;
 };
 
@@ -74,6 +79,8 @@ class Dependent {
 
   // Destroys the engine objects. No call is using them.
   virtual void release() = 0;
+  // Returns true once if it holds uncommitted writes. The caller must warn of their loss.
+  virtual bool take_unreported_writes() { return false; }
   Connection& connection() const { return *connection_; }
 
  private:
@@ -92,16 +99,31 @@ class OpenTransaction final : public Dependent {
   ~OpenTransaction() override;
 
   void release() override;
+  bool take_unreported_writes() override;
+  // A bound transaction needs routing until it ends, because calls on the database may join it.
+  // Another needs it until its first use, to notice the writes that bypass it.
+  void set_needs_routing(bool needs_routing);
+  void note_call(Access access) {
+    was_used = true;
+    if (access == Access::kWrite && !read_only) has_unreported_writes_ = true;
+    if (needs_routing_ && !is_bound) set_needs_routing(false);
+  }
   // Destroys a cursor of this transaction; later, if a call is using the transaction now.
   void discard(std::unique_ptr<Resource> cursor);
 
   std::unique_ptr<Transaction> transaction;
   bool read_only = false;
+  bool is_bound = false;  // it comes from begin_transaction()
+  bool was_used = false;
   bool has_ended = false;
 
  private:
   friend class Call;
 
+  void report_lost_writes();
+
+  bool needs_routing_ = false;
+  bool has_unreported_writes_ = false;
   std::mutex turn_;            // taken without the GIL
   std::atomic<int> calls_{0};  // that hold or wait for turn_
   std::vector<std::unique_ptr<Resource>> discarded_;

@@ -36,10 +36,10 @@ Isolation to_isolation(std::string_view name) {
 
 Ref open_database(PyObject* self, PyObject* arguments) {
   const char *path, *compression, *log_archive;
-  PyObject *durability, *memory_budget;
+  PyObject *durability, *memory_budget, *router;
   int create, read_only;
-  parse(arguments, "yOOsppy:open", &path, &durability, &memory_budget, &compression, &create,
-        &read_only, &log_archive);
+  parse(arguments, "yOOsppyO:open", &path, &durability, &memory_budget, &compression, &create,
+        &read_only, &log_archive, &router);
   Options options;
   options.durability = to_durability(durability).value_or(options.durability);
   if (memory_budget != Py_None) options.memory_budget = to_count(memory_budget, "memory_budget");
@@ -47,6 +47,8 @@ Ref open_database(PyObject* self, PyObject* arguments) {
   options.create_if_missing = create != 0;
   options.read_only = read_only != 0;
   options.log_archive = log_archive;
+  // The package issues Python warnings in place of those that the library would print.
+  options.logger = [](LogLevel, std::string_view) {};
 
   auto connection = std::make_shared<Connection>();
   check(Call::run({*connection}, [&] {
@@ -55,7 +57,7 @@ Ref open_database(PyObject* self, PyObject* arguments) {
     connection->database = *std::move(opened);
     return Status();
   }));
-  attach(self, std::move(connection));
+  attach(self, std::move(connection)).router = Ref::to(router);
   return Ref::none();
 }
 
@@ -79,6 +81,7 @@ Ref become_raw_view(PyObject* self, PyObject* arguments) {
   parse(arguments, "O!", handle_type, &parent);
   Handle& view = attach(self, handle_of(parent).connection);
   view.transaction = handle_of(parent).transaction;
+  if (PyObject* const router = handle_of(parent).router.get()) view.router = Ref::to(router);
   view.raw = true;
   return Ref::none();
 }
@@ -97,14 +100,12 @@ Ref begin_transaction(PyObject* self, PyObject* arguments) {
   Connection& connection = handle_of(parent).open_connection();
   auto begun = std::make_shared<OpenTransaction>(handle_of(parent).connection);
   begun->read_only = options.read_only;
+  begun->is_bound = binds != 0;
+  begun->set_needs_routing(!options.read_only);
   // Beginning takes a snapshot and never waits, so it keeps the GIL.
   begun->transaction = std::make_unique<Transaction>(connection.database->begin(options));
   Handle& handle = attach(self, handle_of(parent).connection);
   handle.transaction = std::move(begun);
-  if (binds != 0) {
-    const uint64_t thread = PyThreadState_GetID(PyThreadState_Get());
-    if (connection.bound.emplace(thread, handle.transaction).second) handle.bound_thread = thread;
-  }
   return Ref::none();
 }
 
@@ -124,6 +125,8 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
   Status status;
   // Closing the database has rolled it back already.
   if (commits != 0 || handle.connection->is_open()) {
+    // A close() on another thread waits for this call, so it discards nothing.
+    handle.transaction->take_unreported_writes();
     status = run_on_transaction(handle, [&](Transaction& transaction) {
       Status committed = commits != 0 ? transaction.commit() : Status();
       transaction.rollback();
@@ -131,7 +134,7 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
     });
   }
   handle.transaction->has_ended = true;
-  handle.unbind();
+  handle.transaction->set_needs_routing(false);
   check(status);
   return Ref::none();
 }
@@ -139,6 +142,18 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
 Ref has_ended(PyObject* self, PyObject*) {
   const auto& transaction = handle_of(self).transaction;
   return Ref::boolean(transaction == nullptr || transaction->has_ended);
+}
+
+Ref was_used(PyObject* self, PyObject*) {
+  const auto& transaction = handle_of(self).transaction;
+  return Ref::boolean(transaction != nullptr && transaction->was_used);
+}
+
+// Covers the handle's transaction, or all transactions of a database.
+Ref take_unreported_writes(PyObject* self, PyObject*) {
+  const Handle& handle = handle_of(self);
+  if (handle.transaction) return Ref::boolean(handle.transaction->take_unreported_writes());
+  return Ref::boolean(handle.connection && handle.connection->take_unreported_writes() > 0);
 }
 
 template <Status (Transaction::*Function)(std::string_view)>
@@ -151,6 +166,16 @@ Ref with_savepoint(PyObject* self, PyObject* name) {
 
 }  // namespace
 
+std::shared_ptr<OpenTransaction> Handle::ask_router(Access access) const {
+  PyObject* result = nullptr;
+  Finalization::stop_if_ended_in([&] {
+    result = PyObject_CallOneArg(router.get(), access == Access::kWrite ? Py_True : Py_False);
+  });
+  const Ref chosen(result);
+  if (PyObject_TypeCheck(chosen.get(), handle_type) == 0) return nullptr;
+  return handle_of(chosen.get()).transaction;
+}
+
 Ref make_handle_type() {
   static Methods methods = {
       {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},
@@ -161,6 +186,8 @@ Ref make_handle_type() {
       method<become_raw_view>("_view"),
       method<begin_transaction>("_begin"),
       method<end_transaction>("_end"),
+      method<was_used>("_was_used", METH_NOARGS),
+      method<take_unreported_writes>("_take_unreported_writes", METH_NOARGS),
       method<has_ended>("_has_ended", METH_NOARGS),
       method<with_savepoint<&Transaction::savepoint>>("_savepoint", METH_O),
       method<with_savepoint<&Transaction::rollback_to>>("_rollback_to", METH_O),

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "connection.h"
@@ -15,30 +14,25 @@ namespace ashlar::python {
 
 // Empty when made, and filled once by _open(), _begin() or _view().
 struct Handle {
-  Handle() = default;
-  ~Handle() { unbind(); }
-
   Connection& open_connection() const {
     if (connection == nullptr) fail("ClosedError", "the database was never opened");
     connection->require_open();
     return *connection;
   }
-  // Its own transaction, or else the one that the calling thread began, or else the database.
-  Scope scope() const {
-    Connection& open = open_connection();
-    if (transaction != nullptr || open.bound.empty()) return {open, transaction};
-    const auto found = open.bound.find(PyThreadState_GetID(PyThreadState_Get()));
-    return {open, found == open.bound.end() ? nullptr : found->second.lock()};
+  // Its own transaction, or else the one that the calling thread or task began, or else the
+  // database. May run Python code.
+  Scope scope(Access access = Access::kRead) const {
+    Scope chosen{open_connection(), transaction};
+    if (!transaction && connection->needs_routing()) chosen.transaction = ask_router(access);
+    if (chosen.transaction) chosen.transaction->note_call(access);
+    return chosen;
   }
-  void unbind() {
-    if (bound_thread) connection->bound.erase(*bound_thread);
-    bound_thread.reset();
-  }
+  std::shared_ptr<OpenTransaction> ask_router(Access access) const;
 
   std::shared_ptr<Connection> connection;
   std::shared_ptr<OpenTransaction> transaction;
-  std::optional<uint64_t> bound_thread;  // whose calls on the database go to `transaction`
-  bool raw = false;                      // keys and values are bytes, not str and JSON
+  Ref router;        // Router.route() of _router.py; set if `transaction` is not
+  bool raw = false;  // keys and values are bytes, not str and JSON
 };
 
 inline Handle& handle_of(PyObject* self) {

@@ -41,7 +41,7 @@ void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
                  const WriteOptions& options) {
   const Bytes key = Bytes::of_key(key_object);
   const auto write = [&](std::string_view bytes) {
-    check(run_briefly(handle.scope(), [&](auto& to) {
+    check(run_briefly(handle.scope(Access::kWrite), [&](auto& to) {
       return to.set(key.view(), bytes, options_for(to, options));
     }));
   };
@@ -53,7 +53,7 @@ void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
 
 void remove_key(const Handle& handle, PyObject* key_object, const WriteOptions& options) {
   const Bytes key = Bytes::of_key(key_object);
-  check(run_briefly(handle.scope(),
+  check(run_briefly(handle.scope(Access::kWrite),
                     [&](auto& from) { return delete_key(from, key.view(), options); }));
 }
 
@@ -162,7 +162,7 @@ Ref write_batch(PyObject* self, PyObject* arguments) {
   for (Py_ssize_t i = 0; i < PyTuple_GET_SIZE(writes); ++i) {
     add_write(PyTuple_GET_ITEM(writes, i), &batch);
   }
-  check(run(handle_of(self).scope(),
+  check(run(handle_of(self).scope(Access::kWrite),
             [&](auto& to) { return to.write(batch, options_for(to, options)); }));
   return Ref::none();
 }
@@ -173,9 +173,10 @@ Ref increment(PyObject* self, PyObject* arguments) {
   parse(arguments, "OLO:increment", &key_object, &amount, &ttl);
   const Bytes key = Bytes::of_key(key_object);
   const WriteOptions options{.ttl = to_duration(ttl, "ttl")};
-  return Ref(PyLong_FromLongLong(check(run_briefly(handle_of(self).scope(), [&](auto& in) {
-    return in.increment(key.view(), amount, options_for(in, options));
-  }))));
+  return Ref(
+      PyLong_FromLongLong(check(run_briefly(handle_of(self).scope(Access::kWrite), [&](auto& in) {
+        return in.increment(key.view(), amount, options_for(in, options));
+      }))));
 }
 
 // Takes stored bytes, and None for an absent key.
@@ -189,7 +190,7 @@ Ref compare_and_set(PyObject* self, PyObject* arguments) {
   };
   const Bytes key = Bytes::of_key(key_object);
   const WriteOptions options{.ttl = to_duration(ttl, "ttl")};
-  return Ref::boolean(check(run_briefly(handle_of(self).scope(), [&](auto& in) {
+  return Ref::boolean(check(run_briefly(handle_of(self).scope(Access::kWrite), [&](auto& in) {
     return in.compare_and_set(key.view(), optional(expected, expected_size),
                               optional(desired, desired_size), options_for(in, options));
   })));
@@ -205,7 +206,8 @@ Ref seconds_left(PyObject* self, PyObject* key_object) {
 
 Ref persist(PyObject* self, PyObject* key_object) {
   const Bytes key = Bytes::of_key(key_object);
-  check(run_briefly(handle_of(self).scope(), [&](auto& in) { return in.persist(key.view()); }));
+  check(run_briefly(handle_of(self).scope(Access::kWrite),
+                    [&](auto& in) { return in.persist(key.view()); }));
   return Ref::none();
 }
 
@@ -219,7 +221,8 @@ Ref expire(PyObject* self, PyObject* arguments) {
   const std::chrono::system_clock::time_point at(std::chrono::ceil<std::chrono::milliseconds>(
       std::chrono::duration<double>(std::max(timestamp, 0.0))));
   const Bytes key = Bytes::of_key(key_object);
-  check(run_briefly(handle_of(self).scope(), [&](auto& in) { return in.expire(key.view(), at); }));
+  check(run_briefly(handle_of(self).scope(Access::kWrite),
+                    [&](auto& in) { return in.expire(key.view(), at); }));
   return Ref::none();
 }
 

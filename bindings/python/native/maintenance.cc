@@ -1,4 +1,5 @@
 // Indexes, backups, verification and statistics. None of these is part of a transaction.
+#include "ashlar/path.h"
 #include "convert.h"
 #include "handle.h"
 #include "json.h"
@@ -110,6 +111,11 @@ Ref is_outdated(PyObject* self, PyObject*) {
   return Ref::boolean(run_on_database(self, [](Database& of) { return of.is_outdated(); }));
 }
 
+Ref check_path(PyObject*, PyObject* path_object) {
+  const std::string path = to_string(path_object);
+  return make_str(check(run_on_folder([&] { return check_folder_path(path); })));
+}
+
 Ref list_folder(PyObject*, PyObject* folder_object) {
   const std::string folder = to_string(folder_object);
   return make_list(check(run_on_folder([&] { return list_backups(folder); })), make_backup_info);
@@ -154,6 +160,7 @@ Methods maintenance_methods() {
 
 Methods maintenance_functions() {
   return {
+      method<check_path>("check_folder_path", METH_O),
       method<list_folder>("list_backups", METH_O),
       method<verify_folder>("verify_backups", METH_O),
       method<restore>("restore_backup"),

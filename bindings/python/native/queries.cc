@@ -49,8 +49,8 @@ std::vector<Aggregate> to_aggregates(PyObject* tuples) {
 }
 
 template <typename Work>
-Ref run_for_count(PyObject* self, Work&& work) {
-  return Ref(PyLong_FromUnsignedLongLong(check(run(handle_of(self).scope(), work))));
+Ref run_for_count(PyObject* self, Access access, Work&& work) {
+  return Ref(PyLong_FromUnsignedLongLong(check(run(handle_of(self).scope(access), work))));
 }
 
 Ref find(PyObject* self, PyObject* tuple) {
@@ -62,14 +62,16 @@ Ref find(PyObject* self, PyObject* tuple) {
 
 Ref count_where(PyObject* self, PyObject* tuple) {
   const Query query(tuple);
-  return run_for_count(
-      self, [&](auto& in) { return in.count_where(query.prefix, query.filter, query.options); });
+  return run_for_count(self, Access::kRead, [&](auto& in) {
+    return in.count_where(query.prefix, query.filter, query.options);
+  });
 }
 
 Ref delete_where(PyObject* self, PyObject* tuple) {
   const Query query(tuple);
-  return run_for_count(
-      self, [&](auto& in) { return in.delete_where(query.prefix, query.filter, query.options); });
+  return run_for_count(self, Access::kWrite, [&](auto& in) {
+    return in.delete_where(query.prefix, query.filter, query.options);
+  });
 }
 
 Ref update_where(PyObject* self, PyObject* arguments) {
@@ -77,7 +79,7 @@ Ref update_where(PyObject* self, PyObject* arguments) {
   parse(arguments, "OO", &tuple, &update_object);
   const Query query(tuple);
   const std::string update = to_string(update_object);
-  return run_for_count(self, [&](auto& in) {
+  return run_for_count(self, Access::kWrite, [&](auto& in) {
     return in.update_where(query.prefix, query.filter, update, query.options);
   });
 }
@@ -127,7 +129,8 @@ Ref patch(PyObject* self, PyObject* arguments) {
   const std::string key = to_string(key_object);
   Update update;
   update.operators(to_string(json)).upsert(upsert != 0);
-  check(run_briefly(handle_of(self).scope(), [&](auto& in) { return in.update(key, update); }));
+  check(run_briefly(handle_of(self).scope(Access::kWrite),
+                    [&](auto& in) { return in.update(key, update); }));
   return Ref::none();
 }
 

@@ -28,11 +28,11 @@ def python_command(script, *arguments):
             textwrap.dedent(script), *map(str, arguments)]
 
 
-def run_python(script, *arguments):
-    """Returns the output of a script that must succeed and write nothing to stderr."""
+def run_python(script, *arguments, stderr=""):
+    """Returns the output of a script that must succeed and write exactly `stderr` to stderr."""
     result = subprocess.run(python_command(script, *arguments), capture_output=True, text=True,
                             timeout=TIMEOUT_SECONDS)
-    assert (result.returncode, result.stderr) == (0, "")
+    assert (result.returncode, result.stderr) == (0, stderr)
     return result.stdout
 
 

@@ -85,9 +85,12 @@ def test_a_child_can_open_the_folder_after_the_parent_closed_it(tmp_path):
     """, tmp_path) == "2\n"
 
 
+DISCARDED = "ashlar: warning: a transaction was never committed; its writes are discarded\n"
 ENDINGS = {
     "open objects": "tx = db.transaction(); tx['no'] = 1; scans = db.items(), tx.find()",
     "open transaction": "db.begin_transaction(); db['no'] = 1",
+    "leaked transaction": "import ctypes; ctypes.pythonapi.Py_IncRef(ctypes.py_object(db)); "
+                          "db.begin_transaction(); db['no'] = 1",
     "cycle": "db.cycle = db, db.snapshot(), db.items()",
     "leak": "import ctypes; ctypes.pythonapi.Py_IncRef(ctypes.py_object((db, db.snapshot())))",
     "index build": "db.create_index('by_n', '', 'n', wait=False)",
@@ -118,7 +121,8 @@ def test_exit_without_close(tmp_path, ending):
               "db = ashlar.open(sys.argv[1], durability='process')\n"
               "db.update({f'k{n}': {'n': n} for n in range(3000)})\n") + ENDINGS[ending]
     for attempt in range(SCALE):
-        run_python(script, tmp_path / str(attempt))
+        run_python(script, tmp_path / str(attempt),
+                   stderr=DISCARDED if "['no']" in script else "")
         with ashlar.open(tmp_path / str(attempt)) as db:
             assert db.count("k") == 3000 and "no" not in db
 
