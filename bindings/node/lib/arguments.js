@@ -40,6 +40,9 @@ function choice(value, name, choices) {
 }
 
 function folder(value, name) {
+  if (value instanceof URL && value.protocol !== "file:") {
+    throw invalid(`${name} must be a path or a file URL; to reach a server, use a Redis client`);
+  }
   const location = value instanceof URL ? fileURLToPath(value) : value;
   if (typeof location === "string" && location !== "" && !location.includes("\0")) return location;
   throw invalid(`${name} must be a path or a file URL`);

@@ -7,11 +7,12 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const native = require("./native");
 const { choice, failure, folder, invalid, knownOptions, onDisk, text, wholeNumber } =
   require("./arguments");
-const { Snapshot, kDatabase, kHandle, whenOpen } = require("./level");
+const { Snapshot, kDatabase, kHandle, kWatch, whenOpen } = require("./level");
 const { hasDefinition, indexOptionsOf } = require("./query");
 const { Retries } = require("./retries");
 const { Store, methodsOf } = require("./store");
 const { Transaction, kEndedByCaller } = require("./transaction");
+const { DatabaseWatch } = require("./watch");
 
 // Compression in include/ashlar/options.h. The booleans are classic-level's.
 const COMPRESSIONS = { none: 0, lz4: 1, snappy: 2, zstd: 3, false: 0, true: 1 };
@@ -58,6 +59,7 @@ class AshlarLevel extends Store {
     }, options);
     this.#location = checked;
     this[kDatabase] = this;
+    this[kWatch] = new DatabaseWatch();
   }
 
   get location() {
@@ -70,7 +72,11 @@ class AshlarLevel extends Store {
     if (options.errorIfExists && await exists(path.join(location, "CURRENT"))) {
       throw failure("ASHLAR_INVALID_ARGUMENT", `Database ${location} already exists`);
     }
-    if (settings.createIfMissing) await fs.mkdir(path.dirname(location), { recursive: true });
+    if (settings.createIfMissing) {
+      const warning = native.checkFolderPath(this.#location);
+      if (warning) process.emitWarning(warning, { code: "ASHLAR_PATH" });
+      await fs.mkdir(path.dirname(location), { recursive: true });
+    }
     const handle = native.create();
     try {
       await native.open(handle, location, settings);
@@ -177,7 +183,7 @@ class AshlarLevel extends Store {
   async #attempt(body, settings) {
     const transaction = await this.begin(settings);
     try {
-      const result = await body(transaction);
+      const result = await transaction[kWatch].runBody(() => body(transaction));
       // Closing the database also ends the transaction, and then commit() must fail.
       if (!transaction[kEndedByCaller]) await transaction.commit();
       return result;
@@ -189,7 +195,14 @@ class AshlarLevel extends Store {
 
 async function open(location, options) {
   const db = new AshlarLevel(location, options);
-  await db.open();
+  try {
+    await db.open();
+  } catch (error) {
+    // abstract-level says only that the database failed to open.
+    const { code, message } = error.cause ?? {};
+    if (code === "ASHLAR_INVALID_ARGUMENT") error.message += `: ${message}`;
+    throw error;
+  }
   return db;
 }
 

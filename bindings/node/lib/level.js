@@ -13,6 +13,8 @@ const { Query } = require("./query");
 const kHandle = Symbol("handle");
 // The database that a transaction or snapshot belongs to, or the database itself.
 const kDatabase = Symbol("database");
+// The DatabaseWatch or TransactionWatch.
+const kWatch = Symbol("watch");
 
 // Small values of synchronous gets share slabs, like the Buffers of Node's own pool.
 const SLAB_BYTES = 16384;
@@ -59,6 +61,12 @@ function sourceOf(level, options) {
   snapshot.ref();
   snapshot.unref();
   return snapshot[kHandle];
+}
+
+// Returns the handle that a write goes to.
+function targetOf(level) {
+  level[kWatch].noteWrite();
+  return level[kHandle];
 }
 
 // Copies Buffers, so that the caller may reuse them before write().
@@ -120,11 +128,11 @@ class Level extends AbstractLevel {
   }
 
   _put(key, value, options) {
-    return native.write(this[kHandle], onDisk(options), key, value, ttlOf(options.ttl));
+    return native.write(targetOf(this), onDisk(options), key, value, ttlOf(options.ttl));
   }
 
   _del(key, options) {
-    return native.write(this[kHandle], onDisk(options), key);
+    return native.write(targetOf(this), onDisk(options), key);
   }
 
   _batch(operations, options) {
@@ -133,7 +141,7 @@ class Level extends AbstractLevel {
       const ttl = operation.type === "put" ? ttlOf(operation.ttl ?? options.ttl) : undefined;
       writes.push(this.#keyOf(operation), operation.value, ttl);
     }
-    return native.writeMany(this[kHandle], onDisk(options), writes);
+    return native.writeMany(targetOf(this), onDisk(options), writes);
   }
 
   _chainedBatch() {
@@ -143,6 +151,7 @@ class Level extends AbstractLevel {
   _clear(options) {
     const { from, to } = boundsOf(options);
     const { reverse, limit } = options;
+    this[kWatch].noteWrite();
     return native.clear(sourceOf(this, options), onDisk(options), from, to, reverse, limit);
   }
 
@@ -184,4 +193,6 @@ async function whenOpen(level, action) {
   return action();
 }
 
-module.exports = { Level, Snapshot, kDatabase, kHandle, requireOpen, sourceOf, whenOpen };
+module.exports = {
+  Level, Snapshot, kDatabase, kHandle, kWatch, requireOpen, sourceOf, targetOf, whenOpen,
+};

@@ -7,7 +7,7 @@ const native = require("./native");
 const { failure, invalid, onDisk, text, textOrBytes, ttlOf } = require("./arguments");
 const { throwIfAborted, watchSignal } = require("./cursor");
 const { SyncIterator } = require("./iterators");
-const { Level, kHandle, requireOpen, sourceOf, whenOpen } = require("./level");
+const { Level, kWatch, requireOpen, sourceOf, targetOf, whenOpen } = require("./level");
 const { Query, groupingOf, noFilter, updateText } = require("./query");
 
 const FIND_OPTIONS = [...Query.FIND_OPTIONS, "keyEncoding", "valueEncoding"];
@@ -29,7 +29,8 @@ class Store extends Level {
     const encodedKey = this.#encodeKey(key, options);
     const valueEncoding = this.valueEncoding(options?.valueEncoding);
     const encodedValue = valueEncoding.encode(value);
-    native.writeSync(this[kHandle], onDisk(options), encodedKey, encodedValue, ttlOf(options?.ttl));
+    native.writeSync(targetOf(this), onDisk(options), encodedKey, encodedValue,
+      ttlOf(options?.ttl));
     if (this.listenerCount("write") === 0) return;
     this.#emitWrite({ type: "put", key, encodedKey, value, valueEncoding, encodedValue }, options);
   }
@@ -37,7 +38,7 @@ class Store extends Level {
   delSync(key, options) {
     this.#requireSyncWrites();
     const encodedKey = this.#encodeKey(key, options);
-    native.writeSync(this[kHandle], onDisk(options), encodedKey);
+    native.writeSync(targetOf(this), onDisk(options), encodedKey);
     if (this.listenerCount("write") > 0) this.#emitWrite({ type: "del", key, encodedKey }, options);
   }
 
@@ -56,13 +57,13 @@ class Store extends Level {
       if (when === null || !Number.isFinite(time)) {
         throw invalid("the expiry must be a Date or a number of milliseconds from now");
       }
-      return native.expire(this[kHandle], onDisk(options), this.#encodeKey(key, options), time);
+      return native.expire(targetOf(this), onDisk(options), this.#encodeKey(key, options), time);
     });
   }
 
   persist(key, options) {
     return whenOpen(this, () =>
-      native.persist(this[kHandle], onDisk(options), this.#encodeKey(key, options)));
+      native.persist(targetOf(this), onDisk(options), this.#encodeKey(key, options)));
   }
 
   increment(key, delta = 1, options) {
@@ -70,14 +71,14 @@ class Store extends Level {
       if (typeof delta !== "bigint" && !Number.isSafeInteger(delta)) {
         throw invalid("the delta must be a safe integer or a BigInt");
       }
-      const sum = await native.increment(this[kHandle], onDisk(options),
+      const sum = await native.increment(targetOf(this), onDisk(options),
         this.#encodeKey(key, options), BigInt(delta), ttlOf(options?.ttl));
       return typeof delta === "number" && Number.isSafeInteger(Number(sum)) ? Number(sum) : sum;
     });
   }
 
   update(key, update, options) {
-    return whenOpen(this, () => native.update(this[kHandle], onDisk(options),
+    return whenOpen(this, () => native.update(targetOf(this), onDisk(options),
       this.#encodeKey(key, options), updateText(update), Boolean(options?.upsert)));
   }
 
@@ -117,12 +118,12 @@ class Store extends Level {
   }
 
   updateWhere(prefix, filter, update, options) {
-    return this.#run(prefix, filter, options, UPDATE_OPTIONS,
+    return this.#change(prefix, filter, options, UPDATE_OPTIONS,
       (reader) => native.updateWhere(reader, updateText(update)));
   }
 
   deleteWhere(prefix, filter, options) {
-    return this.#run(prefix, filter, options, Query.WRITE_OPTIONS, native.deleteWhere);
+    return this.#change(prefix, filter, options, Query.WRITE_OPTIONS, native.deleteWhere);
   }
 
   #encodeKey(key, options) {
@@ -144,6 +145,13 @@ class Store extends Level {
   #documents(query, options) {
     const { keyEncoding, valueEncoding = "json", signal, snapshot } = options ?? {};
     return this.iterator({ query, keyEncoding, valueEncoding, signal, snapshot });
+  }
+
+  #change(prefix, filter, options, optionNames, call) {
+    return this.#run(prefix, filter, options, optionNames, (reader) => {
+      this[kWatch].noteWrite();
+      return call(reader);
+    });
   }
 
   // Runs a query that has one result, which `call` gets from the native reader.

@@ -6,8 +6,9 @@ const { setImmediate: nextTurn } = require("node:timers/promises");
 const { types } = require("node:util");
 const native = require("./native");
 const { choice, knownOptions, onDisk, text, wholeNumber } = require("./arguments");
-const { kDatabase, kHandle, requireOpen, whenOpen } = require("./level");
+const { kDatabase, kHandle, kWatch, requireOpen, whenOpen } = require("./level");
 const { Store, methodsOf } = require("./store");
+const { TransactionWatch } = require("./watch");
 
 // Set by commit() and rollback().
 const kEndedByCaller = Symbol("endedByCaller");
@@ -28,6 +29,7 @@ class Transaction extends Store {
     }
   }
 
+  #handle;
   #settings;
   #pendingWrites = new Set();
   #unseenWrites = []; // those that were pending when commit() was called
@@ -47,21 +49,30 @@ class Transaction extends Store {
       { keyEncoding: db.keyEncoding(), valueEncoding: db.valueEncoding() });
     this.#settings = settings;
     this[kDatabase] = db;
+    this[kWatch] = new TransactionWatch(db[kWatch], given);
+  }
+
+  // Every read and write asks for the handle.
+  get [kHandle]() {
+    this[kWatch].noteUse();
+    return this.#handle;
   }
 
   async _open() {
     // An ended transaction cannot be reopened.
-    if (this[kHandle] !== undefined) requireOpen(this);
-    this[kHandle] = native.begin(this[kDatabase][kHandle], ...this.#settings);
+    if (this.#handle !== undefined) requireOpen(this);
+    this.#handle = native.begin(this[kDatabase][kHandle], ...this.#settings);
     this[kDatabase].attachResource(this);
   }
 
   // Must not throw: abstract-level would then take the transaction to be open again.
   async _close() {
+    const byClosingDatabase = !this[kEndedByCaller] && this[kDatabase].status === "closing";
+    this[kWatch].end({ commits: this.#commits, byClosingDatabase });
     const writes = await Promise.allSettled(this.#unseenWrites);
     this.#commitError = writes.find(({ status }) => status === "rejected")?.reason;
     try {
-      await native.end(this[kHandle], this.#commits && !this.#commitError);
+      await native.end(this.#handle, this.#commits && !this.#commitError);
     } catch (error) {
       this.#commitError = error;
     }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "addon.h"
+#include "ashlar/path.h"
 
 namespace ashlar::node {
 namespace {
@@ -13,6 +14,11 @@ napi_value create_store(const Call& call) {
   std::erase_if(call.addon.stores, [](const auto& weak) { return weak.expired(); });
   call.addon.stores.push_back(store);
   return call.js.count(call.addon.add(Source{std::move(store)}));
+}
+
+// (path) -> a warning, or ""
+napi_value check_path(const Call& call) {
+  return call.js.text(require(check_folder_path(call[0].bytes())));
 }
 
 // (database, path, options)
@@ -154,6 +160,7 @@ napi_value read_statistics(const Call& call) {
 
 std::span<const Export> database_exports() {
   static constexpr Export kExports[] = {
+      {"checkFolderPath", check_path},
       {"create", create_store},
       {"open", open_store},
       {"close", close_store},

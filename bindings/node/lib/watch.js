@@ -1,0 +1,104 @@
+// Warns of a transaction that loses writes, or that does not cover the writes meant for it.
+"use strict";
+
+const { AsyncLocalStorage } = require("node:async_hooks");
+
+const OLD_TRANSACTION_MS = 10_000;
+const CODE = "ASHLAR_TRANSACTION";
+const UNUSED = "A transaction was never used, so the writes through the database while it was " +
+  "open were not part of it. Make the calls on the transaction: tx.put(), not db.put().";
+const OLD = `A transaction has held writes for ${OLD_TRANSACTION_MS / 1000} s, which are lost ` +
+  "without commit(). Use db.transaction(), which also ends it after an exception.";
+const DISCARDED = "with a transaction open; its uncommitted writes are discarded.";
+
+// Tells a body's writes from concurrent ones. It slows every promise of the process, so it is
+// enabled only while a body has yet to use its transaction.
+/** @type {AsyncLocalStorage<TransactionWatch>} */
+const runningBody = new AsyncLocalStorage();
+const unusedBodies = new Set();
+const uncommitted = new Set();
+
+const warn = (message) => process.emitWarning(message, { code: CODE });
+
+// emitWarning() waits for the next tick, which never comes at exit.
+function warnAtExit() {
+  const warning = new Error(`The program ended ${DISCARDED}`);
+  process.emit("warning", Object.assign(warning, { name: "Warning", code: CODE }));
+}
+
+// Counts the writes that go directly to one database.
+class DatabaseWatch {
+  writes = 0;
+  hasWarnedOfUnused = false;
+
+  noteWrite() {
+    this.writes++;
+    if (unusedBodies.size > 0) runningBody.getStore()?.noteWriteOfBody(this);
+  }
+}
+
+class TransactionWatch {
+  #database;
+  #earlierWrites;
+  #isReadOnly;
+  #hasTimeout;
+  #hasBody = false;
+  #hasBodyWritten = false;
+  #wasUsed = false;
+  #ageTimer;
+
+  /** @param {DatabaseWatch} database */
+  constructor(database, { readOnly, timeout }) {
+    this.#database = database;
+    this.#earlierWrites = database.writes;
+    this.#isReadOnly = Boolean(readOnly);
+    this.#hasTimeout = Boolean(timeout);
+  }
+
+  runBody(body) {
+    this.#hasBody = true;
+    if (this.#isReadOnly || this.#database.hasWarnedOfUnused) return body();
+    unusedBodies.add(this);
+    return runningBody.run(this, body);
+  }
+
+  noteWriteOfBody(database) {
+    if (database === this.#database) this.#hasBodyWritten = true;
+  }
+
+  noteUse() {
+    this.#wasUsed = true;
+    this.#stopTracing();
+  }
+
+  noteWrite() {
+    if (this.#isReadOnly || uncommitted.has(this)) return;
+    if (uncommitted.size === 0) process.on("exit", warnAtExit);
+    uncommitted.add(this);
+    if (this.#hasBody || this.#hasTimeout) return;
+    this.#ageTimer = setTimeout(warn, OLD_TRANSACTION_MS, OLD).unref();
+  }
+
+  end({ commits, byClosingDatabase }) {
+    this.#stopTracing();
+    clearTimeout(this.#ageTimer);
+    if (uncommitted.delete(this) && byClosingDatabase) warn(`The database was closed ${DISCARDED}`);
+    if (uncommitted.size === 0) process.off("exit", warnAtExit);
+    if (this.#database.hasWarnedOfUnused || !this.#wasBypassed(commits)) return;
+    this.#database.hasWarnedOfUnused = true;
+    warn(UNUSED);
+  }
+
+  // Without a body, nothing tells whose writes they were, so only a commit is suspect.
+  #wasBypassed(commits) {
+    if (this.#wasUsed || this.#isReadOnly) return false;
+    if (this.#hasBody) return this.#hasBodyWritten;
+    return commits && this.#database.writes !== this.#earlierWrites;
+  }
+
+  #stopTracing() {
+    if (unusedBodies.delete(this) && unusedBodies.size === 0) runningBody.disable();
+  }
+}
+
+module.exports = { DatabaseWatch, TransactionWatch };
