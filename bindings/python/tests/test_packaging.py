@@ -10,6 +10,7 @@ import zipfile
 import pytest
 
 import ashlar
+from ashlar._libraries import LIBRARIES
 from support import BUILD, ROOT, run
 
 COMPILE_SECONDS = 2400
@@ -81,6 +82,19 @@ def test_a_library_missing_at_build_gives_the_install_line(tmp_path):
     result = call_backend("build_wheel", tmp_path, PATH=f"{tmp_path}:{os.environ['PATH']}")
     assert result.returncode == 1
     assert "    sudo apt-get install libsnappy-dev libre2-dev\n" in result.stderr
+
+
+@pytest.mark.parametrize("page", ["README.md", "docs/BINDINGS.md", "bindings/python/README.md",
+                                  "bindings/node/README.md"])
+def test_the_install_lines_name_every_package(page):
+    blocks = re.findall(r"(?:^    .*\n)+", (ROOT / page).read_text(), re.MULTILINE)
+    installs = [set(block.split()) for block in blocks if re.search("(pip|npm) install", block)]
+    assert installs
+    for words in installs:
+        assert {"g++", "cmake", "ninja-build", "pkg-config", "tao-pegtl-dev",
+                *LIBRARIES.values()} <= words
+        assert ({"python3-dev", "python3-venv", "venv"} if "pip" in words
+                else {"nodejs", "npm", "libnode-dev"}) <= words
 
 
 @pytest.mark.long
