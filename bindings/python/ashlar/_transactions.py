@@ -98,11 +98,16 @@ class BoundTransaction(Transaction):
                  "that begin_transaction() returns")
 
     def _abandon(self) -> None:
+        was_used = self._was_used()
         has_writes = self._take_unreported_writes()
         self.rollback()
         if has_writes:
             warn(f"the transaction begun at {self._origin} was never committed, and its thread, "
                  "task or database is gone; its writes are discarded")
+        elif not was_used and not self._is_closed():
+            # A helper task may have begun it for its caller, whose rollback() would do nothing.
+            warn(f"the transaction begun at {self._origin} ended unused with its thread or task; "
+                 "calls from elsewhere are not part of it")
 
 
 class Snapshot(Transaction):

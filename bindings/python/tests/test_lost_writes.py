@@ -125,6 +125,8 @@ def test_the_end_of_the_owner_rolls_back_and_warns(db, run):
     kept = []
     with one_warning("never committed"):
         run(lambda: (kept.append(db.begin_transaction()), db.set("lost", 1)))
+    with one_warning("ended unused"):
+        run(db.begin_transaction)
     assert db.statistics()["open_transactions"] == 0 and db.keys() == []
 
 

@@ -9,6 +9,8 @@ import pytest
 import ashlar
 from support import SCALE, TIMEOUT_SECONDS, python_command, run_python
 
+DISCARDED = "ashlar: warning: a transaction was never committed; its writes are discarded\n"
+
 
 @pytest.mark.parametrize("durability", ["process", "disk"])
 def test_acknowledged_writes_survive_kill_9(tmp_path, durability):
@@ -68,7 +70,7 @@ def test_a_forked_child_cannot_use_or_harm_the_parents_database(tmp_path):
         done.set()
         writer.join()
         print(db["a"], next(scan), db.verify(), ashlar.open(sys.argv[1] + "/child")["n"])
-    """, tmp_path) == "1 ('a', 1) [] 2\n"
+    """, tmp_path, stderr=DISCARDED) == "1 ('a', 1) [] 2\n"
 
 
 def test_a_child_can_open_the_folder_after_the_parent_closed_it(tmp_path):
@@ -85,7 +87,6 @@ def test_a_child_can_open_the_folder_after_the_parent_closed_it(tmp_path):
     """, tmp_path) == "2\n"
 
 
-DISCARDED = "ashlar: warning: a transaction was never committed; its writes are discarded\n"
 ENDINGS = {
     "open objects": "tx = db.transaction(); tx['no'] = 1; scans = db.items(), tx.find()",
     "open transaction": "db.begin_transaction(); db['no'] = 1",
