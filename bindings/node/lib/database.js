@@ -59,6 +59,7 @@ class AshlarLevel extends Store {
     }, options);
     this.#location = checked;
     this[kDatabase] = this;
+    this[kHandle] = 0;
     this[kWatch] = new DatabaseWatch();
   }
 
@@ -208,10 +209,10 @@ async function open(location, options) {
 
 async function restoreBackup(backups, destination, options) {
   const number = wholeNumber(knownOptions(options, ["number"]).number ?? 0, "number");
-  const folders = [folder(backups, "the folder"), folder(destination, "the destination")];
+  const [from, to] = [folder(backups, "the folder"), folder(destination, "the destination")];
   const handle = native.create();
   try {
-    return backupOf(await native.restoreBackup(handle, ...folders, number));
+    return backupOf(await native.restoreBackup(handle, from, to, number));
   } finally {
     await native.close(handle);
   }

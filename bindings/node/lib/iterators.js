@@ -48,6 +48,7 @@ const IteratorPrototype = Object.getPrototypeOf(Object.getPrototypeOf([].values(
 // A class, because a generator takes twice as long for each entry.
 class SyncIterator {
   #db;
+  /** @type {Cursor | undefined} */
   #cursor;
   #keyEncoding;
   #valueEncoding;

@@ -40,6 +40,7 @@ function getBytesSync(source, key) {
 class Snapshot extends AbstractSnapshot {
   constructor(db, options) {
     const handle = native.snapshot(db[kHandle]);
+    // @ts-expect-error: abstract-level's types omit the options.
     super(options);
     this[kDatabase] = db;
     this[kHandle] = handle;
@@ -74,11 +75,13 @@ class ChainedBatch extends AbstractChainedBatch {
   #operations = [];
 
   constructor(db) {
+    // @ts-expect-error: abstract-level's types omit the options.
     super(db, { add: true });
   }
 
   _add(operation) {
     if (operation.type === "put") ttlOf(operation.ttl);
+    /** @param {string | Uint8Array | undefined} data */
     const copy = (data) => (ArrayBuffer.isView(data) ? Buffer.from(data) : data);
     operation.key = copy(operation.key);
     operation.value = copy(operation.value);

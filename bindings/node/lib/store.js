@@ -25,6 +25,7 @@ function methodsOf(...classes) {
 class Store extends Level {
   putSync(key, value, options) {
     this.#requireSyncWrites();
+    // @ts-expect-error: abstract-level's types omit its protected methods.
     this._assertValidValue(value);
     const encodedKey = this.#encodeKey(key, options);
     const valueEncoding = this.valueEncoding(options?.valueEncoding);
@@ -127,12 +128,14 @@ class Store extends Level {
   }
 
   #encodeKey(key, options) {
+    // @ts-expect-error: abstract-level's types omit its protected methods.
     this._assertValidKey(key);
     return this.keyEncoding(options?.keyEncoding).encode(key);
   }
 
   #requireSyncWrites() {
     requireOpen(this);
+    // @ts-expect-error: abstract-level's types omit `noop`.
     if (this.hooks.prewrite.noop) return;
     throw failure("LEVEL_NOT_SUPPORTED", "Synchronous writes cannot run prewrite hooks");
   }
@@ -144,7 +147,8 @@ class Store extends Level {
 
   #documents(query, options) {
     const { keyEncoding, valueEncoding = "json", signal, snapshot } = options ?? {};
-    return this.iterator({ query, keyEncoding, valueEncoding, signal, snapshot });
+    const withQuery = { query, keyEncoding, valueEncoding, signal, snapshot };
+    return this.iterator(withQuery);
   }
 
   #change(prefix, filter, options, optionNames, call) {

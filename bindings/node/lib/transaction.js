@@ -38,6 +38,7 @@ class Transaction extends Store {
 
   constructor(db, options) {
     const given = knownOptions(options, Transaction.OPTIONS);
+    /** @type {[boolean, boolean, boolean | undefined, number]} */
     const settings = [
       choice(given.isolation ?? "serializable", "isolation",
         { serializable: true, snapshot: false }),
@@ -70,7 +71,7 @@ class Transaction extends Store {
     const byClosingDatabase = !this[kEndedByCaller] && this[kDatabase].status === "closing";
     this[kWatch].end({ commits: this.#commits, byClosingDatabase });
     const writes = await Promise.allSettled(this.#unseenWrites);
-    this.#commitError = writes.find(({ status }) => status === "rejected")?.reason;
+    this.#commitError = writes.find((write) => write.status === "rejected")?.reason;
     try {
       await native.end(this.#handle, this.#commits && !this.#commitError);
     } catch (error) {
