@@ -184,7 +184,7 @@ class AshlarLevel extends Store {
   async #attempt(body, settings) {
     const transaction = await this.begin(settings);
     try {
-      const result = await transaction[kWatch].runBody(() => body(transaction));
+      const result = await transaction[kWatch].runBody(body, transaction);
       // Closing the database also ends the transaction, and then commit() must fail.
       if (!transaction[kEndedByCaller]) await transaction.commit();
       return result;

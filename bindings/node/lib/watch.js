@@ -4,6 +4,7 @@
 const { AsyncLocalStorage } = require("node:async_hooks");
 
 const OLD_TRANSACTION_MS = 10_000;
+const MAXIMUM_SOUND_BODIES = 1000;
 const CODE = "ASHLAR_TRANSACTION";
 const UNUSED = "A transaction was never used, so the writes through the database while it was " +
   "open were not part of it. Make the calls on the transaction: tx.put(), not db.put().";
@@ -16,6 +17,9 @@ const DISCARDED = "with a transaction open; its uncommitted writes are discarded
 /** @type {AsyncLocalStorage<TransactionWatch>} */
 const runningBody = new AsyncLocalStorage();
 const unusedBodies = new Set();
+// The source texts of the bodies that used their transaction in their last run. These are not
+// traced, because enabling and disabling the storage costs about as much as a write.
+const soundBodies = new Set();
 const uncommitted = new Set();
 
 const warn = (message) => process.emitWarning(message, { code: CODE });
@@ -42,7 +46,7 @@ class TransactionWatch {
   #earlierWrites;
   #isReadOnly;
   #hasTimeout;
-  #hasBody = false;
+  #bodySource = "";
   #hasBodyWritten = false;
   #wasUsed = false;
   #ageTimer;
@@ -55,11 +59,13 @@ class TransactionWatch {
     this.#hasTimeout = Boolean(timeout);
   }
 
-  runBody(body) {
-    this.#hasBody = true;
-    if (this.#isReadOnly || this.#database.hasWarnedOfUnused) return body();
+  runBody(body, transaction) {
+    this.#bodySource = String(body);
+    if (this.#isReadOnly || this.#database.hasWarnedOfUnused || soundBodies.has(this.#bodySource)) {
+      return body(transaction);
+    }
     unusedBodies.add(this);
-    return runningBody.run(this, body);
+    return runningBody.run(this, body, transaction);
   }
 
   noteWriteOfBody(database) {
@@ -75,12 +81,14 @@ class TransactionWatch {
     if (this.#isReadOnly || uncommitted.has(this)) return;
     if (uncommitted.size === 0) process.on("exit", warnAtExit);
     uncommitted.add(this);
-    if (this.#hasBody || this.#hasTimeout) return;
+    if (this.#bodySource || this.#hasTimeout) return;
     this.#ageTimer = setTimeout(warn, OLD_TRANSACTION_MS, OLD).unref();
   }
 
   end({ commits, byClosingDatabase }) {
     this.#stopTracing();
+    if (!this.#wasUsed) soundBodies.delete(this.#bodySource);
+    else if (soundBodies.size < MAXIMUM_SOUND_BODIES) soundBodies.add(this.#bodySource);
     clearTimeout(this.#ageTimer);
     if (uncommitted.delete(this) && byClosingDatabase) warn(`The database was closed ${DISCARDED}`);
     if (uncommitted.size === 0) process.off("exit", warnAtExit);
@@ -92,7 +100,7 @@ class TransactionWatch {
   // Without a body, nothing tells whose writes they were, so only a commit is suspect.
   #wasBypassed(commits) {
     if (this.#wasUsed || this.#isReadOnly) return false;
-    if (this.#hasBody) return this.#hasBodyWritten;
+    if (this.#bodySource) return this.#hasBodyWritten;
     return commits && this.#database.writes !== this.#earlierWrites;
   }
 
