@@ -1,5 +1,5 @@
-// The parsers that scripts reach: shebangs, patterns, struct formats, MessagePack and JSON. The
-// input is a pattern or format, a line break, and data. Each parser must accept it or raise an
+// The parsers that scripts reach: shebangs, source text, patterns, formats, MessagePack and JSON.
+// The input is a pattern or format, a line break, and data. Each parser must accept it or raise an
 // error, and what it accepts must survive a round trip.
 #include <string_view>
 
@@ -22,6 +22,10 @@ local ok, same = pcall(string.gsub, data, format, '%0')
 assert(not ok or same == data)
 pcall(string.gsub, data, format, data)
 pcall(function() for _ in string.gmatch(data, format) do end end)
+
+pcall(string.format, format, -10.625, data, 2^70, {})
+assert(loadstring('return ' .. string.format('%q', data))() == data)
+loadstring(data)
 
 local fields = {pcall(struct.unpack, format, data)}
 if fields[1] then

@@ -2,6 +2,7 @@
 // each call is estimated first.
 #include <cmath>
 
+#include "commands/script/key_order.h"
 #include "commands/script/libraries.h"
 #include "commands/script/lua_support.h"
 
@@ -143,7 +144,9 @@ int cjson_encode(lua_State* lua) {
   EncodedSize size(lua);
   size.add_value(-1, 0);
   Vm::of(lua).require(lua, size.bytes());
-  return call_guarded(lua);
+  call_guarded(lua);
+  sort_json_members(lua);
+  return 1;
 }
 
 // The memory that decoding takes, within a factor of about two.

@@ -3,6 +3,7 @@
 #include <cfloat>
 #include <cmath>
 
+#include "commands/script/key_order.h"
 #include "commands/script/libraries.h"
 #include "commands/script/lua_support.h"
 
@@ -92,21 +93,29 @@ class Packer {
       highest = std::max(highest, key);
       ++count;
     }
-    is_array = is_array && highest == static_cast<double>(count);
-    count < 16 ? put((is_array ? kTagFixArray : kTagFixMap) + count)
-               : put_narrowest(is_array ? kTagArray16 : kTagMap16, 2, count, std::bit_width(count));
-    const int top = lua_gettop(lua_);
-    if (is_array) {
-      for (int i = 1; i <= static_cast<int>(count); ++i, lua_pop(lua_, 1)) {
-        lua_rawgeti(lua_, table, i);
-        pack(top + 1, depth);
-      }
-      return;
+    if (!is_array || highest != static_cast<double>(count)) return pack_map(table, depth);
+    put_count(kTagFixArray, kTagArray16, count);
+    for (int i = 1; i <= static_cast<int>(count); ++i, lua_pop(lua_, 1)) {
+      lua_rawgeti(lua_, table, i);
+      pack(lua_gettop(lua_), depth);
     }
-    for (lua_pushnil(lua_); lua_next(lua_, table) != 0; lua_pop(lua_, 1)) {
-      pack(top + 1, depth);
-      pack(top + 2, depth);
+  }
+
+  void pack_map(int table, int depth) {
+    const int count = push_sorted_keys(lua_, table);
+    const int keys = lua_gettop(lua_);
+    put_count(kTagFixMap, kTagMap16, static_cast<std::size_t>(count));
+    for (int i = 1; i <= count; ++i, lua_pop(lua_, 1)) {
+      lua_rawgeti(lua_, keys, i);
+      pack(keys + 1, depth);
+      lua_rawget(lua_, table);
+      pack(keys + 1, depth);
     }
+    lua_pop(lua_, 1);
+  }
+
+  void put_count(unsigned short_tag, unsigned long_tag, std::size_t count) {
+    count < 16 ? put(short_tag + count) : put_narrowest(long_tag, 2, count, std::bit_width(count));
   }
 
   lua_State* lua_;

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "commands/script/key_order.h"
 #include "commands/script/lua_support.h"
 
 namespace ashlar::redis::script_commands {
@@ -160,14 +161,15 @@ class ValueWriter {
     reply_.big_number(to_text(lua_, -1));
   }
 
-  // The elements are counted as they are written, because the collector may empty a weak table.
   void write_keyed(int table, bool is_map, int depth) {
     const std::size_t position = reply_.position();
-    std::size_t count = 0;
-    for (lua_pushnil(lua_); !reply_.overflowed() && lua_next(lua_, table) != 0; lua_pop(lua_, 1)) {
-      write(table + 1, depth);
-      if (is_map) write(table + 2, depth);
-      ++count;
+    const auto count = static_cast<std::size_t>(push_sorted_keys(lua_, table));
+    const int keys = lua_gettop(lua_);
+    for (std::size_t i = 1; i <= count && !reply_.overflowed(); ++i, lua_pop(lua_, 1)) {
+      lua_rawgeti(lua_, keys, static_cast<int>(i));
+      write(keys + 1, depth);
+      lua_rawget(lua_, table);
+      if (is_map) write(keys + 1, depth);
     }
     is_map ? reply_.insert_map(position, count) : reply_.insert_set(position, count);
   }

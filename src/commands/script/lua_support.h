@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -30,7 +31,20 @@ inline std::string_view to_text(lua_State* lua, int index) {
   return text == nullptr ? std::string_view("") : std::string_view(text, size);
 }
 
+// Pushes the number as printf's %.14g writes it. LuaJIT's own conversion rounds ties differently.
+inline void push_number_text(lua_State* lua, double number) {
+  std::array<char, 32> text{};
+  const char* const end =
+      std::to_chars(text.begin(), text.end(), number, std::chars_format::general, 14).ptr;
+  lua_pushlstring(lua, text.data(), static_cast<std::size_t>(end - text.data()));
+}
+
+// `index` is positive. A number there is replaced by its text.
 inline std::string_view check_text(lua_State* lua, int index) {
+  if (lua_type(lua, index) == LUA_TNUMBER) {
+    push_number_text(lua, lua_tonumber(lua, index));
+    lua_replace(lua, index);
+  }
   std::size_t size = 0;
   const char* text = luaL_checklstring(lua, index, &size);
   return {text, size};
@@ -45,12 +59,37 @@ inline int64_t to_int64(double number) {
   return number >= -0x1p63 && number < 0x1p63 ? static_cast<int64_t>(number) : INT64_MIN;
 }
 
+// Returns the low 32 bits of an argument, as Lua 5.1 does.
+inline int check_int(lua_State* lua, int index) {
+  return static_cast<int>(to_int64(luaL_checknumber(lua, index)));
+}
+
+inline int optional_int(lua_State* lua, int index, int otherwise) {
+  return lua_isnoneornil(lua, index) ? otherwise : check_int(lua, index);
+}
+
 // Adds functions to the table on top of the stack.
 inline void set_functions(lua_State* lua, std::initializer_list<luaL_Reg> functions) {
   for (const luaL_Reg& function : functions) {
     lua_pushcfunction(lua, function.func);
     lua_setfield(lua, -2, function.name);
   }
+}
+
+// In the table on top of the stack, sets `name` to a closure over the member `upvalue`.
+inline void set_closure(lua_State* lua, const char* name, lua_CFunction function,
+                        const char* upvalue) {
+  lua_getfield(lua, -1, upvalue);
+  lua_pushcclosure(lua, function, 1);
+  lua_setfield(lua, -2, name);
+}
+
+// Calls the replaced function, which is the upvalue, with all values on the stack.
+inline int call_replaced(lua_State* lua) {
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
+  return lua_gettop(lua);
 }
 
 // Builds a string in Lua's memory. It takes one stack slot; unlike with luaL_Buffer, the stack

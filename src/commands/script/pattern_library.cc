@@ -329,7 +329,7 @@ int string_gmatch(lua_State* lua) {
 }
 
 void expand_template(lua_State* lua, const Matcher& matcher, TextBuilder* out) {
-  const std::string_view text = to_text(lua, 3);
+  const std::string_view text = check_text(lua, 3);
   Vm& vm = Vm::of(lua);
   for (std::size_t i = 0; i < text.size(); ++i) {
     vm.spend(lua);
@@ -363,14 +363,14 @@ void add_replacement(lua_State* lua, const Matcher& matcher, TextBuilder* out) {
   if (!keeps_match && lua_isstring(lua, -1) == 0) {
     raise_error(lua, "invalid replacement value (a %s)", luaL_typename(lua, -1));
   }
-  out->add(keeps_match ? matcher.matched() : to_text(lua, -1));
+  out->add(keeps_match ? matcher.matched() : check_text(lua, lua_gettop(lua)));
   lua_pop(lua, 1);
 }
 
 int string_gsub(lua_State* lua) {
   const std::string_view subject = check_text(lua, 1);
   Matcher matcher(lua, subject, check_text(lua, 2), true);
-  const int64_t most = lua_isnoneornil(lua, 4) ? INT64_MAX : to_int64(luaL_checknumber(lua, 4));
+  const int64_t most = optional_int(lua, 4, INT32_MAX);
   luaL_argcheck(lua, lua_isstring(lua, 3) || lua_istable(lua, 3) || lua_isfunction(lua, 3), 3,
                 "string/function/table expected");
   TextBuilder out(lua);

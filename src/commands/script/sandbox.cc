@@ -7,8 +7,10 @@
 #include <ctime>
 
 #include "commands/core/arguments.h"
+#include "commands/script/key_order.h"
 #include "commands/script/libraries.h"
 #include "commands/script/lua_support.h"
+#include "commands/script/source_reader.h"
 
 namespace ashlar::redis::script_commands {
 namespace {
@@ -109,8 +111,11 @@ int base_next(lua_State* lua) {
 
 // The upvalue is LuaJIT's own next(), for which loops have a fast instruction.
 int base_pairs(lua_State* lua) {
-  push_real_table(lua) ? lua_pushcfunction(lua, base_next)
-                       : lua_pushvalue(lua, lua_upvalueindex(1));
+  if (push_real_table(lua)) {
+    lua_pushcfunction(lua, base_next);
+  } else if (!push_sorted_iterator(lua, 1)) {
+    lua_pushvalue(lua, lua_upvalueindex(1));
+  }
   lua_pushvalue(lua, 1);
   lua_pushnil(lua);
   return 3;
@@ -121,7 +126,7 @@ int table_insert(lua_State* lua) {
   const int count = lua_gettop(lua);
   if (count != 2 && count != 3) raise_error(lua, "wrong number of arguments to 'insert'");
   int hole = static_cast<int>(std::min<std::size_t>(lua_objlen(lua, 1) + 1, INT_MAX));
-  const int position = count == 2 ? hole : luaL_checkint(lua, 2);
+  const int position = count == 2 ? hole : check_int(lua, 2);
   for (Vm& vm = Vm::of(lua); hole > position; --hole) {
     vm.spend(lua, 4);
     lua_rawgeti(lua, 1, hole - 1);
@@ -132,14 +137,6 @@ int table_insert(lua_State* lua) {
 }
 
 // --- Other replaced functions ---
-
-// Calls the replaced function, which is the upvalue, with all values on the stack.
-int call_replaced(lua_State* lua) {
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_insert(lua, 1);
-  lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
-  return lua_gettop(lua);
-}
 
 int is_less(lua_State* lua) {
   lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
@@ -214,7 +211,7 @@ int base_load(lua_State* lua) {
 // Lua BitOp, which Redis has, gives at most eight digits.
 int bit_tohex(lua_State* lua) {
   luaL_checknumber(lua, 1);
-  const int64_t digits = std::clamp<int64_t>(to_int64(luaL_optnumber(lua, 2, 8)), -8, 8);
+  const int digits = std::clamp(optional_int(lua, 2, 8), -8, 8);
   lua_settop(lua, 1);
   lua_pushnumber(lua, static_cast<double>(digits));
   return call_replaced(lua);
@@ -270,18 +267,12 @@ void push_selection(lua_State* lua, const char* library, std::initializer_list<c
   lua_pop(lua, 1);
 }
 
-// In the table on top of the stack, sets `name` to a closure over the member `upvalue`.
-void set_closure(lua_State* lua, const char* name, lua_CFunction function, const char* upvalue) {
-  lua_getfield(lua, -1, upvalue);
-  lua_pushcclosure(lua, function, 1);
-  lua_setfield(lua, -2, name);
-}
-
 void open_base(lua_State* lua) {
-  push_selection(
-      lua, "_G",
-      {"_VERSION", "assert", "collectgarbage", "error", "gcinfo", "getmetatable", "ipairs", "next",
-       "rawequal", "select", "tonumber", "tostring", "type", "unpack", "xpcall"});
+  push_selection(lua, "_G",
+                 {"_VERSION", "assert", "collectgarbage", "error", "gcinfo", "getmetatable",
+                  "ipairs", "next", "rawequal", "type", "xpcall"});
+  add_base_positions(lua);
+  add_number_conversions(lua);
   set_closure(lua, "collectgarbage", base_collectgarbage, "collectgarbage");
   set_closure(lua, "pairs", base_pairs, "next");
   set_functions(lua, {{"load", base_load},
@@ -298,8 +289,9 @@ void open_base(lua_State* lua) {
 }
 
 void open_string(lua_State* lua) {
-  push_selection(lua, "string",
-                 {"byte", "char", "format", "len", "lower", "rep", "reverse", "sub", "upper"});
+  push_selection(lua, "string", {"len", "lower", "rep", "reverse", "upper"});
+  add_string_positions(lua);
+  add_format_function(lua);
   add_pattern_functions(lua);
   const int library = lua_gettop(lua);
   const int metatable = library + 2;
@@ -332,7 +324,8 @@ void open_math(lua_State* lua) {
 }
 
 void open_other_libraries(lua_State* lua) {
-  push_selection(lua, "table", {"concat", "foreach", "foreachi", "getn", "maxn", "remove", "sort"});
+  push_selection(lua, "table", {"foreach", "foreachi", "getn", "maxn", "remove", "sort"});
+  add_table_positions(lua);
   set_functions(lua, {{"insert", table_insert}});
   set_closure(lua, "sort", table_sort, "sort");
   set_library(lua, "table");
@@ -357,13 +350,11 @@ void open_other_libraries(lua_State* lua) {
   set_library(lua, "struct");
 }
 
-const char* next_source_piece(lua_State* lua, void* source, std::size_t* size) {
-  auto& rest = *static_cast<std::string_view*>(source);
+const char* next_source_piece(lua_State* lua, void* reader, std::size_t* size) {
   Vm::of(lua).check();
-  const char* piece = rest.empty() ? nullptr : &rest.front();
-  *size = std::min(rest.size(), kSourcePieceBytes);
-  rest.remove_prefix(*size);
-  return piece;
+  const std::string_view piece = static_cast<SourceReader*>(reader)->next(kSourcePieceBytes);
+  *size = piece.size();
+  return piece.empty() ? nullptr : &piece.front();
 }
 
 // LuaJIT's compiler loads the FFI library when it meets a literal such as 1LL.
@@ -414,7 +405,8 @@ void set_library(lua_State* lua, const char* name) {
 }
 
 bool compile(lua_State* lua, std::string_view source, const char* chunk_name) {
-  const int result = lua_loadx(lua, next_source_piece, &source, chunk_name, "t");
+  SourceReader reader(source);
+  const int result = lua_loadx(lua, next_source_piece, &reader, chunk_name, "t");
   if (is_ffi_loaded(lua)) {
     Vm& vm = Vm::of(lua);
     vm.set_failure(Status::invalid_argument(
