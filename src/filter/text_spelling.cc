@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "document/json_text.h"
 #include "filter/caret.h"
+#include "filter/field_hint.h"
 #include "filter/filter.h"
 #include "filter/filter_depth.h"
 #include "filter/like_pattern.h"
@@ -340,6 +341,16 @@ class Reader {
   const std::string_view text_;
 };
 
+Status syntax_error_in_filter(std::string what, std::string_view text, std::size_t offset) {
+  if (what == grammar::kMessage<grammar::term> ||
+      what == grammar::kMessage<grammar::required_field>) {
+    what += quoted_field_hint(text.substr(offset));
+  } else if (what == grammar::kMessage<grammar::test>) {
+    what += bare_field_hint(text, offset);
+  }
+  return error_with_caret(what, text, offset);
+}
+
 }  // namespace
 
 void append_requoted(std::string_view token, std::string* json) {
@@ -369,7 +380,8 @@ Result<FilterNodePtr> parse_text_filter(std::string_view text) {
     ASHLAR_TRY(check_filter_depth(filter_depth(*filter)));
     return filter;
   } catch (const tao::pegtl::parse_error& failure) {
-    return error_with_caret(failure.message(), text, failure.positions().front().byte);
+    return syntax_error_in_filter(std::string(failure.message()), text,
+                                  failure.positions().front().byte);
   } catch (const std::bad_alloc&) {
     return Status::out_of_memory("no memory to read a filter");
   }

@@ -63,6 +63,10 @@ std::string take_filter(QueryScanner& scanner, const Words& clauses, bool ends_a
 }
 
 Result<std::string> take_field(QueryScanner& scanner) {
+  if (const std::string_view text = scanner.peek().text;
+      text.starts_with('"') || text.starts_with('\'')) {
+    return scanner.expected(fmt::format("a field, such as age or $[{}]", text));
+  }
   if (scanner.peek().kind != Kind::kWord) {
     return scanner.expected("a field, such as age or $.address.city");
   }
