@@ -15,8 +15,6 @@
 namespace ashlar::tools {
 namespace {
 
-constexpr std::size_t kMostFieldColumns = 1000;
-
 // Precedes each line in the spool.
 struct SpooledRow {
   uint64_t cells = 0;
@@ -32,7 +30,7 @@ std::string CsvWriter::text_cell(std::string_view text) const {
 }
 
 std::string CsvWriter::line(const std::vector<std::string>& cells) const {
-  return csv_line(cells, style_.delimiter);
+  return csv_line(cells, style_.delimiter, style_.quotes_minimally);
 }
 
 void CsvWriter::print(std::string line, std::size_t empty_cells) const {
