@@ -146,3 +146,41 @@ def test_no_control_or_direction_character_reaches_a_terminal(ashlar, command, c
 def test_gzip_is_not_written_to_a_terminal(ashlar):
     fill(ashlar, {"a": 1})
     assert b"not written to a terminal" in ashlar.on_terminal("export", "--gzip")
+
+
+def test_a_field_named_key_survives_a_table(ashlar):
+    values = {"a": {"key": "F sharp", "code": "007", "n": 1},
+              "b": {"key": "F sharp", "code": "12", "n": None}}
+    fill(ashlar, values)
+    assert "warning" not in ashlar("export", "out.csv").err
+    ashlar.run("copy", "import", "out.csv")
+    assert stored(ashlar, "copy") == values
+
+
+def test_export_names_exactly_the_fields_that_an_import_would_change(ashlar):
+    fields = {"digits": ["12", "7"], "blank": ["", "x"], "mixed": [1, "x"], "zip": [1, 2],
+              "word": ["true", "NA"], "json": ["[1]", "{}"], "lines": ["a\r\nb", "c"],
+              "signed": ["-1", "+2"], "list": [[1], {}], "real": [1.5, -2], "text": ["1", "x"]}
+    values = {str(at): {name: pair[at] for name, pair in fields.items()} for at in (0, 1)}
+    values["0"]["rare"] = 1
+    fill(ashlar, values)
+    message = ashlar("export", "out.csv").err
+    ashlar.run("copy", "import", "out.csv")
+    copy = stored(ashlar, "copy")
+    for name in values["0"]:
+        has_changed = any(copy[key][name] != row.get(name, ...) for key, row in values.items())
+        assert (f'"{name}"' in message) == has_changed, name
+
+
+def test_the_key_value_layout_is_the_csv_of_the_first_release(ashlar):
+    fill(ashlar, {"a": {"t": "=1; 2 "}, "b": "-x"})
+    ashlar.environment["ASHLAR_CSV_LAYOUT"] = "key-value"
+    for query, text in {"find": 'key,value\na,"{""t"":""=1; 2 ""}"\nb,-x\n',
+                        "find a select t": "key,t\na,=1; 2 \n", "find --keys": "key\na\nb\n",
+                        "distinct a t": "t\n=1; 2 \n",
+                        "group a by t": "t,count\n=1; 2 ,1\n"}.items():
+        assert ashlar(*query.split(), "--format", "csv").out == text.replace("\n", "\r\n")
+    ashlar.environment["ASHLAR_CSV_LAYOUT"] = "fields"
+    assert ashlar("find", "a", "--format", "csv").out == "key,t\r\na,\"'=1; 2 \"\r\n"
+    ashlar.environment["ASHLAR_CSV_LAYOUT"] = "wide"
+    assert "fields or key-value" in ashlar("find", "--format", "csv", code=2).err

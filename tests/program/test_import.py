@@ -120,7 +120,7 @@ def test_keys(ashlar, form):
 
 @pytest.mark.parametrize("content", ['{"sku": "a", "n": 1}', "sku,n\na,1\n"])
 def test_without_a_key_field_it_says_what_to_type(ashlar, content):
-    message = refused(ashlar, content)
+    message = load(ashlar, content, "--check").err
     assert "--key FIELD" in message and "--prefix" in message and '"sku", "n"' in message
     assert '"serial"' in refused(ashlar, content, "--key", "serial")
 
@@ -130,20 +130,22 @@ def test_without_a_key_field_it_says_what_to_type(ashlar, content):
     json_lines({"id": "k", "n": n} for n in range(3)),
     "id,n\nk,0\nk,1\nk,2\n"], ids=range(3))
 def test_replaced_lines_are_counted(ashlar, content):
+    key = [] if "value" in content else ["--key", "id"]
     for options in (["--check"], [], ["--batch", "1"]):
-        assert "2 lines replaced earlier ones" in load(ashlar, content, *options).err
+        assert "2 lines replaced earlier ones" in load(ashlar, content, *key, *options).err
     assert stored(ashlar) == {"k": {"id": "k", "n": 2}}
 
 
 def test_overwritten_entries_are_counted_apart(ashlar):
     load(ashlar, "id\na\nb\n")
-    assert json.loads(load(ashlar, "id\nb\nb\nc\n", "--json").out) == {
+    assert json.loads(load(ashlar, "id\nb\nb\nc\n", "--key", "id", "--json").out) == {
         "imported": 3, "expired": 0, "bad": 0, "replaced": 1, "overwritten": 1}
 
 
 def test_repeats_are_counted_beyond_what_memory_holds(ashlar):
     keys = [*range(400_000), 7, 8, 399_999]
-    done = ashlar("import", "-", "--check", "--json", stdin="id\n" + "\n".join(map(str, keys)))
+    done = ashlar("import", "-", "--key", "id", "--check", "--json",
+                  stdin="id\n" + "\n".join(map(str, keys)))
     assert json.loads(done.out)["replaced"] == 3
 
 

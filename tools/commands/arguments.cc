@@ -1,6 +1,7 @@
 #include "tools/commands/arguments.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -62,7 +63,7 @@ Result<Arguments> Arguments::parse(const std::vector<std::string>& words,
     } else {
       return Status::invalid_argument(fmt::format("option {} needs {}", name, option->value));
     }
-    arguments.options_.insert_or_assign(name, value);
+    arguments.options_[name].push_back(value);
   }
   return arguments;
 }
@@ -98,7 +99,12 @@ Result<Arguments> Arguments::parse_text(std::string_view text,
 
 std::string_view Arguments::value(std::string_view option) const {
   const auto found = options_.find(option);
-  return found == options_.end() ? std::string_view() : found->second;
+  return found == options_.end() ? std::string_view() : found->second.back();
+}
+
+std::string Arguments::list(std::string_view option) const {
+  const auto found = options_.find(option);
+  return found == options_.end() ? "" : fmt::format("{}", fmt::join(found->second, ","));
 }
 
 Result<uint64_t> Arguments::count(std::string_view option, uint64_t otherwise) const {

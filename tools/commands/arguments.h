@@ -45,17 +45,19 @@ class Arguments {
   bool has(std::string_view option) const { return options_.contains(option); }
   // Empty if the option was not given.
   std::string_view value(std::string_view option) const;
+  // The values of an option that may be repeated, joined with commas.
+  std::string list(std::string_view option) const;
   // `otherwise` if the option was not given; kInvalidArgument if its value is no whole number.
   Result<uint64_t> count(std::string_view option, uint64_t otherwise) const;
 
   void replace(std::size_t index, std::string word) { words_[index] = std::move(word); }
   void set(std::string_view option, std::string value) {
-    options_.insert_or_assign(std::string(option), std::move(value));
+    options_[std::string(option)] = {std::move(value)};
   }
 
  private:
   std::vector<std::string> words_;
-  std::map<std::string, std::string, std::less<>> options_;
+  std::map<std::string, std::vector<std::string>, std::less<>> options_;
 };
 
 }  // namespace ashlar::tools

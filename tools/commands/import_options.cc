@@ -12,17 +12,6 @@
 namespace ashlar::tools {
 namespace {
 
-std::vector<std::string> split_at_commas(std::string_view list) {
-  std::vector<std::string> items;
-  while (!list.empty()) {
-    std::string_view item = list.substr(0, list.find(','));
-    list.remove_prefix(std::min(list.size(), item.size() + 1));
-    item.remove_prefix(std::min(item.size(), item.find_first_not_of(' ')));
-    items.emplace_back(item);
-  }
-  return items;
-}
-
 Status wrong_import_option(std::string_view option, std::string_view choices,
                            std::string_view given) {
   return Status::invalid_argument(fmt::format("{} is {}, not '{}'", option, choices, given));
@@ -55,7 +44,27 @@ Result<char> read_decimal_mark(std::string_view text) {
   return wrong_import_option("--decimal", "point or comma", text);
 }
 
+Result<Quoting> read_quoting(std::string_view text) {
+  if (text == "standard") return Quoting::kStandard;
+  if (text == "none") return Quoting::kNone;
+  return wrong_import_option("--quoting", "standard or none", text);
+}
+
+Status read_json_options(const Arguments& arguments, SourceOptions* options) {
+  options->array_name = arguments.value("--array");
+  options->members_name = arguments.value("--members");
+  if (options->array_name.empty() && options->members_name.empty()) return {};
+  if (options->format == SourceFormat::kTable) {
+    return Status::invalid_argument("--array and --members are for JSON, not for CSV or TSV");
+  }
+  if (options->format == SourceFormat::kGuess) options->format = SourceFormat::kJson;
+  return {};
+}
+
 Status read_table_options(const Arguments& arguments, SourceOptions* options) {
+  if (arguments.has("--quoting")) {
+    ASHLAR_TRY_ASSIGN(options->quoting, read_quoting(arguments.value("--quoting")));
+  }
   if (arguments.has("--delimiter")) {
     ASHLAR_TRY_ASSIGN(options->delimiter, read_delimiter(arguments.value("--delimiter")));
   }
@@ -67,10 +76,10 @@ Status read_table_options(const Arguments& arguments, SourceOptions* options) {
     return Status::invalid_argument("the names in --columns are not UTF-8");
   }
   options->column_names = split_at_commas(arguments.value("--columns"));
-  options->text_columns = split_at_commas(arguments.value("--text"));
-  options->null_texts = split_at_commas(arguments.value("--null"));
-  const bool implies_table = options->delimiter != 0 || !options->column_names.empty();
-  if (implies_table && options->format == SourceFormat::kGuess) {
+  options->text_columns = split_at_commas(arguments.list("--text"));
+  options->numeric_columns = split_at_commas(arguments.list("--numeric"));
+  options->null_texts = split_at_commas(arguments.list("--null"));
+  if (options->delimiter != 0 && options->format == SourceFormat::kGuess) {
     options->format = SourceFormat::kTable;
   }
   return {};
@@ -109,17 +118,20 @@ Status read_source_tls(const Arguments& arguments, migrate::RedisSource::Options
 }  // namespace
 
 std::vector<CommandOption> import_options() {
-  return {{"--key", "FIELD", "take each key from this field or column (_id, id or key)"},
+  return {{"--key", "FIELDS", "make each key of these fields, as id,year (_id, id or key)"},
           {"--prefix", "TEXT", "put TEXT before each key"},
-          {"--number", "", "use the keys 1, 2, 3 and so on"},
+          {"--number", "", "number the documents, after the highest number in use"},
           {"--array", "FIELD", "JSON: the documents are in this array, as in {\"users\": […]}"},
+          {"--members", "FIELD", "JSON: this object maps keys to documents; . is the outermost"},
           {"--format", "FORMAT", "json, jsonl, csv, tsv, or entries for the lines of an export"},
           {"--encoding", "NAME", "such as windows-1252 (UTF-8 or UTF-16)"},
           {"--delimiter", "CHARACTER", "CSV: the character between cells, or tab"},
           {"--decimal", "MARK", "CSV: point or comma"},
+          {"--quoting", "HOW", "CSV: standard, or none if quotes are ordinary text"},
           {"--header", "LINE", "CSV: the line with the column names"},
           {"--columns", "NAMES", "CSV: the column names if there is no header, as id,name"},
           {"--text", "COLUMNS", "CSV: store these columns as text"},
+          {"--numeric", "COLUMNS", "CSV: store these columns as numbers"},
           {"--null", "TEXTS", "CSV: store these cells as null, as n/a,NULL"},
           {"--source-password-file", "FILE", "Redis: its password, unless the URL has one"},
           {"--source-ca-file", "FILE", "Redis: the authority that signed its certificate"},
@@ -147,7 +159,7 @@ Result<SourceOptions> read_source_options(const Arguments& arguments) {
   ASHLAR_TRY(check_source_kind(arguments, false));
   SourceOptions options;
   options.encoding = arguments.value("--encoding");
-  options.key_field = arguments.value("--key");
+  options.key_field = arguments.list("--key");
   options.key_prefix = arguments.value("--prefix");
   options.numbers_keys = arguments.has("--number");
   options.skips_bad = arguments.has("--skip-bad");
@@ -160,12 +172,7 @@ Result<SourceOptions> read_source_options(const Arguments& arguments) {
     return Status::invalid_argument("give only one of --key, --number and --format entries");
   }
   ASHLAR_TRY(read_table_options(arguments, &options));
-  options.array_name = arguments.value("--array");
-  if (options.array_name.empty()) return options;
-  if (options.format == SourceFormat::kTable) {
-    return Status::invalid_argument("--array is for JSON, not for CSV or TSV");
-  }
-  if (options.format == SourceFormat::kGuess) options.format = SourceFormat::kJson;
+  ASHLAR_TRY(read_json_options(arguments, &options));
   return options;
 }
 

@@ -18,6 +18,7 @@
 #include "tools/commands/session.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/open_source.h"
+#include "tools/import/round_trip.h"
 #include "tools/io/csv_writer.h"
 #include "tools/io/importer.h"
 #include "tools/io/input_file.h"
@@ -61,6 +62,11 @@ void report_replacements(const Output& out, const ImportReport& report) {
 void report_import(const Output& out, const ImportReport& report, const ImportOptions& options,
                    bool makes_keys, milliseconds elapsed) {
   report_replacements(out, report);
+  if (!report.first_numbered_key.empty()) {
+    out.note(fmt::format("the numbered keys run from {} to {}",
+                         quoted_excerpt(report.first_numbered_key),
+                         quoted_excerpt(report.last_numbered_key)));
+  }
   if (out.json()) {
     // Scripts compare the line for an export's entries as a whole, so it gets no more members.
     const std::string more = makes_keys ? fmt::format(", \"replaced\": {}, \"overwritten\": {}",
@@ -217,13 +223,16 @@ Result<uint64_t> export_table(Session& session, std::string_view prefix, CsvStyl
                               OutputFile& output, ProgressBar& bar) {
   const Output out(output);
   FieldTable table(out, style);
+  RoundTripCheck round_trip(style);
   uint64_t expiring = 0;
   const auto add_row = [&](auto key, auto value, auto expires_at_ms) {
     if (expires_at_ms) ++expiring;
+    round_trip.add(value);
     return table.add(key, value);
   };
   ASHLAR_TRY_ASSIGN(const uint64_t done, export_entries(session.backend(), prefix, add_row, bar));
   ASHLAR_TRY(table.finish());
+  for (const std::string& warning : round_trip.warnings()) session.out().note(warning);
   if (expiring > 0) {
     session.out().note(fmt::format("note: a table omits the expiry of {}; JSON Lines keep it",
                                    human_count(expiring, "entry", "entries")));
@@ -279,6 +288,7 @@ std::vector<Command> transfer_commands() {
            "mongoexport's output, CSV or TSV, also gzipped or in UTF-16. Each object or row\n"
            "becomes a document. The lines that export writes, {\"key\": \"…\", \"value\": …}, are\n"
            "stored as the entries that they describe; the manual page has their forms.\n"
+           "Documents without a unique id get numbers as keys, which overwrite nothing.\n"
            "A bad line, or one that a unique index refuses, ends the import with its number. JSON\n"
            "before that line is stored; a table is checked before any row is stored.\n"
            "  import redis://127.0.0.1:6379\n"

@@ -1,11 +1,11 @@
 #include "tools/import/cell_number.h"
 
+#include <algorithm>
 #include <cstddef>
 
 namespace ashlar::tools {
 namespace {
 
-constexpr std::size_t kMostIntegerDigits = 15;
 constexpr std::size_t kGroupDigits = 3;
 constexpr std::size_t kMostExponentDigits = 3;
 
@@ -53,12 +53,12 @@ std::size_t take_integer(std::string_view* rest, char decimal_mark, CellNumber* 
 }
 
 // A bare 12E3 is more likely to be a product code than a number.
-std::string_view take_exponent(std::string_view* rest, bool has_fraction) {
+std::string_view take_exponent(std::string_view* rest, bool accepts_bare) {
   if (rest->size() < 2 || (rest->front() != 'e' && rest->front() != 'E')) return {};
   const std::size_t lead = (*rest)[1] == '+' || (*rest)[1] == '-' ? 2 : 1;
   const std::size_t digits = count_digits(rest->substr(lead));
   if (digits == 0 || digits > kMostExponentDigits) return {};
-  if (lead == 1 && !has_fraction && rest->front() == 'E') return {};
+  if (lead == 1 && !accepts_bare && rest->front() == 'E') return {};
   return take_front(rest, lead + digits);
 }
 
@@ -66,26 +66,28 @@ std::string_view take_exponent(std::string_view* rest, bool has_fraction) {
 
 void CellNumber::append_json(std::string* out) const {
   if (is_negative) *out += '-';
-  if (integer.empty()) *out += '0';
-  for (const char byte : integer) {
+  const std::size_t first = std::min(integer.size(), integer.find_first_of("123456789"));
+  if (first == integer.size()) *out += '0';
+  for (const char byte : integer.substr(first)) {
     if (byte >= '0' && byte <= '9') *out += byte;
   }
   if (!fraction.empty()) out->append(".").append(fraction);
   if (!exponent.empty()) out->append(exponent);
 }
 
-std::optional<CellNumber> read_cell_number(std::string_view cell, char decimal_mark) {
+std::optional<CellNumber> read_cell_number(std::string_view cell, char decimal_mark,
+                                           bool accepts_codes) {
   CellNumber number;
   number.is_negative = take_prefix(&cell, "-") || take_prefix(&cell, "\u2212");
-  const std::size_t digits = take_integer(&cell, decimal_mark, &number);
-  if (digits > 1 && number.integer[0] == '0') return std::nullopt;
+  number.has_plus = !number.is_negative && take_prefix(&cell, "+");
+  number.digits = take_integer(&cell, decimal_mark, &number);
+  if (number.digits > 1 && number.integer[0] == '0' && !accepts_codes) return std::nullopt;
   if (take_prefix(&cell, {&decimal_mark, 1})) {
     number.fraction = take_front(&cell, count_digits(cell));
-    if (number.fraction.empty()) return std::nullopt;
-  } else if (digits == 0 || digits > kMostIntegerDigits) {
-    return std::nullopt;
+    if (number.fraction.empty() && !accepts_codes) return std::nullopt;
   }
-  number.exponent = take_exponent(&cell, !number.fraction.empty());
+  if (number.digits == 0 && number.fraction.empty()) return std::nullopt;
+  number.exponent = take_exponent(&cell, accepts_codes || !number.fraction.empty());
   if (!cell.empty()) return std::nullopt;
   return number;
 }

@@ -1,6 +1,7 @@
 // Numbers as tables write them: 1234.5, 1,234.5, 1.234,5, 1 234,5, 1'234.5, 1.5E+03.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,6 +10,8 @@ namespace ashlar::tools {
 
 struct CellNumber {
   bool is_negative = false;
+  bool has_plus = false;
+  std::size_t digits = 0;       // of the integer
   std::string_view integer;     // with its group marks; empty in ".5"
   std::string_view group_mark;  // empty if the digits are not grouped
   std::string_view fraction;
@@ -18,8 +21,9 @@ struct CellNumber {
   void append_json(std::string* out) const;
 };
 
-// `decimal_mark` is '.' or ','. Cells whose text would suffer as a number are not numbers: those
-// with a leading zero or plus sign, and integers of more than 15 digits, which a double rounds.
-std::optional<CellNumber> read_cell_number(std::string_view cell, char decimal_mark);
+// `decimal_mark` is '.' or ','. Cells that look like codes, such as 007, 12E3 and 5., are numbers
+// only with `accepts_codes`.
+std::optional<CellNumber> read_cell_number(std::string_view cell, char decimal_mark,
+                                           bool accepts_codes = false);
 
 }  // namespace ashlar::tools

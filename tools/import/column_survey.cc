@@ -1,8 +1,9 @@
 #include "tools/import/column_survey.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <cctype>
-#include <initializer_list>
+#include <array>
 
 #include "document/json_reader.h"
 #include "tools/import/cell_number.h"
@@ -13,8 +14,8 @@ namespace {
 
 // After this many cells, a column in which most fit no other type is not examined further.
 constexpr uint64_t kCellsToSettleText = 100;
-constexpr std::size_t kFewestTelephoneDigits = 7;
-constexpr std::size_t kDigitsOfAnyNumber = 15;
+// So many distinct words among numbers may all stand for missing values, however often they occur.
+constexpr std::size_t kMaximumPlaceholders = 3;
 
 bool is_all_digits(std::string_view text) {
   return std::ranges::all_of(text, [](char byte) { return byte >= '0' && byte <= '9'; });
@@ -22,10 +23,6 @@ bool is_all_digits(std::string_view text) {
 
 void remember(std::string_view cell, uint64_t line, CellExample* example) {
   if (example->line == 0) *example = {line, quoted_excerpt(cell)};
-}
-
-bool ends_with_any(std::string_view name, std::initializer_list<std::string_view> endings) {
-  return std::ranges::any_of(endings, [&](auto ending) { return name.ends_with(ending); });
 }
 
 // 12 kg, $12, 12%, (12) or 12-.
@@ -46,53 +43,38 @@ bool is_amount(std::string_view cell) {
                         ends_with_any(after, {"%", "€", "$", ")", "-"}))));
 }
 
-bool names_code(std::string_view name, std::size_t digits) {
-  std::string letters;
-  for (const char byte : name) {
-    const auto code = static_cast<unsigned char>(byte);
-    if (std::isalpha(code) != 0) letters += static_cast<char>(std::tolower(code));
-  }
-  for (const std::string_view suffix : {"number", "nummer", "code", "no", "nr"}) {
-    if (letters.ends_with(suffix)) letters.resize(letters.size() - suffix.size());
-  }
-  if (ends_with_any(letters, {"zip", "postal", "plz"})) return true;
-  if (letters == "post" && name.size() > letters.size()) return true;
-  // `letters` has no accented letters, so teléfono has become telfo.
-  const bool is_telephone = letters == "tel" || letters == "cell" || letters.starts_with("phone") ||
-                            letters.starts_with("telephone") || letters.starts_with("telefo") ||
-                            letters.starts_with("telfo") ||
-                            ends_with_any(letters, {"phone", "telefon", "mobile", "mobil", "handy",
-                                                    "celular", "msisdn", "whatsapp", "fax"});
-  return is_telephone && digits >= kFewestTelephoneDigits;
-}
-
 }  // namespace
 
-bool ColumnSurvey::Reading::add(std::string_view cell, uint64_t line, char decimal_mark) {
-  const auto number = read_cell_number(cell, decimal_mark);
-  if (!number) {
-    remember(cell, line, &misfit);
-    return false;
-  }
+bool is_missing_marker(std::string_view cell) {
+  constexpr auto kMarkers =
+      std::to_array<std::string_view>({"NA", "N/A", "#N/A", "<NA>", "NULL", "\\N"});
+  return cell == "None" || std::ranges::any_of(kMarkers, [&](auto marker) {
+           return equal_ignoring_case(cell, marker);
+         });
+}
+
+void ColumnSurvey::Reading::add(const std::optional<CellNumber>& number, std::string_view cell,
+                                uint64_t line) {
+  if (!number) return remember(cell, line, &misfit);
   has_fraction = has_fraction || !number->fraction.empty();
   is_grouped = is_grouped || !number->group_mark.empty();
   resembles_code = resembles_code || number->group_mark == "." || number->group_mark == " ";
-  return true;
 }
 
 void ColumnSurvey::add(std::string_view cell, uint64_t line) {
   if (is_plainly_text_) return;
+  if (is_missing_marker(cell)) return remember(cell, line, &marker_);
   ++cells_;
-  if (cell[0] != '0' && cell.size() <= kDigitsOfAnyNumber && is_all_digits(cell)) {
-    most_digits_ = std::max(most_digits_, cell.size());
-    ++numbers_;
-    return;
-  }
-  const bool fits_point = point_.add(cell, line, '.');
-  const bool fits_comma = comma_.add(cell, line, ',');
-  if (!fits_point && !fits_comma) return add_other(cell, line);
+  const auto with_point = read_cell_number(cell, '.', is_numeric_);
+  const auto with_comma =
+      is_all_digits(cell) ? with_point : read_cell_number(cell, ',', is_numeric_);
+  point_.add(with_point, cell, line);
+  comma_.add(with_comma, cell, line);
+  const auto& number = with_point ? with_point : with_comma;
+  if (!number) return add_other(cell, line);
   ++numbers_;
-  if (fits_point && fits_comma && cell.find_first_of(".,") != std::string_view::npos) {
+  codes_.add(*number);
+  if (with_point && with_comma && cell.find_first_of(".,") != std::string_view::npos) {
     remember(cell, line, &ambiguous_);
   }
 }
@@ -106,10 +88,14 @@ void ColumnSurvey::add_other(std::string_view cell, uint64_t line) {
     ++amounts_;
     remember(cell, line, &amount_);
   }
-  // Leading zeros and long ids are meant as text.
+  // Leading zeros are meant as text.
   if (!is_all_digits(cell)) remember(cell, line, &other_);
-  is_plainly_text_ =
-      cells_ >= kCellsToSettleText && std::max({numbers_, booleans_, containers_}) < cells_ / 2;
+  const std::size_t hash = std::hash<std::string_view>()(cell);
+  if (word_hashes_.size() <= kMaximumPlaceholders && std::ranges::count(word_hashes_, hash) == 0) {
+    word_hashes_.push_back(hash);
+  }
+  is_plainly_text_ = word_hashes_.size() > kMaximumPlaceholders && cells_ >= kCellsToSettleText &&
+                     std::max({numbers_, booleans_, containers_}) < cells_ / 2;
 }
 
 void ColumnSurvey::add_to(DecimalHints* hints) const {
@@ -120,10 +106,13 @@ void ColumnSurvey::add_to(DecimalHints* hints) const {
 
 ColumnType ColumnSurvey::type(std::string_view name, const DecimalHints& hints,
                               bool allows_json) const {
-  if (is_empty()) return ColumnType::kText;
+  if (is_numeric_) return number_type(hints);
+  if (cells_ == 0) return ColumnType::kText;
   if (booleans_ == cells_) return ColumnType::kBoolean;
   if (containers_ == cells_ && allows_json) return ColumnType::kJson;
-  if (!has_only_numbers() || names_code(name, most_digits_)) return ColumnType::kText;
+  if (!has_only_numbers() || codes_.verdict(name) != CodeSurvey::Verdict::kQuantities) {
+    return ColumnType::kText;
+  }
   return number_type(hints);
 }
 
@@ -133,7 +122,8 @@ ColumnType ColumnSurvey::number_type(const DecimalHints& hints) const {
   if (!fits_point && !fits_comma) return ColumnType::kText;
   if (fits_point && fits_comma && ambiguous_.line != 0) return settle_ambiguity(hints);
   const Reading& reading = fits_point ? point_ : comma_;
-  if (reading.resembles_code && !reading.has_fraction && hints.given == 0 && !hints.has_commas) {
+  if (reading.resembles_code && !reading.has_fraction && hints.given == 0 && !hints.has_commas &&
+      !is_numeric_) {
     return ColumnType::kText;
   }
   const bool has_marks = reading.has_fraction || reading.is_grouped;
@@ -156,16 +146,72 @@ bool ColumnSurvey::is_grouped(ColumnType type) const {
          (type == ColumnType::kCommaNumber && comma_.is_grouped);
 }
 
-CellExample ColumnSurvey::amount_cell() const {
-  return (amounts_ + numbers_) * 2 > cells_ ? amount_ : CellExample();
-}
-
 CellExample ColumnSurvey::spoiling_cell(char decimal_mark) const {
-  if (is_plainly_text_ || numbers_ * 2 < cells_) return {};
   if (!has_only_numbers()) return other_;
   if (decimal_mark != 0) return decimal_mark == '.' ? point_.misfit : comma_.misfit;
   if (point_.fits() || comma_.fits()) return {};
   return point_.misfit.line > comma_.misfit.line ? point_.misfit : comma_.misfit;
+}
+
+bool ColumnSurvey::resembles_numbers() const {
+  if (is_plainly_text_ || numbers_ == 0) return false;
+  return numbers_ * 2 >= cells_ || word_hashes_.size() <= kMaximumPlaceholders;
+}
+
+std::string ColumnSurvey::doubt(std::string_view name, ColumnType type,
+                                const DecimalHints& hints) const {
+  if (type != ColumnType::kText) return doubt_about_marks(type, hints);
+  const std::string cause = doubt_about_text(name, hints);
+  return cause.empty() ? "" : "is stored as text, because " + cause;
+}
+
+std::string ColumnSurvey::doubt_about_text(std::string_view name, const DecimalHints& hints) const {
+  if (amount_.line != 0 && (amounts_ + numbers_) * 2 > cells_) {
+    return fmt::format(
+        "{} in line {} has a unit, a currency or an accounting sign; save it as plain numbers to "
+        "compare them",
+        amount_.text, amount_.line);
+  }
+  using Verdict = CodeSurvey::Verdict;
+  const Verdict verdict = codes_.verdict(name);
+  if (!resembles_numbers() || verdict == Verdict::kCodes) return {};
+  if (const CellExample cell = spoiling_cell(hints.given); cell.line != 0) {
+    return fmt::format(
+        "{} in line {} is not a number like the others; correct it, or store it as null with "
+        "--null TEXT",
+        cell.text, cell.line);
+  }
+  if (!has_only_numbers()) return {};
+  const std::string_view cells = verdict == Verdict::kLongIntegers ? "integers of over 15 digits"
+                                 : verdict == Verdict::kPlusSigns  ? "integers with a plus sign"
+                                                                   : "groups of digits";
+  return fmt::format("its {} may be codes; --numeric {} stores numbers", cells,
+                     quoted_excerpt(name));
+}
+
+std::string ColumnSurvey::doubt_about_marks(ColumnType type, const DecimalHints& hints) const {
+  if (hints.given != 0) return {};
+  // Only semicolons show a locale with decimal commas.
+  if (type == ColumnType::kCommaNumber && !point_.fits() &&
+      (hints.delimiter != ';' || hints.has_points)) {
+    return fmt::format(
+        "is read with a decimal comma, but {} in line {} may be a list; keep it as text with "
+        "--text COLUMN, or confirm with --decimal comma",
+        point_.misfit.text, point_.misfit.line);
+  }
+  if (type != ColumnType::kPointNumber || ambiguous_.line == 0) return {};
+  if (point_.is_grouped && !point_.has_fraction) {
+    return fmt::format(
+        "is read with commas between thousands, but {} in line {} may be a list; keep it as text "
+        "with --text COLUMN, or confirm with --decimal point",
+        ambiguous_.text, ambiguous_.line);
+  }
+  // Spreadsheets separate with tabs in every locale, so the delimiter says nothing about the mark.
+  if (hints.delimiter != '\t' || hints.has_points) return {};
+  return fmt::format(
+      "is read with a decimal point; if the point of {} in line {} separates thousands, give "
+      "--decimal comma",
+      ambiguous_.text, ambiguous_.line);
 }
 
 }  // namespace ashlar::tools

@@ -5,6 +5,9 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "tools/import/code_survey.h"
 
 namespace ashlar::tools {
 
@@ -30,13 +33,21 @@ struct DecimalHints {
   bool has_commas = false;
 };
 
+// NA, N/A, NULL and the like. They are null in a column that is not text.
+bool is_missing_marker(std::string_view cell);
+
 // Threads: one.
 class ColumnSurvey {
  public:
+  ColumnSurvey() = default;
+  // `is_numeric`: the user has said that the column holds numbers.
+  explicit ColumnSurvey(bool is_numeric) : is_numeric_(is_numeric) {}
+
   // `cell` is not empty.
   void add(std::string_view cell, uint64_t line);
 
-  bool is_empty() const { return cells_ == 0; }
+  bool is_empty() const { return cells_ == 0 && marker_.line == 0; }
+  bool is_numeric() const { return is_numeric_; }
   bool has_only_numbers() const { return cells_ > 0 && numbers_ == cells_; }
   // Adds what this column proves.
   void add_to(DecimalHints* hints) const;
@@ -47,15 +58,18 @@ class ColumnSurvey {
   bool is_grouped(ColumnType type) const;
   // The first cell whose value depends on the decimal mark.
   const CellExample& ambiguous_cell() const { return ambiguous_; }
-  // The cell that keeps a column of mostly numbers from being numeric, if that is a surprise.
+  // The first cell for which is_missing_marker() holds.
+  const CellExample& marker_cell() const { return marker_; }
+  // The first cell that keeps the column from being numeric.
   CellExample spoiling_cell(char decimal_mark) const;
-  // The first amount such as $5, 5 kg or (5), if most cells are amounts or numbers.
-  CellExample amount_cell() const;
+  // What may be wrong with type() and how to override it, as the rest of a sentence about the
+  // column. Empty if there is no doubt.
+  std::string doubt(std::string_view name, ColumnType type, const DecimalHints& hints) const;
 
  private:
   // The column as read with one decimal mark.
   struct Reading {
-    bool add(std::string_view cell, uint64_t line, char decimal_mark);
+    void add(const std::optional<CellNumber>& number, std::string_view cell, uint64_t line);
     bool fits() const { return misfit.line == 0; }
 
     CellExample misfit;
@@ -67,13 +81,19 @@ class ColumnSurvey {
   void add_other(std::string_view cell, uint64_t line);
   ColumnType number_type(const DecimalHints& hints) const;
   ColumnType settle_ambiguity(const DecimalHints& hints) const;
+  bool resembles_numbers() const;
+  std::string doubt_about_text(std::string_view name, const DecimalHints& hints) const;
+  std::string doubt_about_marks(ColumnType type, const DecimalHints& hints) const;
 
-  uint64_t cells_ = 0;
+  bool is_numeric_ = false;
+  uint64_t cells_ = 0;  // without the markers
   uint64_t numbers_ = 0;
   uint64_t booleans_ = 0;
   uint64_t containers_ = 0;
   uint64_t amounts_ = 0;
-  std::size_t most_digits_ = 0;  // of a cell of digits alone
+  CodeSurvey codes_;
+  std::vector<std::size_t> word_hashes_;  // of the first distinct cells that are not numbers
+  CellExample marker_;
   Reading point_;
   Reading comma_;
   CellExample ambiguous_;

@@ -24,9 +24,10 @@ class CsvColumns {
   // Whether all cells surveyed so far in the first column are numbers.
   bool starts_with_numbers() const { return columns_[0].survey.has_only_numbers(); }
 
-  // Tells the user of each choice.
-  //   kInvalidArgument  a column's numbers are ambiguous, or --text names no column.
-  Status choose_types(const TextInput& input);
+  // Tells the user of each choice. `has_exported_keys`: the keys are an export's first column.
+  //   kInvalidArgument  a column's numbers are ambiguous, --text or --numeric names no column,
+  //                     or a column of --numeric has other cells.
+  Status choose_types(const TextInput& input, bool has_exported_keys);
 
   // False if a cell does not have its column's type, so that the file must have changed.
   bool append_document(const CsvRow& row, std::string* out) const;
@@ -41,11 +42,21 @@ class CsvColumns {
     std::string member;  // the name as JSON, with its colon
     ColumnSurvey survey;
     ColumnType type = ColumnType::kText;
+    // About the cells that have a value.
+    bool has_bare_cell = false;
+    bool has_needless_quotes = false;
+
+    bool is_quoted() const { return has_needless_quotes && !has_bare_cell; }
   };
 
   void choose_names();
+  void restore_key_field();
+  // Which columns are text whatever their cells look like.
+  Result<std::vector<bool>> find_text_columns() const;
+  bool is_null(const CsvRow& row, std::size_t at) const;
   Status choose_type(Column& column, const DecimalHints& hints, const TextInput& input) const;
   void report_types() const;
+  void report_markers() const;
   bool append_cell(std::string_view cell, ColumnType type, std::string* out) const;
 
   const CsvLayout& layout_;

@@ -30,6 +30,7 @@ struct SampleRow {
   std::vector<std::string> cells;
   std::size_t filled = 0;  // cells that are not empty
   bool names_key = false;
+  bool starts_quoted = false;
 };
 
 // The first rows that are not empty, as one delimiter splits them.
@@ -52,10 +53,10 @@ void measure_width(TableSample* sample) {
 }
 
 TableSample sample_table(const ReadBuffer& buffer, char delimiter, uint64_t first_line,
-                         std::string_view key_field) {
+                         const SourceOptions& options) {
   TableSample sample;
   sample.delimiter = delimiter;
-  CsvParser parser(delimiter);
+  CsvParser parser(delimiter, options.quoting != Quoting::kNone);
   CsvRow row;
   for (std::string_view text = buffer.view(); !text.empty() && sample.rows.size() < kSampleRows;) {
     const std::size_t length = parser.parse(text, buffer.has_ended(), &row);
@@ -65,9 +66,10 @@ TableSample sample_table(const ReadBuffer& buffer, char delimiter, uint64_t firs
     if (row.line < first_line || empty == row.cells.size()) continue;
     SampleRow& kept = sample.rows.emplace_back();
     kept.line = row.line;
+    kept.starts_quoted = row.is_quoted[0];
     kept.cells.assign(row.cells.begin(), row.cells.end());
     kept.filled = row.cells.size() - empty;
-    kept.names_key = find_key_field(kept.cells, key_field).has_value();
+    kept.names_key = find_key_field(kept.cells, options.key_field).has_value();
   }
   measure_width(&sample);
   return sample;
@@ -93,7 +95,7 @@ TableSample best_sample(const ReadBuffer& buffer, const SourceOptions& options) 
   const char known = options.delimiter != 0 ? options.delimiter : hinted;
   std::vector<TableSample> samples;
   for (const char delimiter : known != 0 ? std::string_view(&known, 1) : kDelimiters) {
-    samples.push_back(sample_table(buffer, delimiter, first_line, options.key_field));
+    samples.push_back(sample_table(buffer, delimiter, first_line, options));
   }
   return std::move(*std::ranges::max_element(samples, {}, plausibility));
 }
@@ -149,23 +151,50 @@ const SampleRow* header_below_wide_title(std::span<const SampleRow> rows, std::s
   return nullptr;
 }
 
+bool is_comment_row(const SampleRow& row) {
+  return row.cells[0].starts_with("# ");
+}
+
+// Whether nothing shows that `row` is a header, as opposed to data below the row before it.
+bool may_be_first_data(const SampleRow& row, const TableSample& sample) {
+  const auto at = static_cast<std::size_t>(&row - sample.rows.data());
+  if (at == 0 || row.names_key) return false;
+  const std::span rows(sample.rows);
+  if (is_comment_row(rows[at - 1]) || has_gap_between(rows[at - 1], row)) return false;
+  return has_number_column(rows.subspan(at), row.cells.size()) ||
+         !has_number_column(rows.subspan(at + 1), row.cells.size());
+}
+
+// pandas leaves the names of its index columns empty, and R's write.table omits the first name.
+bool is_partial_header(const SampleRow& row, const SampleRow& next) {
+  const bool is_above_numbers = row.filled > 1 && std::ranges::any_of(next.cells, looks_like_data);
+  if (row.cells.size() != next.cells.size()) {
+    return row.starts_quoted && is_above_numbers && row.cells.size() + 1 == next.cells.size();
+  }
+  const auto is_empty = [](const std::string& cell) { return cell.empty(); };
+  return is_above_numbers || std::ranges::is_partitioned(row.cells, is_empty);
+}
+
 // Titles, comments and group names mostly have fewer cells than the table. The header is then no
 // later than the first full row; the name of the key column decides among those before.
 const SampleRow& find_header(const TableSample& sample) {
   const std::size_t used = used_columns(sample);
-  const auto is_comment = [](const SampleRow& row) { return row.cells[0].starts_with("# "); };
-  const auto full = std::ranges::find_if(
-      sample.rows, [&](const SampleRow& row) { return row.filled >= used && !is_comment(row); });
+  const auto full = std::ranges::find_if(sample.rows, [&](const SampleRow& row) {
+    return row.filled >= used && !is_comment_row(row);
+  });
   const auto end = full == sample.rows.end() ? full : full + 1;
   const auto rank = [&](const SampleRow& row) {
     const bool is_wide = row.cells.size() >= sample.width &&
                          row.filled >= std::min<std::size_t>(used, 2) && row.filled + 1 >= used;
-    return std::pair(row.names_key, is_wide && !is_comment(row));
+    return std::pair(row.names_key, is_wide && !is_comment_row(row));
   };
   const SampleRow& best = *std::ranges::max_element(sample.rows.begin(), end, {}, rank);
   if (best.names_key) return best;
   const SampleRow* const later = header_below_wide_title({full, sample.rows.end()}, used);
-  return later != nullptr ? *later : best;
+  if (later != nullptr) return *later;
+  if (!may_be_first_data(best, sample)) return best;
+  const SampleRow& previous = *std::prev(&best);
+  return is_partial_header(previous, best) ? previous : best;
 }
 
 Status check_header(const SampleRow& header, const TextInput& input, const SourceOptions& options) {
@@ -187,6 +216,16 @@ Status check_header(const SampleRow& header, const TextInput& input, const Sourc
       "id,name,… or give the header's line with --header LINE");
 }
 
+// R's write.table puts a quoted row name before each row, but nothing before the header.
+bool omits_first_name(const SampleRow& header, const TableSample& sample) {
+  const std::span rows(&header + 1, sample.rows.data() + sample.rows.size());
+  return !rows.empty() && header.starts_quoted &&
+         std::ranges::all_of(rows, [&](const SampleRow& row) {
+           return row.starts_quoted && row.cells.size() == header.cells.size() + 1 &&
+                  !row.cells.back().empty();
+         });
+}
+
 Status read_header(const TableSample& sample, const TextInput& input, const SourceOptions& options,
                    const OnNote& on_note, CsvLayout* layout) {
   const uint64_t wanted = options.header_line;
@@ -199,13 +238,49 @@ Status read_header(const TableSample& sample, const TextInput& input, const Sour
   ASHLAR_TRY(check_header(header, input, options));
   layout->header_line = header.line;
   layout->header = header.cells;
-  if (wanted == 0 && header.line > 1 && &header != &sample.rows[0]) {
+  if (omits_first_name(header, sample)) layout->header.emplace(layout->header.begin());
+  if (&header != sample.rows.data()) {
     on_note(
-        fmt::format("line {} is the header, and the lines above it are skipped; --header LINE "
+        fmt::format("{}line {} is the header, and the lines above it are skipped; --header LINE "
                     "chooses another",
-                    header.line));
+                    may_be_first_data(header, sample) ? "warning: " : "", header.line));
   }
   return {};
+}
+
+// Returns the problem, if a key column is missing. With --key empty, that is the usual one.
+std::string find_key_columns(const SourceOptions& options, CsvLayout* layout) {
+  const std::vector<std::string>& names = layout->header;
+  const std::vector<std::string> parts =
+      options.key_field.empty() ? std::vector<std::string>(1, layout->is_export ? "key" : "")
+                                : key_parts(names, options.key_field);
+  for (const std::string& part : parts) {
+    const auto column = find_key_field(names, part);
+    if (!column) return missing_key_problem(names, part, "column");
+    layout->key_columns.push_back(*column);
+  }
+  return {};
+}
+
+Status choose_key(const TableSample& sample, const TextInput& input, const SourceOptions& options,
+                  const OnNote& on_note, CsvLayout* layout) {
+  std::string problem = find_key_columns(options, layout);
+  if (problem.empty()) return {};
+  const auto later = std::ranges::find_if(sample.rows, [&](const SampleRow& row) {
+    return row.names_key && row.line > layout->header_line &&
+           std::ranges::none_of(row.cells, looks_like_data);
+  });
+  const bool has_later = later != sample.rows.end();
+  const bool doubts_header = has_later && options.header_line == 0 &&
+                             options.column_names.empty() &&
+                             later->line <= layout->header_line + kMostWideTitleRows;
+  if (options.key_field.empty() && !doubts_header) {
+    on_note(numbering_note(layout->header, "column"));
+    return {};
+  }
+  if (has_later)
+    problem += fmt::format(". If line {0} is the header, give --header {0}", later->line);
+  return input.error_at(std::max<uint64_t>(layout->header_line, 1), problem);
 }
 
 }  // namespace
@@ -228,17 +303,8 @@ Result<CsvLayout> find_csv_layout(TextInput& input, const SourceOptions& options
     layout.header = options.column_names;
   }
   layout.is_export = layout.header[0] == "key";
-  if (options.numbers_keys) return layout;
-  layout.key_column = layout.is_export && options.key_field.empty()
-                          ? 0
-                          : find_key_field(layout.header, options.key_field);
-  if (layout.key_column) return layout;
-  std::string problem = missing_key_problem(layout.header, options.key_field, "column");
-  if (const auto later = std::ranges::find_if(sample.rows, &SampleRow::names_key);
-      later != sample.rows.end()) {
-    problem += fmt::format(". If line {0} is the header, give --header {0}", later->line);
-  }
-  return input.error_at(std::max<uint64_t>(layout.header_line, 1), problem);
+  if (!options.numbers_keys) ASHLAR_TRY(choose_key(sample, input, options, on_note, &layout));
+  return layout;
 }
 
 }  // namespace ashlar::tools

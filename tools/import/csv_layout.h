@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,15 +14,16 @@ namespace ashlar::tools {
 
 struct CsvLayout {
   char delimiter = ',';
-  uint64_t header_line = 0;         // the data rows start after it
-  std::vector<std::string> header;  // as written; a name may be empty or repeated
-  std::optional<std::size_t> key_column;
+  uint64_t header_line = 0;              // the data rows start after it
+  std::vector<std::string> header;       // as written; a name may be empty or repeated
+  std::vector<std::size_t> key_columns;  // empty: the rows are numbered
   // The first column is "key", as in the tables that export and find write.
   bool is_export = false;
 };
 
 // Consumes nothing. A text without rows has a layout without columns.
-//   kInvalidArgument  there is no header or no key column; the message says what to type.
+//   kInvalidArgument  the header is unclear or lacks a column of --key; the message says what to
+//   type.
 Result<CsvLayout> find_csv_layout(TextInput& input, const SourceOptions& options,
                                   const OnNote& on_note);
 

@@ -13,18 +13,20 @@ constexpr std::size_t kMostCellsInRow = 65'536;
 
 std::size_t CsvParser::parse(std::string_view text, bool is_last, CsvRow* row) {
   row->cells.clear();
+  row->is_quoted.clear();
   row->problem = {};
   encoded_.clear();
   // Joined files have byte order marks in the middle.
   for (std::size_t at = text.starts_with(kUtf8Mark) ? kUtf8Mark.size() : 0;;) {
     at = skip_padding(text, at);
-    const bool is_quoted = at < text.size() && text[at] == '"';
+    const bool is_quoted = reads_quotes_ && at < text.size() && text[at] == '"';
     std::size_t end = is_quoted ? take_quoted(text, at, is_last, row) : std::string_view::npos;
+    row->is_quoted.push_back(end != std::string_view::npos);
     if (end == std::string_view::npos) {
       if (is_quoted && delimiter_ != '\t') {
         return refuse(
             "a quoted cell is not closed, or has text after its closing quote; write a "
-            "quote inside a cell twice (\"\")",
+            "quote inside a cell twice (\"\"), or give --quoting none",
             text, is_last, row);
       }
       end = take_plain(text, at, row);
@@ -35,6 +37,12 @@ std::size_t CsvParser::parse(std::string_view text, bool is_last, CsvRow* row) {
     }
     at = end + 1;
   }
+}
+
+std::size_t CsvParser::parse_first_line(std::string_view text, CsvRow* row) {
+  const std::size_t end = text.find_first_of("\r\n");
+  line_ = row->line;
+  return parse(text.substr(0, end + (text.substr(end).starts_with("\r\n") ? 2 : 1)), true, row);
 }
 
 std::size_t CsvParser::skip_padding(std::string_view text, std::size_t at) const {

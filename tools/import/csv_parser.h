@@ -14,6 +14,7 @@ struct CsvRow {
   uint64_t line = 0;  // on which it starts
   std::string_view text;
   std::vector<std::string_view> cells;  // empty cells at the end are included
+  std::vector<bool> is_quoted;          // for each cell
   std::string_view problem;             // why it has no cells
 };
 
@@ -24,11 +25,14 @@ struct CsvRow {
 // Threads: one.
 class CsvParser {
  public:
-  explicit CsvParser(char delimiter) : delimiter_(delimiter) {}
+  CsvParser(char delimiter, bool reads_quotes)
+      : delimiter_(delimiter), reads_quotes_(reads_quotes) {}
 
   // Parses the row at the start of `text` and returns its length, or 0 if it needs more text.
   // `is_last`: there is none. A row with a problem ends with its first line.
   std::size_t parse(std::string_view text, bool is_last, CsvRow* row);
+  // Replaces the last row by its first line alone. `text` is the same as before.
+  std::size_t parse_first_line(std::string_view text, CsvRow* row);
   // The line on which the next row starts.
   uint64_t line() const { return line_; }
 
@@ -44,6 +48,7 @@ class CsvParser {
   std::string_view decode(std::string_view cell);
 
   const char delimiter_;
+  const bool reads_quotes_;
   uint64_t line_ = 1;
   bool rows_end_with_return_ = false;
   std::vector<std::size_t> encoded_;  // the cells with doubled quotes or line breaks

@@ -10,15 +10,14 @@
 #include "document/utf8.h"
 #include "tools/import/csv_columns.h"
 #include "tools/import/csv_layout.h"
-#include "tools/import/csv_parser.h"
+#include "tools/import/csv_rows.h"
 #include "tools/import/document_keys.h"
+#include "tools/import/key_survey.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/units.h"
 
 namespace ashlar::tools {
 namespace {
-
-constexpr std::size_t kMostRowBytes = std::size_t{64} << 20;
 
 bool names_totals(std::string_view cell) {
   constexpr std::array<std::string_view, 7> kWords = {"total", "totals", "grand total", "subtotal",
@@ -26,61 +25,6 @@ bool names_totals(std::string_view cell) {
   if (cell.ends_with(':')) cell.remove_suffix(1);
   return std::ranges::any_of(kWords, [&](auto word) { return equal_ignoring_case(cell, word); });
 }
-
-// The number of cells up to the last one that is not empty.
-template <typename Cell>
-std::size_t filled_width(const std::vector<Cell>& cells) {
-  std::size_t width = cells.size();
-  while (width > 0 && cells[width - 1].empty()) --width;
-  return width;
-}
-
-// One pass over the rows after the header, without the empty ones.
-class DataRows {
- public:
-  DataRows(TextInput& input, const CsvLayout& layout)
-      : input_(input), layout_(layout), parser_(layout.delimiter) {}
-
-  Result<bool> next(CsvRow* row) {
-    while (true) {
-      ASHLAR_TRY_ASSIGN(const bool found, next_row(row));
-      if (!found) return false;
-      if (row->line <= layout_.header_line) continue;
-      if (!row->problem.empty()) return true;
-      // Joined files repeat their header.
-      const std::size_t width = filled_width(row->cells);
-      if (width != 1) is_below_gap_ = width == 0;
-      if (width > 0 && !std::ranges::equal(row->cells, layout_.header)) return true;
-    }
-  }
-
-  // Whether the last row has only its first cell, like all rows since an empty one.
-  bool is_below_gap() const { return is_below_gap_; }
-
- private:
-  Result<bool> next_row(CsvRow* row) {
-    ReadBuffer& buffer = input_.buffer();
-    while (!buffer.view().empty() || !buffer.has_ended()) {
-      if (const std::size_t length = parser_.parse(buffer.view(), buffer.has_ended(), row)) {
-        buffer.consume(length);
-        return true;
-      }
-      if (buffer.view().size() > kMostRowBytes) {
-        return Status::too_large(
-            fmt::format("{}, line {}, the row has more than 64 MiB; is a quote not closed?",
-                        input_.name(), parser_.line()));
-      }
-      // Doubling keeps the repeated parsing of a long row linear.
-      ASHLAR_TRY(buffer.fill(std::min(buffer.view().size() * 2, kMostRowBytes) + 1));
-    }
-    return false;
-  }
-
-  TextInput& input_;
-  const CsvLayout& layout_;
-  CsvParser parser_;
-  bool is_below_gap_ = false;
-};
 
 class CsvSource : public EntrySource {
  public:
@@ -93,17 +37,23 @@ class CsvSource : public EntrySource {
         named_width_(filled_width(layout_.header)),
         columns_(layout_, options_, on_note_),
         keys_(options_, on_note_),
-        rows_(*input_, layout_) {}
+        key_columns_(layout_.key_columns),
+        rows_(*input_, layout_, options_.quoting) {}
 
   Status survey() {
     ASHLAR_TRY(input_->allow_rewind());
-    for (DataRows rows(*input_, layout_);;) {
+    DataRows rows(*input_, layout_, options_.quoting);
+    KeySurvey ids;
+    while (true) {
       if (interrupted()) return interrupted_error();
       ASHLAR_TRY_ASSIGN(const bool found, rows.next(&row_));
       if (!found) break;
-      ASHLAR_TRY(survey_row(rows));
+      ASHLAR_TRY(survey_row(rows, &ids));
     }
-    ASHLAR_TRY(columns_.choose_types(*input_));
+    for (const std::string& warning : rows.warnings()) on_note_(warning);
+    ASHLAR_TRY(settle_key(ids));
+    ASHLAR_TRY(columns_.choose_types(
+        *input_, layout_.is_export && key_columns_ == std::vector<std::size_t>{0}));
     report_doubts();
     return input_->rewind();
   }
@@ -113,6 +63,10 @@ class CsvSource : public EntrySource {
     if (!found) return false;
     read->line = row_.line;
     read->problem = check_row(rows_);
+    // A row that the survey skipped stays bad, even if the rows are numbered after all.
+    if (read->problem.ok()) {
+      read->problem = check_key(options_.skips_bad ? layout_.key_columns : key_columns_);
+    }
     if (!read->problem.ok()) return true;
     // Only JSON in a cell can make a document too deep.
     read->entry.is_document = !layout_.is_export;
@@ -120,25 +74,56 @@ class CsvSource : public EntrySource {
     if (!columns_.append_document(row_, &read->entry.value)) {
       return input_->error_at(row_.line, "the file has changed while it was being read");
     }
-    const auto column = layout_.key_column;
-    read->entry.key =
-        column ? keys_.from_field(layout_.header[*column], columns_.text_of(row_.cells[*column]))
-               : keys_.next_number();
+    read->is_numbered = key_columns_.empty();
+    read->entry.key = read->is_numbered ? options_.key_prefix : make_key();
     return true;
   }
 
   bool makes_keys() const override { return true; }
 
  private:
-  Status survey_row(const DataRows& rows) {
+  bool guesses_key() const { return options_.key_field.empty() && !key_columns_.empty(); }
+  bool is_empty(std::size_t column) const {
+    return column >= row_.cells.size() || columns_.is_null(row_.cells[column]);
+  }
+
+  std::string make_key() {
+    std::string id;
+    for (const std::size_t& column : key_columns_) {
+      append_key_part(columns_.text_of(row_.cells[column]), &column == &key_columns_.back(), &id);
+    }
+    return keys_.from_field(layout_.header[key_columns_[0]], id);
+  }
+
+  Status survey_key(KeySurvey* ids) const {
+    const std::size_t column = key_columns_[0];
+    if (!is_empty(column)) return ids->add(columns_.text_of(row_.cells[column]), row_.line);
+    ids->add_missing(row_.line);
+    return {};
+  }
+
+  Status settle_key(const KeySurvey& ids) {
+    if (!ids.is_usable()) {
+      on_note_(ids.warning(layout_.header[key_columns_[0]]));
+      key_columns_.clear();
+    } else if (ids.first_missing_line() != 0) {
+      return input_->error_at(ids.first_missing_line(), empty_key(key_columns_[0]).message());
+    }
+    return {};
+  }
+
+  Status survey_row(const DataRows& rows, KeySurvey* ids) {
     const bool is_total = !row_.cells.empty() && names_totals(row_.cells[0]);
     // Among numbers, such a word is no value.
     if (is_total && columns_.starts_with_numbers() && first_total_line_ == 0) {
       first_total_line_ = row_.line;
     }
-    if (const Status problem = check_row(rows); !problem.ok()) {
+    Status problem = check_row(rows);
+    if (problem.ok() && (options_.skips_bad || !guesses_key())) problem = check_key(key_columns_);
+    if (!problem.ok()) {
       return options_.skips_bad ? Status() : input_->error_at(row_.line, problem.message());
     }
+    if (guesses_key()) ASHLAR_TRY(survey_key(ids));
     columns_.survey(row_);
     if (row_.cells.size() < named_width_ && ++short_rows_ == 1) first_short_line_ = row_.line;
     last_total_line_ = is_total ? row_.line : 0;
@@ -170,14 +155,21 @@ class CsvSource : public EntrySource {
     if (first_total_line_ != 0 && row_.line >= first_total_line_ && names_totals(cells[0])) {
       return bad_row("the row looks like totals, not like data; remove it");
     }
-    const auto key = layout_.key_column;
-    if (key && (*key >= cells.size() || columns_.is_null(cells[*key]))) {
-      return bad_row(
-          fmt::format("the key column {} is empty; remove the row if it holds units or notes, "
-                      "choose another column with --key FIELD",
-                      quoted_excerpt(layout_.header[*key])));
+    return {};
+  }
+
+  Status check_key(const std::vector<std::size_t>& columns) const {
+    for (const std::size_t column : columns) {
+      if (is_empty(column)) return empty_key(column);
     }
     return {};
+  }
+
+  Status empty_key(std::size_t column) const {
+    return bad_row(
+        fmt::format("the key column {} is empty; remove the row if it holds units or notes, "
+                    "choose other keys with --key FIELD or --number",
+                    quoted_excerpt(layout_.header[column])));
   }
 
   Status bad_row(std::string problem) const {
@@ -207,7 +199,8 @@ class CsvSource : public EntrySource {
   const std::size_t named_width_;
   CsvColumns columns_;
   KeyMaker keys_;
-  DataRows rows_;  // the second pass
+  std::vector<std::size_t> key_columns_;  // empty: the rows are numbered
+  DataRows rows_;                         // the second pass
   CsvRow row_;
   uint64_t short_rows_ = 0;
   uint64_t first_short_line_ = 0;

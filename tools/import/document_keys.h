@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,20 +15,36 @@
 namespace ashlar::tools {
 
 bool equal_ignoring_case(std::string_view a, std::string_view b);
+bool ends_with_any(std::string_view name, std::initializer_list<std::string_view> endings);
+
+std::vector<std::string> split_at_commas(std::string_view list);
 
 // A user's text for a message: in quotes, and shortened.
 std::string quoted_excerpt(std::string_view text);
 
+// The first few names as quoted excerpts.
+std::string name_list(const std::vector<std::string>& names);
+
 // The position of `wanted` in `names`. An exact match is preferred to one in another case.
 std::optional<std::size_t> find_name(const std::vector<std::string>& names,
                                      std::string_view wanted);
-// The same for `key_field` or, if that is empty, for the first of _id, id and key that is there.
+// The fields that `key_field` lists. One of `names` may itself contain commas.
+std::vector<std::string> key_parts(const std::vector<std::string>& names,
+                                   std::string_view key_field);
+// The position of the first field of `key_field` or, if that is empty, of _id, id or key.
 std::optional<std::size_t> find_key_field(const std::vector<std::string>& names,
                                           std::string_view key_field);
 
 // Says that find_key_field() found nothing, and what to type. `noun` is "field" or "column".
 std::string missing_key_problem(const std::vector<std::string>& names, std::string_view key_field,
                                 std::string_view noun);
+
+// Says that the documents are numbered because none of `names` is a usual key field.
+std::string numbering_note(const std::vector<std::string>& names, std::string_view noun);
+
+// Appends one field of a key. In all but the last, ':' and '%' are percent-encoded, so that
+// different values never make the same key.
+void append_key_part(std::string_view part, bool is_last, std::string* id);
 
 // Threads: one.
 class KeyMaker {
@@ -37,7 +54,6 @@ class KeyMaker {
 
   // The key for the text `id` in `field`. The first call names the field, if it was a guess.
   std::string from_field(std::string_view field, std::string_view id);
-  std::string next_number();
 
  private:
   const SourceOptions& options_;

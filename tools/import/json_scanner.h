@@ -32,7 +32,9 @@ struct JsonRecord {
 // Threads: one.
 class JsonScanner {
  public:
-  explicit JsonScanner(TextInput& input) : input_(input), buffer_(input.buffer()) {}
+  // `has_row_lines`: an array on a line of its own is one record, and not a list of them.
+  JsonScanner(TextInput& input, bool has_row_lines)
+      : input_(input), buffer_(input.buffer()), allows_array_(!has_row_lines) {}
 
   // False at the end.
   //   kTooLarge         a record has more than 3 GiB.
@@ -63,7 +65,7 @@ class JsonScanner {
   ReadBuffer& buffer_;
   TextPosition position_;
   bool starts_line_ = true;  // only blanks precede position_ in its line
-  bool allows_array_ = true;
+  bool allows_array_;
   bool in_array_ = false;
   After after_ = After::kOpening;
   TextPosition comma_;

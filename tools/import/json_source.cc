@@ -3,25 +3,25 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/try.h"
 #include "document/json_reader.h"
-#include "document/json_string.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/json_fault.h"
-#include "tools/import/json_scanner.h"
+#include "tools/import/json_fields.h"
+#include "tools/import/json_key_fields.h"
+#include "tools/import/json_objects.h"
+#include "tools/import/key_survey.h"
 #include "tools/import/mongo_values.h"
 #include "tools/import/wrapped_array.h"
 #include "tools/io/collection_json.h"
+#include "tools/io/interrupt.h"
 #include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 namespace {
-
-bool is_json_object(std::string_view text) {
-  return text.starts_with('{') && is_json(text);
-}
 
 // By its members' names alone, so that a faulty entry is refused and not stored as a document.
 bool has_entry_members(std::string_view object) {
@@ -54,35 +54,18 @@ bool has_entry_line(std::string_view sample) {
   return false;
 }
 
-std::vector<std::string> member_names(std::string_view object) {
-  std::vector<std::string> names;
-  for (JsonMembers members(object); members.next();) names.push_back(members.name());
-  return names;
-}
-
-// The JSON text of a member, or of a nested one whose names `field` joins with dots; else empty.
-std::string_view field_value(std::string_view json, std::string_view field) {
-  while (json.starts_with('{')) {
-    const std::string_view first = field.substr(0, field.find('.'));
-    std::string_view inner;
-    for (JsonMembers members(json); members.next();) {
-      const std::string name = members.name();
-      if (name == field) return members.value();
-      if (name == first) inner = members.value();
-    }
-    json = inner;
-    field.remove_prefix(std::min(field.size(), first.size() + 1));
+// Whether an object has arrays of objects, and no plain value that would make it a record.
+bool is_only_wrapper(std::string_view object) {
+  for (JsonMembers members(object); members.next();) {
+    if (members.value()[0] != '{' && members.value()[0] != '[') return false;
   }
-  return {};
+  return !arrays_of_objects(object).empty();
 }
 
-// For {"users": [{…}, {…}]}, as web APIs answer.
-std::string wrapped_array_hint(std::string_view object) {
-  std::vector<std::string> names = arrays_of_objects(object);
-  if (names.empty()) return {};
-  for (std::string& name : names) name = quoted_excerpt(name);
-  return fmt::format(". If the documents are the elements of {}, name it with --array FIELD",
-                     fmt::join(names, " or "));
+bool mentions_key_field(std::string_view sample) {
+  constexpr std::array kNames = {R"("_id")", R"("id")", R"("Id")", R"("ID")", R"("key")"};
+  return std::ranges::any_of(
+      kNames, [&](auto name) { return sample.find(name) != std::string_view::npos; });
 }
 
 // Such as {"key": "a", "value": 1, "ttl": 5}, which was probably meant as the line of an export.
@@ -90,28 +73,62 @@ bool resembles_entry(std::string_view object) {
   return field_value(object, "key").starts_with('"') && !field_value(object, "value").empty();
 }
 
+bool states_keys(const SourceOptions& options) {
+  return options.numbers_keys || !options.key_field.empty() || !options.members_name.empty();
+}
+
+// One pass over the file.
 class JsonSource : public EntrySource {
  public:
-  JsonSource(std::unique_ptr<TextInput> input, SourceOptions options, OnNote on_note)
+  JsonSource(std::shared_ptr<TextInput> input, SourceOptions options, OnNote on_note,
+             bool checks_ids)
       : input_(std::move(input)),
         options_(std::move(options)),
         on_note_(std::move(on_note)),
         keys_(options_, on_note_),
-        scanner_(*input_) {
+        fields_(options_.key_field),
+        objects_(*input_, options_, on_note_),
+        checks_ids_(checks_ids),
+        is_numbered_(options_.numbers_keys) {
     if (options_.format == SourceFormat::kEntries) content_ = Content::kEntries;
-    if (options_.numbers_keys || !options_.key_field.empty()) content_ = Content::kDocuments;
+    if (states_keys(options_)) content_ = Content::kDocuments;
+  }
+
+  // Reads as far as the import would, and returns the warning if the guessed field is no key.
+  Result<std::string> survey_ids() {
+    for (SourceEntry read; ids_.is_usable() && !is_numbered_ && content_ != Content::kEntries;) {
+      if (interrupted()) return interrupted_error();
+      lacks_id_ = false;
+      const Result<bool> found = next(&read);
+      // The second pass reports bad input, after the documents before it.
+      if (found.status().is(StatusCode::kInvalidArgument)) break;
+      ASHLAR_TRY(found.status());
+      if (!*found) break;
+      if (read.problem.ok() || options_.skips_bad) continue;
+      if (!lacks_id_) break;
+      ids_.add_missing(read.line);
+    }
+    return ids_.is_usable() ? std::string() : ids_.warning(fields_.names()[0]);
   }
 
   Result<bool> next(SourceEntry* read) override {
-    ASHLAR_TRY_ASSIGN(const bool found, scanner_.next(&record_));
+    ASHLAR_TRY_ASSIGN(const bool found, objects_.next(&record_));
+    if (std::exchange(may_hold_documents_, false) && !found) {
+      on_note_(
+          "warning: the whole file is stored as one document; --array FIELD imports the "
+          "elements of an array in it, and --members FIELD the members of an object");
+    }
     if (!found) return false;
     read->line = record_.start.line;
     read->problem = {};
     if (content_ == Content::kUnknown && is_json_object(record_.text)) ASHLAR_TRY(decide_content());
     if (!record_.problem.empty()) {
       refuse({0, std::string(record_.problem)}, read);
+    } else if (content_ == Content::kEntries) {
+      read_entry(read);
     } else {
-      content_ == Content::kEntries ? read_entry(read) : read_document(read);
+      read_document(read);
+      if (read->problem.ok()) ASHLAR_TRY(make_key(read));
     }
     return true;
   }
@@ -123,13 +140,17 @@ class JsonSource : public EntrySource {
 
   Status decide_content() {
     bool has_entries = has_entry_members(record_.text);
-    if (!has_entries && options_.skips_bad && !scanner_.in_array()) {
+    bool has_later_keys = false;
+    if (!has_entries && options_.skips_bad) {
       // The first line may be one of the bad ones.
       first_record_ = record_.text;
       record_.text = first_record_;
       ASHLAR_TRY(input_->buffer().fill(kSampleBytes));
-      has_entries = has_entry_line(input_->buffer().view().substr(0, kSampleBytes));
+      const std::string_view sample = input_->buffer().view().substr(0, kSampleBytes);
+      has_entries = objects_.is_outermost() && has_entry_line(sample);
+      has_later_keys = mentions_key_field(sample);
     }
+    if (!has_entries && !has_later_keys) number_if_keyless(record_.text);
     content_ = has_entries ? Content::kEntries : Content::kDocuments;
     if (!has_entries && resembles_entry(record_.text)) {
       on_note_(fmt::format(
@@ -138,6 +159,15 @@ class JsonSource : public EntrySource {
           record_.start.line));
     }
     return {};
+  }
+
+  void number_if_keyless(std::string_view object) {
+    const std::vector<std::string> names = member_names(object);
+    const bool is_outermost = objects_.is_outermost();
+    if (find_key_field(names, "") || (is_outermost && is_only_wrapper(object))) return;
+    is_numbered_ = true;
+    may_hold_documents_ = is_outermost && object.find_first_of("{[", 1) != std::string_view::npos;
+    on_note_(numbering_note(names, "field") + (is_outermost ? wrapped_array_hint(object) : ""));
   }
 
   void read_entry(SourceEntry* read) const {
@@ -165,47 +195,36 @@ class JsonSource : public EntrySource {
     std::string& document = read->entry.value;
     document = compact_json(text);
     if (document.find("{\"$") != std::string::npos) document = with_plain_values(document);
-    if (options_.numbers_keys) {
-      read->entry.key = keys_.next_number();
-    } else {
-      read->problem = make_key(document, &read->entry.key);
-    }
   }
 
-  // Once a document has the field, it is the key field of the whole file.
-  Status choose_field(std::string_view document) {
-    const std::vector<std::string> names = member_names(document);
-    if (const auto found = find_key_field(names, options_.key_field)) {
-      field_ = names[*found];
-    } else if (!options_.key_field.empty() && !field_value(document, options_.key_field).empty()) {
-      field_ = options_.key_field;
-    } else {
-      return Status::invalid_argument(missing_key_problem(names, options_.key_field, "field") +
-                                      wrapped_array_hint(document));
+  // A document without an id gets a problem. Errors are those of Spool.
+  Status make_key(SourceEntry* read) {
+    read->entry.key = options_.key_prefix;
+    if (!is_numbered_ && options_.key_field.empty() && !options_.members_name.empty()) {
+      read->entry.key += objects_.member_name();
+      if (read->entry.key.empty()) read->problem = Status::invalid_argument("the key is empty");
+    } else if (!is_numbered_) {
+      ASHLAR_TRY(take_key_from_fields(read));
     }
+    read->is_numbered = is_numbered_;
     return {};
   }
 
-  Status make_key(std::string_view document, std::string* key) {
-    if (field_.empty()) ASHLAR_TRY(choose_field(document));
-    const std::string_view id = field_value(document, field_);
-    if (id.empty()) return bad_key("missing");
-    if (id == "null" || id == "\"\"") return bad_key("empty");
-    // MongoDB allows a compound _id.
-    if (id[0] == '[' || id == "true" || id == "false" || (id[0] == '{' && field_ != "_id")) {
-      return bad_key("neither text nor a number");
+  Status take_key_from_fields(SourceEntry* read) {
+    const Result<std::string> id = fields_.read_id(read->entry.value);
+    if (!id.ok()) {
+      read->problem = id.status();
+      lacks_id_ = !fields_.names().empty();
+      return {};
     }
-    if (has_lone_surrogate(id)) return bad_key("not valid Unicode");
-    *key = id[0] == '"' ? keys_.from_field(field_, unescape_json(id.substr(1, id.size() - 2)))
-                        : keys_.from_field(field_, id);
+    if (checks_ids_) ASHLAR_TRY(ids_.add(*id, read->line));
+    is_numbered_ = !ids_.is_usable();
+    if (is_numbered_) {
+      on_note_(ids_.warning(fields_.names()[0], "the documents from there on"));
+    } else {
+      read->entry.key = keys_.from_field(fields_.names()[0], *id);
+    }
     return {};
-  }
-
-  Status bad_key(std::string_view state) const {
-    return Status::invalid_argument(
-        fmt::format("the key field {} is {}; choose another with --key FIELD, or leave such "
-                    "documents out with --skip-bad",
-                    quoted_excerpt(field_), state));
   }
 
   void refuse(const JsonFault& fault, SourceEntry* read) const {
@@ -216,22 +235,40 @@ class JsonSource : public EntrySource {
         Status::invalid_argument(fmt::format("column {}: {}", position.column, fault.reason));
   }
 
-  const std::unique_ptr<TextInput> input_;
+  const std::shared_ptr<TextInput> input_;
   const SourceOptions options_;
   const OnNote on_note_;
   KeyMaker keys_;
-  JsonScanner scanner_;
+  JsonKeyFields fields_;
+  JsonObjects objects_;
   JsonRecord record_;
   std::string first_record_;
   Content content_ = Content::kUnknown;
-  std::string field_;
+  const bool checks_ids_;
+  KeySurvey ids_;
+  bool is_numbered_;
+  bool lacks_id_ = false;            // the last document, although the key field is known
+  bool may_hold_documents_ = false;  // the only object so far
 };
 
 }  // namespace
 
-std::unique_ptr<EntrySource> open_json_source(std::unique_ptr<TextInput> input,
-                                              SourceOptions options, OnNote on_note) {
-  return std::make_unique<JsonSource>(std::move(input), std::move(options), std::move(on_note));
+Result<std::unique_ptr<EntrySource>> open_json_source(std::unique_ptr<TextInput> input,
+                                                      SourceOptions options, OnNote on_note) {
+  const std::shared_ptr<TextInput> text = std::move(input);
+  const auto start_pass = [&](OnNote note, bool checks_ids) {
+    if (!options.array_name.empty()) text->narrow_to_array(options.array_name);
+    return std::make_unique<JsonSource>(text, options, std::move(note), checks_ids);
+  };
+  const bool guesses_key = !states_keys(options);
+  if (guesses_key && text->can_rewind()) {
+    ASHLAR_TRY_ASSIGN(const std::string warning,
+                      start_pass([](const std::string&) {}, true)->survey_ids());
+    options.numbers_keys = !warning.empty();
+    if (options.numbers_keys) on_note(warning);
+    ASHLAR_TRY(text->rewind());
+  }
+  return {start_pass(std::move(on_note), guesses_key && !text->can_rewind())};
 }
 
 }  // namespace ashlar::tools

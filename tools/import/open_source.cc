@@ -8,10 +8,10 @@
 
 #include "base/try.h"
 #include "tools/import/csv_source.h"
-#include "tools/import/document_keys.h"
 #include "tools/import/gunzip.h"
+#include "tools/import/json_layout.h"
+#include "tools/import/json_objects.h"
 #include "tools/import/json_source.h"
-#include "tools/import/wrapped_array.h"
 #include "tools/io/json_text.h"
 
 namespace ashlar::tools {
@@ -106,13 +106,18 @@ bool holds_json(std::string_view sample) {
   return false;
 }
 
-Result<SourceFormat> guess_format(TextInput& input) {
-  ReadBuffer& buffer = input.buffer();
-  // JSON Lines from a live pipe must not wait for a whole sample.
+Status read_past_white_space(ReadBuffer& buffer) {
   while (after_white_space(buffer.view()).empty() && buffer.view().size() < kSampleBytes &&
          !buffer.has_ended()) {
     ASHLAR_TRY(buffer.more().status());
   }
+  return {};
+}
+
+Result<SourceFormat> guess_format(TextInput& input) {
+  ReadBuffer& buffer = input.buffer();
+  // JSON Lines from a live pipe must not wait for a whole sample.
+  ASHLAR_TRY(read_past_white_space(buffer));
   if (after_white_space(buffer.view()).starts_with('{')) return SourceFormat::kJson;
   ASHLAR_TRY(buffer.fill(kSampleBytes));
   const std::string_view sample = buffer.view().substr(0, kSampleBytes);
@@ -127,14 +132,25 @@ Result<SourceFormat> guess_format(TextInput& input) {
       "utf-16; if it is BSON, convert it with bsondump");
 }
 
-Status guess_array(TextInput& input, const OnNote& on_note, SourceOptions* options) {
-  ASHLAR_TRY_ASSIGN(options->array_name, find_wrapped_array(input.buffer(), options->key_field));
-  if (options->array_name.empty()) return {};
-  on_note(
-      fmt::format("the documents are the elements of {}, and the rest of the object is skipped; "
-                  "--format json takes the whole object as one document",
-                  quoted_excerpt(options->array_name)));
-  return {};
+// Returns a sample of a text that starts with a bracket. JSON Lines of objects are not waited for.
+Result<std::string_view> sample_array(ReadBuffer& buffer) {
+  ASHLAR_TRY(read_past_white_space(buffer));
+  if (!after_white_space(buffer.view()).starts_with('[')) return std::string_view();
+  ASHLAR_TRY(buffer.fill(kSampleBytes));
+  return after_white_space(buffer.view().substr(0, kSampleBytes));
+}
+
+Status complete_options(TextInput& input, const OnNote& on_note, SourceOptions* options) {
+  ASHLAR_TRY_ASSIGN(const std::string_view array, sample_array(input.buffer()));
+  options->has_row_lines = starts_with_row_lines(array);
+  if (options->format != SourceFormat::kGuess) return {};
+  if (!options->column_names.empty()) {
+    options->format = starts_like_json(array) ? SourceFormat::kJson : SourceFormat::kTable;
+    return {};
+  }
+  ASHLAR_TRY_ASSIGN(options->format, guess_format(input));
+  return options->format == SourceFormat::kJson ? find_json_layout(input, on_note, options)
+                                                : Status();
 }
 
 }  // namespace
@@ -142,14 +158,12 @@ Status guess_array(TextInput& input, const OnNote& on_note, SourceOptions* optio
 Result<std::unique_ptr<EntrySource>> open_source(RawInput raw, SourceOptions options,
                                                  OnNote on_note) {
   ASHLAR_TRY_ASSIGN(auto input, TextInput::open(std::move(raw), options.encoding));
-  if (options.format == SourceFormat::kGuess) {
-    ASHLAR_TRY_ASSIGN(options.format, guess_format(*input));
-    if (options.format == SourceFormat::kJson) ASHLAR_TRY(guess_array(*input, on_note, &options));
-  }
+  ASHLAR_TRY(complete_options(*input, on_note, &options));
   if (options.format == SourceFormat::kTable) {
     return open_csv_source(std::move(input), std::move(options), std::move(on_note));
   }
-  if (!options.array_name.empty()) input->narrow_to_array(options.array_name);
+  // A pipe that has ended already can be checked like a file.
+  if (input->buffer().has_ended()) ASHLAR_TRY(input->allow_rewind());
   return open_json_source(std::move(input), std::move(options), std::move(on_note));
 }
 

@@ -1,7 +1,7 @@
 // Recognises the format of a file to import, and opens the reader for it.
 //
-//   bytes -> gunzip -> transcode -> TextInput -+-> JsonScanner -> json_source -+-> Importer
-//                                              +-> CsvParser   -> csv_source  -+
+//   bytes -> gunzip -> transcode -> TextInput -+-> JsonObjects -> json_source -+-> Importer
+//                                              +-> DataRows    -> csv_source  -+
 #pragma once
 
 #include <memory>

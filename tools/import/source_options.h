@@ -14,21 +14,31 @@ enum class SourceFormat : unsigned char {
   kTable,    // CSV or TSV
 };
 
+enum class Quoting : unsigned char {
+  kGuess,  // standard, except for quotes in TSV that would join whole rows
+  kStandard,
+  kNone,
+};
+
 struct SourceOptions {
   SourceFormat format = SourceFormat::kGuess;
   std::string encoding;
-  std::string key_field;
+  std::string key_field;  // one name, or several with commas between them
   std::string key_prefix;
-  std::string array_name;     // the documents are in this array inside an object
-  bool numbers_keys = false;  // the keys are 1, 2, 3 and so on
+  std::string array_name;      // the documents are in this array inside an object
+  std::string members_name;    // this object maps keys to documents; "." is the outermost
+  bool has_row_lines = false;  // each line is a JSON array of cells
+  bool numbers_keys = false;
   bool skips_bad = false;
 
   // For tables. Zero or empty means not given.
   char delimiter = 0;
   char decimal_mark = 0;
+  Quoting quoting = Quoting::kGuess;
   uint64_t header_line = 0;
   std::vector<std::string> column_names;  // there is no header
   std::vector<std::string> text_columns;
+  std::vector<std::string> numeric_columns;
   std::vector<std::string> null_texts;
 };
 

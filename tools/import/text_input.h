@@ -36,8 +36,9 @@ class TextInput {
 
   // Call it before anything is consumed. It reads all of a pipe into a spool.
   Status allow_rewind();
+  bool can_rewind() const { return raw_.rewind || spool_; }
   Status rewind();
-  // From now on the text is only_array() of the rest. It invalidates buffer(), and excludes
+  // From now on the text is only_array() of the rest. It invalidates buffer(), and lasts until
   // rewind().
   void narrow_to_array(const std::string& array_name);
 

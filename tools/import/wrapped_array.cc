@@ -16,6 +16,7 @@ namespace {
 constexpr std::size_t kLongestMemberName = 256;
 constexpr std::size_t kDeepestWrapper = 8;
 constexpr std::size_t kMostListedArrays = 8;
+constexpr std::size_t kMaximumListedMembers = 1000;
 
 bool is_wrapper_blank(char byte) {
   return byte == ' ' || byte == '\t' || byte == '\n' || byte == '\r';
@@ -51,6 +52,7 @@ class MemberTracker {
   }
 
   bool is_outside() const { return names_.empty() && opaque_depth_ == 0; }
+  std::size_t depth() const { return names_.size(); }
   std::string name() const { return fmt::format("{}", fmt::join(names_, ".")); }
 
  private:
@@ -133,6 +135,57 @@ bool is_own_key(const std::string& member, std::string_view key_field) {
   return member == "key_base64" || find_key_field({member}, key_field).has_value();
 }
 
+// Collects a SingleObject byte by byte.
+class SingleObjectFinder {
+ public:
+  explicit SingleObjectFinder(std::string_view key_field) : key_field_(key_field) {}
+
+  // Returns false once the text is ruled out.
+  bool take(char byte, std::size_t offset) {
+    using Event = MemberTracker::Event;
+    if (!is_wrapper_blank(byte)) {
+      if (tracker_.is_outside() && (byte != '{' || has_ended_)) return false;
+      // In a map of documents, "id" may be one more key.
+      if (std::exchange(follows_key_, false) && (byte != '{' || tracker_.name() == "_id"))
+        return false;
+    }
+    const Event event = tracker_.take(byte);
+    if (event == Event::kMember) take_member();
+    if (event == Event::kFirstObject && ++arrays_ == 1) {
+      array_name_ = tracker_.name();
+      array_offset_ = offset;
+    }
+    has_ended_ = has_ended_ || event == Event::kEnd;
+    return !has_ended_ || arrays_ == 1 || has_inner_members_;
+  }
+
+  SingleObject finish(std::string_view text) const {
+    if (!has_ended_) return {};
+    return {.text = text.substr(text.find('{')),
+            .array_name = arrays_ == 1 ? array_name_ : "",
+            .array_text = text.substr(array_offset_),
+            .names = names_};
+  }
+
+ private:
+  void take_member() {
+    const bool is_outermost = tracker_.depth() == 1;
+    has_inner_members_ = has_inner_members_ || !is_outermost;
+    if (names_.size() < kMaximumListedMembers) names_.push_back(tracker_.name());
+    follows_key_ = (is_outermost || !key_field_.empty()) && is_own_key(tracker_.name(), key_field_);
+  }
+
+  const std::string_view key_field_;
+  MemberTracker tracker_;
+  std::vector<std::string> names_;
+  std::string array_name_;
+  std::size_t array_offset_ = 0;
+  uint64_t arrays_ = 0;
+  bool follows_key_ = false;
+  bool has_inner_members_ = false;
+  bool has_ended_ = false;
+};
+
 }  // namespace
 
 std::vector<std::string> arrays_of_objects(std::string_view object) {
@@ -146,21 +199,14 @@ std::vector<std::string> arrays_of_objects(std::string_view object) {
   return names;
 }
 
-Result<std::string> find_wrapped_array(ReadBuffer& buffer, std::string_view key_field) {
-  using Event = MemberTracker::Event;
-  MemberTracker tracker;
-  std::string found;
+Result<SingleObject> find_single_object(ReadBuffer& buffer, std::string_view key_field) {
+  SingleObjectFinder finder(key_field);
   for (std::size_t at = 0; at < InputFile::kMaximumLineBytes; ++at) {
     if (at == buffer.view().size()) ASHLAR_TRY(buffer.fill(at + 1));
-    if (at == buffer.view().size()) return tracker.is_outside() ? found : std::string();
-    const char byte = buffer.view()[at];
-    if (tracker.is_outside() && !is_wrapper_blank(byte) && (byte != '{' || !found.empty())) break;
-    const Event event = tracker.take(byte);
-    if (event == Event::kMember && is_own_key(tracker.name(), key_field)) break;
-    if (event == (found.empty() ? Event::kEnd : Event::kFirstObject)) break;
-    if (event == Event::kFirstObject) found = tracker.name();
+    if (at == buffer.view().size()) return finder.finish(buffer.view());
+    if (!finder.take(buffer.view()[at], at)) break;
   }
-  return std::string();
+  return SingleObject();
 }
 
 ReadBytes only_array(std::unique_ptr<ReadBuffer> input, std::string name, std::string file_name) {

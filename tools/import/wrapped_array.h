@@ -15,10 +15,17 @@ namespace ashlar::tools {
 // The names of the first few arrays of objects in `object`, without those inside other arrays.
 std::vector<std::string> arrays_of_objects(std::string_view object);
 
-// The name of the only array of objects, if the text is a single object that does not have
-// `key_field` (by default _id, id or key) itself; otherwise empty. It consumes nothing, and reads
-// only as far as it must to rule that out.
-Result<std::string> find_wrapped_array(ReadBuffer& buffer, std::string_view key_field);
+// A text that is one object, which may hold the documents.
+struct SingleObject {
+  std::string_view text;   // in the buffer, and not validated; empty if there is no such object
+  std::string array_name;  // of its array of objects, if it has exactly one
+  std::string_view array_text;     // from the first element of that array on
+  std::vector<std::string> names;  // of its first members, nested ones included
+};
+
+// Finds the object, unless it has `key_field` (by default _id, id or key) itself or contains no
+// other object. It consumes nothing, and reads only as far as it must to rule that out.
+Result<SingleObject> find_single_object(ReadBuffer& buffer, std::string_view key_field);
 
 // Replaces all but the array `name` of each object by blanks, which keeps lines and columns.
 //   kInvalidArgument  an object lacks the array or is cut short, or there is other text.

@@ -131,6 +131,9 @@ class Backend {
   virtual uint64_t most_batch_bytes() = 0;
   virtual Result<std::vector<bool>> find_existing(const Batch& batch) = 0;
   virtual Status write(const Batch& batch) = 0;
+  // Overwrites nothing, and returns which entries it wrote. If a key exists, other entries may be
+  // left out too. The keys are distinct, and the entries do not expire.
+  virtual Result<std::vector<bool>> insert(const Batch& batch) = 0;
   virtual Result<std::unique_ptr<KeyWriter>> open_key_writer() = 0;
   virtual Status sync() = 0;
   // Spares later openings the replay of a large import.

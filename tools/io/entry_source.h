@@ -17,6 +17,9 @@ struct SourceEntry {
   uint64_t line = 0;  // where the entry begins, or where the problem is; 0 without lines
   Status problem;     // why this part of the file is not an entry
   JsonLine entry;
+  // The key is only a prefix, to which the importer appends an unused number. All later entries are
+  // then numbered too, with the same prefix.
+  bool is_numbered = false;
 };
 
 // Threads: one.

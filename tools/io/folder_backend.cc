@@ -184,6 +184,7 @@ class FolderBackend final : public Backend {
     return db_.statistics().memory_budget / kBatchShareOfBudget;
   }
   Result<std::vector<bool>> find_existing(const Batch& batch) override;
+  Result<std::vector<bool>> insert(const Batch& batch) override;
   Status write(const Batch& batch) override {
     return db_.write(batch, {.durability = Durability::kProcess});
   }
@@ -276,6 +277,14 @@ bool FolderBackend::may_have_server_keys(std::string_view from, std::string_view
     });
   });
   return found || searched.is(StatusCode::kBusy);
+}
+
+// A folder has no other writer.
+Result<std::vector<bool>> FolderBackend::insert(const Batch& batch) {
+  ASHLAR_TRY_ASSIGN(const std::vector<bool> existing, find_existing(batch));
+  const bool are_unused = std::ranges::count(existing, true) == 0;
+  if (are_unused) ASHLAR_TRY(write(batch));
+  return std::vector<bool>(batch.size(), are_unused);
 }
 
 Result<std::vector<bool>> FolderBackend::find_existing(const Batch& batch) {

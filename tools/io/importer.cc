@@ -110,7 +110,8 @@ Status Importer::import_all(const OnProgress& on_progress) {
     if (!more.ok()) failure = more.status();
     if (!more.ok() || !*more) break;
     line_ = read.line;
-    failure = import_entry(read);
+    if (read.is_numbered && read.problem.ok()) failure = number_key(&read.entry.key);
+    if (failure.ok()) failure = import_entry(read);
     if (batch_.size() + server_keys_.pending_keys() >= options_.batch_entries ||
         batch_bytes_ >= most_batch_bytes_) {
       ASHLAR_TRY(write_batch());
@@ -123,6 +124,17 @@ Status Importer::import_all(const OnProgress& on_progress) {
   ASHLAR_TRY(write_batch());
   on_progress(report_);
   return failure.ok() && interrupted() ? interrupted_error() : failure;
+}
+
+Status Importer::number_key(std::string* key) {
+  if (!numbers_) {
+    ASHLAR_TRY(write_batch());
+    ASHLAR_TRY(open_database());
+    numbers_.emplace(*key);
+    if (db_ != nullptr) ASHLAR_TRY(numbers_->skip_used(*db_));
+  }
+  *key = numbers_->next();
+  return {};
 }
 
 Status Importer::import_entry(const SourceEntry& read) {
@@ -209,7 +221,24 @@ void Importer::count_key(std::string_view key, int database, uint64_t line, bool
   }
 }
 
-Status Importer::write(const Batch& batch, const uint64_t* lines) {
+Status Importer::insert_numbered(const Batch& batch, const uint64_t* lines) {
+  ASHLAR_TRY_ASSIGN(const std::vector<bool> is_written, db_->insert(batch));
+  std::size_t at = 0;
+  batch.for_each_write([&](const Batch::Write& write) {
+    if (is_written[at]) {
+      ++report_.imported;
+      if (report_.first_numbered_key.empty()) report_.first_numbered_key = write.key;
+      report_.last_numbered_key = write.key;
+    } else {
+      batch_.set(numbers_->next(), write.value);
+      batch_lines_.push_back(lines[at]);
+    }
+    ++at;
+  });
+  return {};
+}
+
+Status Importer::overwrite(const Batch& batch, const uint64_t* lines) {
   std::vector<bool> existing;
   if (counts_overwritten_) {
     ASHLAR_TRY_ASSIGN(existing, db_->find_existing(batch));
@@ -220,10 +249,16 @@ Status Importer::write(const Batch& batch, const uint64_t* lines) {
     report_.imported += batch.size();
     std::size_t at = 0;
     batch.for_each_write([&](const Batch::Write& write) {
-      count_key(write.key, 0, lines[at], counts_overwritten_ && existing[at]);
+      if (!numbers_) count_key(write.key, 0, lines[at], counts_overwritten_ && existing[at]);
       ++at;
     });
   }
+  return written;
+}
+
+Status Importer::write(const Batch& batch, const uint64_t* lines) {
+  const Status written =
+      numbers_ && !options_.check_only ? insert_numbered(batch, lines) : overwrite(batch, lines);
   if (!written.is(StatusCode::kTooLarge) && !written.is(StatusCode::kDuplicate)) return written;
   if (batch.size() == 1) {
     std::string_view key;
@@ -241,7 +276,10 @@ Status Importer::write(const Batch& batch, const uint64_t* lines) {
 }
 
 Status Importer::write_batch() {
-  const Status written = batch_.empty() ? Status() : write(batch_, batch_lines_.data());
+  Status written;
+  while (written.ok() && !batch_.empty()) {
+    written = write(std::exchange(batch_, {}), std::exchange(batch_lines_, {}).data());
+  }
   batch_.clear();
   batch_lines_.clear();
   batch_bytes_ = 0;

@@ -4,12 +4,14 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "tools/io/backend.h"
 #include "tools/io/entry_source.h"
 #include "tools/io/json_lines.h"
+#include "tools/io/key_numbers.h"
 #include "tools/io/repeated_keys.h"
 #include "tools/io/server_key_importer.h"
 
@@ -33,6 +35,9 @@ struct ImportReport {
   // One of the lines that replaced another, and its key; 0 if none is known.
   uint64_t replacing_line = 0;
   std::string replaced_key;
+  // Empty if no document was numbered.
+  std::string first_numbered_key;
+  std::string last_numbered_key;
 };
 
 // Reads a file once. Lives on the caller's stack. Threads: one.
@@ -59,6 +64,8 @@ class Importer {
  private:
   Status import_all(const OnProgress& on_progress);
   Status import_entry(const SourceEntry& read);
+  // Appends the next number to the prefix in `key`.
+  Status number_key(std::string* key);
   Status open_database();
   // Syncs and flushes what was written, and completes the report.
   Status finish();
@@ -79,6 +86,9 @@ class Importer {
   // `lines` has the number of each entry's line. In two parts if it is refused as a whole, and so
   // on to the entry that is at fault: what the engine and indexes add or find is not known before.
   Status write(const Batch& batch, const uint64_t* lines);
+  Status overwrite(const Batch& batch, const uint64_t* lines);
+  // Entries whose numbers another client has taken return to batch_ with new ones.
+  Status insert_numbered(const Batch& batch, const uint64_t* lines);
 
   const OpenDatabase open_database_;
   Backend* db_ = nullptr;
@@ -90,6 +100,7 @@ class Importer {
   uint64_t line_ = 0;  // of the entry in hand
   uint64_t added_bytes_ = 0;
   RepeatedKeys keys_;
+  std::optional<KeyNumbers> numbers_;
   bool counts_overwritten_ = false;
   ImportReport report_;
   Batch batch_;

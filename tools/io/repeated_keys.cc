@@ -1,8 +1,6 @@
 #include "tools/io/repeated_keys.h"
 
 #include <algorithm>
-#include <functional>
-#include <queue>
 #include <utility>
 
 #include "base/hash.h"
@@ -13,40 +11,17 @@ namespace {
 
 constexpr std::size_t kFewestKeySlots = 1024;
 constexpr std::size_t kMostKeySlots = std::size_t{1} << 19;  // 4 MiB
-constexpr std::size_t kHashesPerRead = 512;
+constexpr uint64_t kRunSizeRatio = 4;
 
-// Reads one sorted run of hashes.
-class HashRun {
- public:
-  HashRun(const Spool& spool, uint64_t begin, uint64_t end)
-      : spool_(&spool), offset_(begin), end_(end) {}
-
-  // 0 at the end.
-  Result<uint64_t> next() {
-    if (at_ == block_.size()) {
-      block_.resize(std::min<uint64_t>(kHashesPerRead, (end_ - offset_) / sizeof(uint64_t)));
-      at_ = 0;
-      if (block_.empty()) return uint64_t{0};
-      const std::size_t bytes = block_.size() * sizeof(uint64_t);
-      ASHLAR_TRY(spool_->read(offset_, reinterpret_cast<char*>(block_.data()), bytes));
-      offset_ += bytes;
-    }
-    return block_[at_++];
-  }
-
- private:
-  const Spool* spool_;
-  uint64_t offset_;
-  uint64_t end_;
-  std::vector<uint64_t> block_;
-  std::size_t at_ = 0;
-};
+uint64_t nonzero_hash(std::string_view key, int database) {
+  return std::max<uint64_t>(1, hash_key(key) + static_cast<uint64_t>(database));
+}
 
 }  // namespace
 
 bool RepeatedKeys::add(std::string_view key, int database) {
   if (used_ >= slots_.size() / 4 * 3) slots_.size() < kMostKeySlots ? grow() : spool_table();
-  return !insert(std::max<uint64_t>(1, hash_key(key) + static_cast<uint64_t>(database)));
+  return !insert(nonzero_hash(key, database));
 }
 
 bool RepeatedKeys::insert(uint64_t hash) {
@@ -70,40 +45,44 @@ void RepeatedKeys::grow() {
 }
 
 void RepeatedKeys::spool_table() {
-  if (failure_.ok()) {
-    std::sort(slots_.begin(), std::remove(slots_.begin(), slots_.end(), uint64_t{0}));
-    failure_ =
-        runs_.append({reinterpret_cast<const char*>(slots_.data()), used_ * sizeof(uint64_t)});
-    run_ends_.push_back(runs_.size());
-  }
+  if (failure_.ok()) failure_ = write_run();
   std::ranges::fill(slots_, 0);
-  used_ = 0;
+  spooled_ += std::exchange(used_, 0);
+}
+
+Status RepeatedKeys::write_run() {
+  std::sort(slots_.begin(), std::remove(slots_.begin(), slots_.end(), uint64_t{0}));
+  runs_.push_back(std::make_unique<HashRun>());
+  for (std::size_t at = 0; at < used_; ++at) ASHLAR_TRY(runs_.back()->append(slots_[at]));
+  while (runs_.size() > 1 &&
+         runs_[runs_.size() - 2]->size() < runs_.back()->size() * kRunSizeRatio) {
+    ASHLAR_TRY(merge_last_runs());
+  }
+  return {};
+}
+
+Status RepeatedKeys::merge_last_runs() {
+  ASHLAR_TRY_ASSIGN(auto merged, HashRun::merge(*runs_[runs_.size() - 2], *runs_.back()));
+  runs_.pop_back();
+  runs_.back() = std::move(merged);
+  return {};
+}
+
+Result<bool> RepeatedKeys::is_spooled(std::string_view key) const {
+  ASHLAR_TRY(failure_);
+  for (const auto& run : runs_) {
+    ASHLAR_TRY_ASSIGN(const bool found, run->contains(nonzero_hash(key, 0)));
+    if (found) return true;
+  }
+  return false;
 }
 
 Result<uint64_t> RepeatedKeys::count_distant_repeats() {
-  if (run_ends_.empty()) return uint64_t{0};
+  if (runs_.empty()) return uint64_t{0};
   spool_table();
   ASHLAR_TRY(failure_);
-  using Head = std::pair<uint64_t, std::size_t>;  // a run's smallest hash, and the run
-  std::priority_queue<Head, std::vector<Head>, std::greater<>> heads;
-  std::vector<HashRun> runs;
-  const auto advance = [&](std::size_t run) -> Status {
-    ASHLAR_TRY_ASSIGN(const uint64_t hash, runs[run].next());
-    if (hash != 0) heads.emplace(hash, run);
-    return {};
-  };
-  for (std::size_t run = 0; run < run_ends_.size(); ++run) {
-    runs.emplace_back(runs_, run == 0 ? 0 : run_ends_[run - 1], run_ends_[run]);
-    ASHLAR_TRY(advance(run));
-  }
-  uint64_t repeats = 0;
-  for (uint64_t previous = 0; !heads.empty();) {
-    const auto [hash, run] = heads.top();
-    heads.pop();
-    if (std::exchange(previous, hash) == hash) ++repeats;
-    ASHLAR_TRY(advance(run));
-  }
-  return repeats;
+  while (runs_.size() > 1) ASHLAR_TRY(merge_last_runs());
+  return spooled_ - runs_.front()->size();
 }
 
 }  // namespace ashlar::tools

@@ -14,8 +14,6 @@
 namespace ashlar::tools {
 namespace {
 
-constexpr std::size_t kSpoolMemoryBytes = std::size_t{2} << 20;
-
 std::string temporary_folder() {
   const char* const folder = std::getenv("TMPDIR");
   return folder != nullptr && *folder != '\0' ? folder : "/tmp";
@@ -36,7 +34,7 @@ Spool::~Spool() {
 }
 
 Status Spool::append(std::string_view bytes) {
-  if (!tail_.empty() && tail_.size() + bytes.size() > kSpoolMemoryBytes) ASHLAR_TRY(write_tail());
+  if (!tail_.empty() && tail_.size() + bytes.size() > memory_bytes_) ASHLAR_TRY(write_tail());
   tail_.append(bytes);
   return {};
 }

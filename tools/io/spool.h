@@ -10,12 +10,13 @@
 
 namespace ashlar::tools {
 
-// Holds a few MiB in memory. More goes to an unlinked file in $TMPDIR, or else /tmp.
+// Holds 2 MiB in memory by default. More goes to an unlinked file in $TMPDIR, or else /tmp.
 //
 // Threads: one.
 class Spool {
  public:
   Spool() = default;
+  explicit Spool(std::size_t memory_bytes) : memory_bytes_(memory_bytes) {}
   ~Spool();
   Spool(const Spool&) = delete;
   Spool& operator=(const Spool&) = delete;
@@ -30,6 +31,7 @@ class Spool {
  private:
   Status write_tail();
 
+  std::size_t memory_bytes_ = std::size_t{2} << 20;
   int descriptor_ = -1;
   uint64_t file_bytes_ = 0;
   std::string tail_;  // the bytes after those in the file

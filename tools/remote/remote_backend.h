@@ -27,6 +27,7 @@ class RemoteBackend final : public Backend {
   Status persist(std::string_view key) override;
   Status expire(std::string_view key, std::chrono::system_clock::time_point at) override;
   Result<std::vector<bool>> find_existing(const Batch& batch) override;
+  Result<std::vector<bool>> insert(const Batch& batch) override;
   Status write(const Batch& batch) override;
   uint64_t most_batch_bytes() override;
 

@@ -75,6 +75,24 @@ Request sets_for_server(const Batch& batch) {
   return atomic_write(std::move(commands));
 }
 
+Result<std::vector<bool>> insert_in_cluster(Link& link, const Batch& batch) {
+  std::vector<Request> requests;
+  batch.for_each_write([&](const Batch::Write& write) {
+    requests.push_back(key_write({"SET", std::string(write.key), std::string(write.value), "NX"}));
+  });
+  const Result<std::vector<Reply>> replies = link.pipeline(std::move(requests));
+  // Other entries may be stored, so the importer must not send the batch again in parts.
+  if (replies.status().is(StatusCode::kTooLarge) && batch.size() > 1) {
+    return Status::invalid_argument(std::string(replies.status().message()) +
+                                    "; --batch 1 names the line, and lets --skip-bad leave it out");
+  }
+  ASHLAR_TRY(replies.status());
+  std::vector<bool> written;
+  written.reserve(batch.size());
+  for (const Reply& reply : *replies) written.push_back(reply.kind != Reply::Kind::kNull);
+  return written;
+}
+
 }  // namespace
 
 Status RemoteBackend::set(std::string_view key, std::string_view value,
@@ -194,6 +212,17 @@ Status RemoteBackend::write(const Batch& batch) {
   if (batch.empty()) return {};
   return link_->is_cluster() ? link_->pipeline(sets_for_cluster(batch)).status()
                              : link_->call(sets_for_server(batch)).status();
+}
+
+Result<std::vector<bool>> RemoteBackend::insert(const Batch& batch) {
+  if (link_->is_cluster()) return insert_in_cluster(*link_, batch);
+  Words words = {"MSETNX"};
+  batch.for_each_write([&](const Batch::Write& write) {
+    words.emplace_back(write.key);
+    words.emplace_back(write.value);
+  });
+  ASHLAR_TRY_ASSIGN(const Reply reply, link_->call(key_write(std::move(words))));
+  return std::vector<bool>(batch.size(), reply.number != 0);
 }
 
 }  // namespace ashlar::tools::remote

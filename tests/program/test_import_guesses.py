@@ -1,0 +1,102 @@
+"""Tables whose quotes, header or types are easy to misread get the right values or a warning."""
+
+import pytest
+from imports import load, refused, stored
+
+
+def warnings_of(done):
+    return "\n".join(line for line in done.err.splitlines() if line.startswith("warning:"))
+
+
+def load_column(ashlar, cells, *options, name="n"):
+    """Returns the stored values of a column, and the warnings."""
+    rows = "".join(f"k{at:04},{cell}\n" for at, cell in enumerate(cells))
+    done = load(ashlar, f"id,{name}\n{rows}", *options)
+    return [row[name] for row in stored(ashlar).values()], warnings_of(done)
+
+
+@pytest.mark.parametrize("cells, values", [
+    (["NA"] * 300 + ["2.5"], [None] * 300 + [2.5]),
+    (["n/a", "#N/A", "NULL", "\\N", "None", "7"], [None] * 5 + [7]),
+    (["TRUE", "NA"], [True, None]),
+    (["NA", "ZA"], ["NA", "ZA"]),
+    (["+0.5", "+4"], [0.5, 4]),
+    (["+12000000", "-4"], [12000000, -4]),
+    (["+3", "0"], [3, 0]),
+    (["+15550100123", "+34 600 100 200"], ["+15550100123", "+34 600 100 200"]),
+    (["73000000000000000", "12"], [73000000000000000, 12]),
+    (["12345678901234567", "0.5"], [12345678901234567, 0.5]),
+    (['"1.50"', '"2"'], [1.5, 2]),
+], ids=range(11))
+def test_clear_columns_need_no_warning(ashlar, cells, values):
+    assert load_column(ashlar, cells) == (values, "")
+
+
+@pytest.mark.parametrize("cells, options, values", [
+    (["?"] * 300 + ["4"], ["--null", "?"], [None] * 300 + [4]),
+    (["+1", "+44"], ["--numeric", "n"], [1, 44]),
+    (["12345678901234567", "8"], ["--numeric", "n"], [12345678901234567, 8]),
+    (["1 200", "8"], ["--numeric", "n"], [1200, 8]),
+    (["5", '"6,8"'], ["--text", "n"], ["5", "6,8"]),
+], ids=range(5))
+def test_doubtful_columns_get_a_warning_with_a_remedy(ashlar, cells, options, values):
+    warning = load_column(ashlar, cells)[1]
+    assert 'column "n"' in warning and options[0] in warning
+    found, warning = load_column(ashlar, cells, *options)
+    assert found == values and "column" not in warning
+
+
+def test_numeric_takes_codes_and_refuses_words(ashlar):
+    assert 'line 3, --numeric: "x"' in refused(ashlar, "id,n\na,1\nb,x\n", "--numeric", "n")
+    assert "no column" in refused(ashlar, "id,n\na,1\n", "--numeric", "m")
+    assert load_column(ashlar, ["007", "00", "5.", "2E3"], "--numeric", "zip", name="zip") == (
+        [7, 0, 5, 2000], "")
+
+
+def test_quotes_mean_text_where_numbers_are_bare(ashlar):
+    load(ashlar, '"id","tag","flag","land","n","sum"\n"a","1.20","true","NA",1,"1,200.5"\n'
+                 '"b",NA,"false",NA,NA,"3,000.5"\n')
+    assert [list(row.values()) for row in stored(ashlar).values()] == [
+        ["a", "1.20", "true", "NA", 1, 1200.5], ["b", None, "false", None, None, 3000.5]]
+
+
+@pytest.mark.parametrize("end", ["\n", "\r\n"])
+def test_stray_quotes_in_tsv_join_no_rows(ashlar, end):
+    content = 'id\tpart\tn\na\t"big\t1\nb\tnut\t2\nc\tpipe 3"\t3\nd\t"two\nlines"\t4\n'
+    assert "quote in line 2" in warnings_of(load(ashlar, content.replace("\n", end)))
+    assert [(row["part"], row["n"]) for row in stored(ashlar).values()] == [
+        ('"big', 1), ("nut", 2), ('pipe 3"', 3), ("two\nlines", 4)]
+    assert "2 entries checked" in load(ashlar, content, "--quoting", "standard", "--check").err
+
+
+@pytest.mark.parametrize("content", [
+    'id,part\na,"big\nb,3"\n', 'id\tpart\tn\na\t"big\nb\t3"\t1\n'])
+def test_other_quotes_that_may_join_rows_get_a_warning(ashlar, content):
+    assert "quote in line 2" in warnings_of(load(ashlar, content, "--check"))
+    load(ashlar, content, "--quoting", "none")
+    assert [row["part"] for row in stored(ashlar).values()] == ['"big', '3"']
+
+
+@pytest.mark.parametrize("content, first", [
+    (",,leaf\nx,elm,oval\ny,oak,lobed\n", {"column_1": "x", "column_2": "elm", "leaf": "oval"}),
+    ("a,,,n\nx,y,z,1\nu,v,w,2\n", {"a": "x", "column_2": "y", "column_3": "z", "n": 1}),
+    ('"a"\t"n"\n"1"\t"x"\t5\n"2"\t"y"\t6\n', {"column_1": "1", "a": "x", "n": 5}),
+    (",,Survey\na,b,n\nx,y,1\nu,v,2\n", {"a": "x", "b": "y", "n": 1}),
+], ids=["pandas", "gaps", "R", "title"])
+def test_headers_with_unnamed_columns(ashlar, content, first):
+    load(ashlar, content)
+    rows = stored(ashlar)
+    assert len(rows) == 2 and rows["1"] == first
+
+
+def test_a_header_that_may_be_data_gets_a_warning(ashlar):
+    assert "--header" in warnings_of(load(ashlar, "tree,,\nelm,a,b\noak,c,d\n"))
+
+
+def test_import_and_queries_show_how_to_write_a_name_with_a_space(ashlar):
+    field = '$["Net Mass"]'
+    assert field in load(ashlar, "id,Net Mass\na,1\nb,3\n").err
+    for query in ('where "Net Mass" > 2', "where id = 1 or `Net Mass` > 2", "where [Net Mass] > 2",
+                  "where Net Mass > 2", 'order by "Net Mass"'):
+        assert field in ashlar("find", "", query, code=2).err
+    assert ashlar("count", f"where {field} > 2").out == "1\n"

@@ -1,0 +1,40 @@
+// Tells a column of quantities from one of codes that are written like numbers.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "tools/import/cell_number.h"
+
+namespace ashlar::tools {
+
+// Telephone numbers, postal codes and long ids are text. Threads: one.
+class CodeSurvey {
+ public:
+  // A double holds every integer of so many digits.
+  static constexpr std::size_t kExactDigits = 15;
+
+  enum class Verdict : unsigned char {
+    kQuantities,
+    kCodes,
+    // These may be either, and are stored as text with a warning.
+    kPlusSigns,
+    kLongIntegers,
+  };
+
+  void add(const CellNumber& number);
+  Verdict verdict(std::string_view column_name) const;
+
+ private:
+  std::size_t minimum_digits_ = SIZE_MAX;
+  std::size_t maximum_digits_ = 0;
+  std::size_t telephone_digits_ = 0;  // the maximum among cells that a telephone number might be
+  std::size_t plus_digits_ = 0;       // the maximum after a plus sign
+  bool has_unsigned_ = false;
+  bool has_negative_ = false;
+  bool has_fraction_ = false;
+  bool has_inexact_ = false;  // more than kExactDigits significant digits
+};
+
+}  // namespace ashlar::tools

@@ -1,0 +1,13 @@
+// Decides whether a file that is one JSON object is a document, or holds the documents.
+#pragma once
+
+#include "tools/import/source_options.h"
+#include "tools/import/text_input.h"
+#include "tools/io/entry_source.h"
+
+namespace ashlar::tools {
+
+// Sets `array_name` or `members_name` if the object holds them, and says so. Consumes nothing.
+Status find_json_layout(TextInput& input, const OnNote& on_note, SourceOptions* options);
+
+}  // namespace ashlar::tools
