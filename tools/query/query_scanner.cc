@@ -37,7 +37,7 @@ bool continues_character(char byte) {
 }  // namespace
 
 bool QueryToken::is_word(std::string_view word) const {
-  return kind == Kind::kWord && std::ranges::equal(text, word, {}, lower, lower);
+  return kind == QueryToken::Kind::kWord && std::ranges::equal(text, word, {}, lower, lower);
 }
 
 std::size_t QueryScanner::end_of_quoted(std::size_t at) const {
@@ -65,7 +65,6 @@ std::size_t QueryScanner::end_of_word(std::size_t at) const {
 }
 
 QueryToken QueryScanner::scan() {
-  using Kind = QueryToken::Kind;
   while (at_ < text_.size() && is_query_blank(text_[at_])) ++at_;
   QueryToken token;
   token.at = at_;
@@ -73,23 +72,23 @@ QueryToken QueryScanner::scan() {
   const char first = text_[at_];
   std::size_t end = at_ + 1;
   if (is_quote(first)) {
-    token.kind = Kind::kString;
+    token.kind = QueryToken::Kind::kString;
     end = end_of_quoted(at_);
   } else if (first == '/' && pattern_next_) {
-    token.kind = Kind::kPattern;
+    token.kind = QueryToken::Kind::kPattern;
     end = end_of_quoted(at_);
     while (end < text_.size() && std::isalpha(static_cast<unsigned char>(text_[end])) != 0) ++end;
   } else if (is_sign(first)) {
-    token.kind = Kind::kSign;
+    token.kind = QueryToken::Kind::kSign;
     while (end < text_.size() && is_sign(text_[end])) ++end;
   } else if (first == ',') {
-    token.kind = Kind::kComma;
+    token.kind = QueryToken::Kind::kComma;
   } else if (first == '(' || first == '[' || first == '{') {
-    token.kind = Kind::kOpen;
+    token.kind = QueryToken::Kind::kOpen;
   } else if (first == ')' || first == ']' || first == '}') {
-    token.kind = Kind::kClose;
+    token.kind = QueryToken::Kind::kClose;
   } else {
-    token.kind = Kind::kWord;
+    token.kind = QueryToken::Kind::kWord;
     end = end_of_word(at_);
   }
   token.text = text_.substr(at_, end - at_);
