@@ -624,7 +624,7 @@ class Manifest:
         self.path = os.path.join(folder, match[1].decode())
         self.number = int(match[2])
         self.log_start = 0
-        self.format_version = 1
+        self.format_versions = set()
         self.tables, self.value_files = set(), set()
         with open(self.path, "rb") as file:
             self.data = file.read()
@@ -673,8 +673,9 @@ class Manifest:
             elif tag in (11, 13, 14):
                 added_values.add([fields.varint() for _ in range(5)][0])
             elif tag == 16:
-                self.format_version = fields.varint()
-                require(self.format_version == 3, self.path, fields.base + fields.at, "version")
+                self.format_versions.add(fields.varint())
+                require(self.format_versions <= {3, 5}, self.path, fields.base + fields.at,
+                        "version")
             elif tag == 17:
                 self.read_history(Fields(fields.prefixed(), self.path, fields.base + fields.at))
             elif tag == 12:
@@ -743,9 +744,13 @@ def live_entries(folder, heads):
         entry = state.entries[key]
         if entry.kind == DELETE or (entry.deadline and entry.deadline <= now_ms):
             continue
+        if key == b"\xff\xff\x08":
+            require(entry.value[0] <= max(manifest.format_versions, default=0), manifest.path, 0,
+                    "the version of the format record is missing")
+            continue
         is_of_server = b"\xff\xff\x02" <= key < b"\xff\xff\x06"
         if entry.is_head or is_of_server:
-            require(manifest.format_version == 3, manifest.path, 0, "format version 3 is missing")
+            require(3 in manifest.format_versions, manifest.path, 0, "format version 3 is missing")
         if entry.is_head != heads or is_of_server:
             continue
         value = entry.value

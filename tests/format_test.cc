@@ -99,6 +99,7 @@ INSTANTIATE_TEST_SUITE_P(Version1, FormatCorpus,
                                          "v1/zstd"));
 INSTANTIATE_TEST_SUITE_P(Version3, FormatCorpus, testing::Values("v3/collections"));
 INSTANTIATE_TEST_SUITE_P(Version4, FormatCorpus, testing::Values("v4/history"));
+INSTANTIATE_TEST_SUITE_P(Version5, FormatCorpus, testing::Values("v5/raised"));
 
 // The file of tokens has one for each value that the key "fed" had, oldest first.
 TEST(FormatHistory, StoredTokensResume) {

@@ -6,6 +6,7 @@
 // Each line of an .entries file is a key and its value in hexadecimal; an empty value is "-".
 // FOLDER/collections has format version 3, and a .heads file of the same form beside it.
 // FOLDER/history has format version 4, and a .tokens file: a token and a value's length a line.
+// FOLDER/raised has a format record of the newest version.
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
@@ -13,6 +14,7 @@
 #include <string>
 
 #include "ashlar/database.h"
+#include "base/format_version.h"
 #include "support/hexadecimal.h"
 #include "support/recipe.h"
 #include "support/sample_database.h"
@@ -146,6 +148,22 @@ void make_history(const std::string& folder) {
   std::filesystem::remove_all(living);
 }
 
+void make_raised(const std::string& folder) {
+  const std::string living = folder + ".living";
+  {
+    auto database = Database::open(living, {.memory_budget = Options::kMinimumMemoryBudget});
+    require(status_of(database));
+    Database& db = **database;
+    for (int i = 0; i < 120; ++i) require(db.set(std::to_string(i), "before"));
+    require(db.flush());
+    require(put_stored(db, kFormatKey, encode_format_record(kNewestFormat)));
+    require(db.set("7", "after"));
+    copy_as_killed(db, folder);
+    write_entries(db, folder + ".entries");
+  }
+  std::filesystem::remove_all(living);
+}
+
 }  // namespace
 }  // namespace ashlar
 
@@ -163,5 +181,6 @@ int main(int argument_count, char** arguments) {
   ashlar::make(folder + "/zstd", Compression::kZstd);
   ashlar::make_collections(folder + "/collections");
   ashlar::make_history(folder + "/history");
+  ashlar::make_raised(folder + "/raised");
   return 0;
 }
