@@ -48,6 +48,17 @@ void check_entry(std::string_view bytes) {
   ASHLAR_CHECK(cluster::Envelope::read(&again).encode() == envelope && again.ok());
 }
 
+void check_versions(std::string_view bytes) {
+  const auto versions = replication::Versions::parse(bytes, kNewestFormat);
+  if (!versions.ok()) return;
+  cluster::Hello hello;
+  hello.set_versions(*versions);
+  ASHLAR_CHECK(cluster::Hello::decode(hello.encode()).value().versions().value() == *versions);
+  const auto own = replication::Versions::own();
+  ASHLAR_CHECK(check_compatible(own, *versions, true).ok() ==
+               check_compatible(*versions, own, true).ok());
+}
+
 void check(std::string_view bytes) {
   check_round_trip<cluster::Hello>(bytes);
   check_round_trip<cluster::NodeReport>(bytes);
@@ -56,6 +67,7 @@ void check(std::string_view bytes) {
   check_round_trip<cluster::IndexRecord>(bytes);
   check_topology(bytes);
   check_entry(bytes);
+  check_versions(bytes);
 }
 
 }  // namespace

@@ -1,7 +1,18 @@
 # The server: in this process on a simulated disk, and as a process of its own (tests/server/).
 if(NOT ASHLAR_SERVER)
-  list(APPEND tests_left_out server_crash_test.cc)
+  list(APPEND tests_left_out format_version_test.cc server_crash_test.cc)
   return()
+endif()
+
+ashlar_test(format_version)
+target_link_libraries(format_version_test PRIVATE ashlar_server)
+if(ASHLAR_HAS_BRIDGE)
+  # A node looks for libashlar_raft.so beside its program.
+  set_target_properties(format_version_test PROPERTIES
+    RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tools)
+  target_compile_definitions(format_version_test PRIVATE ASHLAR_TESTS_CLUSTER)
+  target_link_libraries(format_version_test PRIVATE ashlar_cluster)
+  add_dependencies(format_version_test ashlar_raft_bridge)
 endif()
 
 ashlar_test(server_crash)
@@ -28,7 +39,7 @@ endif()
 foreach(file IN LISTS server_tests)
   string(REGEX REPLACE ".*/test_(.*)\\.py$" "server-\\1" name ${file})
   set(pytest ${ASHLAR_SYSTEM_PYTHON} -m pytest -q -p no:cacheprovider --tb=short ${file})
-  if(NOT name STREQUAL "server-applications")
+  if(NOT name MATCHES "server-(applications|rolling_upgrade)")
     add_test(NAME ${name} COMMAND ${pytest} -m "not long")
     set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${server_environment}"
       ASHLAR_PROGRAM ashlar_server_program)

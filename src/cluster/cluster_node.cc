@@ -48,6 +48,7 @@ class ClusterNode final : public redis::Clustering {
   void connect_controls();
   void form();
   Status run_as(Identity identity);
+  void complete_hello(Hello* hello) const;
   void note_removal();
 
   Env* env_ = nullptr;
@@ -121,8 +122,9 @@ void ClusterNode::attach(const redis::ServerParts& parts) {
       std::make_unique<NodeContext>(parts, server, *env_, identity_, *directory_, *log_store_,
                                     MemoryShares(server.settings.memory.value_or(0)));
   steward_ = std::make_unique<Steward>(*context_);
-  dialer_ = std::make_unique<Dialer>(server.settings.cluster.secret, server.tls.get(), &identity_,
-                                     directory_.get(), [this] { note_removal(); });
+  dialer_ = std::make_unique<Dialer>(
+      server.settings.cluster.secret, server.tls.get(), &identity_, directory_.get(),
+      Dialer::Hooks{[this](Hello* hello) { complete_hello(hello); }, [this] { note_removal(); }});
   client_ = std::make_unique<ShardClient>(dialer_.get(), directory_.get());
   view_ = std::make_unique<ClusterView>(*context_, *client_);
   router_ = std::make_unique<SlotRouter>(view_.get());
@@ -144,6 +146,8 @@ void ClusterNode::connect_controls() {
   controls.apply_tunables = [this] { context_->server.tunables.sync_replicas = 0; };
   controls.apply_tunables();
   controls.await_replicas = [](uint64_t /*sequence*/) { return true; };
+  controls.check_collated_index = [this] { return check_collated_index(upgrade_members(*view_)); };
+  controls.format_version = [this] { return directory_->format_version(); };
   controls.describe_replication = [] {
     return redis::InfoFields{{"role", "master"}, {"connected_slaves", "0"}};
   };
@@ -167,7 +171,8 @@ Status ClusterNode::start() {
     if (identity_.instance == 0) identity_.instance = env_->random() | 1;
     ASHLAR_TRY(identity_.store(*env_, settings.dir));
   }
-  formation_ = std::make_unique<Formation>(&settings, dialer_.get(), identity_, std::move(seeds));
+  formation_ =
+      std::make_unique<Formation>(context_.get(), dialer_.get(), identity_, std::move(seeds));
   service_ = std::make_unique<PeerService>(view_.get(), formation_.get());
   listener_ = std::make_unique<PeerListener>(settings.cluster.secret, context_->server.tls.get(),
                                              context_->server.log,
@@ -205,7 +210,7 @@ Status ClusterNode::run_as(Identity identity) {
     identity_.is_set_up = true;
     ASHLAR_TRY(identity_.store(*env_, server.settings.dir));
   }
-  directory_->learn_address(identity_.node, identity_.address);
+  directory_->learn_node(identity_.node, identity_.address, replication::Versions::own());
   transport_ =
       std::make_unique<Transport>(dialer_.get(), directory_.get(), identity_.node, server.log);
   host_ = std::make_unique<Host>(
@@ -225,6 +230,11 @@ Status ClusterNode::run_as(Identity identity) {
               {"name", view_->name_of(identity_.node)},
               {"address", identity_.address.to_string()}});
   return {};
+}
+
+void ClusterNode::complete_hello(Hello* hello) const {
+  hello->set_versions(replication::Versions::own(context_->required_format()));
+  if (const auto meta = view_->find(kMetaGroup)) hello->meta_index = meta->state().applied_index;
 }
 
 void ClusterNode::note_removal() {
@@ -298,6 +308,7 @@ void add_cluster_commands(redis::CommandTable* table) {
   add_wide_key_commands(table);
   add_wide_maintenance(table);
   add_part_commands(table);
+  add_upgrade_commands(table);
   for (const redis::Command& command : table->all()) {
     ASHLAR_CHECK(!command.has(redis::kFansOut | redis::kBroadcasts) ||
                  command.coordinator != nullptr);

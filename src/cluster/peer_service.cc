@@ -2,12 +2,28 @@
 
 #include <utility>
 
+#include "cluster/front/index_records.h"
 #include "replication/protocol.h"
 
 namespace ashlar::cluster {
+namespace {
+
+// False also if the replica is behind `known_index`. A node that has missed the drop of an index
+// must accept the connections over which it learns of the drop.
+Result<bool> records_collated_index(const Replica* meta, uint64_t known_index) {
+  if (meta == nullptr || meta->state().applied_index < known_index) return false;
+  const redis::Shard::Lease lease = meta->shard->try_lease();
+  if (!lease) return false;
+  return has_collated_index(meta->shard->database());
+}
+
+}  // namespace
 
 Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& from) {
   using replication::Type;
+  if (hello.purpose == Purpose::kGreet || hello.purpose == Purpose::kJoin) {
+    ASHLAR_TRY(check_versions(hello, hello.meta_index));
+  }
   if (hello.purpose == Purpose::kGreet)
     return peer.out.send(Type::kAnswer, {formation_.greeting()});
   if (view_.self() == 0) return Status::busy("that node is not part of a cluster yet");
@@ -18,8 +34,7 @@ Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& f
                       admit_node(view_.client, context.identity.cluster, hello, host));
     return peer.out.send(Type::kAnswer, {answer});
   }
-  ASHLAR_TRY(check_member(hello));
-  context.directory.learn_address(hello.from, hello.address);
+  ASHLAR_TRY(admit_member(hello));
   if (hello.purpose == Purpose::kSnapshot) return take_snapshot(peer, hello);
   ASHLAR_TRY(peer.out.send(Type::kAnswer));
   if (hello.purpose == Purpose::kClient) {
@@ -37,6 +52,26 @@ Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& f
   const Locked lock(mutex_);
   if (newest_[hello.from] == &peer) context.directory.note_silence(hello.from);
   return ended;
+}
+
+Status PeerService::admit_member(const Hello& hello) const {
+  ASHLAR_TRY_ASSIGN(const replication::Versions versions, hello.versions());
+  ASHLAR_TRY(check_member(hello));
+  view_.context.directory.learn_node(hello.from, hello.address, versions);
+  ASHLAR_TRY(check_versions(hello, hello.meta_index));
+  // A node that has joined gets the version before any data.
+  return view_.context.require_format(versions.format);
+}
+
+Status PeerService::check_versions(const Hello& hello, uint64_t meta_index) const {
+  ASHLAR_TRY_ASSIGN(const replication::Versions other, hello.versions());
+  const auto own = replication::Versions::own(view_.context.required_format());
+  bool is_collated = false;
+  if (own.icu != other.icu) {
+    // A damaged replica needs the connection in order to be rebuilt.
+    is_collated = records_collated_index(view_.find(kMetaGroup).get(), meta_index).value_or(false);
+  }
+  return check_compatible(own, other, is_collated);
 }
 
 Status PeerService::check_member(const Hello& hello) const {
@@ -68,6 +103,8 @@ Status PeerService::read_messages(Peer& peer, const Hello& hello) {
     } else if (packet.type == Type::kReport) {
       ASHLAR_TRY(check_member(hello));
       ASHLAR_TRY_ASSIGN(NodeReport report, NodeReport::decode(packet.payload));
+      const ReplicaReport* const meta = report.find(kMetaGroup);
+      ASHLAR_TRY(check_versions(hello, meta == nullptr ? 0 : meta->applied_index));
       context.directory.take_report(hello.from, std::move(report));
     } else if (packet.type == Type::kPublish) {
       ASHLAR_TRY_ASSIGN(const auto published, replication::Publication::decode(packet.payload));

@@ -16,6 +16,9 @@ class PeerService {
   Status serve(Peer& peer, const Hello& hello, const net::Accepted& from);
 
  private:
+  Status admit_member(const Hello& hello) const;
+  // `meta_index` is the last entry of the meta group that the caller has applied.
+  Status check_versions(const Hello& hello, uint64_t meta_index) const;
   Status check_member(const Hello& hello) const;
   Status read_messages(Peer& peer, const Hello& hello);
   Status take_snapshot(Peer& peer, const Hello& hello) const;

@@ -1,16 +1,8 @@
 #include "replication/protocol.h"
 
-#include <unicode/uvernum.h>
-
 #include "base/coding.h"
-#include "version/version_edit.h"
 
 namespace ashlar::replication {
-
-// The version of ICU decides the sort keys in collated indexes.
-std::string compatibility() {
-  return "protocol=1,format=" + std::to_string(kHistoryFormat) + ",icu=" U_ICU_VERSION;
-}
 
 std::string Heartbeat::encode() const {
   std::string payload;

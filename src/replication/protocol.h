@@ -14,9 +14,6 @@ namespace ashlar::replication {
 
 inline constexpr std::size_t kLargestPayloadBytes = kMaximumCommitBytes + 64;
 
-// What two servers must agree on, such as "protocol=1,format=4,icu=72.1".
-std::string compatibility();
-
 // The primary's state after the commits that it has sent.
 struct Heartbeat {
   std::string encode() const;

@@ -175,7 +175,11 @@ void Server::Parts::add_commands() {
   add_stream_commands(table);
   add_json_commands(table);
   add_query_commands(
-      table, [](const Call& call) -> Database& { return client_of(call).shard->database(); });
+      table, [](const Call& call) -> Database& { return client_of(call).shard->database(); },
+      [this](const Call& call) {
+        // A peer only passes on an index that the cluster has accepted.
+        return client_of(call).route.is_peer ? Status() : state.controls.check_collated_index();
+      });
   add_change_commands(table);
   add_replication_commands(&state, &replication);
   add_script_commands(table, &state.tunables.scripts, [this](int level, std::string_view message) {
@@ -214,6 +218,10 @@ void Server::Parts::connect_replication() {
   };
   state.controls.describe_replication = [this] {
     return describe_replication(state, *replication);
+  };
+  state.controls.format_version = [this] { return state.shard->engine().format_version(); };
+  state.controls.check_collated_index = [this] {
+    return check_collated_index(replication->replicas().upgrade_members());
   };
   state.controls.await_replicas = [this](uint64_t sequence) {
     return replication->replicas().await_durable(sequence);

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 
+#include "base/format_version.h"
 #include "net/tls.h"
 #include "server/access/users.h"
 #include "server/admin/admin_families.h"
@@ -33,6 +34,12 @@ void add_process(const ServerState& server, MetricSet* metrics) {
                  {{"version", ASHLAR_VERSION},
                   {"mode", server.router != nullptr ? "cluster" : "standalone"},
                   {"durability", is_synced ? "disk" : "process"}});
+  if (const redis::Shard::Lease lease = server.shard->try_lease()) {
+    metrics->gauge("format_version", server.controls.format_version(),
+                   "The format version of the database or cluster.");
+  }
+  metrics->gauge("newest_format_version", kNewestFormat,
+                 "The newest format version that this server supports.");
   metrics->gauge("uptime_seconds", seconds_of(redis::steady_ns() - server.started_ns, 1e9),
                  "Time since the server started.");
   rusage usage{};

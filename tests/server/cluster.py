@@ -46,7 +46,7 @@ def text_of(reply):
 class Cluster:
     """`flags` go to every node. Call start() once the founders' folders are as wanted."""
 
-    def __init__(self, folder, *flags, nodes=3, shards=None):
+    def __init__(self, folder, *flags, nodes=3, shards=None, cluster_ports=()):
         if not pathlib.Path(os.environ["ASHLAR_SERVER"]).with_name("libashlar_raft.so").exists():
             pytest.skip("the server was built without Go: scripts/dependencies cluster")
         self.folder = folder
@@ -55,6 +55,8 @@ class Cluster:
         self.secret.write_text("a secret for tests\n")
         self.flags = flags
         self.nodes = [Node(folder / f"node{number}") for number in range(1, nodes + 1)]
+        for node, port in zip(self.nodes, cluster_ports):
+            node.cluster_port = port
         founders = ",".join(node.cluster_address for node in self.nodes)
         for node in self.nodes:
             self._configure(node, "--cluster-init", founders,

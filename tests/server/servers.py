@@ -82,6 +82,7 @@ class Ashlar(Process):
 
     def __init__(self, folder, *flags):
         super().__init__(folder)
+        self.program = os.environ["ASHLAR_SERVER"]
         self.dir = folder / "db"
         self.flags = [str(flag) for flag in flags]
 
@@ -90,7 +91,7 @@ class Ashlar(Process):
                     "--memory": "128M", "--admin-port": 0}
         kept = [str(part) for pair in defaults.items() if pair[0] not in self.flags
                 for part in pair]
-        return [os.environ["ASHLAR_SERVER"], *kept, *self.flags]
+        return [self.program, *kept, *self.flags]
 
 
 class Redis(Process):

@@ -114,6 +114,7 @@ def test_a_position_that_was_damaged_in_the_handshake_is_noticed(
 @pytest.mark.parametrize("name", [b"protocol=", b"format=", b"icu="])
 def test_different_versions_are_named(server, client, proxy, start_replica, name):
     client("SET", "k", "v")
+    assert client("ASH.INDEX", "CREATE", "names", "FIELD", "name", "COLLATION", "en") == "OK"
     proxy.edit = lambda words: [word.replace(name, name + b"99") for word in words]
     replica = start_replica(proxy, waits=False)
     error = wait_for_error(replica, "not compatible")["master_link_error"]

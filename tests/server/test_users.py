@@ -146,7 +146,7 @@ FILTERED = {"keys", "scan", "randomkey", "dbsize", "ash.index|list"}
 WITHOUT_DATA = {"function|flush"}
 # Ashlar's own commands that neither reveal nor change a key.
 HARMLESS = {"ash.begin", "ash.commit", "ash.savepoint", "ash.rollback", "ash.compact", "ash.flush",
-            "ash.stats", "ash.shard"}
+            "ash.stats", "ash.shard", "ash.upgrade|status"}
 
 
 def walk_command_table(client):

@@ -40,6 +40,7 @@ struct Formation::Greeting {
     ByteReader in(bytes);
     Greeting greeting{in.varint(), std::string(in.prefixed()), Founder::read(&in), {}};
     ASHLAR_TRY_ASSIGN(greeting.founding, Founding::decode(in.prefixed()));
+    if (in.left() > 0) greeting.format = in.varint();
     return greeting;
   }
 
@@ -47,11 +48,14 @@ struct Formation::Greeting {
   std::string terms;
   Founder node;  // without its address
   Founding founding;
+  // The format version of its cluster; without one, the newest that the node supports.
+  uint64_t format = kBaselineFormat;
 };
 
-Formation::Formation(const redis::Settings* settings, Dialer* dialer, Identity identity,
+Formation::Formation(const NodeContext* context, Dialer* dialer, Identity identity,
                      std::vector<Seed> seeds)
-    : settings_(*settings),
+    : context_(*context),
+      settings_(context->server.settings),
       dialer_(*dialer),
       seeds_(std::move(seeds)),
       identity_(std::move(identity)) {}
@@ -73,6 +77,7 @@ std::string Formation::greeting() const {
   append_prefixed(&bytes, describe_terms(settings_.cluster));
   Founder{{}, own.instance, seeds_}.append_to(&bytes);
   append_prefixed(&bytes, own.founding.encode());
+  append_varint(&bytes, own.cluster != 0 ? context_.required_format() : kNewestFormat);
   return bytes;
 }
 
@@ -90,6 +95,7 @@ Result<Identity> Formation::found() {
   std::ranges::sort(addresses);
   Identity identity = this->identity();
   std::optional<std::pair<net::Address, Greeting>> formed;
+  uint64_t format = kNewestFormat;
   Status waiting;
   for (const net::Address& address : addresses) {
     const Result<Dialer::Connection> connection = dialer_.dial(address, {});
@@ -110,6 +116,7 @@ Result<Identity> Formation::found() {
     }
     if (greeting->cluster != 0 && (!formed || formed->second.founding.founders.empty()))
       formed.emplace(address, *greeting);
+    format = std::min(format, greeting->format);
     greeting->node.address = address;
     identity.founding.founders.push_back(std::move(greeting->node));
   }
@@ -124,6 +131,7 @@ Result<Identity> Formation::found() {
   const int usual = std::ranges::any_of(identity.founding.founders, has_seeds) ? 1 : kUsualShards;
   identity.founding.shards = settings_.cluster.shards == 0 ? usual : settings_.cluster.shards;
   ASHLAR_TRY(check_seeds(identity.founding));
+  ASHLAR_TRY(context_.require_format(format));
   identity.cluster = identity.founding.cluster_id();
   return identity;
 }
@@ -134,6 +142,7 @@ Result<Identity> Formation::adopt(const Greeting& formed, const net::Address& th
   const std::vector<Founder>& founders = formed.founding.founders;
   const auto founder = std::ranges::find(founders, identity.instance, &Founder::instance);
   if (founder != founders.end()) {
+    ASHLAR_TRY(context_.require_format(formed.format));
     return Identity{
         identity.instance, formed.cluster, static_cast<NodeId>(founder - founders.begin() + 1),
         founder->address,  false,          formed.founding};

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "cluster/group/node_context.h"
 #include "cluster/link/shard_client.h"
 #include "server/state/settings.h"
 
@@ -13,13 +14,13 @@ namespace ashlar::cluster {
 // Each founder greets all addresses of --cluster-init, its own among them. Once all have answered,
 // each computes the same Founding from their instances. A node that finds the cluster founded by
 // another instance at its address has lost its folder: it joins as a new node in that one's place.
+// A new cluster gets the newest format version that all founders support.
 //
 // Threads: any; attempt() from one.
 class Formation {
  public:
   // `identity` has at least the instance.
-  Formation(const redis::Settings* settings, Dialer* dialer, Identity identity,
-            std::vector<Seed> seeds);
+  Formation(const NodeContext* context, Dialer* dialer, Identity identity, std::vector<Seed> seeds);
 
   // kBusy or kIoError while it has to wait for others; kInvalidArgument if it can never succeed
   // with these settings.
@@ -40,6 +41,7 @@ class Formation {
   net::Address own_address() const;
   Identity identity() const;
 
+  const NodeContext& context_;
   const redis::Settings& settings_;
   Dialer& dialer_;
   const std::vector<Seed> seeds_;

@@ -24,6 +24,11 @@ struct Placement {
   std::vector<NodeId> nodes;  // the first one leads
 };
 
+// The other founders must be able to read a seed.
+Status require_format_of(const NodeContext& context, const Database& seed) {
+  return context.require_format(DatabaseInternals::engine(seed).format_version());
+}
+
 Status check_standalone(const NodeContext& context, const std::string& folder) {
   Options options = context.options_for({});
   options.create_if_missing = false;
@@ -45,7 +50,7 @@ Status check_standalone(const NodeContext& context, const std::string& folder) {
                                       std::to_string(number) + " has keys");
     }
   }
-  return {};
+  return require_format_of(context, *database);
 }
 
 // Moves a standalone database into the first shard's folder. CURRENT goes last, so wherever it is,
@@ -114,7 +119,7 @@ Status set_up_meta(const NodeContext& context, GroupId last_group) {
   ASHLAR_TRY(context.env.remove_tree(folder));
   ASHLAR_TRY_ASSIGN(auto database, Database::open(folder, context.options_for({})));
   ASHLAR_TRY(database->set(kNodeTableKey, table.encode()));
-  ASHLAR_TRY(first_state({}, std::move(members)).store(*database));
+  ASHLAR_TRY(first_state({}, std::move(members)).store(*database, context.required_format()));
   return Database::close(std::move(database));
 }
 
@@ -127,7 +132,7 @@ Status set_up_shard(const NodeContext& context, GroupId group, const Placement& 
   ASHLAR_TRY_ASSIGN(const ShardState old, ShardState::load(*database));
   ShardState state = first_state(shard.slots, {{shard.nodes.begin(), shard.nodes.end()}, {}});
   state.shape.has_foreign_keys = old.shape.has_foreign_keys;
-  ASHLAR_TRY(state.store(*database));
+  ASHLAR_TRY(state.store(*database, context.required_format()));
   return Database::close(std::move(database));
 }
 
@@ -148,6 +153,7 @@ Result<std::vector<Seed>> find_seeds(const NodeContext& context) {
       ASHLAR_TRY_ASSIGN(const ShardState state, ShardState::load(*database));
       if (state.shape.slots.empty())
         return Status::invalid_argument(context.folder_of(*group) + " is not a shard's backup");
+      ASHLAR_TRY(require_format_of(context, *database));
       seeds.push_back({*group, state.shape.slots});
     }
   }

@@ -3,6 +3,7 @@
 
 #include "cluster/front/cluster_view.h"
 #include "cluster/front/slot_router.h"
+#include "server/replica/upgrade.h"
 
 namespace ashlar::cluster {
 
@@ -14,6 +15,10 @@ void add_script_broadcast(redis::CommandTable* table);
 void add_operator_commands(redis::CommandTable* table);
 // ASH.META and ASH.RAFT, which nodes send each other.
 void add_peer_commands(redis::CommandTable* table);
+// ASH.UPGRADE, and what it asks of each node and group.
+void add_upgrade_commands(redis::CommandTable* table);
+// The nodes that are not removed, with their versions.
+redis::UpgradeMembers upgrade_members(const ClusterView& view);
 
 // The commands that span shards.
 // ASH.RANGE, ASH.FIND and the other queries.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/key_prefix.h"
 #include "cluster/front/fan_out.h"
 #include "index/index_definition.h"
 #include "server/run/client.h"
@@ -103,6 +104,17 @@ Result<bool> IndexRecords::replace(uint64_t expected_stamp, const IndexRecord& r
                    {"ASH.META", "INDEX", std::to_string(expected_stamp), record.encode()},
                    options_));
   return replaced.number != 0;
+}
+
+Result<bool> has_collated_index(const Database& meta) {
+  const auto entries = meta.range(kIndexRecordPrefix, end_of_prefix(kIndexRecordPrefix));
+  for (const Entry& entry : entries) {
+    ASHLAR_TRY_ASSIGN(const IndexRecord record, IndexRecord::decode(entry.value));
+    if (record.action != IndexRecord::Action::kDrop && !record.options.collation.empty())
+      return true;
+  }
+  ASHLAR_TRY(entries.status());
+  return false;
 }
 
 Status replace_index_record(redis::Call& call) {

@@ -54,6 +54,9 @@ class IndexRecords {
   const CallOptions options_;
 };
 
+// Whether this node's replica of the meta group records an index with a collation.
+Result<bool> has_collated_index(const Database& meta);
+
 // The handler of `ASH.META INDEX expected-stamp record`, which replace() sends.
 Status replace_index_record(redis::Call& call);
 

@@ -1,7 +1,10 @@
 #include "cluster/front/merged_rows.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
+
+#include "query/resume_token.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -47,7 +50,22 @@ void MergedRows::clear() {
 Status MergedRows::restart(std::string plan) {
   clear();
   plan_ = std::move(plan);
-  return fetch(request_.slots, request_.after);
+  ASHLAR_TRY(fetch(request_.slots, request_.after));
+  return request_.is_collated ? check_collations() : Status();
+}
+
+// A token's fingerprint covers the version of the collation. For later batches the shard checks it.
+Status MergedRows::check_collations() const {
+  std::set<uint64_t> fingerprints;
+  for (const Batch& batch : batches_) {
+    if (batch.size() == 0) continue;
+    ASHLAR_TRY_ASSIGN(const ResumePoint point, ResumePoint::parse(batch.row(0).token));
+    fingerprints.insert(point.fingerprint);
+  }
+  if (fingerprints.size() <= 1) return {};
+  return redis::command_error(
+      "ERR the shards' leaders have different ICU versions, so their rows cannot be sorted by one "
+      "collation; see ASH.UPGRADE STATUS");
 }
 
 bool MergedRows::have_one_order() const {

@@ -38,6 +38,7 @@ class MergedRows {
     // Each batch makes the shard run the whole query, so it should have all rows that may be
     // needed.
     bool is_costly = false;
+    bool is_collated = false;  // the positions hold sort keys of ICU
   };
 
   MergedRows(const ClusterView* view, const redis::Call* call, Request request);
@@ -67,6 +68,7 @@ class MergedRows {
 
   Status fetch(SlotRange slots, const std::string& after);
   Status restart(std::string plan);
+  Status check_collations() const;
   bool have_one_order() const;
   Status refill();
   void clear();

@@ -30,7 +30,8 @@ Result<KeysBySlot> choose_keys(const ClusterView& view, const Call& call,
                    slots_of_prefix(query.prefix),
                    {},
                    count,
-                   !options.sort.empty()});
+                   !options.sort.empty(),
+                   !options.collation.empty()});
   ASHLAR_TRY(rows.start());
   KeysBySlot keys;
   for (uint64_t number = 0; number < count; ++number, rows.pop()) {

@@ -162,6 +162,7 @@ class IndexChange {
 template <Action kAction>
 Status change(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(steps::Clauses clauses, steps::index_clauses(call));
+  if (!clauses.index.collation.empty()) ASHLAR_TRY(check_collated_index(upgrade_members(view)));
   ASHLAR_TRY(IndexChange(view, call, kAction, std::move(clauses.index)).run());
   call.reply.ok();
   return {};

@@ -22,9 +22,10 @@ Status reply_entries(const ClusterView& view, const Call& call, const steps::Cla
   const QueryOptions& options = clauses.query;
   steps::Page page(call, clauses);
   uint64_t skip = options.after.empty() ? options.skip : 0;
-  MergedRows rows(&view, &call,
-                  {with_arguments({}, call.args), slots, options.after,
-                   rows_to_read(skip, page.most_rows()), !options.sort.empty()});
+  MergedRows rows(
+      &view, &call,
+      {with_arguments({}, call.args), slots, options.after, rows_to_read(skip, page.most_rows()),
+       !options.sort.empty(), !options.collation.empty()});
   ASHLAR_TRY(rows.start());
   for (;; rows.pop()) {
     ASHLAR_TRY_ASSIGN(const auto row, rows.peek());

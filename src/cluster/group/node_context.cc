@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "db/engine.h"
+
 namespace ashlar::cluster {
 
 MemoryShares::MemoryShares(std::size_t node_bytes) {
@@ -34,6 +36,14 @@ Options NodeContext::options_for(const SlotRange& slots) const {
 void NodeContext::log(LogLevel level, std::string_view event, GroupId group,
                       redis::LogField field) const {
   server.log(level, event, {{"group", folder_name_of(group)}, std::move(field)});
+}
+
+uint64_t NodeContext::required_format() const {
+  return server.shard->engine().format_version();
+}
+
+Status NodeContext::require_format(uint64_t version) const {
+  return server.shard->engine().require_format(version);
 }
 
 }  // namespace ashlar::cluster

@@ -26,6 +26,11 @@ struct NodeContext {
   // For the database of a replica with these slots.
   Options options_for(const SlotRange& slots) const;
   void log(LogLevel level, std::string_view event, GroupId group, redis::LogField field) const;
+  // The format version that a release must support to start on this node's folder, or to connect
+  // to this node. It is stored in the manifest of the Raft log's database.
+  uint64_t required_format() const;
+  // Raises required_format() durably, unless it is at least `version`.
+  Status require_format(uint64_t version) const;
 
   redis::ServerParts parts;
   redis::ServerState& server;

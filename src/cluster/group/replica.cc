@@ -1,5 +1,6 @@
 #include "cluster/group/replica.h"
 
+#include <algorithm>
 #include <future>
 #include <utility>
 
@@ -33,6 +34,19 @@ class ProbeGate final : public CommitGate {
  private:
   CommitGate& gate_;
 };
+
+// Whether the commit changes entries of an index that another ICU version has built. A new leader
+// serves a moment before it begins the rebuild. If it were deposed then, its successor might keep
+// the index with both kinds of sort keys.
+bool changes_outdated_index(const IndexSet& indexes, const Commit& commit) {
+  return std::ranges::any_of(indexes.indexes(), [&](const ListedIndex& listed) {
+    const auto is_entry = [&](const Commit::Item& item) {
+      return item.operation.kind != EntryKind::kDeleteRange &&
+             item.operation.key.starts_with(listed.index->entries_begin());
+    };
+    return listed.is_outdated() && std::ranges::any_of(commit.items(), is_entry);
+  });
+}
 
 }  // namespace
 
@@ -194,6 +208,10 @@ Status Replica::validate(CommitGate* gate, Commit* commit) const {
   if (!probe.has_passed) return probed;
   if (commit->rules() != engine.write_rules()) {
     return Status::conflict("an index was created or dropped meanwhile; run the transaction again");
+  }
+  if (changes_outdated_index(*DatabaseInternals::indexes(shard->database()).shared_set(),
+                             *commit)) {
+    return redis::try_again("an index is about to be rebuilt");
   }
   std::size_t memory_bytes = 0;
   for (const Commit::Item& item : commit->items()) {

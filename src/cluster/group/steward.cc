@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "txn/transaction_state.h"
+#include "types/format_record.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -102,7 +104,7 @@ void Steward::create(GroupId group, ReplicaId id, const Topology& topology) {
 }
 
 bool Steward::attend(Replica& replica, const Topology& topology) {
-  if (replica.group == kMetaGroup) read_node_table(replica);
+  if (replica.group == kMetaGroup) read_meta(replica);
   set_clock(replica, topology);
   Chores& chores = chores_[replica.group];
   const uint64_t term = replica.leadership.serving_term();
@@ -154,13 +156,17 @@ void Steward::set_clock(Replica& replica, const Topology& topology) const {
   if (now_ms) clock.report(*now_ms);
 }
 
-void Steward::read_node_table(const Replica& meta) {
+void Steward::read_meta(const Replica& meta) {
   const uint64_t index = meta.state().applied_index;
   if (index <= table_index_) return;
   const Result<std::string> bytes = meta.shard->database().get(kNodeTableKey);
   const Result<NodeTable> table = bytes.ok() ? NodeTable::decode(*bytes) : bytes.status();
   if (!table.ok()) return note(table.status(), "nodes not read", kMetaGroup);
+  TransactionState transaction(meta.shard->engine(), {.read_only = true}, nullptr);
+  const Result<uint64_t> format = redis::read_format_version(transaction);
+  if (!format.ok()) return note(format.status(), "format version not read", kMetaGroup);
   table_index_ = index;
+  context_.directory.learn_format_version(*format);
   context_.directory.set_table(*table);
 }
 

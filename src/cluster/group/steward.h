@@ -15,8 +15,7 @@ namespace ashlar::cluster {
 
 // Its thread creates the replicas that others send to, removes those that their groups have
 // dropped, starts and stops index builds with leadership, purges after splits, verifies suspect
-// replicas, and passes the meta
-// group's table of nodes to the directory.
+// replicas, and passes the meta group's table of nodes and format version to the directory.
 //
 // Threads: any.
 class Steward {
@@ -44,7 +43,7 @@ class Steward {
   bool attend(Replica& replica, const Topology& topology);
   void check_suspect(const std::shared_ptr<Replica>& replica);
   void set_clock(Replica& replica, const Topology& topology) const;
-  void read_node_table(const Replica& meta);
+  void read_meta(const Replica& meta);
   void note(const Status& status, std::string_view event, GroupId group);
 
   const NodeContext& context_;

@@ -7,12 +7,12 @@
 namespace ashlar::cluster {
 
 Dialer::Dialer(std::string secret, const net::TlsContext* tls, const Identity* identity,
-               const Directory* directory, std::function<void()> on_removed)
+               const Directory* directory, Hooks hooks)
     : secret_(std::move(secret)),
       tls_(tls),
       identity_(*identity),
       directory_(*directory),
-      on_removed_(std::move(on_removed)) {}
+      hooks_(std::move(hooks)) {}
 
 Result<Dialer::Connection> Dialer::dial(const net::Address& address, Hello hello) {
   constexpr std::chrono::milliseconds kConnectTimeout{1000};
@@ -26,6 +26,7 @@ Result<Dialer::Connection> Dialer::dial(const net::Address& address, Hello hello
     std::erase_if(streams_, [](const auto& each) { return each.expired(); });
     streams_.push_back(connection.peer->stream);
   }
+  hooks_.complete_hello(&hello);
   ASHLAR_TRY_ASSIGN(connection.answer, connection.peer->call(std::move(hello), secret_));
   return connection;
 }
@@ -39,7 +40,7 @@ Result<Dialer::Connection> Dialer::dial(NodeId node, Purpose purpose, std::strin
   Result<Connection> connection = dial(
       view->entry.address,
       {purpose, identity_.cluster, identity_.node, node, identity_.address, std::move(argument)});
-  if (connection.status().is(StatusCode::kAborted)) on_removed_();
+  if (connection.status().is(StatusCode::kAborted)) hooks_.on_removed();
   return connection;
 }
 

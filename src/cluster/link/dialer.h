@@ -21,11 +21,16 @@ class Dialer {
     std::unique_ptr<Peer> peer;
     std::string answer;
   };
+  struct Hooks {
+    // Adds this node's versions and meta index.
+    std::function<void(Hello*)> complete_hello;
+    // Is called when a node says that this one was removed.
+    std::function<void()> on_removed;
+  };
 
-  // `identity` is used only for nodes, and must not change after the first. `on_removed` is called
-  // when a node says that this one was removed. `tls` may be null.
+  // `identity` is used only for nodes, and must not change after the first. `tls` may be null.
   Dialer(std::string secret, const net::TlsContext* tls, const Identity* identity,
-         const Directory* directory, std::function<void()> on_removed);
+         const Directory* directory, Hooks hooks);
 
   Result<Connection> dial(const net::Address& address, Hello hello);
   // kNotFound for a node that is unknown or removed.
@@ -40,7 +45,7 @@ class Dialer {
   const net::TlsContext* const tls_;
   const Identity& identity_;
   const Directory& directory_;
-  const std::function<void()> on_removed_;
+  const Hooks hooks_;
   std::atomic<bool> is_stopped_{false};
   Mutex mutex_;
   std::vector<std::weak_ptr<net::Stream>> streams_ ASHLAR_GUARDED_BY(mutex_);

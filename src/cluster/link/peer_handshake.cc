@@ -18,10 +18,7 @@ using replication::Type;
 constexpr std::size_t kNonceBytes = 16;
 // Before the secret is proved.
 constexpr std::size_t kLargestHelloBytes = 4096;
-
-std::string cluster_compatibility() {
-  return "cluster=1," + replication::compatibility();
-}
+constexpr std::string_view kClusterProtocol = "cluster=1,";
 
 Result<std::string> new_nonce() {
   unsigned char bytes[kNonceBytes];
@@ -59,6 +56,8 @@ std::string Hello::encode() const {
   }
   append_address(&bytes, address);
   append_prefixed(&bytes, argument);
+  append_varint(&bytes, newest_format);
+  append_varint(&bytes, meta_index);
   return bytes;
 }
 
@@ -73,6 +72,10 @@ Result<Hello> Hello::decode(std::string_view bytes) {
   const uint64_t to = in.varint();
   hello.address = read_address(&in);
   hello.argument = in.prefixed();
+  if (in.left() > 0) {
+    hello.newest_format = in.varint();
+    hello.meta_index = in.varint();
+  }
   if (!in.ok() || purpose > static_cast<uint64_t>(Purpose::kClient) ||
       (from | to) > raft::kLargestNodeId) {
     return replication::malformed("greeting");
@@ -83,6 +86,19 @@ Result<Hello> Hello::decode(std::string_view bytes) {
   return hello;
 }
 
+void Hello::set_versions(const replication::Versions& versions) {
+  compatibility = std::string(kClusterProtocol) + versions.to_text();
+  newest_format = versions.newest_format;
+}
+
+Result<replication::Versions> Hello::versions() const {
+  if (!compatibility.starts_with(kClusterProtocol)) {
+    return Status::invalid_argument("the nodes are not compatible: their protocols differ: " +
+                                    printable(compatibility));
+  }
+  return replication::Versions::parse(compatibility.substr(kClusterProtocol.size()), newest_format);
+}
+
 Peer::Peer(std::unique_ptr<net::Stream> connected)
     : stream(std::move(connected)),
       in([this](std::span<char> buffer) { return stream->read(buffer, timeout); },
@@ -90,7 +106,6 @@ Peer::Peer(std::unique_ptr<net::Stream> connected)
       out([this](std::string_view bytes) { return stream->write(bytes, timeout); }) {}
 
 Result<std::string> Peer::call(Hello hello, std::string_view secret) {
-  hello.compatibility = cluster_compatibility();
   ASHLAR_TRY_ASSIGN(hello.nonce, new_nonce());
   std::string transcript = hello.encode();
   ASHLAR_TRY(out.send(Type::kHello, {transcript}));
@@ -116,10 +131,6 @@ Result<Hello> Peer::greet(std::string_view secret) {
   ASHLAR_TRY_ASSIGN(const std::string_view proof, in.expect(Type::kProof));
   ASHLAR_TRY(check_proof(proof, proof_of(secret, "caller" + transcript)));
   ASHLAR_TRY(out.send(Type::kProof, {proof_of(secret, "callee" + transcript)}));
-  if (hello.compatibility != cluster_compatibility()) {
-    return Status::invalid_argument("the nodes are not compatible: " + cluster_compatibility() +
-                                    " and " + printable(hello.compatibility));
-  }
   in.set_limit(replication::kLargestPayloadBytes);
   return hello;
 }

@@ -18,6 +18,7 @@
 
 #include "cluster/model/node_table.h"
 #include "replication/channel.h"
+#include "replication/versions.h"
 
 namespace ashlar::cluster {
 
@@ -32,6 +33,9 @@ enum class Purpose : unsigned char {
 struct Hello {
   std::string encode() const;
   static Result<Hello> decode(std::string_view bytes);
+  void set_versions(const replication::Versions& versions);
+  // kInvalidArgument if the caller speaks another protocol.
+  Result<replication::Versions> versions() const;
 
   Purpose purpose = Purpose::kGreet;
   uint64_t cluster = 0;
@@ -39,8 +43,11 @@ struct Hello {
   NodeId to = 0;
   net::Address address{};  // the caller's
   std::string argument{};
-  std::string compatibility{};  // filled in by Peer::call()
-  std::string nonce{};
+  std::string nonce{};  // filled in by Peer::call()
+  std::string compatibility{};
+  // Releases that know only kBaselineFormat neither send nor read these two.
+  uint64_t newest_format = kBaselineFormat;
+  uint64_t meta_index = 0;  // the last entry of the meta group that the caller has applied
 };
 
 // A connection between two nodes.

@@ -74,12 +74,18 @@ void Directory::set_table(const NodeTable& table) {
   });
 }
 
-void Directory::learn_address(NodeId id, const net::Address& address) {
+void Directory::learn_node(NodeId id, const net::Address& address,
+                           const replication::Versions& versions) {
   update([&](auto& nodes, auto& /*heard_ns*/) {
     const auto [node, is_new] = nodes.try_emplace(id);
     if (is_new) node->second.entry.address = address;
-    return is_new;
+    return std::exchange(node->second.versions, versions) != versions;
   });
+}
+
+void Directory::learn_format_version(uint64_t version) {
+  const Locked lock(mutex_);
+  if (version > format_version_) format_version_ = version;
 }
 
 void Directory::take_report(NodeId id, NodeReport report) {

@@ -25,14 +25,18 @@ class Directory {
 
   std::shared_ptr<const Topology> topology() const;
   uint64_t version() const { return version_; }
+  // The cluster's format version: every node and every shard has at least this one.
+  uint64_t format_version() const { return format_version_; }
   // A topology with the newest progress in its reports.
   Topology with_progress() const;
   // A live node's wall clock now, by its last report.
   std::optional<uint64_t> clock_of(NodeId id) const;
 
   void set_table(const NodeTable& table);
-  // For a node that the table may not have yet.
-  void learn_address(NodeId id, const net::Address& address);
+  // Notes a node's handshake. The address counts only until the table has the node.
+  void learn_node(NodeId id, const net::Address& address, const replication::Versions& versions);
+  // Notes the format record of the meta group. The version never goes down.
+  void learn_format_version(uint64_t version);
   void take_report(NodeId id, NodeReport report);
   // Its connection has ended.
   void note_silence(NodeId id);
@@ -47,6 +51,7 @@ class Directory {
 
   const std::function<void()> changed_;
   std::atomic<uint64_t> version_{0};
+  std::atomic<uint64_t> format_version_{kBaselineFormat};  // written under mutex_
   mutable Mutex mutex_;
   std::map<NodeId, NodeView> nodes_ ASHLAR_GUARDED_BY(mutex_);
   std::map<NodeId, uint64_t> heard_ns_ ASHLAR_GUARDED_BY(mutex_);

@@ -41,13 +41,16 @@ Result<ShardState> ShardState::load(const Database& database) {
   return state;
 }
 
-Status ShardState::store(Database& database) const {
+Status ShardState::store(Database& database, uint64_t format_version) const {
+  ASHLAR_TRY(DatabaseInternals::engine(database).require_format(format_version));  // [FMT-2]
+  const std::string format = encode_format_record(format_version);
   const std::string applied = encode_applied();
   std::string encoded_shape;
   shape.append_to(&encoded_shape);
   replication::CommitCopy copy(database);
   copy.commit().set(kAppliedKey, applied, 0, false);
   copy.commit().set(kShapeKey, encoded_shape, 0, false);
+  if (format_version > kBaselineFormat) copy.commit().set(kFormatKey, format, 0, false);
   ASHLAR_TRY(copy.write());
   return database.sync();
 }

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "ashlar/database.h"
+#include "base/format_version.h"
 #include "cluster/model/slots.h"
 #include "raft/members.h"
 
@@ -50,8 +51,9 @@ struct Shape {
 struct ShardState {
   // All zero in a database that has none.
   static Result<ShardState> load(const Database& database);
-  // Durably, in a commit of its own. For a database that no replica has open.
-  Status store(Database& database) const;
+  // Durably, in a commit of its own. For a database that no replica has open. A version above
+  // the baseline is written as the format record, and must not be below the database's.
+  Status store(Database& database, uint64_t format_version = kBaselineFormat) const;
   std::string encode_applied() const;
 
   uint64_t applied_index = 0;

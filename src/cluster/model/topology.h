@@ -4,10 +4,12 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cluster/model/reports.h"
+#include "replication/versions.h"
 
 namespace ashlar::cluster {
 
@@ -26,8 +28,9 @@ struct NodeView {
   NodeEntry entry;
   bool is_listed = false;  // in the NodeTable here; otherwise only its address is known
   bool is_alive = false;
-  uint64_t changed_ns = 0;  // when is_alive last changed
-  NodeReport report;        // its progress may be old
+  uint64_t changed_ns = 0;                          // when is_alive last changed
+  NodeReport report;                                // its progress may be old
+  std::optional<replication::Versions> versions{};  // from its last handshake
 };
 
 struct ShardView {

@@ -5,6 +5,7 @@
 #include "commands/core/effects.h"
 #include "commands/core/session.h"
 #include "txn/transaction_state.h"
+#include "types/format_record.h"
 
 namespace ashlar::redis {
 namespace {
@@ -14,8 +15,22 @@ namespace {
       "the reply would take more than half of client-memory; ask for less at a time");
 }
 
+// [FMT-1]
+Status check_format_version(const Call& call) {
+  const uint64_t needed = call.command.format_version;
+  // A coordinator has no shard whose format record it could read.
+  const NestedGuard* const cluster = call.session.guard;
+  if (cluster != nullptr && cluster->format_version() >= needed) return {};
+  ASHLAR_TRY_ASSIGN(const bool has_version, try_format_version(call.store.transaction(), needed));
+  if (has_version) return {};
+  return command_error("ERR '" + std::string(call.command.name) + "' needs format version " +
+                       std::to_string(needed) +
+                       "; upgrade all servers, then run ASH.UPGRADE RAISE");
+}
+
 Status run_handler(Call& call) {
   try {
+    if (call.command.format_version != 0) ASHLAR_TRY(check_format_version(call));
     return call.is_coordinator ? call.command.coordinator(call) : call.command.handler(call);
   } catch (const std::bad_alloc&) {
     return Status::out_of_memory("the server ran out of memory");

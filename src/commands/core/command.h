@@ -123,6 +123,8 @@ struct CommandSpec {
   // One short sentence, for COMMAND DOCS and HELP.
   std::string_view summary{};
   ClusterPolicy cluster{};
+  // For a command with kWrite: the format version that its records need, or 0 for any.
+  uint64_t format_version = 0;
 };
 
 struct CommandCounters {

@@ -70,6 +70,8 @@ struct Session;
 class NestedGuard {
  public:
   virtual ~NestedGuard() = default;
+  // The format version that every shard of the cluster has.
+  virtual uint64_t format_version() const = 0;
   virtual Status check_nested(Session& session, const Command& command,
                               std::span<const std::string_view> arguments) const = 0;
 };

@@ -21,6 +21,9 @@ void add_json_commands(CommandTable* table);
 // ASH.RANGE, ASH.FIND, ASH.INDEX and their relatives. The database must outlive the table.
 // The database of the call's store.
 using DatabaseOfCall = std::function<Database&(const Call& call)>;
-void add_query_commands(CommandTable* table, const DatabaseOfCall& database);
+// An error prevents the creation of a collated index. May be empty.
+using CollationCheck = std::function<Status(const Call& call)>;
+void add_query_commands(CommandTable* table, const DatabaseOfCall& database,
+                        const CollationCheck& check_collation = {});
 
 }  // namespace ashlar::redis

@@ -11,6 +11,7 @@ namespace ashlar::redis::query_commands {
 std::vector<CommandSpec> range_specs();
 std::vector<CommandSpec> document_specs();
 // ASH.INDEX, ASH.VERIFY and ASH.COMPACT.
-std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database);
+std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database,
+                                           const CollationCheck& check_collation);
 
 }  // namespace ashlar::redis::query_commands

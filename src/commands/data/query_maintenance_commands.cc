@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <future>
 #include <thread>
 #include <utility>
@@ -54,8 +55,9 @@ Status reply_when_built(const Call& call, const Database& database, bool waits) 
   return {};
 }
 
-Status create_index(const Call& call, Database& database) {
+Status create_index(const CollationCheck& check_collation, const Call& call, Database& database) {
   ASHLAR_TRY_ASSIGN(Clauses clauses, index_clauses(call));
+  if (check_collation && !clauses.index.collation.empty()) ASHLAR_TRY(check_collation(call));
   const bool waits = std::exchange(clauses.index.wait, false);
   ASHLAR_TRY(database.create_index(call.args[2], clauses.index));
   return reply_when_built(call, database, waits);
@@ -185,13 +187,17 @@ Status compact_database(Database& database, const KeepGoing& keep_going) {
   return compacted.get();
 }
 
-std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database) {
-  const auto on_database = [database](Status (*handler)(const Call&, Database&)) {
-    return [database, handler](Call& call) { return handler(call, database(call)); };
+std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database,
+                                           const CollationCheck& check_collation) {
+  const auto on_database = [database](auto handler) {
+    return [database, handler = std::move(handler)](Call& call) {
+      return handler(call, database(call));
+    };
   };
   return {
       {"ash.index|create", -2, kMaintenanceFlags | kCommitsAside, "@ashlar",
-       keys_with_prefix(prefix_of_index, use::kReadUpdate), on_database(create_index),
+       keys_with_prefix(prefix_of_index, use::kReadUpdate),
+       on_database(std::bind_front(create_index, check_collation)),
        "Creates an index over fields of documents."},
       {"ash.index|rebuild", -2, kMaintenanceFlags | kCommitsAside, "@ashlar",
        all_keys(use::kReadUpdate), on_database(rebuild_index), "Builds an index again."},

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format_version.h"
 #include "base/printable.h"
 #include "server/admin/admin_families.h"
 #include "server/admin/backups.h"
@@ -116,6 +117,8 @@ class Report {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     add("redis_version", kRedisVersion);
     add("ashlar_version", ASHLAR_VERSION);
+    add("format_version", state_.controls.format_version());
+    add("newest_format_version", kNewestFormat);
     add("redis_mode", state_.router != nullptr ? "cluster" : "standalone");
     add("os", "Linux");
     add("arch_bits", 8 * sizeof(void*));

@@ -175,7 +175,7 @@ Status PrimaryLink::shake_hands(net::Stream& stream) {
     ASHLAR_TRY(ask_for_takeover(stream, position));
   }
   return send_command(stream,
-                      {"ASH.SYNC", replication::compatibility(), parts_.own_id,
+                      {"ASH.SYNC", replication::Versions::own().to_text(), parts_.own_id,
                        std::to_string(server.settings.port.value_or(0)), token_of(position),
                        wants_copy_ ? "COPY" : "RESUME"},
                       timeout());

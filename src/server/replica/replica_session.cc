@@ -7,6 +7,7 @@
 #include <exception>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "base/mutants.h"
 #include "base/try.h"
 #include "replication/commit_transfer.h"
@@ -37,6 +38,15 @@ bool is_ancestor(const Engine& engine, const Position& position) {
 }
 
 }  // namespace
+
+Status check_replica_versions(const Database& database, const replication::Versions& versions) {
+  const auto own = replication::Versions::own(DatabaseInternals::engine(database).format_version());
+  const auto is_collated = [](const ListedIndex& listed) {
+    return listed.index->collation() != nullptr;
+  };
+  const auto indexes = DatabaseInternals::indexes(database).shared_set();
+  return check_compatible(own, versions, std::ranges::any_of(indexes->indexes(), is_collated));
+}
 
 ReplicaSession::ReplicaSession(ServerState* server, Shard::Lease lease,
                                std::shared_ptr<net::Stream> stream, SyncRequest request,
@@ -192,6 +202,8 @@ Status ReplicaSession::stream(SequenceNumber after) {
 
 Status ReplicaSession::send_round(CommitReader* commits) {
   const SequenceNumber last = engine_.last_visible();
+  // A commit up to `last` may have raised the format version or created a collated index.
+  ASHLAR_TRY(check_replica_versions(server_.shard->database(), request_.versions));
   note_last_commit(last);
   // A planted bug: the newest commit waits for another.
   const SequenceNumber end = ASHLAR_MUTANT("last-commit-not-sent") && last > 0 ? last - 1 : last;

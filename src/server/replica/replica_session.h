@@ -14,6 +14,7 @@
 #include "feed/commit_reader.h"
 #include "replication/folder_transfer.h"
 #include "replication/protocol.h"
+#include "replication/versions.h"
 #include "server/replica/link_record.h"
 #include "server/state/server_state.h"
 
@@ -25,10 +26,14 @@ struct SyncRequest {
   net::Address address;  // where it listens
   Position position;     // the epoch is 0 if it has no history
   bool wants_copy = false;
+  replication::Versions versions;
   // Who was permitted to ask, as of which Users::version().
   std::shared_ptr<const User> user;
   uint64_t users_version = 0;
 };
+
+// kInvalidArgument if a replica with these versions cannot take the database's commits so far.
+Status check_replica_versions(const Database& database, const replication::Versions& versions);
 
 struct ReplicaStatus {
   net::Address address;

@@ -84,6 +84,15 @@ std::vector<ReplicaStatus> ReplicaSet::list() const {
   return all;
 }
 
+UpgradeMembers ReplicaSet::upgrade_members() const {
+  UpgradeMembers members;
+  for_each_live([&](const ReplicaSession& session) {
+    const SyncRequest& request = session.request();
+    members.push_back({"replica", request.address.to_string(), true, request.versions});
+  });
+  return members;
+}
+
 std::size_t ReplicaSet::count(SequenceNumber sequence, bool is_durable) const {
   std::size_t count = 0;
   for_each_live([&](const ReplicaSession& session) {

@@ -12,6 +12,7 @@
 
 #include "commands/core/effects.h"
 #include "server/replica/replica_session.h"
+#include "server/replica/upgrade.h"
 #include "server/run/parking.h"
 
 namespace ashlar::redis {
@@ -29,6 +30,7 @@ class ReplicaSet {
   void set_open(bool is_open);
 
   std::vector<ReplicaStatus> list() const;
+  UpgradeMembers upgrade_members() const;
   // How many have applied this commit, or have it on disk.
   std::size_t count(SequenceNumber sequence, bool is_durable) const;
   // Asks them to sync up to this commit now.

@@ -22,7 +22,8 @@ constexpr std::chrono::milliseconds kWithoutTimeout = std::chrono::years(100);
 std::string new_server_id(const Engine& engine) {
   char host[256] = {};
   ::gethostname(host, sizeof(host) - 1);
-  return std::to_string(crc32c(host + engine.path())) + "-" + std::to_string(engine.env().random());
+  return std::to_string(crc32c(host + engine.path())) + "-" +
+         std::to_string(engine.env().random()) + "+" + std::to_string(kNewestFormat);
 }
 
 }  // namespace

@@ -45,7 +45,8 @@ class Replication {
   // Nullopt on a primary.
   std::optional<LinkStatus> link_status() const;
   FailoverPhase failover_phase() const { return failover_phase_; }
-  // A hash of the host's name and the folder, a dash, and a number that is random for each process.
+  // A hash of the host's name and the folder, a dash, a number that is random for each process, a
+  // plus sign, and kNewestFormat.
   const std::string& id() const { return id_; }
   // See PrimaryLink::failure().
   Status failure() const;

@@ -1,10 +1,14 @@
 #include "server/replica/replication_commands.h"
 
 #include <functional>
+#include <mutex>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "feed/token.h"
 #include "net/socket.h"
+#include "txn/transaction_state.h"
+#include "types/format_record.h"
 
 namespace ashlar::redis::replication_commands {
 namespace {
@@ -131,15 +135,24 @@ Status role(Replication* replication, Call& call) {
   return {};
 }
 
-Result<SyncRequest> parse_sync(const Replication& replication, const Call& call) {
-  if (call.args[1] != replication::compatibility()) {
-    return command_error("ERR the servers are not compatible: the primary has " +
-                         replication::compatibility() + ", the replica " + excerpt(call.args[1]));
+// See Replication::id().
+Result<replication::Versions> replica_versions(const Call& call) {
+  int64_t newest_format = kBaselineFormat;
+  const std::string_view id = call.args.size() > 2 ? call.args[2] : "";
+  if (const std::size_t plus = id.find('+'); plus != std::string_view::npos) {
+    ASHLAR_TRY_ASSIGN(newest_format, integer_argument(id.substr(plus + 1), 0, UINT8_MAX));
   }
+  return replication::Versions::parse(call.args[1], static_cast<uint64_t>(newest_format));
+}
+
+Result<SyncRequest> parse_sync(const Replication& replication, const Call& call) {
+  ASHLAR_TRY_ASSIGN(replication::Versions versions, replica_versions(call));
+  ASHLAR_TRY(check_replica_versions(client_of(call).shard->database(), versions));
   if (call.args.size() != 6 || call.args[2].size() > kLongestReplicaId) return syntax_error();
   if (call.args[2] == replication.id()) return command_error("ERR a server cannot follow itself");
   const ClientRecord& record = *client_of(call).record;
   SyncRequest request;
+  request.versions = std::move(versions);
   request.id = call.args[2];
   request.address = net::Address::parse(record.address).value_or(net::Address{"localhost"});
   ASHLAR_TRY_ASSIGN(const int64_t port, integer_argument(call.args[3], 0, UINT16_MAX));
@@ -165,6 +178,28 @@ Status sync(Replication* replication, Call& call) {
 Status takeover(Replication* replication, Call& call) {
   ASHLAR_TRY_ASSIGN(const Position position, parse_token(call.args[1]));
   ASHLAR_TRY(replication->take_over(position, is_word(call.args[2], "force")));
+  call.reply.ok();
+  return {};
+}
+
+Status upgrade_status(Replication* replication, Call& call) {
+  ASHLAR_TRY_ASSIGN(const uint64_t version, read_format_version(call.store.transaction()));
+  reply_upgrade_status(call.reply, version, replication->replicas().upgrade_members());
+  return {};
+}
+
+// The commit is outside the writer's batch, so that it is always synced, and so that the category
+// @write does not permit it. An older replica that connects after the check is never sent it.
+Status upgrade_raise(Replication* replication, Call& call) {
+  const Shard& shard = *client_of(call).shard;
+  IndexCatalogue& indexes = DatabaseInternals::indexes(shard.database());
+  const std::lock_guard turn(indexes.commit_turn());
+  TransactionState transaction(shard.engine(), {.durability = Durability::kDisk}, &indexes);
+  ASHLAR_TRY_ASSIGN(const uint64_t current, read_format_version(transaction));
+  ASHLAR_TRY_ASSIGN(const uint64_t version, raise_argument(call, current));
+  ASHLAR_TRY(check_raise(replication->replicas().upgrade_members(), version));
+  ASHLAR_TRY(raise_format_version(transaction, version));
+  ASHLAR_TRY(transaction.commit());
   call.reply.ok();
   return {};
 }
@@ -203,6 +238,13 @@ void add_replication_commands(ServerState* state, const std::unique_ptr<Replicat
                   "Internal: a replica asks for the stream of commits."},
                  {"ash.takeover", 3, kChange, "@ashlar", all_keys(use::kRead), bound(run::takeover),
                   "Internal: a primary hands its role over."}});
+  constexpr CommandFlags kUpgrade = kAdmin | kNoMulti | kNoTransaction;
+  state->commands->add(
+      "server", {{"ash.upgrade|status", 2, kUpgrade, "@ashlar", kNoKeys, bound(run::upgrade_status),
+                  "Shows the format version, and the versions of each replica or node."},
+                 {"ash.upgrade|raise", -2, kUpgrade | kSlow | kCommitsAside | kFansOut, "@ashlar",
+                  all_keys(use::kReadUpdate), bound(run::upgrade_raise),
+                  "Raises the format version; older releases are then refused."}});
   state->replica_command = state->commands->find("ash.sync");
 }
 

@@ -1,4 +1,4 @@
-// REPLICAOF, FAILOVER, WAIT, ROLE, and the commands that servers send each other.
+// REPLICAOF, FAILOVER, WAIT, ROLE, ASH.UPGRADE, and the commands that servers send each other.
 #pragma once
 
 #include <memory>

@@ -82,6 +82,10 @@ struct ServerControls {
   std::function<void()> apply_tunables;
   // The same.
   std::function<InfoFields()> describe_replication;
+  // The format version of the cluster, or of the database. The caller has a lease.
+  std::function<uint64_t()> format_version;
+  // Fails if a replica or node has another ICU version, so that no collated index may be created.
+  std::function<Status()> check_collated_index;
   // Waits until Tunables::sync_replicas replicas have this commit on disk. False after the timeout.
   std::function<bool(uint64_t sequence)> await_replicas;
 };

@@ -1,0 +1,301 @@
+"""The procedures of docs/UPGRADING.md under load, starting from the previous release's binaries.
+
+They are built from git history, unless ASHLAR_PREVIOUS_TOOLS names a folder that has that
+release's ashlar-server and libashlar_raft.so.
+"""
+import contextlib
+import os
+import pathlib
+import shutil
+import subprocess
+import time
+
+import pytest
+
+from client import Client, Error
+from faulty_cluster import FaultyCluster
+from linearizability import check
+from recorded_load import Workload
+from replicas import ask, copies, expect_equal, info, repeating, wait_for_error, wait_for_link
+from servers import wait_until
+from upgrades import (BASELINE, NEWEST, check_filled, expect_refusal, fill, format_of,
+                      upgrade_status)
+
+pytestmark = pytest.mark.long
+
+PREVIOUS_COMMIT = "27ff404314e8222f099c4775a0f4f5c1d0f9ac2c"
+PREVIOUS_FORMAT = BASELINE
+RAISE = "ASH.UPGRADE", "RAISE"
+PASSING_ERRORS = {"MOVED", "TRYAGAIN", "CLUSTERDOWN", "UNCERTAIN", "BROKEN", "CONFLICT",
+                  "TXCONFLICT", "TXABORTED"}
+
+
+def build_previous(folder):
+    git = ["git", "-C", pathlib.Path(__file__).parents[2]]
+    if not shutil.which("git") or subprocess.run(
+            [*git, "cat-file", "-e", PREVIOUS_COMMIT], capture_output=True).returncode != 0:
+        pytest.skip(f"needs commit {PREVIOUS_COMMIT[:7]} in git history, or ASHLAR_PREVIOUS_TOOLS")
+    folder.mkdir(exist_ok=True)
+    sources = subprocess.check_output([*git, "archive", PREVIOUS_COMMIT])
+    subprocess.run(["tar", "-x"], input=sources, cwd=folder, check=True)
+    subprocess.run(["cmake", "--preset", "release", "-DASHLAR_EXAMPLES=OFF", "-DASHLAR_TOOLS=OFF",
+                    "-DASHLAR_SERVER=ON", "-DASHLAR_INSTALL=OFF", "-DCMAKE_CXX_FLAGS_RELEASE=-O0"],
+                   cwd=folder, check=True)
+    subprocess.run(["cmake", "--build", "build/release", "--parallel",
+                    str(len(os.sched_getaffinity(0)))], cwd=folder, check=True)
+    return folder / "build" / "release" / "tools"
+
+
+@pytest.fixture(scope="module")
+def new():
+    return os.environ["ASHLAR_SERVER"]
+
+
+@pytest.fixture(scope="module")
+def old(new):
+    """The build stays in the build folder for the next run."""
+    tools = os.environ.get("ASHLAR_PREVIOUS_TOOLS") or build_previous(
+        pathlib.Path(new).resolve().parents[1] / f"release-{PREVIOUS_COMMIT[:7]}")
+    return str(pathlib.Path(tools) / "ashlar-server")
+
+
+def restart(server, program, kills=False):
+    if kills:
+        server.kill()
+    else:
+        assert server.stop() == 0
+    server.program = program
+    server.start()
+
+
+def expect_no_way_back(server, old):
+    assert server.stop() == 0
+    refused = subprocess.run([old, *server.command()[1:]], capture_output=True, text=True,
+                             timeout=60)
+    assert refused.returncode > 0
+    assert f"format version {NEWEST} is unknown" in refused.stdout + refused.stderr
+    server.start()
+
+
+def cluster_of(folder, *programs):
+    """Its log is so short that restarted nodes also get snapshots."""
+    cluster = FaultyCluster(folder, "--cluster-log-size", "16K", shards=3)
+    for node, program in zip(cluster.nodes, programs):
+        node.program = program
+    return cluster
+
+
+def ask_until_executed(node, *command):
+    def attempt():
+        reply = ask(node, *command)
+        is_refused = isinstance(reply, Error) and reply.split()[0] in ("TRYAGAIN", "CLUSTERDOWN")
+        return [] if is_refused else [reply]
+    return wait_until(attempt, 60)[0]
+
+
+def check_queries_and_indexes(node):
+    def call(*command):
+        return ask_until_executed(node, *command)
+
+    people = [b"person:%d" % number for number in range(19)]
+    assert call("ASH.PREFIX", "person:", "KEYSONLY")[1] == sorted(people)
+    by_age = "ASH.FIND", "person:", "age >= 0", "SORTBY", "age", "KEYSONLY", "LIMIT", 10
+    token, page = call(*by_age)
+    assert page + call(*by_age, "AFTER", token)[1] == people
+    assert call("ASH.GROUP", "person:", "", "SUM", "age", "AS", "sum")[1] == [b'{"sum":171}']
+    assert call("ASH.DISTINCT", "person:", "age < 3", "age")[1] == [b"0", b"1", b"2"]
+    assert call("ASH.INDEX", "CREATE", "via", "PREFIX", "person:", "FIELD", "via",
+                "COLLATION", "de") == "OK"
+    assert call("ASH.UPDATE", "person:", "age < 12", '{"via": "%d"}' % node.port) == 12
+    assert call("ASH.COUNT", "person:", f'via = "{node.port}"', "PLAN", "index via") == 12
+    assert call("ASH.INDEX", "DROP", "via") == "OK"
+    expect_refusal(call("ASH.COUNT", "person:", "", "PLAN", "index via"), "ERR ", "via")
+    cursor, keys = call("SCAN", 0, "MATCH", "person:*")
+    while cursor != b"0":
+        cursor, more = call("SCAN", cursor, "MATCH", "person:*")
+        keys += more
+    assert set(keys) == set(people)
+
+
+def check_scripts_and_messages(cluster, node):
+    assert ask(node, "SCRIPT", "FLUSH") == "OK"
+    script = ask(node, "SCRIPT", "LOAD", f"return {node.port} + redis.call('LLEN', KEYS[1])")
+    assert cluster.client()("EVALSHA", script, 1, "list") == node.port + 200
+    for other in cluster.others(node):
+        assert ask(other, "SCRIPT", "EXISTS", script) == [1]
+        with contextlib.closing(other.connect()) as subscriber:
+            channel = b"%d to %d" % (node.port, other.port)
+            subscriber("SUBSCRIBE", channel)
+            ask(node, "PUBLISH", channel, "text")
+            assert subscriber.read() == [b"message", channel, b"text"]
+
+
+def check_through_each_node(cluster):
+    cluster.settle()
+    check_filled(cluster.client())
+    for node in cluster.members():
+        check_queries_and_indexes(node)
+        check_scripts_and_messages(cluster, node)
+
+
+def test_a_cluster_upgrades_node_by_node(tmp_path, old, new):
+    with cluster_of(tmp_path, old, old, old) as cluster:
+        first, second, third = cluster.nodes
+        fill(cluster.client())
+        with Workload(cluster, "upgrade") as workload:
+            def switch(node, program, kills=False):
+                restart(node, program, kills)
+                check_through_each_node(cluster)
+                assert workload.await_writes(60), cluster.status()
+
+            switch(first, new)
+            assert ask_until_executed(first, "ASH.CLUSTER", "SPLIT", 1) >= 4
+            switch(second, new, kills=True)
+            expect_refusal(ask_until_executed(first, *RAISE), f":{third.port}", "upgrade it first")
+            switch(third, new)
+            switch(first, old, kills=True)
+            expect_refusal(ask_until_executed(third, *RAISE), f":{first.port}", "upgrade it first")
+            switch(second, old)
+            switch(first, new)
+            switch(second, new)
+            assert format_of(second) == PREVIOUS_FORMAT
+            assert cluster.command(*RAISE) == "OK"
+            for node in cluster.nodes:
+                expect_no_way_back(node, old)
+                cluster.settle()
+                assert format_of(node) == NEWEST
+            check_through_each_node(cluster)
+        workload.read_all()
+        print(len(workload.history), "operations")
+        check(workload.history)
+        assert set(workload.errors) <= PASSING_ERRORS
+        cluster.check_replicas()
+        assert not any("damaged" in node.log.read_text() for node in cluster.nodes)
+
+
+def test_both_releases_found_join_and_exchange_snapshots_until_the_raise(tmp_path, old, new):
+    with cluster_of(tmp_path, old, new, new) as cluster:
+        fill(cluster.client())
+        for node in cluster.nodes[:2]:
+            node.kill()
+            shutil.rmtree(node.dir)
+            node.start()
+            wait_until(lambda: "snapshot installed" in node.log.read_text())
+            check_through_each_node(cluster)
+        cluster.check_replicas()
+        assert format_of(cluster.nodes[1]) == PREVIOUS_FORMAT
+        restart(cluster.nodes[0], new)
+        cluster.settle()
+        assert cluster.command(*RAISE) == "OK"
+
+        late = cluster.nodes[0]
+        members = [member["name"] for member in upgrade_status(late)["members"]]
+        late.kill()
+        shutil.rmtree(late.dir)
+        late.program = old
+        late.start()
+        wait_until(lambda: f"the format version is {NEWEST}" in late.log.read_text())
+        assert [member["name"] for member in upgrade_status(cluster.nodes[1])["members"]] == members
+        restart(late, new)
+        check_through_each_node(cluster)
+        expect_no_way_back(late, old)
+
+
+@pytest.mark.parametrize("database", ["raft-log", "shard-1", "meta"])
+def test_a_raise_that_a_crash_interrupts_can_be_repeated(tmp_path, old, new, database):
+    with cluster_of(tmp_path, old, old, old) as cluster:
+        fill(cluster.client())
+        for node in cluster.nodes:
+            restart(node, new, kills=True)
+        cluster.settle()
+        manifests = list(tmp_path.glob(f"node*/db/{database}/MANIFEST-*"))
+        before = [path.read_bytes() for path in manifests]
+        cluster.nodes[0].connect().send(*RAISE)
+        deadline = time.monotonic() + 60
+        while [path.read_bytes() for path in manifests] == before:
+            assert time.monotonic() < deadline
+        for node in cluster.nodes:
+            node.process.kill()
+        for node in cluster.nodes:
+            restart(node, new, kills=True)
+        cluster.settle()
+        assert cluster.command(*RAISE) == "OK"
+        wait_until(lambda: all(format_of(node) == NEWEST for node in cluster.nodes))
+        check_filled(cluster.client())
+        cluster.check_replicas()
+
+
+class Appender:
+    """Each call appends a number to a list, on whichever server takes writes."""
+
+    def __init__(self, servers):
+        self.servers = servers
+        self.sent = 0
+        self.acknowledged = []
+
+    def __call__(self):
+        for server in self.servers:
+            self.sent += 1
+            with contextlib.suppress(OSError), contextlib.closing(Client(server.port)) as client:
+                while not isinstance(client("RPUSH", "numbers", self.sent), Error):
+                    self.acknowledged.append(self.sent)
+                    self.sent += 1
+                    if self.sent % 100 == 0:
+                        return
+
+    def await_writes(self):
+        count = len(self.acknowledged)
+        wait_until(lambda: len(self.acknowledged) > count + 200, 60)
+
+
+def follow(replica, primary):
+    replica.flags = ["--replicaof", f"127.0.0.1:{primary.port}"]
+    assert ask(replica, "REPLICAOF", "127.0.0.1", primary.port).startswith("OK")
+    wait_for_link(replica)
+
+
+def fail_over(primary, successor, other):
+    assert ask(primary, "FAILOVER", "TO", "127.0.0.1", successor.port) == "OK"
+    wait_until(lambda: info(primary)["master_failover_state"] == "no-failover")
+    successor.flags = []
+    for replica in primary, other:
+        follow(replica, successor)
+
+
+def test_a_primary_and_its_replicas_upgrade_one_by_one(start_server, monkeypatch, old, new):
+    monkeypatch.setenv("ASHLAR_SERVER", old)
+    servers = first, second, third = [start_server() for _ in range(3)]
+    fill(first.connect())
+    follow(second, first)
+    appender = Appender([first, second])
+
+    def switch(replica, program, kills=False):
+        restart(replica, program, kills)
+        wait_for_link(replica)
+        appender.await_writes()
+
+    with repeating(appender):
+        restart(third, new)
+        follow(third, first)  # a full copy from the old release
+        switch(second, new, kills=True)
+        switch(third, old)
+        fail_over(first, second, third)
+        switch(first, new)
+        expect_refusal(ask(second, *RAISE), f":{third.port}", "upgrade it first")
+        fail_over(second, first, third)
+        switch(second, old, kills=True)  # it has been a primary under the new release
+        switch(second, new)
+        absent = start_server()
+        follow(absent, first)  # a full copy from the new release
+        assert absent.stop() == 0
+        switch(third, new)
+        assert ask(first, *RAISE) == "OK"
+        wait_for_error(absent.start(), f"the format version is {NEWEST}")
+        switch(absent, new)
+    expect_equal(*servers, absent)
+    assert [copies(server) for server in (*servers, absent)] == [0, 1, 1, 1]
+    print(len(appender.acknowledged), "writes")
+    for server in *servers, absent:
+        expect_no_way_back(server, old)
+        check_filled(server.connect())
+        assert list(map(int, ask(server, "LRANGE", "numbers", 0, -1))) == appender.acknowledged

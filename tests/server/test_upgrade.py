@@ -1,0 +1,187 @@
+"""Format versions and ICU versions among servers of this release, and the stored folders of each
+format version. test_rolling_upgrade.py runs the previous release too."""
+import json
+import os
+import pathlib
+import runpy
+import subprocess
+
+import pytest
+
+from replicas import ask, copies, expect_equal, point, wait_for_error
+from servers import wait_until
+from upgrades import (BASELINE, NEWEST, check_filled, cluster_on_stored_ports, expect_refusal,
+                      format_of, unpack, upgrade_status)
+
+Manifest = runpy.run_path(str(pathlib.Path(__file__).parents[1] / "format_reader.py"))["Manifest"]
+
+RAISE = "ASH.UPGRADE", "RAISE"
+CREATE_COLLATED = "ASH.INDEX", "CREATE", "names", "FIELD", "name", "COLLATION", "sv"
+OTHER_ICU = """
+#include <string.h>
+#include <unicode/ucol.h>
+static const UVersionInfo other = {250, 1};
+void u_getVersion(UVersionInfo version) { memcpy(version, other, sizeof(other)); }
+void ucol_getVersion(const UCollator* collator, UVersionInfo version) { u_getVersion(version); }
+"""
+
+
+@pytest.fixture(scope="module")
+def other_icu(tmp_path_factory):
+    """The environment of a server whose ICU reports version 250.1."""
+    library = tmp_path_factory.mktemp("icu") / "other.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-"], input=OTHER_ICU,
+                   text=True, check=True)
+    return {**os.environ, "LD_PRELOAD": str(library),
+            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+
+
+def manifests_name_newest(node):
+    """Whether each of the node's databases would refuse an older release."""
+    folders = [path.parent for path in node.dir.glob("*/CURRENT")]
+    return len(folders) >= 3 and all(NEWEST in Manifest(each).format_versions for each in folders)
+
+
+def as_baseline_replica(words):
+    return [word.removesuffix(b"+%d" % NEWEST) for word in words]
+
+
+@pytest.mark.parametrize("version", range(BASELINE, NEWEST + 1))
+def test_a_stored_replica_resumes(tmp_path, start_server, start_replica, version):
+    unpack(f"replica{version}", tmp_path)
+    primary = start_server()
+    replica = start_replica(primary)
+    expect_equal(primary, replica)
+    check_filled(replica.connect())
+    assert ask(replica, "GET", "last") == b"write" and copies(replica) == 0
+    assert format_of(primary) == format_of(replica) == version
+
+
+@pytest.mark.parametrize("version", range(BASELINE, NEWEST + 1))
+def test_a_stored_cluster_starts_and_is_raised_once_all_nodes_are_up(tmp_path, version):
+    unpack(f"cluster{version}", tmp_path)
+    with cluster_on_stored_ports(tmp_path) as cluster:
+        for node in cluster.nodes[:2]:
+            node.start()
+        client = cluster.client()
+        check_filled(client)
+        if version < NEWEST:
+            expect_refusal(client(*RAISE), "node 3", "is down")
+        cluster.nodes[2].start()
+        cluster.settle()
+        assert [format_of(node) for node in cluster.nodes] == [version] * 3
+        assert client(*RAISE) == "OK"
+        wait_until(lambda: all(format_of(node) == NEWEST for node in cluster.nodes))
+        assert client("GET", "last") == b"write"
+        for node in cluster.nodes:
+            assert ask(node, "ASH.VERIFY")[-2:] == [b"problems", []]
+            wait_until(lambda: manifests_name_newest(node))
+
+
+def test_a_new_cluster_and_a_node_that_joins_have_the_newest_version(make_cluster):
+    cluster = make_cluster(nodes=1, shards=1).start()
+    cluster.join()
+    cluster.settle()
+    for node in cluster.nodes:
+        assert node.connect().info("server")["format_version"] == str(NEWEST)
+        assert [(member["name"], member["state"], member["newest_format_version"])
+                for member in upgrade_status(node)["members"]] == [
+                    (b"node 1", b"up", NEWEST), (b"node 2", b"up", NEWEST)]
+        assert manifests_name_newest(node)
+        expect_refusal(ask(node, *RAISE, BASELINE), "cannot be lowered")
+        for container in "ASH.RAFT", "ASH.PART":
+            expect_refusal(ask(node, container, "FORMAT", NEWEST), "only the cluster's nodes")
+
+
+def test_raising_checks_its_arguments_and_user_and_changes_no_key(server, client, replica):
+    expect_refusal(client(*RAISE, NEWEST + 1), f"up to {NEWEST}")
+    expect_refusal(client(*RAISE, -1), "cannot be lowered")
+    expect_refusal(client(*RAISE, "next"), "not an integer")
+    expect_refusal(client(*RAISE, NEWEST, "now"), "syntax")
+    expect_refusal(ask(replica, *RAISE), "READONLY")
+    assert client("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@read", "+@write") == "OK"
+    expect_refusal(server.connect().pipeline([["AUTH", "app", ""], RAISE])[1], "NOPERM")
+    assert client(*RAISE, BASELINE) == "OK" and format_of(server) == BASELINE
+    token = client("ASH.CHANGES")[0]
+    assert client.pipeline([RAISE, RAISE, ["KEYS", "*"], ["DBSIZE"]]) == ["OK", "OK", [], 0]
+    assert client("ASH.CHANGES", "AFTER", token)[1] == []
+    assert client("FLUSHALL") == "OK"
+    server.kill()
+    expect_equal(server.start(), replica)
+    for each in server, replica:
+        assert format_of(each) == int(each.connect().info("server")["format_version"]) == NEWEST
+
+
+def test_an_old_replica_prevents_the_raise_or_is_cut_off_before_it(server, client, replica,
+                                                                   start_proxy, start_replica):
+    direct, chained = start_proxy(server), start_proxy(replica)
+    direct.edit = chained.edit = as_baseline_replica
+    old = start_replica(direct)
+    assert [each["newest_format_version"] for each in upgrade_status(server)["members"]] == [
+        NEWEST, BASELINE]
+    expect_refusal(client(*RAISE), f"127.0.0.1:{old.port}", "upgrade it first")
+    point(old, chained)
+    expect_equal(server, old)
+    wait_until(lambda: client(*RAISE) == "OK")
+    wait_for_error(old, f"the format version is {NEWEST}")
+    assert format_of(old) == BASELINE
+    chained.edit = None
+    expect_equal(server, old)
+    assert format_of(old) == NEWEST and copies(old) == 1
+
+
+def test_a_replicas_icu_matters_only_with_a_collated_index(server, client, replica, start_replica,
+                                                           other_icu):
+    other = start_replica(server, env=other_icu)
+    assert client("ASH.INDEX", "CREATE", "plain", "FIELD", "name") == "OK"
+    expect_refusal(client(*CREATE_COLLATED), "ICU", "250.1")
+    point(other, replica)
+    expect_equal(server, other)
+    wait_until(lambda: client(*CREATE_COLLATED) == "OK")
+    wait_for_error(other, "a collated index")
+    assert client("SET", "a", '{"name": "Åsa"}') == "OK"
+    assert client("ASH.INDEX", "DROP", "names") == "OK"
+    expect_equal(server, other)
+
+
+def test_nodes_with_different_icu_form_a_cluster_without_collation(make_cluster, other_icu):
+    cluster = make_cluster(nodes=2, shards=2)
+    cluster.nodes[0].start()
+    cluster.nodes[1].start(env=other_icu)
+    cluster.settle()
+    client = cluster.client()
+    for key, name in ("{a}1", "Åsa"), ("{a}2", "zoe"), ("{b}1", "Bo"):
+        assert client("SET", key, json.dumps({"name": name})) == "OK"
+    for node in cluster.nodes:
+        expect_refusal(ask(node, *CREATE_COLLATED), "ICU", "250.1")
+    by_name = "", "SORTBY", "name", "COLLATION", "en", "LIMIT", 1
+
+    def check_sorting():
+        assert client("ASH.FIND", "{a}", *by_name, "KEYSONLY")[1] == [b"{a}1"]
+        for command in "ASH.FIND", "ASH.DELETE":
+            expect_refusal(client(command, "", *by_name), "different ICU versions")
+    cluster.tolerate_elections(check_sorting)
+
+
+@pytest.mark.long
+def test_a_node_with_another_icu_is_refused_until_the_collated_index_is_dropped(make_cluster,
+                                                                                other_icu):
+    cluster = make_cluster(shards=2).start()
+    client = cluster.client()
+    assert client(*CREATE_COLLATED) == "OK"
+    for node in reversed(cluster.nodes):
+        assert node.stop() == 0
+        node.start(env=other_icu)
+        if node is cluster.nodes[-1]:
+            wait_until(lambda: "a collated index needs one ICU" in node.log.read_text())
+            members = upgrade_status(cluster.nodes[0])["members"]
+            assert [m["state"] for m in members if m["icu_version"] == b"250.1"] == [b"down"]
+            assert ask(cluster.nodes[0], "ASH.INDEX", "DROP", "names") == "OK"
+        cluster.settle()
+        assert client("SET", node.port, '{"name": "Åsa"}') == "OK"
+    assert client(*CREATE_COLLATED) == "OK"
+    # If all nodes change at once, the index is rebuilt.
+    cluster.stop()
+    cluster.start()
+    assert client("SET", "last", '{"name": "Åsa"}') == "OK"
+    wait_until(lambda: client("ASH.COUNT", "", 'name = "Åsa"', "PLAN", "index names") == 4)
