@@ -35,16 +35,23 @@ endif()
 
 # Each test/NAME.test.js is the CTest entry node-NAME.
 set(run ${CMAKE_CURRENT_SOURCE_DIR}/test/run)
-set(environment ASHLAR_NODE_ADDON=$<TARGET_FILE:ashlar_node>)
+set(environment ASHLAR_NODE_ADDON=$<TARGET_FILE:ashlar_node> ${ASHLAR_BINDING_ENVIRONMENT})
 if(ASHLAR_TOOLS)
   list(APPEND environment ASHLAR_PROGRAM=$<TARGET_FILE:ashlar_program>)
 endif()
 file(GLOB tests CONFIGURE_DEPENDS test/*.test.js)
+if(ASHLAR_SANITIZE)  # an instrumented module is never packaged
+  list(FILTER tests EXCLUDE REGEX "/(package|types).test.js$")
+endif()
 foreach(file IN LISTS tests)
   cmake_path(GET file STEM name)
   add_test(NAME node-${name} COMMAND ${run} ${file})
   set_tests_properties(node-${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${environment}")
 endforeach()
+
+if(ASHLAR_SANITIZE)
+  return()
+endif()
 
 # Without ASHLAR_NODE_ADDON, the packages compile the engine themselves.
 add_test(NAME node-package-long COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/test/package.test.js)

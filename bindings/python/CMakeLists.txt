@@ -42,16 +42,23 @@ if(NOT ASHLAR_TESTS)
 endif()
 
 set(environment PYTHONPATH=${CMAKE_CURRENT_BINARY_DIR} PYTHONDONTWRITEBYTECODE=1
-  ASHLAR_BUILD=${PROJECT_BINARY_DIR})
+  ASHLAR_BUILD=${PROJECT_BINARY_DIR} ${ASHLAR_BINDING_ENVIRONMENT})
 set(pytest ${Python3_EXECUTABLE} -m pytest -q -p no:cacheprovider --tb=short -rs)
 
 # Each tests/test_NAME.py is the CTest entry python-NAME.
 file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py)
+if(ASHLAR_SANITIZE)  # an instrumented module is never packaged
+  list(FILTER tests EXCLUDE REGEX "/test_packaging.py$")
+endif()
 foreach(file IN LISTS tests)
   string(REGEX REPLACE ".*/test_(.*)\\.py$" "python-\\1" name ${file})
   add_test(NAME ${name} COMMAND ${pytest} ${file} -m "not long")
   set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${environment}")
 endforeach()
+
+if(ASHLAR_SANITIZE)
+  return()
+endif()
 
 # More examples and rounds, and packaging from source.
 foreach(name json model processes packaging)

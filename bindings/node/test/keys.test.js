@@ -79,8 +79,10 @@ test("the key that stores the empty key is refused", withDatabase(async (db) => 
 
 test("the program sees the same bytes", { skip: !process.env.ASHLAR_PROGRAM }, async () => {
   const folder = newFolder();
+  // A sanitized program has its own copy of the runtime that Node preloads.
+  const options = { encoding: "utf8", env: { ...process.env, LD_PRELOAD: "" } };
   const program = (...words) =>
-    execFileSync(process.env.ASHLAR_PROGRAM, [folder, ...words], { encoding: "utf8" }).trim();
+    execFileSync(process.env.ASHLAR_PROGRAM, [folder, ...words], options).trim();
   program("set", "from:program", '{"city":"Zürich"}');
   const db = await open(folder, { valueEncoding: "json" });
   assert.deepEqual(await db.get("from:program"), { city: "Zürich" });

@@ -24,6 +24,11 @@ EXPIRING = "text"
 TTL_SECONDS = 86400
 
 
+def run_program(*words):
+    # A sanitized program has its own copy of the runtime that Python preloads.
+    return run(PROGRAM, *words, env={**os.environ, "LD_PRELOAD": ""})
+
+
 class Python:
     needs = BUILD
 
@@ -109,10 +114,10 @@ class Program:
     def write(self, folder):
         for key, text in TEXTS.items():
             ttl = ["--ttl", f"{TTL_SECONDS}s"] if key == EXPIRING else []
-            run(PROGRAM, folder, "set", key, text, *ttl)
+            run_program(folder, "set", key, text, *ttl)
 
     def read(self, folder):
-        return {key: run(PROGRAM, folder, "get", key).removesuffix("\n") for key in TEXTS}
+        return {key: run_program(folder, "get", key).removesuffix("\n") for key in TEXTS}
 
 
 LANGUAGES = {"python": Python(), "node": Node(), "c": C(), "program": Program()}
@@ -147,7 +152,8 @@ def test_expiry_and_index_entries_are_shared(written):
 
 
 def test_the_program_and_python_agree_on_large_integers(tmp_path):
-    run(built("program").needs, tmp_path, "set", "theirs", '{ "n": 1234567890123456789012345 }')
+    built("program")
+    run_program(tmp_path, "set", "theirs", '{ "n": 1234567890123456789012345 }')
     with ashlar.open(tmp_path) as db:
         db["ours"] = db["theirs"]["n"] + 1
-    assert run(PROGRAM, tmp_path, "get", "ours") == "1234567890123456789012346\n"
+    assert run_program(tmp_path, "get", "ours") == "1234567890123456789012346\n"
