@@ -1,0 +1,23 @@
+"""A URL or an address that is given as one of the server's folders."""
+import os
+import subprocess
+
+import pytest
+
+
+def check_config(folder, *flags):
+    return subprocess.run([os.path.abspath(os.environ["ASHLAR_SERVER"]), "--check-config", *flags],
+                          capture_output=True, text=True, timeout=60, cwd=folder)
+
+
+@pytest.mark.parametrize("flags", [["--dir"], ["--dir", "db", "--backup-dir"]])
+def test_a_url_is_refused(tmp_path, flags):
+    result = check_config(tmp_path, *flags, "redis://127.0.0.1:6479")
+    assert result.returncode != 0 and "is a URL" in result.stderr
+
+
+@pytest.mark.parametrize("name", [":memory:", "127.0.0.1:6479"])
+def test_an_address_warns(tmp_path, name):
+    for path, warnings in (name, 1), (f"./{name}", 0):
+        result = check_config(tmp_path, "--dir", path)
+        assert (result.returncode, result.stderr.count("local folder")) == (0, warnings)
