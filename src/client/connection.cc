@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/printable.h"
+#include "base/status_subcode.h"
 #include "base/try.h"
 #include "resp/reply.h"
 
@@ -58,13 +59,16 @@ Result<std::unique_ptr<net::Stream>> connect_stream(const Url& url,
 
 // Ok unless the reply means that the connection cannot be used.
 Status check_login_reply(const Url& url, std::string_view command, const Reply& reply) {
-  const std::string_view code = error_code(reply);
+  const ErrorKind kind = error_kind(reply);
   // Redis before version 6 has no HELLO.
-  const bool lacks_hello =
-      command == "HELLO" && (code == "NOPERM" || reply.text.starts_with("ERR unknown command"));
+  const bool lacks_hello = command == "HELLO" &&
+                           (kind == ErrorKind::kNoPermission || kind == ErrorKind::kUnknownCommand);
   if (!is_error(reply) || lacks_hello) return {};
-  if (code == "NOAUTH") return Status::invalid_argument(url.place() + " needs a password");
-  if (code == "WRONGPASS") {
+  if (kind == ErrorKind::kNoAuth) {
+    return {StatusCode::kInvalidArgument, StatusSubcode::kPasswordRequired,
+            url.place() + " needs a password"};
+  }
+  if (kind == ErrorKind::kWrongPassword) {
     return Status::invalid_argument(url.place() + " refuses the login: wrong user or password");
   }
   // An error may quote the arguments of AUTH.
@@ -76,8 +80,15 @@ Status check_login_reply(const Url& url, std::string_view command, const Reply& 
 
 }  // namespace
 
-std::string_view error_code(const Reply& reply) {
-  return is_error(reply) ? std::string_view(reply.text).substr(0, reply.text.find(' ')) : "";
+ErrorKind error_kind(const Reply& reply) {
+  return is_error(reply) ? redis::read_error(reply.text).kind : ErrorKind::kNone;
+}
+
+Reply error_reply(ErrorKind kind, std::string message) {
+  Reply reply;
+  reply.kind = Reply::Kind::kError;
+  reply.text = redis::write_error({kind, std::move(message)});
+  return reply;
 }
 
 Result<std::unique_ptr<Connection>> Connection::open(const Url& url,
@@ -91,13 +102,18 @@ Result<std::unique_ptr<Connection>> Connection::open(const Url& url,
   return Status::io_error(std::string(status.message()) + "; a port with TLS needs rediss://");
 }
 
-Connection::Connection(std::unique_ptr<net::Stream> stream, std::string name,
+Connection::Connection(std::shared_ptr<net::Stream> stream, std::string name,
                        ConnectionOptions options)
     : stream_(std::move(stream)),
       name_(std::move(name)),
       options_(std::move(options)),
       parser_([this](std::span<char> buffer) { return read(buffer); }),
       timeout_(options_.reply_timeout) {}
+
+void Connection::set_options(ConnectionOptions options) {
+  options_ = std::move(options);
+  timeout_ = options_.reply_timeout;
+}
 
 Status Connection::log_in(const Url& url) {
   std::vector<Words> commands;
@@ -159,8 +175,10 @@ Status Connection::read_ahead() {
     return Status::io_error("too many replies are unread");
   }
   // A server that refuses a huge request says why, and then closes the connection.
-  if (!early_input_.starts_with("-ERR Protocol error")) return bytes.status();
-  return Status::too_large(printable(early_input_.substr(1, early_input_.find('\r') - 1)));
+  if (!early_input_.starts_with('-')) return bytes.status();
+  const std::string text = early_input_.substr(1, early_input_.find('\r') - 1);
+  const bool is_refusal = redis::read_error(text).kind == ErrorKind::kProtocol;
+  return is_refusal ? Status::too_large(printable(text)) : bytes.status();
 }
 
 Result<std::size_t> Connection::read(std::span<char> buffer) {
@@ -173,7 +191,7 @@ Result<std::size_t> Connection::read(std::span<char> buffer) {
   for (const Clock::time_point since = Clock::now(); !has_input(kCancelPoll);) {
     ASHLAR_TRY(check_wait(since));
   }
-  return stream_->read(buffer, timeout_);
+  return stream_->read(options_.reads_exactly ? buffer.first(1) : buffer, timeout_);
 }
 
 Status Connection::check_wait(Clock::time_point since) const {
@@ -187,9 +205,7 @@ Status Connection::fail(const Status& cause) {
   if (cause.is(StatusCode::kAborted)) {
     failure_ = cause;
   } else if (cause.is(StatusCode::kTooLarge)) {
-    const bool is_request = cause.message().starts_with("ERR ");
-    failure_ = Status::too_large(
-        name_ + ": " + std::string(is_request ? cause.message() : "a reply is too large"));
+    failure_ = Status::too_large(name_ + ": " + std::string(cause.message()));
   } else {
     failure_ = Status::io_error(name_ + ": " + std::string(cause.message()));
   }

@@ -13,6 +13,7 @@
 #include "ashlar/result.h"
 #include "client/url.h"
 #include "net/stream.h"
+#include "resp/error.h"
 #include "resp/reply_parser.h"
 
 namespace ashlar::net {
@@ -21,6 +22,7 @@ class TlsContext;
 
 namespace ashlar::client {
 
+using redis::ErrorKind;
 using Reply = redis::ReplyValue;
 using Words = std::vector<std::string>;
 using Timeout = net::Stream::Timeout;
@@ -28,8 +30,12 @@ using Timeout = net::Stream::Timeout;
 inline bool is_error(const Reply& reply) {
   return reply.kind == Reply::Kind::kError;
 }
-// The first word of an error reply, such as "NOPERM"; empty for any other reply.
-std::string_view error_code(const Reply& reply);
+inline std::string_view error_code(const Reply& reply) {
+  return std::string_view(reply.text).substr(0, reply.text.find(' '));
+}
+// kNone for a reply that is no error.
+ErrorKind error_kind(const Reply& reply);
+Reply error_reply(ErrorKind kind, std::string message);
 
 struct ConnectionOptions {
   // Needed for rediss://. It must outlive the connection.
@@ -43,6 +49,8 @@ struct ConnectionOptions {
   // Of the memory of one reply.
   std::size_t most_reply_bytes = std::size_t{3} << 30;
   bool uses_resp3 = false;
+  // Takes no byte beyond a reply from the stream, on which another protocol follows. This is slow.
+  bool reads_exactly = false;
 };
 
 // An error reply is a Reply, not a failure. After a failure the connection is of no more use.
@@ -57,9 +65,12 @@ class Connection {
   //   kInvalidArgument  the server wants a password, or refuses the password or the database.
   static Result<std::unique_ptr<Connection>> open(const Url& url, const ConnectionOptions& options);
   // Sends nothing by itself. `name` stands for the server in messages.
-  Connection(std::unique_ptr<net::Stream> stream, std::string name, ConnectionOptions options);
+  Connection(std::shared_ptr<net::Stream> stream, std::string name, ConnectionOptions options);
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
+
+  // For the next user of a pooled connection.
+  void set_options(ConnectionOptions options);
 
   // Queues a command, which flush() or the next receive() sends.
   void send(std::span<const std::string> words);
@@ -83,9 +94,9 @@ class Connection {
   Status check_wait(std::chrono::steady_clock::time_point since) const;
   Status fail(const Status& cause);
 
-  const std::unique_ptr<net::Stream> stream_;
+  const std::shared_ptr<net::Stream> stream_;
   const std::string name_;
-  const ConnectionOptions options_;
+  ConnectionOptions options_;
   redis::ReplyParser parser_;
   Timeout timeout_;  // of the present wait
   std::string output_;

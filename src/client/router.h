@@ -3,14 +3,14 @@
 
 #include <chrono>
 #include <cstddef>
-#include <map>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "client/connection.h"
+#include "client/dispatch.h"
 #include "resp/hash_slot.h"
 
 namespace ashlar::client {
@@ -28,19 +28,6 @@ struct Request {
   std::vector<Words> followers{};
 };
 
-// A MOVED or ASK reply.
-struct Redirection {
-  // Null for any other reply. The host is empty if it is that of the node that replied.
-  static std::optional<Redirection> of(const Reply& reply);
-
-  int slot = 0;
-  net::Address address;
-  bool is_ask = false;
-};
-
-// Whether the reply is a redirection, TRYAGAIN or CLUSTERDOWN, none of which executes anything.
-bool is_worth_retrying(const Reply& reply);
-
 // It reconnects as needed, so a pipeline must leave no state in a connection.
 //
 // In a cluster it follows MOVED and ASK, and for up to kPatience repeats what met TRYAGAIN,
@@ -57,8 +44,6 @@ class Router {
   static Result<std::unique_ptr<Router>> open(const Url& url, const ConnectionOptions& options);
 
   bool is_cluster() const { return is_cluster_; }
-  // The nodes that own slots, as last learned; only the URL's server if it is no cluster.
-  std::vector<Url> masters() const;
 
   Result<Reply> call(const Request& request);
   // The replies are in the order of the requests. So is their execution, except in a cluster: a
@@ -74,30 +59,23 @@ class Router {
     Url url;
     std::unique_ptr<Connection> connection;
   };
-  // A request without its final reply.
-  struct Pending {
-    std::size_t number = 0;
-    Node* node = nullptr;  // where a redirection has sent it
-    bool asks = false;
-  };
-  struct Round;
+  using NodeNumber = Exchange::NodeNumber;
+  class Pipeline;
+
+  static constexpr NodeNumber kSeed = 0;  // the URL's server
 
   Router(const Url& url, ConnectionOptions options);
 
-  Node* node_at(net::Address address, const Node& referrer);
-  Node* node_for(int slot) const;
-  Status connect(Node* node);
-  Status learn_slots_from(Node* node);
+  NodeNumber node_at(net::Address address, NodeNumber referrer);
+  NodeNumber owner_of(int slot) const;
+  Result<Connection*> connect(NodeNumber number);
+  Status learn_slots_from(NodeNumber node);
   void learn_slots(std::size_t turn);
-  Status run_round(Round* round);
-  Status collect(Node* node, std::span<const Pending> sent, Round* round);
-  void take_reply(Node* node, Pending pending, Reply reply, Round* round);
 
   const ConnectionOptions options_;
-  Node seed_;
-  std::map<net::Address, Node> nodes_;
-  Node* home_ = &seed_;        // for requests without a known owner
-  std::vector<Node*> owners_;  // by slot; null if unknown
+  std::deque<Node> nodes_;
+  NodeNumber home_ = kSeed;                        // for requests without a known owner
+  std::vector<std::optional<NodeNumber>> owners_;  // by slot
   bool is_cluster_ = false;
 };
 

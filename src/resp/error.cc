@@ -98,8 +98,9 @@ Error read_error(std::string_view text) {
   std::size_t longest = 0;
   for (const ErrorSpec& spec : kErrorSpecs) {
     const std::string_view prefix = spec.prefix(aborts_exec);
-    if (!text.starts_with(prefix)) continue;
-    const std::string_view rest = text.substr(prefix.size());
+    const bool is_bare_word = text == prefix.substr(0, prefix.size() - 1);
+    if (!text.starts_with(prefix) && !is_bare_word) continue;
+    const std::string_view rest = text.substr(std::min(prefix.size(), text.size()));
     if (rest.ends_with(spec.tag)) {
       return {spec.kind, std::string(rest.substr(0, rest.size() - spec.tag.size())), aborts_exec};
     }

@@ -68,8 +68,7 @@ Result<ReplyValue> ReplyParser::next(std::size_t most_bytes) {
 }
 
 Status ReplyParser::charge(uint64_t bytes) {
-  if (bytes > bytes_left_)
-    return Status::too_large("a shard's reply is too large; ask for less at a time");
+  if (bytes > bytes_left_) return Status::too_large("a reply is too large");
   bytes_left_ -= bytes;
   return {};
 }

@@ -3,22 +3,19 @@
 #include <algorithm>
 #include <chrono>
 #include <initializer_list>
-#include <numeric>
-#include <thread>
 #include <utility>
 
 #include "base/try.h"
-#include "client/router.h"
 #include "server/run/router.h"
 
 namespace ashlar::web {
 namespace {
 
 constexpr std::chrono::seconds kNodeConnectTime{3};
-// After one redirection, more mean that the nodes disagree, as during an election.
-constexpr int kMostAttempts = 30;
-constexpr int kAttemptsWithoutPause = 2;
-constexpr std::chrono::milliseconds kAttemptPause{100};
+// TRYAGAIN and CLUSTERDOWN go to the HTTP client: a script can return them after it has written.
+constexpr client::RetryPolicy kLinkRetries{.timeout = std::chrono::seconds(3),
+                                           .pause = std::chrono::milliseconds(100),
+                                           .waits_for_leader = false};
 
 bool is_one_of(std::string_view name, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words,
@@ -59,10 +56,7 @@ std::size_t memory_of_reply(const client::Reply& reply) {
 }
 
 client::Reply try_again_reply(std::string_view reason) {
-  client::Reply reply;
-  reply.kind = client::Reply::Kind::kError;
-  reply.text = "TRYAGAIN " + std::string(reason);
-  return reply;
+  return client::error_reply(client::ErrorKind::kTryAgain, std::string(reason));
 }
 
 }  // namespace
@@ -77,54 +71,132 @@ Status check_usable_over_http(const redis::CommandTable& table, const CommandLin
                                   "client; no command was run");
 }
 
+// Each command is a request of its own.
+class UserLink::Pipeline : public client::Exchange {
+ public:
+  Pipeline(UserLink& link, Commands commands, NodeNumber first_node)
+      : link_(link), commands_(commands), first_node_(first_node) {}
+
+  NodeNumber node_for(std::size_t /*request*/) override { return first_node_; }
+
+  std::optional<NodeNumber> follow(const client::Redirection& to, NodeNumber /*from*/) override {
+    if (!link_.is_in_cluster(to)) return std::nullopt;
+    std::vector<Node>& nodes = link_.nodes_;
+    const auto found = std::ranges::find(nodes, to.address, &Node::address);
+    if (found != nodes.end()) return static_cast<NodeNumber>(found - nodes.begin());
+    nodes.push_back({to.address});
+    return nodes.size() - 1;
+  }
+
+  Status send(NodeNumber node, std::span<const Attempt> attempts) override {
+    ASHLAR_TRY_ASSIGN(client::Connection* const connection, link_.connection_to(node));
+    for (const Attempt& attempt : attempts) connection->send(commands_[attempt.request]);
+    return {};
+  }
+
+  Result<client::Reply> receive(NodeNumber node, const Attempt& attempt) override {
+    ASHLAR_TRY_ASSIGN(client::Reply reply, link_.receive(node));
+    const bool watches =
+        redis::is_word(commands_[attempt.request][0], "watch") && !client::is_error(reply);
+    if (watches && !link_.watching_node_) link_.watching_node_ = node;
+    return reply;
+  }
+
+  bool is_repeatable(std::size_t /*request*/) const override { return false; }
+
+  Status refresh(int /*retries*/, client::Timeout /*waited*/) override {
+    return link_.is_cancelled_() ? Status::aborted("cancelled") : Status();
+  }
+
+ protected:
+  UserLink& link_;
+  const Commands commands_;
+
+ private:
+  const NodeNumber first_node_;
+};
+
+// All commands are one request, whose reply is a redirection or null. They run one at a time, so
+// that a redirected transaction can be abandoned before it commits.
+class UserLink::Transaction final : public Pipeline {
+ public:
+  Transaction(UserLink& link, Commands commands, NodeNumber first_node, Replies replies)
+      : Pipeline(link, commands, first_node), replies_(replies) {}
+
+  Status send(NodeNumber node, std::span<const Attempt> /*attempts*/) override {
+    return link_.connection_to(node).status();
+  }
+
+  Result<client::Reply> receive(NodeNumber node, const Attempt& /*attempt*/) override {
+    for (std::size_t at = 0; at < commands_.size(); ++at) {
+      link_.nodes_[node].connection->send(commands_[at]);
+      ASHLAR_TRY_ASSIGN(replies_[at], link_.receive(node));
+      if (!link_.is_redirection(replies_[at])) continue;
+      link_.nodes_[node].connection.reset();
+      return replies_[at];
+    }
+    return client::Reply();
+  }
+
+ private:
+  const Replies replies_;
+};
+
 UserLink::UserLink(redis::Server& server, std::string address,
                    std::optional<Credentials> credentials, std::function<bool()> is_cancelled)
     : server_(server),
       address_(std::move(address)),
       credentials_(std::move(credentials)),
-      is_cancelled_(std::move(is_cancelled)) {}
+      is_cancelled_(std::move(is_cancelled)),
+      nodes_(1) {}
 
 Result<client::Reply> UserLink::log_in() {
-  return connect("");
+  return connect(kThisNode);
 }
 
-Result<client::Reply> UserLink::connect(const std::string& address) {
+Result<client::Reply> UserLink::connect(NodeNumber number) {
+  const net::Address address = nodes_[number].address;
   std::unique_ptr<net::Stream> stream;
-  if (address.empty()) {
+  if (number == kThisNode) {
     ASHLAR_TRY_ASSIGN(const int descriptor, server_.connect_locally(address_));
     stream = std::make_unique<net::Stream>(descriptor);
   } else {
-    ASHLAR_TRY_ASSIGN(const net::Address node, net::Address::parse(address));
-    ASHLAR_TRY_ASSIGN(stream, net::Stream::connect(node, kNodeConnectTime, is_cancelled_,
+    ASHLAR_TRY_ASSIGN(stream, net::Stream::connect(address, kNodeConnectTime, is_cancelled_,
                                                    server_.state().tls.get()));
   }
   auto connection = std::make_unique<client::Connection>(
-      std::move(stream), address.empty() ? "this server" : address,
+      std::move(stream), number == kThisNode ? "this server" : address.to_string(),
       client::ConnectionOptions{.reply_timeout = std::chrono::minutes(1),
                                 .is_cancelled = [this](client::Timeout) { return is_cancelled_(); },
                                 .most_reply_bytes = kLargestRepliesBytes});
   CommandLine hello = {"HELLO", "3"};
   if (credentials_) hello.insert(hello.end(), {"AUTH", credentials_->user, credentials_->password});
   ASHLAR_TRY_ASSIGN(client::Reply reply, connection->call(hello));
-  if (!client::is_error(reply)) nodes_[address] = {std::move(connection)};
+  if (!client::is_error(reply)) nodes_[number] = {address, std::move(connection)};
   return reply;
 }
 
-Result<client::Connection*> UserLink::connection_to(const std::string& address) {
-  if (!nodes_.contains(address)) {
-    ASHLAR_TRY_ASSIGN(const client::Reply reply, connect(address));
-    if (client::is_error(reply))
-      return Status::invalid_argument("the node " + address + " refuses the user: " + reply.text);
+Result<client::Connection*> UserLink::connection_to(NodeNumber number) {
+  Node& node = nodes_[number];
+  if (node.connection == nullptr) {
+    ASHLAR_TRY_ASSIGN(const client::Reply reply, connect(number));
+    if (client::is_error(reply)) {
+      const std::string name =
+          number == kThisNode ? "this node" : "the node " + node.address.to_string();
+      return Status::invalid_argument(name + " refuses the user: " + reply.text);
+    }
   }
-  Node& node = nodes_[address];
   for (; node.modes_sent < modes_.size(); ++node.modes_sent)
     ASHLAR_TRY(node.connection->call(modes_[node.modes_sent]).status());
   return node.connection.get();
 }
 
-Result<client::Reply> UserLink::receive(client::Connection& connection) {
+Result<client::Reply> UserLink::receive(NodeNumber node) {
   if (is_cancelled_()) return Status::aborted("cancelled");
-  Result<client::Reply> reply = connection.receive();
+  Result<client::Reply> reply = nodes_[node].connection->receive();
+  // After kIoError, dispatch() would go on, and later writes could overtake this command.
+  if (reply.status().is(StatusCode::kIoError))
+    return Status::busy(std::string(reply.status().message()));
   if (reply.ok()) reply_bytes_ += memory_of_reply(*reply);
   if (reply_bytes_ > kLargestRepliesBytes || reply.status().is(StatusCode::kTooLarge))
     return replies_too_large();
@@ -137,25 +209,23 @@ Result<std::vector<client::Reply>> UserLink::run(Commands commands) {
     ASHLAR_TRY(run_in_cluster(commands, replies));
     return replies;
   }
-  ASHLAR_TRY_ASSIGN(client::Connection* const connection, connection_to(""));
+  ASHLAR_TRY_ASSIGN(client::Connection* const connection, connection_to(kThisNode));
   for (const CommandLine& command : commands) connection->send(command);
   for (client::Reply& reply : replies) {
-    ASHLAR_TRY_ASSIGN(reply, receive(*connection));
+    ASHLAR_TRY_ASSIGN(reply, receive(kThisNode));
   }
   return replies;
 }
 
 // A script can return any error, and the password must go to no address of its choice.
-std::optional<std::string> UserLink::redirection_of(const client::Reply& reply) const {
-  if (!client::Redirection::of(reply)) return std::nullopt;
-  std::string address = reply.text.substr(reply.text.rfind(' ') + 1);
-  if (!server_.state().router->has_node_at(address)) return std::nullopt;
-  return address;
+bool UserLink::is_in_cluster(const client::Redirection& redirection) const {
+  const net::Address& address = redirection.address;
+  return server_.state().router->has_node_at(address.host + ":" + std::to_string(address.port));
 }
 
-Status UserLink::pause_before(int attempt) const {
-  if (attempt >= kAttemptsWithoutPause) std::this_thread::sleep_for(kAttemptPause);
-  return is_cancelled_() ? Status::aborted("cancelled") : Status();
+bool UserLink::is_redirection(const client::Reply& reply) const {
+  const std::optional<client::Redirection> redirection = client::Redirection::of(reply);
+  return redirection && is_in_cluster(*redirection);
 }
 
 Status UserLink::run_in_cluster(Commands commands, Replies replies) {
@@ -177,65 +247,27 @@ Status UserLink::run_in_cluster(Commands commands, Replies replies) {
 
 Status UserLink::run_in_any_order(Commands commands, Replies replies) {
   const bool joins_watch = is_one_of(commands[0][0], {"watch", "unwatch"});
-  Pending pending;
-  Positions& all = pending[joins_watch ? watching_node_.value_or("") : ""];
-  all.resize(commands.size());
-  std::iota(all.begin(), all.end(), 0);
+  Pipeline pipeline(*this, commands, joins_watch ? watching_node_.value_or(kThisNode) : kThisNode);
   if (redis::is_word(commands[0][0], "unwatch")) watching_node_.reset();
-  for (int attempt = 0; !pending.empty() && attempt < kMostAttempts; ++attempt) {
-    ASHLAR_TRY(pause_before(attempt));
-    for (const auto& [address, positions] : std::exchange(pending, {}))
-      ASHLAR_TRY(run_on_node(address, positions, commands, replies, &pending));
+  ASHLAR_TRY_ASSIGN(auto outcomes, client::dispatch(pipeline, commands.size(), kLinkRetries));
+  for (std::size_t at = 0; at < commands.size(); ++at) {
+    Result<client::Reply>& outcome = outcomes[at];
+    replies[at] = outcome.ok() ? std::move(*outcome) : try_again_reply(outcome.status().message());
+    if (is_redirection(replies[at])) replies[at] = try_again_reply("the key's leader is changing");
   }
   return {};
 }
 
-// What has to be tried again goes to `pending`, and gets the reply that stands if nothing comes of
-// that.
-Status UserLink::run_on_node(const std::string& address, const Positions& positions,
-                             Commands commands, Replies replies, Pending* pending) {
-  const Result<client::Connection*> connection = connection_to(address);
-  if (connection.status().is(StatusCode::kIoError)) {
-    for (const std::size_t at : positions) {
-      replies[at] = try_again_reply(connection.status().message());
-      (*pending)[""].push_back(at);
-    }
-    return {};
-  }
-  ASHLAR_TRY(connection.status());
-  for (const std::size_t at : positions) (*connection)->send(commands[at]);
-  for (const std::size_t at : positions) {
-    ASHLAR_TRY_ASSIGN(replies[at], receive(**connection));
-    if (const auto target = redirection_of(replies[at])) {
-      replies[at] = try_again_reply("the key's leader is changing");
-      (*pending)[*target].push_back(at);
-    }
-    const bool watches = redis::is_word(commands[at][0], "watch") && !client::is_error(replies[at]);
-    if (watches && !watching_node_) watching_node_ = address;
-  }
-  return {};
-}
-
-// One command at a time, so that a redirected transaction can be abandoned before it commits.
 Status UserLink::run_transaction(Commands commands, Replies replies) {
-  const int attempts = watching_node_ ? 1 : kMostAttempts;  // a watch cannot move
-  std::string address = std::exchange(watching_node_, std::nullopt).value_or("");
-  for (int attempt = 0; attempt < attempts; ++attempt) {
-    ASHLAR_TRY(pause_before(attempt));
-    const Result<client::Connection*> connection = connection_to(address);
-    if (!connection.ok() && !connection.status().is(StatusCode::kIoError))
-      return connection.status();
-    std::optional<std::string> target;
-    for (std::size_t at = 0; connection.ok() && !target && at < commands.size(); ++at) {
-      (*connection)->send(commands[at]);
-      ASHLAR_TRY_ASSIGN(replies[at], receive(**connection));
-      target = redirection_of(replies[at]);
-    }
-    if (connection.ok() && !target) return {};
-    nodes_.erase(address);
-    address = target.value_or("");
+  const std::optional<NodeNumber> watching = std::exchange(watching_node_, std::nullopt);
+  Transaction transaction(*this, commands, watching.value_or(kThisNode), replies);
+  // A watch cannot move.
+  ASHLAR_TRY_ASSIGN(
+      const auto outcomes,
+      client::dispatch(transaction, 1, watching ? client::RetryPolicy() : kLinkRetries));
+  if (!outcomes[0].ok() || client::is_error(*outcomes[0])) {
+    std::ranges::fill(replies, try_again_reply("the transaction did not reach its keys' leader"));
   }
-  std::ranges::fill(replies, try_again_reply("the transaction did not reach its keys' leader"));
   return {};
 }
 

@@ -3,14 +3,13 @@
 
 #include <cstddef>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "client/connection.h"
+#include "client/dispatch.h"
 #include "server/server.h"
 #include "web/api_json.h"
 
@@ -23,7 +22,7 @@ Status check_usable_over_http(const redis::CommandTable& table, const CommandLin
 //         other, and so ACL rules and the throttling of guesses apply.
 //
 // Errors:  kAborted if cancelled, kTooLarge for replies over the limit, kInvalidArgument if another
-//          node refuses the user, and kIoError if a connection breaks.
+//          node refuses the user, and kIoError or kBusy if a connection breaks.
 // Threads: one at a time.
 class UserLink {
  public:
@@ -40,34 +39,35 @@ class UserLink {
  private:
   using Commands = std::span<const CommandLine>;
   using Replies = std::span<client::Reply>;
-  using Positions = std::vector<std::size_t>;
-  using Pending = std::map<std::string, Positions>;  // by node
+  using NodeNumber = client::Exchange::NodeNumber;
+  class Pipeline;
+  class Transaction;
+
+  static constexpr NodeNumber kThisNode = 0;
 
   struct Node {
-    std::unique_ptr<client::Connection> connection;
+    net::Address address{};  // unused for this node
+    std::unique_ptr<client::Connection> connection{};
     std::size_t modes_sent = 0;
   };
 
-  // A node is named by its "host:port", and this one by the empty string.
-  Result<client::Reply> connect(const std::string& address);
-  Result<client::Connection*> connection_to(const std::string& address);
-  Result<client::Reply> receive(client::Connection& connection);
-  std::optional<std::string> redirection_of(const client::Reply& reply) const;
-  Status pause_before(int attempt) const;
+  Result<client::Reply> connect(NodeNumber number);
+  Result<client::Connection*> connection_to(NodeNumber number);
+  Result<client::Reply> receive(NodeNumber node);
+  bool is_in_cluster(const client::Redirection& redirection) const;
+  bool is_redirection(const client::Reply& reply) const;
 
   Status run_in_cluster(Commands commands, Replies replies);
   Status run_in_any_order(Commands commands, Replies replies);
-  Status run_on_node(const std::string& address, const Positions& positions, Commands commands,
-                     Replies replies, Pending* pending);
   Status run_transaction(Commands commands, Replies replies);
 
   redis::Server& server_;
   const std::string address_;
   const std::optional<Credentials> credentials_;
   const std::function<bool()> is_cancelled_;
-  std::map<std::string, Node> nodes_;
+  std::vector<Node> nodes_;
   std::vector<CommandLine> modes_;  // such as READONLY, which every node must get
-  std::optional<std::string> watching_node_;
+  std::optional<NodeNumber> watching_node_;
   std::size_t reply_bytes_ = 0;
 };
 

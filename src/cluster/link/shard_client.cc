@@ -1,107 +1,124 @@
 #include "cluster/link/shard_client.h"
 
-#include <thread>
+#include <optional>
 #include <utility>
 
 #include "base/try.h"
+#include "client/dispatch.h"
 #include "commands/core/errors.h"
 
 namespace ashlar::cluster {
 namespace {
 
 constexpr std::size_t kMostIdleConnections = 8;  // for each node
-constexpr std::chrono::milliseconds kCallPoll{200};
+// A shorter wait for a reply is never given up.
+constexpr std::chrono::milliseconds kCallGrace{200};
 constexpr std::chrono::milliseconds kCallRetryPause{20};
 
-void append_command(std::string* out, const Words& words) {
-  redis::Reply encoder(out, redis::Protocol::kResp2);
-  encoder.array(words.size());
-  for (const std::string& word : words) encoder.bulk(word);
-}
-
-bool was_not_executed(const Status& status) {
-  const std::string text = redis::error_text(status);
-  return text.starts_with("MOVED ") || text.starts_with("TRYAGAIN ") ||
-         text.starts_with("CLUSTERDOWN ");
+Result<client::Reply> fail_on_error_reply(Result<client::Reply> reply) {
+  if (!reply.ok() || !client::is_error(*reply)) return reply;
+  return redis::error_status(redis::read_error(reply->text));
 }
 
 }  // namespace
 
-class ShardClient::Connection {
+// One command. The directory names the leader for every attempt, so dispatch() sees a single node.
+class ShardClient::Call final : public client::Exchange {
  public:
-  explicit Connection(std::shared_ptr<net::Stream> stream)
-      : stream_(std::move(stream)),
-        parser_([this](std::span<char> buffer) { return read(buffer); }) {}
+  // `choice` is the ASH.SHARD that precedes the command.
+  Call(ShardClient& owner, Words choice, std::function<Result<NodeId>()> find_node,
+       const Words& command, const CallOptions& options)
+      : owner_(owner),
+        choice_(std::move(choice)),
+        find_node_(std::move(find_node)),
+        command_(command),
+        options_(options) {}
 
-  // An idle connection has input only if it was closed.
-  bool is_broken() const { return stream_->has_input(net::Stream::Timeout(0)); }
+  NodeNumber node_for(std::size_t /*request*/) override { return 0; }
 
-  // Returns the last of `count` replies. `keep_waiting` is asked while there is no input.
-  Result<redis::ReplyValue> exchange(std::string_view requests, int count, std::size_t most_bytes,
-                                     std::function<Status()> keep_waiting) {
-    keep_waiting_ = std::move(keep_waiting);
-    ASHLAR_TRY(stream_->write(requests, Peer::kUsualTimeout));
-    for (; count > 1; --count) ASHLAR_TRY(parser_.next(most_bytes).status());
-    return parser_.next(most_bytes);
+  std::optional<NodeNumber> follow(const client::Redirection& /*to*/, NodeNumber from) override {
+    return from;
+  }
+
+  Status send(NodeNumber /*node*/, std::span<const Attempt> /*attempts*/) override {
+    ASHLAR_TRY_ASSIGN(node_, find_node_());
+    ASHLAR_TRY_ASSIGN(connection_, owner_.take_connection(node_));
+    const auto is_cancelled = [this](client::Timeout waited) {
+      interruption_ = waited < kCallGrace ? Status() : check_wait();
+      return !interruption_.ok();
+    };
+    connection_->set_options({.reply_timeout = net::Stream::kNoTimeout,
+                              .is_cancelled = is_cancelled,
+                              .most_reply_bytes = options_.most_reply_bytes});
+    connection_->send(choice_);
+    connection_->send(command_);
+    return {};
+  }
+
+  Result<client::Reply> receive(NodeNumber /*node*/, const Attempt& /*attempt*/) override {
+    Result<client::Reply> reply = connection_->receive();
+    if (reply.ok()) reply = connection_->receive();
+    if (reply.status().is(StatusCode::kAborted)) return interruption_;
+    if (reply.status().is(StatusCode::kTooLarge)) {
+      return Status::too_large("a shard's reply is too large; ask for less at a time");
+    }
+    if (reply.ok()) owner_.return_connection(node_, std::move(connection_));
+    return reply;
+  }
+
+  bool is_repeatable(std::size_t /*request*/) const override { return options_.is_repeatable; }
+
+  Status refresh(int /*retries*/, client::Timeout /*waited*/) override {
+    if (owner_.dialer_.is_stopped()) return Status::io_error("the node is stopping");
+    return options_.keep_going ? options_.keep_going() : Status();
   }
 
  private:
-  Result<std::size_t> read(std::span<char> buffer) {
-    while (!stream_->has_input(kCallPoll)) ASHLAR_TRY(keep_waiting_());
-    return stream_->read(buffer, kCallPoll);
+  // A command may take any time, as long as its node is alive.
+  Status check_wait() const {
+    if (options_.keep_going) ASHLAR_TRY(options_.keep_going());
+    const auto topology = owner_.directory_.topology();
+    const NodeView* const view = topology->node(node_);
+    return view != nullptr && view->is_alive ? Status() : Status::io_error("the node is silent");
   }
 
-  const std::shared_ptr<net::Stream> stream_;
-  redis::ReplyParser parser_;
-  std::function<Status()> keep_waiting_;
+  ShardClient& owner_;
+  const Words choice_;
+  const std::function<Result<NodeId>()> find_node_;
+  const Words& command_;
+  const CallOptions& options_;
+  NodeId node_ = 0;
+  std::unique_ptr<client::Connection> connection_;
+  Status interruption_;  // why the wait for the reply was cancelled
 };
 
 ShardClient::ShardClient(Dialer* dialer, const Directory* directory)
     : dialer_(*dialer), directory_(*directory) {}
 
-ShardClient::~ShardClient() = default;
-
-Result<std::unique_ptr<ShardClient::Connection>> ShardClient::take_connection(NodeId node) {
+Result<std::unique_ptr<client::Connection>> ShardClient::take_connection(NodeId node) {
   {
     const Locked lock(mutex_);
     while (auto idle = idle_.extract(node)) {
-      if (!idle.mapped()->is_broken()) return std::move(idle.mapped());
+      if (idle.mapped()->is_usable()) return std::move(idle.mapped());
     }
   }
-  ASHLAR_TRY_ASSIGN(const Dialer::Connection dialed, dialer_.dial(node, Purpose::kClient));
-  return std::make_unique<Connection>(dialed.peer->stream);
+  const Result<Dialer::Connection> dialed = dialer_.dial(node, Purpose::kClient);
+  if (!dialed.ok()) return Status::io_error(std::string(dialed.status().message()));
+  return std::make_unique<client::Connection>(dialed->peer->stream, "node " + std::to_string(node),
+                                              client::ConnectionOptions());
 }
 
-Result<redis::ReplyValue> ShardClient::exchange(NodeId node, const Words& choice,
-                                                const Words& command, const CallOptions& options,
-                                                bool* may_have_run) {
-  *may_have_run = false;
-  ASHLAR_TRY_ASSIGN(auto connection, take_connection(node));
-  std::string requests;
-  append_command(&requests, choice);
-  append_command(&requests, command);
-  *may_have_run = true;
-  // A command may take any time, as long as its node is alive.
-  const auto keep_waiting = [&]() -> Status {
-    if (options.keep_going) ASHLAR_TRY(options.keep_going());
-    const auto topology = directory_.topology();
-    const NodeView* const view = topology->node(node);
-    return view != nullptr && view->is_alive ? Status() : Status::io_error("the node is silent");
-  };
-  ASHLAR_TRY_ASSIGN(redis::ReplyValue reply,
-                    connection->exchange(requests, 2, options.most_reply_bytes, keep_waiting));
-  {
-    const Locked lock(mutex_);
-    if (idle_.count(node) < kMostIdleConnections) idle_.emplace(node, std::move(connection));
-  }
-  if (reply.kind != redis::ReplyValue::Kind::kError) return reply;
-  return redis::command_error(reply.text);
+void ShardClient::return_connection(NodeId node, std::unique_ptr<client::Connection> connection) {
+  connection->set_options({});  // the present ones refer to the call
+  const Locked lock(mutex_);
+  if (idle_.count(node) < kMostIdleConnections) idle_.emplace(node, std::move(connection));
 }
 
 Result<redis::ReplyValue> ShardClient::call_node(NodeId node, const Words& command,
                                                  const CallOptions& options) {
-  bool may_have_run = false;
-  return exchange(node, {"ASH.SHARD", "NONE"}, command, options, &may_have_run);
+  Call exchange(*this, {"ASH.SHARD", "NONE"}, [node] { return node; }, command, options);
+  ASHLAR_TRY(exchange.send(0, {}));
+  return fail_on_error_reply(exchange.receive(0, {}));
 }
 
 Result<redis::ReplyValue> ShardClient::call(GroupId group, const Words& command,
@@ -111,34 +128,29 @@ Result<redis::ReplyValue> ShardClient::call(GroupId group, const Words& command,
     choice.insert(choice.end(),
                   {std::to_string(options.slots.first), std::to_string(options.slots.last)});
   }
-  const Status down =
-      redis::command_error("CLUSTERDOWN " + folder_name_of(group) + " has no leader");
-  const auto deadline = std::chrono::steady_clock::now() + options.patience;
-  while (true) {
+  const auto find_leader = [&]() -> Result<NodeId> {
     const auto topology = directory_.topology();
     const ShardView* const shard = topology->of_group(group);
-    Status last = down;
     if (shard != nullptr && !options.slots.empty() && shard->shape.slots != options.slots) {
       return redis::try_again("the shard was split");
     }
-    if (shard != nullptr && shard->leader != 0) {
-      bool may_have_run = false;
-      Result<redis::ReplyValue> reply =
-          exchange(shard->leader, choice, command, options, &may_have_run);
-      const bool is_broken = reply.status().is(StatusCode::kIoError) || !may_have_run;
-      if (is_broken && may_have_run && !options.is_repeatable) {
-        return redis::uncertain_error(reply.status().message());
-      }
-      const bool repeats = is_broken || (!reply.ok() && was_not_executed(reply.status())) ||
-                           (options.is_repeatable && redis::is_uncertain(reply.status()));
-      if (!repeats) return reply;
-      if (!is_broken && !redis::error_text(reply.status()).starts_with("MOVED"))
-        last = reply.status();
-    }
-    if (std::chrono::steady_clock::now() > deadline || dialer_.is_stopped()) return last;
-    if (options.keep_going) ASHLAR_TRY(options.keep_going());
-    std::this_thread::sleep_for(kCallRetryPause);
+    if (shard == nullptr || shard->leader == 0) return Status::io_error("no leader is known");
+    return shard->leader;
+  };
+  Call exchange(*this, std::move(choice), find_leader, command, options);
+  auto outcomes = client::dispatch(exchange, 1,
+                                   {.timeout = options.patience,
+                                    .times_first_round = true,
+                                    .pause = kCallRetryPause,
+                                    .retries_without_pause = 0});
+  Result<client::Reply> reply =
+      outcomes.ok() ? fail_on_error_reply(std::move(outcomes->front())) : outcomes.status();
+  if (reply.status().is(StatusCode::kIoError) ||
+      redis::kind_of(reply.status()) == redis::ErrorKind::kMoved) {
+    return redis::error_status(
+        {redis::ErrorKind::kClusterDown, folder_name_of(group) + " has no leader"});
   }
+  return reply;
 }
 
 }  // namespace ashlar::cluster

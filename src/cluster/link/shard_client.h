@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "client/connection.h"
 #include "cluster/link/dialer.h"
-#include "resp/reply_parser.h"
 
 namespace ashlar::cluster {
 
@@ -28,14 +28,13 @@ struct CallOptions {
 };
 
 // It speaks RESP3 over cluster connections, which it keeps for later calls. An error reply becomes
-// a command_error() with the same text. Without a leader that is CLUSTERDOWN, and if a command that
+// an error_status() of the same kind. Without a leader that is CLUSTERDOWN, and if a command that
 // is not repeatable may have run, UNCERTAIN.
 //
 // Threads: any but an event loop or a writer.
 class ShardClient {
  public:
   ShardClient(Dialer* dialer, const Directory* directory);
-  ~ShardClient();
 
   Result<redis::ReplyValue> call(GroupId group, const Words& command,
                                  const CallOptions& options = {});
@@ -44,16 +43,15 @@ class ShardClient {
                                       const CallOptions& options = {});
 
  private:
-  class Connection;
+  class Call;
 
-  Result<std::unique_ptr<Connection>> take_connection(NodeId node);
-  Result<redis::ReplyValue> exchange(NodeId node, const Words& choice, const Words& command,
-                                     const CallOptions& options, bool* may_have_run);
+  Result<std::unique_ptr<client::Connection>> take_connection(NodeId node);
+  void return_connection(NodeId node, std::unique_ptr<client::Connection> connection);
 
   Dialer& dialer_;
   const Directory& directory_;
   Mutex mutex_;
-  std::multimap<NodeId, std::unique_ptr<Connection>> idle_ ASHLAR_GUARDED_BY(mutex_);
+  std::multimap<NodeId, std::unique_ptr<client::Connection>> idle_ ASHLAR_GUARDED_BY(mutex_);
 };
 
 }  // namespace ashlar::cluster

@@ -2,26 +2,22 @@
 
 #include "base/printable.h"
 #include "base/try.h"
-#include "resp/reply.h"
+#include "client/connection.h"
 
 namespace ashlar::redis {
 
-Status send_command(net::Stream& stream, std::initializer_list<std::string_view> arguments,
+Status send_command(const std::shared_ptr<net::Stream>& stream,
+                    std::initializer_list<std::string_view> arguments,
                     net::Stream::Timeout timeout) {
-  constexpr std::size_t kLongestLine = 512;
-  std::string request;
-  Reply encoder(&request, Protocol::kResp2);
-  encoder.array(arguments.size());
-  for (const std::string_view argument : arguments) encoder.bulk(argument);
-  ASHLAR_TRY(stream.write(request, timeout));
-  std::string line;
-  for (char byte = 0; byte != '\n' && line.size() < kLongestLine; line += byte) {
-    ASHLAR_TRY(stream.read({&byte, 1}, timeout).status());
-  }
-  if (line == "+OK\r\n") return {};
-  if (line.starts_with('-') && line.ends_with("\r\n") &&
-      !line.starts_with("-ERR unknown command")) {
-    return Status::invalid_argument(printable(line.substr(1, line.size() - 3)));
+  constexpr std::size_t kMaximumReplyBytes = 1024;
+  client::Connection connection(
+      stream, "the primary",
+      {.reply_timeout = timeout, .most_reply_bytes = kMaximumReplyBytes, .reads_exactly = true});
+  ASHLAR_TRY_ASSIGN(const client::Reply reply,
+                    connection.call(client::Words(arguments.begin(), arguments.end())));
+  if (reply.kind == client::Reply::Kind::kStatus && reply.text == "OK") return {};
+  if (client::is_error(reply) && client::error_kind(reply) != ErrorKind::kUnknownCommand) {
+    return error_status(read_error(printable(reply.text)));
   }
   return Status::unsupported(
       "the other side is not an Ashlar server with replication; Redis's protocol for it differs");

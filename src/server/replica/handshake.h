@@ -2,7 +2,7 @@
 #pragma once
 
 #include <initializer_list>
-#include <string>
+#include <memory>
 #include <string_view>
 
 #include "net/stream.h"
@@ -10,9 +10,10 @@
 namespace ashlar::redis {
 
 // Sends a command and reads its one-line reply, and no byte more.
-//   kInvalidArgument  the server answered with an error, which is the message.
+//   kInvalidArgument  the server answered with an error, which kind_of() reads.
 //   kUnsupported      the answer is not one of an Ashlar server.
-Status send_command(net::Stream& stream, std::initializer_list<std::string_view> arguments,
+Status send_command(const std::shared_ptr<net::Stream>& stream,
+                    std::initializer_list<std::string_view> arguments,
                     net::Stream::Timeout timeout);
 
 }  // namespace ashlar::redis

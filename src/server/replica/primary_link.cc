@@ -12,6 +12,7 @@
 #include "db/folder_swap.h"
 #include "feed/token.h"
 #include "replication/commit_transfer.h"
+#include "resp/error.h"
 #include "server/replica/handshake.h"
 #include "server/run/database_swap.h"
 #include "server/run/writer.h"
@@ -141,7 +142,8 @@ Result<std::shared_ptr<net::Stream>> PrimaryLink::connect() {
   return stream_;
 }
 
-Status PrimaryLink::ask_for_takeover(net::Stream& stream, const Position& position) {
+Status PrimaryLink::ask_for_takeover(const std::shared_ptr<net::Stream>& stream,
+                                     const Position& position) {
   const bool had_asked = std::exchange(may_have_asked_, true);
   const std::string_view mode = takeover_ == Takeover::kForced ? "FORCE" : "EXACT";
   Status answer = send_command(stream, {"ASH.TAKEOVER", token_of(position), mode}, timeout());
@@ -153,7 +155,7 @@ Status PrimaryLink::ask_for_takeover(net::Stream& stream, const Position& positi
   return {};
 }
 
-Status PrimaryLink::shake_hands(net::Stream& stream) {
+Status PrimaryLink::shake_hands(const std::shared_ptr<net::Stream>& stream) {
   const ServerState& server = parts_.server;
   std::string password;
   {
@@ -168,8 +170,7 @@ Status PrimaryLink::shake_hands(net::Stream& stream) {
   } else if (!password.empty()) {
     greeted = send_command(stream, {"AUTH", password}, timeout());
   }
-  // A primary without a password answers ERR.
-  if (!greeted.message().starts_with("ERR AUTH")) ASHLAR_TRY(greeted);
+  if (kind_of(greeted) != ErrorKind::kNoPasswordSet) ASHLAR_TRY(greeted);
   const Position position = own_position(shard_.engine());
   if (takeover_ == Takeover::kAsked || takeover_ == Takeover::kForced) {
     ASHLAR_TRY(ask_for_takeover(stream, position));
@@ -183,7 +184,7 @@ Status PrimaryLink::shake_hands(net::Stream& stream) {
 
 Status PrimaryLink::attempt() {
   ASHLAR_TRY_ASSIGN(const std::shared_ptr<net::Stream> stream, connect());
-  ASHLAR_TRY(shake_hands(*stream));
+  ASHLAR_TRY(shake_hands(stream));
   const LinkRecord record(&parts_.server.clients, ClientRecord::Kind::kPrimary,
                           primary_.to_string(), stream);
   replication::ChannelReader channel(

@@ -61,8 +61,8 @@ class PrimaryLink {
   void work();
   Status attempt();
   Result<std::shared_ptr<net::Stream>> connect();
-  Status ask_for_takeover(net::Stream& stream, const Position& position);
-  Status shake_hands(net::Stream& stream);
+  Status ask_for_takeover(const std::shared_ptr<net::Stream>& stream, const Position& position);
+  Status shake_hands(const std::shared_ptr<net::Stream>& stream);
   Status follow(replication::ChannelReader* channel, Acknowledger* acks);
   Status take_copy(replication::ChannelReader* channel, bool keeps_old);
   Status start_streaming(std::string_view encoded_history);
