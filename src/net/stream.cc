@@ -128,7 +128,7 @@ Result<std::unique_ptr<Stream>> Stream::connect(const Address& address, Timeout 
     const Status shaken =
         stream->shake_hands(std::max(timeout, kShortestHandshakeTimeout), is_cancelled);
     if (shaken.ok()) return stream;
-    return Status::io_error(failed + std::string(shaken.message()));
+    return Status(StatusCode::kIoError, shaken.subcode(), failed + std::string(shaken.message()));
   }
   return Status::io_error(failed + std::generic_category().message(error));
 }

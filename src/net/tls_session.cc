@@ -13,6 +13,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/status_subcode.h"
 #include "base/try.h"
 
 namespace ashlar::net {
@@ -26,9 +27,19 @@ constexpr std::size_t kMostUnsentRecordBytes = std::size_t{256} << 10;
 // In one call, so that a peer that sends only TLS's own messages cannot hold the thread.
 constexpr int kReceivesPerCall = 8;
 
+bool is_name_mismatch(long verdict) {
+  return verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH;
+}
+
+StatusSubcode tls_error_subcode(const SSL* ssl) {
+  const long verdict = SSL_get_verify_result(ssl);
+  return verdict == X509_V_OK || is_name_mismatch(verdict) ? StatusSubcode::kNone
+                                                           : StatusSubcode::kUntrustedCertificate;
+}
+
 std::string describe_tls_error(const SSL* ssl, const std::string& host) {
   const long verdict = SSL_get_verify_result(ssl);
-  if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH) {
+  if (is_name_mismatch(verdict)) {
     return "the server's certificate is not for " + host;
   }
   if (verdict != X509_V_OK) {
@@ -199,7 +210,7 @@ Status TlsSession::explain_stop(int result) {
   if (kind == SSL_ERROR_ZERO_RETURN) {
     wire_->has_ended = true;
   } else if (kind != SSL_ERROR_NONE && kind != SSL_ERROR_WANT_READ) {
-    failure_ = Status::io_error(describe_tls_error(ssl_, host_));
+    failure_ = {StatusCode::kIoError, tls_error_subcode(ssl_), describe_tls_error(ssl_, host_)};
     ERR_clear_error();
     wire_->flush();  // the alert
   }

@@ -1,5 +1,6 @@
 """The ashlar program gives the same output and exit codes on a server's URL as on a folder."""
 import json
+import os
 import re
 import shlex
 
@@ -286,6 +287,28 @@ def test_a_cluster_behaves_as_a_folder(tmp_path, make_cluster):
     cluster.nodes[0].kill()
     script = "count user:000\n" + "".join(f"increment n{n}\n" for n in range(20))
     assert finish(shell, script) == (0, "9\n" + "1\n" * 20, "")
+
+
+def test_names_in_a_message_do_not_change_the_exit_code(tmp_path, server):
+    twins = Twins(tmp_path, url_of(server))
+    names = ["client-memory", "x JSON values", "x [too-large]", "would cover several shards"]
+    twins.run("set", "d:1", json.dumps(dict.fromkeys(names, "text")))
+    for name in names:
+        assert twins.run("update", "d:", f"where true increment $['{name}']")[0] == 2
+    assert twins.run("index", "drop", names[0])[0] == 1
+
+
+def test_corruption_has_the_exit_code_of_a_folder(tmp_path, start_server):
+    folder = tmp_path / "damaged"
+    entries = ({"key": f"k{n}", "value": os.urandom(100).hex()} for n in range(2000))
+    assert ashlar(folder, "import", "-", stdin=json_lines(entries))[0] == 0
+    assert ashlar(folder, "compact")[0] == 0
+    table = max(folder.glob("*.table"), key=lambda path: path.stat().st_size)
+    with table.open("r+b") as file:
+        file.seek(table.stat().st_size // 3)
+        file.write(bytes(range(256)))
+    for place in folder, url_of(start_server("--dir", folder)):
+        assert ashlar(place, "range", "k")[0] == ashlar(place, "find", "k")[0] == 9
 
 
 def test_a_token_resumes_a_query(server):

@@ -123,7 +123,7 @@ def test_a_lost_transaction_writes_nothing(server, client):
     assert code == 8 and "none of it is written" in errors and client("DBSIZE") == 0
 
 
-def test_only_what_was_not_executed_is_repeated():
+def test_only_what_was_not_executed_is_repeated():  # [CLIENT-1]
     def run(command, *replies):
         left = list(replies)
         with FakeServer(lambda words: left.pop(0), b"cluster") as node:
@@ -146,6 +146,15 @@ def test_redirections_are_followed(kind, asked, sent):
         with FakeServer(lambda words: redirection, b"cluster") as other:
             assert ashlar(url_of(other), stdin="get k\nget k\n") == (0, "v\nv\n", "")
     assert len(other.seen) == asked and [words[0] for words in owner.seen] == sent
+
+
+def test_a_page_shrinks_for_a_server_that_names_no_error_kinds():
+    def answer(words):
+        is_one_row = "LIMIT" in words and words[words.index("LIMIT") + 1] == "1"
+        return b"*2\r\n+\r\n*2\r\n+k\r\n+v\r\n" if is_one_row else b"-ERR over a limit\r\n"
+
+    with FakeServer(answer) as old:
+        assert ashlar(url_of(old), "range", "a")[:2] == (0, "k\tv\n")
 
 
 def test_a_silent_server_ends_in_a_timeout_or_with_control_c():

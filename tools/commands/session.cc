@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "api/lock_wait.h"
+#include "base/status_subcode.h"
 #include "base/try.h"
 #include "tools/commands/hints.h"
 #include "tools/commands/statement.h"
@@ -131,9 +132,9 @@ Status Session::open(Access access) {
 Status Session::connect(const Target& server) {
   const auto note = [this](const std::string& message) { out_.note(message); };
   auto link = remote::Link::open(server, options_.read_only, note);
-  if (link.status().message().ends_with("needs a password")) {
+  if (link.status().subcode() == StatusSubcode::kPasswordRequired) {
     hint("'ashlar --password-file FILE URL ...' or the variable ASHLAR_PASSWORD gives it");
-  } else if (link.status().message().find("does not verify") != std::string_view::npos) {
+  } else if (link.status().subcode() == StatusSubcode::kUntrustedCertificate) {
     hint("'ashlar --tls-ca-file FILE URL ...' names the authority that signed it");
   }
   ASHLAR_TRY(link.status());

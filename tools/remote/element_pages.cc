@@ -109,7 +109,7 @@ Result<std::optional<redis::StreamHistory>> ElementPages::read(Link& link, const
   ASHLAR_TRY_ASSIGN(bool has_more, take(first, visit));
   while (has_more) {
     const Result<Reply> page = link.call(request());
-    if (page.status().is(StatusCode::kTooLarge) && page_elements() > kLaterPageElements) {
+    if (may_be_too_large(page.status()) && page_elements() > kLaterPageElements) {
       may_grow_ = false;
       continue;
     }

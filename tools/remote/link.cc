@@ -95,7 +95,7 @@ Result<std::unique_ptr<Link>> Link::open(Target target, bool is_read_only, OnNot
 Status Link::check_server() {
   ASHLAR_TRY_ASSIGN(const Reply info,
                     router_->call({.words = {"INFO", "server"}, .is_repeatable = true}));
-  if (client::error_code(info) == "NOPERM" ||
+  if (client::error_kind(info) == client::ErrorKind::kNoPermission ||
       info.text.find("ashlar_version:") != std::string::npos)
     return {};
   return Status::unsupported(fmt::format(
@@ -154,7 +154,7 @@ Result<std::vector<Reply>> Link::pipeline(std::vector<Request> requests, Scope s
   ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, exchange(std::move(requests), scope));
   // An unknown outcome is reported before any refusal, after which a caller may write again.
   const auto uncertain =
-      std::ranges::find(replies, std::string_view("UNCERTAIN"), client::error_code);
+      std::ranges::find(replies, client::ErrorKind::kUncertain, client::error_kind);
   if (uncertain != replies.end()) return status_of(*uncertain);
   for (const Reply& reply : replies) ASHLAR_TRY(status_of(reply));
   return replies;
@@ -259,7 +259,7 @@ Status Link::commit() {
   const Result<Reply> reply = pinned_->call({"ASH.COMMIT"});
   if (reply.ok() && !client::is_error(*reply)) return {};
   // A refused ASH.COMMIT may leave the transaction open.
-  if (!reply.ok() || client::error_code(*reply) != "TXCONFLICT") pinned_.reset();
+  if (!reply.ok() || client::error_kind(*reply) != client::ErrorKind::kConflict) pinned_.reset();
   if (reply.ok()) return client::is_worth_retrying(*reply) ? shard_has_moved() : status_of(*reply);
   return Status::io_error(
       fmt::format("the commit may or may not have taken effect: {}", reply.status().message()));
@@ -286,7 +286,7 @@ Status Link::savepoint(std::string_view name) {
 }
 
 Status Link::rollback_to(std::string_view name) {
-  return control({"ASH.ROLLBACK", "TO", std::string(name)});
+  return untagged_as(StatusCode::kNotFound, control({"ASH.ROLLBACK", "TO", std::string(name)}));
 }
 
 Status Link::transact(const std::function<Status()>& body) {

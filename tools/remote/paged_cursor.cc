@@ -78,11 +78,11 @@ Status PagedCursor::fetch() {
   uint64_t rows = is_free ? 0 : std::min(rows_left_, page_rows_ != 0 ? page_rows_ : UINT64_MAX);
   Result<Reply> reply = request_page(next_token_, rows);
   // The rows may be much larger than those before them.
-  while (reply.status().is(StatusCode::kTooLarge) && rows != 1) {
+  while (may_be_too_large(reply.status()) && rows != 1) {
     rows = std::max<uint64_t>(1, rows / 8);
     reply = request_page(next_token_, rows);
   }
-  if (reply.status().is(StatusCode::kTooLarge) && width() == 2 && query_.words[0] != "ASH.FIND") {
+  if (may_be_too_large(reply.status()) && width() == 2 && query_.words[0] != "ASH.FIND") {
     reply = request_huge_entry();
   }
   ASHLAR_TRY(reply.status());

@@ -75,7 +75,8 @@ Result<bool> visit_listed(Link& link, int database, ListedKey& listed,
                           std::span<const Reply> replies, Backend::Detail detail,
                           const Backend::VisitServerKey& visit) {
   // It may have been deleted, or replaced by another type, since it was listed.
-  if (replies[0].number == kKeyIsGone || client::error_code(replies.back()) == "WRONGTYPE")
+  if (replies[0].number == kKeyIsGone ||
+      client::error_kind(replies.back()) == client::ErrorKind::kWrongType)
     return true;
   for (const Reply& reply : replies) ASHLAR_TRY(link.status_of(reply));
   const auto expires_at_ms = static_cast<uint64_t>(std::max<int64_t>(0, replies[0].number));
@@ -157,7 +158,8 @@ bool may_have_keys(Link& link, const std::string& from, const std::string& to,
     requests.push_back(long_read({"ASH.RANGE", from, *strings_to, "LIMIT", "1", "KEYSONLY"}));
   const auto replies = link.exchange(std::move(requests), Link::Scope::kOutside);
   return replies.ok() && std::ranges::any_of(*replies, [](const Reply& reply) {
-           return reply.text.starts_with("ERR WITHIN") ||
+           // ERR says that WITHIN is exceeded.
+           return redis::is_generic(client::error_kind(reply)) ||
                   (reply.items.size() == 2 && !reply.items[1].items.empty());
          });
 }

@@ -10,6 +10,7 @@
 #include "db/write/commit.h"
 #include "read/point_reader.h"
 #include "tools/remote/remote_backend.h"
+#include "tools/remote/server_errors.h"
 
 namespace ashlar::tools::remote {
 namespace {
@@ -138,9 +139,7 @@ Result<int64_t> RemoteBackend::increment(std::string_view key, int64_t delta) {
   const Result<Reply> reply =
       call_on_key(*link_, key_write({"INCRBY", std::string(key), std::to_string(delta)}));
   if (reply.ok()) return reply->number;
-  const std::string_view problem = reply.status().message();
-  if (!problem.starts_with("value is not an integer") && !problem.ends_with("would overflow"))
-    return reply.status();
+  if (!is_untagged(reply.status())) return reply.status();
   // The library also reads numbers that Redis refuses, such as 007.
   int64_t sum = 0;
   ASHLAR_TRY(change_value(*link_, key, [&](const Value& value) -> Result<std::string> {
@@ -210,8 +209,9 @@ Result<std::vector<bool>> RemoteBackend::find_existing(const Batch& batch) {
 
 Status RemoteBackend::write(const Batch& batch) {
   if (batch.empty()) return {};
-  return link_->is_cluster() ? link_->pipeline(sets_for_cluster(batch)).status()
-                             : link_->call(sets_for_server(batch)).status();
+  return untagged_as(StatusCode::kTooLarge, link_->is_cluster()
+                                                ? link_->pipeline(sets_for_cluster(batch)).status()
+                                                : link_->call(sets_for_server(batch)).status());
 }
 
 Result<std::vector<bool>> RemoteBackend::insert(const Batch& batch) {

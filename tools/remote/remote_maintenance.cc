@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "tools/remote/remote_backend.h"
+#include "tools/remote/server_errors.h"
 #include "tools/remote/statistics_json.h"
 
 namespace ashlar::tools::remote {
@@ -63,7 +64,9 @@ Status RemoteBackend::create_index(std::string_view name, const IndexOptions& op
 }
 
 Status RemoteBackend::drop_index(std::string_view name) {
-  return link_->call(long_write({"ASH.INDEX", "DROP", std::string(name)})).status();
+  const Status dropped = link_->call(long_write({"ASH.INDEX", "DROP", std::string(name)})).status();
+  const bool is_allowed_here = link_->database() == 0 && !link_->in_transaction();
+  return is_allowed_here ? untagged_as(StatusCode::kNotFound, dropped) : dropped;
 }
 
 Result<std::vector<IndexInfo>> RemoteBackend::indexes() {

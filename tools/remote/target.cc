@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "api/lock_wait.h"
 #include "base/try.h"
 #include "env/posix/posix_env.h"
 #include "version/file_names.h"
