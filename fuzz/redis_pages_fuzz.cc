@@ -1,9 +1,10 @@
 // The replies of a Redis that an import reads. Every page is refused or is one that the importer
-// can store, and it comes out of the queue as it went in.
+// can store, and it comes out of the queue as it went in. The bytes are also read as CLUSTER NODES.
 #include <vector>
 
 #include "base/check.h"
 #include "fuzz.h"
+#include "tools/migrate/cluster_layout.h"
 #include "tools/migrate/key_pages.h"
 #include "tools/migrate/page_queue.h"
 
@@ -24,6 +25,13 @@ void check_page(redis::KeyType type, const std::vector<redis::Element>& page) {
                  element.id == page[i].id);
     ASHLAR_CHECK(!element.texts.empty() && element.texts.size() % 2 == (has_pairs ? 0 : 1));
   }
+}
+
+void check_node_list(std::string_view bytes) {
+  const auto list = tools::migrate::parse_node_list(std::string(bytes));
+  if (!list.ok()) return;
+  for (const auto& [target, slots] : list->migrations)
+    ASHLAR_CHECK(target.port != 0 && slots.any());
 }
 
 // The first reply is TYPE's.
@@ -56,5 +64,6 @@ void check(std::string_view bytes) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ashlar::redis_pages_fuzz::check(ashlar::fuzz_input(data, size));
+  ashlar::redis_pages_fuzz::check_node_list(ashlar::fuzz_input(data, size));
   return 0;
 }

@@ -1,4 +1,6 @@
 """`ashlar DB import redis://…` against the real redis-server."""
+import contextlib
+import itertools
 import json
 import os
 import pty
@@ -51,11 +53,11 @@ def redis(redis_server):
 
 @pytest.fixture
 def scripted(redis_server):
-    """scripted(SCRIPT) gives a ScriptedSource in front of the fixture redis_server."""
+    """scripted(SCRIPT) gives a ScriptedSource in front of redis_server, or of another source."""
     made = []
 
-    def make(script):
-        made.append(ScriptedSource(redis_server.port, script))
+    def make(script, source=redis_server):
+        made.append(ScriptedSource(source.port, script))
         return made[-1]
 
     yield make
@@ -427,3 +429,279 @@ def test_memory_does_not_grow_with_a_collection(redis_server, redis, target):
         time.sleep(0.02)
     assert process.returncode == 0 and peak < 120 << 10
     assert target.serve().connect()("HLEN", "h") == 300_000
+
+
+READER = ["ACL", "SETUSER", "reader", "reset", "on", ">p", "~*", "+@read", "+select", "+info",
+          "+cluster|slots"]
+PAGE_COMMANDS = {b"HSCAN", b"SSCAN", b"ZSCAN", b"LRANGE", b"XRANGE"}
+KINDS = ["hash", "set", "zset", "list", "stream"]
+
+
+def write_version(redis, kind, version, count=600, width=4000):
+    """Makes the key "kind:version" in database 1. Versions have the same size and shape."""
+    key = f"{kind}:{version}"
+    texts = [f"{version}{number}".ljust(width, ".") for number in range(count)]
+    commands = {
+        "hash": lambda n: ["HSET", key, n, texts[n]],
+        "set": lambda n: ["SADD", key, texts[n]],
+        "zset": lambda n: ["ZADD", key, n, texts[n]],
+        # Pages end at odd positions, where the versions agree.
+        "list": lambda n: ["RPUSH", key, "." * width if n % 2 else texts[n]],
+        "stream": lambda n: ["XADD", key, f"1-{n}", "f", texts[n]]}
+    fill(redis, ["SELECT", 1], *map(commands[kind], range(count)))
+    return value_of(redis, key)
+
+
+def replace(redis, kind, version):
+    assert redis("COPY", f"{kind}:{version}", kind, "DB", 0, "REPLACE") == 1
+
+
+@pytest.mark.parametrize("login", ["", "reader:p@"], ids=["watch", "no watch"])
+def test_large_keys_that_are_replaced_arrive_as_one_value(redis, scripted, target, login):
+    versions = {kind: [write_version(redis, kind, version) for version in "ab"] for kind in KINDS}
+    turns = {kind: itertools.cycle("ab") for kind in KINDS}
+    fill(redis, READER)
+    for kind in KINDS:
+        replace(redis, kind, "b")
+
+    def script(words, real):
+        if words[0] in PAGE_COMMANDS:
+            replace(redis, words[1].decode(), next(turns[words[1].decode()]))
+        return real(*words)
+
+    target.run(url_of(scripted(script), login, "/0"))
+    copied = target.content()
+    assert [kind for kind in KINDS if copied[0, kind.encode()][0] not in versions[kind]] == []
+
+
+@pytest.mark.parametrize("login", ["", "reader:p@"], ids=["watch", "no watch"])
+def test_a_key_too_large_for_one_command_must_hold_still(redis, scripted, target, login):
+    fields = [part for number in range(600) for part in (number, 0)]
+    fill(redis, READER, ["HSET", "calm", *fields], ["HSET", "busy", *fields])
+    turns = itertools.count()
+
+    def script(words, real):
+        if words[:2] == [b"HSCAN", b"busy"]:
+            redis("HSET", "busy", 7, next(turns))
+        return 10**9 if words[0] == b"MEMORY" else real(*words)
+
+    messages = target.run(url_of(scripted(script), login), code=1)
+    assert re.search(r"kept changing.*: 1 .*'busy'", messages)
+    assert target.content() == {(0, b"calm"): (value_of(redis, "calm"), -1)}
+
+
+def test_a_value_is_not_joined_with_the_state_of_a_later_one(redis, scripted, target):
+    fill(redis, ["SET", "k", "old"], ["XADD", "s", "1-0", "a", "b"])
+    changes = {(b"PTTL", b"k"): [["SET", "k", "new", "EX", 9999]],
+               (b"XINFO", b"STREAM"): [["XADD", "s", "2-0", "a", "b"]]}
+
+    def script(words, real):
+        real.pipeline(changes.pop(tuple(words[:2]), []))
+        return real(*words)
+
+    target.run(url_of(scripted(script)))
+    assert not changes and target.content() == content(redis)
+
+
+@contextlib.contextmanager
+def repeating(step):
+    stop = threading.Event()
+
+    def repeat():
+        while not stop.is_set():
+            step()
+
+    thread = threading.Thread(target=repeat)
+    thread.start()
+    try:
+        yield
+        assert thread.is_alive()
+    finally:
+        stop.set()
+        thread.join()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_key_that_a_client_keeps_replacing(redis_server, redis, target, kind):
+    versions = [write_version(redis, kind, version, 50_000, 200) for version in "ab"]
+    turns = itertools.cycle("ab")
+    replace(redis, kind, "b")
+    with repeating(lambda: replace(redis, kind, next(turns))):
+        target.run(url_of(redis_server, database="/0"))
+    is_one_version = target.content()[0, kind.encode()][0] in versions
+    assert is_one_version
+
+
+def test_a_replica_must_follow_its_primary(start_redis, scripted, target):
+    primary = start_redis("--repl-diskless-sync-delay", 0)
+    fill(primary.connect(), ["SET", "k", "v"])
+    replica = start_redis("--replicaof", "127.0.0.1", primary.port)
+    client = replica.connect()
+
+    def await_link(state):
+        wait_until(lambda: client.info("replication")["master_link_status"] == state)
+
+    def silent_primary(words, real):
+        reply = real(*words)
+        return re.sub(rb"(io_seconds_ago):\d+", rb"\1:40", reply) if words[0] == b"INFO" else reply
+
+    def dying_primary(words, real):
+        if words[0] == b"GET":
+            primary.kill()
+            await_link("down")
+        return real(*words)
+
+    await_link("up")
+    target.run(url_of(replica), "--check")
+    fill(client, READER + ["-info"])
+    assert "+info" in target.run(url_of(replica, "reader:p@"), code=5)
+    assert "for 40 s" in target.run(url_of(scripted(silent_primary, replica)), code=5)
+    assert "no link" in target.run(url_of(scripted(dying_primary, replica)), "--check", code=5)
+    assert "no link" in target.run(url_of(replica), code=5)
+    assert not target.folder.exists()
+    target.run(url_of(replica), "--source-allow-stale")
+    assert target.report["imported"] == 1
+
+
+def test_a_source_without_its_data_is_refused(start_redis, start_server, target):
+    port = free_port()
+    for replica in (start_redis("--replicaof", "127.0.0.1", port),
+                    start_server("--replicaof", f"127.0.0.1:{port}")):
+        assert "no link" in target.run(url_of(replica), code=5)
+    loading = start_redis("--key-load-delay", 20_000, "--rdbcompression", "no",
+                          "--loading-process-events-interval-bytes", 1024)
+    fill(loading.connect(), *(["SET", number, "v" * 1024] for number in range(3000)), ["SAVE"])
+    loading.kill()
+    assert "LOADING" in target.run(url_of(loading.start()), code=None)
+    assert not target.folder.exists()
+
+
+class RedisCluster:
+    """Node 0 owns the slot of {b}, node 1 that of {a}, and node 2 none."""
+    OWNERS = {"b": 0, "a": 1}
+
+    def __init__(self, nodes, buses):
+        self.nodes = nodes
+        self.clients = [node.connect() for node in nodes]
+        self.ids = [client("CLUSTER", "MYID") for client in self.clients]
+        for number, client in enumerate(self.clients):
+            fill(client, ["CLUSTER", "SET-CONFIG-EPOCH", number + 1])
+        fill(self.clients[0], ["CLUSTER", "ADDSLOTSRANGE", 0, 8000])
+        fill(self.clients[1], ["CLUSTER", "ADDSLOTSRANGE", 8001, 16383])
+        for one, other in itertools.combinations(range(3), 2):
+            self.clients[one]("CLUSTER", "MEET", "127.0.0.1", nodes[other].port, buses[other])
+        wait_until(lambda: all(b"cluster_state:ok" in client("CLUSTER", "INFO")
+                               and client("CLUSTER", "NODES").count(b"master") == 3
+                               for client in self.clients), 60)
+
+    def set_slot(self, node, tag, *state):
+        client = self.clients[node]
+        fill(client, ["CLUSTER", "SETSLOT", client("CLUSTER", "KEYSLOT", tag), *state])
+
+    def reset(self, count):
+        """Returns the content."""
+        for node, client in enumerate(self.clients):
+            fill(client, ["FLUSHALL"], READER)
+            for tag in self.OWNERS:
+                self.set_slot(node, tag, "STABLE")
+        for tag, owner in self.OWNERS.items():
+            fill(self.clients[owner], ["RPUSH", f"{{{tag}}}0", *range(5000)],
+                 *(["SET", f"{{{tag}}}{number}", number] for number in range(1, count)))
+        return {**content(self.clients[0], 1), **content(self.clients[1], 1)}
+
+    def open_migration(self, tag, to):
+        self.set_slot(to, tag, "IMPORTING", self.ids[self.OWNERS[tag]])
+        self.set_slot(self.OWNERS[tag], tag, "MIGRATING", self.ids[to])
+
+    def migrate(self, tag, to, numbers):
+        fill(self.clients[self.OWNERS[tag]],
+             ["MIGRATE", "127.0.0.1", self.nodes[to].port, "", 0, 60_000, "KEYS",
+              *(f"{{{tag}}}{number}" for number in numbers)])
+
+
+@pytest.fixture(scope="module")
+def redis_cluster(tmp_path_factory):
+    buses = [free_port() for _ in range(3)]
+    with contextlib.ExitStack() as stack:
+        nodes = []
+        for bus in buses:
+            flags = ["--cluster-enabled", "yes", "--cluster-port", bus]
+            nodes.append(ConfiguredRedis(tmp_path_factory.mktemp("node"), flags).start())
+            stack.callback(nodes[-1].kill)
+        yield RedisCluster(nodes, buses)
+
+
+@pytest.mark.parametrize("targets", [{"b": 1, "a": 0}, {"a": 2}], ids=["crosswise", "new node"])
+def test_half_migrated_slots_arrive_whole(redis_cluster, target, targets):
+    expected = redis_cluster.reset(100)
+    for tag, to in targets.items():
+        redis_cluster.open_migration(tag, to)
+        redis_cluster.migrate(tag, to, range(60))
+    target.run(url_of(redis_cluster.nodes[0]))
+    assert target.report["imported"] == 200 and target.content() == expected
+
+
+def test_a_user_without_cluster_nodes_finds_migrations(redis_cluster, target):
+    expected = redis_cluster.reset(100)
+    redis_cluster.open_migration("a", 2)
+    redis_cluster.migrate("a", 2, range(60))
+    url = url_of(redis_cluster.nodes[0], "reader:p@")
+    assert "+asking" in target.run(url, code=2)
+    fill(redis_cluster.clients[2], READER + ["+asking"])
+    target.run(url)
+    assert target.content() == expected
+
+
+@pytest.mark.long
+def test_a_user_of_some_keys_copies_a_cluster(redis_cluster, target):
+    redis_cluster.reset(1)
+    for client, tag in zip(redis_cluster.clients, redis_cluster.OWNERS):
+        fill(client, ["FLUSHALL"], ["SET", f"app:{{{tag}}}", 1], READER + ["resetkeys", "~app:*"])
+    target.run(url_of(redis_cluster.nodes[0], "reader:p@"))
+    assert target.report["imported"] == 2
+
+
+@pytest.mark.parametrize("to", [0, 2])
+def test_keys_of_an_abandoned_migration_are_named(redis_cluster, target, to):
+    redis_cluster.reset(100)
+    redis_cluster.open_migration("a", to)
+    redis_cluster.migrate("a", to, range(60))
+    redis_cluster.set_slot(1, "a", "STABLE")
+    assert "does not own their slot: 60" in target.run(url_of(redis_cluster.nodes[0]), code=1)
+
+
+def test_a_migration_that_begins_during_the_import_fails_it(redis_cluster, scripted, target):
+    redis_cluster.reset(10)
+    surveys = itertools.count()
+
+    def script(words, real):
+        if words == [b"CLUSTER", b"SLOTS"] and next(surveys) == 1:
+            redis_cluster.open_migration("a", 0)
+        return real(*words)
+
+    source = scripted(script, redis_cluster.nodes[0])
+    assert "moved during the import" in target.run(url_of(source), code=4)
+
+
+@pytest.mark.long
+def test_keys_that_migrate_to_a_node_that_was_scanned(redis_cluster, target):
+    expected = redis_cluster.reset(20_000)
+    redis_cluster.open_migration("a", 0)
+    numbers = itertools.count()
+    with repeating(lambda: redis_cluster.migrate("a", 0, [next(numbers)])):
+        target.run(url_of(redis_cluster.nodes[0]))
+    assert target.report["imported"] == 40_000 and target.content() == expected
+
+
+@pytest.mark.long
+def test_an_ashlar_cluster_is_copied(make_cluster, target):
+    cluster = make_cluster(shards=3).start()
+    client = cluster.client()
+    expected = {(0, b"%d" % number): (b"v", -1) for number in range(50)}
+    for _, key in expected:
+        assert client("SET", key, "v") == "OK"
+    elements = [b"%d" % number for number in range(9000)]
+    assert client("RPUSH", "list", *elements) == 9000
+    target.run(url_of(cluster.nodes[0]))
+    assert target.content() == {**expected, (0, b"list"): (elements, -1)}

@@ -1,10 +1,13 @@
 #include "tools/migrate/key_pages.h"
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 #include <cmath>
 #include <utility>
 
+#include "base/coding.h"
+#include "base/hash.h"
 #include "base/try.h"
 
 namespace ashlar::tools::migrate {
@@ -16,9 +19,7 @@ using redis::KeyType;
 constexpr uint64_t kMostPageElements = 4096;
 // For a key whose elements may be huge. Each further page may be this many times as long.
 constexpr uint64_t kFirstPageElements = 4;
-// A busy queue shifts between any two pages, so up to these limits it is read with one command.
-constexpr uint64_t kMostBusyListBytes = uint64_t{64} << 20;
-constexpr uint64_t kMostBusyListElements = uint64_t{1} << 20;
+constexpr uint64_t kMaximumWholeElements = uint64_t{4} << 20;
 
 bool is_array_of_strings(const Reply& reply) {
   return reply.kind == Reply::Kind::kArray &&
@@ -37,14 +38,12 @@ std::optional<double> parse_score(const std::string& text) {
 }  // namespace
 
 std::optional<KeyPages> KeyPages::of(std::string name, std::string_view type_name,
-                                     std::optional<uint64_t> memory_bytes, bool has_changed) {
+                                     std::optional<uint64_t> memory_bytes, bool is_whole) {
   KeyPages pages;
   pages.name_ = std::move(name);
   const bool is_small = memory_bytes && *memory_bytes <= kPageBytes;
   pages.count_ = is_small ? kMostPageElements : kFirstPageElements;
-  if (has_changed && type_name == "list" && memory_bytes && *memory_bytes <= kMostBusyListBytes) {
-    pages.count_ = kMostBusyListElements;
-  }
+  if (is_whole) pages.count_ = kMaximumWholeElements;
   pages.is_json_ = type_name == "ReJSON-RL";
   if (pages.is_json_) return pages;
   for (const KeyType type : {KeyType::kString, KeyType::kHash, KeyType::kList, KeyType::kSet,
@@ -66,8 +65,8 @@ std::vector<client::Words> KeyPages::next_commands() const {
       return {{"ZSCAN", name_, cursor_, "COUNT", count}};
     case KeyType::kList:
       // Pages overlap by one element, which reveals pushes and pops before them.
-      return {{"LRANGE", name_, std::to_string(list_index_ == 0 ? 0 : list_index_ - 1),
-               std::to_string(list_index_ + count_ - 1)}};
+      return {{"LRANGE", name_, std::to_string(taken_ == 0 ? 0 : taken_ - 1),
+               std::to_string(taken_ + count_ - 1)}};
     case KeyType::kStream:
       return {{"XRANGE", name_, to_string(last_id_.next().value_or(last_id_)), "+", "COUNT", count},
               {"XINFO", "STREAM", name_}};
@@ -87,11 +86,11 @@ Result<KeyPages::Page> KeyPages::take(std::span<Reply> replies) {
     ASHLAR_TRY(take_list_elements(reply, &page));
   } else if (type_ == KeyType::kStream) {
     ASHLAR_TRY(take_stream_entries(reply, &page));
-    ASHLAR_TRY(take_stream_info(replies.back()));
+    ASHLAR_TRY(take_stream_info(replies.back(), &page));
   } else {
     ASHLAR_TRY(take_members(reply, &page));
   }
-  adapt_count(page);
+  adapt_count(page, account_for(page));
   return page;
 }
 
@@ -118,7 +117,7 @@ Status KeyPages::take_members(Reply& reply, Page* page) {
 
 Status KeyPages::take_list_elements(Reply& reply, Page* page) {
   if (!is_array_of_strings(reply)) return unexpected("LRANGE", reply);
-  const bool overlaps = list_index_ > 0;
+  const bool overlaps = taken_ > 0;
   if (reply.items.empty() || (overlaps && reply.items.front().text != last_list_element_)) {
     page->outcome = Outcome::kChanged;
     return {};
@@ -126,7 +125,6 @@ Status KeyPages::take_list_elements(Reply& reply, Page* page) {
   for (Reply& item : std::span(reply.items).subspan(overlaps ? 1 : 0)) {
     page->elements.emplace_back().texts.push_back(std::move(item.text));
   }
-  list_index_ += page->elements.size();
   if (page->elements.size() < count_) return {};
   page->outcome = Outcome::kMore;
   last_list_element_ = page->elements.back().texts.front();
@@ -150,7 +148,7 @@ Status KeyPages::take_stream_entries(Reply& reply, Page* page) {
   return {};
 }
 
-Status KeyPages::take_stream_info(const Reply& info) {
+Status KeyPages::take_stream_info(const Reply& info, Page* page) {
   const auto id_of = [&](std::string_view name) {
     return redis::parse_stream_id(field_of(info, name).text);
   };
@@ -163,16 +161,35 @@ Status KeyPages::take_stream_info(const Reply& info) {
   history_ = {std::max(*last_id, last_id_),
               id_of("max-deleted-entry-id").value_or(redis::StreamId()), count_of("entries-added")};
   consumer_groups_ = count_of("groups");
+  if (page->outcome == Outcome::kComplete && count_of("length") != taken_ + page->elements.size()) {
+    page->outcome = Outcome::kChanged;
+  }
   return {};
 }
 
-void KeyPages::adapt_count(const Page& page) {
-  if (page.outcome != Outcome::kMore) return;
-  uint64_t bytes = 1;
+uint64_t KeyPages::account_for(const Page& page) {
+  uint64_t bytes = 0;
+  std::string record;
   for (const redis::Element& element : page.elements) {
-    for (const std::string& text : element.texts) bytes += text.size();
+    record.clear();
+    append_varint(&record, type_ == KeyType::kList ? taken_ : 0);
+    append_fixed(&record, std::bit_cast<uint64_t>(element.score));
+    append_varint(&record, element.id.ms);
+    append_varint(&record, element.id.sequence);
+    for (const std::string& text : element.texts) {
+      append_fixed(&record, hash_key(text));
+      bytes += text.size();
+    }
+    digest_ += hash_key(record);
+    ++taken_;
   }
-  const uint64_t fitting = kPageBytes * std::max<uint64_t>(1, page.elements.size()) / bytes;
+  bytes_ += bytes;
+  return bytes;
+}
+
+void KeyPages::adapt_count(const Page& page, uint64_t bytes) {
+  if (page.outcome != Outcome::kMore) return;
+  const uint64_t fitting = kPageBytes * std::max<uint64_t>(1, page.elements.size()) / (bytes + 1);
   count_ =
       std::clamp<uint64_t>(fitting, 1, std::min(count_ * kFirstPageElements, kMostPageElements));
 }

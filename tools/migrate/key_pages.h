@@ -22,7 +22,7 @@ class KeyPages {
   enum class Outcome : unsigned char {
     kMore,
     kComplete,
-    kChanged,  // the key is gone or has another type, or a list's elements have shifted
+    kChanged,  // the key is gone or has another type, or its pages do not fit together
   };
 
   struct Page {
@@ -32,9 +32,9 @@ class KeyPages {
   };
 
   // `type_name` is TYPE's answer; nullopt if Ashlar lacks that type. `memory_bytes` is an estimate
-  // of the key's size. `has_changed` is true after a reading that ended with kChanged.
+  // of the key's size. With `is_whole` the first page asks for all elements, up to four million.
   static std::optional<KeyPages> of(std::string name, std::string_view type_name,
-                                    std::optional<uint64_t> memory_bytes, bool has_changed);
+                                    std::optional<uint64_t> memory_bytes, bool is_whole);
 
   std::vector<client::Words> next_commands() const;
   // Takes a reply to each of those commands; none is an error. A member may be in several pages.
@@ -43,6 +43,9 @@ class KeyPages {
 
   const std::string& name() const { return name_; }
   redis::KeyType type() const { return type_; }
+  // Of the elements so far. The digest does not depend on where the pages end.
+  uint64_t bytes() const { return bytes_; }
+  uint64_t digest() const { return digest_; }
   // Of a stream, after its last page.
   const std::optional<redis::StreamHistory>& history() const { return history_; }
   uint64_t consumer_groups() const { return consumer_groups_; }
@@ -53,15 +56,19 @@ class KeyPages {
   Status take_members(Reply& reply, Page* page);
   Status take_list_elements(Reply& reply, Page* page);
   Status take_stream_entries(Reply& reply, Page* page);
-  Status take_stream_info(const Reply& info);
-  void adapt_count(const Page& page);
+  Status take_stream_info(const Reply& info, Page* page);
+  // Returns the page's bytes.
+  uint64_t account_for(const Page& page);
+  void adapt_count(const Page& page, uint64_t bytes);
 
   std::string name_;
   redis::KeyType type_ = redis::KeyType::kString;
   bool is_json_ = false;
   uint64_t count_ = 0;  // of elements to ask for
   std::string cursor_ = "0";
-  uint64_t list_index_ = 0;
+  uint64_t taken_ = 0;  // elements
+  uint64_t bytes_ = 0;
+  uint64_t digest_ = 0;
   std::string last_list_element_;
   redis::StreamId last_id_;
   std::optional<redis::StreamHistory> history_;

@@ -13,10 +13,13 @@
 namespace ashlar::tools::migrate {
 namespace {
 
+using client::ErrorKind;
 using Outcome = KeyPages::Outcome;
 
-constexpr const char* kScanCount = "1000";
 constexpr int kMostAttempts = 5;
+// One command for a whole key blocks the source, so a larger key gets it only as the last attempt.
+constexpr uint64_t kMaximumWholeBytes = uint64_t{64} << 20;
+constexpr uint64_t kMaximumLastWholeBytes = uint64_t{256} << 20;
 // Stands in for MEMORY USAGE where that is refused.
 constexpr uint64_t kAssumedKeyBytes = uint64_t{32} << 10;
 // Clocks that are closer than this count as equal.
@@ -41,20 +44,19 @@ uint64_t local_expiry(int64_t left_ms, int64_t source_time_ms, int64_t sent_at_m
   return static_cast<uint64_t>(answered_at_ms + std::min(left_ms, INT64_MAX - answered_at_ms));
 }
 
-bool means_change(const Reply& error) {
-  return client::error_code(error) == "WRONGTYPE" || error.text.starts_with("ERR no such key") ||
-         error.text.starts_with("Existing key has wrong");  // RedisJSON
+// XINFO and RedisJSON have no error code for a key that is gone or has another type.
+bool may_mean_change(ErrorKind kind) {
+  return kind == ErrorKind::kInvalidArgument || kind == ErrorKind::kOther;
 }
 
 }  // namespace
 
-KeyReader::KeyReader(std::unique_ptr<client::Connection> connection, const KeySpace& space,
-                     OnStep on_step, LeftOut* left_out)
-    : connection_(std::move(connection)),
-      database_(space.url.database),
+KeyReader::KeyReader(SourceNode* node, OnStep on_step, LeftOut* left_out)
+    : node_(*node),
+      database_(node->space().url.database),
       on_step_(std::move(on_step)),
       left_out_(left_out),
-      asks_field_expiry_(space.may_have_field_expiry) {}
+      asks_field_expiry_(node->space().may_have_field_expiry) {}
 
 Result<std::unique_ptr<CopiedKey>> KeyReader::next() {
   while (true) {
@@ -67,7 +69,7 @@ Result<std::unique_ptr<CopiedKey>> KeyReader::next() {
       ASHLAR_TRY(read_first_pages());
     } else if (!named_.empty()) {
       ASHLAR_TRY(describe_named_keys());
-    } else if (cursor_) {
+    } else if (node_.has_more_keys()) {
       ASHLAR_TRY(scan());
     } else {
       return std::unique_ptr<CopiedKey>();
@@ -75,30 +77,27 @@ Result<std::unique_ptr<CopiedKey>> KeyReader::next() {
   }
 }
 
-Result<std::vector<Reply>> KeyReader::pipeline(const std::vector<client::Words>& commands) {
+Result<std::vector<Reply>> KeyReader::pipeline(const std::vector<client::Request>& requests) {
   ASHLAR_TRY(on_step_());
   sent_at_ms_ = wall_clock_ms();
-  auto replies = connection_->pipeline(commands);
+  auto replies = node_.pipeline(requests);
   answered_at_ms_ = wall_clock_ms();
   return replies;
 }
 
 Status KeyReader::scan() {
-  ASHLAR_TRY_ASSIGN(auto replies, pipeline({{"SCAN", cursor_.value_or("0"), "COUNT", kScanCount}}));
-  Reply& reply = replies.front();
-  if (reply.items.size() != 2 || reply.items[0].text.empty()) return unexpected("SCAN", reply);
-  cursor_ = reply.items[0].text;
-  if (cursor_ == "0") cursor_.reset();
-  for (Reply& name : reply.items[1].items) named_.push_back({std::move(name.text)});
+  ASHLAR_TRY(on_step_());
+  ASHLAR_TRY_ASSIGN(std::vector<std::string> names, node_.scan());
+  for (std::string& name : names) named_.push_back({std::move(name)});
   return {};
 }
 
 Status KeyReader::describe_named_keys() {
   const std::size_t width = asks_memory_ ? 2 : 1;
-  std::vector<client::Words> commands;
+  std::vector<client::Request> commands;
   for (const NamedKey& key : named_) {
-    commands.push_back({"TYPE", key.name});
-    if (asks_memory_) commands.push_back({"MEMORY", "USAGE", key.name});
+    commands.push_back(read_of(key.name, {"TYPE", key.name}));
+    if (asks_memory_) commands.push_back(read_of(key.name, {"MEMORY", "USAGE", key.name}));
   }
   ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, pipeline(commands));
   std::size_t at = 0;
@@ -111,15 +110,24 @@ Status KeyReader::describe_named_keys() {
     if (client::is_error(memory)) asks_memory_ = false;
     std::optional<uint64_t> bytes;
     if (memory.number > 0) bytes = static_cast<uint64_t>(memory.number);
-    if (std::optional<KeyPages> pages =
-            KeyPages::of(key.name, type.text, bytes, key.attempts > 0)) {
-      described_.push_back({std::move(*pages), key.attempts, bytes.value_or(kAssumedKeyBytes)});
-    } else {
-      left_out_->add_key("keys of the type " + printable(type.text.substr(0, kShownErrorBytes)),
-                         {database_, key.name});
-    }
+    plan_reading(key, type.text, bytes);
   }
   return {};
+}
+
+void KeyReader::plan_reading(const NamedKey& key, std::string_view type,
+                             std::optional<uint64_t> bytes) {
+  // MEMORY USAGE samples a few elements, and may be far too low.
+  const uint64_t estimate = std::max(bytes.value_or(kAssumedKeyBytes), key.attempts.bytes);
+  const bool is_last = key.attempts.count + 1 == kMostAttempts;
+  const bool is_whole =
+      key.attempts.count > 0 && estimate <= (is_last ? kMaximumLastWholeBytes : kMaximumWholeBytes);
+  if (const std::optional<KeyPages> pages = KeyPages::of(key.name, type, bytes, is_whole)) {
+    described_.push_back({*pages, *pages, key.attempts, estimate});
+  } else {
+    left_out_->add_key("keys of the type " + printable(type.substr(0, kShownErrorBytes)),
+                       {database_, key.name});
+  }
 }
 
 Status KeyReader::read_first_pages() {
@@ -134,23 +142,25 @@ Status KeyReader::read_first_pages() {
 }
 
 Status KeyReader::read_pages(std::span<Reading> readings) {
-  std::vector<client::Words> commands;
+  std::vector<client::Request> commands;
   std::vector<std::size_t> begins = {0};
   for (const Reading& reading : readings) {
-    std::ranges::move(reading.pages.next_commands(), std::back_inserter(commands));
-    commands.push_back({"PTTL", reading.pages.name()});
-    if (asks_expiry_time_) commands.push_back({"PEXPIRETIME", reading.pages.name()});
+    const std::string& name = reading.pages.name();
+    if (asks_expiry_time_) commands.push_back(read_of(name, {"PEXPIRETIME", name}));
+    for (client::Words& words : reading.pages.next_commands())
+      commands.push_back(read_of(name, std::move(words)));
+    commands.push_back(read_of(name, {"PTTL", name}));
     begins.push_back(commands.size());
   }
   ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, pipeline(commands));
   std::vector<KeyPages::Page> pages;
   for (std::size_t i = 0; i < readings.size(); ++i) {
     auto own = std::span(replies).subspan(begins[i], begins[i + 1] - begins[i]);
-    const int64_t expiry_time_ms = asks_expiry_time_ ? own.back().number : 0;
-    if (asks_expiry_time_) own = own.first(own.size() - 1);
-    ASHLAR_TRY_ASSIGN(pages.emplace_back(), take_page(readings[i], own, expiry_time_ms));
+    const Reply expiry_time = asks_expiry_time_ ? own.front() : Reply();
+    if (asks_expiry_time_) own = own.subspan(1);
+    ASHLAR_TRY_ASSIGN(pages.emplace_back(), take_page(readings[i], own, expiry_time));
   }
-  if (client::is_error(replies.back())) asks_expiry_time_ = false;
+  if (client::is_error(replies.front())) asks_expiry_time_ = false;
   ASHLAR_TRY(count_expiring_fields(readings, pages));
   for (std::size_t i = 0; i < readings.size(); ++i) {
     if (!readings[i].copy) continue;
@@ -161,17 +171,20 @@ Status KeyReader::read_pages(std::span<Reading> readings) {
 }
 
 Result<KeyPages::Page> KeyReader::take_page(Reading& reading, std::span<Reply> replies,
-                                            int64_t expiry_time_ms) {
+                                            const Reply& expiry_time) {
   const Reply& lifetime = replies.back();
   std::unique_ptr<CopiedKey> copy = std::move(reading.copy);
   reading.has_more = false;
   const auto error = std::ranges::find_if(replies, client::is_error);
-  if (error != replies.end() && !means_change(*error)) {
-    ASHLAR_TRY(handle_refusal(reading.pages.name(), "a read", *error));
+  if (error != replies.end()) {
+    ASHLAR_TRY(handle_read_error(reading, *error));
     return KeyPages::Page();
   }
+  // The two commands surround the read, so that an old value does not get a new one's lifetime.
+  const bool has_other_expiry = expiry_time.kind == Reply::Kind::kInteger &&
+                                (expiry_time.number >= 0) != (lifetime.number >= 0);
   KeyPages::Page page{Outcome::kChanged};
-  if (error == replies.end() && lifetime.number != kNoSuchKey) {
+  if (lifetime.number != kNoSuchKey && !has_other_expiry) {
     if (lifetime.kind != Reply::Kind::kInteger) return unexpected("PTTL", lifetime);
     ASHLAR_TRY_ASSIGN(page, reading.pages.take(replies.first(replies.size() - 1)));
   }
@@ -184,27 +197,27 @@ Result<KeyPages::Page> KeyReader::take_page(Reading& reading, std::span<Reply> r
   reading.copy->expires_at_ms.reset();
   if (lifetime.number >= 0) {
     reading.copy->expires_at_ms =
-        local_expiry(lifetime.number, expiry_time_ms, sent_at_ms_, answered_at_ms_);
+        local_expiry(lifetime.number, expiry_time.number, sent_at_ms_, answered_at_ms_);
   }
   return page;
 }
 
 Status KeyReader::count_expiring_fields(std::span<Reading> readings,
                                         std::span<const KeyPages::Page> pages) {
-  std::vector<client::Words> commands;
+  std::vector<client::Request> commands;
   std::vector<Reading*> asked;
   for (std::size_t i = 0; asks_field_expiry_ && i < readings.size(); ++i) {
     const std::vector<redis::Element>& fields = pages[i].elements;
     if (readings[i].pages.type() != redis::KeyType::kHash || fields.empty()) continue;
-    commands.push_back(
-        {"HPTTL", readings[i].pages.name(), "FIELDS", std::to_string(fields.size())});
-    for (const redis::Element& field : fields) commands.back().push_back(field.texts.front());
+    const std::string& name = readings[i].pages.name();
+    commands.push_back(read_of(name, {"HPTTL", name, "FIELDS", std::to_string(fields.size())}));
+    for (const redis::Element& field : fields) commands.back().words.push_back(field.texts.front());
     asked.push_back(&readings[i]);
   }
   if (asked.empty()) return {};
   ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, pipeline(commands));
   for (std::size_t i = 0; i < asked.size(); ++i) {
-    if (replies[i].text.starts_with("ERR unknown command")) asks_field_expiry_ = false;
+    if (client::error_kind(replies[i]) == ErrorKind::kUnknownCommand) asks_field_expiry_ = false;
     for (const Reply& left_ms : replies[i].items) {
       if (left_ms.number >= 0) ++asked[i]->expiring_fields;
     }
@@ -212,8 +225,21 @@ Status KeyReader::count_expiring_fields(std::span<Reading> readings,
   return {};
 }
 
-Result<std::unique_ptr<CopiedKey>> KeyReader::finish(Reading reading) {
+// The first page was read without a watch, so it is read again.
+Status KeyReader::read_watched(Reading& reading) {
+  reading = {reading.rewound, reading.rewound, reading.attempts};
+  node_.watch(reading.pages.name());
   while (reading.has_more) ASHLAR_TRY(read_pages({&reading, 1}));
+  const uint64_t digest = reading.pages.digest();
+  if (node_.is_watched_key_unchanged() || !reading.copy || digest == reading.attempts.digest)
+    return {};
+  reading.copy.reset();
+  start_over(reading, digest);
+  return {};
+}
+
+Result<std::unique_ptr<CopiedKey>> KeyReader::finish(Reading reading) {
+  if (reading.has_more) ASHLAR_TRY(read_watched(reading));
   std::unique_ptr<CopiedKey> copy = std::move(reading.copy);
   if (!copy) return copy;
   copy->name = reading.pages.name();
@@ -232,28 +258,40 @@ Result<std::unique_ptr<CopiedKey>> KeyReader::finish(Reading reading) {
   return copy;
 }
 
-void KeyReader::start_over(const Reading& reading) {
-  if (reading.attempts + 1 < kMostAttempts) {
-    named_.push_back({reading.pages.name(), reading.attempts + 1});
+void KeyReader::start_over(const Reading& reading, std::optional<uint64_t> digest) {
+  const Attempts& before = reading.attempts;
+  if (before.count + 1 < kMostAttempts) {
+    named_.push_back({reading.pages.name(),
+                      {before.count + 1, std::max(before.bytes, reading.pages.bytes()), digest}});
   } else {
     left_out_->add_key("keys that kept changing while they were read",
                        {database_, reading.pages.name()});
   }
 }
 
+Status KeyReader::handle_read_error(Reading& reading, const Reply& error) {
+  const ErrorKind kind = client::error_kind(error);
+  // An Ashlar server limits the size of a reply, so later attempts read pages.
+  if (kind == ErrorKind::kTooLarge) reading.attempts.bytes = kMaximumLastWholeBytes + 1;
+  const bool may_pass = (may_mean_change(kind) || kind == ErrorKind::kTooLarge) &&
+                        reading.attempts.count + 1 < kMostAttempts;
+  if (kind != ErrorKind::kWrongType && !may_pass)
+    return handle_refusal(reading.pages.name(), "a read", error);
+  start_over(reading);
+  return {};
+}
+
 Status KeyReader::handle_refusal(const std::string& name, std::string_view command,
                                  const Reply& error) {
-  const std::string_view code = client::error_code(error);
-  // Another master has the key. check_slot_owners() notices if it has moved there meanwhile.
-  if (code == "MOVED") return {};
+  const ErrorKind kind = client::error_kind(error);
   std::string what;
-  if (code == "NOPERM") {
+  if (kind == ErrorKind::kNoPermission) {
     what = "keys that the user may not read";
-  } else if (code == "ASK" || code == "TRYAGAIN") {
+  } else if (kind == ErrorKind::kTryAgain || client::Redirection::of(error)) {
     what = "keys in slots that are being migrated";
-  } else if (code == "ERR") {
-    // The text goes on to quote the key, which would give each key a group of its own.
-    const std::size_t shown = std::min(kShownErrorBytes, error.text.find(", with args"));
+  } else if (redis::is_generic(kind)) {
+    // After a comma the text may quote the key, which would give each key a group of its own.
+    const std::size_t shown = std::min(kShownErrorBytes, error.text.find(','));
     what = "keys refused with " + printable(error.text.substr(0, shown));
   } else {
     return unexpected(command, error);

@@ -10,11 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "client/connection.h"
 #include "tools/migrate/key_pages.h"
 #include "tools/migrate/left_out.h"
 #include "tools/migrate/page_queue.h"
-#include "tools/migrate/survey.h"
+#include "tools/migrate/source_node.h"
 
 namespace ashlar::tools::migrate {
 
@@ -29,7 +28,11 @@ struct CopiedKey {
 };
 
 // Each batch of SCAN takes a pipeline for types and sizes, and one for every kPageBytes of values.
-// A key that needs more pages is then read by itself. One that changes meanwhile starts over.
+// A key that needs more pages is then read by itself.
+//
+// A copy is a value that the key had at one moment. It counts as such if one command returned it,
+// if WATCH saw no change between its pages, or if two readings in a row are equal. Otherwise the
+// key starts over, with one command if its size allows.
 //
 // Threads: one.
 class KeyReader {
@@ -37,43 +40,53 @@ class KeyReader {
   // Called before each pipeline. An error ends the reading.
   using OnStep = std::function<Status()>;
 
-  KeyReader(std::unique_ptr<client::Connection> connection, const KeySpace& space, OnStep on_step,
-            LeftOut* left_out);
+  KeyReader(SourceNode* node, OnStep on_step, LeftOut* left_out);
 
   // Null at the end. As with SCAN, a key may come more than once.
   Result<std::unique_ptr<CopiedKey>> next();
 
  private:
+  // What the earlier readings of a key have shown.
+  struct Attempts {
+    int count = 0;
+    uint64_t bytes = 0;                // the most that one has read
+    std::optional<uint64_t> digest{};  // of the last one
+  };
+
   struct NamedKey {
     std::string name;
-    int attempts = 0;
+    Attempts attempts{};
   };
 
   struct Reading {
     KeyPages pages;
-    int attempts = 0;
+    KeyPages rewound;  // `pages` before the first page
+    Attempts attempts;
     uint64_t estimated_bytes = 0;
     std::unique_ptr<CopiedKey> copy{};  // null before the first page, and once it is given up
     bool has_more = true;
     uint64_t expiring_fields = 0;
   };
 
-  Result<std::vector<Reply>> pipeline(const std::vector<client::Words>& commands);
+  Result<std::vector<Reply>> pipeline(const std::vector<client::Request>& requests);
   Status scan();
   Status describe_named_keys();
+  void plan_reading(const NamedKey& key, std::string_view type, std::optional<uint64_t> bytes);
   Status read_first_pages();
   // The next page of each.
   Status read_pages(std::span<Reading> readings);
   // The last reply is PTTL's. Gives up the reading if the key has changed or is refused.
   Result<KeyPages::Page> take_page(Reading& reading, std::span<Reply> replies,
-                                   int64_t expiry_time_ms);
+                                   const Reply& expiry_time);
   Status count_expiring_fields(std::span<Reading> readings, std::span<const KeyPages::Page> pages);
+  Status read_watched(Reading& reading);
   Result<std::unique_ptr<CopiedKey>> finish(Reading reading);
-  void start_over(const Reading& reading);
+  void start_over(const Reading& reading, std::optional<uint64_t> digest = {});
+  Status handle_read_error(Reading& reading, const Reply& error);
   // Leaves the key out, or fails if the error concerns the whole server.
   Status handle_refusal(const std::string& name, std::string_view command, const Reply& error);
 
-  const std::unique_ptr<client::Connection> connection_;
+  SourceNode& node_;
   const int database_;
   const OnStep on_step_;
   LeftOut* const left_out_;
@@ -81,7 +94,6 @@ class KeyReader {
   bool asks_memory_ = true;
   bool asks_expiry_time_ = true;
   bool asks_field_expiry_;
-  std::optional<std::string> cursor_ = "0";  // nullopt at the end
   // When the last pipeline was sent and answered.
   int64_t sent_at_ms_ = 0;
   int64_t answered_at_ms_ = 0;

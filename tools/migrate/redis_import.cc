@@ -16,8 +16,9 @@ RedisSource::RedisSource(Options options) : options_(std::move(options)) {
 Result<std::unique_ptr<RedisSource>> RedisSource::open(Options options) {
   auto source = std::make_unique<RedisSource>(std::move(options));
   const Options& kept = source->options_;
-  ASHLAR_TRY_ASSIGN(source->survey_, survey_source(kept.url, source->connection_options_,
-                                                   kept.on_note, &source->left_out_));
+  ASHLAR_TRY_ASSIGN(source->survey_,
+                    survey_source(kept.url, source->connection_options_, kept.allows_stale,
+                                  kept.on_note, &source->left_out_));
   for (const KeySpace& space : source->survey_.key_spaces) source->total_keys_ += space.keys;
   return source;
 }
@@ -38,14 +39,14 @@ Status RedisSource::read_key() {
   while (!copy_ && (reader_ || next_key_space_ < survey_.key_spaces.size())) {
     if (!reader_) {
       const KeySpace& space = survey_.key_spaces[next_key_space_++];
-      ASHLAR_TRY_ASSIGN(auto connection, client::Connection::open(space.url, connection_options_));
+      ASHLAR_TRY_ASSIGN(node_, SourceNode::open(space, connection_options_, &left_out_));
       database_ = space.url.database;
-      reader_ = std::make_unique<KeyReader>(
-          std::move(connection), space, [this] { return step(); }, &left_out_);
+      reader_ = std::make_unique<KeyReader>(node_.get(), [this] { return step(); }, &left_out_);
     }
     ASHLAR_TRY_ASSIGN(copy_, reader_->next());
     if (!copy_) {
       reader_.reset();
+      if (!options_.allows_stale) ASHLAR_TRY(node_->check_current());
     } else if (copy_->name.insert(0, options_.key_prefix).size() > kMaximumKeyBytes) {
       left_out_.add_key("keys whose names exceed 64 KiB", {database_, copy_->name});
       copy_.reset();

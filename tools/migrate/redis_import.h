@@ -26,6 +26,7 @@ class RedisSource final : public EntrySource {
     client::Url url;
     std::shared_ptr<const net::TlsContext> tls;
     std::string key_prefix;
+    bool allows_stale = false;  // a replica without a link to its primary
     OnNote on_note;
     // `total` is the number of keys at the start.
     std::function<void(uint64_t done, uint64_t total)> on_progress;
@@ -54,6 +55,7 @@ class RedisSource final : public EntrySource {
   Survey survey_;
   std::size_t next_key_space_ = 0;
   int database_ = 0;
+  std::unique_ptr<SourceNode> node_;
   std::unique_ptr<KeyReader> reader_;
   std::unique_ptr<CopiedKey> copy_;
   uint64_t offset_ = 0;  // the elements of copy_ that were handed out

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
-#include <map>
+#include <set>
 #include <sstream>
 #include <utility>
 
@@ -14,41 +14,9 @@
 namespace ashlar::tools::migrate {
 namespace {
 
-constexpr int64_t kSlotCount = 16384;
 constexpr int kMostProbedDatabases = 4096;
-
-struct Masters {
-  std::vector<client::Url> urls;
-  std::string slot_owners;
-};
-
-Result<Masters> find_masters(client::Connection& connection, const client::Url& seed) {
-  ASHLAR_TRY_ASSIGN(const Reply slots, connection.call({"CLUSTER", "SLOTS"}));
-  if (slots.kind != Reply::Kind::kArray) return unexpected("CLUSTER SLOTS", slots);
-  std::map<int64_t, const Reply*> ranges;
-  for (const Reply& range : slots.items) {
-    if (range.items.size() < 3 || range.items[2].items.size() < 2) {
-      return unexpected("CLUSTER SLOTS", slots);
-    }
-    ranges[range.items[0].number] = &range;
-  }
-  Masters masters;
-  int64_t next_slot = 0;
-  for (const auto& [first, range] : ranges) {
-    const int64_t last = range->items[1].number;
-    if (first != next_slot || last < first || last >= kSlotCount) break;
-    next_slot = last + 1;
-    const std::vector<Reply>& node = range->items[2].items;
-    client::Url url = seed;
-    url.socket_path.clear();
-    if (!node[0].text.empty()) url.address.host = node[0].text;
-    url.address.port = static_cast<uint16_t>(node[1].number);
-    masters.slot_owners += fmt::format("{} {} ", last, url.place());
-    if (std::ranges::count(masters.urls, url) == 0) masters.urls.push_back(std::move(url));
-  }
-  if (next_slot == kSlotCount) return masters;
-  return Status::io_error(fmt::format("slot {} of the cluster has no master", next_slot));
-}
+// A primary pings its replicas every 10 s, and they notice its silence only after 60 s.
+constexpr uint64_t kMaximumPrimarySilenceSeconds = 15;
 
 // The number after `label`; 0 if there is none.
 uint64_t number_after(const std::string& line, std::string_view label) {
@@ -57,6 +25,14 @@ uint64_t number_after(const std::string& line, std::string_view label) {
     std::from_chars(line.data() + at + label.size(), line.data() + line.size(), number);
   }
   return number;
+}
+
+// The value of a line "name:value" of INFO; empty if there is none.
+std::string info_field(const Reply& info, std::string_view name) {
+  const std::size_t at = info.text.find(fmt::format("\n{}:", name));
+  if (at == std::string::npos) return "";
+  const std::size_t begin = at + name.size() + 2;
+  return info.text.substr(begin, info.text.find('\r', begin) - begin);
 }
 
 // A line reads "db3:keys=10,expires=0,avg_ttl=0,subexpiry=0".
@@ -85,7 +61,7 @@ Result<std::vector<KeySpace>> probed_databases(client::Connection& connection, c
     if (url.names_database || ++url.database == kMostProbedDatabases) return found;
     ASHLAR_TRY_ASSIGN(const Reply selected,
                       connection.call({"SELECT", std::to_string(url.database)}));
-    if (client::error_code(selected) == "NOPERM") {
+    if (client::error_kind(selected) == client::ErrorKind::kNoPermission) {
       on_note(
           fmt::format("warning: the user may run neither INFO nor SELECT {0}, so databases "
                       "from {0} on are not copied",
@@ -112,10 +88,10 @@ Result<std::vector<KeySpace>> databases_of(const client::Url& url,
                                            const client::ConnectionOptions& options,
                                            const OnNote& on_note, LeftOut* left_out) {
   ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(url, options));
-  ASHLAR_TRY_ASSIGN(const Reply info, connection->call({"INFO", "keyspace"}));
   // A server that is still loading, for example, lists only some of its keys.
   ASHLAR_TRY_ASSIGN(const Reply scanned, connection->call({"SCAN", "0", "COUNT", "1"}));
   if (scanned.items.size() != 2) return unexpected("SCAN", scanned);
+  ASHLAR_TRY_ASSIGN(const Reply info, connection->call({"INFO", "keyspace"}));
   if (!info.text.starts_with("# Keyspace")) return probed_databases(*connection, url, on_note);
   std::vector<KeySpace> usable;
   for (KeySpace& space : listed_databases(info.text, url)) {
@@ -123,7 +99,7 @@ Result<std::vector<KeySpace>> databases_of(const client::Url& url,
     if (url.names_database && database != url.database) continue;
     if (database != url.database) {
       ASHLAR_TRY_ASSIGN(const Reply reply, connection->call({"SELECT", std::to_string(database)}));
-      if (client::error_code(reply) == "NOPERM") {
+      if (client::error_kind(reply) == client::ErrorKind::kNoPermission) {
         left_out->add_database("keys in databases that the user may not select", database,
                                space.keys);
         continue;
@@ -136,38 +112,50 @@ Result<std::vector<KeySpace>> databases_of(const client::Url& url,
   return usable;
 }
 
-Result<Masters> find_servers(const client::Url& url, const client::ConnectionOptions& options,
-                             LeftOut* left_out) {
-  ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(url, options));
-  ASHLAR_TRY_ASSIGN(const Reply hello, connection->call({"HELLO", "2"}));
+Result<bool> is_cluster_node(client::Connection& connection, const client::Url& url) {
+  ASHLAR_TRY_ASSIGN(const Reply hello, connection.call({"HELLO", "2"}));
   std::string mode = field_of(hello, "mode").text;
   if (client::is_error(hello)) {
     // Before Redis 6.
-    ASHLAR_TRY_ASSIGN(const Reply info, connection->call({"INFO", "cluster"}));
+    ASHLAR_TRY_ASSIGN(const Reply info, connection.call({"INFO", "cluster"}));
     if (number_after(info.text, "cluster_enabled:") == 1) mode = "cluster";
   }
   if (mode == "sentinel") {
     return Status::invalid_argument(url.place() + " is a Sentinel; give the URL of its master");
   }
-  ASHLAR_TRY(name_server_objects(*connection, left_out));
-  if (mode == "cluster") return find_masters(*connection, url);
-  return Masters{{url}, {}};
+  return mode == "cluster";
 }
 
-}  // namespace
-
-Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
-                             const OnNote& on_note, LeftOut* left_out) {
-  if (url.database >= redis::kDatabaseCount) {
-    return Status::invalid_argument(
-        fmt::format("keys keep their database's number, and Ashlar has no database {}; SWAPDB "
-                    "in Redis gives them a number below 16",
-                    url.database));
+// A key moves only from the owner of its slot to the target. So if the target is scanned after all
+// owners, one of the two scans lists it.
+Status add_migration_target(const client::Url& target, const SlotSet& slots,
+                            const client::ConnectionOptions& options, Survey* survey) {
+  ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(target, options));
+  ASHLAR_TRY_ASSIGN(const Reply asking, connection->call({"ASKING"}));
+  if (client::is_error(asking)) {
+    return Status::invalid_argument(fmt::format(
+        "slots are being migrated to {}; finish the migration, or give the user +asking",
+        target.place()));
   }
-  ASHLAR_TRY_ASSIGN(const Masters masters, find_servers(url, options, left_out));
-  Survey survey{{}, masters.slot_owners};
-  for (const client::Url& master : masters.urls) {
-    ASHLAR_TRY_ASSIGN(const auto spaces, databases_of(master, options, on_note, left_out));
+  std::set<int> databases = {target.database};
+  for (KeySpace& space : survey->key_spaces) {
+    databases.insert(space.url.database);
+    if (space.url.address == target.address) space.skipped_slots |= slots;
+  }
+  for (const int database : databases) {
+    survey->key_spaces.push_back(
+        {.url = target, .skipped_slots = ~slots, .lists_foreign_keys = true});
+    survey->key_spaces.back().url.database = database;
+  }
+  return {};
+}
+
+Result<Survey> survey_servers(const std::vector<client::Url>& servers,
+                              const client::ConnectionOptions& options, const OnNote& on_note,
+                              LeftOut* left_out) {
+  Survey survey;
+  for (const client::Url& server : servers) {
+    ASHLAR_TRY_ASSIGN(const auto spaces, databases_of(server, options, on_note, left_out));
     for (const KeySpace& space : spaces) {
       if (space.url.database < redis::kDatabaseCount) {
         survey.key_spaces.push_back(space);
@@ -179,12 +167,95 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
   return survey;
 }
 
+Result<Survey> survey_redis_cluster(const client::Url& url,
+                                    const client::ConnectionOptions& options, const OnNote& on_note,
+                                    LeftOut* left_out) {
+  ASHLAR_TRY_ASSIGN(const ClusterLayout layout, read_cluster_layout(url, options));
+  std::vector<client::Url> servers = layout.masters;
+  for (const net::Address& address : layout.slotless_masters) {
+    // A node that has just joined may lack the user.
+    const Status reached = client::Connection::open(url_at(url, address), options).status();
+    if (reached.ok()) {
+      servers.push_back(url_at(url, address));
+    } else {
+      on_note(fmt::format("warning: a master without slots is not scanned: {}", reached.message()));
+    }
+  }
+  ASHLAR_TRY_ASSIGN(Survey survey, survey_servers(servers, options, on_note, left_out));
+  survey.layout_fingerprint = layout.fingerprint;
+  for (const auto& [target, slots] : layout.migrations) {
+    ASHLAR_TRY(add_migration_target(url_at(url, target), slots, options, &survey));
+  }
+  return survey;
+}
+
+// SCAN on any node covers all shards, also while they move or split.
+Result<Survey> survey_ashlar_cluster(client::Connection& connection, const client::Url& url,
+                                     const client::ConnectionOptions& options,
+                                     const OnNote& on_note, LeftOut* left_out) {
+  ASHLAR_TRY_ASSIGN(const ClusterLayout layout, read_slot_owners(connection, url));
+  ASHLAR_TRY_ASSIGN(const Survey leaders,
+                    survey_servers(layout.masters, options, on_note, left_out));
+  KeySpace whole{.url = url, .may_have_field_expiry = false, .lists_foreign_keys = true};
+  for (const KeySpace& space : leaders.key_spaces) whole.keys += space.keys;
+  return Survey{{whole}, {}};
+}
+
+// Empty if the server is a primary, or a replica that follows one.
+Result<std::string> describe_staleness(client::Connection& connection) {
+  constexpr const char* kNoLink = "that has no link to its primary";
+  ASHLAR_TRY_ASSIGN(const Reply info, connection.call({"INFO", "replication"}));
+  if (!client::is_error(info)) {
+    const std::string link = info_field(info, "master_link_status");
+    if (!link.empty() && link != "up") return std::string(kNoLink);
+    const uint64_t silence = number_after(info.text, "master_last_io_seconds_ago:");
+    if (silence <= kMaximumPrimarySilenceSeconds) return std::string();
+    return fmt::format("that has not heard from its primary for {} s", silence);
+  }
+  ASHLAR_TRY_ASSIGN(const Reply hello, connection.call({"HELLO", "2"}));
+  if (field_of(hello, "role").text != "replica") return std::string();
+  ASHLAR_TRY_ASSIGN(const Reply role, connection.call({"ROLE"}));
+  if (role.items.size() < 4) return std::string("whose link the user cannot check without +info");
+  return std::string(role.items[3].text == "connected" ? "" : kNoLink);
+}
+
+}  // namespace
+
+Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
+                             bool allows_stale, const OnNote& on_note, LeftOut* left_out) {
+  if (url.database >= redis::kDatabaseCount) {
+    return Status::invalid_argument(
+        fmt::format("keys keep their database's number, and Ashlar has no database {}; SWAPDB "
+                    "in Redis gives them a number below 16",
+                    url.database));
+  }
+  ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(url, options));
+  ASHLAR_TRY_ASSIGN(const bool is_cluster, is_cluster_node(*connection, url));
+  ASHLAR_TRY(name_server_objects(*connection, left_out));
+  if (!is_cluster) {
+    if (!allows_stale) ASHLAR_TRY(check_replica_link(*connection, url));
+    return survey_servers({url}, options, on_note, left_out);
+  }
+  ASHLAR_TRY_ASSIGN(const Reply info, connection->call({"INFO", "server"}));
+  if (info_field(info, "ashlar_version").empty())
+    return survey_redis_cluster(url, options, on_note, left_out);
+  return survey_ashlar_cluster(*connection, url, options, on_note, left_out);
+}
+
+Status check_replica_link(client::Connection& connection, const client::Url& url) {
+  ASHLAR_TRY_ASSIGN(const std::string staleness, describe_staleness(connection));
+  if (staleness.empty()) return {};
+  return Status::busy(
+      fmt::format("{} is a replica {}, so its data may be stale; import from the primary, or add "
+                  "--source-allow-stale",
+                  url.place(), staleness));
+}
+
 Status check_slot_owners(const client::Url& url, const client::ConnectionOptions& options,
                          const Survey& survey) {
-  if (survey.slot_owners.empty()) return {};
-  ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(url, options));
-  ASHLAR_TRY_ASSIGN(const Masters masters, find_masters(*connection, url));
-  if (masters.slot_owners == survey.slot_owners) return {};
+  if (survey.layout_fingerprint.empty()) return {};
+  ASHLAR_TRY_ASSIGN(const ClusterLayout layout, read_cluster_layout(url, options));
+  if (layout.fingerprint == survey.layout_fingerprint) return {};
   return {StatusCode::kConflict,
           "slots of the cluster moved during the import, so keys may be missing; run it again"};
 }
@@ -194,12 +265,11 @@ std::string identity_of(const client::Url& url, const net::TlsContext* tls) {
   options.tls = tls;
   const auto connection = client::Connection::open(url, options);
   if (!connection.ok()) return "";
-  if (const Result<Masters> masters = find_masters(**connection, url); masters.ok()) {
-    return masters->slot_owners;
+  if (const auto layout = read_slot_owners(**connection, url); layout.ok()) {
+    return layout->fingerprint;
   }
   const Result<Reply> info = (*connection)->call({"INFO", "server"});
-  const std::size_t at = info.ok() ? info->text.find("run_id:") : std::string::npos;
-  return at == std::string::npos ? "" : info->text.substr(at, info->text.find('\r', at) - at);
+  return info.ok() ? info_field(*info, "run_id") : "";
 }
 
 }  // namespace ashlar::tools::migrate

@@ -7,6 +7,7 @@
 
 #include "client/connection.h"
 #include "tools/io/entry_source.h"
+#include "tools/migrate/cluster_layout.h"
 #include "tools/migrate/left_out.h"
 
 namespace ashlar::tools::migrate {
@@ -16,18 +17,25 @@ struct KeySpace {
   client::Url url;  // with the database
   uint64_t keys = 0;
   bool may_have_field_expiry = true;
+  SlotSet skipped_slots{};  // whose keys another KeySpace covers
+  // Whether its SCAN rightly lists keys of slots that the server does not own.
+  bool lists_foreign_keys = false;
 };
 
 struct Survey {
-  std::vector<KeySpace> key_spaces;
-  std::string slot_owners;  // empty unless it is a cluster
+  std::vector<KeySpace> key_spaces;  // to be read in this order
+  std::string layout_fingerprint;    // empty unless it is a Redis Cluster
 };
 
 // Visits the server, or every master of its cluster.
 //   kInvalidArgument  the login is refused, it is a Sentinel, or Ashlar lacks the URL's database.
 //   kIoError          a server cannot be reached, or a slot has no master.
+//   kBusy             check_replica_link() fails, and `allows_stale` is false.
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
-                             const OnNote& on_note, LeftOut* left_out);
+                             bool allows_stale, const OnNote& on_note, LeftOut* left_out);
+
+// kBusy if the server is a replica that is not known to follow its primary.
+Status check_replica_link(client::Connection& connection, const client::Url& url);
 
 // kConflict if slots have moved since the survey, because SCAN may then have missed keys.
 Status check_slot_owners(const client::Url& url, const client::ConnectionOptions& options,
