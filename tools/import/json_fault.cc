@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "document/utf8.h"
 #include "tools/io/json_text.h"
@@ -76,21 +75,10 @@ bool find_mistake(std::string_view text, JsonFault* fault) {
 
 }  // namespace
 
-JsonFault fault_of(const Status& error) {
-  constexpr std::string_view kLead = "column ";
-  const std::string_view message = error.message();
-  const std::size_t colon = message.find(": ");
-  if (!message.starts_with(kLead) || colon == std::string_view::npos) {
-    return {0, std::string(message)};
-  }
-  std::size_t column = 1;
-  std::from_chars(&message[kLead.size()], &message[colon], column);
-  return {std::max<std::size_t>(column, 1) - 1, std::string(message.substr(colon + 2))};
-}
-
 JsonFault find_json_fault(std::string_view text, const TextInput& input) {
   const bool is_object = text.starts_with('{');
-  JsonFault fault = is_object ? fault_of(check_json(text)) : JsonFault{0, "an object is expected"};
+  JsonFault fault{0, "an object is expected"};
+  if (is_object) (void)check_json(text, &fault);
   if (find_mistake(text, &fault)) return fault;
   // The parser stops within the three bytes after the start of a bad sequence.
   if (const std::size_t bad = first_invalid_utf8(text); bad < text.size() && bad <= fault.offset) {

@@ -171,12 +171,12 @@ class JsonSource : public EntrySource {
   }
 
   void read_entry(SourceEntry* read) const {
-    auto entry = parse_json_line(record_.text);
+    JsonFault fault;
+    auto entry = parse_json_line(record_.text, &fault);
     if (entry.ok()) {
       read->entry = std::move(entry).value();
       read->entry.key.insert(0, options_.key_prefix);
     } else if (is_json_object(record_.text)) {
-      JsonFault fault = fault_of(entry.status());
       if (!has_entry_members(record_.text)) {
         fault.reason += "; --key FIELD stores each object as a document instead";
       }

@@ -83,7 +83,7 @@ std::string_view CollectionReader::member(const std::string& name) const {
 Status CollectionReader::error_in(std::string_view token, std::string_view reason) const {
   const std::size_t at =
       token.empty() ? line_.rfind('}') : static_cast<std::size_t>(token.data() - line_.data());
-  return Status::invalid_argument(fmt::format("column {}: {}", at + 1, reason));
+  return report_fault(at + 1, reason, fault_);
 }
 
 Result<redis::KeyType> CollectionReader::read_type() const {

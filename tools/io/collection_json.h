@@ -14,7 +14,7 @@ namespace ashlar::tools {
 // Ownership: the line, which is valid JSON, must outlive it. Tokens are views of the line.
 class CollectionReader {
  public:
-  explicit CollectionReader(std::string_view line) : line_(line) {}
+  CollectionReader(std::string_view line, JsonFault* fault) : line_(line), fault_(fault) {}
 
   static bool has_member(std::string_view name);
   Status take(const std::string& name, std::string_view token);
@@ -36,6 +36,7 @@ class CollectionReader {
   Status read_history(CollectionPart* part) const;
 
   std::string_view line_;
+  JsonFault* fault_;  // may be null
   std::map<std::string, std::string_view> tokens_;
 };
 

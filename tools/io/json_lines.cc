@@ -14,15 +14,6 @@ namespace ashlar::tools {
 
 namespace {
 
-Status error_at(std::size_t column, std::string_view reason) {
-  return Status::invalid_argument(fmt::format("column {}: {}", column, reason));
-}
-
-// For lines that are not meant to be entries, as those of other programs.
-Status form_error_at(std::size_t column, std::string_view reason) {
-  return error_at(column, fmt::format("{}; a line is {{\"key\": …, \"value\": …}}", reason));
-}
-
 // The text behind the quotes of a valid JSON string.
 std::string string_of(std::string_view token) {
   return unescape_json(token.substr(1, token.size() - 2));
@@ -31,14 +22,15 @@ std::string string_of(std::string_view token) {
 // Reads the members of one object.
 class LineReader {
  public:
-  explicit LineReader(std::string_view line) : line_(line), collection_(line) {}
+  LineReader(std::string_view line, JsonFault* fault)
+      : line_(line), fault_(fault), collection_(line, fault) {}
 
   Result<JsonLine> run() {
     skip_space();
     // Before the syntax, as an array that goes on in other lines is no JSON either.
     if (!line_.substr(at_).starts_with('{')) return form_error_at(at_ + 1, "an object is expected");
     line_is_document_ = check_json_document(line_).ok();
-    if (!line_is_document_) ASHLAR_TRY(check_json(line_));
+    if (!line_is_document_) ASHLAR_TRY(check_json(line_, fault_));
     ++at_;
     for (skip_space(); line_[at_] != '}'; skip_space()) {
       if (line_[at_] == ',') {
@@ -58,6 +50,15 @@ class LineReader {
   }
 
  private:
+  Status error_at(std::size_t column, std::string_view reason) const {
+    return report_fault(column, reason, fault_);
+  }
+
+  // For lines that are not meant to be entries, as those of other programs.
+  Status form_error_at(std::size_t column, std::string_view reason) const {
+    return error_at(column, fmt::format("{}; a line is {{\"key\": …, \"value\": …}}", reason));
+  }
+
   void skip_space() {
     while (at_ < line_.size() && std::string_view(" \t\r\n").find(line_[at_]) != line_.npos) ++at_;
   }
@@ -136,6 +137,7 @@ class LineReader {
   }
 
   std::string_view line_;
+  JsonFault* fault_;
   CollectionReader collection_;
   std::size_t at_ = 0;
   std::size_t value_column_ = 0;
@@ -158,8 +160,8 @@ std::string value_member(std::string_view value) {
 
 }  // namespace
 
-Result<JsonLine> parse_json_line(std::string_view line) {
-  return LineReader(line).run();
+Result<JsonLine> parse_json_line(std::string_view line, JsonFault* fault) {
+  return LineReader(line, fault).run();
 }
 
 std::string format_json_line(std::string_view key, std::string_view value,

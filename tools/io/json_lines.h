@@ -28,6 +28,7 @@
 #include <vector>
 
 #include "ashlar/result.h"
+#include "tools/io/json_text.h"
 #include "types/elements.h"
 
 namespace ashlar::tools {
@@ -55,7 +56,7 @@ struct JsonLine {
 
 // kInvalidArgument with "column N: what is wrong". A value under "value" is stored as the text that
 // stands there, less white space, so that no number loses digits.
-Result<JsonLine> parse_json_line(std::string_view line);
+Result<JsonLine> parse_json_line(std::string_view line, JsonFault* fault = nullptr);
 
 // Without a line end.
 std::string format_json_line(std::string_view key, std::string_view value,

@@ -55,17 +55,19 @@ class Checker final : public nlohmann::json_sax<Json> {
     } else if (const auto bracket = reason.find("] "); bracket != std::string_view::npos) {
       reason.remove_prefix(bracket + 2);
     }
-    error_ = fmt::format("column {}: {}", position, reason);
+    column_ = position;
+    reason_ = reason;
     constexpr int kNumberOverflow = 406;
     met_large_number_ = e.id == kNumberOverflow;
     return false;
   }
-  std::string take_error() { return std::move(error_); }
+  Status report(JsonFault* fault) const { return report_fault(column_, reason_, fault); }
   // Whether parsing ended at a number that is beyond a double.
   bool met_large_number() const { return met_large_number_; }
 
  private:
-  std::string error_;
+  std::size_t column_ = 0;
+  std::string reason_;
   bool met_large_number_ = false;
 };
 
@@ -184,19 +186,24 @@ class Printer {
 
 }  // namespace
 
-Status check_json(std::string_view text) {
+Status report_fault(std::size_t column, std::string_view reason, JsonFault* fault) {
+  if (fault != nullptr) *fault = {column == 0 ? 0 : column - 1, std::string(reason)};
+  return Status::invalid_argument(fmt::format("column {}: {}", column, reason));
+}
+
+Status check_json(std::string_view text, JsonFault* fault) {
   // The engine's parser is several times faster, but it also refuses JSON that is not a document.
   if (check_json_document(text).ok()) return {};
   // The parser would skip a byte order mark, which is no part of JSON.
   if (text.starts_with("\xef\xbb\xbf")) {
-    return Status::invalid_argument("column 1: a byte order mark; remove it");
+    return report_fault(1, "a byte order mark; remove it", fault);
   }
   // It would also take a zero byte for the end, and pass over what follows.
   if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
-    return Status::invalid_argument(fmt::format("column {}: a zero byte", zero + 1));
+    return report_fault(zero + 1, "a zero byte", fault);
   }
   // JSON's grammar allows a lone surrogate, and the engine accepts it.
-  if (has_lone_surrogate(text)) return check_json(without_surrogates(text));
+  if (has_lone_surrogate(text)) return check_json(without_surrogates(text), fault);
   Checker checker;
   if (Json::sax_parse(text.begin(), text.end(), &checker)) return {};
   if (checker.met_large_number()) {
@@ -204,7 +211,7 @@ Status check_json(std::string_view text) {
     const std::string rest = without_numbers(text);
     if (Json::sax_parse(rest.begin(), rest.end(), &checker)) return {};
   }
-  return Status::invalid_argument(checker.take_error());
+  return checker.report(fault);
 }
 
 bool is_json(std::string_view text) {

@@ -10,8 +10,17 @@
 
 namespace ashlar::tools {
 
+struct JsonFault {
+  std::size_t offset = 0;
+  std::string reason;
+};
+
+// Returns kInvalidArgument with "column N: reason", and fills `fault` unless it is null.
+Status report_fault(std::size_t column, std::string_view reason, JsonFault* fault);
+
 // kInvalidArgument with "column N: what is wrong", N counted in bytes from 1.
-Status check_json(std::string_view text);
+// `fault`, unless null, gets the same as data.
+Status check_json(std::string_view text, JsonFault* fault = nullptr);
 bool is_json(std::string_view text);
 
 // Length of the value that `text` begins with: brackets and quotes are paired, nothing more is
