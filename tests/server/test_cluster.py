@@ -1,4 +1,5 @@
 """A cluster's main paths: founding, failover, snapshots, growing, splitting and shrinking."""
+import json
 import os
 import shutil
 from concurrent.futures import ThreadPoolExecutor
@@ -39,6 +40,12 @@ def test_growing_splitting_and_shrinking_keep_the_data(make_cluster):
     assert client("ASH.CLUSTER", "SPLIT", 1) == 5
     cluster.settle()
     check(client, "key", 200)
+    status = json.loads(cluster.nodes[0].call("ASH.CLUSTER", "STATUS", "JSON"))
+    assert ({node["cluster_address"] for node in status["nodes"]}
+            == {node.cluster_address for node in cluster.nodes})
+    assert [[str(shard["id"]), f"{shard['first_slot']}-{shard['last_slot']}",
+             ",".join(map(str, shard["voters"]))]
+            for shard in status["shards"]] == [[*row[:2], row[3]] for row in cluster.shards()]
 
     assert client("ASH.CLUSTER", "REMOVE", cluster.nodes[0].cluster_address) == "OK"
     assert cluster.nodes[0].process.wait(120) == 0

@@ -6,18 +6,21 @@ import { Visible } from "../ui/stored";
 import {
   type ClusterNode,
   type ClusterStatus,
+  type Group,
   type Shard,
   readClusterStatus,
 } from "./cluster_status";
 
 const SLOTS = 16384;
 const COLOURS = ["teal", "amber", "blue", "violet", "rose", "slate"];
+const NO_CLUSTER = "This node belongs to no cluster yet; its log says what it waits for.";
 
-const colourOf = (node: string) => COLOURS[(Number(node) - 1) % COLOURS.length] ?? "leaderless";
-const isUp = (node: ClusterNode) => node.state.startsWith("up");
-const leaderOf = (shard: Shard) => (shard.leader === "none" ? "no leader" : `node ${shard.leader}`);
+const colourOf = (node: number | null) =>
+  node === null ? "leaderless" : COLOURS[(node - 1) % COLOURS.length];
+const leaderOf = (shard: Shard) => (shard.leader === null ? "no leader" : `node ${shard.leader}`);
+const slotsOf = (shard: Shard) => `${shard.first_slot}-${shard.last_slot}`;
 
-const NodeName = ({ id }: { id: string }) => (
+const NodeName = ({ id }: { id: number }) => (
   <span class={`swatch ${colourOf(id)}`}>Node {id}</span>
 );
 
@@ -29,10 +32,10 @@ const SlotMap = ({ shards }: { shards: Shard[] }) => (
           key={shard.id}
           class={`block ${colourOf(shard.leader)}`}
           style={{
-            left: `${(100 * shard.firstSlot) / SLOTS}%`,
-            width: `${(100 * shard.slotCount) / SLOTS}%`,
+            left: `${(100 * shard.first_slot) / SLOTS}%`,
+            width: `${(100 * (shard.last_slot - shard.first_slot + 1)) / SLOTS}%`,
           }}
-          title={`Shard ${shard.id}, slots ${shard.slots}, ${leaderOf(shard)}`}
+          title={`Shard ${shard.id}, slots ${slotsOf(shard)}, ${leaderOf(shard)}`}
         >
           <strong>Shard {shard.id}</strong>
           <span>{leaderOf(shard)}</span>
@@ -46,30 +49,46 @@ const SlotMap = ({ shards }: { shards: Shard[] }) => (
   </div>
 );
 
-function Role({ shard, node }: { shard: Shard; node: ClusterNode }) {
-  if (shard.leader === node.id) return <span class={`type ${colourOf(node.id)}`}>leader</span>;
-  const role = shard.voters.includes(node.id)
+function Role({ group, node }: { group: Group; node: ClusterNode }) {
+  if (group.leader === node.id) return <span class={`type ${colourOf(node.id)}`}>leader</span>;
+  const role = group.voters.includes(node.id)
     ? "follower"
-    : shard.learners.includes(node.id) && "learner";
+    : group.learners.includes(node.id) && "learner";
   if (!role) return null;
-  return isUp(node) ? <span class="muted">{role}</span> : <Badge tone="bad">down</Badge>;
+  return node.up ? <span class="muted">{role}</span> : <Badge tone="bad">down</Badge>;
 }
 
-function Picture({ status: { nodes, shards, outlook } }: { status: ClusterStatus }) {
-  if (nodes.length === 0) return <Empty icon="topology" title={outlook} />;
-  const data = shards.filter(({ id }) => id !== "meta");
-  const led = data.filter(({ leader }) => leader !== "none");
-  const isSettled = outlook === "settled";
+function State({ node: { up, leaving, drained, problem } }: { node: ClusterNode }) {
+  const remarks = [leaving && "leaving", drained && "drained", problem].filter(Boolean);
+  return (
+    <Badge tone={!up ? "bad" : remarks.length > 0 ? "warn" : "good"}>
+      <Visible value={[up ? "up" : "down", ...remarks].join(", ")} />
+    </Badge>
+  );
+}
+
+function Picture({ status }: { status: ClusterStatus }) {
+  const { nodes, shards, meta } = status;
+  if (meta === null) return <Empty icon="topology" title={NO_CLUSTER} />;
+  const led = shards.filter(({ leader }) => leader !== null);
+  const rowOf = (name: string, slots: string, group: Group) => [
+    name,
+    <span class="nowrap">{slots}</span>,
+    ...nodes.map((node) => <Role group={group} node={node} />),
+    group.term ?? "-",
+    group.applied ?? "-",
+    group.notes || (group === meta && <span class="muted">holds the table of nodes</span>),
+  ];
   return (
     <>
       <Figures
         items={[
-          ["Nodes up", `${nodes.filter(isUp).length} of ${nodes.length}`],
-          ["Shards with a leader", `${led.length} of ${data.length}`],
+          ["Nodes up", `${nodes.filter(({ up }) => up).length} of ${nodes.length}`],
+          ["Shards with a leader", `${led.length} of ${shards.length}`],
           [
             "Placement",
-            isSettled ? "Settled" : "Not settled",
-            outlook.startsWith("next") && outlook,
+            status.settled ? "Settled" : "Not settled",
+            status.next_step !== null && `next: ${status.next_step}`,
           ],
         ]}
       />
@@ -77,7 +96,7 @@ function Picture({ status: { nodes, shards, outlook } }: { status: ClusterStatus
         title="Shards and leaders"
         about="Each shard owns a range of hash slots. Its leader takes the writes, and the followers copy them by Raft."
       >
-        <SlotMap shards={data} />
+        <SlotMap shards={shards} />
         <Table
           label="Shards"
           columns={[
@@ -89,15 +108,10 @@ function Picture({ status: { nodes, shards, outlook } }: { status: ClusterStatus
             "Notes",
           ]}
           numeric={[nodes.length + 2, nodes.length + 3]}
-          rows={shards.map((shard) => [
-            shard.id,
-            <span class="nowrap">{shard.slots}</span>,
-            ...nodes.map((node) => <Role shard={shard} node={node} />),
-            shard.term,
-            shard.applied,
-            shard.notes ||
-              (shard.id === "meta" && <span class="muted">holds the table of nodes</span>),
-          ])}
+          rows={[
+            ...shards.map((shard) => rowOf(String(shard.id), slotsOf(shard), shard)),
+            rowOf("meta", "-", meta),
+          ]}
         />
       </Card>
       <Card title="Nodes">
@@ -107,12 +121,10 @@ function Picture({ status: { nodes, shards, outlook } }: { status: ClusterStatus
           numeric={[3, 4]}
           rows={nodes.map((node) => [
             <>
-              <NodeName id={node.id} /> {node.isSelf && <Badge>this node</Badge>}
+              <NodeName id={node.id} /> {node.id === status.self && <Badge>this node</Badge>}
             </>,
-            <span class="mono">{node.address}</span>,
-            <Badge tone={node.state === "up" ? "good" : isUp(node) ? "warn" : "bad"}>
-              <Visible value={node.state} />
-            </Badge>,
+            <span class="mono">{node.client_address ?? "-"}</span>,
+            <State node={node} />,
             node.replicas,
             node.leads,
           ])}

@@ -1,81 +1,42 @@
-// Parses ASH.CLUSTER STATUS: two aligned tables and a line of outlook.
+// The reply of ASH.CLUSTER STATUS JSON.
 import { asText, run } from "../lib/commands";
 
 export interface ClusterNode {
-  id: string;
-  isSelf: boolean;
-  address: string;
-  replicas: string;
-  leads: string;
-  /** "up" or "down", and any remarks. */
-  state: string;
+  id: number;
+  client_address: string | null;
+  replicas: number;
+  leads: number;
+  up: boolean;
+  leaving: boolean;
+  drained: boolean;
+  problem: string;
 }
 
-export interface Shard {
-  id: string;
-  slots: string;
-  firstSlot: number;
-  slotCount: number;
-  /** "none" during an election. */
-  leader: string;
-  voters: string[];
-  learners: string[];
-  term: string;
-  applied: string;
+/** A Raft group. The leader and its figures are null during an election. */
+export interface Group {
+  leader: number | null;
+  voters: number[];
+  learners: number[];
+  term: number | null;
+  applied: number | null;
   notes: string;
 }
 
+export interface Shard extends Group {
+  id: number;
+  first_slot: number;
+  last_slot: number;
+}
+
+/** `self` and `meta` are null until the node has joined a cluster. */
 export interface ClusterStatus {
+  self: number | null;
   nodes: ClusterNode[];
   shards: Shard[];
-  outlook: string;
+  meta: Group | null;
+  settled: boolean;
+  next_step: string | null;
 }
 
-const rowsOf = (table: string) =>
-  table
-    .split("\n")
-    .slice(1)
-    .map((line) => line.split(/ {2,}/));
-
-function nodeOf([id, address, , replicas, leads, ...state]: string[]): ClusterNode {
-  return {
-    id: id.replace("*", ""),
-    isSelf: id.endsWith("*"),
-    address,
-    replicas,
-    leads,
-    state: state.join(" "),
-  };
-}
-
-function shardOf([
-  id,
-  slots,
-  leader,
-  voters,
-  learners,
-  term,
-  applied,
-  notes = "",
-]: string[]): Shard {
-  const [firstSlot, lastSlot] = slots.split("-").map(Number);
-  const members = { voters: voters.split(","), learners: learners.split(",") };
-  return {
-    id,
-    slots,
-    firstSlot,
-    slotCount: lastSlot - firstSlot + 1,
-    leader,
-    ...members,
-    term,
-    applied,
-    notes,
-  };
-}
-
-export async function readClusterStatus(): Promise<ClusterStatus> {
-  const text = asText(await run(["ASH.CLUSTER", "STATUS"])).trim();
-  const [nodes, shards, outlook] = text.split("\n\n");
-  if (outlook === undefined) return { nodes: [], shards: [], outlook: text };
-  return { nodes: rowsOf(nodes).map(nodeOf), shards: rowsOf(shards).map(shardOf), outlook };
-}
+export const readClusterStatus = async () =>
+  JSON.parse(asText(await run(["ASH.CLUSTER", "STATUS", "JSON"]))) as ClusterStatus;

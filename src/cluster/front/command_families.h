@@ -36,6 +36,8 @@ void add_part_commands(redis::CommandTable* table);
 
 // The text of ASH.CLUSTER STATUS.
 std::string describe_status(const ClusterView& view);
+// The reply to ASH.CLUSTER STATUS JSON.
+std::string status_json(const ClusterView& view);
 
 // Runs on a thread that may wait for other nodes.
 inline constexpr redis::CommandFlags kCoordinatorFlags = redis::kClusterOnly | redis::kCoordinates |

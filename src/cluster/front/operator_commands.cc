@@ -43,7 +43,12 @@ Status finish(Call& call, const Status& status) {
 }
 
 Status status(const ClusterView& view, Call& call) {
-  call.reply.verbatim(describe_status(view));
+  if (call.args.size() == 2) {
+    call.reply.verbatim(describe_status(view));
+    return {};
+  }
+  if (call.args.size() > 3 || !redis::is_word(call.args[2], "json")) return redis::syntax_error();
+  call.reply.bulk(status_json(view));
   return {};
 }
 
@@ -127,7 +132,7 @@ void add_operator_commands(redis::CommandTable* table) {
   constexpr redis::CommandFlags kFlags = kCoordinatorFlags | redis::kAdmin;
   table->add(
       "cluster",
-      {{"ash.cluster|status", 2, redis::kAdmin | redis::kNoScript | redis::kClusterOnly, "@ashlar",
+      {{"ash.cluster|status", -2, redis::kAdmin | redis::kNoScript | redis::kClusterOnly, "@ashlar",
         kNoKeys, with_view(run::status), "Shows the nodes, the shards, and what is being moved."},
        {"ash.cluster|remove", 3, kFlags, "@ashlar", kNoKeys, with_view(run::remove),
         "Moves a node's replicas to the others, and forgets it."},

@@ -1,8 +1,9 @@
-// The text of ASH.CLUSTER STATUS.
+// ASH.CLUSTER STATUS, as tables for people and as JSON for programs.
 #include <algorithm>
 #include <string>
 #include <vector>
 
+#include "base/json_object.h"
 #include "base/printable.h"
 #include "cluster/control/plan.h"
 #include "cluster/front/command_families.h"
@@ -35,19 +36,24 @@ std::string state_of(const NodeView& node) {
              : state + ", " + printable(node.report.problem);
 }
 
+uint64_t count_replicas(const Topology& topology, NodeId id) {
+  return static_cast<uint64_t>(std::ranges::count_if(topology.shards, [id](const ShardView& shard) {
+    return shard.shape.members.on_node(id) != 0;
+  }));
+}
+
+uint64_t count_leads(const Topology& topology, NodeId id) {
+  return static_cast<uint64_t>(std::ranges::count(topology.shards, id, &ShardView::leader));
+}
+
 std::vector<Row> node_rows(const Topology& topology, NodeId self) {
   std::vector<Row> rows{{"node", "clients", "cluster", "replicas", "leads", "state"}};
   for (const auto& [id, node] : topology.nodes) {
     if (node.entry.state == NodeState::kRemoved) continue;
-    const auto has_replica = [node_id = id](const ShardView& shard) {
-      return shard.shape.members.on_node(node_id) != 0;
-    };
     rows.push_back({std::to_string(id) + (id == self ? "*" : ""),
                     node.report.client_port == 0 ? "-" : node.client_address(),
-                    node.entry.address.to_string(),
-                    std::to_string(std::ranges::count_if(topology.shards, has_replica)),
-                    std::to_string(std::ranges::count(topology.shards, id, &ShardView::leader)),
-                    state_of(node)});
+                    node.entry.address.to_string(), std::to_string(count_replicas(topology, id)),
+                    std::to_string(count_leads(topology, id)), state_of(node)});
   }
   return rows;
 }
@@ -74,9 +80,13 @@ std::string list_nodes(const std::vector<ReplicaId>& members) {
   return text.empty() ? "-" : text;
 }
 
-Row shard_row(const Topology& topology, const ShardView& shard) {
+// Null without a leader.
+const ReplicaReport* leader_report(const Topology& topology, const ShardView& shard) {
   const NodeView* const leader = topology.node(shard.leader);
-  const ReplicaReport* const led = leader == nullptr ? nullptr : leader->report.find(shard.group);
+  return leader == nullptr ? nullptr : leader->report.find(shard.group);
+}
+
+std::string notes_of(const Topology& topology, const ShardView& shard) {
   std::string notes = shard.shape.has_foreign_keys ? "deletes the keys of its other half" : "";
   for (const ReplicaId member : shard.shape.members.all()) {
     const std::string progress = progress_of(topology, shard, member);
@@ -84,6 +94,11 @@ Row shard_row(const Topology& topology, const ShardView& shard) {
       notes +=
           (notes.empty() ? "node " : "; node ") + std::to_string(node_of(member)) + " " + progress;
   }
+  return notes;
+}
+
+Row shard_row(const Topology& topology, const ShardView& shard) {
+  const ReplicaReport* const led = leader_report(topology, shard);
   const bool is_meta = shard.group == kMetaGroup;
   return {is_meta ? "meta" : std::to_string(shard.group),
           is_meta ? "-" : shard.shape.slots.to_string(),
@@ -92,7 +107,42 @@ Row shard_row(const Topology& topology, const ShardView& shard) {
           list_nodes(shard.shape.members.learners),
           led == nullptr ? "-" : std::to_string(led->term),
           led == nullptr ? "-" : std::to_string(led->applied_index),
-          notes};
+          notes_of(topology, shard)};
+}
+
+std::string node_json(const Topology& topology, NodeId id, const NodeView& node) {
+  JsonObject json;
+  json.add("id", uint64_t{id});
+  json.raw("client_address",
+           node.report.client_port == 0 ? "null" : json_quoted(node.client_address()));
+  json.add("cluster_address", node.entry.address.to_string());
+  json.add("replicas", count_replicas(topology, id));
+  json.add("leads", count_leads(topology, id));
+  json.add("up", node.is_alive);
+  json.add("leaving", node.entry.state == NodeState::kLeaving);
+  json.add("drained", node.is_draining());
+  json.add("problem", node.is_alive ? printable(node.report.problem) : std::string());
+  return json.finish();
+}
+
+std::string shard_json(const Topology& topology, const ShardView& shard) {
+  const auto array_of = [](const std::vector<ReplicaId>& members) {
+    return members.empty() ? "[]" : "[" + list_nodes(members) + "]";
+  };
+  const ReplicaReport* const led = leader_report(topology, shard);
+  JsonObject json;
+  if (shard.group != kMetaGroup) {
+    json.add("id", uint64_t{shard.group});
+    json.add("first_slot", static_cast<uint64_t>(shard.shape.slots.first));
+    json.add("last_slot", static_cast<uint64_t>(shard.shape.slots.last));
+  }
+  json.raw("leader", led == nullptr ? "null" : std::to_string(shard.leader));
+  json.raw("voters", array_of(shard.shape.members.voters));
+  json.raw("learners", array_of(shard.shape.members.learners));
+  json.raw("term", led == nullptr ? "null" : std::to_string(led->term));
+  json.raw("applied", led == nullptr ? "null" : std::to_string(led->applied_index));
+  json.add("notes", notes_of(topology, shard));
+  return json.finish();
 }
 
 }  // namespace
@@ -115,6 +165,31 @@ std::string describe_status(const ClusterView& view) {
                                                    : "not settled";
   return text::align(text::node_rows(topology, view.self())) + "\n" + text::align(shards) + "\n" +
          outlook + "\n";
+}
+
+std::string status_json(const ClusterView& view) {
+  const bool is_member = view.self() != 0;
+  const Topology topology = is_member ? view.context.directory.with_progress() : Topology();
+  std::string nodes;
+  for (const auto& [id, node] : topology.nodes) {
+    if (node.entry.state == NodeState::kRemoved) continue;
+    nodes.append(nodes.empty() ? "" : ",").append(status_text::node_json(topology, id, node));
+  }
+  std::string shards;
+  for (const ShardView& shard : topology.shards) {
+    shards.append(shards.empty() ? "" : ",").append(status_text::shard_json(topology, shard));
+  }
+  const bool settled = is_member && is_settled(topology);
+  const std::optional<Step> step =
+      is_member && !settled ? plan_step(topology, redis::steady_ns()) : std::nullopt;
+  JsonObject json;
+  json.raw("self", is_member ? std::to_string(view.self()) : "null");
+  json.raw("nodes", "[" + nodes + "]");
+  json.raw("shards", "[" + shards + "]");
+  json.raw("meta", is_member ? status_text::shard_json(topology, topology.meta) : "null");
+  json.add("settled", settled);
+  json.raw("next_step", step ? json_quoted(step->to_string()) : "null");
+  return json.finish();
 }
 
 }  // namespace ashlar::cluster
