@@ -94,7 +94,7 @@ class JsonSource : public EntrySource {
     if (states_keys(options_)) content_ = Content::kDocuments;
   }
 
-  // Reads as far as the import would, and returns the warning if the guessed field is no key.
+  // Reads the file, and returns the warning if the guessed field is no key.
   Result<std::string> survey_ids() {
     for (SourceEntry read; ids_.is_usable() && !is_numbered_ && content_ != Content::kEntries;) {
       if (interrupted()) return interrupted_error();
@@ -104,9 +104,7 @@ class JsonSource : public EntrySource {
       if (found.status().is(StatusCode::kInvalidArgument)) break;
       ASHLAR_TRY(found.status());
       if (!*found) break;
-      if (read.problem.ok() || options_.skips_bad) continue;
-      if (!lacks_id_) break;
-      ids_.add_missing(read.line);
+      if (lacks_id_ && !options_.skips_bad) ids_.add_missing(read.line);
     }
     return ids_.is_usable() ? std::string() : ids_.warning(fields_.names()[0]);
   }
