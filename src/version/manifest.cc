@@ -105,9 +105,16 @@ Result<std::unique_ptr<ManifestWriter>> ManifestWriter::create(Env& env, const s
 
 Status ManifestWriter::append(const VersionEdit& edit) {
   const std::string record = frame(number_, offset_, edit);
-  ASHLAR_TRY(file_->write(offset_, record));
+  is_intact_ = false;
+  Status written = file_->write(offset_, record);
+  // There would be no space for a new manifest, without which the edit's files cannot be removed.
+  if (written.is(StatusCode::kNoSpace)) {
+    is_intact_ = file_->truncate(offset_).ok() && file_->sync().ok();
+  }
+  if (!written.ok()) return written;
   if (!ASHLAR_MUTANT("manifest-not-synced")) ASHLAR_TRY(file_->sync());
   offset_ += record.size();
+  is_intact_ = true;
   return {};
 }
 

@@ -32,8 +32,10 @@ class ManifestWriter {
   static Result<std::unique_ptr<ManifestWriter>> create(Env& env, const std::string& folder,
                                                         uint64_t number, const VersionEdit& state);
   // Returns when the edit is on stable storage. After an error the edit may or may not be, and the
-  // writer must not be used again.
+  // writer must not be used again unless is_intact().
   Status append(const VersionEdit& edit);
+  // Whether the file durably ends at bytes(). A record that finds the disk full is cut off again.
+  bool is_intact() const { return is_intact_; }
   uint64_t bytes() const { return offset_; }
 
  private:
@@ -43,6 +45,7 @@ class ManifestWriter {
   std::unique_ptr<File> file_;
   const uint64_t number_;
   uint64_t offset_ = 0;
+  bool is_intact_ = true;
 };
 
 // Calls visit(offset, edit) for each record of manifest `number`, whose bytes are given. `name` is

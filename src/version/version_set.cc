@@ -471,7 +471,7 @@ Status VersionSet::apply(VersionEdit edit, const Opened& opened,
   // What fails half-way is taken back, and the next manifest says so.
   try {
     if (Status appended = manifest_->append(edit); !appended.ok()) {
-      manifest_.reset();
+      if (!manifest_->is_intact()) manifest_.reset();
       return appended;
     }
     set_current(version);

@@ -404,6 +404,26 @@ TEST(VersionSet, AFullDiskDuringApplyIsReportedAndOvercome) {
   EXPECT_EQ(folder.runs(), "c a");
 }
 
+TEST(VersionSet, TheFilesOfAnEditThatFindsTheDiskFullGoWithoutANewManifest) {
+  VersionFolder folder;
+  ASSERT_TRUE(folder.versions->create().ok());
+  ASSERT_TRUE(folder.apply_run("a", 1).ok());
+  const std::size_t files = folder.env->files_below("db").size();
+  folder.env->inject({.call = SimCall::kWrite,
+                      .lasting = true,
+                      .code = StatusCode::kNoSpace,
+                      .bytes = 20,
+                      .path_part = "MANIFEST"});
+  ASSERT_TRUE(folder.apply_run("b", 2).is(StatusCode::kNoSpace));
+  ASSERT_TRUE(folder.versions->make_ready().ok());
+  EXPECT_EQ(folder.env->files_below("db").size(), files);
+  for (uint64_t seed = 0; seed < 16; ++seed) {
+    VersionFolder after(folder.env->after_power_cut(seed));
+    ASSERT_TRUE(after.versions->recover(true).ok());
+    EXPECT_EQ(after.runs(), "a");
+  }
+}
+
 // Until there is another manifest a crash may find it.
 TEST(VersionSet, TheFilesOfAFailedEditGoWithItsManifest) {
   VersionFolder folder;
