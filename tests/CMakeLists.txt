@@ -47,6 +47,8 @@ ashlar_test(deleted_ranges IN threaded_tests)
 ashlar_long_test(deleted_ranges ASHLAR_CYCLES=60 ASHLAR_MS=5000)
 ashlar_test(disk_faults IN fault_tests)
 ashlar_long_test(disk_faults ASHLAR_FAULTS=5000)
+ashlar_test(disk_space IN feature_tests)
+ashlar_long_test(disk_space ASHLAR_DISK_MIB=128 ASHLAR_IMAGES=1000)
 ashlar_test(endings IN threaded_tests)
 ashlar_test(every_crash IN fault_tests)
 # It opens a small database some ten thousand times: what one has freed is kept for the next, as

@@ -43,7 +43,7 @@ bool settles(const std::optional<Settlement>& settlement, std::string_view key) 
 }
 
 // `borders`: null if tables may be as long as any.
-Status write_entries(const JobContext& context, EntryIterator* entries,
+Status write_entries(const JobContext& context, EntryIterator* entries, const Liveness* liveness,
                      const std::optional<Settlement>& settlement, RunBorders* borders,
                      Retention* retention, const ValuesInLog& values, OutputWriter* writer,
                      std::vector<std::string>* first_keys, JobReport* report) {
@@ -58,6 +58,7 @@ Status write_entries(const JobContext& context, EntryIterator* entries,
       ASHLAR_TRY(writer->end_table());
       if (!settlement->from.empty()) borders = nullptr;  // they were for the run
     }
+    if (liveness != nullptr && liveness->is_hidden(entry, nullptr).value_or(false)) continue;
     if (!retention->keep(&entry, settle)) continue;
     const bool at_border =
         borders != nullptr && borders->cuts_before(entry.key, writer->table_bytes());
@@ -170,8 +171,9 @@ Status flush_memtable(const JobContext& context, const FlushRequest& request, Jo
         version, std::max(request.memtable->used_bytes() / kTableShare, context.least_table_bytes));
   }
   std::vector<std::string> first_keys;
-  ASHLAR_TRY(write_entries(context, entries.get(), settlement, borders ? &*borders : nullptr,
-                           &retention, values, &writer, &first_keys, report));
+  ASHLAR_TRY(write_entries(context, entries.get(), request.liveness, settlement,
+                           borders ? &*borders : nullptr, &retention, values, &writer, &first_keys,
+                           report));
   if (!tombstones.empty()) {
     ASHLAR_TRY(write_range_tombstones(retention, &writer));
   }

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "compaction/job_context.h"
+#include "compaction/liveness.h"
 #include "memtable/memtable.h"
 #include "wal/log_writer.h"
 
@@ -22,6 +23,9 @@ struct FlushRequest {
   // many, so that loads whose keys ascend, or nearly, are never merged.
   bool may_settle = false;
   PageSize image_pages = PageSize::kHuge;  // of tables that are kept in memory
+  // If set, entries that newer memtables hide are left out, under the rules of a purge
+  // (purge_job.h).
+  const Liveness* liveness = nullptr;
 };
 
 // Writes the memtable, makes the edit durable and publishes the new version. [FLUSH-1] The log that

@@ -15,6 +15,8 @@
 namespace ashlar {
 
 inline constexpr std::size_t kEntriesBetweenStopChecks = 4096;
+// About what an SSTable or value file takes however little it holds.
+inline constexpr uint64_t kFileOverheadBytes = 3 * kPageBytes;
 
 struct JobContext {
   Env& env;
@@ -45,6 +47,7 @@ struct JobContext {
   std::size_t large_value_bytes = kLargeValueBytes;
   // Compactions may cut tables this large instead, if keys are long (metadata_limits.h).
   std::size_t largest_table_bytes = 0;
+  std::size_t value_file_bytes = kMaximumValueFileBytes;  // value files are cut at this size
   // Whether writers have left so much since a merge began that the next one is due: an optional one
   // then leaves the rest of its values where they are. Asked for each value.
   std::function<bool()> is_in_the_way = [] { return false; };

@@ -264,11 +264,7 @@ class Merge {
       edit_.added_partitions.push_back({context_.versions.new_file_number(), plan_.end});
     }
     edit_.added_value_files = writer_.value_files();
-    // In this order: a file that is flushed between the two calls is in one of the answers, and one
-    // that is begun behind the first has a higher number.
-    const uint64_t limit = context_.versions.new_file_number();
-    const std::set<uint64_t> pending = context_.pending_value_files();
-    remove_unreferenced_value_files(*context_.versions.current(), pending, limit, &edit_);
+    remove_unreferenced_value_files(context_, &edit_);
     return writer_.publish(std::move(edit_));
   }
 
@@ -292,6 +288,17 @@ class Merge {
 };
 
 }  // namespace
+
+uint64_t input_bytes_of(const MergePlan& plan) {
+  uint64_t bytes = 0;
+  for (const auto& run : plan.runs) {
+    for (const auto& table : run->tables) bytes += table->summary.file_bytes;
+  }
+  for (const Range& range : ranges_of(plan)) {
+    for (const StoredTable* table : range.tables) bytes += table->summary.file_bytes;
+  }
+  return bytes;
+}
 
 Status run_merge(const JobContext& context, const MergePlan& plan, JobReport* report) {
   JobContext sized = context;

@@ -14,9 +14,9 @@ namespace ashlar {
 // runs, as flushes only add runs in front, and partitions behind all its keys [SETTLE-1].
 struct MergePlan {
   std::shared_ptr<const Version> base;
-  // All runs of `base`, or none, but that a part of the keys may be left out: see `end`. (Those of
-  // one flush must not be parted: at the bottom an entry loses the sequence that tells it from the
-  // flush's range tombstones.)
+  // The oldest runs of `base`, mostly all or none, but that a part of the keys may be left out: see
+  // `end`. (Those of one flush must not be parted: at the bottom an entry loses the sequence that
+  // tells it from the flush's range tombstones.)
   std::vector<std::shared_ptr<const Run>> runs;
 
   struct Target {
@@ -42,6 +42,9 @@ struct MergePlan {
   bool optional = false;
   std::string reason;  // for the log
 };
+
+// The bytes of the SSTables that the merge reads.
+uint64_t input_bytes_of(const MergePlan& plan);
 
 // What a merge ends in once JobContext::stopping is set.
 inline Status merge_stopped() {

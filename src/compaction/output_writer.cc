@@ -78,7 +78,7 @@ Status OutputWriter::add_range_tombstone(const RangeTombstoneView& tombstone) {
 }
 
 Result<ValuePointer> OutputWriter::write_value(std::string_view key, std::string_view value) {
-  if (value_builder_ && value_builder_->image_bytes() + value.size() > kMaximumValueFileBytes) {
+  if (value_builder_ && value_builder_->image_bytes() + value.size() > context_.value_file_bytes) {
     ASHLAR_TRY(end_value_file());
   }
   if (!value_builder_) {

@@ -90,11 +90,15 @@ bool is_damaged(const Partition& partition) {
   return is_damaged(partition.bottom) || has_damaged_fragment(partition);
 }
 
+uint64_t bytes_of(const Run& run) {
+  uint64_t bytes = 0;
+  for (const auto& table : run.tables) bytes += table->summary.file_bytes;
+  return bytes;
+}
+
 uint64_t run_bytes(const Version& version) {
   uint64_t bytes = 0;
-  for (const auto& run : version.runs) {
-    for (const auto& table : run->tables) bytes += table->summary.file_bytes;
-  }
+  for (const auto& run : version.runs) bytes += bytes_of(*run);
   return bytes;
 }
 
@@ -234,6 +238,20 @@ std::set<uint64_t> garbage_value_files(const Version& version, double garbage_sh
   return files;
 }
 
+// Merges free these files only when the last partition has moved its values. Without room for all
+// of those they would fill the disk, so purges do the work instead.
+std::set<uint64_t> collectable_value_files(const Version& version, double garbage_share,
+                                           const PickerState& state) {
+  std::set<uint64_t> files = garbage_value_files(version, garbage_share);
+  if (state.room_bytes == UINT64_MAX) return files;
+  uint64_t moved = 0;
+  for (const auto& [number, bytes] : referenced_bytes(version)) {
+    if (files.contains(number)) moved += bytes;
+  }
+  if (moved > state.room_bytes / 2) files.clear();
+  return files;
+}
+
 // What the partition has in each value file.
 std::map<uint64_t, uint64_t> bytes_in_value_files(const Partition& partition) {
   std::map<uint64_t, uint64_t> bytes;
@@ -355,6 +373,43 @@ std::optional<MergePlan> plan_settling(const std::shared_ptr<const Version>& ver
   return plan;
 }
 
+// Leaves the plan the oldest runs that have at most `bytes`, and at least those of one flush, whose
+// range tombstones are the next newer run.
+void keep_oldest_runs(MergePlan* plan, uint64_t bytes) {
+  auto first = std::prev(plan->runs.end());
+  for (uint64_t taken = bytes_of(**first); first != plan->runs.begin(); --first) {
+    const Run& newer = **std::prev(first);
+    taken += bytes_of(newer);
+    if (taken > bytes && newer.tables.front()->summary.range_tombstone_count == 0) break;
+  }
+  plan->runs.erase(plan->runs.begin(), first);
+  plan->reason = "distribute " + std::to_string(plan->runs.size()) + " runs";
+}
+
+// The distribution, or the next small step towards it if it may not fit on the disk.
+MergePlan fit_into_room(MergePlan plan, const PickerState& state) {
+  const std::shared_ptr<const Version> version = plan.base;
+  const uint64_t room = state.room_bytes / 2;
+  if (state.room_bytes == UINT64_MAX || input_bytes_of(plan) <= room) return plan;
+  const uint64_t overhead = plan.targets.size() * kFileOverheadBytes;
+  // A partition has to be compacted before its fragments outgrow the room.
+  auto settling = plan_settling(version, state, [&](const Partition& partition) {
+    return partition.fragment_bytes() + bytes_of(partition.bottom) <= state.room_bytes &&
+           !partition.fragments.empty() &&
+           (overhead >= room || wants_settling(partition, 0, state));
+  });
+  if (settling) return std::move(*settling);
+  // Tiny fragments would take more space than their runs, and leave none for purges.
+  const bool adds_fragments = overhead < room;
+  for (MergePlan::Target& target : plan.targets) {
+    const Partition& partition = *version->partitions[target.partition];
+    const bool is_empty = !partition.bottom && partition.fragments.empty();
+    target = {target.partition, is_empty || (!adds_fragments && !is_damaged(partition))};
+  }
+  keep_oldest_runs(&plan, room - std::min(room, overhead));
+  return plan;
+}
+
 // Range tombstones are dropped once they take half of their limit, so that writers seldom reach it.
 // That takes two steps: runs are distributed, then partitions are compacted one at a time.
 std::optional<MergePlan> plan_dropping_tombstones(const std::shared_ptr<const Version>& version,
@@ -370,7 +425,7 @@ std::optional<MergePlan> plan_dropping_tombstones(const std::shared_ptr<const Ve
     return has_some(partition.bottom) || std::ranges::any_of(partition.fragments, has_some);
   });
   if (plan || version->runs.empty() || has_damaged_run(*version)) return plan;
-  return plan_distribution(version, state);
+  return fit_into_room(plan_distribution(version, state), state);
 }
 
 // However little a fragment has, ranges have one more place to seek in.
@@ -557,8 +612,8 @@ FilesToEmpty values_in(const std::set<uint64_t>& files, const Partition& partiti
 // partitions have values, and the later partitions would never have their turn.
 std::optional<MergePlan> plan_value_collection(const std::shared_ptr<const Version>& version,
                                                const PickerState& state) {
-  const std::set<uint64_t> garbage =
-      garbage_value_files(*version, state.idle ? kValueGarbageShare : kValueGarbageShareWhenBusy);
+  const std::set<uint64_t> garbage = collectable_value_files(
+      *version, state.idle ? kValueGarbageShare : kValueGarbageShareWhenBusy, state);
   for (const uint64_t oldest : garbage) {
     bool reached = false;
     auto plan =
@@ -627,7 +682,9 @@ bool distribution_is_due(const Version& version, const PickerState& state) {
 std::optional<MergePlan> pick_merge(std::shared_ptr<const Version> version,
                                     const PickerState& state) {
   if (auto plan = plan_dropping_tombstones(version, state)) return plan;
-  if (distribution_is_due(*version, state)) return plan_distribution(std::move(version), state);
+  if (distribution_is_due(*version, state)) {
+    return fit_into_room(plan_distribution(std::move(version), state), state);
+  }
   const auto is_due = [&](const Partition& partition) {
     return wants_settling(partition, 0, state);
   };
@@ -673,7 +730,7 @@ std::optional<MergePlan> plan_full_merge(std::shared_ptr<const Version> version,
                                          const PickerState& state) {
   MergePlan plan;
   if (!has_damaged_run(*version)) plan.runs = version->runs;
-  plan.relocated_value_files = garbage_value_files(*version, kValueGarbageShare);
+  plan.relocated_value_files = collectable_value_files(*version, kValueGarbageShare, state);
   plan.reason = "full merge";
   bool useful = !plan.runs.empty() || !plan.relocated_value_files.empty();
   for (std::size_t i = 0; i < version->partitions.size(); ++i) {

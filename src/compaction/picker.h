@@ -48,6 +48,9 @@ struct PickerState {
   std::size_t memory_budget = SIZE_MAX;
   // `table_bytes` is larger than usual, to keep table bounds within their share.
   bool has_long_keys = false;
+  // The free disk space, once a merge has failed for want of it. A distribution that needs more
+  // takes the oldest runs and only adds fragments; partitions are then compacted one at a time.
+  uint64_t room_bytes = UINT64_MAX;
 };
 
 // Runs are distributed together or not at all: not, if one of them is damaged.

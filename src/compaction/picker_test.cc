@@ -236,6 +236,19 @@ TEST(Picker, GarbageDoesNotWaitForItsTurnNorDoesAnIdleDatabaseOrAFullDisk) {
   EXPECT_EQ(settled_of_twelve(1, state), "xxxxxxxxxxxx");
 }
 
+TEST(Picker, ADistributionWithoutRoomGoesInSteps) {
+  const std::string runs = "run a-z 100000 *8\n";
+  const std::string bottom = "partition - bottom 300000\n";
+  PickerState state = busy();
+  state.room_bytes = 3'000'000;
+  EXPECT_EQ(pick(runs + bottom, state), "distribute 8 runs: 1 settle");
+  state.room_bytes = 700'000;
+  EXPECT_EQ(pick(runs + bottom, state), "distribute 3 runs: 1 fragment");
+  EXPECT_EQ(pick(runs + bottom + "fragment 300000", state), "settle partition 1: 1 settle");
+  EXPECT_EQ(pick(runs + "run a-z 100000 range\nrun a-z 100000 *3\n" + bottom, state),
+            "distribute 4 runs: 1 fragment");
+}
+
 TEST(Picker, NoPartitionWaitsWithTwiceTheFragmentsThatMakeItDue) {
   const std::string others =
       "run a-z 1 *8\npartition - bottom 1000\nfragment 2000\npartition m bottom 1000\n";

@@ -35,4 +35,12 @@ void remove_unreferenced_value_files(const Version& base, const std::set<uint64_
   }
 }
 
+void remove_unreferenced_value_files(const JobContext& context, VersionEdit* edit) {
+  // In this order: a file that is flushed between the two calls is in one of the answers, and one
+  // that is begun behind the first has a higher number.
+  const uint64_t limit = context.versions.new_file_number();
+  const std::set<uint64_t> pending = context.pending_value_files();
+  remove_unreferenced_value_files(*context.versions.current(), pending, limit, edit);
+}
+
 }  // namespace ashlar

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "compaction/job_context.h"
 #include "version/version.h"
 #include "version/version_edit.h"
 
@@ -17,5 +18,7 @@ std::map<uint64_t, uint64_t> referenced_bytes(const Version& version);
 // more once the edit is applied, except those in `pending` and those with a number from `limit` on.
 void remove_unreferenced_value_files(const Version& base, const std::set<uint64_t>& pending,
                                      uint64_t limit, VersionEdit* edit);
+// Does that for the current version, beside flushes and commits. No merge may run meanwhile.
+void remove_unreferenced_value_files(const JobContext& context, VersionEdit* edit);
 
 }  // namespace ashlar

@@ -117,10 +117,23 @@ Status Engine::write_format(uint64_t version) {
   return written;
 }
 
-Status Engine::compact(const std::atomic<bool>* abandoned) {
+Status Engine::flush_and_merge_everything(const std::atomic<bool>* abandoned) {
   ASHLAR_TRY(scheduler_.flush());
   damage_.look_at_damage_again();
-  ASHLAR_TRY(scheduler_.merge_everything(abandoned));
+  return scheduler_.merge_everything(abandoned);
+}
+
+Status Engine::compact(const std::atomic<bool>* abandoned) {
+  Status merged = flush_and_merge_everything(abandoned);
+  if (merged.is(StatusCode::kNoSpace)) {
+    // Purges need far less space. Beside writers they would always find more to do.
+    const auto is_abandoned = [abandoned] { return abandoned != nullptr && abandoned->load(); };
+    const std::size_t most = 4 * versions_.current()->table_count();
+    std::size_t purges = 0;
+    while (purges < most && reclaimer_.wait_for_space(is_abandoned)) ++purges;
+    merged = flush_and_merge_everything(abandoned);
+  }
+  ASHLAR_TRY(merged);
   ASHLAR_TRY(health_.writable());
   if (context_.options.compression != Compression::kNone &&
       !versions_.current()->value_files.empty()) {

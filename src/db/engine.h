@@ -28,8 +28,10 @@
 #include "db/background/damage_watch.h"
 #include "db/background/job_runner.h"
 #include "db/background/log_maintenance.h"
+#include "db/background/reclaimer.h"
 #include "db/background/scheduler.h"
 #include "db/background/scrub_schedule.h"
+#include "db/background/space_search.h"
 #include "db/core/counters.h"
 #include "db/core/engine_context.h"
 #include "db/core/health.h"
@@ -183,7 +185,10 @@ class Engine {
   // Once *abandoned is set and wake_waiters() is called, it ends with kAborted, and the compaction
   // goes on in the background.
   Status compact(const std::atomic<bool>* abandoned = nullptr);
-  void wake_waiters() { scheduler_.wake(); }
+  void wake_waiters() {
+    scheduler_.wake();
+    reclaimer_.wake();
+  }
   Status wait_for_background();
   // Lets a layer above work in the background, between the engine's own maintenance. Tasks that
   // have not begun when the engine is closed are dropped.
@@ -244,6 +249,7 @@ class Engine {
 
   // Waits for a compaction, or until the background is idle. False if no job has ended meanwhile.
   Result<bool> wait_for_job();
+  Status flush_and_merge_everything(const std::atomic<bool>* abandoned);
   Status admit_range_deletion();
   Status write_format(uint64_t version);
 
@@ -278,6 +284,8 @@ class Engine {
   DamageWatch damage_;
   Scheduler scheduler_;
   LogMaintenance log_maintenance_;
+  Reclaimer reclaimer_;
+  SpaceSearch space_search_;
   CompactionTriggers triggers_;
   ScrubSchedule scrub_;
 

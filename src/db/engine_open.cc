@@ -58,11 +58,18 @@ Engine::Engine(const std::string& path, const Options& options, Env& env)
       scheduler_({context_, counters_, health_, tasks_, versions_, views_, memory_, log_, throttle_,
                   commits_, jobs_, damage_},
                  [this] { triggers_.schedule_expiry_check(); }),
-      log_maintenance_(
-          {context_, health_, tasks_, versions_, memory_, memtables_, log_, throttle_, commits_},
-          [this] { triggers_.schedule_idle_check(); }),
+      log_maintenance_({context_, health_, tasks_, pools_.plan, versions_, views_, memory_,
+                        memtables_, log_, throttle_, commits_},
+                       [this] {
+                         triggers_.schedule_idle_check();
+                         reclaimer_.schedule_check();
+                       }),
+      reclaimer_({context_, counters_, health_, tasks_, pools_.plan, versions_, views_, memory_,
+                  log_, commits_, jobs_, damage_, scheduler_, log_maintenance_}),
+      space_search_({context_, counters_, tasks_, memory_, log_, jobs_, scheduler_,
+                     log_maintenance_, reclaimer_}),
       triggers_({context_, counters_, health_, tasks_, pools_, versions_, views_, memory_,
-                 memtables_, commits_, jobs_, scheduler_, log_maintenance_}),
+                 memtables_, commits_, jobs_, scheduler_, log_maintenance_, reclaimer_}),
       scrub_(context_, counters_, tasks_, &pools_.budget, versions_, views_) {}
 
 TaskRunner::Hooks Engine::task_hooks() {
@@ -89,7 +96,7 @@ MemoryManager::Hooks Engine::memory_hooks() {
 
 HugeValues::Hooks Engine::huge_value_hooks() {
   return {
-      .flush = [this] { return scheduler_.flush(); },
+      .find_space = [this](SpaceRequest* request) { return space_search_.advance(request); },
       .drop_unneeded_values = [this] { jobs_.drop_unneeded_values(); },
       .schedule_idle_check = [this] { triggers_.schedule_idle_check(); },
   };
@@ -99,16 +106,9 @@ CommitPipeline::Hooks Engine::commit_hooks() {
   return {
       .schedule_flush = [this] { scheduler_.schedule_flush(); },
       .wait_for_flush = [this](const auto& done) { return scheduler_.wait_for_flush(done); },
-      .wait_for_ballast = [this] { return scheduler_.wait_for_ballast(); },
-      .free_disk_space =
-          [this](bool by_flush) {
-            static_cast<void>(by_flush ? scheduler_.flush() : scheduler_.wait_for_merges());
-            log_.drop_backlog();
-            memory_.collect_retired();
-          },
+      .find_space = [this](SpaceRequest* request) { return space_search_.advance(request); },
       .admit_range_deletion = [this] { return admit_range_deletion(); },
       .wait_for_job = [this] { return wait_for_job().value_or(false); },
-      .drop_backlog = [this] { return log_.drop_backlog(); },
   };
 }
 
@@ -202,6 +202,7 @@ void Engine::start_background_work() {
   scheduler_.schedule_merge();
   // Nobody may write any more, and the last closing cut tidying short.
   triggers_.schedule_idle_check();
+  reclaimer_.start();
   scrub_.start();
 }
 
@@ -219,6 +220,7 @@ Engine::~Engine() {
 
 Status Engine::shut_down() {
   if (context_.stopping.exchange(true)) return {};
+  reclaimer_.wake();
   tasks_.stop();
   LogWriter* const writer = log_.writer();
   if (writer == nullptr) return {};

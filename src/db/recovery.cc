@@ -59,6 +59,7 @@ Status Recovery::create_database() {
 
 Status Recovery::recover_log() {
   const LogBounds bounds = versions_.log_bounds();
+  log_limit_ = std::max(log_limit_, bounds.synced);  // [PURGE-2]
   ASHLAR_TRY_ASSIGN(const LogEnd end, replay());
   if (end.position < bounds.synced) {
     return Status::corruption(

@@ -70,7 +70,7 @@ class Recovery {
   CommitPipeline& commits_;
   JobRunner& jobs_;
   LogMaintenance& log_maintenance_;
-  const uint64_t log_limit_;
+  uint64_t log_limit_;
   uint64_t room_for_log_ = 0;  // number of a file that holds it, while the log is replayed
 };
 

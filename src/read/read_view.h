@@ -29,6 +29,13 @@ struct ReadView : std::enable_shared_from_this<ReadView> {
   std::vector<std::shared_ptr<Memtable>> immutables;  // newest first
   std::shared_ptr<ReplacedImages> replaced;           // changes under ViewPublisher's mutex
 
+  // Newest first.
+  std::vector<std::shared_ptr<const Memtable>> memtables() const {
+    std::vector<std::shared_ptr<const Memtable>> all{active};
+    all.insert(all.end(), immutables.begin(), immutables.end());
+    return all;
+  }
+
   // As of Memtable::get(), in the newest memtable that has such a version.
   bool find_in_memtables(std::string_view key, uint64_t hash, SequenceNumber visible,
                          EntryView* entry) const {

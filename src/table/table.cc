@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <random>
 #include <utility>
 
 #include "base/check.h"
@@ -505,6 +506,30 @@ Result<uint64_t> Table::estimate_entries(std::string_view from, std::string_view
   }
   const uint64_t between = samples == 0 ? 0 : sampled * whole_pages / samples;
   return first.count - first.slot + between + last.slot;
+}
+
+Status Table::sample(std::string_view from, std::string_view to, uint32_t count,
+                     const VisitSample& visit) const {
+  const auto reader = new_reader();
+  TableCursor cursor(*file_, *reader, *reader);
+  ASHLAR_TRY(cursor.seek(from, kMaximumSequence));
+  if (!cursor.valid()) return {};
+  const uint32_t first = cursor.page();
+  if (!to.empty()) ASHLAR_TRY(cursor.seek(to, kMaximumSequence));
+  const uint32_t last = !to.empty() && cursor.valid() ? cursor.page() : data_page_count_;
+  const uint64_t pages = std::max(first, last) - first + 1;
+  std::minstd_rand random(summary_.file_checksum);
+  std::string key;
+  for (uint32_t i = 0; i < count; ++i) {
+    const auto ahead = static_cast<uint32_t>((pages * i + random() % pages) / count);
+    ASHLAR_TRY(cursor.seek_page(first + ahead));
+    cursor.skip(static_cast<uint32_t>(random() % cursor.count()));
+    key.assign(cursor.prefix()).append(cursor.record().suffix);
+    if (key < from || !before_end(key, to)) continue;
+    const double weight = static_cast<double>(pages) / count * cursor.count() / cursor.span();
+    ASHLAR_TRY(visit(cursor.record().entry(key), weight));
+  }
+  return {};
 }
 
 Status Table::verify(const std::function<void(std::string)>& problem) const {

@@ -123,6 +123,11 @@ class Table {
   // About how many entries there are in [from, to) (empty `to`: no end): exact within a few pages,
   // else by some of the pages between. Errors of reading those.
   Result<uint64_t> estimate_entries(std::string_view from, std::string_view to) const;
+  // Calls `visit` for up to `count` entries that are spread over [from, to), always the same ones.
+  // `weight` is the number of entries that one stands for. Errors of reading and of `visit`.
+  using VisitSample = std::function<Status(const EntryView& entry, double weight)>;
+  Status sample(std::string_view from, std::string_view to, uint32_t count,
+                const VisitSample& visit) const;
   // About how much of the data pages, from 0 to 1, has entries before the key. One seek, with its
   // errors; of a large table on disk its fences mostly do, to within half a page.
   Result<double> share_before(std::string_view key) const;

@@ -25,6 +25,9 @@ Result<std::unique_ptr<File>> create_segment(Env& env, const std::string& folder
 // been wiped; durable, with its space set aside. After an error it is gone again.
 Status create_blank_segment(Env& env, const std::string& folder, uint64_t number,
                             uint64_t capacity);
+// Gives a blank segment another capacity. After kNoSpace it has the old one.
+Status resize_blank_segment(Env& env, const std::string& folder, uint64_t number,
+                            uint64_t capacity);
 
 // Wipes the header of a segment that is not needed any more, durably, so that its file may become
 // another segment.

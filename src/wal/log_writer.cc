@@ -316,8 +316,8 @@ Status LogWriter::close() {
   ASHLAR_TRY(sync(end()));
   drop_spares();
   drop_next_segment();
-  for (const uint64_t kept : {std::exchange(reserve_, 0), std::exchange(ballast_, 0)}) {
-    if (kept != 0) remove_segment(kept);
+  for (const Blank& kept : {std::exchange(reserve_, {}), std::exchange(ballast_, {})}) {
+    if (kept.number != 0) remove_segment(kept.number);
   }
   // All before the end may be released; the log then goes on in the segment that was made ahead.
   if (end() == segment_end_ && next_segment_end_ != 0) enter_next_segment();

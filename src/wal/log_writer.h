@@ -1,7 +1,8 @@
 // The writing end of the log: commits go to a ring mapped into memory, and from there to segments,
 // where the disk has them for good after a synced write, or with the next sync of the segment.
 //
-// log_writer.cc appends and writes out; log_writer_segments.cc sees to the segments' files.
+// log_writer.cc appends and writes out; log_writer_segments.cc sees to the segments' files, and
+// log_writer_reserves.cc to the space that is set aside for a full disk.
 #pragma once
 
 #include <algorithm>
@@ -38,7 +39,7 @@ struct LogOptions {
   // as long as such writes are small. They begin short then, and grow with what is written without
   // a rest().
   bool prewrite = false;
-  std::size_t ballast_bytes = 0;  // of the file for lend_ballast(); 0: none
+  std::size_t ballast_bytes = 0;  // of the file for lend_ballast(), at least
   // Released segments are kept for another use, as long as so many of segment_bytes in all.
   std::size_t spare_segments = 2;
 };
@@ -79,8 +80,8 @@ struct LogStatistics {
 //            later one shows that this one was whole.
 //            [LOG-13] A segment whose file has another name, too, is not written to again: when it
 //            is released, its name here is removed, and nothing else.
-//            [LOG-10] The ballast, a file of LogOptions::ballast_bytes, is made before anything
-//            else takes room: segments that no flush can release any more would fill the disk for
+//            [LOG-10] The ballast, a blank file, has its full size before anything but the reserve
+//            takes room: segments that no flush can release any more would fill the disk for
 //            ever.
 //            [LOG-15] A ring that is not mapped has each commit written to its file before end()
 //            moves. Its file system may be copy-on-write, so segments are neither zero-filled nor
@@ -220,6 +221,19 @@ class LogWriter {
   // that, another was made behind it, or none can be made. Errors as for sync().
   Status enter_short_segment();
 
+  // `policy` gives the size of the ballast for a given room_bytes(). It is called whenever a
+  // segment is made or released, with locks held. If that size does not fit now, the first segment
+  // counts as the reserve. To be set before the first append.
+  void set_ballast_policy(std::function<uint64_t(uint64_t room_bytes)> policy);
+  // Env::free_bytes() and the ballast together.
+  uint64_t room_bytes() const;
+  // [LOG-10] Gives the ballast its full size. After kNoSpace the caller must not take space.
+  Status restore_ballast();
+  // Whether the ballast is complete and a further segment exists. Makes both if it can.
+  bool has_room_for_sets();
+  // [LOG-9] Makes a reserve that holds a commit of this size, unless there is one. Takes its space
+  // from the ballast, of which `kept_ballast_bytes` must remain; kNoSpace otherwise.
+  Status renew_reserve(uint64_t commit_bytes, uint64_t kept_ballast_bytes);
   // [LOG-10] Drops spares and removes the ballast, so that a flush finds room when the disk is
   // full. False if there was nothing to remove. If true, take_back_ballast() has to follow.
   bool lend_ballast();
@@ -238,6 +252,11 @@ class LogWriter {
     SegmentInfo info;
     std::unique_ptr<File> file;  // may be null once nothing is written to it any more
     uint64_t file_bytes = 0;
+  };
+  // A file that only holds space.
+  struct Blank {
+    uint64_t number = 0;  // 0: there is none
+    uint64_t bytes = 0;   // without the header
   };
   // What append() has to tell the listener.
   struct Notice {
@@ -330,7 +349,10 @@ class LogWriter {
   Status prepare_from_reserve(uint64_t frame_bytes);
   void keep_reserve();
   Status keep_ballast();
-  Status keep_blank(uint64_t* number, uint64_t bytes);
+  bool lacks_ballast() const;
+  Status resize_ballast(uint64_t bytes);
+  Status resize_blank(Blank* blank, uint64_t bytes);
+  void set_blank(Blank* blank, const Blank& value);
   void add_prepared(const SegmentInfo& info, std::unique_ptr<File> file, bool replaces,
                     bool from_reserve);
   Result<std::unique_ptr<File>> make_segment_file(const SegmentInfo& info);
@@ -425,6 +447,8 @@ class LogWriter {
 
   std::mutex prepare_mutex_;  // one prepares a segment at a time; taken before segments_mutex_
   std::atomic<bool> ballast_is_lent_{false};  // changes under prepare_mutex_
+  std::atomic<uint64_t> wanted_ballast_bytes_{0};
+  std::function<uint64_t(uint64_t)> ballast_policy_;
 
   mutable std::mutex segments_mutex_;
   std::vector<std::unique_ptr<Segment>> segments_;  // in the order of the log
@@ -433,8 +457,9 @@ class LogWriter {
   std::vector<uint64_t> unarchived_;                // released, and not in the archive yet
   std::set<uint64_t> shared_;                       // [LOG-13]
   bool can_share_ = true;                           // no link has failed yet
-  uint64_t reserve_ = 0;                            // number of the file; 0: there is none
-  uint64_t ballast_ = 0;                            // the same
+  // These two change under prepare_mutex_ as well, so either lock suffices to read them.
+  Blank reserve_;
+  Blank ballast_;
 };
 
 }  // namespace ashlar

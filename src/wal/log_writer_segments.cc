@@ -1,7 +1,6 @@
-// The files of the log: making them ahead of need, keeping spares and a reserve, giving them up.
+// The files of the log: making them ahead of need, keeping spares, giving them up.
 #include <algorithm>
 #include <bit>
-#include <new>
 #include <utility>
 
 #include "base/check.h"
@@ -88,7 +87,7 @@ bool LogWriter::wants_larger_ring() {
 bool LogWriter::wants_files() {
   if (wants_next_segment() || wants_larger_ring()) return true;
   const std::lock_guard lock(segments_mutex_);
-  return reserve_ == 0 || (options_.ballast_bytes > 0 && ballast_ == 0);
+  return reserve_.number == 0 || lacks_ballast();
 }
 
 // The thread that is woken for them may be waiting for this one's processor, for longer than it
@@ -110,7 +109,7 @@ Status LogWriter::make_files() {
   const SegmentAwaited awaited(*this);
   files_are_asked_for_ = false;
   keep_reserve();
-  if (wants_larger_ring()) ASHLAR_TRY(replace_ring(options_.ring_bytes));
+  if (wants_larger_ring() && !in_reserve()) ASHLAR_TRY(replace_ring(options_.ring_bytes));
   if (!wants_next_segment()) return {};
   Status prepared = prepare_next_segment(0, IfTooSmall::kKeep);
   // The append that can't do without the segment reports it.
@@ -169,7 +168,7 @@ void LogWriter::note_room_for(uint64_t segment_bytes) {
   uint64_t reserve = 0;
   {
     const std::lock_guard lock(segments_mutex_);
-    reserve = std::exchange(reserve_, 0);
+    reserve = std::exchange(reserve_, {}).number;
   }
   if (reserve != 0) remove_segment(reserve);
   segment_bytes_ = usual;
@@ -196,63 +195,6 @@ void LogWriter::add_prepared(const SegmentInfo& info, std::unique_ptr<File> file
   next_is_reserve_ = from_reserve;
   // Writers may fill what is left of the reserve, as there is room behind it.
   if (!from_reserve) in_reserve_ = false;
-}
-
-// [LOG-9] Makes the reserve the next segment. kNoSpace if there is none, or it is too small.
-Status LogWriter::prepare_from_reserve(uint64_t frame_bytes) {
-  const std::lock_guard prepare_lock(prepare_mutex_);
-  SegmentInfo info{0, generation_, 0, reserve_bytes(), 0};
-  {
-    const std::lock_guard lock(append_mutex_);
-    info.start = segment_end_;
-    info.first_sequence = last_sequence_ + 1;
-    if (next_segment_end_ != 0 || !frame_fits(info.start, frame_bytes, info.end())) {
-      return Status::no_space("the log's reserve is of no use");
-    }
-  }
-  uint64_t reserve = 0;
-  {
-    const std::lock_guard lock(segments_mutex_);
-    reserve = std::exchange(reserve_, 0);
-  }
-  if (reserve == 0) return Status::no_space("the log's reserve is used up");
-  info.number = new_file_number_();
-  Result<std::unique_ptr<File>> file = reuse_segment(env_, folder_, reserve, info);
-  if (!file.ok()) {
-    remove_segment(reserve);
-    remove_segment(info.number);
-    return std::move(file).status();
-  }
-  add_prepared(info, std::move(file).value(), false, true);
-  return {};
-}
-
-// Makes the ballast and the reserve if there are none. What keeps them from being made is met by
-// the next who needs room, so that errors are of no interest here.
-void LogWriter::keep_reserve() {
-  const std::lock_guard prepare_lock(prepare_mutex_);
-  if (!keep_ballast().ok() || in_reserve()) return;  // segments come before the reserve
-  static_cast<void>(keep_blank(&reserve_, reserve_bytes()));
-}
-
-// [LOG-10] To be called under prepare_mutex_. Not ok: nothing else may take room.
-Status LogWriter::keep_ballast() {
-  if (options_.ballast_bytes == 0) return {};
-  if (ballast_is_lent_) return Status::no_space(folder_ + ": a flush needs what room there is");
-  return keep_blank(&ballast_, options_.ballast_bytes);
-}
-
-// Under prepare_mutex_.
-Status LogWriter::keep_blank(uint64_t* number, uint64_t bytes) {
-  {
-    const std::lock_guard lock(segments_mutex_);
-    if (*number != 0) return {};
-  }
-  const uint64_t fresh = new_file_number_();
-  ASHLAR_TRY(create_blank_segment(env_, folder_, fresh, bytes));
-  const std::lock_guard lock(segments_mutex_);
-  *number = fresh;
-  return {};
 }
 
 bool LogWriter::drop_spares() {
@@ -316,35 +258,6 @@ Status LogWriter::prepare_short_segment() {
   ASHLAR_TRY_ASSIGN(auto file, make_segment_file(info));
   add_prepared(info, std::move(file), false, false);
   return {};
-}
-
-bool LogWriter::lend_ballast() {
-  const bool dropped = drop_spares();
-  const std::lock_guard prepare_lock(prepare_mutex_);
-  uint64_t number = 0;
-  {
-    const std::lock_guard lock(segments_mutex_);
-    number = ballast_;
-  }
-  if (number == 0 && !dropped) return false;
-  if (number != 0) {
-    remove_segment(number);
-    const std::lock_guard lock(segments_mutex_);
-    ballast_ = 0;
-  }
-  ballast_is_lent_ = true;
-  return true;
-}
-
-void LogWriter::take_back_ballast() {
-  {
-    const std::lock_guard prepare_lock(prepare_mutex_);
-    ballast_is_lent_ = false;
-  }
-  try {
-    keep_reserve();
-  } catch (const std::bad_alloc&) {  // the next who needs room makes it
-  }
 }
 
 // Its capacity; 0 if there is none.
@@ -507,9 +420,8 @@ bool LogWriter::keep_as_spare(const SegmentInfo& info) {
   if (info.capacity != options_.segment_bytes && !suits_synced_writes) return false;
   {
     const std::lock_guard lock(segments_mutex_);
-    const bool lacks_ballast = options_.ballast_bytes > 0 && ballast_ == 0;  // [LOG-10]
     const uint64_t most = options_.spare_segments * options_.segment_bytes;
-    if (all_spare_bytes() + info.capacity > most || lacks_ballast) return false;
+    if (all_spare_bytes() + info.capacity > most || lacks_ballast()) return false;  // [LOG-10]
   }
   if (!wipe_segment(env_, folder_, info.number).ok()) return false;
   const std::lock_guard lock(segments_mutex_);
@@ -523,12 +435,14 @@ LogStatistics LogWriter::statistics() const {
   statistics.syncs = syncs_.load(std::memory_order_relaxed);
   statistics.pauses = pause_count_.load(std::memory_order_relaxed);
   const std::lock_guard lock(segments_mutex_);
-  statistics.segments =
-      segments_.size() + spares_.size() + (reserve_ != 0 ? 1 : 0) + (ballast_ != 0 ? 1 : 0);
+  statistics.segments = segments_.size() + spares_.size();
   for (const auto& segment : segments_) statistics.segment_bytes += segment->file_bytes;
   statistics.segment_bytes += spares_.size() * kLogBlockBytes + all_spare_bytes();
-  if (reserve_ != 0) statistics.segment_bytes += kLogBlockBytes + reserve_bytes();
-  if (ballast_ != 0) statistics.segment_bytes += kLogBlockBytes + options_.ballast_bytes;
+  for (const Blank& blank : {reserve_, ballast_}) {
+    if (blank.number == 0) continue;
+    ++statistics.segments;
+    statistics.segment_bytes += kLogBlockBytes + blank.bytes;
+  }
   return statistics;
 }
 

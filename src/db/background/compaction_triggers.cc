@@ -52,6 +52,7 @@ CompactionTriggers::CompactionTriggers(const Parts& parts)
       jobs_(parts.jobs),
       scheduler_(parts.scheduler),
       log_maintenance_(parts.log_maintenance),
+      reclaimer_(parts.reclaimer),
       scan_listener_([this](const UserCursor::Report& report) {
         // Cursors end in destructors; the next one asks again.
         best_effort([&] { note_scan(report); });
@@ -140,6 +141,7 @@ void CompactionTriggers::check_expiry() {
   // A few that expire are no reason to merge all that writers leave.
   if (has_expired_garbage(*versions_.current(), context_.clock.settled_ms())) {
     scheduler_.tidy(Tidying::Reason::kGarbage);
+    reclaimer_.schedule_check();  // the merges may not find space
   } else {
     schedule_expiry_check();
   }

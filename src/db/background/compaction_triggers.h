@@ -9,6 +9,7 @@
 #include "db/background/job_runner.h"
 #include "db/background/log_maintenance.h"
 #include "db/background/range_costs.h"
+#include "db/background/reclaimer.h"
 #include "db/background/scheduler.h"
 #include "db/core/task.h"
 #include "read/user_cursor.h"
@@ -32,6 +33,7 @@ class CompactionTriggers {
     JobRunner& jobs;
     Scheduler& scheduler;
     LogMaintenance& log_maintenance;
+    Reclaimer& reclaimer;
   };
 
   explicit CompactionTriggers(const Parts& parts);
@@ -67,6 +69,7 @@ class CompactionTriggers {
   JobRunner& jobs_;
   Scheduler& scheduler_;
   LogMaintenance& log_maintenance_;
+  Reclaimer& reclaimer_;
   const UserCursor::ScanListener scan_listener_;
 
   Task idle_check_{tasks_, Lane::kMaintenance, Task::Rearm::kByWork, [this] { check_idle(); }};

@@ -96,6 +96,7 @@ JobContext JobRunner::make_job_context() {
       .value_cache = &pools_.value_cache,
       .large_value_bytes = large_value_bytes(pools_.plan.memtable_bytes),
       .largest_table_bytes = pools_.plan.largest_table_bytes,
+      .value_file_bytes = pools_.plan.value_file_bytes,
   };
 }
 
@@ -109,6 +110,12 @@ Status JobRunner::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64
       views_.visible() < memtable->largest_sequence()) {
     ASHLAR_TRY(commits_.sync());
   }
+  // What has been deleted since needs no space.
+  std::optional<Liveness> liveness;
+  if (health_.is_out_of_space()) {
+    const Result<SequenceNumber> durable = durable_horizon();
+    if (durable.ok()) liveness.emplace(liveness_at(*durable));
+  }
   // A merge would work on partitions that this flush changes: it settles between them only while
   // none runs, and, so that merges get their turn, not while runs wait for one.
   std::unique_lock tree(tree_mutex_.native(), std::defer_lock);
@@ -121,6 +128,10 @@ Status JobRunner::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64
   request.memtable = memtable;
   request.log_start = log_start;
   request.log_synced = std::min(log_.writer()->durable(), log_start);
+  if (liveness) {
+    request.liveness = &*liveness;
+    request.log_synced = log_.writer()->durable();  // [PURGE-2]
+  }
   request.last_sequence = memtable->largest_sequence();
   request.log = log_.writer();
   request.may_settle = tree.owns_lock();
@@ -143,6 +154,7 @@ Status JobRunner::flush_oldest(const std::shared_ptr<Memtable>& memtable, uint64
   Status flushed = flush_memtable(job, request, &report);
   if (flushed.is(StatusCode::kNoSpace)) log_.drop_backlog();
   ASHLAR_TRY(flushed);
+  liveness.reset();
   view.reset();
   if (tree.owns_lock()) tree.unlock();
   const uint64_t duration_ns = running.succeed();
@@ -197,10 +209,57 @@ bool JobRunner::with_next_merge(const std::function<std::optional<MergePlan>()>&
   return true;
 }
 
+bool JobRunner::has_merge_parts_left() {
+  const Locked tree(tree_mutex_);
+  return merge_parts_.has_more();
+}
+
 Status JobRunner::run_one_merge(const MergePlan& plan, bool* met_damage) {
+  JobReport report;
+  Status status = run_compaction(
+      plan, &report, [&](const JobContext& job) { return run_merge(job, plan, &report); });
+  *met_damage = report.met_damage;
+  return status;
+}
+
+Result<bool> JobRunner::purge(const PurgeRequest& request) {
+  ASHLAR_TRY_ASSIGN(const SequenceNumber durable, durable_horizon());
+  const Locked tree(tree_mutex_);
+  const Liveness liveness = liveness_at(durable);
+  if (!can_purge(liveness, request)) return false;
+  merge_parts_.give_up();
+  ASHLAR_TRY(versions_.make_ready());  // the files of a failed edit may be in the way
+  MergePlan listed;
+  listed.reason = request.table == 0 ? "drop deleted tables" : "purge a table";
+  JobReport report;
+  ASHLAR_TRY(run_compaction(listed, &report, [&](const JobContext& job) {
+    return run_purge(job, liveness, log_.writer()->durable(), request, &report);
+  }));
+  return true;
+}
+
+SequenceNumber JobRunner::horizon() const {
+  const SequenceNumber visible = views_.visible();  // first: a later snapshot is not below it
+  return std::min(visible, snapshots_.registry().oldest(context_.env.monotonic_ns()));
+}
+
+// [PURGE-1]
+Result<SequenceNumber> JobRunner::durable_horizon() {
+  const SequenceNumber sequence = horizon();
+  ASHLAR_TRY(commits_.sync());
+  return sequence;
+}
+
+Liveness JobRunner::liveness_at(SequenceNumber horizon) const {
+  const std::shared_ptr<const ReadView> view = views_.current();
+  return {view->version, view->memtables(), horizon, jobs_.now_ms()};
+}
+
+// Lists, counts and reports a merge or purge. `run` fills *report.
+Status JobRunner::run_compaction(const MergePlan& plan, JobReport* report,
+                                 const std::function<Status(const JobContext&)>& run) {
   const uint64_t start = context_.env.monotonic_ns();
   JobLog::Running listed(job_log_, start, &plan);
-  JobReport report;
   Status status;
   {
     const MergeRunning running(&counters_.merge_running);
@@ -216,23 +275,22 @@ Status JobRunner::run_one_merge(const MergePlan& plan, bool* met_damage) {
       const uint64_t now = reads();
       return std::exchange(seen, now) != now;
     };
-    status = run_merge(job, plan, &report);
+    status = run(job);
   }
 #ifdef __GLIBC__
   // Long keys and range tombstones leave megabytes of freed buffers, which glibc keeps resident.
   if (pools_.excess_metadata_bytes() > 0) malloc_trim(0);
 #endif
   if (status.is(StatusCode::kNoSpace) && !plan.optional) log_.drop_backlog();
-  *met_damage = report.met_damage;
-  counters_.merge_bytes_read.fetch_add(report.bytes_read, std::memory_order_relaxed);
-  counters_.merge_bytes_written.fetch_add(report.bytes_written, std::memory_order_relaxed);
+  counters_.merge_bytes_read.fetch_add(report->bytes_read, std::memory_order_relaxed);
+  counters_.merge_bytes_written.fetch_add(report->bytes_written, std::memory_order_relaxed);
   if (!status.ok()) return status;
   const uint64_t duration_ns = context_.env.monotonic_ns() - start;
-  listed.succeed(duration_ns, report.bytes_read, report.bytes_written);
+  listed.succeed(duration_ns, report->bytes_read, report->bytes_written);
   counters_.merges.fetch_add(1, std::memory_order_relaxed);
   context_.tell({.kind = Event::Kind::kCompactionFinished,
-                 .bytes_read = report.bytes_read,
-                 .bytes_written = report.bytes_written,
+                 .bytes_read = report->bytes_read,
+                 .bytes_written = report->bytes_written,
                  .duration_us = duration_ns / 1000,
                  .message = plan.reason});
   return {};
@@ -262,8 +320,7 @@ bool JobRunner::merges_runs_when_idle() const {
 void JobRunner::mark_what_came_late() {
   std::shared_ptr<const ReadView> view = views_.current();
   const std::shared_ptr<const Version> version = view->version;
-  std::vector<std::shared_ptr<const Memtable>> memtables{view->active};
-  memtables.insert(memtables.end(), view->immutables.begin(), view->immutables.end());
+  std::vector<std::shared_ptr<const Memtable>> memtables = view->memtables();
   view.reset();
   mark_late(*version, std::move(memtables), context_.stopping);
 }
@@ -275,11 +332,8 @@ void JobRunner::drop_unneeded_values() {
   if (health_.has_failed()) return;  // the log may hold a commit that failed
   const std::unique_lock tree(tree_mutex_.native(), std::try_to_lock);
   if (!tree.owns_lock()) return;  // a merge has it, which removes them when it ends
-  // In this order; see Merge::install().
-  const uint64_t limit = versions_.new_file_number();
-  const std::set<uint64_t> pending = huge_values_.pending_value_files();
   VersionEdit edit;
-  remove_unreferenced_value_files(*versions_.current(), pending, limit, &edit);
+  remove_unreferenced_value_files(jobs_, &edit);
   if (edit.removed_value_files.empty()) return;
   const Status applied = versions_.apply(std::move(edit), {}, memory_.publisher());
   if (!applied.ok()) {

@@ -10,6 +10,7 @@
 #include "compaction/job_context.h"
 #include "compaction/merge_parts.h"
 #include "compaction/picker.h"
+#include "compaction/purge_job.h"
 #include "db/background/job_log.h"
 #include "db/core/counters.h"
 #include "db/core/engine_context.h"
@@ -60,8 +61,16 @@ class JobRunner {
   // up. False if there was nothing to run.
   bool with_next_merge(const std::function<std::optional<MergePlan>()>& pick,
                        const std::function<bool(MergePlan&)>& run);
+  bool has_merge_parts_left();
   // For `run`.
   Status run_one_merge(const MergePlan& plan, bool* met_damage);
+
+  // Syncs the WAL and runs a purge under the tree lock. False if there was nothing to purge. For
+  // the compaction thread, between compactions.
+  Result<bool> purge(const PurgeRequest& request);
+  // The newest sequence that every reader sees.
+  SequenceNumber horizon() const;
+  Liveness liveness_at(SequenceNumber horizon) const;
 
   PickerState picker_state() const;  // but for what is asked of the background
   bool merges_runs_when_idle() const;
@@ -71,6 +80,9 @@ class JobRunner {
 
  private:
   JobContext make_job_context();
+  Result<SequenceNumber> durable_horizon();
+  Status run_compaction(const MergePlan& plan, JobReport* report,
+                        const std::function<Status(const JobContext&)>& run);
   void finish_flush(const Memtable& memtable, uint64_t log_start, const JobReport& report,
                     uint64_t duration_ns);
 

@@ -14,7 +14,9 @@ LogMaintenance::LogMaintenance(const Parts& parts, std::function<void()> writes_
     : context_(parts.context),
       health_(parts.health),
       tasks_(parts.tasks),
+      plan_(parts.plan),
       versions_(parts.versions),
+      views_(parts.views),
       memory_(parts.memory),
       memtables_(parts.memtables),
       log_(parts.log),
@@ -24,6 +26,9 @@ LogMaintenance::LogMaintenance(const Parts& parts, std::function<void()> writes_
 
 void LogMaintenance::attach() {
   log_.writer()->set_listener([this](LogWriter::Need need) { note_need(need); });
+  if (context_.env.volume_bytes(context_.path) == UINT64_MAX) return;
+  log_.writer()->set_ballast_policy(
+      [this](uint64_t room_bytes) { return ballast_plan().file_bytes(room_bytes); });
 }
 
 void LogMaintenance::note_need(LogWriter::Need need) {
@@ -68,6 +73,14 @@ void LogMaintenance::drop_unused_segments() {
   if (const Status shortened = shorten_log(); !shortened.ok()) {
     context_.log(LogLevel::kWarning, "the log was not shortened: " + shortened.to_string());
   }
+}
+
+void LogMaintenance::leave_long_segments() {
+  log_.writer()->use_long_segments(false);
+  log_.writer()->rest();
+  if (log_.is_archived()) return;
+  const Status entered = log_.writer()->enter_short_segment();
+  if (!entered.ok()) health_.note_write_failure(entered);
 }
 
 // Where all of the log is in tables, most of its last segment is room for nothing. An archive gets

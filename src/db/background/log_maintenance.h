@@ -6,6 +6,7 @@
 #include "db/core/engine_context.h"
 #include "db/core/health.h"
 #include "db/core/task.h"
+#include "db/log/ballast_plan.h"
 #include "db/log/log_retention.h"
 #include "db/memory/memory_manager.h"
 #include "db/memory/memtable_supply.h"
@@ -24,7 +25,9 @@ class LogMaintenance {
     const EngineContext& context;
     Health& health;
     TaskRunner& tasks;
+    const MemoryPlan& plan;
     VersionSet& versions;
+    const ViewPublisher& views;
     MemoryManager& memory;
     MemtableSupply& memtables;
     LogRetention& log;
@@ -38,6 +41,10 @@ class LogMaintenance {
   // Starts listening to the LogWriter, before its first append.
   void attach();
   void drop_unused_segments();
+  // For a database that is not idle: drops what an idle one would, and moves on to a short segment,
+  // so that the next flush releases the current one.
+  void leave_long_segments();
+  BallastPlan ballast_plan() const { return {*views_.current(), plan_.memtable_bytes}; }
 
  private:
   void note_need(LogWriter::Need need);
@@ -49,7 +56,9 @@ class LogMaintenance {
   const EngineContext& context_;
   Health& health_;
   TaskRunner& tasks_;
+  const MemoryPlan& plan_;
   VersionSet& versions_;
+  const ViewPublisher& views_;
   MemoryManager& memory_;
   MemtableSupply& memtables_;
   LogRetention& log_;

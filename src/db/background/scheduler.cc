@@ -220,10 +220,13 @@ uint64_t Scheduler::failures_of(Job job) {
 
 void Scheduler::note_result(Job job, std::string_view what, const Status& status) {
   const bool failed = !status.ok() && !context_.stopping.load();
+  bool is_repeated = false;
   {
     const Locked lock(mutex_);
     forget_out_of_memory();
     JobResults& results = results_of(job);
+    is_repeated = job == Job::kMerge && status.is(StatusCode::kNoSpace) &&
+                  results.error.is(StatusCode::kNoSpace);
     results.error = failed ? status : Status();
     if (failed) ++results.failures;
   }
@@ -231,7 +234,7 @@ void Scheduler::note_result(Job job, std::string_view what, const Status& status
   changed_.notify_all();
   // The files of an edit that failed may take the room that the next attempt needs.
   if (!context_.options.read_only) (void)versions_.make_ready();
-  health_.note_job_failure(what, status);
+  if (!is_repeated) health_.note_job_failure(what, status);
 }
 
 void Scheduler::note_load_failure(const Status& status) {

@@ -32,7 +32,7 @@ class Scheduler {
  public:
   struct Parts {
     const EngineContext& context;
-    const Counters& counters;
+    Counters& counters;
     Health& health;
     TaskRunner& tasks;
     VersionSet& versions;
@@ -80,6 +80,9 @@ class Scheduler {
   // Makes waiting threads check their condition again.
   void wake() noexcept;
 
+  // [ENG-7] For background threads.
+  Status run_with_ballast(const std::function<Status()>& job);
+
   // --- Errors ---
   // Why background work is failing; ok if it is not.
   Status error() const;
@@ -97,7 +100,6 @@ class Scheduler {
   void run_flushes();
   Status flush_next();
   void end_flushes(const Status& status);
-  Status run_with_ballast(const std::function<Status()>& job);
   void note_result(Job job, std::string_view what, const Status& status);
   void forget_out_of_memory() ASHLAR_REQUIRES(mutex_);
   JobResults& results_of(Job job) ASHLAR_REQUIRES(mutex_);
@@ -108,15 +110,17 @@ class Scheduler {
   // --- scheduler_merges.cc ---
   bool ask_for_merge() ASHLAR_REQUIRES(mutex_);
   void run_merges();
-  Status merge_until_done();
+  Status merge_until_done(bool* gives_way);
+  bool is_short_of_space() const;
   bool merge_part(MergePlan* plan, Status* error);
+  Status run_if_room(const MergePlan& plan, const std::function<Status()>& run);
   std::optional<MergePlan> pick_next_merge();
   bool more_merges_asked_for();
   void leave_out_damage(const MergePlan& plan, const Status& status);
   int64_t flushed_beyond_merged() const;  // bytes written since the opening
 
   const EngineContext& context_;
-  const Counters& counters_;
+  Counters& counters_;
   Health& health_;
   TaskRunner& tasks_;
   VersionSet& versions_;
@@ -137,6 +141,8 @@ class Scheduler {
   Tidying tidying_;
   std::atomic<bool> tidy_flushed_{false};  // begin with that once the memtables are flushed
   std::atomic<bool> scans_meet_writers_{false};
+  // The room for each byte of input that the last merge had, if that was too little; otherwise 0.
+  std::atomic<double> insufficient_room_{0};
 
   mutable Mutex mutex_;
   std::condition_variable changed_;

@@ -53,6 +53,7 @@ void Scheduler::ask_for_distribution() {
 
 Status Scheduler::merge_everything(const std::atomic<bool>* abandoned) {
   uint64_t wanted = 0;
+  insufficient_room_ = 0;
   const uint64_t failures = failures_of(Job::kMerge);
   {
     const Locked lock(mutex_);
@@ -70,7 +71,12 @@ Status Scheduler::merge_everything(const std::atomic<bool>* abandoned) {
 void Scheduler::run_merges() {
   Status status;
   do {
-    status = merge_until_done();
+    bool gives_way = false;
+    status = merge_until_done(&gives_way);
+    if (gives_way) {
+      wake();
+      return merge_.submit();
+    }
   } while (status.ok() && !context_.stopping.load() && more_merges_asked_for());
   changed_.notify_all();
   if (context_.stopping.load()) return;
@@ -83,15 +89,22 @@ void Scheduler::run_merges() {
   }
 }
 
-Status Scheduler::merge_until_done() {
+// On a full disk it sets *gives_way after each merge, so that purges get their turn on this thread.
+Status Scheduler::merge_until_done(bool* gives_way) {
   Status error;
   const auto pick = [this] { return pick_next_merge(); };
   const auto run = [&](MergePlan& plan) { return merge_part(&plan, &error); };
-  while (error.ok() && !context_.stopping.load()) {
+  while (error.ok() && !*gives_way && !context_.stopping.load()) {
     jobs_.mark_what_came_late();
     if (!jobs_.with_next_merge(pick, run)) break;
+    *gives_way = error.ok() && is_short_of_space() && !jobs_.has_merge_parts_left();
   }
   return error;
+}
+
+bool Scheduler::is_short_of_space() const {
+  const Locked lock(mutex_);
+  return demand_.lack_room || health_.is_out_of_space();
 }
 
 // Returns whether it succeeded. *error is set only if compactions have to pause until a retry.
@@ -99,7 +112,7 @@ bool Scheduler::merge_part(MergePlan* plan, Status* error) {
   bool met_damage = false;
   const auto run = [&] {
     Status ran = jobs_.run_one_merge(*plan, &met_damage);
-    if (ran.ok() && health_.is_out_of_space()) {
+    if (ran.ok() && is_short_of_space()) {
       // The files that it made room of, before anybody is told that there is room.
       plan->base.reset();
       plan->runs.clear();
@@ -107,7 +120,7 @@ bool Scheduler::merge_part(MergePlan* plan, Status* error) {
     }
     return ran;
   };
-  Status status = plan->optional ? run() : run_with_ballast(run);
+  Status status = plan->optional ? run() : run_if_room(*plan, run);
   if (met_damage && !context_.stopping.load()) {
     leave_out_damage(*plan, status);
     return false;
@@ -129,6 +142,23 @@ bool Scheduler::merge_part(MergePlan* plan, Status* error) {
   demand_.full_begun = demand_.full_wanted;  // who wants one is told, and others are due, too
   *error = std::move(status);
   return false;
+}
+
+// A merge that fails for want of space first takes all of it from writers and purges. So the next
+// attempt waits until its chances are better.
+Status Scheduler::run_if_room(const MergePlan& plan, const std::function<Status()>& run) {
+  constexpr double kImprovementBeforeRetry = 1.25;
+  const auto input_bytes = static_cast<double>(input_bytes_of(plan) + 1);
+  const auto room = [&] { return static_cast<double>(log_.writer()->room_bytes()) / input_bytes; };
+  const double needed = std::min(kImprovementBeforeRetry * insufficient_room_.load(), 2.0);
+  if (needed > 0 && room() < needed) {
+    return Status::no_space(context_.path + ": a compaction waits for disk space");
+  }
+  // Moved values free nothing at first, so the ballast might not come back.
+  Status status = plan.relocated_value_files.empty() ? run_with_ballast(run) : run();
+  counters_.merges_lack_room = status.is(StatusCode::kNoSpace);
+  insufficient_room_ = status.is(StatusCode::kNoSpace) ? room() : 0;
+  return status;
 }
 
 std::optional<MergePlan> Scheduler::pick_next_merge() {
@@ -154,6 +184,7 @@ std::optional<MergePlan> Scheduler::pick_next_merge() {
     full = std::exchange(demand_.full_begun, demand_.full_wanted) != demand_.full_wanted;
   }
   changed_.notify_all();
+  if (state.lacks_room) state.room_bytes = log_.writer()->room_bytes();
   auto version = versions_.current();
   if (full) return plan_full_merge(std::move(version), state);
   if (tidying && !state.idle) return tidying_.pick(version, state);
@@ -169,6 +200,8 @@ bool Scheduler::more_merges_asked_for() {
   forget_out_of_memory();  // also if there was nothing to merge
   merge_.finish();
   demand_.lack_room = false;
+  counters_.merges_lack_room = false;
+  insufficient_room_ = 0;
   demand_.settle_eagerly = demand_.settle_while_idle = false;
   if (std::exchange(demand_.order_values, false)) demand_.saved_when_idle = flushed_beyond_merged();
   demand_.full_ended = demand_.full_begun;

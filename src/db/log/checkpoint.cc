@@ -89,13 +89,14 @@ Status copy_database(const CheckpointSource& source, const std::string& folder,
                      const PlaceCheckpointFile& place, CheckpointInfo* info) {
   Env& env = source.context.env;
   std::optional<LogRetention::Hold> hold(std::in_place, source.log);
-  const uint64_t end = source.log_end();
+  uint64_t end = source.log_end();
   // What the copy says of the log must stay true when the power fails.
   if (LogWriter* const writer = source.log.writer()) ASHLAR_TRY(writer->sync(end));
   const VersionSet::Frozen frozen = source.versions.freeze();
   // A frozen state has all of these.
   ASHLAR_CHECK(frozen.state.log_start && frozen.state.next_file_number &&
                frozen.state.last_sequence);
+  end = std::max(end, frozen.state.log_synced.value_or(0));  // [PURGE-2]
   const uint64_t log_start = *frozen.state.log_start;
   const SequenceNumber last_in_tables = *frozen.state.last_sequence;
   uint64_t next_number = *frozen.state.next_file_number;

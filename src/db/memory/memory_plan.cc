@@ -82,6 +82,8 @@ MemoryPlan::MemoryPlan(std::size_t budget, uint64_t volume_bytes)
       table_bytes(
           at_most(share(budget, 16, kMinimumTableBytes, kMaximumTableBytes * 3 / 4), volume_bytes)),
       largest_table_bytes(at_most(kMaximumTableBytes * 3 / 4, volume_bytes)),
+      value_file_bytes(
+          std::max(at_most(kMaximumValueFileBytes, volume_bytes), kMaximumLogSegmentBytes)),
       metadata_allowance_bytes(budget / 32),
       merge_buffer_bytes(share(budget, 16 * kMergeInputs, 16 * kPage, std::size_t{1} << 20)) {
   const std::size_t memtables = memtable_bytes * (kMaximumImmutableMemtables + 1);

@@ -24,14 +24,15 @@ struct MemoryPlan {
   // it too.
   explicit MemoryPlan(std::size_t budget, uint64_t volume_bytes = UINT64_MAX);
 
-  std::size_t memtable_bytes;   // of each memtable
-  std::size_t ring_bytes;       // of the log's ring, a power of two
-  std::size_t segment_bytes;    // of a log segment
-  uint64_t memtable_log_bytes;  // of the log of one memtable, about
-  uint64_t huge_value_bytes;    // of the huge values of one memtable, about
-  std::size_t ballast_bytes;    // of the disk, for a flush when it is full; 0 for large memtables
-  std::size_t table_bytes;      // at which tables are cut
+  std::size_t memtable_bytes;            // of each memtable
+  std::size_t ring_bytes;                // of the log's ring, a power of two
+  std::size_t segment_bytes;             // of a log segment
+  uint64_t memtable_log_bytes;           // of the log of one memtable, about
+  uint64_t huge_value_bytes;             // of the huge values of one memtable, about
+  std::size_t ballast_bytes;             // of the disk, at least (db/log/ballast_plan.h)
+  std::size_t table_bytes;               // at which tables are cut
   std::size_t largest_table_bytes;       // the same where keys are long
+  std::size_t value_file_bytes;          // at which value files are cut
   std::size_t metadata_allowance_bytes;  // of MemoryUse::kMetadata, before caches shrink for it
   std::size_t merge_buffer_bytes;        // of each input of a merge
   std::size_t cache_bytes;               // for images and caches, whatever memtables take

@@ -68,8 +68,9 @@ class Commit {
   uint64_t rules() const { return rules_; }
 
   bool empty() const { return items_.empty(); }
-  // Sealed, and nothing is set: such a commit goes on for a while on a full disk.
-  bool only_deletes() const { return only_deletes_; }
+  // Sealed, and nothing is set or it was marked since: such a commit goes on on a full disk.
+  bool frees_space() const { return frees_space_; }
+  void mark_as_freeing_space() { frees_space_ = true; }
   // Sealed, and a single key is deleted.
   bool has_deletes() const { return has_deletes_; }
   // Sealed or not.
@@ -102,7 +103,7 @@ class Commit {
   std::vector<Item> items_;
   std::vector<std::unique_ptr<const std::string>> pointers_;  // encoded; items look at them
   std::vector<uint64_t> value_files_;
-  bool only_deletes_ = false;
+  bool frees_space_ = false;
   bool has_deletes_ = false;
   bool deletes_ranges_ = false;
   ByteBuffer encoded_;

@@ -19,9 +19,6 @@ namespace {
 
 // The places in the memtable of so many operations are asked for in one go (base/prefetch.h).
 constexpr std::size_t kItemsAtOnce = 32;
-// Of a commit on a full disk: the jobs that have the log's room mostly make more, but they can
-// fail.
-constexpr int kMostWaitsForBallast = 32;
 // A log that is mostly padding may be so long in the smallest database.
 constexpr uint64_t kPaddedLogBytes = uint64_t{8} << 20;
 
@@ -80,7 +77,7 @@ void CommitPipeline::attach_log(const LogRetention& log) {
                                                            Placement* placement,
                                                            DeadMarker* hidden) {
   const Locked lock(mutex_);
-  for (SpaceSearch search;;) {
+  for (SpaceRequest request;;) {
     const SequenceNumber looked_at = last_sequence_;
     if (gate != nullptr) {
       Status passed = gate->pass(LatestState(views_, reader_, looked_at), commit);
@@ -89,13 +86,20 @@ void CommitPipeline::attach_log(const LogRetention& log) {
         return passed;
       }
       ASHLAR_TRY(seal(commit));
+      if (request.frees_space) [[unlikely]]
+        request.frees_space = mark_if_shrinking(commit);
     }
     Status status = make_room(*commit);
     // Waiting for room lets others commit in between.
     if (gate != nullptr && status.ok() && last_sequence_ != looked_at) continue;
     if (status.ok()) status = commit_locked(*commit, placement, hidden);
     if (status.ok()) break;
-    if (!status.is(StatusCode::kNoSpace) || !find_space(*commit, &search)) return status;
+    if (!status.is(StatusCode::kNoSpace)) return status;
+    if (!commit->frees_space() && mark_if_shrinking(commit)) {
+      request.frees_space = true;
+    } else if (!find_space(*commit, &request)) {
+      return status;
+    }
   }
   if (gate != nullptr) gate->committed(placement->sequence);
   // [ENG-2] After a commit that waits for the disk, finish_commit() waits with it.
@@ -191,7 +195,12 @@ Status CommitPipeline::write_through(CommitGate* gate, Commit* commit,
   counters_.user_bytes.store(
       counters_.user_bytes.load(std::memory_order_relaxed) + commit.user_bytes(),
       std::memory_order_relaxed);
+  if (commit.deletes_ranges()) counters_.last_range_deletion.store(next, std::memory_order_relaxed);
   if (commit.has_deletes()) {
+    counters_.last_deletion.store(next, std::memory_order_relaxed);
+    counters_.deleting_operations.store(
+        counters_.deleting_operations.load(std::memory_order_relaxed) + commit.count(),
+        std::memory_order_relaxed);
     unmarked_.add(begin, active_->used_bytes(), commit.count());
     if (unmarked_.are_due()) hidden->take(views_.pointer(), &unmarked_);
   }
@@ -202,13 +211,13 @@ Status CommitPipeline::write_through(CommitGate* gate, Commit* commit,
                                                                              SequenceNumber next,
                                                                              uint64_t* log_end) {
   Status logged =
-      log_->append(next, commit.bytes(), commit.digest(), log_end, commit.only_deletes());
+      log_->append(next, commit.bytes(), commit.digest(), log_end, commit.frees_space());
   if (!logged.ok()) {
     health_.note_write_failure(logged);
     return logged;
   }
   // A deletion may have taken what is set aside for it [LOG-9].
-  const bool shows_room = !commit.only_deletes();
+  const bool shows_room = !commit.frees_space();
   if (shows_room && health_.is_out_of_space()) health_.note_space_returned();
   const std::vector<Commit::Item>& items = commit.items();
   const uint64_t position = log_->last_operations();
@@ -261,23 +270,21 @@ void CommitPipeline::note_value_file(const Operation& operation) {
   return active_->fits(bytes, count) ? Status() : replace_full(commit);
 }
 
-// What can be done for a commit that finds the disk full: the end of a job that has borrowed the
-// log's room to make more; a flush, as the log need not keep what lies in tables; for deletions
-// also the end of merges, which take room for a while. False if there is nothing left to try.
-bool CommitPipeline::find_space(const Commit& commit, SpaceSearch* search) {
-  const bool deletes = commit.only_deletes();
-  const bool flushed = memtables_are_empty();
-  const Unlocked unlocked(mutex_);
-  if (search->waits < kMostWaitsForBallast && hooks_.wait_for_ballast()) {
-    ++search->waits;
-    return true;
+// For a commit that has found the disk full. Returns Commit::frees_space().
+bool CommitPipeline::mark_if_shrinking(Commit* commit) const {
+  if (shrinks_data(*commit, LatestState(views_, reader_, last_sequence_))) {
+    commit->mark_as_freeing_space();
   }
-  if (hooks_.drop_backlog && !std::exchange(search->dropped_backlog, true) && hooks_.drop_backlog())
-    return true;
-  if (search->attempts > (deletes ? 1 : 0) || (!deletes && flushed)) return false;
-  // Whether that succeeded shows when the commit is tried again.
-  hooks_.free_disk_space(search->attempts++ == 0);
-  return true;
+  return commit->frees_space();
+}
+
+// False if there is nothing left to try.
+bool CommitPipeline::find_space(const Commit& commit, SpaceRequest* request) {
+  request->commit_bytes = commit.bytes().size();
+  request->frees_space = commit.frees_space();
+  request->deletes_ranges = commit.deletes_ranges();
+  const Unlocked unlocked(mutex_);
+  return hooks_.find_space(request);
 }
 
 [[gnu::always_inline]] inline Status CommitPipeline::finish_commit(Durability durability,

@@ -24,6 +24,7 @@
 #include "db/write/commit.h"
 #include "db/write/commit_gate.h"
 #include "db/write/huge_values.h"
+#include "db/write/space_request.h"
 #include "db/write/write_throttle.h"
 #include "db/write/write_turn.h"
 #include "read/dead_marker.h"
@@ -45,7 +46,8 @@ namespace ashlar {
 //         it.
 // [ENG-4] A commit made under other rules (write_rules) than those of the moment at which it would
 //         take effect fails with kConflict; nothing is written.
-// [ENG-5] On a full disk, commits that only delete may fill one memtable more than others.
+// [ENG-5] On a full disk, commits that free space may fill one memtable more than others, and those
+//         that delete ranges two.
 // [ENG-6] If memory runs out when the log has a commit, but the memtable has not, no other is
 //         taken until the database is opened anew.
 // [ENG-8] What a commit is refused for is visible when its writer is told.
@@ -67,16 +69,12 @@ class CommitPipeline {
     std::function<void()> schedule_flush;
     // Runs flushes until `done()`, or returns the error of one that fails.
     std::function<Status(const std::function<bool()>& done)> wait_for_flush;
-    // Waits until a job has returned the ballast file. False if none had it.
-    std::function<bool()> wait_for_ballast;
-    // Frees disk space by a flush, or else by waiting for compactions.
-    std::function<void(bool by_flush)> free_disk_space;
+    // Frees disk space for the request. False if there is nothing left to try.
+    std::function<bool(SpaceRequest*)> find_space;
     // Waits until range tombstones are within their memory limit; kTooLarge if they cannot be.
     std::function<Status()> admit_range_deletion;
     // Waits for a compaction. False if there is none, or it fails.
     std::function<bool()> wait_for_job;
-    // Frees the WAL that is kept for feeds and replicas. False if the database keeps none.
-    std::function<bool()> drop_backlog{};
   };
 
   CommitPipeline(const Parts& parts, Hooks hooks);
@@ -149,11 +147,6 @@ class CommitPipeline {
     SequenceNumber sequence = 0;
     bool is_written = false;
   };
-  struct SpaceSearch {
-    int attempts = 0;
-    int waits = 0;  // for the ballast
-    bool dropped_backlog = false;
-  };
 
   // --- commit_pipeline.cc ---
   Status seal(Commit* commit) const;
@@ -167,7 +160,8 @@ class CommitPipeline {
   void note_value_file(const Operation& operation) ASHLAR_REQUIRES(mutex_);
   bool has_long_log() const ASHLAR_REQUIRES(mutex_);
   Status make_room(const Commit& commit) ASHLAR_REQUIRES(mutex_);
-  bool find_space(const Commit& commit, SpaceSearch* search) ASHLAR_REQUIRES(mutex_);
+  bool find_space(const Commit& commit, SpaceRequest* request) ASHLAR_REQUIRES(mutex_);
+  bool mark_if_shrinking(Commit* commit) const ASHLAR_REQUIRES(mutex_);
   Placement newest() const;
   Status show(const Placement& placement);
   Status finish_commit(Durability durability, const Placement& placement);

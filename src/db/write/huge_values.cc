@@ -25,13 +25,9 @@ HugeValues::HugeValues(const EngineContext& context, Counters& counters, const H
 Status HugeValues::add_huge_set(std::string_view key, std::string_view value,
                                 uint64_t expires_at_ms, Commit* commit) {
   Result<ValuePointer> pointer = write_huge_value(key, value, commit);
-  if (pointer.status().is(StatusCode::kNoSpace)) log_.drop_backlog();
-  // What was overwritten may be in the way, until nothing in memory points to it.
-  if (pointer.status().is(StatusCode::kNoSpace) && hooks_.flush().ok()) {
-    (void)versions_.make_ready();  // so may the file of an attempt whose edit failed
-    hooks_.drop_unneeded_values();
-    log_.drop_backlog();
-    memory_.collect_retired();
+  SpaceRequest request{.is_huge_value = true};
+  while (pointer.status().is(StatusCode::kNoSpace) && hooks_.find_space(&request)) {
+    (void)versions_.make_ready();  // removes the file of an attempt whose edit failed
     pointer = write_huge_value(key, value, commit);
   }
   ASHLAR_TRY(pointer.status());
@@ -42,6 +38,7 @@ Status HugeValues::add_huge_set(std::string_view key, std::string_view value,
 Result<ValuePointer> HugeValues::write_huge_value(std::string_view key, std::string_view value,
                                                   Commit* commit) {
   ASHLAR_TRY(health_.writable());
+  ASHLAR_TRY(log_.writer()->restore_ballast());  // [LOG-10]
   uint64_t number = 0;
   {
     // Within the lock, so that a merge either finds it staged or gives up older files only.

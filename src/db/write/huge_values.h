@@ -16,6 +16,7 @@
 #include "db/memory/memory_manager.h"
 #include "db/memory/memory_pools.h"
 #include "db/write/commit.h"
+#include "db/write/space_request.h"
 #include "memtable/memtable.h"
 #include "version/version_set.h"
 
@@ -30,7 +31,7 @@ class HugeValues {
  public:
   // What it needs from the background work above it.
   struct Hooks {
-    std::function<Status()> flush;
+    std::function<bool(SpaceRequest*)> find_space;
     std::function<void()> drop_unneeded_values;
     std::function<void()> schedule_idle_check;
   };

@@ -24,9 +24,10 @@ Status CommitPipeline::replace_full(const Commit& commit) {
     }
     const Status waited = wait_for_flush();
     ASHLAR_TRY(health_.writable());
-    // [ENG-5] On a full disk deletions may fill one memtable more than others.
-    const bool may_use_reserve = waited.is(StatusCode::kNoSpace) && commit.only_deletes() &&
-                                 views_.immutable_count() == kMaximumImmutableMemtables;
+    // [ENG-5]
+    const std::size_t most = kMaximumImmutableMemtables + (commit.deletes_ranges() ? 1 : 0);
+    const bool may_use_reserve =
+        waited.is(StatusCode::kNoSpace) && commit.frees_space() && views_.immutable_count() <= most;
     if (!may_use_reserve) ASHLAR_TRY(waited);
     if (may_use_reserve && !active_->fits(bytes, count)) {
       ASHLAR_TRY(replace_active(log_->end(), bytes, count, true));

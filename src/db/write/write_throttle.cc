@@ -63,7 +63,8 @@ void WriteThrottle::update_debt() {
   const int excess_runs =
       static_cast<int>(version->runs.size()) - 2 * plan_.runs_before_distribution;
   // Waiting does not help against runs that can't be merged.
-  pacer_.set_debt(waiting, has_damaged_run(*version) ? 0 : excess_runs, speed, free_share);
+  const bool is_stuck = has_damaged_run(*version) || counters_.merges_lack_room.load();
+  pacer_.set_debt(waiting, is_stuck ? 0 : excess_runs, speed, free_share);
 }
 
 }  // namespace ashlar

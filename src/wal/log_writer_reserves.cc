@@ -1,0 +1,148 @@
+// The disk space that the WAL sets aside: the reserve for deletions [LOG-9], and the ballast for
+// the jobs that free space [LOG-10].
+#include <algorithm>
+#include <utility>
+
+#include "base/best_effort.h"
+#include "base/try.h"
+#include "wal/log_segment.h"
+#include "wal/log_writer.h"
+
+namespace ashlar {
+
+void LogWriter::set_ballast_policy(std::function<uint64_t(uint64_t room_bytes)> policy) {
+  ballast_policy_ = std::move(policy);
+  // Otherwise each opening on a full disk would fill one more segment with the ballast's space.
+  const uint64_t room = room_bytes();
+  const uint64_t wanted = ballast_policy_(room);
+  const std::lock_guard lock(append_mutex_);
+  in_reserve_ = wanted > std::max<uint64_t>(room, options_.ballast_bytes);
+}
+
+uint64_t LogWriter::room_bytes() const {
+  const uint64_t free = env_.free_bytes(folder_);
+  const std::lock_guard lock(segments_mutex_);
+  return free == UINT64_MAX ? free : free + ballast_.bytes;
+}
+
+// Under segments_mutex_.
+bool LogWriter::lacks_ballast() const {
+  return ballast_.bytes < std::max<uint64_t>(wanted_ballast_bytes_, options_.ballast_bytes);
+}
+
+// Makes the reserve the next segment, within an Exclusive. kNoSpace if there is none, or it is too
+// small.
+Status LogWriter::prepare_from_reserve(uint64_t frame_bytes) {
+  const std::lock_guard prepare_lock(prepare_mutex_);
+  SegmentInfo info{0, generation_, 0, reserve_.bytes, 0};
+  bool replaces = false;
+  {
+    const std::lock_guard lock(append_mutex_);
+    info.start = segment_end_;
+    info.first_sequence = last_sequence_ + 1;
+    replaces = next_segment_end_ != 0;
+  }
+  if (reserve_.number == 0 || !frame_fits(info.start, frame_bytes, info.end())) {
+    return Status::no_space("the log's reserve is used up");
+  }
+  const uint64_t reserve = reserve_.number;
+  set_blank(&reserve_, {});
+  info.number = new_file_number_();
+  Result<std::unique_ptr<File>> file = reuse_segment(env_, folder_, reserve, info);
+  if (!file.ok()) {
+    remove_segment(reserve);
+    remove_segment(info.number);
+    return std::move(file).status();
+  }
+  add_prepared(info, std::move(file).value(), replaces, true);
+  return {};
+}
+
+// Makes the ballast and the reserve if there are none. The next caller that needs space meets
+// whatever prevents that, so errors are ignored here.
+void LogWriter::keep_reserve() {
+  const std::lock_guard prepare_lock(prepare_mutex_);
+  if (!keep_ballast().ok() || in_reserve()) return;  // segments come before the reserve
+  if (reserve_.number == 0) static_cast<void>(resize_blank(&reserve_, reserve_bytes()));
+}
+
+Status LogWriter::renew_reserve(uint64_t commit_bytes, uint64_t kept_ballast_bytes) {
+  drop_spares();
+  const std::lock_guard prepare_lock(prepare_mutex_);
+  const uint64_t least = padded_log_end(kFrameHeaderBytes + commit_bytes);
+  if (reserve_.bytes >= least) return {};
+  ASHLAR_TRY(resize_ballast(kept_ballast_bytes));
+  for (uint64_t bytes = std::max(least, reserve_bytes());; bytes = std::max(least, bytes / 8)) {
+    Status made = resize_blank(&reserve_, bytes);
+    if (!made.is(StatusCode::kNoSpace) || bytes == least) return made;
+  }
+}
+
+// Under prepare_mutex_. After an error nothing else may take space.
+Status LogWriter::keep_ballast() {
+  const uint64_t wanted = std::max<uint64_t>(ballast_policy_ ? ballast_policy_(room_bytes()) : 0,
+                                             options_.ballast_bytes);
+  wanted_ballast_bytes_ = wanted;
+  return wanted == 0 ? resize_blank(&ballast_, 0) : resize_ballast(wanted);
+}
+
+Status LogWriter::restore_ballast() {
+  const std::lock_guard prepare_lock(prepare_mutex_);
+  Status kept = keep_ballast();
+  return kept.is(StatusCode::kNoSpace) && drop_spares() ? keep_ballast() : kept;
+}
+
+bool LogWriter::has_room_for_sets() {
+  return restore_ballast().ok() && prepare_next_segment(0, IfTooSmall::kKeep).ok();
+}
+
+// Under prepare_mutex_.
+Status LogWriter::resize_ballast(uint64_t bytes) {
+  if (ballast_is_lent_) return Status::no_space(folder_ + ": a flush needs what room there is");
+  return resize_blank(&ballast_, bytes);
+}
+
+// Under prepare_mutex_. Creates the file if it is missing, and removes it for a size of 0.
+Status LogWriter::resize_blank(Blank* blank, uint64_t bytes) {
+  const Blank old = *blank;
+  Blank resized{old.number, log_block_up(bytes)};
+  if (resized.bytes == old.bytes) return {};
+  // A failing allocation holds all free space for a moment, and would make running jobs fail.
+  if (resized.bytes > old.bytes && resized.bytes - old.bytes > env_.free_bytes(folder_)) {
+    return Status::no_space(folder_ + ": the disk is full; what is left is kept for deleting data");
+  }
+  if (resized.bytes == 0) {
+    remove_segment(std::exchange(resized.number, 0));
+  } else if (old.number == 0) {
+    resized.number = new_file_number_();
+    ASHLAR_TRY(create_blank_segment(env_, folder_, resized.number, resized.bytes));
+  } else {
+    ASHLAR_TRY(resize_blank_segment(env_, folder_, old.number, resized.bytes));
+  }
+  set_blank(blank, resized);
+  return {};
+}
+
+void LogWriter::set_blank(Blank* blank, const Blank& value) {
+  const std::lock_guard lock(segments_mutex_);
+  *blank = value;
+}
+
+bool LogWriter::lend_ballast() {
+  const bool dropped = drop_spares();
+  const std::lock_guard prepare_lock(prepare_mutex_);
+  if (ballast_.number == 0 && !dropped) return false;
+  static_cast<void>(resize_blank(&ballast_, 0));
+  ballast_is_lent_ = true;
+  return true;
+}
+
+void LogWriter::take_back_ballast() {
+  {
+    const std::lock_guard prepare_lock(prepare_mutex_);
+    ballast_is_lent_ = false;
+  }
+  best_effort([this] { keep_reserve(); });  // or the next caller that needs space makes it
+}
+
+}  // namespace ashlar
