@@ -14,4 +14,9 @@ namespace ashlar {
 Result<uint64_t> estimate_entries_in(const ReadView& view, std::string_view from,
                                      std::string_view to);
 
+// About how many keys a reader sees in [from, to) at `now_ms`. Looks up a sample of a few hundred
+// entries to discount old versions, tombstones, and deleted and expired keys.
+Result<uint64_t> estimate_live_keys_in(const ReadView& view, std::string_view from,
+                                       std::string_view to, uint64_t now_ms);
+
 }  // namespace ashlar

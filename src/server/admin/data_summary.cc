@@ -3,13 +3,18 @@
 #include <algorithm>
 
 #include "base/try.h"
+#include "read/entry_estimate.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar::redis {
 namespace {
 
 // A database with more keys than this is estimated.
-constexpr std::size_t kCountedKeys = 300;
+constexpr std::size_t kCountedKeys = 10'000;
+// A few keys among many deleted ones can be overestimated several times, but hardly beyond this.
+constexpr std::size_t kTrustedEstimate = 10 * kCountedKeys;
+// The deadlines of this many keys stand for all.
+constexpr std::size_t kDescribedKeys = 300;
 
 void add_statistics(const Statistics& part, Statistics* sum) {
   using S = Statistics;
@@ -27,13 +32,24 @@ void add_statistics(const Statistics& part, Statistics* sum) {
   if (sum->state == "ok") sum->state = part.state;
 }
 
-Result<uint64_t> estimate_keys(const Engine& engine, int database) {
+Result<uint64_t> estimate_keys(Store& store, int database) {
+  const auto view = store.transaction().engine().current_view();
   uint64_t total = 0;
   for (const StoredRange& range : stored_ranges_of(database, "", "")) {
-    ASHLAR_TRY_ASSIGN(const uint64_t entries, engine.estimate_entries(range.from, range.to));
-    total += entries;
+    ASHLAR_TRY_ASSIGN(const uint64_t keys,
+                      estimate_live_keys_in(*view, range.from, range.to, store.now_ms()));
+    total += keys;
   }
   return total;
+}
+
+Result<uint64_t> count_or_estimate_keys(Store& store, int database) {
+  ASHLAR_TRY_ASSIGN(const uint64_t estimate, estimate_keys(store, database));
+  if (estimate > kTrustedEstimate) return estimate;
+  uint64_t keys = 0;
+  const auto count = [&](std::string_view) -> Result<bool> { return ++keys <= kCountedKeys; };
+  ASHLAR_TRY(store.for_each_key(database, "", "", count));
+  return keys <= kCountedKeys ? keys : std::max(keys, estimate);
 }
 
 Result<KeySummary> summarize_store(Store& store, int database) {
@@ -47,13 +63,12 @@ Result<KeySummary> summarize_store(Store& store, int database) {
       ++expiring;
       total_ttl_s += (object.expires_at_ms - store.now_ms()) / 1000;
     }
-    return ++keys <= kCountedKeys;
+    return ++keys <= kDescribedKeys;
   };
   ASHLAR_TRY(store.for_each_key(database, "", "", count));
   const uint64_t mean_ttl_ms = expiring == 0 ? 0 : total_ttl_s / expiring * 1000;
-  if (keys <= kCountedKeys) return KeySummary{keys, expiring, mean_ttl_ms};
-  ASHLAR_TRY_ASSIGN(const uint64_t estimate, estimate_keys(store.transaction().engine(), database));
-  const uint64_t total = std::max(keys, estimate);
+  if (keys <= kDescribedKeys) return KeySummary{keys, expiring, mean_ttl_ms};
+  ASHLAR_TRY_ASSIGN(const uint64_t total, count_or_estimate_keys(store, database));
   return KeySummary{total, total * expiring / keys, mean_ttl_ms};
 }
 

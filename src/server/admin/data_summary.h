@@ -18,7 +18,7 @@ struct KeySummary {
   uint64_t mean_ttl_ms = 0;
 };
 
-// Counts a few hundred keys of each shard that the server leads, and estimates larger ones.
+// Counts up to 10,000 keys of each shard that the server leads, and estimates larger ones.
 // `store` is the command's.
 Result<KeySummary> summarize_keys(const ServerState& state, Store& store, int database);
 

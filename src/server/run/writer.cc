@@ -241,8 +241,7 @@ void Writer::run_batch(Queue* queue, Place place) {
   }
   redirect_if_due();
   state_.settle(shard_.engine());
-  // On a full disk only a commit of deletions succeeds, so they must not share one with sets.
-  const bool is_single = single_requests_ > 0 || shard_.engine().is_out_of_space();
+  const bool is_single = single_requests_ > 0;
   if (single_requests_ > 0) --single_requests_;
   prefetch(*queue);
 
