@@ -39,8 +39,7 @@ def build_previous(folder):
     sources = subprocess.check_output([*git, "archive", PREVIOUS_COMMIT])
     subprocess.run(["tar", "-x"], input=sources, cwd=folder, check=True)
     subprocess.run(["cmake", "--preset", "release", "-DASHLAR_EXAMPLES=OFF", "-DASHLAR_TOOLS=OFF",
-                    "-DASHLAR_SERVER=ON", "-DASHLAR_INSTALL=OFF", "-DCMAKE_CXX_FLAGS_RELEASE=-O0"],
-                   cwd=folder, check=True)
+                    "-DASHLAR_SERVER=ON", "-DASHLAR_INSTALL=OFF"], cwd=folder, check=True)
     subprocess.run(["cmake", "--build", "build/release", "--parallel",
                     str(len(os.sched_getaffinity(0)))], cwd=folder, check=True)
     return folder / "build" / "release" / "tools"

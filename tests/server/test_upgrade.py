@@ -174,8 +174,10 @@ def test_a_node_with_another_icu_is_refused_until_the_collated_index_is_dropped(
         node.start(env=other_icu)
         if node is cluster.nodes[-1]:
             wait_until(lambda: "a collated index needs one ICU" in node.log.read_text())
-            members = upgrade_status(cluster.nodes[0])["members"]
-            assert [m["state"] for m in members if m["icu_version"] == b"250.1"] == [b"down"]
+            states = wait_until(lambda: [
+                member["state"] for member in upgrade_status(cluster.nodes[0])["members"]
+                if member["icu_version"] == b"250.1"])
+            assert states == [b"down"]
             assert ask(cluster.nodes[0], "ASH.INDEX", "DROP", "names") == "OK"
         cluster.settle()
         assert client("SET", node.port, '{"name": "Åsa"}') == "OK"
