@@ -151,6 +151,7 @@ Status IndexCatalogue::load_definition(std::string_view key, std::string_view te
   ListedIndex listed;
   listed.state = definition.state;
   listed.message = definition.message;
+  if (id == last_failed_id_) listed.failure = last_failure_;
   auto index = Index::make_stored(std::move(definition));
   if (!index.ok()) {
     // It was accepted once: by a build with other libraries, or the bytes have changed.
@@ -436,6 +437,8 @@ Status IndexCatalogue::end_building_within_change(IndexId id, const Status& outc
     listed->state = IndexState::kFailed;
     listed->message = utf8_or_printable(outcome.message());
     listed->failure = outcome.code();
+    last_failure_ = outcome.code();
+    last_failed_id_ = id;
     forget_entries(*listed->index, &change);
     forget_traits(*listed->index, &change);
   }

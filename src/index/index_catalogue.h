@@ -128,6 +128,10 @@ class IndexCatalogue : public WriteCompanionSource {
   std::atomic<const IndexSet*> set_{nullptr};
   RetireList retired_;
   std::shared_ptr<IndexBuilder> builder_;
+  // The last build that failed here. A definition does not store the code, and a cluster's leader
+  // reads its own change back from the definition.
+  std::atomic<IndexId> last_failed_id_{0};
+  std::atomic<StatusCode> last_failure_{StatusCode::kInvalidArgument};
 };
 
 }  // namespace ashlar

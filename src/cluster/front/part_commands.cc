@@ -2,6 +2,7 @@
 #include <memory>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "base/hash.h"
 #include "cluster/front/command_families.h"
 #include "commands/data/query_steps.h"
@@ -317,6 +318,18 @@ Status visible(const ClusterView& view, Call& call) {
   return command->handler(inner);
 }
 
+// The name of an index. ASH.INDEX LIST has the message of a failed build, but not its kind.
+Status index_failure(Call& call) {
+  const Database& database = redis::client_of(call).shard->database();
+  const auto indexes = DatabaseInternals::indexes(database).shared_set();
+  const ListedIndex* const index = indexes->find(call.args[2]);
+  if (index != nullptr && index->state == IndexState::kFailed) {
+    return {index->failure, index->message};
+  }
+  call.reply.ok();
+  return {};
+}
+
 Status ready(Call& call) {
   call.reply.ok();
   return {};
@@ -344,6 +357,8 @@ void add_part_commands(redis::CommandTable* table) {
                "Internal: backs up the shard."},
               {"ash.part|visible", -4, kScan, "@ashlar", kNoKeys, with_view(run::visible),
                "Internal: runs a read on the keys that a user may see."},
+              {"ash.part|failure", 3, kScan, "@ashlar", kNoKeys, run::index_failure,
+               "Internal: repeats the error of a failed index build."},
               {"ash.part|ready", 2, kPart | redis::kRead, "@ashlar", kNoKeys, run::ready,
                "Internal: checks that the shard is served."}});
 }

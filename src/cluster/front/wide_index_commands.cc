@@ -128,12 +128,20 @@ class IndexChange {
     return !stored || stored->stamp != record_.stamp || stored->is_done;
   }
 
+  // The error always begins with ERR. Only the leader that ran the build knows a finer kind.
+  Status failure_of(const IndexInfo& index) const {
+    const redis::ErrorKind kind = redis::kind_of(
+        fan_out_.read({SlotRange::all()}, {"ASH.PART", "FAILURE", index.name}).status());
+    return command_error(redis::is_generic(kind) ? kind : redis::ErrorKind::kInvalidArgument,
+                         index.message);
+  }
+
   Result<bool> is_built() {
     ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, list_indexes(fan_out_));
     const auto index = std::ranges::find(indexes, record_.name, &IndexInfo::name);
     if (index == indexes.end())
       return command_error("ERR the index was dropped while it was built");
-    if (index->state == IndexState::kFailed) return command_error("ERR " + index->message);
+    if (index->state == IndexState::kFailed) return failure_of(*index);
     return index->state == IndexState::kReady;
   }
 
