@@ -71,9 +71,9 @@ struct TransactionOptions {
 //   kInvalidArgument  the transaction has ended, or is read-only and this is a write.
 //   kAborted          it is older than its age limit.
 // kDuplicate comes from commit(), unless TransactionOptions::immediate_uniqueness is set.
-// Expiry follows the clock as it was when the transaction began: persist(), expire() and update()
-// may bring back an entry that has expired since, and ttl() is the time that was left then. The
-// time to live of what it writes begins with the write.
+// Reads judge expiry by the clock as it was when the transaction began, and ttl() is the time that
+// was left then. An entry that it has read and that expires before commit() counts as deleted by
+// another commit. The time to live of what it writes begins with the write.
 //
 // Threads: one at a time.
 class Transaction {

@@ -13,7 +13,9 @@ class BypassCheck::CheckedTransaction final : public TransactionState {
                      const WriteCompanionSource* indexes)
       : TransactionState(target, options, indexes),
         check_(check),
-        is_read_only_(options.read_only) {}
+        is_read_only_(options.read_only) {
+    set_validates_expiry(true);
+  }
 
   Status commit() override {
     if (was_bypassed() && !check_.has_warned_.exchange(true)) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/back_off.h"
+#include "api/database_internals.h"
 #include "api/database_parts.h"
 #include "api/lock_wait.h"
 #include "api/plain_batch.h"
@@ -269,8 +270,9 @@ Status Database::write(const Batch& batch, const WriteOptions& options) {
         return {};
       });
   if (done) return status;
-  return parts_->write_path().run_transaction(
-      options, "write", [&](Transaction& tx) { return tx.write(batch, options.ttl); });
+  return parts_->write_path().run_transaction(options, "write", [&](Transaction& tx) {
+    return DatabaseInternals::ignoring_expiry(tx).write(batch, options.ttl);
+  });
 }
 
 Status Database::del_range(std::string_view from, std::string_view to,

@@ -1,4 +1,5 @@
 // The queries of Database, and those of Transaction.
+#include "api/database_internals.h"
 #include "api/database_parts.h"
 #include "ashlar/database.h"
 #include "base/try.h"
@@ -71,16 +72,22 @@ Result<uint64_t> Database::update_where(std::string_view prefix, std::string_vie
                                         std::string_view update, const QueryOptions& options) {
   ASHLAR_TRY(check_change(options));
   if (auto* tx = bound_for_write()) return tx->update_where(prefix, filter, update, options);
-  return transact([&](Transaction& tx) { return tx.update_where(prefix, filter, update, options); },
-                  {.owner = "update_where"});
+  return transact(
+      [&](Transaction& tx) {
+        return DatabaseInternals::ignoring_expiry(tx).update_where(prefix, filter, update, options);
+      },
+      {.owner = "update_where"});
 }
 
 Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_view filter,
                                         const QueryOptions& options) {
   ASHLAR_TRY(check_change(options));
   if (auto* tx = bound_for_write()) return tx->delete_where(prefix, filter, options);
-  return transact([&](Transaction& tx) { return tx.delete_where(prefix, filter, options); },
-                  {.owner = "delete_where"});
+  return transact(
+      [&](Transaction& tx) {
+        return DatabaseInternals::ignoring_expiry(tx).delete_where(prefix, filter, options);
+      },
+      {.owner = "delete_where"});
 }
 
 Result<Explanation> Database::explain(std::string_view prefix, std::string_view filter,

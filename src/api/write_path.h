@@ -72,11 +72,13 @@ class WritePath {
       -> std::invoke_result_t<Body&, Transaction&> {
     ASHLAR_TRY(engine_.check_process());
     for (BackOff back_off(engine_);; back_off.pause()) {
-      Transaction transaction(std::make_shared<TransactionState>(
+      auto state = std::make_shared<TransactionState>(
           engine_,
           TransactionOptions{
               .isolation = Isolation::kSnapshot, .durability = options.durability, .owner = owner},
-          &indexes_));
+          &indexes_);
+      state->set_validates_expiry(true);
+      Transaction transaction(std::move(state));
       auto result = body(transaction);
       const Status outcome = status_of(result);
       const Status done = outcome.ok() ? transaction.commit() : outcome;

@@ -114,7 +114,7 @@ TEST_F(EngineTest, SeveralKeysHaveTheValuesThatEachHasByItself) {
       std::vector<std::string> found(count, "not visited");
       const Status status =
           engine_->find_many(std::vector<std::string_view>(keys.begin(), keys.end()), snapshot,
-                             [&](std::size_t i, const std::string_view* value) {
+                             [&](std::size_t i, const std::string_view* value, uint64_t) {
                                found[i] = value == nullptr ? "-" : std::string(*value);
                              });
       ASSERT_TRUE(status.ok()) << status.to_string();
@@ -149,7 +149,7 @@ TEST_F(EngineTest, SeveralKeysAreReadFromTheDiskByThreads) {
     const uint64_t reads = env_.calls(SimCall::kRead);
     const Status status =
         engine_->find_many(std::vector<std::string_view>(keys.begin(), keys.end()), nullptr,
-                           [&](std::size_t i, const std::string_view* value) {
+                           [&](std::size_t i, const std::string_view* value, uint64_t) {
                              found[i] = value == nullptr ? "-" : std::string(*value);
                            });
     ASSERT_TRUE(status.ok()) << status.to_string();
@@ -161,7 +161,7 @@ TEST_F(EngineTest, SeveralKeysAreReadFromTheDiskByThreads) {
   for (std::size_t i = 0; i < kKeys; i += 40) keys.push_back(key_of(i));
   EXPECT_TRUE(engine_
                   ->find_many(std::vector<std::string_view>(keys.begin(), keys.end()), nullptr,
-                              [](std::size_t, const std::string_view*) {})
+                              [](std::size_t, const std::string_view*, uint64_t) {})
                   .is(StatusCode::kIoError));
   env_.clear_faults();
 }

@@ -73,7 +73,7 @@ class FetchSource : public RowSource {
     std::vector<std::string_view> keys;
     for (const Ahead& document : ahead_) keys.push_back(document.row.key);
     std::size_t bytes = 0;
-    const auto keep = [&](std::size_t i, const std::string_view* value) {
+    const auto keep = [&](std::size_t i, const std::string_view* value, uint64_t) {
       bytes += value == nullptr ? 0 : value->size();
       if (i > 0 && bytes > kMostBytesAhead) return;
       ahead_[i].found = value == nullptr ? Found::kNothing : Found::kDocument;

@@ -64,8 +64,8 @@ Status PointReader::find_many(std::span<const std::string_view> keys, const Snap
     const auto some = keys.subspan(first, std::min(kKeysPerGuard, keys.size() - first));
     const std::size_t before = on_disk.size();
     ASHLAR_TRY(find_in_memory(
-        point, some, now_ms,
-        [&](std::size_t i, const std::string_view* value) { visit(first + i, value); }, &on_disk));
+        point, some, now_ms, [&](std::size_t i, auto... found) { visit(first + i, found...); },
+        &on_disk));
     for (std::size_t i = before; i < on_disk.size(); ++i) on_disk[i] += first;
     if (!kept && (keys.size() > kKeysPerGuard || !on_disk.empty())) {
       kept = point.view->shared_from_this();
@@ -75,9 +75,8 @@ Status PointReader::find_many(std::span<const std::string_view> keys, const Snap
   std::vector<std::string_view> left;
   left.reserve(on_disk.size());
   for (std::size_t i : on_disk) left.push_back(keys[i]);
-  return find_on_disk(point, left, now_ms, [&](std::size_t i, const std::string_view* value) {
-    visit(on_disk[i], value);
-  });
+  return find_on_disk(point, left, now_ms,
+                      [&](std::size_t i, auto... found) { visit(on_disk[i], found...); });
 }
 
 void PointReader::prefetch(std::span<const std::string_view> keys) const {
@@ -161,7 +160,7 @@ Status PointReader::find_in_memory(const ReadPoint& point, std::span<const std::
                          ? bring(view, keys[i], point.visible, entry, &found, now_ms)
                          : Status::no_such_key();
     if (!brought.ok() && !brought.is(StatusCode::kNotFound)) return brought;
-    visit(i, brought.ok() ? &found.value : nullptr);
+    visit(i, brought.ok() ? &found.value : nullptr, found.expires_at_ms);
     return {};
   };
 
@@ -186,17 +185,19 @@ Status PointReader::find_on_disk(const ReadPoint& point, std::span<const std::st
   struct Result {
     Status status;
     std::string value;
+    uint64_t expires_at_ms = 0;
   };
   const auto find_one = [&](std::size_t i, Result* result) {
     const EpochGuard guard;
     FoundEntry found;
     result->status = find_in(*point.view, keys[i], point.visible, &found, now_ms);
     if (result->status.ok()) result->value.assign(found.value);
+    result->expires_at_ms = found.expires_at_ms;
   };
   const auto hand_over = [&](std::size_t i, const Result& result) -> Status {
     if (!result.status.ok() && !result.status.is(StatusCode::kNotFound)) return result.status;
     const std::string_view value = result.value;
-    visit(i, result.status.ok() ? &value : nullptr);
+    visit(i, result.status.ok() ? &value : nullptr, result.expires_at_ms);
     return {};
   };
   std::size_t next = 0;

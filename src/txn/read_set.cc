@@ -12,17 +12,25 @@ namespace {
 
 constexpr std::size_t kShownKeyBytes = 64;
 
-Status conflict_on(std::string_view key) {
-  if (is_system_key(key)) {
-    return Status::conflict("another commit changed an index's entry; run the transaction again");
-  }
+std::string describe_stored_key(std::string_view key) {
+  if (is_system_key(key)) return "an index's entry";
   key = user_key(key);
   std::string shown(key.substr(0, kShownKeyBytes));
   if (shown.size() < key.size()) shown += "…";
-  return Status::conflict("another commit changed key '" + shown + "'; run the transaction again");
+  return "key '" + shown + "'";
+}
+
+Status conflict_on(std::string_view key) {
+  return Status::conflict("another commit changed " + describe_stored_key(key) +
+                          "; run the transaction again");
 }
 
 }  // namespace
+
+Status expiry_conflict(std::string_view key) {
+  return Status::conflict((is_system_key(key) ? "a key" : describe_stored_key(key)) +
+                          " expired before the commit; run the transaction again");
+}
 
 Status check_unchanged(const LatestState& latest, std::string_view key, uint64_t hash,
                        SequenceNumber since) {

@@ -65,6 +65,9 @@ class ReadSet {
   std::size_t key_bytes_ = 0;
 };
 
+// The kConflict for a stored key that has expired since the transaction began.
+Status expiry_conflict(std::string_view key);
+
 // kConflict if a commit later than `since` changed the key, or one in the range.
 // `hash` is hash_key(key).
 Status check_unchanged(const LatestState& latest, std::string_view key, uint64_t hash,

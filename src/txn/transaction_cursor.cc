@@ -9,12 +9,13 @@
 namespace ashlar {
 
 TransactionCursor::TransactionCursor(std::unique_ptr<UserCursor> base, OpenBase open_base,
-                                     WriteSet* writes, ReadRange* read, CursorBounds bounds,
-                                     uint64_t now_ms)
+                                     WriteSet* writes, ReadRange* read, FirstExpiry* first_expiry,
+                                     CursorBounds bounds, uint64_t now_ms)
     : base_(std::move(base)),
       open_base_(std::move(open_base)),
       writes_(*writes),
       read_(read),
+      first_expiry_(first_expiry),
       bounds_(std::move(bounds)),
       now_ms_(now_ms),
       left_(bounds_.limit),
@@ -73,6 +74,7 @@ inline bool TransactionCursor::step() {
 inline bool TransactionCursor::show() {
   if (own_ == nullptr) {
     if (writes_.deletes(last_)) return false;
+    if (first_expiry_ != nullptr) first_expiry_->note(last_, base_->expires_at_ms());
     entry_ = whole_entry(base_->entry());
   } else {
     own_expiry_ = own_->expires_at_ms;

@@ -8,6 +8,7 @@
 
 #include "ashlar/range.h"
 #include "read/user_cursor.h"
+#include "txn/first_expiry.h"
 #include "txn/read_set.h"
 #include "txn/write_set.h"
 
@@ -15,17 +16,18 @@ namespace ashlar {
 
 // [TXN-1] Whatever was looked at, found or not, lies in the ReadRange, before it is shown.
 //
-// Ownership: write set and read range are the transaction's and must outlive the cursor.
-// Threads:   one at a time.
+// Ownership: write set, read range and first expiry are the transaction's and must outlive the
+// cursor. Threads:   one at a time.
 class TransactionCursor : public Cursor {
  public:
   // Reads the snapshot, within bounds in stored keys; null if that is not held any more.
   using OpenBase = std::function<std::unique_ptr<UserCursor>(const CursorBoundsView& bounds)>;
 
   // `base` reads the snapshot with the same bounds and no limit; `open_base` opens others like it.
-  // `read` may be null: nothing is recorded then.
+  // `read` and `first_expiry` may be null: nothing is recorded then.
   TransactionCursor(std::unique_ptr<UserCursor> base, OpenBase open_base, WriteSet* writes,
-                    ReadRange* read, CursorBounds bounds, uint64_t now_ms);
+                    ReadRange* read, FirstExpiry* first_expiry, CursorBounds bounds,
+                    uint64_t now_ms);
 
   void next() override;
   const Status& status() const override { return base_->status(); }
@@ -58,6 +60,7 @@ class TransactionCursor : public Cursor {
   const OpenBase open_base_;
   WriteSet& writes_;
   ReadRange* const read_;
+  FirstExpiry* const first_expiry_;
   const CursorBounds bounds_;
   const uint64_t now_ms_;
   uint64_t left_;

@@ -179,6 +179,7 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
   const bool unrecorded =
       ASHLAR_MUTANT("absent-keys-not-validated") && sought.is(StatusCode::kNotFound);
   if (records_reads() && !unrecorded) reads_.add_key(key);
+  if (validates_expiry_) first_expiry_.note(key, found.expires_at_ms);
   ASHLAR_TRY(young());
   ASHLAR_TRY(sought);
   hand_out(found.value, found.expires_at_ms);
@@ -204,7 +205,7 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
     if (has_written(keys[i], &own)) {
       if (own != nullptr && marks_head(own->expires_at_ms)) return refuse_head(keys[i]);
       const std::string_view value = own == nullptr ? std::string_view() : own->value;
-      visit(i, own == nullptr ? nullptr : &value);
+      own == nullptr ? visit(i, nullptr, 0) : visit(i, &value, own->expires_at_ms);
     } else {
       unwritten.push_back(keys[i]);
       indexes.push_back(i);
@@ -213,10 +214,11 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
   if (records_reads()) {
     for (std::string_view key : unwritten) reads_.add_key(key);
   }
-  ASHLAR_TRY(engine_.find_many(
-      unwritten, &*snapshot_,
-      [&](std::size_t i, const std::string_view* value) { visit(indexes[i], value); },
-      hold_.clock_ms));
+  const auto hand_out = [&](std::size_t i, const std::string_view* value, uint64_t expiry) {
+    if (validates_expiry_ && value != nullptr) first_expiry_.note(unwritten[i], expiry);
+    visit(indexes[i], value, expiry);
+  };
+  ASHLAR_TRY(engine_.find_many(unwritten, &*snapshot_, hand_out, hold_.clock_ms));
   return young();
 }
 
@@ -279,6 +281,7 @@ std::unique_ptr<Cursor> TransactionState::new_stored_cursor(std::unique_ptr<User
   ReadRange* const read =
       records_reads() ? reads_.add_range(bounds.from.size() + bounds.to.size()) : nullptr;
   return std::make_unique<TransactionCursor>(std::move(base), std::move(open_rest), &writes_, read,
+                                             validates_expiry_ ? &first_expiry_ : nullptr,
                                              std::move(bounds), hold_.clock_ms);
 }
 
@@ -324,7 +327,34 @@ Status TransactionState::pass(const LatestState& latest, Commit*) {
   ASHLAR_TRY(options_.isolation == Isolation::kSnapshot
                  ? validate_writes(latest)
                  : reads_.validate(latest, snapshot_->sequence()));
+  ASHLAR_TRY(validate_expiry());
   return young();
+}
+
+// [TXN-5]
+Status TransactionState::validate_expiry() const {
+  if (!first_expiry_.exists()) return {};
+  const uint64_t now_ms = engine_.now_ms();
+  if (now_ms < first_expiry_.deadline_ms()) return {};
+  if (options_.isolation == Isolation::kSerializable) return expiry_conflict(first_expiry_.key());
+  // Under snapshot isolation a deletion conflicts only with a write of the same key.
+  Status status;
+  writes_.for_each_written(
+      [&](std::string_view key) {
+        if (status.ok()) status = check_unexpired(key, now_ms);
+      },
+      [](std::string_view /*from*/, std::string_view /*to*/) {});
+  return status;
+}
+
+Status TransactionState::check_unexpired(std::string_view key, uint64_t now_ms) const {
+  const EpochGuard guard;
+  FoundEntry found;
+  found.wants_value = false;
+  const Status sought = engine_.find(key, &*snapshot_, &found, hold_.clock_ms);
+  if (sought.is(StatusCode::kNotFound)) return {};
+  ASHLAR_TRY(sought);
+  return has_expired(found.expires_at_ms, now_ms) ? expiry_conflict(key) : Status();
 }
 
 // First committer wins.

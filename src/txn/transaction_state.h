@@ -13,6 +13,7 @@
 #include "ashlar/transaction.h"
 #include "db/engine.h"
 #include "db/write/commit_size.h"
+#include "txn/first_expiry.h"
 #include "txn/read_set.h"
 #include "txn/write_companion.h"
 #include "txn/write_set.h"
@@ -25,6 +26,8 @@ namespace ashlar {
 //         committed since.
 // [TXN-4] With an age limit that ends by itself, so that a forgotten transaction costs nothing; its
 //         age is therefore looked at behind each read, too.
+// [TXN-5] With set_validates_expiry(), an entry that was read and expires before the commit counts
+//         as deleted by another commit.
 //
 // Ownership: the Transaction's, and shared by its cursors, which may outlive that. The engine must
 //            outlive it.
@@ -35,6 +38,12 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   TransactionState(Engine& engine, const TransactionOptions& options,
                    const WriteCompanionSource* source = nullptr);
   ~TransactionState() override;
+
+  // [TXN-5] Call it before the first read. It is off at first, for work that must not fail because
+  // keys expire, such as the server's write batches.
+  void set_validates_expiry(bool validates) {
+    validates_expiry_ = validates && !options_.read_only;
+  }
 
   // Keys are stored keys (base/key_space.h).
   Status set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl);
@@ -139,6 +148,9 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   Status pass(const LatestState& latest, Commit* commit) override;
   void committed(SequenceNumber) override { was_logged_ = true; }
   Status validate_writes(const LatestState& latest) const;
+  Status validate_expiry() const;
+  // kConflict if the snapshot shows the key, and it has expired by `now_ms`.
+  Status check_unexpired(std::string_view key, uint64_t now_ms) const;
   void end();
 
   Engine& engine_;
@@ -150,9 +162,11 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::optional<Snapshot> snapshot_;  // of what hold_ holds; empty once the transaction has ended
   WriteSet writes_;
   ReadSet reads_;
+  FirstExpiry first_expiry_;
   std::map<std::string, std::string, std::less<>> contested_;  // key, its first owner
   int open_changes_ = 0;                                       // nested calls of all_or_nothing()
   bool was_logged_ = false;
+  bool validates_expiry_ = false;
 };
 
 }  // namespace ashlar

@@ -93,6 +93,7 @@ void open_state(const ServerState& state, const Client& client, OpenTransaction*
           .age_limit = age_limit,
           .owner = "client " + std::to_string(client.id)},
       &DatabaseInternals::indexes(shard.database()));
+  open->state->set_validates_expiry(true);
   open->lease = std::make_shared<Shard::Lease>(shard.share());
   open->shard = &shard;
 }
@@ -128,7 +129,10 @@ Status commit(ServerState* state, Call& call) {
   }
   const Status* const refusal = call.session.write_refusal;
   if (refusal != nullptr && !transaction.writes().empty()) return *refusal;
+  // A key that expires between validation and visibility must not be read as missing meanwhile.
+  client_of(call).shard->batch_begun_ms = transaction.engine().now_ms();
   Status status = writer->commit(transaction);
+  client_of(call).shard->batch_begun_ms = UINT64_MAX;
   if (status.ok() || is_uncertain(status)) writer->note_writes(transaction, 0);
   if (status.is(StatusCode::kConflict)) ++state->counters.transaction_conflicts;
   if (status.is(StatusCode::kAborted)) return open->check_age();

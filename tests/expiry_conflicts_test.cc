@@ -1,0 +1,112 @@
+// [TXN-5] A key that a transaction has read, and that expires before the commit, is a conflict.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "ashlar/database.h"
+#include "env/sim/sim_env.h"
+#include "support/expect.h"
+
+namespace ashlar::expiry_conflicts_test {
+namespace {
+
+constexpr std::chrono::milliseconds kLifetime{100};
+constexpr std::string_view kLease = "doc:lease";
+
+class ExpiryConflicts : public testing::Test {
+ protected:
+  void SetUp() override {
+    Options options;
+    options.memory_budget = Options::kMinimumMemoryBudget;
+    options.env = &env_;
+    database_ = Database::open("/db", options).value();
+    ASSERT_OK(database_->create_index("by_n", {.prefix = "doc:", .fields = {"n"}}));
+    for (int number = 100; number < 300; ++number) {
+      ASSERT_OK(database_->set("doc:" + std::to_string(number), R"({"n":0})",
+                               {.durability = {}, .ttl = std::chrono::hours(1)}));
+    }
+    grant_lease();
+  }
+
+  void grant_lease(std::size_t padding_bytes = 0) {
+    ASSERT_OK(database_->set(kLease, R"({"n":7,"m":1})" + std::string(padding_bytes, ' '),
+                             {.durability = {}, .ttl = kLifetime}));
+  }
+  StatusCode write_and_commit_after(Transaction& tx, std::chrono::milliseconds time) {
+    EXPECT_TRUE(tx.set("work", "done").ok());
+    env_.advance(time);
+    return tx.commit().code();
+  }
+
+  SimEnv env_{1};
+  std::unique_ptr<Database> database_;
+};
+
+TEST_F(ExpiryConflicts, EveryKindOfReadConflictsFromTheDeadlineOn) {
+  const std::map<std::string, std::function<bool(Transaction&)>> reads = {
+      {"get", [](auto& tx) { return tx.get(kLease).ok(); }},
+      {"exists", [](auto& tx) { return tx.exists(kLease).value(); }},
+      {"ttl", [](auto& tx) { return tx.ttl(kLease).ok(); }},
+      {"get_many", [](auto& tx) { return tx.get_many({"x", kLease}).value()[1].has_value(); }},
+      {"range", [](auto& tx) { return tx.range("doc:", "e").to_vector().size() == 201; }},
+      {"reverse", [](auto& tx) { return tx.range("", "e", true).to_vector().size() == 201; }},
+      {"keys", [](auto& tx) { return tx.keys("doc:").to_vector().size() == 201; }},
+      {"index", [](auto& tx) { return tx.count_where("doc:", "n = 7").value() == 1; }},
+      {"scan", [](auto& tx) { return tx.count_where("doc:", "m = 1").value() == 1; }}};
+  for (const auto& [name, sees_lease] : reads) {
+    for (const std::size_t padding_bytes : {0, 1, 5000}) {
+      SCOPED_TRACE(name + " " + std::to_string(padding_bytes));
+      grant_lease(padding_bytes);
+      ASSERT_OK(padding_bytes > 0 ? database_->compact() : Status());
+      Transaction early = database_->begin();
+      Transaction late = database_->begin();
+      ASSERT_TRUE(sees_lease(early) && sees_lease(late));
+      constexpr std::chrono::milliseconds kTick{1};
+      EXPECT_EQ(write_and_commit_after(early, kLifetime - kTick), StatusCode::kOk);
+      EXPECT_EQ(write_and_commit_after(late, kTick), StatusCode::kConflict);
+    }
+  }
+}
+
+TEST_F(ExpiryConflicts, ARenewalDoesNotBringALeaseBack) {
+  for (const Isolation isolation : {Isolation::kSerializable, Isolation::kSnapshot}) {
+    grant_lease();
+    Transaction tx = database_->begin({.isolation = isolation});
+    ASSERT_OK(tx.persist(kLease));
+    env_.advance(kLifetime);
+    ASSERT_OK(database_->compact());
+    EXPECT_EQ(tx.commit().code(), StatusCode::kConflict);
+    EXPECT_FALSE(database_->exists(kLease).value());
+  }
+}
+
+TEST_F(ExpiryConflicts, TransactRunsAgainWithoutTheKey) {
+  const Status renewed = database_->transact([&](Transaction& tx) {
+    env_.advance(kLifetime);
+    return tx.persist(kLease);
+  });
+  EXPECT_EQ(renewed.code(), StatusCode::kNotFound);
+}
+
+TEST_F(ExpiryConflicts, KeysThatWereNotReadFromTheSnapshotMayExpire) {
+  ASSERT_OK(database_->set("blind", "old", {.durability = {}, .ttl = kLifetime}));
+  Transaction tx = database_->begin();
+  ASSERT_OK(tx.set("blind", "new", kLifetime));
+  EXPECT_EQ(tx.range("", "doc:2").to_vector().size(), 101U);
+  EXPECT_EQ(write_and_commit_after(tx, kLifetime), StatusCode::kOk);
+}
+
+TEST_F(ExpiryConflicts, ReadsThatAreNeverValidatedMayExpire) {
+  Transaction reader = database_->begin();
+  Transaction snapshot = database_->begin({.isolation = Isolation::kSnapshot});
+  ASSERT_TRUE(reader.get(kLease).ok() && snapshot.get(kLease).ok());
+  EXPECT_EQ(write_and_commit_after(snapshot, kLifetime), StatusCode::kOk);
+  ASSERT_OK(reader.commit());
+}
+
+}  // namespace
+}  // namespace ashlar::expiry_conflicts_test

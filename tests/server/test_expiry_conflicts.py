@@ -1,0 +1,74 @@
+"""A key that ASH.BEGIN has read, and that expires before ASH.COMMIT, is a conflict."""
+import pytest
+
+from client import Error
+from servers import wait_until
+
+# How the key @ is created, and how a transaction reads it.
+CASES = [
+    ("SET @ v", "PEXPIRE @ 900000"), ("SET @ v", "PERSIST @"), ("SET @ v", "SET @ w XX"),
+    ("SET @ v", "GET @"), ("SET @ v", "MGET @ @x"), ("SET @ v", "EXISTS @"),
+    ("SET @ v", "RENAME @ @x"), ("SET @ v", "EVAL return(redis.call('get',KEYS[1])) 1 @"),
+    ("HSET @ f v", "HGET @ f"), ("RPUSH @ a b", "LPOP @"), ("ZADD @ 1 m", "ZRANGE @ 0 -1"),
+    ("XADD @ * f v", "XLEN @"), ("SADD @ " + " ".join(map(str, range(900))), "SISMEMBER @ 5"),
+    ('SET @ {"n":1}', "JSON.GET @"), ("SET @ v", "ASH.PREFIX @"),
+    ('SET @ {"n":1}', "ASH.COUNT @ n=1")]
+STANDALONE_CASES = [("SET @ v", "ASH.RANGE @ @z"), ("HSET @ f v", "KEYS *"), ("SET @ v", "DBSIZE")]
+
+
+def check_conflicts(server, cases, *begin):
+    observer = server.connect()
+    clients = {f"{{t}}{number:02}": server.connect() for number in range(len(cases))}
+    for (key, client), (create, read) in zip(clients.items(), cases):
+        def begins_before_expiry():
+            # The SET binds a cluster's transaction to its shard, and so takes its snapshot.
+            client.pipeline([["ASH.ROLLBACK"], create.replace("@", key).split(),
+                             ["PEXPIRE", key, 200], begin, ["SET", "{t}work", 1]])
+            return observer("EXISTS", key) == 1
+
+        wait_until(begins_before_expiry)
+        assert not isinstance(reply := client(*read.replace("@", key).split()), Error), reply
+    wait_until(lambda: observer("EXISTS", *clients) == 0)
+    for client, (_, read) in zip(clients.values(), cases):
+        reply = client("ASH.COMMIT")
+        assert reply.startswith("TXCONFLICT"), (read, reply)
+    assert observer("EXISTS", "{t}work", *clients) == 0
+
+
+def test_every_kind_of_read_conflicts(server):
+    check_conflicts(server, CASES, "ASH.BEGIN")
+    for case in STANDALONE_CASES:
+        check_conflicts(server, [case], "ASH.BEGIN")
+
+
+def test_a_renewal_conflicts_under_snapshot_isolation(server):
+    check_conflicts(server, CASES[:3], "ASH.BEGIN", "SNAPSHOT")
+
+
+@pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.long)])
+def test_reads_conflict_in_a_cluster(make_cluster, nodes):
+    cluster = make_cluster(nodes=nodes, shards=1).start()
+    check_conflicts(cluster.leader_of("{t}"), CASES, "ASH.BEGIN")
+
+
+def test_ordinary_writes_do_not_fail_when_their_keys_expire(client):
+    slow = "redis.call('incr', 'k') for i = 1, 2e6 do end return redis.call('persist', 'k')"
+    for _ in range(20):
+        assert client("SET", "k", 1, "PX", 3) == "OK"
+        assert client("EVAL", slow, 0) in (0, 1)
+
+
+@pytest.mark.long
+def test_a_lease_is_not_missing_while_its_renewal_is_being_synced(start_server):
+    server = start_server("--durability", "disk", "--threads", 2)
+    holder, reader = server.connect(), server.connect()
+    outcomes = set()
+    for attempt in range(1500):
+        holder("SET", "lease", "v", "PX", 1 + attempt % 10)
+        holder.pipeline([["ASH.BEGIN"], ["PERSIST", "lease"], ["SET", "large", "x" * 500_000]])
+        holder.send("ASH.COMMIT")
+        seen = [reader("EXISTS", "lease") for _ in range(20)]
+        outcomes.add(holder.read().split()[0])
+        seen.append(reader("EXISTS", "lease"))
+        assert seen == sorted(seen, reverse=True)
+    assert outcomes == {"OK", "TXCONFLICT"}
