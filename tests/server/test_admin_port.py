@@ -425,19 +425,27 @@ def test_guesses_are_slowed_and_concurrent_ones_are_limited(start_admin, users_f
     assert {guess(number) for number in range(7)} == {401}
     assert time.monotonic() - begun >= 0.35
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
-        statuses = list(pool.map(guess, range(12)))
+        statuses = list(pool.map(guess, range(7, 19)))
     assert set(statuses) == {401, 429}
 
 
 def test_guesses_from_its_address_do_not_delay_a_session(start_admin, users_file):
     port = start_admin("--users-file", users_file)
     port.log_in("default", "root secret")
-    for _ in range(200):
-        port.server.connect().socket.sendall(b"AUTH reader guess\r\n")
+    for number in range(200):
+        port.server.connect().socket.sendall(b"AUTH reader guess%d\r\n" % number)
     wait_until(lambda: "failed logins are throttled" in port.server.log.read_text())
     # A login behind these guesses would end with TRYAGAIN after 20 s.
     assert [port("PING") for _ in range(20)] == ["PONG"] * 20
     assert "addr=session:127.0.0.1:" in port("CLIENT", "INFO")
+
+
+def test_an_old_password_delays_no_login(start_admin, users_file):
+    port = start_admin("--users-file", users_file)
+    for _ in range(20):
+        assert port.log_in("reader", "old").status == 401
+        assert "throttled" not in port.server.log.read_text()
+    assert port.log_in("reader", "reader secret").status == 200
 
 
 def test_tls(start_admin, tmp_path):

@@ -489,8 +489,9 @@ def connect_from(server, host):
 
 def test_guesses_are_slowed_however_they_are_sent(start_server, users_file):
     server = start_server("--users-file", users_file, "--threads", 2)
-    guesses = [["AUTH", "admin", "a"], ["AUTH", "nobody", "b"],
-               ["HELLO", 3, "AUTH", "admin", "c"]] * 3
+    guesses = [guess for n in range(3) for guess in (
+        ["AUTH", "admin", f"a{n}"], ["AUTH", f"nobody{n}", "b"],
+        ["HELLO", 3, "AUTH", "admin", f"c{n}"])]
 
     def time_guesses(host, pipelines):
         clients = [connect_from(server, host) for _ in pipelines]
@@ -513,12 +514,29 @@ def test_guesses_delay_no_other_client(start_server, users_file):
     earlier = connect_from(server, "127.0.0.2")
     assert earlier("AUTH", "admin", PASSWORD) == "OK"
     # These take hours in all.
-    for _ in range(50):
-        connect_from(server, "127.0.0.2").socket.sendall(encode("AUTH", "admin", "guess") * 500)
+    for first in range(0, 25_000, 500):
+        connect_from(server, "127.0.0.2").socket.sendall(
+            b"".join(encode("AUTH", "admin", first + n) for n in range(500)))
     wait_until(lambda: "failed logins are throttled" in server.log.read_text())
     assert earlier("SET", "k", "v") == "OK"
     admin = log_in(server, "admin")
     assert admin("GET", "k") == b"v" and fields_of(admin("ACL", "LOG")[0])[b"count"] < 300
+
+
+@pytest.mark.parametrize("connections", [1, 200])
+@pytest.mark.parametrize("login", [["AUTH"], ["HELLO", 2, "AUTH"]], ids=["auth", "hello"])
+def test_old_passwords_delay_no_login(start_server, users_file, login, connections):
+    server = start_server("--users-file", users_file)
+    stale = encode(*login, "admin", "old") + encode(*login, "deleted", PASSWORD)
+    clients = [server.connect() for _ in range(connections)]
+    for client in clients:
+        client.socket.sendall(stale * (200 // connections))
+    for client in clients:
+        for _ in range(400 // connections):
+            assert client.read().startswith("WRONGPASS")
+            assert "throttled" not in server.log.read_text()
+    assert log_in(server, "admin")("ACL", "SETUSER", "admin", ">old") == "OK"
+    assert not isinstance(clients[0](*login, "admin", "old"), Error)
 
 
 def test_no_secret_is_shown(start_server, users_file):

@@ -3,7 +3,9 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <utility>
+#include <cstring>
+
+#include "server/access/user.h"
 
 namespace ashlar::redis {
 namespace {
@@ -15,7 +17,6 @@ constexpr uint64_t kMostFailures = kFreeFailures + 4;
 constexpr uint64_t kYieldNs = 20'000'000;
 // One failure is forgiven for each such time without another.
 constexpr uint64_t kForgivingNs = 10'000'000'000;
-constexpr std::size_t kSourcesPerTable = 32'768;
 
 // The host of "host:port". One IPv6 host usually has a whole /64.
 std::string source_of(std::string_view address) {
@@ -28,15 +29,29 @@ std::string source_of(std::string_view address) {
   return {std::begin(v6.s6_addr), std::begin(v6.s6_addr) + (IN6_IS_ADDR_V4MAPPED(&v6) ? 16 : 8)};
 }
 
+// The hash is cryptographic, because guesses with equal fingerprints count as one.
+uint64_t fingerprint_of(std::string_view source, const LoginThrottle::Attempt& attempt) {
+  std::string hashes;
+  for (const std::string_view part : {source, attempt.user, attempt.password}) {
+    const PasswordHash hash = hash_password(part);
+    hashes.append(hash.begin(), hash.end());
+  }
+  uint64_t fingerprint = 0;
+  std::memcpy(&fingerprint, hash_password(hashes).data(), sizeof(fingerprint));
+  return fingerprint;
+}
+
 }  // namespace
 
 LoginThrottle::Verdict LoginThrottle::judge(const Attempt& attempt, uint64_t now_ns) {
   const std::string name = source_of(attempt.address);
+  const uint64_t guess = fingerprint_of(name, attempt);
   const Locked lock(mutex_);
-  Source source;
-  for (const Sources* table : {&older_, &recent_}) {
-    if (const auto found = table->find(name); found != table->end()) source = found->second;
+  if (refuted_.find(guess).has_value() && !attempt.is_correct) {
+    refuted_.put(guess, true);
+    return {};
   }
+  Source source = sources_.find(name).value_or(Source());
   if (source.opens_ns != 0) {
     const uint64_t turn_ns = source.opens_ns + (attempt.has_failed_before ? kYieldNs : 0);
     if (now_ns < turn_ns) return {.retry_ns = turn_ns};
@@ -48,8 +63,8 @@ LoginThrottle::Verdict LoginThrottle::judge(const Attempt& attempt, uint64_t now
   if (source.failures > kFreeFailures) {
     source.opens_ns = now_ns + (kFirstPauseNs << (source.failures - kFreeFailures - 1));
   }
-  if (recent_.size() == kSourcesPerTable) older_ = std::exchange(recent_, {});
-  recent_[name] = source;
+  sources_.put(name, source);
+  refuted_.put(guess, true);
   return {.begins_pauses = earlier == kFreeFailures};
 }
 

@@ -121,7 +121,7 @@ Result<bool> Gatekeeper::log_in(Client& client, std::string_view name, std::stri
   const bool is_correct = accepts_login(user, password);
   const std::string& address = client.record->address;
   const LoginThrottle::Verdict verdict =
-      throttle_.judge({address, is_correct, client.has_failed_login}, steady_ns());
+      throttle_.judge({address, name, password, is_correct, client.has_failed_login}, steady_ns());
   if (verdict.retry_ns != 0) {
     Suspension& suspension = client.suspension;
     suspension.begin(kLongestLoginWaitMs);
