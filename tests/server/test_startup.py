@@ -100,6 +100,30 @@ def test_flag_before_variable_before_file(start_server, tmp_path):
         "301", "202", "103", str(1 << 29), "127.0.0.1 127.0.0.2"]
 
 
+def service_links(protocol):
+    """What Kubernetes and Docker set for services whose names begin like any setting's."""
+    settings = re.findall(r"--([a-z][a-z-]+)", run("--help").stdout)
+    names = [["ASHLAR", *name.upper().split("-")] for name in settings]
+    url, port = f"{protocol}://127.0.0.1:1", f"PORT_1_{protocol.upper()}"
+    values = {"SERVICE_HOST": "127.0.0.1", "SERVICE_PORT": "1", "SERVICE_PORT_ADMIN": "1",
+              "PORT": url, port: url, f"{port}_PROTO": protocol, f"{port}_PORT": "1",
+              f"{port}_ADDR": "127.0.0.1", "NAME": "/app/ashlar", "ENV_ASHLAR_PORT": "1"}
+    return {"_".join([*words[:length + 1], suffix]): value for words in names
+            for length in range(len(words)) for suffix, value in values.items()}
+
+
+@pytest.mark.parametrize("protocol", ["tcp", "udp", "sctp"])
+def test_service_links_are_not_settings(launch, check, tmp_path, monkeypatch, protocol):
+    for name, value in service_links(protocol).items():
+        monkeypatch.setenv(name, value)
+    assert check().returncode == 0
+    assert check(ASHLAR_PORT="tcp").returncode == 2
+    port = free_port()
+    (tmp_path / "a.toml").write_text(f"port = {port}\n")
+    assert launch("--dir", "data", "--config", "a.toml")["port"] == str(port)
+    assert "ASHLAR_PORT" in (tmp_path / "log.txt").read_text()
+
+
 @pytest.mark.parametrize("text, message", [
     ("port = 1\n\nprot = 2\n", ":3: prot: unknown key"), ("[server]\nport = 1\n", ":1: server"),
     ("\nport = \n", ":2: "), ("\nport = 70000\n", ":2: port: argument must be between"),

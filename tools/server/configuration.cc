@@ -216,10 +216,24 @@ SettingSpec spec_of_tunable(const TunableSpec* tunable) {
           }};
 }
 
+// Kubernetes and Docker set NAME_PORT=tcp://HOST:PORT for each Service or linked container. None
+// of their other variables has the name of a setting.
+bool is_service_link(const SettingValue& variable) {
+  const std::string& text = variable.text;
+  return variable.origin.ends_with("_PORT") &&
+         (text.starts_with("tcp://") || text.starts_with("udp://") || text.starts_with("sctp://"));
+}
+
 std::optional<SettingValue> value_for(const std::string& name, const SettingValues& flags,
-                                      const SettingValues& file) {
+                                      const SettingValues& file,
+                                      std::vector<std::string>* ignored_variables) {
   if (flags.contains(name)) return flags.at(name);
-  if (SettingValue variable = variable_for(name); !variable.text.empty()) return variable;
+  SettingValue variable = variable_for(name);
+  if (is_service_link(variable)) {
+    ignored_variables->push_back(variable.origin);
+  } else if (!variable.text.empty()) {
+    return variable;
+  }
   if (file.contains(name)) return file.at(name);
   return std::nullopt;
 }
@@ -271,7 +285,8 @@ Status check_exposure(const Settings& settings) {
 Result<Configuration> configure(const SettingValues& flags, const SettingValues& file) {
   Configuration configuration;
   for (const SettingSpec& spec : setting_specs()) {
-    const std::optional<SettingValue> value = value_for(spec.name, flags, file);
+    const std::optional<SettingValue> value =
+        value_for(spec.name, flags, file, &configuration.ignored_variables);
     if (!value) continue;
     configuration.texts[spec.name] = value->text;
     const Status applied = apply_value(spec, *value, configuration);

@@ -21,7 +21,8 @@ struct Configuration {
   std::vector<std::pair<const TunableSpec*, int64_t>> tunables;
   LogFormat log_format = LogFormat::kText;
   LogLevel log_level = LogLevel::kInfo;
-  std::map<std::string, std::string> texts;  // of the settings that were given, by name
+  std::map<std::string, std::string> texts;    // of the settings that were given, by name
+  std::vector<std::string> ignored_variables;  // those that are links to a service
 };
 
 struct SettingSpec {

@@ -173,6 +173,9 @@ int run(int argc, char** argv) {
     std::puts("the configuration is valid");
     return 0;
   }
+  for (const std::string& name : configuration->ignored_variables) {
+    log(LogLevel::kInfo, "ignored a service link of Kubernetes or Docker", {{"variable", name}});
+  }
   const Status served = serve(*flags, *configuration, log);
   if (!served.ok()) log(LogLevel::kError, "server failed", {{"error", served.to_string()}});
   return static_cast<int>(served.code());
