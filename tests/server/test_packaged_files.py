@@ -112,7 +112,12 @@ def test_the_server_works_under_the_filter_of_the_unit(tmp_path, start_server, i
     port = free_port()
     flags = ["--cluster-init", f"127.0.0.1:{port}", "--cluster-port", port, "--shards", 1,
              "--cluster-secret-file", tmp_path / "secret"] if is_cluster else []
-    server = start_server("--memory", "32M", *flags, preexec_fn=restrict)
+    users = tmp_path / "users.acl"
+    users.write_text("user default on nopass ~* +@all\n")
+    users.chmod(0o640)
+    if os.geteuid() == 0:
+        os.chown(users, 1, -1)  # As in the package, the server is not its owner.
+    server = start_server("--memory", "32M", "--users-file", users, *flags, preexec_fn=restrict)
     client = server.connect()
     wait_until(lambda: client("SET", "ready", 1) == "OK", 120)
     values = [os.urandom(100_000) for _ in range(600)]
@@ -122,4 +127,5 @@ def test_the_server_works_under_the_filter_of_the_unit(tmp_path, start_server, i
     script = "local n = 0 for i = 1, 1e5 do n = n + i end return cjson.encode({n})"
     assert client("EVAL", script, 0) == b"[5000050000]"
     assert is_cluster or client("SAVE") == "OK"
+    assert client("ACL", "SAVE") == "OK" and users.stat().st_mode & 0o777 == 0o640
     assert "level=error" not in server.log.read_text()

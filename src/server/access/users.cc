@@ -165,8 +165,9 @@ Status Users::save_file() {
   }
   const Status status = write_users_file(source_.file, text);
   if (status.ok()) return {};
-  return command_error("ERR There was an error trying to save the ACLs: " +
-                       std::string(status.message()));
+  return command_error(
+      "ERR There was an error trying to save the ACLs: " + std::string(status.message()) +
+      "; the next reload or restart undoes the unsaved changes");
 }
 
 std::shared_ptr<const UserMap> Users::all() const {

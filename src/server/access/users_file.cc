@@ -70,7 +70,7 @@ Status write_successor(const std::string& path, const std::string& original,
   // If it cannot have the old group, it stays private.
   // chown() is called only if needed, since a service's system call filter may forbid it.
   if (exists && ((old.st_uid == ::geteuid() && old.st_gid == ::getegid()) ||
-                 ::chown(path.c_str(), old.st_uid, old.st_gid) == 0 ||
+                 ::chown(path.c_str(), old.st_uid, old.st_gid) == 0 || old.st_gid == ::getegid() ||
                  ::chown(path.c_str(), ::geteuid(), old.st_gid) == 0)) {
     ::chmod(path.c_str(), old.st_mode & ACCESSPERMS);
   }
