@@ -65,7 +65,9 @@ struct Statistics {
   uint64_t flush_bytes_written = 0;
   uint64_t compaction_bytes_read = 0;
   uint64_t compaction_bytes_written = 0;
-  double write_amplification = 0;  // bytes written to files / user bytes written
+  // Bytes written to files / user bytes written, since the opening. 0 while too little has been
+  // written to tell it from the flushes and compactions of older data.
+  double write_amplification = 0;
   double space_amplification = 0;  // bytes in tables and value files / bytes live at the bottom
   uint64_t flushes = 0;
   uint64_t compactions = 0;

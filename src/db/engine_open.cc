@@ -7,6 +7,7 @@
 #include "db/engine.h"
 #include "db/folder_swap.h"
 #include "db/free_folder.h"
+#include "db/log/ballast_plan.h"
 #include "db/recovery.h"
 #include "env/posix/posix_env.h"
 #include "version/file_names.h"
@@ -159,6 +160,7 @@ Status Engine::open_folder(uint64_t log_limit, Role role) {
   ASHLAR_TRY(exists ? recovery.recover_log() : recovery.create_database());
   views_.make_visible(commits_.last_sequence());
   if (role == Role::kLeader && !read_only()) ASHLAR_TRY(begin_epoch_at_opening());
+  counters_.bytes_at_opening = stored_bytes_of(*views_.current());
   start_background_work();
   return {};
 }

@@ -1,4 +1,5 @@
 // Collects the statistics of the engine's parts.
+#include <algorithm>
 #include <utility>
 
 #include "compaction/value_references.h"
@@ -56,6 +57,19 @@ void count_memtables(const ReadView& view, Statistics* statistics) {
   for (const auto& memtable : view.immutables) count(*memtable);
 }
 
+// The counters begin at the opening, but flushes and compactions also write the data from before
+// it, and an SSTable has a minimum size. Returns 0 while those bytes could dominate the ratio.
+double write_amplification_of(const Statistics& s, uint64_t bytes_at_opening) {
+  constexpr uint64_t kTableOverheadBytes = uint64_t{1} << 20;
+  constexpr uint64_t kMaximumUnrelatedRatio = 10;
+  const uint64_t to_tables = s.flush_bytes_written + s.compaction_bytes_written;
+  const uint64_t written = s.log_bytes_written + to_tables;
+  const uint64_t unrelated =
+      std::min(written, bytes_at_opening + std::min(to_tables, kTableOverheadBytes));
+  if (s.user_bytes_written <= unrelated / kMaximumUnrelatedRatio) return 0;
+  return static_cast<double>(written) / static_cast<double>(s.user_bytes_written);
+}
+
 }  // namespace
 
 Statistics Engine::statistics() const {
@@ -85,11 +99,7 @@ Statistics Engine::statistics() const {
   s.flush_bytes_written = counters_.flush_bytes.load();
   s.compaction_bytes_read = counters_.merge_bytes_read.load();
   s.compaction_bytes_written = counters_.merge_bytes_written.load();
-  if (s.user_bytes_written > 0) {
-    s.write_amplification = static_cast<double>(s.log_bytes_written + s.flush_bytes_written +
-                                                s.compaction_bytes_written) /
-                            static_cast<double>(s.user_bytes_written);
-  }
+  s.write_amplification = write_amplification_of(s, counters_.bytes_at_opening.load());
   s.flushes = counters_.flushes.load();
   s.compactions = counters_.merges.load();
   s.compactions_running = counters_.merge_running.load() ? 1 : 0;

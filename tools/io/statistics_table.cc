@@ -65,11 +65,12 @@ std::string work_section(const Statistics& s) {
   std::string text = "Work since opening\n";
   text += row("gets", fmt::format("{}; {}", human_count(s.gets), latency(s.get_latency)));
   text += row("commits", fmt::format("{}; {}", human_count(s.commits), latency(s.set_latency)));
+  const bool lacks_ratio = s.user_bytes_written > 0 && s.write_amplification == 0;
   text += row("written",
-              fmt::format("{} by you, {} in all: {:.2f} times", human_bytes(s.user_bytes_written),
+              fmt::format("{} by you, {} in all{}", human_bytes(s.user_bytes_written),
                           human_bytes(s.log_bytes_written + s.flush_bytes_written +
                                       s.compaction_bytes_written),
-                          s.write_amplification));
+                          lacks_ratio ? "" : fmt::format(": {:.2f} times", s.write_amplification)));
   text += row("flushes", fmt::format("{}, {}", s.flushes, human_bytes(s.flush_bytes_written)));
   text +=
       row("compactions", fmt::format("{}, {} running, {} read, {} written", s.compactions,

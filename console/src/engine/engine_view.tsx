@@ -20,6 +20,7 @@ const POLLING = { periodMs: 1000, keepsData: true };
 const GATEWAY_TIMEOUT = 504;
 
 function Totals({ engine: { sequence, totals, tiers } }: { engine: Engine }) {
+  const hasRatio = totals.flushes > 0 && totals.write_amplification > 0;
   return (
     <Figures
       items={[
@@ -33,8 +34,8 @@ function Totals({ engine: { sequence, totals, tiers } }: { engine: Engine }) {
         ["Compactions", count(totals.compactions), `${size(totals.compaction_bytes)} written`],
         [
           "Write amplification",
-          totals.flushes > 0 ? `${totals.write_amplification.toFixed(1)}×` : "–",
-          "disk bytes per byte of data",
+          hasRatio ? `${totals.write_amplification.toFixed(1)}×` : "–",
+          hasRatio ? "disk bytes per byte committed" : "too few writes since the start",
         ],
       ]}
     />

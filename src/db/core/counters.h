@@ -27,6 +27,7 @@ struct Counters {
   // The sequences of the newest commits that deleted a single key, and a range.
   std::atomic<uint64_t> last_deletion{0};
   std::atomic<uint64_t> last_range_deletion{0};
+  std::atomic<uint64_t> bytes_at_opening{0};  // in memtables, SSTables and value files
   std::atomic<uint64_t> flush_bytes{0};
   std::atomic<uint64_t> merge_bytes_read{0};
   std::atomic<uint64_t> merge_bytes_written{0};
