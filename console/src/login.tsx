@@ -1,13 +1,15 @@
 import { useEffect, useState } from "preact/hooks";
-import { HttpError, logIn } from "./lib/http";
+import { HttpError, LoginRequired, logIn } from "./lib/http";
 import { asError } from "./lib/load";
 import { Button, Field, Form } from "./ui/controls";
 import { Notice, Problem } from "./ui/states";
 
-const REFUSALS: Record<number, string | undefined> = {
-  401: "The user or the password is wrong.",
-  429: "There were too many attempts. Wait a moment, and try again.",
-};
+function explain(thrown: unknown): Error {
+  if (thrown instanceof LoginRequired) return new Error("The user or the password is wrong.");
+  if (thrown instanceof HttpError && thrown.status === 429)
+    return new Error("There were too many attempts. Wait a moment, and try again.");
+  return asError(thrown);
+}
 
 export function Login({ hasExpired }: { hasExpired: boolean }) {
   const [user, setUser] = useState("default");
@@ -26,8 +28,7 @@ export function Login({ hasExpired }: { hasExpired: boolean }) {
     try {
       await logIn(user, password);
     } catch (thrown) {
-      const refusal = thrown instanceof HttpError && REFUSALS[thrown.status];
-      setError(refusal ? new Error(refusal) : asError(thrown));
+      setError(explain(thrown));
       setBusy(false);
     }
   };

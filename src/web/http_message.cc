@@ -83,7 +83,7 @@ std::string HttpResponse::head(bool keeps_alive) const {
   add("Content-Type", content_type);
   add("Content-Length", std::to_string(body.size()));
   add("Connection", keeps_alive ? "keep-alive" : "close");
-  if (status == HttpStatus::kUnauthorized) add("WWW-Authenticate", "Bearer");
+  if (asks_for_login) add("WWW-Authenticate", "Bearer");
   if (status == HttpStatus::kMethodNotAllowed) add("Allow", allowed_methods);
   if (status == HttpStatus::kTooManyRequests) add("Retry-After", "1");
   return out.append(kSecurityFields).append("\r\n");

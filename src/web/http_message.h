@@ -55,6 +55,7 @@ struct HttpResponse {
   std::string_view content_type{};
   std::string body{};
   std::string_view allowed_methods{};  // for kMethodNotAllowed
+  bool asks_for_login = false;
 };
 
 // Of ASCII letters only.

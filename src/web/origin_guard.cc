@@ -48,8 +48,18 @@ OriginGuard::OriginGuard(const std::vector<std::string>& names, bool uses_tls)
   names_.erase("");
 }
 
+bool OriginGuard::is_own_host(std::string_view host) const {
+  const std::string name = name_of_host(host);
+  return names_.contains(name) || is_ip_address(name);
+}
+
 // A listed name may be that of a proxy which terminates TLS.
-bool OriginGuard::accepts_origin(const std::string& origin, const std::string& host) const {
+bool OriginGuard::accepts_origin(const std::string& origin, const std::string& host,
+                                 std::string_view site) const {
+  if (const std::size_t scheme = origin.find("://");
+      site == "same-origin" && scheme != std::string::npos) {
+    return is_own_host(std::string_view(origin).substr(scheme + 3));
+  }
   if (origin == "http://" + host) return !uses_tls_;
   return origin == "https://" + host && (uses_tls_ || listed_names_.contains(name_of_host(host)));
 }
@@ -57,17 +67,19 @@ bool OriginGuard::accepts_origin(const std::string& origin, const std::string& h
 std::optional<HttpResponse> OriginGuard::check(const HttpRequest& request,
                                                bool may_be_linked) const {
   const std::string host = lower_case(request.field("host").value_or(""));
-  if (const std::string name = name_of_host(host); !names_.contains(name) && !is_ip_address(name)) {
-    return forbidden("the Host " + echoed(name) +
+  if (!is_own_host(host)) {
+    return forbidden("the Host " + echoed(name_of_host(host)) +
                      " is not one of this server's names; use its IP address, or add the name to "
                      "--admin-hosts");
   }
   const std::string way_out =
       "; open the console at this port's own address, or use a client that is not a browser";
   const std::optional<std::string_view> origin = request.field("origin");
-  if (origin && !accepts_origin(lower_case(*origin), host))
-    return forbidden("requests from the Origin " + echoed(*origin) + " are refused" + way_out);
   const std::string_view site = request.field("sec-fetch-site").value_or("none");
+  if (origin && !accepts_origin(lower_case(*origin), host, site))
+    return forbidden(
+        "requests from the Origin " + echoed(*origin) + " are refused" + way_out +
+        "; a reverse proxy must pass on Host with its port, and be named in --admin-hosts");
   const bool follows_link = may_be_linked && request.field("sec-fetch-dest") == "document";
   if (site != "none" && site != "same-origin" && !follows_link)
     return forbidden("requests from a page of another origin are refused" + way_out);

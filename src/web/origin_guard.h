@@ -12,7 +12,8 @@
 namespace ashlar::web {
 
 // [WEB-3] Host must be a name that no stranger's DNS controls, which defeats DNS rebinding. Origin,
-//         if it is sent, must be that same host and port.
+//         if it is sent, must be that same host and port. A proxy may have changed Host, so
+//         such a name is enough for Origin if the browser says that the request is same-origin.
 //
 // Threads: any.
 class OriginGuard {
@@ -24,7 +25,9 @@ class OriginGuard {
   std::optional<HttpResponse> check(const HttpRequest& request, bool may_be_linked) const;
 
  private:
-  bool accepts_origin(const std::string& origin, const std::string& host) const;
+  bool is_own_host(std::string_view host) const;
+  bool accepts_origin(const std::string& origin, const std::string& host,
+                      std::string_view site) const;
 
   std::set<std::string, std::less<>> listed_names_;
   std::set<std::string, std::less<>> names_;  // all of them

@@ -8,6 +8,7 @@
 #include "document/utf8.h"
 #include "web/assets.h"
 #include "web/metrics.h"
+#include "web/session_field.h"
 
 namespace ashlar::web {
 namespace {
@@ -57,15 +58,6 @@ bool is_json(const HttpRequest& head) {
   return type.substr(0, type.find_first_of("; \t")) == "application/json";
 }
 
-// Empty if the field has another scheme.
-std::optional<std::string_view> bearer_token(const HttpRequest& head) {
-  constexpr std::string_view kScheme = "bearer ";
-  const std::optional<std::string_view> field = head.field("authorization");
-  if (!field) return std::nullopt;
-  if (lower_case(field->substr(0, kScheme.size())) != kScheme) return std::string_view();
-  return field->substr(kScheme.size());
-}
-
 HttpResponse bad_body_response(const Status& status) {
   return HttpResponse::error(
       status.is(StatusCode::kTooLarge) ? HttpStatus::kContentTooLarge : HttpStatus::kBadRequest,
@@ -89,14 +81,14 @@ HttpResponse failed_run_response(const Status& status) {
   return failed_link_response(status, "; the commands may have run");
 }
 
-// Nullopt if the server has accepted the user. `wrong_user` is the message for 401.
-std::optional<HttpResponse> login_refusal(const Result<client::Reply>& reply,
+// Nullopt if the server has accepted the user. `wrong_user` is the message for login_required().
+std::optional<HttpResponse> login_refusal(const HttpRequest& request,
+                                          const Result<client::Reply>& reply,
                                           std::string_view wrong_user) {
   if (!reply.ok()) return failed_link_response(reply.status());
   if (!client::is_error(*reply)) return std::nullopt;
   const std::string_view code = client::error_code(*reply);
-  if (code == "WRONGPASS" || code == "NOAUTH")
-    return HttpResponse::error(HttpStatus::kUnauthorized, wrong_user);
+  if (code == "WRONGPASS" || code == "NOAUTH") return login_required(request, wrong_user);
   return HttpResponse::error(HttpStatus::kUnavailable, reply->text);
 }
 
@@ -180,7 +172,7 @@ Admission Routes::admit_api(const HttpRequest& head) {
     return refused_method("GET, HEAD");
   }
   if (name == "login") return admit_login();
-  const std::optional<std::string_view> token = bearer_token(head);
+  const std::optional<std::string_view> token = session_token(head);
   if (name == "logout") {
     sessions_.close(token.value_or(""));
     return {.most_body_bytes = kLargestLoginBytes,
@@ -188,7 +180,7 @@ Admission Routes::admit_api(const HttpRequest& head) {
   }
   std::optional<Credentials> credentials = token ? sessions_.find(*token) : std::nullopt;
   if (token && !credentials)
-    return refused(HttpStatus::kUnauthorized, "the session has ended; log in again");
+    return answered(login_required(head, "the session has ended; log in again"));
   if (name == "commands") {
     return as_user(std::move(credentials), kLargestCommandsBytes,
                    std::bind_front(&Routes::run_commands, this));
@@ -218,12 +210,12 @@ Admission Routes::as_user(std::optional<Credentials> credentials, std::size_t mo
     // A session's password is no guess, so it must not wait for the guesses from its address.
     const std::string address = (credentials ? "session:" : "") + exchange.address;
     UserLink link = link_for(exchange, address, begun, credentials);
-    std::optional<HttpResponse> refusal = login_refusal(
-        link.log_in(), credentials ? "the user or its password has changed; log in again"
-                                   : "this server needs a password; log in first");
+    std::optional<HttpResponse> refusal =
+        login_refusal(exchange.request, link.log_in(),
+                      credentials ? "the user or its password has changed; log in again"
+                                  : "this server needs a password; log in first");
     if (!refusal) return handler(exchange, link);
-    if (refusal->status == HttpStatus::kUnauthorized)
-      sessions_.close(bearer_token(exchange.request).value_or(""));
+    if (refusal->asks_for_login) sessions_.close(session_token(exchange.request).value_or(""));
     return std::move(*refusal);
   };
   return on_pool(command_pool_, most_body_bytes, std::move(work));
@@ -246,9 +238,9 @@ Admission Routes::admit_login() {
 HttpResponse Routes::log_in(const Exchange& exchange, Clock::time_point begun) {
   const Result<Credentials> credentials = parse_login(exchange.request.body);
   if (!credentials.ok()) return bad_body_response(credentials.status());
-  if (auto refusal =
-          login_refusal(link_for(exchange, exchange.address, begun, *credentials).log_in(),
-                        "wrong user or password")) {
+  if (auto refusal = login_refusal(
+          exchange.request, link_for(exchange, exchange.address, begun, *credentials).log_in(),
+          "wrong user or password")) {
     return std::move(*refusal);
   }
   const Result<std::string> token = sessions_.open(*credentials);

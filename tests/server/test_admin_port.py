@@ -370,6 +370,19 @@ def test_a_server_without_password_needs_no_session(shared):
     assert shared.get("/api/session").json() == {"user": "default", "needs_password": False}
 
 
+def test_the_authorization_of_a_proxy_is_not_a_session(shared):
+    assert shared.get("/api/session", {"Authorization": "Basic YTpi"}).status == 200
+    for token, status in ("none", 200), ("ended", 403), ("", 403):
+        headers = {"Authorization": "Bearer sso", "X-Ashlar-Session": token}
+        assert shared.get("/api/session", headers).status == status
+
+
+def test_a_proxy_that_changes_host_needs_an_accepted_name(shared):
+    for name, status in ("db.example", 200), ("other.example", 403):
+        headers = {"Origin": f"https://{name}:8443", "Sec-Fetch-Site": "same-origin"}
+        assert shared.get("/api/session", headers).status == status
+
+
 def test_login_and_logout(start_admin, tmp_path):
     (tmp_path / "password").write_text("open sesame\n")
     port = start_admin("--password-file", tmp_path / "password")

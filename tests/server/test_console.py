@@ -11,6 +11,7 @@ import pytest
 
 from admin_port import add_admin_ports, admin, start_admin  # noqa: F401
 from browser import ROOT, Tab
+from nginx import Nginx
 from replicas import wait_for_link
 from servers import wait_until
 
@@ -511,6 +512,36 @@ def test_a_restricted_user_edits_its_keys_and_is_told_the_rest(start_admin, visi
         tab.see("Engine memory")
         tab.go(fragment)
         tab.see("Your user is not allowed to see this")
+
+
+@pytest.mark.parametrize("has_users, directives", [
+    (True, "proxy_set_header Host $http_host;"),
+    pytest.param(False, "", marks=pytest.mark.long),
+    pytest.param(True, "proxy_set_header Host $host;", marks=pytest.mark.long),
+    pytest.param(False, 'proxy_set_header Authorization "Bearer sso";', marks=pytest.mark.long)])
+def test_behind_nginx_with_a_password_of_its_own(start_admin, browser, visit, tmp_path, request,
+                                                 has_users, directives):
+    flags = ["--users-file", users_file(tmp_path, root="~* +@all")] if has_users else []
+    port = start_admin(*flags)
+    if has_users:
+        port.log_in("root", "secret")
+    port("SET", "k", "hat")
+    proxy = Nginx(tmp_path / "nginx", port, directives).start()
+    request.addfinalizer(proxy.stop)
+    # The browser gets the proxy's password once, as from its prompt, and has to keep it.
+    browser.page.goto(proxy.url.replace("//", "//door:bell@") + "/")
+    browser.see("Log in to Ashlar" if has_users else "Engine memory")
+    browser.page.goto("about:blank")
+    assert browser.take_logs()[1] == []
+    tab = visit(proxy, "keys", key="k")
+    if has_users:
+        log_in(tab, "root", "wrong")
+        tab.see("The user or the password is wrong.")
+        log_in(tab, "root", "secret")
+    tab.click("Edit value")
+    tab.fill("Value", "cap")
+    tab.submit("Save")
+    assert port("GET", "k") == "cap"
 
 
 def test_a_primary_and_its_replica(admin, redis, start_admin, visit):

@@ -36,12 +36,20 @@ export class HttpError extends Error {
   }
 }
 
+/** The server's demand for a login. It comes with 403, so that it is not taken for a proxy's. */
+export class LoginRequired extends HttpError {}
+
+/** Whether a proxy cannot reach the server, or the server is starting or stopping. */
+const isAway = ({ status, headers }: Response) =>
+  status === 502 || (status === 503 && headers.has("Retry-After"));
+
 async function exchange(path: string, body: unknown, timeoutMs: number) {
-  const token = sessionStorage.getItem(TOKEN_KEY);
-  const headers = new Headers(token === null ? {} : { Authorization: `Bearer ${token}` });
+  // Authorization is left to a reverse proxy.
+  const headers = new Headers({ "X-Ashlar-Session": sessionStorage.getItem(TOKEN_KEY) ?? "none" });
   if (body !== undefined) headers.set("Content-Type", "application/json");
   try {
-    const response = await fetch(`api/${path}`, {
+    // A relative URL would inherit a user and password from the page's, which fetch() refuses.
+    const response = await fetch(new URL(`api/${path}`, location.origin + location.pathname), {
       method: body === undefined ? "GET" : "POST",
       body: JSON.stringify(body),
       headers,
@@ -49,8 +57,9 @@ async function exchange(path: string, body: unknown, timeoutMs: number) {
       signal: AbortSignal.timeout(timeoutMs),
     });
     const text = await response.text();
+    if (isAway(response)) throw new Unreachable();
     isReachable.set(true);
-    return { status: response.status, text };
+    return { status: response.status, headers: response.headers, text };
   } catch {
     isReachable.set(false);
     throw new Unreachable();
@@ -64,8 +73,11 @@ function endSession(hasExpired: boolean) {
 
 /** A POST if there is a body. Returns the response's text, or throws. */
 export async function request(path: string, body?: unknown, timeoutMs = TIMEOUT_MS) {
-  const { status, text } = await exchange(path, body, timeoutMs);
-  if (status === 401) endSession(session.value.state === "in");
+  const { status, headers, text } = await exchange(path, body, timeoutMs);
+  if (headers.get("WWW-Authenticate") === "Bearer") {
+    endSession(session.value.state === "in");
+    throw new LoginRequired(status, text);
+  }
   if (status >= 300) throw new HttpError(status, text);
   return text;
 }
