@@ -118,10 +118,6 @@ Status Server::Parts::open_shard() {
 }
 
 Status Server::Parts::open() {
-  if (state.settings.tls.is_enabled()) {
-    ASHLAR_TRY_ASSIGN(state.tls, net::TlsContext::load(state.settings.tls));
-    state.tls->report_failures_to(handshake_failure_log(state.log));
-  }
   add_commands();
   ASHLAR_TRY_ASSIGN(state.users, Users::load(*state.commands, state.settings));
   ASHLAR_TRY(open_shard());
@@ -317,7 +313,7 @@ Status Server::check(const Settings& settings, AddCommands add_commands) {
   return check_files(*parts->state.commands, settings);
 }
 
-Result<std::unique_ptr<Server>> Server::start(Settings settings, Log log, Extensions extensions) {
+Result<std::unique_ptr<Server>> Server::create(Settings settings, Log log, Extensions extensions) {
   std::unique_ptr<Server> server(new Server(std::make_unique<Parts>()));
   ServerState& state = server->parts_->state;
   state.settings = std::move(settings);
@@ -327,7 +323,21 @@ Result<std::unique_ptr<Server>> Server::start(Settings settings, Log log, Extens
   server->parts_->cluster = std::move(extensions.cluster);
   server->parts_->add_further_commands = std::move(extensions.add_commands);
   if (extensions.tune) extensions.tune(state.tunables);
-  ASHLAR_TRY(server->parts_->open());
+  if (state.settings.tls.is_enabled()) {
+    ASHLAR_TRY_ASSIGN(state.tls, net::TlsContext::load(state.settings.tls));
+    state.tls->report_failures_to(handshake_failure_log(state.log));
+  }
+  return server;
+}
+
+Status Server::open() {
+  return parts_->open();
+}
+
+Result<std::unique_ptr<Server>> Server::start(Settings settings, Log log, Extensions extensions) {
+  ASHLAR_TRY_ASSIGN(auto server,
+                    create(std::move(settings), std::move(log), std::move(extensions)));
+  ASHLAR_TRY(server->open());
   return server;
 }
 

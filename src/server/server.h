@@ -30,6 +30,9 @@ class Server {
   // Database::open() do, or with kIoError or kBusy if an address cannot be listened on.
   static Result<std::unique_ptr<Server>> start(Settings settings, Log log,
                                                Extensions extensions = {});
+  // The two steps of start(). Between them, state() has only the settings, the log and TLS.
+  static Result<std::unique_ptr<Server>> create(Settings settings, Log log, Extensions extensions);
+  Status open();
   // Stops, if stop() was not called.
   ~Server();
 

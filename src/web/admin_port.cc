@@ -16,6 +16,14 @@ AdminPort::~AdminPort() {
   http_->stop();
 }
 
+void AdminPort::begin_serving() {
+  routes_->phase().begin_serving();
+}
+
+void AdminPort::begin_stopping() {
+  routes_->phase().begin_stopping();
+}
+
 Result<std::unique_ptr<AdminPort>> AdminPort::start(redis::Server& server) {
   std::unique_ptr<AdminPort> port(new AdminPort(server));
   const redis::AdminSettings& settings = server.state().settings.admin;

@@ -85,7 +85,7 @@ std::string HttpResponse::head(bool keeps_alive) const {
   add("Connection", keeps_alive ? "keep-alive" : "close");
   if (asks_for_login) add("WWW-Authenticate", "Bearer");
   if (status == HttpStatus::kMethodNotAllowed) add("Allow", allowed_methods);
-  if (status == HttpStatus::kTooManyRequests) add("Retry-After", "1");
+  if (asks_for_retry || status == HttpStatus::kTooManyRequests) add("Retry-After", "1");
   return out.append(kSecurityFields).append("\r\n");
 }
 

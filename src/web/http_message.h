@@ -56,6 +56,7 @@ struct HttpResponse {
   std::string body{};
   std::string_view allowed_methods{};  // for kMethodNotAllowed
   bool asks_for_login = false;
+  bool asks_for_retry = false;
 };
 
 // Of ASCII letters only.

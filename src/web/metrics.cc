@@ -4,10 +4,22 @@
 #include "web/metrics_sources.h"
 
 namespace ashlar::web {
+namespace {
+
+MetricSet metrics_with_readiness(bool is_ready) {
+  MetricSet metrics;
+  metrics.gauge("ready", is_ready, "Whether /readyz answers with 200.");
+  return metrics;
+}
+
+}  // namespace
+
+std::string metrics_text_without_server() {
+  return metrics_with_readiness(false).text();
+}
 
 std::string metrics_text(const redis::ServerState& server) {
-  MetricSet metrics;
-  metrics.gauge("ready", check_readiness(server).ok(), "Whether /readyz answers with 200.");
+  MetricSet metrics = metrics_with_readiness(check_readiness(server).ok());
   add_server_metrics(server, &metrics);
   add_engine_metrics(server, &metrics);
   server.router != nullptr ? add_cluster_metrics(server, &metrics)
@@ -18,7 +30,8 @@ std::string metrics_text(const redis::ServerState& server) {
 // The reasons need no password, so they name no path and no key.
 Status check_readiness(const redis::ServerState& server) {
   if (server.gauges.is_stopping) return Status::busy("the server is stopping");
-  ASHLAR_TRY(check_engines(server));
+  ASHLAR_TRY(check_liveness(server));
+  ASHLAR_TRY(check_disk_space(server));
   return server.router != nullptr ? check_cluster(server) : check_replication(server);
 }
 

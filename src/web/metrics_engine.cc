@@ -6,6 +6,7 @@
 
 #include "db/engine.h"
 #include "web/engine_shards.h"
+#include "web/metrics.h"
 #include "web/metrics_sources.h"
 
 namespace ashlar::web::engine_metrics {
@@ -168,15 +169,21 @@ void add_engine_metrics(const redis::ServerState& server, MetricSet* metrics) {
   }
 }
 
-Status check_engines(const redis::ServerState& server) {
+Status check_liveness(const redis::ServerState& server) {
   for (const auto& [name, shard] : engine_metrics::all_databases(server)) {
     const redis::Shard::Lease lease = shard->try_lease();
-    if (!lease) continue;
-    if (!shard->engine().statistics().writable) {
+    if (lease && !shard->engine().statistics().writable) {
       return Status::busy((name.empty() ? "the database" : "shard " + name) +
                           " has failed and accepts no writes; see the server's log");
     }
-    if (engine_metrics::is_disk_full(server, shard->engine()))
+  }
+  return {};
+}
+
+Status check_disk_space(const redis::ServerState& server) {
+  for (const auto& [name, shard] : engine_metrics::all_databases(server)) {
+    const redis::Shard::Lease lease = shard->try_lease();
+    if (lease && engine_metrics::is_disk_full(server, shard->engine()))
       return Status::busy("the disk is full");
   }
   return {};

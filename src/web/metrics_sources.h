@@ -12,7 +12,7 @@ void add_server_metrics(const redis::ServerState& server, MetricSet* metrics);
 
 // Each database, the memory of all, and their disk.
 void add_engine_metrics(const redis::ServerState& server, MetricSet* metrics);
-Status check_engines(const redis::ServerState& server);
+Status check_disk_space(const redis::ServerState& server);
 
 // Not in a cluster.
 void add_replication_metrics(const redis::ServerState& server, MetricSet* metrics);

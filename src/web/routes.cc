@@ -64,6 +64,17 @@ HttpResponse bad_body_response(const Status& status) {
       status.message());
 }
 
+HttpResponse probe_response(const Status& status, const char* success) {
+  if (status.ok()) return HttpResponse::text(HttpStatus::kOk, success);
+  return HttpResponse::text(HttpStatus::kUnavailable, utf8_or_printable(status.message()) + "\n");
+}
+
+HttpResponse not_serving_response(const ServerPhase::Lease& lease) {
+  HttpResponse response = HttpResponse::error(HttpStatus::kUnavailable, lease.reason());
+  response.asks_for_retry = true;
+  return response;
+}
+
 // For an error of UserLink.
 HttpResponse failed_link_response(const Status& status, std::string_view consequence = {}) {
   HttpStatus code = HttpStatus::kUnavailable;
@@ -72,7 +83,8 @@ HttpResponse failed_link_response(const Status& status, std::string_view consequ
   if (status.is(StatusCode::kInvalidArgument)) code = HttpStatus::kForbidden;
   if (status.is(StatusCode::kAborted)) {
     code = HttpStatus::kGatewayTimeout;
-    message = "no reply within " + std::to_string(kRequestTime.count()) + " s, or the client left";
+    message = "no reply within " + std::to_string(kRequestTime.count()) +
+              " s, or the client left, or the server is stopping";
   }
   return HttpResponse::error(code, message.append(consequence));
 }
@@ -123,7 +135,7 @@ Routes::Routes(redis::Server& server)
       command_pool_(kCommandThreads, kCommandTasks) {}
 
 Routes::~Routes() {
-  is_stopping_ = true;
+  phase_.begin_stopping();
 }
 
 Admission Routes::admit(const HttpRequest& head) {
@@ -142,21 +154,31 @@ std::optional<Admission> Routes::admit_monitoring(const HttpRequest& head) {
   if (head.path != "/healthz" && head.path != "/readyz" && head.path != "/metrics")
     return std::nullopt;
   if (!is_get(head)) return refused_method("GET, HEAD");
-  if (head.path == "/healthz") return answered(HttpResponse::text(HttpStatus::kOk, "ok\n"));
+  if (head.path == "/healthz") return answered(liveness());
   const auto work = [this](const Exchange& exchange, Clock::time_point) {
-    if (exchange.request.path == "/metrics") return metrics();
-    const Status status = check_readiness(server_.state());
-    if (status.ok()) return HttpResponse::text(HttpStatus::kOk, "ready\n");
-    return HttpResponse::text(HttpStatus::kUnavailable, utf8_or_printable(status.message()) + "\n");
+    return exchange.request.path == "/metrics" ? metrics() : readiness();
   };
   Admission admission = on_pool(monitoring_pool_, 0, work);
   admission.has_priority = true;
   return admission;
 }
 
-HttpResponse Routes::metrics() const {
+HttpResponse Routes::liveness() {
+  const ServerPhase::Lease lease(phase_);
+  return probe_response(lease ? check_liveness(server_.state()) : Status(), "ok\n");
+}
+
+HttpResponse Routes::readiness() {
+  const ServerPhase::Lease lease(phase_);
+  return probe_response(
+      lease ? check_readiness(server_.state()) : Status::busy(std::string(lease.reason())),
+      "ready\n");
+}
+
+HttpResponse Routes::metrics() {
+  const ServerPhase::Lease lease(phase_);
   return {HttpStatus::kOk, "text/plain; version=0.0.4; charset=utf-8",
-          metrics_text(server_.state())};
+          lease ? metrics_text(server_.state()) : metrics_text_without_server()};
 }
 
 Admission Routes::admit_api(const HttpRequest& head) {
@@ -198,8 +220,9 @@ Admission Routes::admit_api(const HttpRequest& head) {
 UserLink Routes::link_for(const Exchange& exchange, std::string address, Clock::time_point begun,
                           std::optional<Credentials> credentials) {
   return {server_, std::move(address), std::move(credentials), [this, &exchange, begun] {
-            return is_stopping_ || Clock::now() - begun >
-                                       (exchange.has_client_left ? kHalfClosedTime : kRequestTime);
+            return phase_.is_stopping() ||
+                   Clock::now() - begun >
+                       (exchange.has_client_left ? kHalfClosedTime : kRequestTime);
           }};
 }
 
@@ -207,6 +230,8 @@ Admission Routes::as_user(std::optional<Credentials> credentials, std::size_t mo
                           UserHandler handler) {
   auto work = [this, credentials = std::move(credentials), handler = std::move(handler)](
                   const Exchange& exchange, Clock::time_point begun) {
+    const ServerPhase::Lease lease(phase_);
+    if (!lease) return not_serving_response(lease);
     // A session's password is no guess, so it must not wait for the guesses from its address.
     const std::string address = (credentials ? "session:" : "") + exchange.address;
     UserLink link = link_for(exchange, address, begun, credentials);
@@ -236,6 +261,8 @@ Admission Routes::admit_login() {
 }
 
 HttpResponse Routes::log_in(const Exchange& exchange, Clock::time_point begun) {
+  const ServerPhase::Lease lease(phase_);
+  if (!lease) return not_serving_response(lease);
   const Result<Credentials> credentials = parse_login(exchange.request.body);
   if (!credentials.ok()) return bad_body_response(credentials.status());
   if (auto refusal = login_refusal(

@@ -1,7 +1,6 @@
 // What the admin port answers on each path.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -13,6 +12,7 @@
 #include "server/server.h"
 #include "web/http_connection.h"
 #include "web/origin_guard.h"
+#include "web/server_phase.h"
 #include "web/sessions.h"
 #include "web/task_pool.h"
 #include "web/user_link.h"
@@ -29,6 +29,7 @@ class Routes {
   ~Routes();
 
   Admission admit(const HttpRequest& head);
+  ServerPhase& phase() { return phase_; }
 
  private:
   using UserHandler = std::function<HttpResponse(const Exchange& exchange, UserLink& link)>;
@@ -44,12 +45,14 @@ class Routes {
                     std::optional<Credentials> credentials);
   HttpResponse log_in(const Exchange& exchange, Clock::time_point begun);
   HttpResponse run_commands(const Exchange& exchange, UserLink& link) const;
-  HttpResponse metrics() const;
+  HttpResponse liveness();
+  HttpResponse readiness();
+  HttpResponse metrics();
 
   redis::Server& server_;
   const OriginGuard guard_;
   Sessions sessions_;
-  std::atomic<bool> is_stopping_{false};
+  ServerPhase phase_;
   std::multimap<std::string, std::weak_ptr<Exchange>> logins_;  // in progress, by client's host
   // Last, because their tasks use the fields above.
   TaskPool monitoring_pool_;

@@ -7,10 +7,10 @@
         assert admin("GET", "k") == "v"
         assert admin.get("/healthz").status == 200
 """
+import contextlib
 import dataclasses
 import http.client
 import json
-import socket
 
 import pytest
 
@@ -49,11 +49,11 @@ class AdminPort:
         return f"{'https' if self.context else 'http'}://127.0.0.1:{self.port}"
 
     def wait(self):
-        """The admin port opens a moment after the clients' port."""
-        def is_listening():
-            with socket.socket() as probe:
-                return probe.connect_ex(("127.0.0.1", self.port)) == 0
-        wait_until(is_listening)
+        """The admin port serves its API a moment after the clients' port opens."""
+        def has_started():
+            with contextlib.suppress(ConnectionRefusedError):
+                return "is starting" not in self.get("/readyz").text
+        wait_until(has_started)
         return self
 
     def connect(self):

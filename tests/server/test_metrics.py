@@ -271,6 +271,7 @@ def test_a_server_that_has_lost_its_wal_is_not_ready(admin):  # noqa: F811
         segment.unlink()
     wait_until(lambda: isinstance(client("ASH.FLUSH"), Error))
     wait_for_readiness(admin, "accepts no writes")
+    assert admin.get("/healthz").status == 503
     scrape = Scrape(admin)
     assert (scrape("writable"), scrape("healthy"), scrape("ready")) == (0, 0, 0)
     admin.server.kill()

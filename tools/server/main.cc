@@ -134,15 +134,17 @@ Status serve(const Flags& flags, const Configuration& configuration, const Log& 
   raise_descriptor_limit();
   return_large_blocks_to_the_system();
   ASHLAR_TRY_ASSIGN(const auto server,
-                    Server::start(configuration.settings, log, extensions_for(configuration)));
-  ASHLAR_TRY_ASSIGN(auto admin_port,
+                    Server::create(configuration.settings, log, extensions_for(configuration)));
+  ASHLAR_TRY_ASSIGN(const auto admin_port,
                     open_admin_port(*server, configuration.texts.contains("admin-port")));
+  ASHLAR_TRY(server->open());
+  if (admin_port != nullptr) admin_port->begin_serving();
   log_ready(server->state().settings, admin_port != nullptr, log);
   notify_service_manager("READY=1");
   Configuration current = configuration;
   handle_signals(*server, signals, [&] { reload(*server, flags, configuration, &current); });
   notify_service_manager("STOPPING=1");
-  admin_port.reset();
+  if (admin_port != nullptr) admin_port->begin_stopping();
   log(LogLevel::kInfo, "server stopping", {});
   ASHLAR_TRY(server->stop());
   log(LogLevel::kInfo, "server stopped", {});
