@@ -142,8 +142,15 @@ void ClusterNode::connect_controls() {
     }
     return shards;
   };
-  // Raft takes its place.
-  controls.apply_tunables = [this] { context_->server.tunables.sync_replicas = 0; };
+  controls.apply_tunables = [this] {
+    context_->server.tunables.sync_replicas = 0;  // Raft takes its place
+    for (const auto& replica : view_->replicas()) {
+      const redis::Shard::Lease lease = replica->shard->try_lease();
+      if (!lease) continue;
+      replica->shard->engine().set_log_retention(
+          context_->options_for(replica->slots()).log_retention);
+    }
+  };
   controls.apply_tunables();
   controls.await_replicas = [](uint64_t /*sequence*/) { return true; };
   controls.check_collated_index = [this] { return check_collated_index(upgrade_members(*view_)); };

@@ -176,7 +176,7 @@ void Server::Parts::add_commands() {
         // A peer only passes on an index that the cluster has accepted.
         return client_of(call).route.is_peer ? Status() : state.controls.check_collated_index();
       });
-  add_change_commands(table);
+  add_change_commands(&state);
   add_replication_commands(&state, &replication);
   add_script_commands(table, &state.tunables.scripts, [this](int level, std::string_view message) {
     constexpr LogLevel kLevels[] = {LogLevel::kDebug, LogLevel::kDebug, LogLevel::kInfo,

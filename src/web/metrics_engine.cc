@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "db/engine.h"
+#include "server/state/wal_retention.h"
 #include "web/engine_shards.h"
 #include "web/metrics.h"
 #include "web/metrics_sources.h"
@@ -130,6 +131,16 @@ void add_database(const ServerState& server, const Engine& engine, MetricSet* me
   add_jobs(statistics, engine.job_log().contents(), metrics);
 }
 
+void add_retention(const ServerState& server, MetricSet* metrics) {
+  const redis::WalRetention retention = redis::wal_retention_of(server);
+  metrics->gauge("wal_retention_active", retention.is_active,
+                 "Whether old WAL is kept for change feeds and replicas.");
+  metrics->gauge("wal_retention_limit_bytes", server.tunables.backlog_bytes,
+                 "The setting repl-backlog-size.");
+  metrics->gauge("wal_retained_bytes", retention.retained_bytes,
+                 "WAL kept for change feeds and replicas, as of the last flush.");
+}
+
 using MemoryByUse = std::array<uint64_t, kMemoryUses.size()>;
 
 void add_memory(const ServerState& server, const MemoryByUse& memory, MetricSet* metrics) {
@@ -162,6 +173,7 @@ void add_engine_metrics(const redis::ServerState& server, MetricSet* metrics) {
       memory[use] += shard->engine().memory_budget().used(static_cast<MemoryUse>(use));
   }
   metrics->set_shard("");
+  engine_metrics::add_retention(server, metrics);
   engine_metrics::add_memory(server, memory, metrics);
   if (const auto disk = engine_metrics::disk_space(server)) {
     metrics->gauge("disk_size_bytes", disk->size_bytes, "Size of the data's file system.");

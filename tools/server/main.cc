@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "cluster/cluster_node.h"
 #include "server/server.h"
+#include "server/state/wal_retention.h"
 #include "tools/server/config_file.h"
 #include "tools/server/flags.h"
 #include "tools/server/reload.h"
@@ -139,6 +140,10 @@ Status serve(const Flags& flags, const Configuration& configuration, const Log& 
                     open_admin_port(*server, configuration.texts.contains("admin-port")));
   ASHLAR_TRY(server->open());
   if (admin_port != nullptr) admin_port->begin_serving();
+  log_wal_retention(server->state(), LogLevel::kInfo,
+                    configuration.settings.cluster.is_enabled()
+                        ? "the default of a cluster"
+                        : "an earlier change feed or replica");
   log_ready(server->state().settings, admin_port != nullptr, log);
   notify_service_manager("READY=1");
   Configuration current = configuration;

@@ -79,6 +79,7 @@ uint64_t LogBacklog::prune(const std::vector<SegmentInfo>& segments, uint64_t en
   const Locked lock(mutex_);
   const uint64_t limit = keeps_any ? extended_limit(limit_bytes_, extensions_) : 0;
   uint64_t kept = 0;
+  uint64_t surcharge = 0;  // the part of `kept` that only limits the number of generations
   uint64_t from = end;
   auto value = value_bytes_.rbegin();
   const auto no_value = value_bytes_.rend();
@@ -93,7 +94,9 @@ uint64_t LogBacklog::prune(const std::vector<SegmentInfo>& segments, uint64_t en
     uint64_t bytes = from - segments[i].start;
     if (i + 1 == segments.size() || segments[i + 1].generation != segments[i].generation) {
       bytes = std::min(bytes, bytes_of_last_segment(env_, parent_folder(folder_), segments[i]));
-      bytes = std::max(bytes, limit / kMostKeptGenerations);
+      const uint64_t charged = std::max(bytes, limit / kMostKeptGenerations);
+      surcharge += charged - bytes;
+      bytes = charged;
     }
     kept += bytes;
     from = segments[i].start;
@@ -103,6 +106,7 @@ uint64_t LogBacklog::prune(const std::vector<SegmentInfo>& segments, uint64_t en
     remove_if_possible(env_, join_path(folder_, file_name(FileType::kValues, old->first)));
     old = value_bytes_.erase(old);
   }
+  kept_bytes_ = kept - surcharge;
   return from;
 }
 

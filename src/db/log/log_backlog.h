@@ -1,6 +1,7 @@
 // The part of the WAL that is kept only for change feeds and replicas.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -42,6 +43,8 @@ class LogBacklog {
   Status load();
   // Takes effect with the next flush.
   void set_limit(uint64_t bytes);
+  // The size of what the last prune() has kept. Takes no lock.
+  uint64_t kept_bytes() const { return kept_bytes_; }
 
   // If it cannot be linked, a reader that comes too late is told that the WAL is gone.
   void keep_value_file(const std::string& path, uint64_t number, uint64_t bytes);
@@ -56,6 +59,7 @@ class LogBacklog {
  private:
   Env& env_;
   const std::string folder_;
+  std::atomic<uint64_t> kept_bytes_{0};
   mutable Mutex mutex_;
   uint64_t limit_bytes_ ASHLAR_GUARDED_BY(mutex_) = 0;
   std::multiset<uint64_t> extensions_ ASHLAR_GUARDED_BY(mutex_);

@@ -29,6 +29,11 @@ LogRetention::LogRetention(const EngineContext& context, const Counters& counter
 void LogRetention::set_backlog_limit(uint64_t bytes) {
   constexpr uint64_t kShareOfVolume = 4;
   backlog_.set_limit(std::min(bytes, context_.env.volume_bytes(context_.path) / kShareOfVolume));
+  const uint64_t kept_bytes = backlog_.kept_bytes();
+  if (log_ == nullptr || kept_bytes <= bytes) return;
+  // An idle database has no flush that would free the space. After a failure the next flush does.
+  static_cast<void>(release(versions_.log_bounds().start).ok());
+  if (backlog_.kept_bytes() < kept_bytes) log_->drop_spares();
 }
 
 LogRetention::Hold::Hold(LogRetention& retention) : retention_(retention) {

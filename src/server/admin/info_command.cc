@@ -15,6 +15,7 @@
 #include "server/admin/admin_families.h"
 #include "server/admin/backups.h"
 #include "server/admin/data_summary.h"
+#include "server/state/wal_retention.h"
 
 namespace ashlar::redis::info_command {
 namespace {
@@ -219,6 +220,7 @@ class Report {
     const ServerCounters& counters = state_.counters;
     uint64_t table_bytes = 0;
     for (const TierStatistics& tier : engine_.tiers) table_bytes += tier.bytes;
+    const WalRetention retention = wal_retention_of(state_);
     add("ashlar_state", engine_.state);
     add("ashlar_durability", settings.durability == Durability::kDisk ? "disk" : "process");
     const std::pair<std::string_view, uint64_t> fields[] = {
@@ -232,6 +234,9 @@ class Report {
         {"table_bytes", table_bytes},
         {"value_file_bytes", engine_.value_file_bytes},
         {"log_bytes", engine_.log_bytes},
+        {"wal_retention_active", retention.is_active ? 1 : 0},
+        {"wal_retention_limit_bytes", state_.tunables.backlog_bytes},
+        {"wal_retained_bytes", retention.retained_bytes},
         {"page_cache_hits", engine_.page_cache_hits},
         {"page_cache_misses", engine_.page_cache_misses},
         {"commits", engine_.commits},

@@ -101,7 +101,8 @@ InfoFields describe_replication(const ServerState& state, const Replication& rep
                   kFailoverPhases[static_cast<std::size_t>(replication.failover_phase())]},
                  {"master_replid", id},
                  {"master_repl_offset", std::to_string(last)},
-                 {"repl_backlog_active", history.epochs.empty() ? "0" : "1"},
+                 {"repl_backlog_active",
+                  history.epochs.empty() || state.tunables.backlog_bytes == 0 ? "0" : "1"},
                  {"repl_backlog_size", std::to_string(state.tunables.backlog_bytes)}});
   return fields;
 }

@@ -1,5 +1,6 @@
 #include "server/run/change_commands.h"
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -8,7 +9,9 @@
 #include "base/limits.h"
 #include "feed/change_reader.h"
 #include "replication/digest.h"
+#include "server/access/user.h"
 #include "server/run/client.h"
+#include "server/state/wal_retention.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar::redis::change_commands {
@@ -109,7 +112,16 @@ Result<std::size_t> reply_commits(Call& call, ChangeReader* reader, int64_t most
   return count;
 }
 
-Status read_changes(Call& call) {
+Status require_retention(const ServerState& server, const Client& client, Engine& engine) {
+  if (engine.has_history()) return {};
+  ASHLAR_TRY(engine.require_history());
+  const std::string caller = client.user != nullptr ? "the user " + client.user->name : "a node";
+  log_wal_retention(server, LogLevel::kWarning,
+                    "ASH.CHANGES by " + caller + " at " + client.record->address);
+  return {};
+}
+
+Status read_changes(const ServerState& server, Call& call) {
   ASHLAR_TRY_ASSIGN(Request request, parse_request(call.args.subspan(1)));
   Client& client = client_of(call);
   TransactionState& transaction = call.store.transaction();
@@ -120,7 +132,7 @@ Status read_changes(Call& call) {
   if (client.shard->is_following && engine.history().epochs.empty()) {
     return command_error("LOADING this replica has no copy of its primary yet");
   }
-  ASHLAR_TRY(engine.require_history());
+  ASHLAR_TRY(require_retention(server, client, engine));
   const bool may_block = request.block_ms && may_suspend(call);
   Suspension& suspension = client.suspension;
   if (may_block && suspension.has_begun) request.after = suspension.memo;
@@ -158,8 +170,8 @@ Status read_changes(Call& call) {
   return {};
 }
 
-Status changes(Call& call) {
-  Status status = read_changes(call);
+Status changes(const ServerState* server, Call& call) {
+  Status status = read_changes(*server, call);
   if (!status.is(StatusCode::kNotFound)) return status;
   return command_error("TOOOLD " + std::string(status.message()));
 }
@@ -183,11 +195,12 @@ Status digest(Call& call) {
 
 namespace ashlar::redis {
 
-void add_change_commands(CommandTable* table) {
-  table->add(
+void add_change_commands(ServerState* state) {
+  state->commands->add(
       "ashlar",
       {{"ash.changes", -1, kRead | kSlow | kNoScript, "@ashlar",
-        keys_with_prefix(change_commands::prefix_of_feed, use::kRead), change_commands::changes,
+        keys_with_prefix(change_commands::prefix_of_feed, use::kRead),
+        std::bind_front(change_commands::changes, state),
         "Returns the commits after a token, or waits for one."},
        {"ash.digest", 1, kSlow | kWholeShard | kAdmin | kNoMulti | kNoScript | kNoTransaction,
         "@ashlar", all_keys(use::kRead), change_commands::digest,

@@ -1,10 +1,10 @@
 // ASH.CHANGES and ASH.DIGEST.
 #pragma once
 
-#include "commands/core/command_table.h"
+#include "server/state/server_state.h"
 
 namespace ashlar::redis {
 
-void add_change_commands(CommandTable* table);
+void add_change_commands(ServerState* state);
 
 }  // namespace ashlar::redis
