@@ -86,6 +86,16 @@ Status permit_first_argument(const CommandTable& table, std::string_view name, S
   return {};
 }
 
+// Whether it is a category or a module's command of Redis 8 or Valkey 9 that Ashlar has nothing of.
+bool names_missing_feature(std::string_view name) {
+  constexpr std::string_view kCategories[] = {"@array",  "@bloom",   "@cms",        "@cuckoo",
+                                              "@search", "@tdigest", "@timeseries", "@topk"};
+  constexpr std::string_view kModules[] = {"_ft.",    "bf.",      "cf.",         "cms.",  "ft.",
+                                           "search.", "tdigest.", "timeseries.", "topk.", "ts."};
+  return std::ranges::count(kCategories, name) > 0 ||
+         std::ranges::any_of(kModules, [&](auto prefix) { return name.starts_with(prefix); });
+}
+
 // `rule` is in lower case, and begins with "+" or "-".
 Status add_command_rule(const CommandTable& table, const std::string& rule, Selector* selector) {
   const bool adds = rule[0] == '+';
@@ -103,7 +113,7 @@ Status add_command_rule(const CommandTable& table, const std::string& rule, Sele
         permit(entry, adds, selector);
       }
     }
-  } else {
+  } else if (!names_missing_feature(name)) {
     ASHLAR_TRY(adds ? permit_first_argument(table, name, selector) : unknown_name());
   }
   // These earlier rules have no effect any more.
@@ -116,6 +126,12 @@ Status add_command_rule(const CommandTable& table, const std::string& rule, Sele
 Status apply_to_selector(const CommandTable& table, std::string_view rule, Selector* selector) {
   if (has_separator(rule)) return bad_rule();
   const std::string word = to_lower(rule);
+  if (word == "alldbs") return {};
+  if (word == "resetdbs" || word.starts_with("db=")) {
+    return Status::invalid_argument(
+        "Ashlar cannot limit a user to some databases ('db=', 'resetdbs'). Use key patterns, or "
+        "write 'alldbs' to permit all databases");
+  }
   if (word == "allkeys" || word == "~*") {
     selector->keys = {{"*", kFullAccess}};
   } else if (word == "resetkeys") {

@@ -24,6 +24,18 @@ void add_missing(CommandTable& table, std::string_view reason,
   }
 }
 
+// Users files of Redis 8.8 and Valkey 9.1 may name these.
+constexpr std::string_view kNewerCommands =
+    "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
+    "armset arnext arop arring arscan arseek arset client|capa client|import-source clusterscan "
+    "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots "
+    "cluster|migration cluster|slot-stats cluster|syncslots commandlog|get commandlog|len "
+    "commandlog|reset delex delifeq digest hexpire hexpireat hexpiretime hgetdel hgetex "
+    "hotkeys|get hotkeys|reset hotkeys|start hotkeys|stop hpersist hpexpire hpexpireat "
+    "hpexpiretime hpttl hsetex httl increx msetex script|show trimslots vadd vcard vdim vemb "
+    "vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex "
+    "xidmprecord xnack";
+
 }  // namespace
 }  // namespace ashlar::redis::unsupported_commands
 
@@ -58,6 +70,7 @@ void add_unsupported_commands(ServerState* state) {
       "latency|histogram latency|history latency|latest latency|reset lolwut memory|doctor "
       "memory|malloc-stats memory|purge memory|stats module|load module|loadex module|unload "
       "pfdebug pfselftest restore-asking");
+  table.reserve(unsupported_commands::kNewerCommands);
 }
 
 }  // namespace ashlar::redis
