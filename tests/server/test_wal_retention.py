@@ -79,3 +79,13 @@ def test_retention_is_shown_and_stays_off(port, config):
     assert server.connect()("GET", "bulk:0").startswith(b"3")
     assert follow_and_overwrite(server) == 0 and not is_active(port)
     assert "WAL retention" not in server.log.read_text()
+
+
+@pytest.mark.long
+def test_a_token_outlives_a_restart(port):
+    token = port.server.connect()("ASH.CHANGES")[0]
+    follow_and_overwrite(port.server)
+    crash(port)
+    reply = port.server.connect()("ASH.CHANGES", "AFTER", token, "COUNT", 1)
+    assert not isinstance(reply, Error), reply
+    assert reply[1][0][2][0][:2] == [b"set", b"bulk:0"]

@@ -81,10 +81,17 @@ Options Replica::options_for(const SlotRange& range) {
 // Its memory budget depends on its slots, which are stored in it.
 Result<std::unique_ptr<Database>> Replica::open_database() {
   const std::string folder = context_.folder_of(group);
-  ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, options_for({})));
+  Options provisional = options_for({});
+  // An opening removes the WAL beyond this limit, and the shard's share is not known yet.
+  const uint64_t retention_without_slots =
+      std::exchange(provisional.log_retention, context_.server.tunables.backlog_bytes.load());
+  ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, provisional));
   ASHLAR_TRY_ASSIGN(const ShardState stored, ShardState::load(*database));
   ASHLAR_TRY(replication::remove_transfer_leftovers(context_.env, folder));
-  if (stored.shape.slots.empty()) return database;
+  if (stored.shape.slots.empty()) {
+    DatabaseInternals::engine(*database).set_log_retention(retention_without_slots);
+    return database;
+  }
   ASHLAR_TRY(Database::close(std::move(database)));
   return DatabaseInternals::open_follower(folder, options_for(stored.shape.slots));
 }
