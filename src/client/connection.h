@@ -30,9 +30,6 @@ using Timeout = net::Stream::Timeout;
 inline bool is_error(const Reply& reply) {
   return reply.kind == Reply::Kind::kError;
 }
-inline std::string_view error_code(const Reply& reply) {
-  return std::string_view(reply.text).substr(0, reply.text.find(' '));
-}
 // kNone for a reply that is no error.
 ErrorKind error_kind(const Reply& reply);
 Reply error_reply(ErrorKind kind, std::string message);

@@ -7,9 +7,11 @@
 #include <optional>
 #include <utility>
 
+#include "base/json_object.h"
 #include "base/try.h"
 #include "document/json_reader.h"
 #include "document/utf8.h"
+#include "filter/filter_limits.h"
 #include "resp/numbers.h"
 
 namespace ashlar::web {
@@ -141,6 +143,18 @@ Result<Credentials> parse_login(std::string_view body) {
     return Status::invalid_argument(R"(the body must be {"user": "...", "password": "..."})");
   const bool names_user = user != nullptr && !user->as_text().empty();
   return Credentials{names_user ? user->as_text() : "default", password->as_text()};
+}
+
+Result<std::string> filter_problem_json(std::string_view body) {
+  ASHLAR_TRY_ASSIGN(const JsonValue request, parse_body(body));
+  const JsonValue* const filter = request.find("filter");
+  if (filter == nullptr || !filter->is_string())
+    return Status::invalid_argument(R"(the body must be {"filter": "..."})");
+  const Status parsed =
+      filter->as_text().empty() ? Status() : parse_limited_filter(filter->as_text()).status();
+  JsonObject response;
+  response.raw("problem", parsed.ok() ? "null" : json_quoted(utf8_or_printable(parsed.message())));
+  return response.finish() + "\n";
 }
 
 Result<std::vector<CommandLine>> parse_commands(std::string_view body) {

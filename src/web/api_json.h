@@ -25,6 +25,9 @@ struct Credentials {
 
 // Both fail with kInvalidArgument or kTooLarge. No message quotes the body.
 Result<Credentials> parse_login(std::string_view body);
+
+// The response to POST /api/filter. A filter that does not parse is no failure.
+Result<std::string> filter_problem_json(std::string_view body);
 Result<std::vector<CommandLine>> parse_commands(std::string_view body);
 
 // {"replies": […]}. Fails with replies_too_large().

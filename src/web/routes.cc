@@ -13,6 +13,7 @@
 namespace ashlar::web {
 namespace {
 
+constexpr std::size_t kMaximumFilterBodyBytes = std::size_t{16} << 10;
 constexpr std::size_t kLargestLoginBytes = std::size_t{8} << 10;
 constexpr std::size_t kLargestCommandsBytes = std::size_t{16} << 20;
 constexpr std::chrono::seconds kRequestTime{30};
@@ -75,6 +76,11 @@ HttpResponse not_serving_response(const ServerPhase::Lease& lease) {
   return response;
 }
 
+HttpResponse check_filter(const Exchange& exchange, UserLink& /*link*/) {
+  Result<std::string> text = filter_problem_json(exchange.request.body);
+  return text.ok() ? HttpResponse::json(std::move(*text)) : bad_body_response(text.status());
+}
+
 // For an error of UserLink.
 HttpResponse failed_link_response(const Status& status, std::string_view consequence = {}) {
   HttpStatus code = HttpStatus::kUnavailable;
@@ -99,8 +105,9 @@ std::optional<HttpResponse> login_refusal(const HttpRequest& request,
                                           std::string_view wrong_user) {
   if (!reply.ok()) return failed_link_response(reply.status());
   if (!client::is_error(*reply)) return std::nullopt;
-  const std::string_view code = client::error_code(*reply);
-  if (code == "WRONGPASS" || code == "NOAUTH") return login_required(request, wrong_user);
+  const client::ErrorKind kind = client::error_kind(*reply);
+  if (kind == client::ErrorKind::kWrongPassword || kind == client::ErrorKind::kNoAuth)
+    return login_required(request, wrong_user);
   return HttpResponse::error(HttpStatus::kUnavailable, reply->text);
 }
 
@@ -183,7 +190,7 @@ HttpResponse Routes::metrics() {
 
 Admission Routes::admit_api(const HttpRequest& head) {
   const std::string_view name = std::string_view(head.path).substr(std::size("/api/") - 1);
-  if (name == "login" || name == "logout" || name == "commands") {
+  if (name == "login" || name == "logout" || name == "commands" || name == "filter") {
     if (head.method != "POST") return refused_method("POST");
     // A browser sends this type to another origin only after a preflight, which fails here.
     if (!is_json(head))
@@ -207,6 +214,8 @@ Admission Routes::admit_api(const HttpRequest& head) {
     return as_user(std::move(credentials), kLargestCommandsBytes,
                    std::bind_front(&Routes::run_commands, this));
   }
+  if (name == "filter")
+    return as_user(std::move(credentials), kMaximumFilterBodyBytes, check_filter);
   if (name == "metrics")
     return as_user(std::move(credentials), 0, [this](auto&, auto&) { return metrics(); });
   JsonObject session;

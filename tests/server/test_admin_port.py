@@ -490,6 +490,14 @@ def test_a_named_port_that_is_taken_stops_the_server(shared, tmp_path):
     assert result.returncode != 0 and f"127.0.0.1:{shared.port}" in result.stderr
 
 
+def test_a_filter_is_checked(admin):
+    for valid in "", "age > 3":
+        assert admin.post("/api/filter", {"filter": valid}).json() == {"problem": None}
+    problem = admin.post("/api/filter", {"filter": "age > and"}).json()["problem"]
+    assert problem.splitlines()[1:] == ["  age > and", "        ^"]
+    assert admin.post("/api/filter", {"filter": 1}).status == 400
+
+
 def test_any_node_of_a_cluster_serves_any_key(make_cluster, tmp_path, users_file):
     authority = Authority(tmp_path / "ca")
     cluster = make_cluster(*authority.issue("node").flags(), "--users-file", users_file, shards=3)

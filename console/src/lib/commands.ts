@@ -15,10 +15,20 @@ export type Reply =
   | { map: [Reply, Reply][] }
   | { error: string };
 
-export class CommandError extends Error {}
+/** An error reply: its first word, which programs read, and the rest, which people read. */
+export class CommandError extends Error {
+  readonly code: string;
+  readonly detail: string;
+
+  constructor(text: string) {
+    super(text);
+    [this.code] = text.split(" ", 1);
+    this.detail = text.slice(this.code.length + 1);
+  }
+}
 
 export const isDenied = (error: unknown) =>
-  error instanceof Error && error.message.startsWith("NOPERM");
+  error instanceof CommandError && error.code === "NOPERM";
 
 const isObject = (reply: Reply) => typeof reply === "object" && reply !== null;
 export const isError = (reply: Reply) => isObject(reply) && "error" in reply;

@@ -9,6 +9,7 @@ import {
   chunks,
   run,
 } from "../lib/commands";
+import { request } from "../lib/http";
 import { members } from "../lib/json";
 
 const MOST_COLUMNS = 40;
@@ -128,3 +129,7 @@ export async function readPlan(query: Query): Promise<Plan> {
     asText(await run(["ASH.EXPLAIN", ...targetOf(query), "JSON", ...options])),
   ) as Plan;
 }
+
+/** The parser's message with its line breaks, which an error reply cannot have. */
+export const checkFilter = async (filter: string) =>
+  JSON.parse(await request("filter", { filter })) as { problem: string | null };

@@ -9,7 +9,7 @@ import { Card, Page, Table } from "../ui/layout";
 import { Await, Empty, Notice, Problem } from "../ui/states";
 import { Stored, Visible } from "../ui/stored";
 import { PlanTable } from "./plan";
-import { BLANK_QUERY, type Query, type Result, readPlan, readResult } from "./query";
+import { BLANK_QUERY, type Query, type Result, checkFilter, readPlan, readResult } from "./query";
 
 const isNumber = (json = "0") => /^[-\d]/.test(json);
 
@@ -48,13 +48,12 @@ function ResultTable({ result: { columns, rows } }: { result: Result }) {
 
 /** The server sends a syntax error, the filter and a caret as one line. This restores the lines. */
 function QueryProblem({ error, filter }: { error: Error; filter: string }) {
-  const match = /^ERR (filter: .* at line 1, column (\d+)) /.exec(error.message);
-  if (!match) return <Problem error={error} />;
+  const { data } = useLoad(() => checkFilter(filter), [filter]);
+  if (!data?.problem) return <Problem error={error} />;
   return (
     <Notice tone="bad">
-      <Visible value={match[1]} />
       <pre>
-        <Visible value={`${filter}\n${"^".padStart(Number(match[2]))}`} />
+        <Visible value={data.problem} />
       </pre>
     </Notice>
   );

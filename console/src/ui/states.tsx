@@ -1,6 +1,6 @@
 // What a view shows instead of its data.
 import type { ComponentChildren } from "preact";
-import { isDenied } from "../lib/commands";
+import { CommandError, isDenied } from "../lib/commands";
 import { Unreachable } from "../lib/http";
 import type { Loaded } from "../lib/load";
 import { Button } from "./controls";
@@ -23,11 +23,10 @@ export const Loading = () => (
 );
 
 function explanationOf(error: Error): string {
-  const text = error.message;
-  if (isDenied(error)) return `Your user is not allowed to do this: ${text.slice(7)}`;
-  if (text.startsWith("READONLY"))
-    return "This server is a read-only replica. Write to its primary.";
-  return text.replace(/^ERR /, "");
+  if (!(error instanceof CommandError)) return error.message;
+  if (isDenied(error)) return `Your user is not allowed to do this: ${error.detail}`;
+  if (error.code === "READONLY") return "This server is a read-only replica. Write to its primary.";
+  return error.code === "ERR" ? error.detail : error.message;
 }
 
 export const Notice = (props: {
