@@ -4,6 +4,7 @@ import os
 import random
 
 from client import Error, Status, Typed
+from redis_versions import Incomparable, as_version_7
 
 STEPS = int(os.environ.get("ASHLAR_STEPS", 3000))
 SEED = int(os.environ.get("ASHLAR_SEED", 1))
@@ -47,7 +48,10 @@ class Pair:
     def __call__(self, *command, normalize=None):
         self.history.append(repr(command)[:300])
         normalize = normalize or NORMALIZERS.get(str(command[0]).upper(), lambda reply: reply)
-        expected = self.theirs(*command)
+        try:
+            expected = as_version_7(self.theirs)(*command)
+        except Incomparable:
+            return None
         actual = self.ours(*command)
         # Unlike ==, repr() tells a status from an error.
         if repr(normalize(actual)) != repr(normalize(expected)):

@@ -5,6 +5,7 @@ import time
 import pytest
 
 from client import NULL_ARRAY, Error, Typed, encode
+from redis_versions import as_version_7
 from servers import wait_until
 
 
@@ -172,7 +173,8 @@ def test_arities_and_key_positions_are_those_of_redis(client, redis_server):
     def by_name(entries):
         return {entry[0]: entry for top in entries for entry in [top, *top[9]]}
 
-    ours, theirs = by_name(client("COMMAND")), by_name(redis_server.connect()("COMMAND"))
+    real = as_version_7(redis_server.connect())
+    ours, theirs = by_name(client("COMMAND")), by_name(real("COMMAND"))
     assert len(client("COMMAND")) == client("COMMAND", "COUNT")
     assert sorted(ours) == sorted(client("COMMAND", "LIST"))
     assert all(len(entry) == 10 for entry in ours.values())

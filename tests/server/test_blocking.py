@@ -5,9 +5,10 @@ import time
 
 import pytest
 
+import redis_versions
 from client import NULL_ARRAY, Error, Typed, encode
 from differential import STEPS
-from servers import wait_until
+from servers import Redis, wait_until
 
 
 class Scene:
@@ -15,6 +16,7 @@ class Scene:
 
     def __init__(self, server):
         self.server = server
+        self.is_redis = isinstance(server, Redis)
         self.client = server.connect()
 
     def __call__(self, *command):
@@ -97,6 +99,8 @@ def test_a_transaction_wakes_waiters_only_with_its_result(scene):
     for ending in (["DEL", "a"], ["SET", "a", "text"]):
         scene.client.pipeline([["MULTI"], ["RPUSH", "a", "gone"], ending, ["EXEC"]])
         assert scene.blocked() == 1
+    if scene.is_redis and redis_versions.checks_types_again_when_it_wakes_a_client():
+        scene("DEL", "a")
     scene.client.pipeline([["MULTI"], ["LPUSH", "b", 1], ["LPUSH", "b", 2], ["EXEC"]])
     assert waiter.read() == [b"b", b"2"]
 
@@ -107,7 +111,10 @@ def test_a_script_wakes_waiters_at_its_end_and_never_waits_itself(scene):
     assert scene("EVAL", script, 0) == 2
     assert waiter.read() == [b"a", b"2"]
     reply = scene("EVAL", "return redis.call('XREAD', 'BLOCK', 0, 'STREAMS', 's', '$')", 0)
-    assert "not allowed with BLOCK option from scripts" in reply
+    if scene.is_redis and redis_versions.allows_blocking_commands_in_scripts():
+        assert reply is None
+    else:
+        assert "not allowed with BLOCK option from scripts" in reply
 
 
 @pytest.mark.parametrize("command", [["RENAME", "b", "a"], ["COPY", "b", "a"],

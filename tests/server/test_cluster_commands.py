@@ -93,9 +93,9 @@ class TaggedPair(Pair):
 
         def tagged(command):
             words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
-            keys = [b"*"] if command[0] == "KEYS" else theirs("COMMAND", "GETKEYS", *words)
+            keys = [b"*"] if words[0] == b"KEYS" else theirs("COMMAND", "GETKEYS", *words)
             keys = [] if isinstance(keys, Error) else keys
-            return ["SELECT", 0] if command[0] == "SELECT" else [
+            return ["SELECT", 0] if words[0] == b"SELECT" else [
                 tag + word.removeprefix(tag) if word in keys else word for word in words]
 
         super().__init__(lambda *command: ours(*tagged(command)),

@@ -2,6 +2,7 @@
 import pytest
 
 from client import Error
+from redis_versions import as_version_7
 
 MISSING = {"xgroup", "xreadgroup", "xack", "xinfo|consumers", "fcall", "function|load",
            "script|debug", "client|pause", "latency", "latency|help", "pfadd", "lolwut"}
@@ -21,15 +22,11 @@ def entries_of(client):
 
 
 def test_tips_and_key_specifications_are_those_of_redis(client, redis_server):
-    real = redis_server.connect()
-    ours, theirs = entries_of(client), entries_of(real)
-    is_same_version = real.info("server")["redis_version"].startswith("7.0.")
+    ours, theirs = entries_of(client), entries_of(as_version_7(redis_server.connect()))
     shared = set(ours) & set(theirs)
     assert len(shared) > 250
     for name in shared - {"msetnx"}:
-        # Later releases have added tips.
-        assert set(ours[name][7]) <= set(theirs[name][7]), name
-        assert len(ours[name][7]) == len(theirs[name][7]) or not is_same_version, name
+        assert sorted(ours[name][7]) == sorted(theirs[name][7]), name
     assert ours["msetnx"][7] == []
     assert ours["del"][7] == [b"request_policy:multi_shard", b"response_policy:agg_sum"]
     for name in ("sort", "sort_ro"):

@@ -8,6 +8,7 @@ import pytest
 
 from client import NULL_ARRAY, Error
 from differential import STEPS, unordered
+from redis_versions import comparable_numbers
 from servers import wait_until
 
 KEYS = ["a", "b", "ab", "a*", "", b"\xff", b"\xff\xff", b"\xff\xff\x05\x01a", b"\xff\xff\xff"]
@@ -106,7 +107,7 @@ def test_scan_finds_what_redis_finds(server, redis_server, database):
 
 def sort_step(pair):
     rng = pair.random
-    element = rng.choice([*range(-3, 12), "1.5", " 2", "", "1e1"])
+    element = rng.choice(comparable_numbers([*range(-3, 12), "1.5", " 2", "", "1e1"]))
     weight = rng.choice([*range(5), "2.5", "-inf"] * 20 + ["x", "nan"])
     pair(*rng.choice([
         ["RPUSH", "list", element], ["SADD", "set", element],
@@ -133,8 +134,9 @@ def sort_step(pair):
 def test_sort_matches_redis(pair):
     pair.run(sort_step, STEPS // 2)
     # This comes last, because Redis keeps the range error and fails later sorts with it.
-    pair("RPUSH", "huge", "1e999")
-    assert isinstance(pair("SORT", "huge"), Error)
+    for huge in comparable_numbers(["1e999"]):
+        pair("RPUSH", "huge", huge)
+        assert isinstance(pair("SORT", "huge"), Error)
 
 
 def test_sort_of_large_collections_matches_redis(pair):

@@ -6,6 +6,7 @@ import pytest
 
 from client import NULL_ARRAY, Error, Typed
 from differential import STEPS, Pair, unordered_pairs
+from redis_versions import comparable_numbers
 from servers import wait_until
 
 KEYS = ["a", "b", "c"]
@@ -126,7 +127,8 @@ class Commands:
     def damaged(self):
         name, *arguments = self.any()
         at = self.random.randrange(len(arguments) + 1)
-        replacement = self.pick([[], [self.pick(BAD_WORDS)], [self.pick(["string", "set"])]])
+        bad_word = self.pick(comparable_numbers(BAD_WORDS))
+        replacement = self.pick([[], [bad_word], [self.pick(["string", "set"])]])
         arguments[at:at + self.pick([0, 1, 1])] = replacement
         return [name, *arguments]
 

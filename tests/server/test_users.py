@@ -14,6 +14,7 @@ import pytest
 from client import Client, Error, encode
 from differential import unordered
 from replicas import wait_for_error, wait_for_link
+from redis_versions import as_version_7, checks_key_permissions_again_in_exec
 from servers import wait_until
 
 PASSWORD = "sesame"
@@ -81,7 +82,8 @@ AS_IN_REDIS = f"""
     EVAL return(redis.call('get','a')) 0; EVAL return(redis.pcall('strlen','z')) 0
     EVAL return(redis.pcall('publish','z','z')) 0; EVAL return(redis.acl_check_cmd('get','z')) 0
     EVAL return(redis.acl_check_cmd('strlen','a')) 0; EVAL return(1) 1 c; MULTI; GET a; EXEC
-    MULTI; STRLEN a; ACL SETUSER u resetkeys -publish; STRLEN a; PUBLISH c c; EXEC
+    MULTI; STRLEN a; ACL SETUSER u resetkeys -publish
+    {"STRLEN a; " * checks_key_permissions_again_in_exec()}PUBLISH c c; EXEC
     ACL SETUSER u -exec; MULTI; EXEC; RESET; ACL WHOAMI; ACL SETUSER default >p; PING; RESET; PING
     HELLO 2 AUTH u x; AUTH p; ACL SETUSER u off; AUTH u p"""
 
@@ -122,7 +124,7 @@ def sample_of(name, arity):
 
 
 def test_each_command_needs_what_it_needs_in_redis(client, redis_server):
-    real = redis_server.connect()
+    real = as_version_7(redis_server.connect())
     ours, theirs = command_table(client), command_table(real)
     for name in theirs:
         assert client("ACL", "SETUSER", "any", "+" + name) == "OK", name
@@ -137,7 +139,7 @@ def test_each_command_needs_what_it_needs_in_redis(client, redis_server):
         for each in (client, real):
             assert each("ACL", "SETUSER", "u", "reset", "+@all", *rules.split()) == "OK"
         assert (dict(zip(map(" ".join, samples), client.pipeline(requests))) ==
-                dict(zip(map(" ".join, samples), real.pipeline(requests)))), rules
+                {" ".join(request[3:]): real(*request) for request in requests}), rules
 
 
 # --- Commands without key arguments ---
