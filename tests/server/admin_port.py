@@ -14,6 +14,7 @@ import json
 
 import pytest
 
+import elections
 from servers import free_port, wait_until
 
 
@@ -89,7 +90,11 @@ class AdminPort:
     def pipeline(self, *commands):
         response = self.post("/api/commands", {"commands": commands})
         assert response.status == 200, response.text
-        return response.json()["replies"]
+        replies = response.json()["replies"]
+        for reply in replies:
+            if isinstance(reply, dict):
+                elections.notice(str(reply.get("error")))
+        return replies
 
     def __call__(self, *arguments):
         return self.pipeline(arguments)[0]

@@ -1,6 +1,8 @@
 """A minimal Redis client that keeps the type of every frame, so that replies can be compared."""
 import socket
 
+import elections
+
 
 class Status(str):
     """A simple string."""
@@ -71,6 +73,8 @@ class Client:
         if not line.endswith(b"\r\n"):
             raise ConnectionError("the server closed the connection")
         kind, text = chr(line[0]), line[1:-2].decode("latin-1")
+        if kind == "-":
+            elections.notice(text)
         if kind in "+-:":
             return {"+": Status, "-": Error, ":": int}[kind](text)
         if kind == "_":

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import elections
 from client import Client, Error
 from servers import Ashlar, free_port, wait_until
 
@@ -112,18 +113,12 @@ class Cluster:
         return [line.split() for line in self.status().split("\n\n")[1].splitlines()[1:-1]]
 
     def tolerate_elections(self, check):
-        """Runs check(), and again if it fails while a slow host causes an election."""
+        """Runs check(), and again if a node refuses a request because of an election."""
         def leaders():
             self.settle()
             return [(row[0], row[2], row[5]) for row in self.shards()]
 
-        for attempts_left in (3, 2, 1, 0):
-            before = leaders()
-            try:
-                return check()
-            except Exception:
-                if not attempts_left or leaders() == before:
-                    raise
+        return elections.tolerate(check, leaders)
 
     def leader_of(self, key):
         node = self.running()[0]

@@ -1,6 +1,5 @@
 """Runs other projects' clients, and the programs in clients/ that use them. A pytest plugin."""
 import functools
-import json
 import os
 import pathlib
 import re
@@ -8,6 +7,8 @@ import shutil
 import subprocess
 
 import pytest
+
+import elections
 
 CLIENTS = pathlib.Path(__file__).resolve().parent / "clients"
 ROOT = CLIENTS.parents[2]
@@ -25,33 +26,42 @@ def run_program(*command, stdin="", env=None, seconds=PROGRAM_SECONDS):
     result = subprocess.run([str(word) for word in command], input=stdin, text=True,
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                             env=env or bare_environment(), timeout=seconds)
+    elections.notice(result.stdout)
     assert result.returncode == 0, result.stdout
     return result.stdout
 
 
+def node_version():
+    return int(re.match(r"v(\d+)", run_program("node", "--version"))[1])
+
+
 @pytest.fixture(scope="session")
 def node_folder(tmp_path_factory):
-    """A copy of clients/ with a link to the installed packages."""
-    output = run_program(ROOT / "scripts/node_packages", CLIENTS, env=os.environ, seconds=900)
+    """A copy of clients/ with the packages. On Node.js 18, older clients hide the newest."""
+    def install(manifest_folder, place):
+        output = run_program(ROOT / "scripts/node_packages", manifest_folder, env=os.environ,
+                             seconds=900)
+        (place / "node_modules").symlink_to(output.splitlines()[-1])
+
     folder = tmp_path_factory.mktemp("node") / "clients"
     shutil.copytree(CLIENTS, folder, ignore=shutil.ignore_patterns("node_modules"))
-    (folder / "node_modules").symlink_to(output.splitlines()[-1])
+    install(CLIENTS, folder.parent)
+    if node_version() < 20:
+        install(CLIENTS / "node18", folder)
     return folder
 
 
-def run_node_script(node_folder, port, script, packages, *arguments):
-    major = int(re.match(r"v(\d+)", run_program("node", "--version"))[1])
-    for package in packages:
-        installed = node_folder / "node_modules" / package
-        manifest = json.loads((installed / "package.json").read_text())
-        wanted = manifest.get("engines", {}).get("node", "0")
-        if major < int(re.search(r"\d+", wanted)[0]):
-            pytest.skip(f"{package} {manifest['version']} needs Node.js {wanted}, not {major}")
+def ioredis_protocols():
+    """ioredis has RESP3 since version 6, which needs Node.js 20."""
+    return [2, 3] if node_version() >= 20 else [2]
+
+
+def run_node_script(node_folder, port, script, *arguments):
     output = run_program("node", node_folder / script, port, *arguments)
     assert output.endswith("passed\n"), output
 
 
 @pytest.fixture
 def run_node(node_folder, server):
-    """run_node(SCRIPT, PACKAGES, ARGUMENT…) runs a script of clients/ against the server."""
+    """run_node(SCRIPT, ARGUMENT…) runs a script of clients/ against the server."""
     return functools.partial(run_node_script, node_folder, server.port)

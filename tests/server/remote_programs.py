@@ -4,6 +4,7 @@ import socket
 import subprocess
 import threading
 
+import elections
 from client import Client
 from programs import bare_environment
 
@@ -24,6 +25,7 @@ def finish(process, stdin=""):
         output, errors = process.communicate(stdin, timeout=PROGRAM_SECONDS)
     finally:
         process.kill()
+    elections.notice(errors or "")
     return process.returncode, output, errors
 
 

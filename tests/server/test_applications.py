@@ -44,15 +44,15 @@ def worker(server, *arguments):
 
 
 def test_bullmq(run_node):
-    run_node("use_bullmq.js", ["bullmq", "ioredis"])
+    run_node("use_bullmq.js")
 
 
 def test_redlock(run_node):
-    run_node("use_redlock.js", ["redlock", "ioredis"])
+    run_node("use_redlock.js")
 
 
 def test_connect_redis(run_node):
-    run_node("use_connect_redis.js", ["connect-redis", "express", "express-session", "redis"])
+    run_node("use_connect_redis.js")
 
 
 def test_rq(server):

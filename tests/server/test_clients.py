@@ -6,7 +6,7 @@ import pytest
 import redis
 
 from client import encode
-from programs import CLIENTS, run_program
+from programs import CLIENTS, ioredis_protocols, run_program
 from servers import wait_until
 
 
@@ -190,11 +190,11 @@ def test_hiredis(server, tmp_path):
     assert run_program(tmp_path / "use_hiredis", server.port) == "passed\n"
 
 
-@pytest.mark.parametrize("protocol", [2, 3])
+@pytest.mark.parametrize("protocol", ioredis_protocols())
 def test_ioredis(run_node, protocol):
-    run_node("use_ioredis.js", ["ioredis"], protocol)
+    run_node("use_ioredis.js", protocol)
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_node_redis(run_node, protocol):
-    run_node("use_node_redis.js", ["redis"], protocol)
+    run_node("use_node_redis.js", protocol)

@@ -10,7 +10,8 @@ import sys
 import pytest
 
 from cluster import Cluster
-from programs import CLIENTS, ROOT, bare_environment, run_node_script, run_program
+from programs import (CLIENTS, ROOT, bare_environment, ioredis_protocols, run_node_script,
+                      run_program)
 from servers import wait_until
 
 PASSWORD = "open sesame"
@@ -109,11 +110,16 @@ def test_redis_py(cluster):
     assert output.endswith("passed\n") and len(cluster.running()) == 2, output
 
 
-@pytest.mark.parametrize("protocol", [pytest.param(2, marks=pytest.mark.long), 3])
-@pytest.mark.parametrize("script, package", [("use_ioredis_cluster.js", "ioredis"),
-                                             ("use_node_redis_cluster.js", "redis")])
-def test_node_clients(cluster, node_folder, script, package, protocol):
-    run_node_script(node_folder, cluster.nodes[0].port, script, [package], protocol,
+def newest_protocol_by_default(script, protocols):
+    return [*(pytest.param(script, older, marks=pytest.mark.long) for older in protocols[:-1]),
+            (script, protocols[-1])]
+
+
+@pytest.mark.parametrize("script, protocol", [
+    *newest_protocol_by_default("use_ioredis_cluster.js", ioredis_protocols()),
+    *newest_protocol_by_default("use_node_redis_cluster.js", [2, 3])])
+def test_node_clients(cluster, node_folder, script, protocol):
+    run_node_script(node_folder, cluster.nodes[0].port, script, protocol,
                     *failover_arguments(cluster))
     assert len(cluster.running()) == 2
 

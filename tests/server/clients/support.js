@@ -1,10 +1,15 @@
 // What the scripts share. Each runs as `node SCRIPT PORT [PROTOCOL]`, and prints "passed" last.
 import assert from "node:assert/strict";
+import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 
 export const address = { host: "127.0.0.1", port: Number(process.argv[2]) };
 export const protocol = Number(process.argv[3] ?? 3);
 assert.ok(address.port > 0, "the first argument must be the server's port");
+
+// Node.js 18 gets older clients: see node18/package.json.
+export const majorVersionOf = (name) =>
+  parseInt(createRequire(import.meta.url)(`${name}/package.json`).version);
 
 // For "error" events, which clients would otherwise log or retry.
 export function crash(error) {
@@ -32,14 +37,14 @@ export async function runSteps(...steps) {
 export const password = process.argv[4];
 export const keys = Array.from({ length: 60 }, (_, number) => `key:${number}`);
 
-// Repeats a step that has met an election, as a slow host causes them.
+// Repeats a step that has met an election, as a slow host causes them. A wrong answer is final.
 export function patient(step) {
   const repeated = async () => {
     for (let attemptsLeft = 2; ; attemptsLeft--) {
       try {
         return await step();
       } catch (error) {
-        if (attemptsLeft === 0) throw error;
+        if (attemptsLeft === 0 || error instanceof assert.AssertionError) throw error;
         await sleep(2000);
       }
     }

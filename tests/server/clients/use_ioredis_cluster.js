@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Cluster } from "ioredis";
 import {
-  address, keys, password, patient, protocol, runSteps, waitUntil, writeAcrossFailover,
+  address, keys, majorVersionOf, password, patient, protocol, runSteps, waitUntil,
+  writeAcrossFailover,
 } from "./support.js";
 
 function connect(options = {}) {
@@ -41,7 +42,9 @@ async function runsTransactionsAndScripts() {
 }
 
 async function readsFromReplicas() {
-  const reader = connect({ scaleReads: "all", enableAutoPipelining: true });
+  // Version 5 does not follow the redirections of a pipeline that has several slots.
+  const enableAutoPipelining = majorVersionOf("ioredis") >= 6;
+  const reader = connect({ scaleReads: "all", enableAutoPipelining });
   await Promise.all(keys.map((key) => waitUntil(async () => (await reader.get(key)) === key)));
   reader.disconnect();
 }

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { createCluster } from "redis";
 import {
-  address, keys, password, patient, protocol, runSteps, waitUntil, writeAcrossFailover,
+  address, keys, majorVersionOf, password, patient, protocol, runSteps, waitUntil,
+  writeAcrossFailover,
 } from "./support.js";
 
 async function connect(options = {}) {
@@ -16,24 +17,35 @@ async function connect(options = {}) {
 const cluster = await connect();
 const reader = await connect({ useReplicas: true });
 
+// Version 6 sends a command without keys to every master. With version 5 the application does.
+async function onMasters(client, run) {
+  if (majorVersionOf("redis") >= 6) return [await run(client)];
+  return Promise.all(client.masters.map(async (master) => run(await client.nodeClient(master))));
+}
+
+async function scanAll(client) {
+  const scanned = [];
+  let cursor = "0";
+  do {
+    const page = await client.scan(cursor, { COUNT: 7 });
+    scanned.push(...page.keys);
+    cursor = page.cursor;
+  } while (cursor !== "0");
+  return scanned;
+}
+
 async function reachesEveryShard() {
-  await cluster.flushAll();
+  await onMasters(cluster, (client) => client.flushAll());
   await Promise.all(keys.map((key) => cluster.set(key, key)));
   assert.deepEqual(await Promise.all(keys.map((key) => cluster.get(key))), keys);
 }
 
 async function findsEachKeyOnOneMaster() {
   for (const each of [cluster, reader]) {
-    assert.equal(await each.dbSize(), keys.length);
-    const scanned = [];
-    let cursor = "0";
-    do {
-      const page = await each.scan(cursor, { COUNT: 7 });
-      scanned.push(...page.keys);
-      cursor = page.cursor;
-    } while (cursor !== "0");
-    for (const found of [await each.keys("*"), scanned]) {
-      assert.deepEqual(found.sort(), [...keys].sort());
+    const sizes = await onMasters(each, (client) => client.dbSize());
+    assert.equal(sizes.reduce((sum, size) => sum + size), keys.length);
+    for (const list of [(client) => client.keys("*"), scanAll]) {
+      assert.deepEqual((await onMasters(each, list)).flat().sort(), [...keys].sort());
     }
   }
 }
@@ -59,8 +71,26 @@ async function receivesMessages() {
   assert.deepEqual(received.sort(), ["one", "two"]);
 }
 
+// Version 5 reads the slots again only after MOVED, which a dead node never sends.
+function reconnectingAfterErrors() {
+  const rootNodes = cluster.masters.map(({ host, port }) => ({ socket: { host, port } }));
+  const defaults = { password, disableOfflineQueue: true, socket: { reconnectStrategy: false } };
+  let client;
+  const method = (name) => async (...words) => {
+    try {
+      client ??= await connect({ rootNodes, defaults, minimizeConnections: true });
+      return await client[name](...words);
+    } catch (error) {
+      client = undefined;
+      throw error;
+    }
+  };
+  return { get: method("get"), set: method("set") };
+}
+
 async function outlastsAFailover() {
-  await writeAcrossFailover(cluster, cluster.slots[0].master.port);
+  const client = majorVersionOf("redis") >= 6 ? cluster : reconnectingAfterErrors();
+  await writeAcrossFailover(client, cluster.slots[0].master.port);
 }
 
 const steps = [reachesEveryShard, findsEachKeyOnOneMaster, runsTransactionsAndScripts,

@@ -22,12 +22,12 @@ def connect(**options: object) -> Any:
     return redis.RedisCluster(**SETTINGS, **(options or ADDRESS))
 
 
-def repeat(step: Callable[[], Any], errors: tuple[type[Exception], ...] = ERRORS) -> Any:
+def repeat(step: Callable[[], Any]) -> Any:
     deadline = time.monotonic() + 30
     while True:
         try:
             return step()
-        except errors:
+        except ERRORS:
             if time.monotonic() > deadline:
                 raise
             time.sleep(0.1)
@@ -61,7 +61,10 @@ def runs_scripts_and_locks() -> None:
 
 def reads_from_replicas() -> None:
     cluster = connect(**ADDRESS, read_from_replicas=True)
-    assert [cluster.get(key) for key in KEYS] == KEYS
+    values = [cluster.get(key) for key in KEYS]
+    assert all(value in (key, None) for key, value in zip(KEYS, values)), values
+    if None in values:
+        raise redis.exceptions.TryAgainError("a replica has not applied the writes yet")
 
 
 def receives_messages() -> None:
@@ -96,6 +99,6 @@ logging.disable()
 for each in (reaches_every_shard, finds_every_key, runs_scripts_and_locks, reads_from_replicas,
              receives_messages):
     print(each.__name__, flush=True)
-    repeat(each, (AssertionError, *ERRORS))  # a slow host causes elections
+    repeat(each)  # a slow host causes elections
 outlasts_a_failover()
 print("passed")
