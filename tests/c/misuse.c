@@ -124,14 +124,14 @@ static void a_snapshot_of_another_database_is_refused(ashlar_db* db) {
 static ashlar_status leave_a_cursor(void* cursor, ashlar_txn* txn) {
   ashlar_txn_free(txn);  // has no effect on a transaction that the library owns
   OK(ashlar_txn_set(txn, BYTES("k"), BYTES("{}"), 0));
-  return ashlar_txn_find(txn, NULL, 0, NULL, NULL, cursor);
+  return ashlar_txn_find(txn, NULL, 0, NULL, NULL, (ashlar_cursor**)cursor);
 }
 
 static void a_cursor_may_outlive_its_transaction(ashlar_db* db) {
   ashlar_cursor* cursor;
   ashlar_txn* txn;
   ashlar_entry entry;
-  OK(ashlar_transact(db, NULL, leave_a_cursor, &cursor));
+  OK(ashlar_transact(db, NULL, leave_a_cursor, (void*)&cursor));
   INVALID(ashlar_cursor_next(cursor, &entry));
   ashlar_cursor_free(cursor);
 
