@@ -1,9 +1,11 @@
 # Warnings, sanitizers, compiler cache and linker, the same for every target of the project.
 find_program(ASHLAR_CCACHE ccache)
 if(ASHLAR_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # The settings that it needs for files with precompiled headers (ccache's manual says why).
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
-    CCACHE_SLOPPINESS=pch_defines,time_macros ${ASHLAR_CCACHE})
+  # Precompiled headers need the sloppiness (ccache's manual says why). With the other settings,
+  # ./test reuses what ./quickstart or another clone has compiled.
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
+    CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
+    CCACHE_IGNOREOPTIONS=-Werror ${ASHLAR_CCACHE})
 endif()
 
 # The suite links the whole library into some thirty programs.
@@ -22,6 +24,8 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Nobody replaces a function of this library at load time, so that the compiler may look into those
 # of other visibility than its own file's: a plain set takes 4 % fewer instructions. Clang does so.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
+# g++ spends a sixth of its time collecting garbage, unless it may use this much memory (KiB) first.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=800000>)
 # Failed checks name files as the repository does. The compiler cache can then give another clone
 # what this one compiled: with the whole path in __FILE__, hardly any file was the same.
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
@@ -47,13 +51,13 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # It takes a file that is compiled with others for a header, and the others' names for its own.
   target_compile_options(ashlar_flags INTERFACE -Wno-subobject-linkage -Wno-shadow)
 endif()
-# Tests are compiled more often than they run: by gcc a third faster so, under AddressSanitizer by
-# clang in a third of the time.
+# Tests and examples take longer to compile than to run. g++ is fastest with -Og, because -O0 emits
+# every small inline function.
 add_library(ashlar_test_flags INTERFACE)
 target_link_libraries(ashlar_test_flags INTERFACE ashlar_flags)
-if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" OR (CMAKE_BUILD_TYPE STREQUAL "Release" AND ASHLAR_TESTS))
+if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" OR CMAKE_BUILD_TYPE STREQUAL "Release")
   target_compile_options(ashlar_test_flags INTERFACE
-    $<IF:$<STREQUAL:${ASHLAR_SANITIZE},address>,-O0,-O1>)
+    $<IF:$<STREQUAL:${ASHLAR_SANITIZE},address>,-O0,-Og>)
 endif()
 if(ASHLAR_SANITIZE)
   # Half the time of -O2 to compile, and reports that name each function. Instrumented code makes
@@ -75,12 +79,24 @@ elseif(ASHLAR_SANITIZE)
   message(FATAL_ERROR "ASHLAR_SANITIZE is '${ASHLAR_SANITIZE}'; it may be address or thread")
 endif()
 
-# ashlar_compile_quickly_if_sanitized(TARGET...): for code that takes longer to optimise than its
-# tests take to run.
-function(ashlar_compile_quickly_if_sanitized)
-  if(ASHLAR_SANITIZE AND NOT ASHLAR_FUZZ)
-    foreach(target IN LISTS ARGN)
-      target_compile_options(${target} PRIVATE -O0)
-    endforeach()
+# ashlar_optimize(TARGET [HOT|COLD] [PROGRAMS_ONLY]): sets how much a library is optimised, and gives
+# it the precompiled header for that setting. The options are those of ashlar_layer().
+function(ashlar_optimize target)
+  cmake_parse_arguments(CODE "HOT;COLD;PROGRAMS_ONLY" "" "" ${ARGN})
+  set(option "")
+  if(ASHLAR_SANITIZE)
+    # Optimising this code takes longer than its tests run.
+    if(CODE_PROGRAMS_ONLY AND NOT CODE_HOT AND NOT ASHLAR_FUZZ)
+      set(option $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
+    endif()
+  elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
+    if(CODE_COLD)
+      set(option -O1)
+    elseif(CODE_HOT AND CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+      # g++ limits how much inlining may grow a large unit, which costs a get 14 % more instructions.
+      set(option --param=inline-unit-growth=100)
+    endif()
   endif()
+  target_compile_options(${target} PRIVATE ${option})
+  ashlar_precompile(${target} ${option})
 endfunction()

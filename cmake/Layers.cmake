@@ -9,13 +9,14 @@ set_property(GLOBAL PROPERTY ASHLAR_LAYERS "")
 set(ASHLAR_SYSTEM_LIBRARIES ashlar_dep_isal ashlar_dep_xxhash ashlar_dep_lz4 ashlar_dep_zstd
   ashlar_dep_snappy ashlar_dep_simdjson ashlar_dep_re2 ashlar_dep_icu Threads::Threads)
 
-# ashlar_layer(NAME DEPS below... [ONE_THREAD] [HOT] [PROGRAMS_ONLY]): every .cc in src/NAME, and
+# ashlar_layer(NAME DEPS below... [ONE_THREAD] [HOT|COLD] [PROGRAMS_ONLY]): every .cc in src/NAME, and
 # NAME_test from every _test.cc.
 # ONE_THREAD: the tests start no threads, and are left out under ThreadSanitizer.
 # HOT: sets, gets or range scans run through the layer.
+# COLD: little processor time is spent in the layer, so it is compiled with -O1.
 # PROGRAMS_ONLY: it is left out of the installed library.
 function(ashlar_layer name)
-  cmake_parse_arguments(LAYER "ONE_THREAD;HOT;PROGRAMS_ONLY" "" "DEPS" ${ARGN})
+  cmake_parse_arguments(LAYER "ONE_THREAD;HOT;COLD;PROGRAMS_ONLY" "" "DEPS" ${ARGN})
   set(folder ${PROJECT_SOURCE_DIR}/src/${name})
   set(root ${PROJECT_BINARY_DIR}/include-roots/${name})
   file(MAKE_DIRECTORY ${root})
@@ -38,17 +39,7 @@ function(ashlar_layer name)
   add_library(ashlar_${name} STATIC ${sources})
   target_include_directories(ashlar_${name} PUBLIC ${root} ${PROJECT_SOURCE_DIR}/include)
   target_link_libraries(ashlar_${name} PRIVATE ashlar_flags PUBLIC ${ASHLAR_SYSTEM_LIBRARIES})
-  if(LAYER_HOT AND CMAKE_UNITY_BUILD AND CMAKE_BUILD_TYPE STREQUAL "Release"
-      AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # g++ limits how much inlining may grow a large unit, which costs a get 14 % more instructions.
-    # A precompiled header would override the parameter.
-    target_compile_options(ashlar_${name} PRIVATE --param=inline-unit-growth=100)
-  else()
-    ashlar_precompile(ashlar_${name})
-  endif()
-  if(LAYER_PROGRAMS_ONLY AND NOT LAYER_HOT)
-    ashlar_compile_quickly_if_sanitized(ashlar_${name})
-  endif()
+  ashlar_optimize(ashlar_${name} ${ARGN})
   foreach(dep IN LISTS LAYER_DEPS)
     target_link_libraries(ashlar_${name} PUBLIC ashlar_${dep})
   endforeach()

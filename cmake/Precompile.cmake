@@ -5,7 +5,7 @@ option(ASHLAR_PRECOMPILE "compile the standard library's headers once" OFF)
 set(ASHLAR_PRECOMPILED_HEADERS <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint>
   <deque> <functional> <map> <memory> <memory_resource> <mutex> <optional>
   <shared_mutex> <span> <string> <string_view> <thread> <unordered_map> <utility>
-  <variant> <vector>)
+  <variant> <vector> <charconv> <cmath> <cstring> <ranges> <set> <unordered_set>)
 
 # With them GCC 12 takes the standard library's own lines for ours, and warns of strings.
 if(ASHLAR_PRECOMPILE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -13,14 +13,15 @@ if(ASHLAR_PRECOMPILE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread)
 endif()
 
-# ashlar_precompile(TARGET): the first library and the first test that ask for it compile the
-# headers, with position-independent code of their kind; all others use what those made.
+# ashlar_precompile(TARGET [OPTION]): the first library and the first test that ask for it compile the
+# headers, with position-independent code of their kind; all others use what those made. Each
+# optimisation OPTION needs a copy of its own.
 function(ashlar_precompile target)
   if(NOT ASHLAR_PRECOMPILE)
     return()
   endif()
   get_target_property(type ${target} TYPE)
-  get_property(owner GLOBAL PROPERTY ASHLAR_PRECOMPILED_FOR_${type})
+  get_property(owner GLOBAL PROPERTY ASHLAR_PRECOMPILED_FOR_${type}${ARGN})
   if(owner)
     target_precompile_headers(${target} REUSE_FROM ${owner})
     return()
@@ -30,5 +31,5 @@ function(ashlar_precompile target)
     list(APPEND headers <gmock/gmock.h> <gtest/gtest.h>)
   endif()
   target_precompile_headers(${target} PRIVATE ${headers})
-  set_property(GLOBAL PROPERTY ASHLAR_PRECOMPILED_FOR_${type} ${target})
+  set_property(GLOBAL PROPERTY ASHLAR_PRECOMPILED_FOR_${type}${ARGN} ${target})
 endfunction()

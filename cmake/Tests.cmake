@@ -24,6 +24,17 @@ function(ashlar_add_test name program)
   ashlar_sanitize(${name} ${name})
 endfunction()
 
+# ashlar_pytest(NAME ARGUMENT...): a CTest entry that runs pytest. It counts as skipped if the last
+# line of the output counts skipped cases and no others.
+function(ashlar_pytest name)
+  # The distribution's Python has pytest and the clients; the first one on PATH may not.
+  find_program(ASHLAR_SYSTEM_PYTHON python3 HINTS /usr/bin)
+  add_test(NAME ${name} COMMAND ${ASHLAR_SYSTEM_PYTHON} -m pytest -q -p no:cacheprovider --tb=short
+    --color=no -rfEs ${ARGN})
+  set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION
+    "\n[0-9]+ skipped(, [0-9]+ (deselected|warnings?))* in [^\n]*\n*$")
+endfunction()
+
 # ashlar_test(NAME [IN PROGRAM]): the CTest entry NAME, which runs the tests of NAME_test.cc.
 #
 # The target NAME_test is a program of that file alone. With IN, it is built on request only, and
@@ -46,7 +57,7 @@ function(ashlar_test name)
   endif()
   set_target_properties(${name}_test PROPERTIES ASHLAR_COMMAND "${command}")
   ashlar_add_test(${name} ${command})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
   ashlar_sanitize(api ${name})
 endfunction()
 
@@ -60,7 +71,7 @@ function(ashlar_long_test name)
   get_target_property(command ${name}_test ASHLAR_COMMAND)
   add_test(NAME ${LONG_AS} COMMAND ${command})
   # The longest start first, so that none is left to run alone.
-  set_tests_properties(${LONG_AS} PROPERTIES TIMEOUT 3000 LABELS long COST 100
+  set_tests_properties(${LONG_AS} PROPERTIES TIMEOUT 3000 LABELS long COST 100 SKIP_RETURN_CODE 77
     ENVIRONMENT "${LONG_UNPARSED_ARGUMENTS}")
 endfunction()
 

@@ -8,7 +8,8 @@ target_link_libraries(debian_index PRIVATE ashlar_test_flags nlohmann_json::nloh
 
 add_executable(quickstart quickstart.cc console.cc crash_demo.cc package_loader.cc
   query_demo.cc)
-target_link_libraries(quickstart PRIVATE Ashlar::ashlar ashlar_test_flags debian_index
+# The C++ API alone, so that the demo does not wait for the rest of Ashlar::ashlar.
+target_link_libraries(quickstart PRIVATE ashlar_api ashlar_test_flags debian_index
   nlohmann_json::nlohmann_json)
 
 if(ASHLAR_TESTS)

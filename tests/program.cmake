@@ -4,9 +4,8 @@ if(NOT ASHLAR_TOOLS)
   return()
 endif()
 
-# The distribution's Python has pytest; the first one on PATH may not.
-find_program(ASHLAR_SYSTEM_PYTHON python3 HINTS /usr/bin)
-set(program_environment ASHLAR_PROGRAM=$<TARGET_FILE:ashlar_program> PYTHONDONTWRITEBYTECODE=1)
+set(program_environment ASHLAR_PROGRAM=$<TARGET_FILE:ashlar_program> PYTHONDONTWRITEBYTECODE=1
+  PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
 if(ASHLAR_SANITIZE)
   list(APPEND program_environment ASHLAR_SANITIZED=1)
 endif()
@@ -14,14 +13,13 @@ endif()
 file(GLOB program_tests CONFIGURE_DEPENDS program/test_*.py)
 foreach(file IN LISTS program_tests)
   string(REGEX REPLACE ".*/test_(.*)\\.py$" "program-\\1" name ${file})
-  set(pytest ${ASHLAR_SYSTEM_PYTHON} -m pytest -q -p no:cacheprovider --tb=short ${file})
-  add_test(NAME ${name} COMMAND ${pytest} -m "not long")
+  ashlar_pytest(${name} ${file} -m "not long")
   set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${program_environment}"
     ASHLAR_PROGRAM ashlar_program)
   ashlar_sanitize(tools ${name})
   file(STRINGS ${file} long_marks REGEX "mark\\.long")
   if(long_marks)
-    add_test(NAME ${name}-long COMMAND ${pytest} -m long)
+    ashlar_pytest(${name}-long ${file} -m long)
     set_tests_properties(${name}-long PROPERTIES TIMEOUT 3000 LABELS long
       ENVIRONMENT "${program_environment}")
   endif()

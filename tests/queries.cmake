@@ -30,4 +30,3 @@ endif()
 ashlar_test(jsonpath IN feature_tests)
 target_compile_definitions(jsonpath_test PRIVATE
   ASHLAR_JSONPATH_CASES="${PROJECT_SOURCE_DIR}/../shared/jsonpath/cases.json")
-set_tests_properties(jsonpath PROPERTIES SKIP_REGULAR_EXPRESSION "lacking: ")

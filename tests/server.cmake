@@ -20,9 +20,8 @@ target_link_libraries(server_crash_test PRIVATE ashlar_server)
 ashlar_long_test(server_crash ASHLAR_SERVER_STEPS=400)
 ashlar_sanitize(server server_crash)
 
-# The distribution's Python has pytest and the clients; the first one on PATH may not.
-find_program(ASHLAR_SYSTEM_PYTHON python3 HINTS /usr/bin)
-set(server_environment ASHLAR_SERVER=$<TARGET_FILE:ashlar_server_program> PYTHONDONTWRITEBYTECODE=1)
+set(server_environment ASHLAR_SERVER=$<TARGET_FILE:ashlar_server_program> PYTHONDONTWRITEBYTECODE=1
+  PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
 if(ASHLAR_TOOLS)
   list(APPEND server_environment ASHLAR_PROGRAM=$<TARGET_FILE:ashlar_program>)
 endif()
@@ -38,23 +37,25 @@ if(NOT ASHLAR_TOOLS)
 endif()
 foreach(file IN LISTS server_tests)
   string(REGEX REPLACE ".*/test_(.*)\\.py$" "server-\\1" name ${file})
-  set(pytest ${ASHLAR_SYSTEM_PYTHON} -m pytest -q -p no:cacheprovider --tb=short ${file})
   if(NOT name MATCHES "server-(applications|rolling_upgrade)")
-    add_test(NAME ${name} COMMAND ${pytest} -m "not long")
+    ashlar_pytest(${name} ${file} -m "not long")
     set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${server_environment}"
       ASHLAR_PROGRAM ashlar_server_program)
     ashlar_sanitize(server ${name})
   endif()
-  add_test(NAME ${name}-long COMMAND ${pytest})
+  ashlar_pytest(${name}-long ${file})
   set_tests_properties(${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${server_environment};ASHLAR_STEPS=50000;ASHLAR_SEED=2")
 endforeach()
 if(TEST server-cluster_histories-long)
   set_tests_properties(server-cluster_histories-long PROPERTIES TIMEOUT 7200)
 endif()
-# The group ci has the paths on which clients move between threads.
-ashlar_sanitize(ci server_crash server-blocking server-connections server-pubsub
-  server-transactions server-replication server-cluster server-tls server-reload)
+# The paths on which clients move between threads. `./test --all` runs the group ci under
+# AddressSanitizer, and the group handoffs under ThreadSanitizer.
+foreach(group ci handoffs)
+  ashlar_sanitize(${group} server_crash server-blocking server-connections server-pubsub
+    server-transactions server-replication server-cluster server-tls server-reload)
+endforeach()
 if(ASHLAR_SANITIZE STREQUAL "address")
   ashlar_sanitize(ci server-scripts server-admin_port)
 endif()

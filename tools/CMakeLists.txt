@@ -31,18 +31,18 @@ add_library(ashlar_tools_io STATIC ${io_sources})
 target_include_directories(ashlar_tools_io PUBLIC ${root})
 target_link_libraries(ashlar_tools_io PRIVATE ashlar_flags PUBLIC ashlar_api ashlar_types
   ashlar_dep_nlohmann_json ashlar_dep_fmt ashlar_dep_icu ashlar_dep_zlib)
-ashlar_precompile(ashlar_tools_io)
+ashlar_optimize(ashlar_tools_io PROGRAMS_ONLY)
 
 add_library(ashlar_tools_import STATIC ${import_sources})
 target_link_libraries(ashlar_tools_import PRIVATE ashlar_flags PUBLIC ashlar_tools_io
   ashlar_dep_icu_common)
-ashlar_precompile(ashlar_tools_import)
+ashlar_optimize(ashlar_tools_import PROGRAMS_ONLY)
 
 add_library(ashlar_tools STATIC ${sources})
 target_compile_definitions(ashlar_tools PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
 target_link_libraries(ashlar_tools PRIVATE ashlar_flags PUBLIC ashlar_tools_import ashlar_simulation
   ashlar_client ashlar_dep_libedit ashlar_dep_cli11)
-ashlar_precompile(ashlar_tools)
+ashlar_optimize(ashlar_tools COLD PROGRAMS_ONLY)
 
 add_executable(ashlar_program main.cc)
 set_target_properties(ashlar_program PROPERTIES OUTPUT_NAME ashlar)

@@ -11,7 +11,7 @@ if(NOT Python3_FOUND)
     message(FATAL_ERROR ${reason})
   endif()
   message(WARNING "${reason}. It is left out of this build.")
-  add_test(NAME python COMMAND ${CMAKE_COMMAND} -E echo "${reason}")
+  add_test(NAME python COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED ${reason}")
   set_tests_properties(python PROPERTIES SKIP_REGULAR_EXPRESSION "needs Python")
   return()
 endif()
@@ -43,7 +43,7 @@ endif()
 
 set(environment PYTHONPATH=${CMAKE_CURRENT_BINARY_DIR} PYTHONDONTWRITEBYTECODE=1
   ASHLAR_BUILD=${PROJECT_BINARY_DIR} ${ASHLAR_BINDING_ENVIRONMENT})
-set(pytest ${Python3_EXECUTABLE} -m pytest -q -p no:cacheprovider --tb=short -rs)
+set(ASHLAR_SYSTEM_PYTHON ${Python3_EXECUTABLE})  # for ashlar_pytest()
 
 # Each tests/test_NAME.py is the CTest entry python-NAME.
 file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py)
@@ -52,7 +52,7 @@ if(ASHLAR_SANITIZE)  # an instrumented module is never packaged
 endif()
 foreach(file IN LISTS tests)
   string(REGEX REPLACE ".*/test_(.*)\\.py$" "python-\\1" name ${file})
-  add_test(NAME ${name} COMMAND ${pytest} ${file} -m "not long")
+  ashlar_pytest(${name} ${file} -m "not long")
   set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${environment}")
 endforeach()
 
@@ -62,8 +62,7 @@ endif()
 
 # More examples and rounds, and packaging from source.
 foreach(name json model processes packaging)
-  add_test(NAME python-${name}-long
-    COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_${name}.py)
+  ashlar_pytest(python-${name}-long ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_${name}.py)
   set_tests_properties(python-${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${environment};ASHLAR_SCALE=20")
 endforeach()

@@ -10,6 +10,8 @@ namespace ashlar::joined_main {
 namespace {
 
 constexpr std::string_view kFileFlag = "--file=";
+// The SKIP_RETURN_CODE of cmake/Tests.cmake.
+constexpr int kAllSkipped = 77;
 
 // Extends GoogleTest's filter so that it excludes the tests of the other test files. A test that is
 // defined elsewhere, such as in a header, runs with every file rather than with none. Returns false
@@ -60,7 +62,8 @@ int run(int argument_count, char** arguments) {
     std::fprintf(stderr, "%s: this program has no test of that file\n", arguments[1]);
     return 2;
   }
-  return RUN_ALL_TESTS();
+  if (RUN_ALL_TESTS() != 0) return 1;
+  return testing::UnitTest::GetInstance()->successful_test_count() == 0 ? kAllSkipped : 0;
 }
 
 }  // namespace

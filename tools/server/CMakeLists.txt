@@ -21,7 +21,7 @@ if(ASHLAR_HAS_BRIDGE)
   add_dependencies(ashlar_server_program ashlar_raft_bridge)
 endif()
 # Nothing here is on the path of a request, and optimising CLI11 and toml++ takes half a minute.
-target_compile_options(ashlar_server_program PRIVATE -O0)
+target_compile_options(ashlar_server_program PRIVATE $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
 
 if(ASHLAR_INSTALL)
   set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME server)
