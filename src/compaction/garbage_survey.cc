@@ -11,6 +11,9 @@ namespace ashlar {
 namespace {
 
 constexpr uint32_t kProbeSamples = 12;
+// A probe that finds this share of garbage needs no further samples.
+constexpr double kClearShare = 0.6;
+constexpr double kClearShareIfThorough = 0.3;
 constexpr uint32_t kMinimumSamples = 48;
 constexpr uint32_t kMaximumSamples = 256;
 constexpr uint64_t kBytesPerSample = 16 << 10;
@@ -113,7 +116,8 @@ Result<TableGarbage> survey_table(const Liveness& liveness, const StoredTable& t
   if (table.summary.entry_count == 0) return TableGarbage();
   const uint64_t in_values = pointed_bytes(table.summary);
   ASHLAR_TRY_ASSIGN(TableSample sample, sample_pages(liveness, *table.reader, kProbeSamples));
-  if (is_thorough || sample.entries.garbage > 0) {
+  const double probed = sample.entries.garbage_share();
+  if (is_thorough ? probed < kClearShareIfThorough : probed > 0 && probed < kClearShare) {
     const auto count = static_cast<uint32_t>(
         std::clamp<uint64_t>((table.summary.file_bytes + in_values) / kBytesPerSample,
                              kMinimumSamples, kMaximumSamples));

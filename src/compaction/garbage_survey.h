@@ -13,8 +13,8 @@ struct TableGarbage {
   double kept_bytes = 0;  // of the SSTable, which a purge has to write
 };
 
-// Reads a few pages, or up to 256 if it finds garbage or `is_thorough`. Reads the whole SSTable if
-// a few of its entries point to most of its bytes.
+// Reads a few pages, or up to 256 if those leave doubt. With `is_thorough`, finding no garbage
+// does. Reads the whole SSTable if a few of its entries point to most of its bytes.
 Result<TableGarbage> survey_table(const Liveness& liveness, const StoredTable& table,
                                   bool is_thorough);
 

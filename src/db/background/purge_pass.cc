@@ -9,6 +9,7 @@ namespace {
 
 // A probe of a few entries would often miss a smaller share of garbage.
 constexpr double kShareFoundByProbe = 0.2;
+constexpr std::size_t kCandidatesPerBatch = 16;
 constexpr uint64_t kMaximumMovedValueBytes = uint64_t{512} << 20;
 
 }  // namespace
@@ -19,9 +20,20 @@ void PurgePass::drop_deleted_tables() {
   if (has_any) purge({PurgeRequest()});
 }
 
+// Purges begin long before all SSTables are surveyed, which takes many reads if they are paged.
 void PurgePass::purge_tables() {
+  std::set<uint64_t> unsurveyed;
+  for (const auto& table : parts_.versions.current()->all_tables()) {
+    unsurveyed.insert(table->summary.file_number);
+  }
+  while (!unsurveyed.empty() && goal_.least_share() <= 1) {
+    purge_candidates(find_candidates(&unsurveyed));
+  }
+}
+
+void PurgePass::purge_candidates(const std::vector<Candidate>& candidates) {
   double failed_bytes = 0;  // of the last output that could not be written
-  for (const Candidate& candidate : find_candidates()) {
+  for (const Candidate& candidate : candidates) {
     if (candidate.share() < goal_.least_share()) return;
     if (failed_bytes > 0 && candidate.garbage.kept_bytes > failed_bytes / 2) continue;
     const bool purged = purge({{.table = candidate.table}});
@@ -43,14 +55,21 @@ void PurgePass::empty_value_files() {
   }
 }
 
-// Those with the largest share of garbage come first.
-std::vector<PurgePass::Candidate> PurgePass::find_candidates() {
+// Takes SSTables from *unsurveyed until it has a batch. Those with the largest share of garbage
+// come first.
+std::vector<PurgePass::Candidate> PurgePass::find_candidates(std::set<uint64_t>* unsurveyed) {
   const uint64_t start_ns = parts_.context.env.monotonic_ns();
   const Liveness liveness = parts_.jobs.liveness_at(parts_.jobs.horizon());
   const double least_share = goal_.least_share();
   std::vector<Candidate> candidates;
   double bytes = 0;
+  const std::set<uint64_t> wanted = std::exchange(*unsurveyed, {});
   for (const auto& table : liveness.version()->all_tables()) {
+    if (!wanted.contains(table->summary.file_number)) continue;
+    if (candidates.size() >= kCandidatesPerBatch && bytes >= goal_.least_bytes) {
+      unsurveyed->insert(table->summary.file_number);
+      continue;
+    }
     if (table->is_damaged() || parts_.context.stopping.load()) continue;
     const auto garbage = survey_table(liveness, *table, least_share < kShareFoundByProbe);
     if (!garbage.ok()) error_ = garbage.status();

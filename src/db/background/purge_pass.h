@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -54,7 +55,8 @@ class PurgePass {
     TableGarbage garbage;
   };
 
-  std::vector<Candidate> find_candidates();
+  std::vector<Candidate> find_candidates(std::set<uint64_t>* unsurveyed);
+  void purge_candidates(const std::vector<Candidate>& candidates);
   bool purge(const std::vector<PurgeRequest>& requests);
 
   const Parts parts_;
