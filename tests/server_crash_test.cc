@@ -10,13 +10,13 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <sstream>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "base/limits.h"
+#include "base/mutex.h"
 #include "env/sim/sim_env.h"
 #include "server/server.h"
 #include "support/expect.h"
@@ -140,7 +140,7 @@ class PowerCuts : public testing::Test {
 
   void note(const std::string& counter, uint64_t count, const char* source) {
     const std::size_t operations = sim_.operation_count();
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     sightings_.push_back({operations, counter, count, source});
   }
 
@@ -238,6 +238,7 @@ class PowerCuts : public testing::Test {
     const uint64_t queued = client.call({"LLEN", "queue"}).number();
     ASSERT_LE(queued, counts["pops"]);
     counts["pops"] -= queued;
+    const Locked lock(mutex_);
     for (const Sighting& seen : sightings_) {
       if (seen.operations > operations) continue;
       ASSERT_GE(counts[seen.counter], seen.count) << seen.counter << " in " << seen.source;
@@ -246,8 +247,8 @@ class PowerCuts : public testing::Test {
 
   const uint64_t seed_ = test_seed();
   SlowEnv sim_{seed_};
-  std::mutex mutex_;
-  std::vector<Sighting> sightings_;
+  mutable Mutex mutex_;
+  std::vector<Sighting> sightings_ ASHLAR_GUARDED_BY(mutex_);
 };
 
 TEST_F(PowerCuts, LeaveAllThatAnyClientSawAndWholeTransactions) {

@@ -32,6 +32,20 @@ class ASHLAR_LOCK_TYPE Locked {
   Lockable& mutex_;
 };
 
+// Like Locked, but it can be released and taken again, and a condition variable can wait on it.
+class ASHLAR_LOCK_TYPE UniqueLock {
+ public:
+  explicit UniqueLock(Mutex& mutex) ASHLAR_ACQUIRE(mutex) : lock_(mutex.native()) {}
+  ~UniqueLock() ASHLAR_RELEASE() {}
+
+  void lock() ASHLAR_ACQUIRE() { lock_.lock(); }
+  void unlock() ASHLAR_RELEASE() { lock_.unlock(); }
+  std::unique_lock<std::mutex>& native() { return lock_; }
+
+ private:
+  std::unique_lock<std::mutex> lock_;
+};
+
 // Releases a held mutex until the end of the scope.
 template <typename Lockable>
 class ASHLAR_LOCK_TYPE Unlocked {

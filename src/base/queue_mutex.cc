@@ -3,38 +3,40 @@
 namespace ashlar {
 
 void QueueMutex::lock() {
-  std::unique_lock guard(mutex_);
+  UniqueLock guard(mutex_);
   if (take_if_free()) return;
   Waiter waiter;
   enqueue(&waiter);
-  handed_over_.wait(guard, [&] { return owner_ == waiter.thread; });
+  handed_over_.wait(guard.native(),
+                    [&]() ASHLAR_REQUIRES(mutex_) { return owner_ == waiter.thread; });
   dequeue(&waiter);
 }
 
 bool QueueMutex::try_lock() {
-  const std::lock_guard guard(mutex_);
+  const Locked guard(mutex_);
   return take_if_free();
 }
 
 bool QueueMutex::try_lock_for(std::chrono::milliseconds timeout) {
-  std::unique_lock guard(mutex_);
+  UniqueLock guard(mutex_);
   if (take_if_free()) return true;
   Waiter waiter;
   if (owner_ == waiter.thread) return false;
   enqueue(&waiter);
-  const bool owns = handed_over_.wait_for(guard, timeout, [&] { return owner_ == waiter.thread; });
+  const bool owns = handed_over_.wait_for(
+      guard.native(), timeout, [&]() ASHLAR_REQUIRES(mutex_) { return owner_ == waiter.thread; });
   dequeue(&waiter);
   return owns;
 }
 
 void QueueMutex::unlock() {
-  const std::lock_guard guard(mutex_);
+  const Locked guard(mutex_);
   owner_ = first_ != nullptr ? first_->thread : std::thread::id();
   if (first_ != nullptr) handed_over_.notify_all();
 }
 
 bool QueueMutex::is_held_by_this_thread() const {
-  const std::lock_guard guard(mutex_);
+  const Locked guard(mutex_);
   return owner_ == std::this_thread::get_id();
 }
 

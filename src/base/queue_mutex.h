@@ -3,8 +3,9 @@
 
 #include <chrono>
 #include <condition_variable>
-#include <mutex>
 #include <thread>
+
+#include "base/mutex.h"
 
 namespace ashlar {
 
@@ -28,15 +29,15 @@ class QueueMutex {
     Waiter* next = nullptr;
   };
 
-  // These three need mutex_.
-  bool take_if_free();
-  void enqueue(Waiter* waiter);
-  void dequeue(const Waiter* waiter);
+  bool take_if_free() ASHLAR_REQUIRES(mutex_);
+  void enqueue(Waiter* waiter) ASHLAR_REQUIRES(mutex_);
+  void dequeue(const Waiter* waiter) ASHLAR_REQUIRES(mutex_);
 
-  mutable std::mutex mutex_;  // guards what follows
+  mutable Mutex mutex_;
   std::condition_variable handed_over_;
-  std::thread::id owner_;  // no thread if it is free, and then the queue is empty
-  Waiter* first_ = nullptr;
+  std::thread::id owner_
+      ASHLAR_GUARDED_BY(mutex_);  // no thread if it is free, and then the queue is empty
+  Waiter* first_ ASHLAR_GUARDED_BY(mutex_) = nullptr;
 };
 
 }  // namespace ashlar

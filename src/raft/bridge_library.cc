@@ -3,8 +3,9 @@
 #include <dlfcn.h>
 
 #include <filesystem>
-#include <mutex>
 #include <string>
+
+#include "base/mutex.h"
 
 namespace ashlar::raft {
 namespace {
@@ -45,8 +46,8 @@ Result<BridgeLibrary> BridgeLibrary::load() {
 
 void BridgeLibrary::run_on_go_thread(std::function<void()> body) const {
   // Go orders the two threads, but ThreadSanitizer sees only this mutex.
-  static std::mutex handover;
-  static constexpr auto kSynchronize = [] { const std::lock_guard lock(handover); };
+  static Mutex handover;
+  static constexpr auto kSynchronize = [] { const Locked lock(handover); };
   kSynchronize();
   run(
       [](void* function) {

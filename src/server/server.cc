@@ -6,12 +6,12 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
-#include <mutex>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "api/database_internals.h"
+#include "base/mutex.h"
 #include "commands/data/families.h"
 #include "commands/script/script_commands.h"
 #include "replication/folder_transfer.h"
@@ -93,9 +93,9 @@ struct Server::Parts {
 
   const uint64_t client_descriptors = descriptors_for_clients();
 
-  std::mutex stop_mutex;
+  Mutex stop_mutex;
   std::condition_variable stop_requested;
-  bool is_stop_requested = false;  // under stop_mutex
+  bool is_stop_requested ASHLAR_GUARDED_BY(stop_mutex) = false;
 };
 
 Status Server::Parts::open_shard() {
@@ -262,7 +262,7 @@ void Server::Parts::accept(net::Accepted accepted) {
 }
 
 void Server::Parts::request_stop() {
-  const std::lock_guard lock(stop_mutex);
+  const Locked lock(stop_mutex);
   is_stop_requested = true;
   state.gauges.is_stopping = true;
   stop_requested.notify_all();
@@ -374,8 +374,10 @@ void Server::request_stop() {
 }
 
 void Server::wait() {
-  std::unique_lock lock(parts_->stop_mutex);
-  parts_->stop_requested.wait(lock, [this] { return parts_->is_stop_requested; });
+  UniqueLock lock(parts_->stop_mutex);
+  parts_->stop_requested.wait(lock.native(), [this]() ASHLAR_REQUIRES(parts_->stop_mutex) {
+    return parts_->is_stop_requested;
+  });
 }
 
 Status Server::stop() {

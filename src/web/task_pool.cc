@@ -9,7 +9,7 @@ namespace ashlar::web {
 
 TaskPool::~TaskPool() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   has_work_.notify_all();
@@ -17,7 +17,7 @@ TaskPool::~TaskPool() {
 }
 
 bool TaskPool::submit(std::function<void()> task) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   const std::size_t tasks = queue_.size() + running_;
   if (tasks >= most_tasks_) return false;
   try {
@@ -32,9 +32,10 @@ bool TaskPool::submit(std::function<void()> task) {
 }
 
 void TaskPool::work() {
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   while (true) {
-    has_work_.wait(lock, [this] { return is_stopping_ || !queue_.empty(); });
+    has_work_.wait(lock.native(),
+                   [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_ || !queue_.empty(); });
     if (is_stopping_) return;
     std::function<void()> task = std::move(queue_.front());
     queue_.pop_front();

@@ -5,9 +5,10 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <thread>
 #include <vector>
+
+#include "base/mutex.h"
 
 namespace ashlar::web {
 
@@ -30,11 +31,11 @@ class TaskPool {
   const std::size_t most_threads_;
   const std::size_t most_tasks_;
 
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable has_work_;
-  std::deque<std::function<void()>> queue_;
-  std::size_t running_ = 0;
-  bool is_stopping_ = false;
+  std::deque<std::function<void()>> queue_ ASHLAR_GUARDED_BY(mutex_);
+  std::size_t running_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
   std::vector<std::thread> threads_;
 };
 

@@ -52,7 +52,7 @@ Balancer::Balancer(const Directory* directory, ShardClient* client, NodeId self,
 
 Balancer::~Balancer() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   changed_.notify_one();
@@ -61,14 +61,14 @@ Balancer::~Balancer() {
 
 void Balancer::wake() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
   }
   changed_.notify_one();
 }
 
 void Balancer::work() {
   pthread_setname_np(pthread_self(), "ashlar-balancer");
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   while (!is_stopping_) {
     lock.unlock();
     const auto topology = directory_.topology();
@@ -82,11 +82,12 @@ void Balancer::work() {
     }
     lock.lock();
     const bool awaits_effect = step && taken.ok();
-    changed_.wait_for(lock, awaits_effect ? kEffectTime : kPlanInterval, [&] {
-      if (is_stopping_ || !taken.ok()) return is_stopping_;
-      return step ? has_effect(*step, *topology, *directory_.topology())
-                  : directory_.version() != topology->version;
-    });
+    changed_.wait_for(lock.native(), awaits_effect ? kEffectTime : kPlanInterval,
+                      [&]() ASHLAR_REQUIRES(mutex_) {
+                        if (is_stopping_ || !taken.ok()) return is_stopping_;
+                        return step ? has_effect(*step, *topology, *directory_.topology())
+                                    : directory_.version() != topology->version;
+                      });
   }
 }
 

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <condition_variable>
-#include <mutex>
 #include <thread>
 
+#include "base/mutex.h"
 #include "cluster/control/plan.h"
 #include "cluster/link/shard_client.h"
 #include "server/state/log.h"
@@ -35,9 +35,9 @@ class Balancer {
   ShardClient& client_;
   const NodeId self_;
   const redis::Log log_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable changed_;
-  bool is_stopping_ = false;  // under mutex_
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

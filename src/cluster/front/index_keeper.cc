@@ -24,7 +24,7 @@ IndexKeeper::IndexKeeper(const ClusterView* view)
 
 IndexKeeper::~IndexKeeper() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   stopped_.notify_one();
@@ -57,8 +57,9 @@ void IndexKeeper::work() {
   auto due = std::chrono::steady_clock::now();
   while (true) {
     {
-      std::unique_lock lock(mutex_);
-      if (stopped_.wait_for(lock, kKeeperPoll, [this] { return is_stopping_.load(); })) return;
+      UniqueLock lock(mutex_);
+      if (stopped_.wait_for(lock.native(), kKeeperPoll, [this] { return is_stopping_.load(); }))
+        return;
     }
     const std::vector<uint64_t> before = std::exchange(seen, observe());
     if (seen.empty() || (seen == before && std::chrono::steady_clock::now() < due)) continue;

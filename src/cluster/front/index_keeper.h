@@ -3,11 +3,11 @@
 
 #include <atomic>
 #include <condition_variable>
-#include <mutex>
 #include <set>
 #include <thread>
 #include <utility>
 
+#include "base/mutex.h"
 #include "cluster/front/cluster_view.h"
 #include "cluster/front/index_records.h"
 
@@ -41,7 +41,7 @@ class IndexKeeper {
   const IndexRecords records_;
   // The stamps of unfinished rebuilds, and the shards that have begun them.
   std::set<std::pair<uint64_t, GroupId>> rebuilt_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable stopped_;
   std::atomic<bool> is_stopping_{false};
   std::thread thread_;

@@ -38,7 +38,7 @@ Applier::Applier(const NodeContext& context, Replica* replica, CreateChild creat
 
 void Applier::stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   // A proposer may hold the commit turn or the writer's role, for which the thread waits.
@@ -50,7 +50,7 @@ void Applier::stop() {
 
 void Applier::commit_to(uint64_t index, std::vector<std::pair<uint64_t, Members>> changes) {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     committed_ = std::max(committed_, index);
     for (auto& [at, members] : changes) member_changes_[at] = std::move(members);
   }
@@ -59,14 +59,14 @@ void Applier::commit_to(uint64_t index, std::vector<std::pair<uint64_t, Members>
 
 void Applier::install(const SlotRange& slots, std::function<void(Status)> done) {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     installation_ = {slots, std::move(done)};
   }
   has_work_.notify_one();
 }
 
 void Applier::when_applied(uint64_t index, Replica::ReadCallback callback) {
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   const bool is_applied = applied_ >= index;
   if (!is_applied && !is_failing_) {
     readers_.emplace(index, std::move(callback));
@@ -79,7 +79,7 @@ void Applier::when_applied(uint64_t index, Replica::ReadCallback callback) {
 void Applier::release_readers(bool has_failed) {
   std::vector<Replica::ReadCallback> released;
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     applied_ = state_.applied_index;
     is_failing_ = has_failed;
     const auto end = has_failed ? readers_.end() : readers_.upper_bound(applied_);
@@ -93,9 +93,9 @@ void Applier::release_readers(bool has_failed) {
 void Applier::work() {
   pthread_setname_np(pthread_self(), "ashlar-apply");
   bool is_stuck = false;  // until it is rebuilt
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   while (true) {
-    has_work_.wait(lock, [&] {
+    has_work_.wait(lock.native(), [&]() ASHLAR_REQUIRES(mutex_) {
       return is_stopping_ || (!is_stuck && (installation_ || applied_ < committed_ || is_failing_));
     });
     if (is_stopping_) return;
@@ -131,7 +131,7 @@ void Applier::work() {
     if (installation) installation->done(status);
     lock.lock();
     if (!status.ok())
-      has_work_.wait_for(lock, kApplyRetryPause, [this] { return is_stopping_.load(); });
+      has_work_.wait_for(lock.native(), kApplyRetryPause, [this] { return is_stopping_.load(); });
   }
 }
 
@@ -177,7 +177,7 @@ Status Applier::change_state(const raft::LogEntry& entry, const EntryData& data,
   state->applied_term = entry.term;
   Shape& shape = state->shape;
   if (entry.changes_members) {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     member_changes_.erase(member_changes_.begin(), member_changes_.lower_bound(entry.index));
     shape.members = member_changes_.at(entry.index);
     shape.members_index = entry.index;

@@ -6,12 +6,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
 #include "cluster/group/replica.h"
 
 namespace ashlar::cluster {
@@ -68,14 +68,14 @@ class Applier {
   ShardState state_;
   uint64_t unsynced_bytes_ = 0;
 
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable has_work_;
-  uint64_t applied_;
-  uint64_t committed_;
-  bool is_failing_ = false;
-  std::map<uint64_t, Members> member_changes_;
-  std::optional<Installation> installation_;
-  std::multimap<uint64_t, Replica::ReadCallback> readers_;
+  uint64_t applied_ ASHLAR_GUARDED_BY(mutex_);
+  uint64_t committed_ ASHLAR_GUARDED_BY(mutex_);
+  bool is_failing_ ASHLAR_GUARDED_BY(mutex_) = false;
+  std::map<uint64_t, Members> member_changes_ ASHLAR_GUARDED_BY(mutex_);
+  std::optional<Installation> installation_ ASHLAR_GUARDED_BY(mutex_);
+  std::multimap<uint64_t, Replica::ReadCallback> readers_ ASHLAR_GUARDED_BY(mutex_);
 
   std::thread thread_;
 };

@@ -41,7 +41,7 @@ void Leadership::abandon(std::string_view reason) {
 
 Status Leadership::propose(Proposed kind, uint64_t nonce, std::string_view body) {
   std::string data = EntryData{kind, nonce, body}.encode();
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   if (!serves()) return not_leader();
   phase_ = Phase::kQueued;
   data_ = std::move(data);
@@ -50,10 +50,12 @@ Status Leadership::propose(Proposed kind, uint64_t nonce, std::string_view body)
   lock.unlock();
   hooks_.has_proposal();
   lock.lock();
-  const auto is_answered = [this] { return phase_ == Phase::kNone; };
+  const auto is_answered = [this]() ASHLAR_REQUIRES(mutex_) { return phase_ == Phase::kNone; };
   while (!is_answered()) {
-    changed_.wait(lock, [&] { return is_answered() || granted_term_ != term_; });
-    if (!changed_.wait_for(lock, kFateTime, is_answered) && phase_ == Phase::kAppended &&
+    changed_.wait(lock.native(), [&]() ASHLAR_REQUIRES(mutex_) {
+      return is_answered() || granted_term_ != term_;
+    });
+    if (!changed_.wait_for(lock.native(), kFateTime, is_answered) && phase_ == Phase::kAppended &&
         granted_term_ != term_) {
       abandon("this node stopped leading the shard before a majority had confirmed it");
     }
@@ -62,14 +64,14 @@ Status Leadership::propose(Proposed kind, uint64_t nonce, std::string_view body)
 }
 
 void Leadership::grant(uint64_t term) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   if (granted_term_.exchange(term) == term) return;
   update();
   changed_.notify_all();
 }
 
 std::optional<std::string> Leadership::take_proposal() {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   if (phase_ != Phase::kQueued) return std::nullopt;
   phase_ = Phase::kAppended;
   if (ASHLAR_MUTANT("reply-before-majority")) {
@@ -81,14 +83,14 @@ std::optional<std::string> Leadership::take_proposal() {
 }
 
 void Leadership::refuse_proposal() {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   if (phase_ == Phase::kAppended) answer(not_leader());
   is_abandoned_ = false;
   update();
 }
 
 bool Leadership::claim(uint64_t term, uint64_t nonce) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   if (phase_ != Phase::kAppended) return false;
   if (term == term_ && nonce == nonce_) {
     phase_ = Phase::kClaimed;
@@ -100,7 +102,7 @@ bool Leadership::claim(uint64_t term, uint64_t nonce) {
 }
 
 void Leadership::note_applied(uint64_t term, uint64_t nonce) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   applied_term_ = term;
   if (term > term_ || nonce == nonce_) is_abandoned_ = false;
   if (phase_ == Phase::kClaimed) answer({});
@@ -108,20 +110,20 @@ void Leadership::note_applied(uint64_t term, uint64_t nonce) {
 }
 
 void Leadership::suspend(const Status& reason) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   is_suspended_ = true;
   if (phase_ == Phase::kAppended || phase_ == Phase::kClaimed) abandon(reason.message());
   update();
 }
 
 void Leadership::suspend_after_proposal() {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   is_suspended_ = true;
   update();
 }
 
 void Leadership::resume(uint64_t applied_term) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   is_suspended_ = false;
   applied_term_ = applied_term;
   if (applied_term > term_) is_abandoned_ = false;

@@ -5,12 +5,12 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "ashlar/status.h"
+#include "base/mutex.h"
 #include "cluster/group/entry.h"
 
 namespace ashlar::cluster {
@@ -66,25 +66,26 @@ class Leadership {
  private:
   enum class Phase : unsigned char { kNone, kQueued, kAppended, kClaimed };
 
-  void update();
-  void answer(Status outcome);
-  void abandon(std::string_view reason);
+  void update() ASHLAR_REQUIRES(mutex_);
+  void answer(Status outcome) ASHLAR_REQUIRES(mutex_);
+  void abandon(std::string_view reason) ASHLAR_REQUIRES(mutex_);
 
   const Hooks hooks_;
   std::atomic<uint64_t> serving_term_{0};
 
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable changed_;
   std::atomic<uint64_t> granted_term_{0};
-  uint64_t applied_term_ = 0;
-  bool is_suspended_ = false;
+  uint64_t applied_term_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  bool is_suspended_ ASHLAR_GUARDED_BY(mutex_) = false;
   // Of the last proposal.
-  Phase phase_ = Phase::kNone;
-  std::string data_;
-  uint64_t nonce_ = 0;
-  uint64_t term_ = 0;
-  Status outcome_;
-  bool is_abandoned_ = false;  // its proposer has left, and its fate is open
+  Phase phase_ ASHLAR_GUARDED_BY(mutex_) = Phase::kNone;
+  std::string data_ ASHLAR_GUARDED_BY(mutex_);
+  uint64_t nonce_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  uint64_t term_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  Status outcome_ ASHLAR_GUARDED_BY(mutex_);
+  bool is_abandoned_ ASHLAR_GUARDED_BY(mutex_) =
+      false;  // its proposer has left, and its fate is open
 };
 
 }  // namespace ashlar::cluster

@@ -27,7 +27,7 @@ RaftLoop::RaftLoop(const NodeContext& context, const raft::BridgeLibrary& bridge
 
 void RaftLoop::stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   has_work_.notify_one();
@@ -35,7 +35,7 @@ void RaftLoop::stop() {
 }
 
 void RaftLoop::post(GroupId group, ReplicaId replica, RaftGroup::Task task, bool may_be_refused) {
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   if (is_stopping_) {
     lock.unlock();
     return task(nullptr);
@@ -48,7 +48,7 @@ void RaftLoop::post(GroupId group, ReplicaId replica, RaftGroup::Task task, bool
 void RaftLoop::add(std::shared_ptr<Replica> replica, Applier* applier,
                    std::unique_ptr<raft::GroupLog> log, bool is_eager) {
   const auto owner = std::make_shared<std::unique_ptr<raft::GroupLog>>(std::move(log));
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   if (is_stopping_) return;
   tasks_.push_back(
       {0, 0, [this, replica = std::move(replica), applier, owner, is_eager](RaftGroup* /*none*/) {
@@ -72,7 +72,7 @@ void RaftLoop::add(std::shared_ptr<Replica> replica, Applier* applier,
 void RaftLoop::remove(GroupId group) {
   const auto removed = std::make_shared<std::promise<void>>();
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     if (is_stopping_) return;
     // Its last writes must not come after those of whoever removes its log.
     tasks_.push_back({0, 0, [this, group, removed](RaftGroup* /*none*/) {
@@ -87,7 +87,7 @@ void RaftLoop::remove(GroupId group) {
 }
 
 void RaftLoop::resign() {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   tasks_.push_back({0, 0, [this](RaftGroup* /*none*/) {
                       is_resigning_ = true;
                       for (const auto& [id, group] : groups_) {
@@ -101,7 +101,7 @@ void RaftLoop::resign() {
 
 void RaftLoop::deliver(NodeId from, std::string_view payload) {
   Delivered delivered{from, std::string(payload)};
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   if (message_bytes_ > kMostWaitingMessageBytes) return;
   message_bytes_ += sizeof(Delivered) + payload.size();
   messages_.push_back(std::move(delivered));
@@ -109,7 +109,7 @@ void RaftLoop::deliver(NodeId from, std::string_view payload) {
 
 void RaftLoop::report_soon() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_report_due_ = true;
   }
   has_work_.notify_one();
@@ -148,8 +148,8 @@ void RaftLoop::work() {
   for (bool is_last = false; !is_last;) {
     bool reports = false;
     {
-      std::unique_lock lock(mutex_);
-      has_work_.wait_until(lock, next_tick, [this] {
+      UniqueLock lock(mutex_);
+      has_work_.wait_until(lock.native(), next_tick, [this]() ASHLAR_REQUIRES(mutex_) {
         return !touched_.empty() || !tasks_.empty() || !messages_.empty() || is_report_due_ ||
                is_stopping_;
       });
@@ -216,8 +216,10 @@ bool RaftLoop::write_batch() {
     for (const auto& [id, group] : groups_) group->stop_serving();
     context_.directory.check_silence();
     send_report();
-    std::unique_lock lock(mutex_);
-    if (has_work_.wait_for(lock, kLogRetryPause, [this] { return is_stopping_; })) return false;
+    UniqueLock lock(mutex_);
+    if (has_work_.wait_for(lock.native(), kLogRetryPause,
+                           [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; }))
+      return false;
     // Reads that were asked for before the replicas stopped serving must not wait.
     std::vector<Posted> refused;
     for (Posted& posted : std::exchange(tasks_, {})) {

@@ -6,12 +6,12 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "base/mutex.h"
 #include "cluster/group/raft_group.h"
 
 namespace ashlar::cluster {
@@ -84,13 +84,13 @@ class RaftLoop {
   bool is_resigning_ = false;
   uint64_t ticks_ = 0;
 
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable has_work_;
-  std::vector<Posted> tasks_;
-  std::vector<Delivered> messages_;
-  std::size_t message_bytes_ = 0;
-  bool is_report_due_ = false;
-  bool is_stopping_ = false;
+  std::vector<Posted> tasks_ ASHLAR_GUARDED_BY(mutex_);
+  std::vector<Delivered> messages_ ASHLAR_GUARDED_BY(mutex_);
+  std::size_t message_bytes_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  bool is_report_due_ ASHLAR_GUARDED_BY(mutex_) = false;
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
 
   std::thread thread_;
 };

@@ -68,7 +68,7 @@ SnapshotSender::SnapshotSender(const NodeContext& context, Dialer* dialer, Repor
 
 SnapshotSender::~SnapshotSender() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   has_work_.notify_all();
@@ -77,7 +77,7 @@ SnapshotSender::~SnapshotSender() {
 
 void SnapshotSender::add(std::shared_ptr<Replica> replica, const Envelope& envelope) {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     jobs_.push_back({std::move(replica), envelope});
   }
   has_work_.notify_all();
@@ -85,9 +85,10 @@ void SnapshotSender::add(std::shared_ptr<Replica> replica, const Envelope& envel
 
 void SnapshotSender::work() {
   pthread_setname_np(pthread_self(), "ashlar-snapshot");
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   while (true) {
-    has_work_.wait(lock, [this] { return is_stopping_ || !jobs_.empty(); });
+    has_work_.wait(lock.native(),
+                   [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_ || !jobs_.empty(); });
     if (is_stopping_) return;
     const Job job = std::move(jobs_.front());
     jobs_.pop_front();
@@ -106,7 +107,9 @@ void SnapshotSender::work() {
                          {"node", std::to_string(node_of(job.envelope.to))},
                          {"status", sent.to_string()}});
     lock.lock();
-    if (!sent.ok()) has_work_.wait_for(lock, kSnapshotRetryPause, [this] { return is_stopping_; });
+    if (!sent.ok())
+      has_work_.wait_for(lock.native(), kSnapshotRetryPause,
+                         [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; });
     lock.unlock();
     report_(job.envelope, sent.ok());
     lock.lock();

@@ -4,10 +4,10 @@
 #include <condition_variable>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <thread>
 #include <vector>
 
+#include "base/mutex.h"
 #include "cluster/group/raft_loop.h"
 
 namespace ashlar::cluster {
@@ -38,10 +38,10 @@ class SnapshotSender {
   const NodeContext& context_;
   Dialer& dialer_;
   const Report report_;
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable has_work_;
-  std::deque<Job> jobs_;
-  bool is_stopping_ = false;
+  std::deque<Job> jobs_ ASHLAR_GUARDED_BY(mutex_);
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
   std::vector<std::thread> threads_;
 };
 

@@ -34,7 +34,7 @@ void Steward::start(Host* host) {
 
 void Steward::stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   has_work_.notify_one();
@@ -44,7 +44,7 @@ void Steward::stop() {
 
 void Steward::wake() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_woken_ = true;
   }
   has_work_.notify_one();
@@ -52,7 +52,7 @@ void Steward::wake() {
 
 void Steward::want_replica(const Envelope& envelope) {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     wanted_[envelope.group] = std::max(wanted_[envelope.group], envelope.to);
   }
   wake();
@@ -66,7 +66,7 @@ void Steward::note(const Status& status, std::string_view event, GroupId group) 
 
 void Steward::work() {
   pthread_setname_np(pthread_self(), "ashlar-steward");
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   while (!is_stopping_) {
     is_woken_ = false;
     const std::map<GroupId, ReplicaId> wanted = std::exchange(wanted_, {});
@@ -88,7 +88,8 @@ void Steward::work() {
     }
     lock.lock();
     if (!has_more)
-      has_work_.wait_for(lock, kChoreInterval, [this] { return is_woken_ || is_stopping_; });
+      has_work_.wait_for(lock.native(), kChoreInterval,
+                         [this]() ASHLAR_REQUIRES(mutex_) { return is_woken_ || is_stopping_; });
   }
 }
 

@@ -5,9 +5,9 @@
 #include <condition_variable>
 #include <future>
 #include <map>
-#include <mutex>
 #include <thread>
 
+#include "base/mutex.h"
 #include "cluster/group/host.h"
 #include "cluster/group/purge.h"
 
@@ -55,10 +55,10 @@ class Steward {
   std::string last_error_;
   std::future<void> verification_;
 
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable has_work_;
-  std::map<GroupId, ReplicaId> wanted_;
-  bool is_woken_ = false;
+  std::map<GroupId, ReplicaId> wanted_ ASHLAR_GUARDED_BY(mutex_);
+  bool is_woken_ ASHLAR_GUARDED_BY(mutex_) = false;
   std::atomic<bool> is_stopping_{false};
   std::thread thread_;
 };

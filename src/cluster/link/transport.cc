@@ -3,10 +3,11 @@
 #include <pthread.h>
 
 #include <condition_variable>
-#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
+
+#include "base/mutex.h"
 
 namespace ashlar::cluster {
 
@@ -17,7 +18,7 @@ class Transport::Link {
 
   ~Link() {
     {
-      const std::lock_guard lock(mutex_);
+      const Locked lock(mutex_);
       is_stopping_ = true;
     }
     changed_.notify_one();
@@ -25,12 +26,12 @@ class Transport::Link {
   }
 
   bool send(replication::Type type, std::initializer_list<std::string_view> parts) {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     return channel_ && unsent_.size() < kMostUnsentBytes && channel_->add(type, parts).ok();
   }
 
   void flush() {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     if (!channel_ || !channel_->flush().ok() || unsent_.empty() || is_writing_) return;
     // After an error the thread's write fails as well.
     unsent_.erase(0, peer_->stream->write_some(unsent_));
@@ -54,24 +55,26 @@ class Transport::Link {
         log_(LogLevel::kWarning, "node unreachable",
              {{"node", std::to_string(node_)}, {"error", logged}});
       }
-      std::unique_lock lock(mutex_);
-      goes_on = !changed_.wait_for(lock, kRedialPause, [this] { return is_stopping_; });
+      UniqueLock lock(mutex_);
+      goes_on = !changed_.wait_for(lock.native(), kRedialPause,
+                                   [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; });
     }
   }
 
   Status write_to(Peer* peer) {
     peer->stream->fail_unless_acknowledged_within(peer->timeout);
-    std::unique_lock lock(mutex_);
+    UniqueLock lock(mutex_);
     peer_ = peer;
     channel_.emplace(
-        [this](std::string_view bytes) {
+        [this](std::string_view bytes) ASHLAR_REQUIRES(mutex_) {
           unsent_.append(bytes);
           return Status();
         },
         peer->out.count());
     Status written;
     while (written.ok() && !is_stopping_) {
-      changed_.wait(lock, [this] { return is_writing_ || is_stopping_; });
+      changed_.wait(lock.native(),
+                    [this]() ASHLAR_REQUIRES(mutex_) { return is_writing_ || is_stopping_; });
       const std::string bytes = std::exchange(unsent_, {});
       lock.unlock();
       written = peer->stream->write(bytes, peer->timeout);
@@ -87,13 +90,14 @@ class Transport::Link {
   Dialer& dialer_;
   const NodeId node_;
   const redis::Log& log_;
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable changed_;
-  std::optional<replication::ChannelWriter> channel_;  // into unsent_; set while it is connected
-  Peer* peer_ = nullptr;                               // valid with channel_
-  std::string unsent_;
-  bool is_writing_ = false;  // the thread has the socket
-  bool is_stopping_ = false;
+  std::optional<replication::ChannelWriter> channel_
+      ASHLAR_GUARDED_BY(mutex_);                    // into unsent_; set while it is connected
+  Peer* peer_ ASHLAR_GUARDED_BY(mutex_) = nullptr;  // valid with channel_
+  std::string unsent_ ASHLAR_GUARDED_BY(mutex_);
+  bool is_writing_ ASHLAR_GUARDED_BY(mutex_) = false;  // the thread has the socket
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

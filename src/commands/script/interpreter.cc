@@ -149,7 +149,7 @@ Status Interpreter::execute(ScriptRun* run) {
 }
 
 bool Interpreter::kill() {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   killed_ = is_running_;
   return is_running_;
 }
@@ -163,7 +163,7 @@ Status Interpreter::run_killable(lua_CFunction body, void* context, Allowance* a
 }
 
 void Interpreter::set_running(bool is_running) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   is_running_ = is_running;
   killed_.store(false, std::memory_order_relaxed);
 }

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <atomic>
-#include <mutex>
 
+#include "base/mutex.h"
 #include "commands/script/redis_library.h"
 #include "commands/script/script_commands.h"
 #include "commands/script/vm.h"
@@ -33,8 +33,8 @@ class Interpreter {
 
   const ScriptLimits& limits_;
   Vm vm_;
-  std::mutex mutex_;  // orders kill() with the start and end of a run
-  bool is_running_ = false;
+  Mutex mutex_;  // orders kill() with the start and end of a run
+  bool is_running_ ASHLAR_GUARDED_BY(mutex_) = false;
   std::atomic<bool> killed_{false};
 };
 

@@ -18,7 +18,7 @@ std::string normalized_digest(std::string_view digest) {
 }  // namespace
 
 bool ScriptCache::add(const Script& script, Origin origin) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   if (const auto found = by_digest_.find(digest_text(script.digest)); found != by_digest_.end()) {
     move_to_end(found->second, origin == Origin::kLoad ? origin : found->second->origin);
     return true;
@@ -38,7 +38,7 @@ bool ScriptCache::add(const Script& script, Origin origin) {
 }
 
 const Script* ScriptCache::use(std::string_view digest) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   const auto found = by_digest_.find(normalized_digest(digest));
   if (found == by_digest_.end()) return nullptr;
   move_to_end(found->second, found->second->origin);
@@ -46,12 +46,12 @@ const Script* ScriptCache::use(std::string_view digest) {
 }
 
 bool ScriptCache::contains(std::string_view digest) const {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   return by_digest_.contains(normalized_digest(digest));
 }
 
 void ScriptCache::clear() {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   by_digest_.clear();
   queues_ = {};
 }

@@ -4,11 +4,11 @@
 #include <array>
 #include <cstddef>
 #include <list>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 
+#include "base/mutex.h"
 #include "commands/script/script.h"
 
 namespace ashlar::redis::script_commands {
@@ -43,13 +43,15 @@ class ScriptCache {
   };
   using Position = std::list<Entry>::iterator;
 
-  Queue& queue(Origin origin) { return queues_[static_cast<std::size_t>(origin)]; }
-  void move_to_end(Position entry, Origin origin);
-  void evict_one();
+  Queue& queue(Origin origin) ASHLAR_REQUIRES(mutex_) {
+    return queues_[static_cast<std::size_t>(origin)];
+  }
+  void move_to_end(Position entry, Origin origin) ASHLAR_REQUIRES(mutex_);
+  void evict_one() ASHLAR_REQUIRES(mutex_);
 
-  mutable std::mutex mutex_;
-  std::array<Queue, 2> queues_;
-  std::unordered_map<std::string_view, Position> by_digest_;
+  mutable Mutex mutex_;
+  std::array<Queue, 2> queues_ ASHLAR_GUARDED_BY(mutex_);
+  std::unordered_map<std::string_view, Position> by_digest_ ASHLAR_GUARDED_BY(mutex_);
 };
 
 }  // namespace ashlar::redis::script_commands

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/mutex.h"
 #include "commands/core/call.h"
 #include "commands/script/interpreter.h"
 #include "commands/script/script_cache.h"
@@ -19,7 +20,7 @@ struct Scripting {
   Interpreter interpreter;
   ScriptCache cache;
   // The writers of a cluster's shards take turns at the interpreter.
-  std::mutex turn;
+  Mutex turn;
 
   Scripting(const CommandTable& commands, const ScriptLimits* limits, ScriptLog script_log)
       : table(commands), log(std::move(script_log)), interpreter(limits) {}
@@ -134,7 +135,7 @@ Status refuse_debugger(Call& /*call*/) {
 void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scripting) {
   const auto bound = [&scripting](Status (*handler)(Scripting&, Call&)) -> Handler {
     return [scripting, handler](Call& call) {
-      std::unique_lock turn(scripting->turn, std::defer_lock);
+      std::unique_lock turn(scripting->turn.native(), std::defer_lock);
       if (call.command.has(kWriterThread)) turn.lock();
       return handler(*scripting, call);
     };

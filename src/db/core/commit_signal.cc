@@ -6,7 +6,7 @@ namespace ashlar {
 
 void CommitSignal::wake() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_awaited_ = false;
   }
   changed_.notify_all();
@@ -19,14 +19,14 @@ bool CommitSignal::wait_for(std::chrono::nanoseconds timeout,
   constexpr std::chrono::nanoseconds kFirstWait = std::chrono::milliseconds(1);
   constexpr std::chrono::nanoseconds kMaximumCommitWait = std::chrono::hours(1);
   const auto start = std::chrono::steady_clock::now();
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   for (bool is_first = true;;) {
     if (!is_awaited_.exchange(true)) is_first = true;
     if (is_ready()) return true;
     const std::chrono::nanoseconds left = timeout - (std::chrono::steady_clock::now() - start);
     if (left.count() <= 0) return false;
-    const auto woken =
-        changed_.wait_for(lock, std::min(left, is_first ? kFirstWait : kMaximumCommitWait));
+    const auto woken = changed_.wait_for(
+        lock.native(), std::min(left, is_first ? kFirstWait : kMaximumCommitWait));
     is_first = woken == std::cv_status::no_timeout;
   }
 }

@@ -5,7 +5,8 @@
 #include <chrono>
 #include <condition_variable>
 #include <functional>
-#include <mutex>
+
+#include "base/mutex.h"
 
 namespace ashlar {
 
@@ -26,7 +27,7 @@ class CommitSignal {
 
  private:
   std::atomic<bool> is_awaited_{false};
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable changed_;
 };
 

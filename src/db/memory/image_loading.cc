@@ -1,10 +1,10 @@
 // Which tables and value files are in memory as a whole, and in what pages.
 #include <algorithm>
 #include <functional>
-#include <mutex>
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
 #include "db/memory/memory_manager.h"
 #include "env/thread_pool.h"
 
@@ -39,7 +39,7 @@ void MemoryManager::load_images_of(const std::vector<std::shared_ptr<Stored>>& f
     chosen_bytes += file->reader->image_bytes();
   }
   std::vector<Status> results(chosen.size());
-  std::mutex caches_mutex;
+  Mutex caches_mutex;
   std::size_t taken_from_caches = 0;  // since they were last told
   ThreadPool loaders(
       counters_.nobody_writes() ? std::min(kLoadsAtOnce, context_.env.reads_at_once()) : 1);
@@ -49,7 +49,7 @@ void MemoryManager::load_images_of(const std::vector<std::shared_ptr<Stored>>& f
     if (!policy_.may_keep_image(bytes) || context_.stopping.load()) return;
     results[i] = file.reader->make_resident();
     if (uncaches) file.reader->file().advise(0, file.summary.file_bytes, File::Advice::kNotNeeded);
-    const std::lock_guard lock(caches_mutex);
+    const Locked lock(caches_mutex);
     taken_from_caches += bytes;
     if (taken_from_caches >= pools_.plan.table_bytes / 2) {
       update_cache_capacity();

@@ -15,7 +15,7 @@ Acknowledger::Acknowledger(Shard* shard, net::Stream* stream)
 
 Acknowledger::~Acknowledger() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   stream_.shut_down();
@@ -25,7 +25,7 @@ Acknowledger::~Acknowledger() {
 
 void Acknowledger::acknowledge(SequenceNumber applied, bool wants_sync) {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     if (applied_ == applied && !wants_sync) return;
     applied_ = applied;
     wants_sync_ = wants_sync_ || wants_sync;
@@ -35,7 +35,7 @@ void Acknowledger::acknowledge(SequenceNumber applied, bool wants_sync) {
 }
 
 Status Acknowledger::failure() {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   return failure_;
 }
 
@@ -48,9 +48,10 @@ void Acknowledger::work() {
       [this](std::string_view bytes) { return stream_.write(bytes); });
   replication::Ack ack;
   auto synced_at = std::chrono::steady_clock::now();
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   for (Status sent; sent.ok() && failure_.ok();) {
-    changed_.wait_for(lock, kInterval, [this] { return is_due_ || is_stopping_; });
+    changed_.wait_for(lock.native(), kInterval,
+                      [this]() ASHLAR_REQUIRES(mutex_) { return is_due_ || is_stopping_; });
     if (is_stopping_) return;
     is_due_ = false;
     const bool has_data = applied_.has_value();

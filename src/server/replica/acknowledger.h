@@ -2,10 +2,10 @@
 #pragma once
 
 #include <condition_variable>
-#include <mutex>
 #include <optional>
 #include <thread>
 
+#include "base/mutex.h"
 #include "net/stream.h"
 #include "replication/protocol.h"
 #include "server/state/shard.h"
@@ -32,13 +32,13 @@ class Acknowledger {
 
   Shard& shard_;
   net::Stream& stream_;
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable changed_;
-  std::optional<SequenceNumber> applied_;
-  bool is_due_ = false;
-  bool wants_sync_ = false;
-  bool is_stopping_ = false;
-  Status failure_;
+  std::optional<SequenceNumber> applied_ ASHLAR_GUARDED_BY(mutex_);
+  bool is_due_ ASHLAR_GUARDED_BY(mutex_) = false;
+  bool wants_sync_ ASHLAR_GUARDED_BY(mutex_) = false;
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
+  Status failure_ ASHLAR_GUARDED_BY(mutex_);
   std::thread thread_;
 };
 

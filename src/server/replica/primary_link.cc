@@ -51,7 +51,7 @@ PrimaryLink::PrimaryLink(Parts parts, net::Address primary, Takeover takeover)
 
 void PrimaryLink::stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
     if (stream_ != nullptr) stream_->shut_down();
   }
@@ -60,7 +60,7 @@ void PrimaryLink::stop() {
 }
 
 LinkStatus PrimaryLink::status() const {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   LinkStatus status = status_;
   status.last_input_ns = last_input_ns_;
   status.applied_ms = applied_ms_;
@@ -70,12 +70,12 @@ LinkStatus PrimaryLink::status() const {
 }
 
 Status PrimaryLink::failure() const {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   return failure_;
 }
 
 void PrimaryLink::set_phase(Phase phase) {
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   if (status_.phase == Phase::kStreaming) status_.down_since_ns = steady_ns();
   status_.phase = phase;
 }
@@ -102,7 +102,7 @@ void PrimaryLink::work() {
     if (shard_.is_closed()) {
       log(LogLevel::kError, "the copy cannot be opened", {"error", ended.to_string()});
       parts_.server.controls.request_stop();
-      const std::lock_guard lock(mutex_);
+      const Locked lock(mutex_);
       failure_ = std::move(ended);
       return;
     }
@@ -124,10 +124,11 @@ void PrimaryLink::work() {
     pause = before.error.empty()
                 ? kFirstRetry
                 : std::min(2 * pause, is_costly ? kLongestCostlyRetry : kLongestRetry);
-    std::unique_lock lock(mutex_);
+    UniqueLock lock(mutex_);
     stream_.reset();
     status_.error = ended.message();
-    if (stop_requested_.wait_for(lock, pause, [this] { return is_stopping_.load(); })) return;
+    if (stop_requested_.wait_for(lock.native(), pause, [this] { return is_stopping_.load(); }))
+      return;
   }
 }
 
@@ -136,7 +137,7 @@ Result<std::shared_ptr<net::Stream>> PrimaryLink::connect() {
                     net::Stream::connect(
                         primary_, kConnectTimeout, [this] { return is_stopping_.load(); },
                         parts_.server.tls.get()));
-  const std::lock_guard lock(mutex_);
+  const Locked lock(mutex_);
   if (is_stopping_) return Status::aborted("the link was closed");
   stream_ = std::move(stream);
   return stream_;
@@ -313,7 +314,7 @@ void PrimaryLink::note_heartbeat(const replication::Heartbeat& heartbeat) {
   // Not before the clock is the primary's, because its own heartbeats pass the time on.
   if (comes_up) parts_.replicas.set_open(true);
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     if (comes_up) {
       status_.phase = Phase::kStreaming;
       status_.error.clear();

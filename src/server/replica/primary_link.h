@@ -5,11 +5,11 @@
 #include <condition_variable>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 
+#include "base/mutex.h"
 #include "replication/folder_transfer.h"
 #include "server/replica/acknowledger.h"
 #include "server/replica/replica_set.h"
@@ -88,11 +88,11 @@ class PrimaryLink {
   bool is_up_ = false;  // these two since the stream's last beginning
   bool has_applied_ = false;
 
-  mutable std::mutex mutex_;  // guards the fields below
+  mutable Mutex mutex_;
   std::condition_variable stop_requested_;
-  std::shared_ptr<net::Stream> stream_;
-  LinkStatus status_;
-  Status failure_;
+  std::shared_ptr<net::Stream> stream_ ASHLAR_GUARDED_BY(mutex_);
+  LinkStatus status_ ASHLAR_GUARDED_BY(mutex_);
+  Status failure_ ASHLAR_GUARDED_BY(mutex_);
 
   std::thread thread_;
 };

@@ -118,13 +118,13 @@ bool ReplicaSet::await_durable(SequenceNumber sequence) {
 
 bool ReplicaSet::wait_for(std::chrono::milliseconds timeout,
                           const std::function<bool()>& is_ready) {
-  std::unique_lock lock(wait_mutex_);
-  return changed_.wait_for(lock, timeout, is_ready);
+  UniqueLock lock(wait_mutex_);
+  return changed_.wait_for(lock.native(), timeout, is_ready);
 }
 
 void ReplicaSet::wake() {
   {
-    const std::lock_guard lock(wait_mutex_);
+    const Locked lock(wait_mutex_);
     server_.gauges.streaming_replicas = count(0, false);
   }
   changed_.notify_all();

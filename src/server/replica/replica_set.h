@@ -7,9 +7,9 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <vector>
 
+#include "base/mutex.h"
 #include "commands/core/effects.h"
 #include "server/replica/replica_session.h"
 #include "server/replica/upgrade.h"
@@ -59,7 +59,7 @@ class ReplicaSet {
   mutable Mutex mutex_;
   Sessions sessions_ ASHLAR_GUARDED_BY(mutex_);
 
-  std::mutex wait_mutex_;  // taken before mutex_
+  Mutex wait_mutex_;  // taken before mutex_
   std::condition_variable changed_;
 };
 

@@ -15,7 +15,7 @@ Parking::Parking(ServerGauges* gauges)
 
 void Parking::stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   changed_.notify_one();
@@ -25,7 +25,7 @@ void Parking::stop() {
 void Parking::park(ClientPointer client) {
   ++count_;
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     arrivals_.push_back(std::move(client));
     is_poked_ = true;
   }
@@ -35,7 +35,7 @@ void Parking::park(ClientPointer client) {
 void Parking::poke() {
   if (count_ == 0) return;
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_poked_ = true;
   }
   changed_.notify_one();
@@ -46,11 +46,11 @@ void Parking::work() {
   pthread_setname_np(pthread_self(), "ashlar-parking");
   std::vector<ClientPointer> clients;
   uint64_t deadline_ns = UINT64_MAX;
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   while (!is_stopping_) {
     const uint64_t left_ns = deadline_ns - std::min(deadline_ns, steady_ns());
-    changed_.wait_for(lock, std::chrono::nanoseconds(std::min(left_ns, kLongestWaitNs)),
-                      [this] { return is_poked_ || is_stopping_; });
+    changed_.wait_for(lock.native(), std::chrono::nanoseconds(std::min(left_ns, kLongestWaitNs)),
+                      [this]() ASHLAR_REQUIRES(mutex_) { return is_poked_ || is_stopping_; });
     is_poked_ = false;
     clients.insert(clients.end(), arrivals_.begin(), arrivals_.end());
     arrivals_.clear();

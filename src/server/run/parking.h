@@ -3,10 +3,10 @@
 
 #include <atomic>
 #include <condition_variable>
-#include <mutex>
 #include <thread>
 #include <vector>
 
+#include "base/mutex.h"
 #include "server/run/client.h"
 #include "server/state/server_state.h"
 
@@ -33,11 +33,11 @@ class Parking {
   uint64_t release_due(std::vector<ClientPointer>* clients);
 
   std::atomic<uint64_t>& count_;
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable changed_;
-  std::vector<ClientPointer> arrivals_;
-  bool is_poked_ = false;
-  bool is_stopping_ = false;
+  std::vector<ClientPointer> arrivals_ ASHLAR_GUARDED_BY(mutex_);
+  bool is_poked_ ASHLAR_GUARDED_BY(mutex_) = false;
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -23,7 +23,7 @@ Sweeper::Sweeper(ServerState* server, Shard* shard)
 
 Sweeper::~Sweeper() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   stop_requested_.notify_one();
@@ -31,8 +31,9 @@ Sweeper::~Sweeper() {
 }
 
 bool Sweeper::pause(std::chrono::nanoseconds time) {
-  std::unique_lock lock(mutex_);
-  return !stop_requested_.wait_for(lock, time, [this] { return is_stopping_; });
+  UniqueLock lock(mutex_);
+  return !stop_requested_.wait_for(lock.native(), time,
+                                   [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; });
 }
 
 bool Sweeper::is_due() const {

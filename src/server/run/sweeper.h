@@ -4,10 +4,10 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
-#include <mutex>
 #include <span>
 #include <thread>
 
+#include "base/mutex.h"
 #include "server/state/server_state.h"
 
 namespace ashlar::redis {
@@ -38,9 +38,9 @@ class Sweeper {
   uint64_t walked_sequence_ = UINT64_MAX;
   uint64_t first_expiry_ms_ = UINT64_MAX;
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable stop_requested_;
-  bool is_stopping_ = false;  // under mutex_
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

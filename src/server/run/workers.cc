@@ -14,7 +14,7 @@ Workers::Workers(Executor* executor, Place place, std::size_t most_threads)
 
 Workers::~Workers() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   has_work_.notify_all();
@@ -23,7 +23,7 @@ Workers::~Workers() {
 
 void Workers::submit(ClientPointer client) {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     queue_.push_back(std::move(client));
     if (queue_.size() > idle_threads_ && threads_.size() < most_threads_) {
       try {
@@ -38,10 +38,11 @@ void Workers::submit(ClientPointer client) {
 
 void Workers::work() {
   pthread_setname_np(pthread_self(), place_ == Place::kReader ? "ashlar-reader" : "ashlar-scanner");
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   for (;;) {
     ++idle_threads_;
-    has_work_.wait(lock, [this] { return is_stopping_ || !queue_.empty(); });
+    has_work_.wait(lock.native(),
+                   [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_ || !queue_.empty(); });
     --idle_threads_;
     if (queue_.empty()) return;
     const ClientPointer client = std::move(queue_.front());

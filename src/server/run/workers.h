@@ -4,10 +4,10 @@
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
-#include <mutex>
 #include <thread>
 #include <vector>
 
+#include "base/mutex.h"
 #include "server/run/executor.h"
 
 namespace ashlar::redis {
@@ -31,12 +31,12 @@ class Workers {
   Executor& executor_;
   const Place place_;
 
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable has_work_;
-  std::deque<ClientPointer> queue_;
-  std::size_t most_threads_;
-  std::size_t idle_threads_ = 0;
-  bool is_stopping_ = false;
+  std::deque<ClientPointer> queue_ ASHLAR_GUARDED_BY(mutex_);
+  std::size_t most_threads_ ASHLAR_GUARDED_BY(mutex_);
+  std::size_t idle_threads_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
   std::vector<std::thread> threads_;
 };
 

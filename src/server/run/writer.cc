@@ -31,7 +31,7 @@ Writer::Writer(ServerState* server, Shard* shard, Executor* executor, PubSub* pu
 
 void Writer::stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     is_stopping_ = true;
   }
   has_work_.notify_one();
@@ -49,7 +49,7 @@ bool Writer::may_run_on_loop(bool may_sync) const {
 void Writer::submit(std::vector<ClientPointer>* clients, bool may_sync) {
   Queue own(std::make_move_iterator(clients->begin()), std::make_move_iterator(clients->end()));
   clients->clear();
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   if (is_stopping_) {
     lock.unlock();
     return send_back({own.begin(), own.end()});
@@ -73,9 +73,9 @@ void Writer::give_up_role() {
 }
 
 void Writer::run_exclusively(const std::function<void()>& task) {
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   ++role_seekers_;
-  role_is_free_.wait(lock, [this] {
+  role_is_free_.wait(lock.native(), [this]() ASHLAR_REQUIRES(mutex_) {
     return !is_taken_ && (!seeker_was_last_ || !thread_has_work() || is_stopping_);
   });
   --role_seekers_;
@@ -116,7 +116,7 @@ void Writer::note_new_database() {
 
 void Writer::unblock(uint64_t client_id, bool with_error) {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     unblockings_.push_back({client_id, with_error});
   }
   has_work_.notify_one();
@@ -127,14 +127,14 @@ void Writer::work() {
   Queue queue;
   uint64_t deadline_ns = UINT64_MAX;
   uint64_t pruned_ns = 0;
-  std::unique_lock lock(mutex_);
+  UniqueLock lock(mutex_);
   while (!is_stopping_ || !queue_.empty() || must_redirect_) {
     const uint64_t now_ns = steady_ns();
     const uint64_t due_ns = std::min(deadline_ns, pruned_ns + kPruneIntervalNs);
     is_overdue_ = is_overdue_ || now_ns > due_ns;
     if (is_taken_ || (role_seekers_ > 0 && !seeker_was_last_) || !thread_has_work()) {
-      has_work_.wait_for(
-          lock, std::chrono::nanoseconds(is_overdue_ ? kPruneIntervalNs : due_ns + 1 - now_ns));
+      has_work_.wait_for(lock.native(), std::chrono::nanoseconds(
+                                            is_overdue_ ? kPruneIntervalNs : due_ns + 1 - now_ns));
       continue;
     }
     is_overdue_ = seeker_was_last_ = false;
@@ -176,7 +176,7 @@ void Writer::work() {
 
 void Writer::redirect_clients() {
   {
-    const std::lock_guard lock(mutex_);
+    const Locked lock(mutex_);
     must_redirect_ = is_overdue_ = true;
   }
   has_work_.notify_one();

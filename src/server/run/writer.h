@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <thread>
 #include <vector>
 
+#include "base/mutex.h"
 #include "server/run/command_batch.h"
 #include "server/run/parking.h"
 #include "server/run/pubsub.h"
@@ -57,9 +57,10 @@ class Writer {
 
   bool may_run_on_loop(bool may_sync) const;
   void work();
-  // With the lock.
-  void give_up_role();
-  bool thread_has_work() const { return !queue_.empty() || !unblockings_.empty() || is_overdue_; }
+  void give_up_role() ASHLAR_REQUIRES(mutex_);
+  bool thread_has_work() const ASHLAR_REQUIRES(mutex_) {
+    return !queue_.empty() || !unblockings_.empty() || is_overdue_;
+  }
   // With the role.
   void note_commits();
   void redirect_if_due();
@@ -90,16 +91,18 @@ class Writer {
 
   std::atomic<bool> must_redirect_{false};
 
-  std::mutex mutex_;  // guards the fields below
+  Mutex mutex_;
   std::condition_variable has_work_;
   std::condition_variable role_is_free_;
-  std::size_t role_seekers_ = 0;  // in run_exclusively()
-  bool seeker_was_last_ = false;  // then the thread goes next, if it has work
-  Queue queue_;
-  std::vector<Unblocking> unblockings_;
-  bool is_taken_ = false;    // the role
-  bool is_overdue_ = false;  // the thread has timed work, and waits for the role
-  bool is_stopping_ = false;
+  std::size_t role_seekers_ ASHLAR_GUARDED_BY(mutex_) = 0;  // in run_exclusively()
+  bool seeker_was_last_ ASHLAR_GUARDED_BY(mutex_) =
+      false;  // then the thread goes next, if it has work
+  Queue queue_ ASHLAR_GUARDED_BY(mutex_);
+  std::vector<Unblocking> unblockings_ ASHLAR_GUARDED_BY(mutex_);
+  bool is_taken_ ASHLAR_GUARDED_BY(mutex_) = false;  // the role
+  bool is_overdue_ ASHLAR_GUARDED_BY(mutex_) =
+      false;  // the thread has timed work, and waits for the role
+  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
 
   std::thread thread_;
 };
