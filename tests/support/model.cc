@@ -10,9 +10,9 @@ std::string make(const ModelValue& value) {
   return std::get<std::string>(value);
 }
 
-Liveness Model::Version::liveness(const TimeSpan& read) const {
-  if (!present || read.first_ms >= expires.last_ms) return Liveness::kDead;
-  return read.last_ms < expires.first_ms ? Liveness::kLive : Liveness::kUnknown;
+Presence Model::Version::liveness(const TimeSpan& read) const {
+  if (!present || read.first_ms >= expires.last_ms) return Presence::kDead;
+  return read.last_ms < expires.first_ms ? Presence::kLive : Presence::kUnknown;
 }
 
 void Model::set(const std::string& key, ModelValue value, TimeSpan expires) {
@@ -55,9 +55,9 @@ const Model::Version* Model::find(const std::string& key, Moment moment) const {
   return found == map_.end() ? nullptr : newest(found->second, moment);
 }
 
-Liveness Model::liveness(const std::string& key, Moment moment, const TimeSpan& read) const {
+Presence Model::liveness(const std::string& key, Moment moment, const TimeSpan& read) const {
   const Version* version = find(key, moment);
-  return version == nullptr ? Liveness::kDead : version->liveness(read);
+  return version == nullptr ? Presence::kDead : version->liveness(read);
 }
 
 void Model::append(Versions& versions, Version version) {

@@ -20,7 +20,7 @@ struct TimeSpan {
 };
 
 // Whether an entry is there for a read that happened within a TimeSpan.
-enum class Liveness { kDead, kUnknown, kLive };
+enum class Presence { kDead, kUnknown, kLive };
 
 // Values written from a Recipe, or (numbers) as text.
 using ModelValue = std::variant<Recipe, std::string>;
@@ -39,7 +39,7 @@ class Model {
     ModelValue value;
     TimeSpan expires = kNever;
 
-    Liveness liveness(const TimeSpan& read) const;
+    Presence liveness(const TimeSpan& read) const;
     bool expires_ever() const { return expires.first_ms != UINT64_MAX; }
   };
 
@@ -58,7 +58,7 @@ class Model {
 
   // The version of the key that is the newest at `moment`; null if there was none.
   const Version* find(const std::string& key, Moment moment) const;
-  Liveness liveness(const std::string& key, Moment moment, const TimeSpan& read) const;
+  Presence liveness(const std::string& key, Moment moment, const TimeSpan& read) const;
 
   using Versions = std::vector<Version>;  // oldest first
   using Map = std::map<std::string, Versions, std::less<>>;

@@ -181,17 +181,17 @@ void ModelRun::increment() {
   const auto sum = database_->increment(k, delta, options);
   const TimeSpan span = since(start);
   const Model::Version* old = model_.find(k, model_.moment());
-  const Liveness live = old == nullptr ? Liveness::kDead : old->liveness(span);
+  const Presence live = old == nullptr ? Presence::kDead : old->liveness(span);
   const std::string* number =
-      live == Liveness::kDead ? nullptr : std::get_if<std::string>(&old->value);
+      live == Presence::kDead ? nullptr : std::get_if<std::string>(&old->value);
 
-  const bool from_zero = sum.ok() && *sum == delta && live != Liveness::kLive;
+  const bool from_zero = sum.ok() && *sum == delta && live != Presence::kLive;
   if (from_zero) {
     model_.begin_commit();
     model_.set(k, std::to_string(delta), expiry_after(span, options.ttl));
     return;
   }
-  if (live == Liveness::kDead) {
+  if (live == Presence::kDead) {
     return fail("increment of a missing key gave " +
                 (sum.ok() ? std::to_string(*sum) : sum.status().to_string()));
   }
@@ -224,11 +224,11 @@ void ModelRun::compare_and_set() {
   const auto done = database_->compare_and_set(k, expected, desired_bytes, write_options());
   if (!done.ok()) return fail(done.status().to_string());
   const TimeSpan span = since(start);
-  const Liveness live = old == nullptr ? Liveness::kDead : old->liveness(span);
-  const bool if_live = live != Liveness::kDead && expected == make(old->value);
+  const Presence live = old == nullptr ? Presence::kDead : old->liveness(span);
+  const bool if_live = live != Presence::kDead && expected == make(old->value);
   const bool if_dead = !expected.has_value();
-  const bool possible = (live != Liveness::kDead && *done == if_live) ||
-                        (live != Liveness::kLive && *done == if_dead);
+  const bool possible = (live != Presence::kDead && *done == if_live) ||
+                        (live != Presence::kLive && *done == if_dead);
   if (!possible) return fail("compare_and_set of " + abbreviate(k) + " gave the wrong answer");
   if (!*done) return;
   model_.begin_commit();
@@ -246,13 +246,13 @@ void ModelRun::expire() {
   const Status status = database_->expire(k, time_point(at), write_options());
   const TimeSpan span = since(start);
   const Model::Version* old = model_.find(k, model_.moment());
-  const Liveness live = old == nullptr ? Liveness::kDead : old->liveness(span);
+  const Presence live = old == nullptr ? Presence::kDead : old->liveness(span);
   if (status.is(StatusCode::kNotFound)) {
-    if (live == Liveness::kLive) fail("expire did not find " + abbreviate(k));
+    if (live == Presence::kLive) fail("expire did not find " + abbreviate(k));
     return;
   }
   if (!expect_ok(status, "expire")) return;
-  if (live == Liveness::kDead) return fail("expire found the dead key " + abbreviate(k));
+  if (live == Presence::kDead) return fail("expire found the dead key " + abbreviate(k));
   const ModelValue kept = old->value;
   model_.begin_commit();
   model_.set(k, kept, TimeSpan{at, at + 1});
@@ -264,13 +264,13 @@ void ModelRun::persist() {
   const Status status = database_->persist(k, write_options());
   const TimeSpan span = since(start);
   const Model::Version* old = model_.find(k, model_.moment());
-  const Liveness live = old == nullptr ? Liveness::kDead : old->liveness(span);
+  const Presence live = old == nullptr ? Presence::kDead : old->liveness(span);
   if (status.is(StatusCode::kNotFound)) {
-    if (live == Liveness::kLive) fail("persist did not find " + abbreviate(k));
+    if (live == Presence::kLive) fail("persist did not find " + abbreviate(k));
     return;
   }
   if (!expect_ok(status, "persist")) return;
-  if (live == Liveness::kDead) return fail("persist found the dead key " + abbreviate(k));
+  if (live == Presence::kDead) return fail("persist found the dead key " + abbreviate(k));
   const ModelValue kept = old->value;
   model_.begin_commit();
   model_.set(k, kept);
@@ -284,15 +284,15 @@ void ModelRun::ttl() {
   const auto left = database_->ttl(k);
   const TimeSpan span = since(start);
   const Model::Version* version = model_.find(k, model_.moment());
-  const Liveness live = version == nullptr ? Liveness::kDead : version->liveness(span);
+  const Presence live = version == nullptr ? Presence::kDead : version->liveness(span);
   if (!left.ok()) {
     if (!left.status().is(StatusCode::kNotFound))
       fail(left.status().to_string());
-    else if (live == Liveness::kLive)
+    else if (live == Presence::kLive)
       fail("ttl did not find " + abbreviate(k));
     return;
   }
-  if (live == Liveness::kDead) return fail("ttl found the dead key " + abbreviate(k));
+  if (live == Presence::kDead) return fail("ttl found the dead key " + abbreviate(k));
   if (left->has_value() != version->expires_ever()) return fail("ttl says the wrong kind of life");
   if (!left->has_value()) return;
   const auto ms = static_cast<uint64_t>((*left)->count());
@@ -349,8 +349,8 @@ void ModelRun::exists() {
   const View view = random_view();
   const auto found = database_->exists(k, {view.snapshot});
   if (!found.ok()) return fail(found.status().to_string());
-  const Liveness live = model_.liveness(k, view.moment, since(view.since_ms));
-  if (live != Liveness::kUnknown && *found != (live == Liveness::kLive)) {
+  const Presence live = model_.liveness(k, view.moment, since(view.since_ms));
+  if (live != Presence::kUnknown && *found != (live == Presence::kLive)) {
     fail(std::string("exists says ") + (*found ? "yes" : "no") + " to " + abbreviate(k));
   }
 }
@@ -376,9 +376,9 @@ void ModelRun::count() {
   for (auto at = model_.map().lower_bound(from);
        at != model_.map().end() && (to.empty() || at->first < to); ++at) {
     const Model::Version* version = Model::newest(at->second, view.moment);
-    const Liveness live = version == nullptr ? Liveness::kDead : version->liveness(span);
-    least += live == Liveness::kLive;
-    most += live != Liveness::kDead;
+    const Presence live = version == nullptr ? Presence::kDead : version->liveness(span);
+    least += live == Presence::kLive;
+    most += live != Presence::kDead;
   }
   if (*counted < least || *counted > most) {
     fail("count is " + std::to_string(*counted) + ", not " + std::to_string(least) + " to " +
@@ -572,7 +572,7 @@ void ModelRun::check_key(OpenRange& range, const std::string& k, const TimeSpan&
     return fail("range gives " + abbreviate(k) + " out of order");
   }
   check_gap(range, &k, read);
-  if (!failed_ && model_.liveness(k, range.moment, read) == Liveness::kDead) {
+  if (!failed_ && model_.liveness(k, range.moment, read) == Presence::kDead) {
     return fail("range gives the dead key " + abbreviate(k));
   }
   range.last_key = k;
@@ -588,7 +588,7 @@ void ModelRun::check_gap(const OpenRange& range, const std::string* up_to, const
   const Model::Map& map = model_.map();
   const auto check = [&](Model::Map::const_iterator at) {
     const Model::Version* version = Model::newest(at->second, range.moment);
-    if (version != nullptr && version->liveness(read) == Liveness::kLive) {
+    if (version != nullptr && version->liveness(read) == Presence::kLive) {
       fail("range [" + abbreviate(range.from) + ", " + abbreviate(range.to) +
            (range.reverse ? ") reversed" : ")") + " leaves out " + abbreviate(at->first));
     }
@@ -615,13 +615,13 @@ void ModelRun::check_gap(const OpenRange& range, const std::string* up_to, const
 void ModelRun::check_value(const std::string& k, const View& view, const Status& status,
                            std::string_view found, const TimeSpan& read) {
   const Model::Version* version = model_.find(k, view.moment);
-  const Liveness live = version == nullptr ? Liveness::kDead : version->liveness(read);
+  const Presence live = version == nullptr ? Presence::kDead : version->liveness(read);
   if (status.is(StatusCode::kNotFound)) {
-    if (live == Liveness::kLive) fail("does not find " + abbreviate(k));
+    if (live == Presence::kLive) fail("does not find " + abbreviate(k));
     return;
   }
   if (!expect_ok(status, "read")) return;
-  if (live == Liveness::kDead) {
+  if (live == Presence::kDead) {
     return fail("finds the dead key " + abbreviate(k) + " = " + abbreviate(found));
   }
   const std::string expected = make(version->value);
