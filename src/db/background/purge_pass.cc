@@ -12,6 +12,12 @@ constexpr double kShareFoundByProbe = 0.2;
 constexpr std::size_t kCandidatesPerBatch = 16;
 constexpr uint64_t kMaximumMovedValueBytes = uint64_t{512} << 20;
 
+std::set<uint64_t> table_numbers_of(const Version& version) {
+  std::set<uint64_t> numbers;
+  for (const auto& table : version.all_tables()) numbers.insert(table->summary.file_number);
+  return numbers;
+}
+
 }  // namespace
 
 void PurgePass::drop_deleted_tables() {
@@ -22,10 +28,7 @@ void PurgePass::drop_deleted_tables() {
 
 // Purges begin long before all SSTables are surveyed, which takes many reads if they are paged.
 void PurgePass::purge_tables() {
-  std::set<uint64_t> unsurveyed;
-  for (const auto& table : parts_.versions.current()->all_tables()) {
-    unsurveyed.insert(table->summary.file_number);
-  }
+  std::set<uint64_t> unsurveyed = table_numbers_of(*parts_.versions.current());
   while (!unsurveyed.empty() && goal_.least_share() <= 1) {
     purge_candidates(find_candidates(&unsurveyed));
   }

@@ -35,6 +35,13 @@ bool has_tombstones(const ReadView& view) {
          std::ranges::any_of(view.version->all_tables(), in_table);
 }
 
+bool has_fragment_after(const Version& version, SequenceNumber horizon) {
+  return std::ranges::any_of(version.partitions, [&](const auto& partition) {
+    return !partition->fragments.empty() &&
+           partition->fragments.front()->summary.largest_sequence > horizon;
+  });
+}
+
 bool expires_between(const Version& version, uint64_t after_ms, uint64_t until_ms) {
   return std::ranges::any_of(version.all_tables(), [&](const auto& table) {
     const TableSummary& summary = table->summary;
@@ -174,10 +181,12 @@ SequenceNumber Reclaimer::last_deletion() const {
                    parts_.counters.last_range_deletion.load()});
 }
 
-// On a full disk, overwritten values count too.
+// Overwritten values count too where compactions may lack the space to drop them.
 bool Reclaimer::has_new_garbage(const Survey& last, const Survey& now, bool is_full) const {
   if (now.horizon > last.horizon && (is_full || last_deletion() > last.horizon)) return true;
-  if (is_full && now.flushes > last.flushes) return true;
+  const bool is_tight =
+      is_full || parts_.log.writer()->room_bytes() / 2 < stored_bytes_of(*parts_.views.current());
+  if (is_tight && now.flushes > last.flushes) return true;
   return expires_between(*parts_.versions.current(), last.now_ms, now.now_ms);
 }
 
@@ -198,7 +207,10 @@ void Reclaimer::reclaim(bool is_full) {
   finish(pass);
   // A purge turns the tombstones above it into garbage, so another pass follows.
   if (pass.has_purged() || pass.error().is(StatusCode::kNoSpace)) return;
-  last = now;
+  // What a snapshot has held back is tried again [PURGE-3].
+  const bool is_held_back = !is_full && has_fragment_after(*parts_.versions.current(), now.horizon);
+  has_work_left_ = has_work_left_ || is_held_back;
+  if (!is_held_back) last = now;
   if (is_full) return;
   next_survey_ns_ = parts_.context.env.monotonic_ns() + kFruitlessSurveyPause * pass.survey_ns();
 }
