@@ -1,4 +1,5 @@
 """The members of large collections go away with their keys, and never come back."""
+import contextlib
 import os
 
 import pytest
@@ -38,15 +39,22 @@ def test_a_renamed_or_moved_collection_is_not_swept(server, client):
 
 def test_the_space_comes_back(server, client):
     def table_bytes():
-        assert client("ASH.COMPACT") == "OK"
-        return sum(file.stat().st_size for file in server.dir.glob("*.table"))
+        total = 0
+        for file in server.dir.glob("*.table"):
+            with contextlib.suppress(FileNotFoundError):
+                total += file.stat().st_size
+        return total
 
     for _ in range(40):
         client("RPUSH", "k", *(os.urandom(200) for _ in range(500)))
+    assert client("ASH.COMPACT") == "OK"
     assert table_bytes() > 4_000_000
     client("DEL", "k")
     wait_until(lambda: swept(client) == 1)
-    assert table_bytes() < 100_000
+    assert client("ASH.COMPACT") == "OK"
+    assert int(client.info()["ashlar_table_bytes"]) < 100_000
+    # The last thread that uses an obsolete file removes it.
+    wait_until(lambda: table_bytes() < 100_000, seconds=3)
 
 
 def test_a_busy_key_does_not_starve_the_sweeper(start_server):
