@@ -300,11 +300,15 @@ def test_a_handshake_has_a_deadline(make_cluster, good, connect):
 
 
 @pytest.mark.skipif("ASHLAR_SANITIZED" in os.environ, reason="sanitizers keep freed memory")
-def test_idle_connections_hold_no_record_buffers(secure, connect):
+def test_idle_connections_hold_no_record_buffers(secure, ca, connect):
+    # OpenSSL 3.5 would choose a post-quantum key exchange, whose keys are far larger.
+    context = ca.context()
+    context.set_ecdh_curve("X25519")
+
     def bytes_for_each(count):
         before = secure.memory_bytes("RssAnon")
         for _ in range(count):
-            assert connect(secure)("PING") == "PONG"
+            assert connect(secure, context)("PING") == "PONG"
         return (secure.memory_bytes("RssAnon") - before) / count
 
     # The two buffers would take 33 KiB. The engine may grow during a round.
