@@ -303,7 +303,7 @@ def test_a_handshake_has_a_deadline(make_cluster, good, connect):
 def test_idle_connections_hold_no_record_buffers(secure, ca, connect):
     # OpenSSL 3.5 would choose a post-quantum key exchange, whose keys are far larger.
     context = ca.context()
-    context.set_ecdh_curve("X25519")
+    context.set_ecdh_curve("prime256v1")
 
     def bytes_for_each(count):
         before = secure.memory_bytes("RssAnon")
