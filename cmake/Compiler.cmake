@@ -5,7 +5,7 @@ if(ASHLAR_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # ./test reuses what ./quickstart or another clone has compiled.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
     CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
-    CCACHE_IGNOREOPTIONS=-Werror ${ASHLAR_CCACHE})
+    sh ${CMAKE_CURRENT_LIST_DIR}/cached_compile ${ASHLAR_CCACHE})
 endif()
 
 # The suite links the whole library into some thirty programs.
