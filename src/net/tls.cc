@@ -167,6 +167,9 @@ Status trust_authorities(SSL_CTX* context, const std::string& path) {
   }
   X509_STORE* const store = SSL_CTX_get_cert_store(context);
   for (const Certificate& each : authorities) {
+    // Parses the extensions now. Otherwise the first handshake does, and OpenSSL hands them to
+    // other threads in a way that ThreadSanitizer cannot see.
+    (void)X509_check_purpose(each.get(), -1, 0);
     if (X509_STORE_add_cert(store, each.get()) != 1) {
       return file.error("cannot be used: " + last_openssl_reason());
     }
