@@ -71,6 +71,16 @@ function(ashlar_layer name)
   endif()
 endfunction()
 
+# ashlar_sample_layer(NAME VARIABLE=VALUE...): the layer's unit tests inject only the sample of faults
+# that these environment variables select. The CTest entry NAME-long injects all.
+function(ashlar_sample_layer name)
+  if(ASHLAR_TESTS AND NOT ASHLAR_SANITIZE)
+    set_tests_properties(${name} PROPERTIES ENVIRONMENT "${ARGN}" COST 50)
+    add_test(NAME ${name}-long COMMAND ${name}_test)
+    set_tests_properties(${name}-long PROPERTIES TIMEOUT 3000 LABELS long)
+  endif()
+endfunction()
+
 # The library that is installed: the objects of all layers in one archive.
 function(ashlar_library)
   get_property(layers GLOBAL PROPERTY ASHLAR_LAYERS)

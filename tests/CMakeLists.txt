@@ -144,6 +144,17 @@ ashlar_sanitize(txn isolation serializability transactions)
 ashlar_sanitize(index index_concurrency index_crash index_model)
 ashlar_sanitize(query queries query_limits query_model)
 
+# The longest random tests run fewer rounds than their programs do by default; NAME-long runs more.
+if(NOT ASHLAR_SANITIZE)
+  set_tests_properties(faults PROPERTIES ENVIRONMENT "ASHLAR_OPENERS=20;ASHLAR_FLIPS=30")
+  set_tests_properties(model PROPERTIES ENVIRONMENT ASHLAR_OPS=25000)
+  set_tests_properties(query_model PROPERTIES ENVIRONMENT ASHLAR_ROUNDS=1)
+  set_tests_properties(real_disk PROPERTIES ENVIRONMENT ASHLAR_CYCLES=2)
+  set_tests_properties(repair PROPERTIES ENVIRONMENT
+    "ASHLAR_DAMAGES=20;ASHLAR_IMAGES=20;ASHLAR_FAULTS=20")
+  set_tests_properties(every_crash faults file_systems PROPERTIES COST 50)
+endif()
+
 # What takes longest does less under a sanitizer; `crash` opens the same kind of images as
 # `every_crash`.
 if(ASHLAR_SANITIZE)

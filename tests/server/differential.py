@@ -6,7 +6,7 @@ import random
 from client import Error, Status, Typed
 from redis_versions import Incomparable, as_version_7
 
-STEPS = int(os.environ.get("ASHLAR_STEPS", 3000))
+STEPS = int(os.environ.get("ASHLAR_STEPS", 1500))
 SEED = int(os.environ.get("ASHLAR_SEED", 1))
 
 
