@@ -84,8 +84,7 @@ class Cluster:
     def join(self):
         node = Node(self.folder / f"node{len(self.nodes) + 1}")
         self._configure(node, "--cluster-join", self.running()[0].cluster_address)
-        self.nodes.append(node)
-        node.start()
+        self.nodes.append(node.start())  # a workload may connect to any listed node
         wait_until(lambda: "cluster node ready" in node.log.read_text())
         return node
 
