@@ -22,7 +22,6 @@
 namespace ashlar::cluster {
 namespace {
 
-constexpr char kRaftLogFolderName[] = "raft-log";
 constexpr std::chrono::milliseconds kFormationPause{100};
 // How long a node that stops waits for others to take over its shards.
 constexpr std::chrono::milliseconds kResignationTime{2000};
@@ -217,7 +216,8 @@ Status ClusterNode::run_as(Identity identity) {
     identity_.is_set_up = true;
     ASHLAR_TRY(identity_.store(*env_, server.settings.dir));
   }
-  directory_->learn_node(identity_.node, identity_.address, replication::Versions::own());
+  ASHLAR_TRY(directory_->learn_node(identity_.node, identity_.address, replication::Versions::own(),
+                                    profile_of(server.settings.cluster)));
   transport_ =
       std::make_unique<Transport>(dialer_.get(), directory_.get(), identity_.node, server.log);
   host_ = std::make_unique<Host>(
@@ -241,6 +241,7 @@ Status ClusterNode::run_as(Identity identity) {
 
 void ClusterNode::complete_hello(Hello* hello) const {
   hello->set_versions(replication::Versions::own(context_->required_format()));
+  hello->profile = profile_of(context_->server.settings.cluster);
   if (const auto meta = view_->find(kMetaGroup)) hello->meta_index = meta->state().applied_index;
 }
 

@@ -57,7 +57,8 @@ Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& f
 Status PeerService::admit_member(const Hello& hello) const {
   ASHLAR_TRY_ASSIGN(const replication::Versions versions, hello.versions());
   ASHLAR_TRY(check_member(hello));
-  view_.context.directory.learn_node(hello.from, hello.address, versions);
+  ASHLAR_TRY(
+      view_.context.directory.learn_node(hello.from, hello.address, versions, hello.profile));
   ASHLAR_TRY(check_versions(hello, hello.meta_index));
   // A node that has joined gets the version before any data.
   return view_.context.require_format(versions.format);
@@ -76,6 +77,8 @@ Status PeerService::check_versions(const Hello& hello, uint64_t meta_index) cons
 
 Status PeerService::check_member(const Hello& hello) const {
   const Identity& identity = view_.context.identity;
+  if (identity.was_recovered_from(hello.cluster))
+    return Status::aborted("the cluster was recovered without node " + std::to_string(hello.from));
   if (hello.cluster != identity.cluster)
     return Status::invalid_argument("the nodes belong to different clusters");
   const auto topology = view_.context.directory.topology();

@@ -9,7 +9,7 @@
 #include <sstream>
 
 #include "base/try.h"
-#include "cluster/model/node_table.h"
+#include "cluster/model/node_profile.h"
 #include "tools/server/setting_values.h"
 
 namespace ashlar::redis {
@@ -39,6 +39,14 @@ Status take_founders(const std::string& text, Configuration& configuration) {
   return {};
 }
 
+Status check_announced_host(const std::string& host) {
+  if (host.find(':') != std::string::npos && !is_loopback(host).has_value())
+    return Status::invalid_argument("the port belongs in --cluster-announce-port");
+  if (cluster::is_wildcard(host))
+    return Status::invalid_argument("clients cannot connect to a wildcard address");
+  return net::Address::make(host, "1").status();
+}
+
 std::vector<SettingSpec> cluster_specs() {
   using Text = const std::string&;
   return {
@@ -55,9 +63,30 @@ std::vector<SettingSpec> cluster_specs() {
       {"cluster-secret-file", "FILE", "the secret that all nodes share",
        [](Text text, Configuration& to) { return take_secret(text, &to.settings.cluster.secret); }},
       {"cluster-advertise", "HOST:PORT",
-       "where the others reach a node that joins (--bind and --cluster-port)",
+       "where the others reach this node (as in --cluster-init, or --bind)",
        [](Text text, Configuration& to) {
          return take_address(text, &to.settings.cluster.advertised);
+       }},
+      {"cluster-announce-host", "HOST",
+       "the host that clients are redirected to (the advertised one)",
+       [](Text text, Configuration& to) {
+         to.settings.cluster.announced.host = text;
+         return check_announced_host(text);
+       }},
+      {"cluster-announce-port", "PORT", "the port that clients are redirected to (--port)",
+       [](Text text, Configuration& to) -> Status {
+         ASHLAR_TRY_ASSIGN(to.settings.cluster.announced.port,
+                           parse_setting(text, Units::kNone, 1, UINT16_MAX));
+         return {};
+       }},
+      {"replicas", "COUNT", "copies of each shard: 3 or 5, the same on all nodes (3)",
+       [](Text text, Configuration& to) {
+         return choose(text, {{"3", 3}, {"5", 5}}, &to.settings.cluster.replicas);
+       }},
+      {"zone", "NAME", "this node's failure domain; replicas are spread over the zones",
+       [](Text text, Configuration& to) {
+         to.settings.cluster.zone = text;
+         return cluster::check_zone_name(text);
        }},
       {"shards", "COUNT", "of a new cluster (8; with existing data, as many as that has)",
        [](Text text, Configuration& to) -> Status {
@@ -72,7 +101,8 @@ Status check_cluster(const Settings& settings) {
   const ClusterSettings& cluster = settings.cluster;
   const char* problem = nullptr;
   if (!cluster.is_enabled()) {
-    if (!cluster.secret.empty() || cluster.shards != 0)
+    if (!cluster.secret.empty() || cluster.shards != 0 || cluster.replicas != 0 ||
+        cluster.announced != net::Address())
       problem = "a cluster needs --cluster-init or --cluster-join";
   } else if (!cluster.founders.empty() && cluster.join) {
     problem = "--cluster-init and --cluster-join exclude each other";

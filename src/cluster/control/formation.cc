@@ -13,10 +13,6 @@ namespace {
 
 constexpr int kUsualShards = 8;
 
-bool is_wildcard(const std::string& host) {
-  return host == "0.0.0.0" || host == "::";
-}
-
 // What the founders have to agree on.
 std::string describe_terms(const redis::ClusterSettings& settings) {
   std::vector<net::Address> addresses = settings.founders;

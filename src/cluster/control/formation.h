@@ -49,6 +49,10 @@ class Formation {
   Identity identity_ ASHLAR_GUARDED_BY(mutex_);
 };
 
+inline NodeProfile profile_of(const redis::ClusterSettings& settings) {
+  return {settings.zone, settings.announced, settings.replicas};
+}
+
 // The answer for Purpose::kJoin, from a node of the cluster. `seen_as` is the caller's host.
 Result<std::string> admit_node(ShardClient& client, uint64_t cluster, const Hello& hello,
                                const std::string& seen_as);

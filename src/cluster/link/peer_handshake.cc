@@ -58,6 +58,7 @@ std::string Hello::encode() const {
   append_prefixed(&bytes, argument);
   append_varint(&bytes, newest_format);
   append_varint(&bytes, meta_index);
+  profile.append_to(&bytes);
   return bytes;
 }
 
@@ -76,6 +77,7 @@ Result<Hello> Hello::decode(std::string_view bytes) {
     hello.newest_format = in.varint();
     hello.meta_index = in.varint();
   }
+  if (in.left() > 0) hello.profile = NodeProfile::read(&in);
   if (!in.ok() || purpose > static_cast<uint64_t>(Purpose::kClient) ||
       (from | to) > raft::kLargestNodeId) {
     return replication::malformed("greeting");

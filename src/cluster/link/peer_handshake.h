@@ -16,7 +16,7 @@
 #include <string>
 #include <string_view>
 
-#include "cluster/model/node_table.h"
+#include "cluster/model/node_profile.h"
 #include "replication/channel.h"
 #include "replication/versions.h"
 
@@ -45,9 +45,10 @@ struct Hello {
   std::string argument{};
   std::string nonce{};  // filled in by Peer::call()
   std::string compatibility{};
-  // Releases that know only kBaselineFormat neither send nor read these two.
+  // Releases that know only kBaselineFormat neither send nor read these.
   uint64_t newest_format = kBaselineFormat;
   uint64_t meta_index = 0;  // the last entry of the meta group that the caller has applied
+  NodeProfile profile{};
 };
 
 // A connection between two nodes.

@@ -13,8 +13,10 @@ namespace ashlar::cluster {
 
 class Transport::Link {
  public:
-  Link(Dialer* dialer, NodeId node, const redis::Log* log)
-      : dialer_(*dialer), node_(node), log_(*log), thread_([this] { work(); }) {}
+  Link(Dialer* dialer, Directory* directory, NodeId node, const redis::Log* log)
+      : dialer_(*dialer), directory_(*directory), node_(node), log_(*log), thread_([this] {
+          work();
+        }) {}
 
   ~Link() {
     {
@@ -49,6 +51,7 @@ class Transport::Link {
     std::string logged;
     for (bool goes_on = true; goes_on;) {
       Result<Dialer::Connection> connection = dialer_.dial(node_, Purpose::kRaft);
+      directory_.note_reachable(node_, connection.ok());
       const Status ended = connection.ok() ? write_to(connection->peer.get()) : connection.status();
       if (dialer_.is_stopped() || ended.is(StatusCode::kNotFound)) return;
       if (std::exchange(logged, ended.message()) != ended.message()) {
@@ -88,6 +91,7 @@ class Transport::Link {
   }
 
   Dialer& dialer_;
+  Directory& directory_;
   const NodeId node_;
   const redis::Log& log_;
   Mutex mutex_;
@@ -101,14 +105,14 @@ class Transport::Link {
   std::thread thread_;
 };
 
-Transport::Transport(Dialer* dialer, const Directory* directory, NodeId self, redis::Log log)
+Transport::Transport(Dialer* dialer, Directory* directory, NodeId self, redis::Log log)
     : dialer_(*dialer), directory_(*directory), self_(self), log_(std::move(log)) {}
 
 Transport::~Transport() = default;
 
 Transport::Link& Transport::link_to(NodeId node) {
   std::unique_ptr<Link>& link = links_[node];
-  if (link == nullptr) link = std::make_unique<Link>(&dialer_, node, &log_);
+  if (link == nullptr) link = std::make_unique<Link>(&dialer_, &directory_, node, &log_);
   return *link;
 }
 

@@ -17,7 +17,7 @@ namespace ashlar::cluster {
 // Threads: any.
 class Transport {
  public:
-  Transport(Dialer* dialer, const Directory* directory, NodeId self, redis::Log log);
+  Transport(Dialer* dialer, Directory* directory, NodeId self, redis::Log log);
   // The dialer has to be stopped first.
   ~Transport();
 
@@ -33,7 +33,7 @@ class Transport {
   Link& link_to(NodeId node) ASHLAR_REQUIRES(mutex_);
 
   Dialer& dialer_;
-  const Directory& directory_;
+  Directory& directory_;
   const NodeId self_;
   const redis::Log log_;
   Mutex mutex_;

@@ -20,8 +20,9 @@ class Directory {
   // A node that is silent for so long counts as dead.
   static constexpr uint64_t kSilenceNs = 1'500'000'000;
 
-  // `changed` is called after each new topology, without a lock.
-  explicit Directory(std::function<void()> changed);
+  // `changed` is called after each new topology, without a lock. `now_ns` is a monotonic clock;
+  // by default the real one.
+  explicit Directory(std::function<void()> changed, std::function<uint64_t()> now_ns = {});
 
   std::shared_ptr<const Topology> topology() const;
   uint64_t version() const { return version_; }
@@ -33,8 +34,14 @@ class Directory {
   std::optional<uint64_t> clock_of(NodeId id) const;
 
   void set_table(const NodeTable& table);
-  // Notes a node's handshake. The address counts only until the table has the node.
-  void learn_node(NodeId id, const net::Address& address, const replication::Versions& versions);
+  // Notes a node's handshake, whose address and zone override the table's. kBusy while the node is
+  // alive at another address, as when a copy of its folder was started.
+  Status learn_node(NodeId id, const net::Address& address, const replication::Versions& versions,
+                    const NodeProfile& profile = {});
+  // Notes where a third node reaches this one. The address counts until the node's own handshake.
+  void learn_address(NodeId id, const net::Address& address);
+  // Notes the outcome of an attempt to connect to the node.
+  void note_reachable(NodeId id, bool is_reachable);
   // Notes the format record of the meta group. The version never goes down.
   void learn_format_version(uint64_t version);
   void take_report(NodeId id, NodeReport report);
@@ -48,14 +55,20 @@ class Directory {
   template <typename Change>
   void update(const Change& change);
   Topology build() const ASHLAR_REQUIRES(mutex_);
+  void publish() ASHLAR_REQUIRES(mutex_);
+  // Sets one of the flags that NodeView::is_up() reads. Returns whether that is a change.
+  bool set_flag(NodeView* node, bool NodeView::* flag, bool value) const;
 
   const std::function<void()> changed_;
+  const std::function<uint64_t()> now_ns_;
   std::atomic<uint64_t> version_{0};
   std::atomic<uint64_t> format_version_{kBaselineFormat};  // written under mutex_
   mutable Mutex mutex_;
-  std::map<NodeId, NodeView> nodes_ ASHLAR_GUARDED_BY(mutex_);
+  std::map<NodeId, NodeView> nodes_ ASHLAR_GUARDED_BY(mutex_);  // with the table's entries
   std::map<NodeId, uint64_t> heard_ns_ ASHLAR_GUARDED_BY(mutex_);
+  std::map<NodeId, net::Address> learned_addresses_ ASHLAR_GUARDED_BY(mutex_);
   int least_shards_ ASHLAR_GUARDED_BY(mutex_) = 1;
+  std::size_t replicas_ ASHLAR_GUARDED_BY(mutex_) = kReplicasPerShard;
   std::shared_ptr<const Topology> topology_ ASHLAR_GUARDED_BY(mutex_);
 };
 

@@ -11,7 +11,6 @@
 namespace ashlar::cluster {
 namespace {
 
-constexpr char kIdentityFileName[] = "NODE";
 constexpr std::string_view kIdentityMagic = "ashlar cluster node 1\n";
 constexpr uint64_t kMostIdentityBytes = uint64_t{1} << 20;
 
@@ -39,6 +38,11 @@ std::string Founding::encode() const {
   std::string bytes;
   append_varint(&bytes, static_cast<uint64_t>(shards));
   for (const Founder& founder : founders) founder.append_to(&bytes);
+  const auto has_zone = [](const Founder& founder) { return !founder.zone.empty(); };
+  if (replicas == kReplicasPerShard && std::ranges::none_of(founders, has_zone)) return bytes;
+  append_prefixed(&bytes, "");  // no founder has this address
+  append_varint(&bytes, replicas);
+  for (const Founder& founder : founders) append_prefixed(&bytes, founder.zone);
   return bytes;
 }
 
@@ -46,8 +50,14 @@ Result<Founding> Founding::decode(std::string_view bytes) {
   ByteReader in(bytes);
   Founding founding;
   founding.shards = static_cast<int>(std::min<uint64_t>(in.varint(), kMostShards));
-  while (in.ok() && in.left() > 0) founding.founders.push_back(Founder::read(&in));
-  if (!in.ok()) return Status::corruption("the record of the founders is malformed");
+  while (in.ok() && in.left() > 0 && !ByteReader(in).prefixed().empty())
+    founding.founders.push_back(Founder::read(&in));
+  if (in.left() > 0 && in.prefixed().empty()) {
+    founding.replicas = in.varint();
+    for (Founder& founder : founding.founders) founder.zone = in.prefixed();
+  }
+  if (!in.ok() || !is_replica_count(founding.replicas))
+    return Status::corruption("the record of the founders is malformed");
   return founding;
 }
 
@@ -56,6 +66,10 @@ uint64_t Founding::cluster_id() const {
 }
 
 Result<Identity> Identity::load(Env& env, const std::string& folder) {
+  if (has_interrupted_recovery(env, folder)) {
+    return Status::busy("the recovery of " + folder +
+                        " was interrupted; run --cluster-recover again");
+  }
   const std::string path = join_path(folder, kIdentityFileName);
   ASHLAR_TRY_ASSIGN(const std::string bytes, read_file(env, path, kMostIdentityBytes));
   ByteReader file(bytes);
@@ -69,6 +83,7 @@ Result<Identity> Identity::load(Env& env, const std::string& folder) {
   Identity identity{in.varint(),       in.varint(),      static_cast<NodeId>(in.varint()),
                     read_address(&in), in.varint() != 0, {}};
   ASHLAR_TRY_ASSIGN(identity.founding, Founding::decode(in.prefixed()));
+  if (in.left() > 0) identity.former_clusters = raft::read_ids(&in);
   return identity;
 }
 
@@ -78,9 +93,19 @@ Status Identity::store(Env& env, const std::string& folder) const {
   append_address(&body, address);
   append_varint(&body, is_set_up ? 1 : 0);
   append_prefixed(&body, founding.encode());
+  if (!former_clusters.empty()) raft::append_ids(&body, former_clusters);
   std::string bytes(kIdentityMagic);
   append_fixed(&bytes, crc32c(body));
   return replace_file(env, join_path(folder, kIdentityFileName), bytes + body);
+}
+
+bool Identity::was_recovered_from(uint64_t other_cluster) const {
+  return std::ranges::count(former_clusters, other_cluster) > 0;
+}
+
+bool has_interrupted_recovery(Env& env, const std::string& folder) {
+  return env.is_name_taken(join_path(folder, kRecoveryReadyFolderName)) ||
+         env.is_name_taken(join_path(folder, kRecoveryMovingFolderName));
 }
 
 std::string node_name(uint64_t cluster, NodeId node) {

@@ -11,6 +11,12 @@
 
 namespace ashlar::cluster {
 
+inline constexpr char kIdentityFileName[] = "NODE";
+inline constexpr char kRaftLogFolderName[] = "raft-log";
+// While either of these exists, a recovery is exchanging the content of the node's folder.
+inline constexpr char kRecoveryReadyFolderName[] = "recovery.ready";
+inline constexpr char kRecoveryMovingFolderName[] = "recovery.moving";
+
 // A shard whose data a founder brings along: a standalone database, or a restored backup.
 struct Seed {
   GroupId group = 0;
@@ -24,6 +30,7 @@ struct Founder {
   net::Address address;
   uint64_t instance = 0;
   std::vector<Seed> seeds;
+  std::string zone{};  // encoded by Founding
 };
 
 // The same on every founder. The first has the node id 1.
@@ -34,12 +41,14 @@ struct Founding {
 
   int shards = 0;
   std::vector<Founder> founders;  // none on a node that has joined
+  std::size_t replicas = kReplicasPerShard;
 };
 
 struct Identity {
-  // kNotFound if the folder has no such file.
+  // kNotFound if the folder has no such file; kBusy if its recovery was interrupted.
   static Result<Identity> load(Env& env, const std::string& folder);
   Status store(Env& env, const std::string& folder) const;
+  bool was_recovered_from(uint64_t other_cluster) const;
 
   uint64_t instance = 0;
   uint64_t cluster = 0;  // 0: it belongs to none yet
@@ -47,7 +56,11 @@ struct Identity {
   net::Address address;    // of its cluster port, as the others reach it
   bool is_set_up = false;  // its first replicas are created
   Founding founding;
+  // The clusters whose data this node has recovered. Their nodes are told to stop.
+  std::vector<uint64_t> former_clusters{};
 };
+
+bool has_interrupted_recovery(Env& env, const std::string& folder);
 
 // The 40 hexadecimal digits by which CLUSTER NODES names a node. They end with its id.
 std::string node_name(uint64_t cluster, NodeId node);

@@ -25,6 +25,11 @@ std::string NodeTable::encode() const {
       append_varint(&bytes, number);
     }
   }
+  const auto has_zone = [](const auto& node) { return !node.second.zone.empty(); };
+  if (replicas == kReplicasPerShard && std::ranges::none_of(nodes, has_zone)) return bytes;
+  append_varint(&bytes, 0);  // no node has this id
+  append_varint(&bytes, replicas);
+  for (const auto& [id, node] : nodes) append_prefixed(&bytes, node.zone);
   return bytes;
 }
 
@@ -36,7 +41,13 @@ Result<NodeTable> NodeTable::decode(std::string_view bytes) {
   table.least_shards = static_cast<int>(std::min<uint64_t>(in.varint(), kMostShards));
   bool is_valid = true;
   while (in.ok() && in.left() > 0) {
-    NodeEntry& node = table.nodes[static_cast<NodeId>(in.varint())];
+    const auto id = static_cast<NodeId>(in.varint());
+    if (id == 0) {
+      table.replicas = in.varint();
+      for (auto& listed : table.nodes) listed.second.zone = in.prefixed();
+      break;
+    }
+    NodeEntry& node = table.nodes[id];
     node.address = read_address(&in);
     node.instance = in.varint();
     const uint64_t state = in.varint();
@@ -44,7 +55,8 @@ Result<NodeTable> NodeTable::decode(std::string_view bytes) {
     if (is_valid) node.state = static_cast<NodeState>(state);
     node.drained_boot = in.varint();
   }
-  if (!in.ok() || !is_valid) return Status::corruption("the table of nodes is malformed");
+  if (!in.ok() || !is_valid || !is_replica_count(table.replicas))
+    return Status::corruption("the table of nodes is malformed");
   return table;
 }
 

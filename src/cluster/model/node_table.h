@@ -12,8 +12,14 @@
 namespace ashlar::cluster {
 
 inline constexpr std::string_view kNodeTableKey = "nodes";
-inline constexpr std::size_t kReplicasPerShard = 3;
+inline constexpr std::size_t kReplicasPerShard = 3;  // by default
 inline constexpr int kMostShards = 1024;
+// From this format version on, zones and the number of replicas are stored.
+inline constexpr uint64_t kPlacementFormat = 5;
+
+constexpr bool is_replica_count(uint64_t count) {
+  return count == 3 || count == 5;
+}
 
 enum class NodeState : unsigned char {
   kActive,
@@ -29,6 +35,7 @@ struct NodeEntry {
   NodeState state = NodeState::kActive;
   // It leads nothing as long as it runs under this NodeReport::boot.
   uint64_t drained_boot = 0;
+  std::string zone{};  // empty: the node shares no failure domain with another
 };
 
 struct NodeTable {
@@ -42,7 +49,12 @@ struct NodeTable {
   // While there are fewer, the widest shard is split.
   int least_shards = 1;
   std::map<NodeId, NodeEntry> nodes;
+  std::size_t replicas = kReplicasPerShard;
 };
+
+inline bool is_wildcard(std::string_view host) {
+  return host == "0.0.0.0" || host == "::";
+}
 
 void append_address(std::string* out, const net::Address& address);
 // An invalid one has an empty host.

@@ -4,6 +4,12 @@
 #include <tuple>
 
 namespace ashlar::cluster {
+namespace {
+
+// Part of the protocol: a report has no room for a further field.
+constexpr std::string_view kDeclinesTag = "declines to lead: ";
+
+}  // namespace
 
 bool ReplicaReport::is_like(const ReplicaReport& other) const {
   const auto fields = [](const ReplicaReport& of) {
@@ -21,6 +27,14 @@ bool NodeReport::is_like(const NodeReport& other) const {
 const ReplicaReport* NodeReport::find(GroupId group) const {
   const auto found = std::ranges::find(replicas, group, &ReplicaReport::group);
   return found == replicas.end() ? nullptr : &*found;
+}
+
+void NodeReport::decline_leadership(std::string_view reason) {
+  if (problem.empty() && !reason.empty()) problem.append(kDeclinesTag).append(reason);
+}
+
+bool NodeReport::only_declines() const {
+  return problem.starts_with(kDeclinesTag);
 }
 
 std::string NodeReport::encode() const {

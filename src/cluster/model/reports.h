@@ -35,6 +35,11 @@ struct NodeReport {
   bool is_like(const NodeReport& other) const;
   // Null if it has none.
   const ReplicaReport* find(GroupId group) const;
+  // Sets a problem with which the node still votes and stores entries, such as a wrong clock. Does
+  // nothing if `reason` is empty or a problem is set already.
+  void decline_leadership(std::string_view reason);
+  // Whether the problem is of that kind.
+  bool only_declines() const;
 
   uint64_t boot = 0;  // random for each process
   uint16_t client_port = 0;

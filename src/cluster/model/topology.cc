@@ -48,6 +48,14 @@ bool Topology::is_complete() const {
   return covered == kSlotCount;
 }
 
+std::vector<const ShardView*> Topology::groups() const {
+  std::vector<const ShardView*> all;
+  all.reserve(shards.size() + 1);
+  for (const ShardView& shard : shards) all.push_back(&shard);
+  all.push_back(&meta);
+  return all;
+}
+
 void derive_shards(const Topology& before, Topology* topology) {
   std::map<GroupId, ShardView> groups{{kMetaGroup, {}}};
   std::map<GroupId, uint64_t> leader_terms;

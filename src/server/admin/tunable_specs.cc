@@ -84,6 +84,8 @@ std::span<const TunableSpec> tunable_specs() {
        "answer UNCERTAIN if those replicas take longer"},
       {"cluster-log-size", "", "SIZE", 16 << 10, int64_t{1} << 40, ASHLAR_TUNABLE(raft_log_bytes),
        "Raft log to keep for each shard"},
+      {"cluster-rebuild-after", "", "SECONDS", 0, INT32_MAX, ASHLAR_TUNABLE(rebuild_after_s),
+       "rebuild the replicas of a node that is down for so long; 0: never"},
   };
   return kSpecs;
 }

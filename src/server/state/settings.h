@@ -21,12 +21,18 @@ struct ClusterSettings {
 
   uint16_t port = 6481;
   std::string secret{};
-  // One of these two; they matter only until the node belongs to a cluster.
+  // One of these two. A member of a cluster uses them only to find nodes that have moved.
   std::vector<net::Address> founders{};
   std::optional<net::Address> join{};
-  int shards = 0;  // 0: the usual number
-  // Where the others reach a node that joins. Unset: its first bound address, and `port`.
+  int shards = 0;            // 0: the usual number
+  std::size_t replicas = 0;  // of each shard; 0: the cluster's present number
+  std::string zone{};
+  // Where the others reach this node. Unset: its entry in `founders`, or else its first bound
+  // address and `port`.
   std::optional<net::Address> advertised{};
+  // Where clients are redirected to. An empty host means that of the cluster address, and a port of
+  // 0 the bound one.
+  net::Address announced{};
 };
 
 struct AdminSettings {
@@ -98,6 +104,8 @@ struct Tunables {
   std::atomic<uint64_t> sync_timeout_ms{10000};
   // Of each shard. A replica that is further behind needs a snapshot.
   std::atomic<uint64_t> raft_log_bytes{uint64_t{32} << 20};
+  // The replicas of a node that is down for so long are rebuilt on other nodes. 0: never.
+  std::atomic<uint64_t> rebuild_after_s{600};
 
   mutable Mutex mutex;
   std::string primary_password ASHLAR_GUARDED_BY(mutex);
