@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "cluster/control/greeting.h"
 #include "cluster/control/plan.h"
 #include "cluster/front/index_records.h"
 #include "cluster/group/entry.h"
@@ -64,6 +65,7 @@ void check(std::string_view bytes) {
   check_round_trip<cluster::NodeReport>(bytes);
   check_round_trip<cluster::NodeTable>(bytes);
   check_round_trip<cluster::Founding>(bytes);
+  check_round_trip<cluster::Greeting>(bytes);
   check_round_trip<cluster::IndexRecord>(bytes);
   check_topology(bytes);
   check_entry(bytes);

@@ -110,7 +110,7 @@ groups:
 
   - name: ashlar-cluster
     rules:
-      # A node that is cut off sees all others as down, so these two need all nodes to agree.
+      # A node that is cut off sees all others as down, so these three need all nodes to agree.
       - alert: AshlarShardWithoutLeader
         expr: max by (job, shard) (ashlar_cluster_shard_leader) == 0
         for: 30s
@@ -123,6 +123,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} of {{ $labels.job }} is down."
+      - alert: AshlarShardWithoutRedundancy
+        expr: >
+          max by (job, shard) (ashlar_cluster_shard_tolerated_failures) == 0
+          and max by (job, shard) (ashlar_cluster_shard_voters) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "One more failure stops shard {{ $labels.shard }} of {{ $labels.job }}."
+      - alert: AshlarShardDependsOnOneZone
+        expr: max by (job, shard) (ashlar_cluster_shard_survives_zone_loss) == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The loss of one zone stops shard {{ $labels.shard }} of {{ $labels.job }}."
       - alert: AshlarShardReplicaFailed
         expr: ashlar_raft_replica_failed == 1
         for: 5m

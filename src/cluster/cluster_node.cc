@@ -9,6 +9,7 @@
 #include "api/database_internals.h"
 #include "base/check.h"
 #include "cluster/control/balancer.h"
+#include "cluster/control/node_finder.h"
 #include "cluster/control/set_up.h"
 #include "cluster/front/command_families.h"
 #include "cluster/front/index_keeper.h"
@@ -74,6 +75,7 @@ class ClusterNode final : public redis::Clustering {
   std::unique_ptr<Transport> transport_;
   std::unique_ptr<Host> host_;
   std::unique_ptr<IndexKeeper> index_keeper_;
+  std::unique_ptr<NodeFinder> finder_;
   Mutex balancer_mutex_;
   std::unique_ptr<Balancer> balancer_ ASHLAR_GUARDED_BY(balancer_mutex_);
 };
@@ -206,9 +208,10 @@ void ClusterNode::form() {
 
 Status ClusterNode::run_as(Identity identity) {
   const redis::ServerState& server = context_->server;
-  const bool is_new = identity_.cluster == 0;
+  identity.address = formation_->current_address(identity);
+  const bool has_changed = identity_.cluster == 0 || identity.address != identity_.address;
   identity_ = std::move(identity);
-  if (is_new) ASHLAR_TRY(identity_.store(*env_, server.settings.dir));
+  if (has_changed) ASHLAR_TRY(identity_.store(*env_, server.settings.dir));
   formation_->set_identity(identity_);
   std::vector<GroupId> eager;
   if (!identity_.is_set_up) {
@@ -228,8 +231,8 @@ Status ClusterNode::run_as(Identity identity) {
   view_->host = host_.get();
   steward_->start(host_.get());
   index_keeper_ = std::make_unique<IndexKeeper>(view_.get());
-  auto balancer =
-      std::make_unique<Balancer>(directory_.get(), client_.get(), identity_.node, server.log);
+  finder_ = std::make_unique<NodeFinder>(context_.get(), dialer_.get());
+  auto balancer = std::make_unique<Balancer>(context_.get(), client_.get(), &view_->readiness);
   const Locked lock(balancer_mutex_);
   balancer_ = std::move(balancer);
   server.log(LogLevel::kInfo, "cluster node ready",
@@ -288,6 +291,7 @@ Status ClusterNode::stop() {
     balancer.swap(balancer_);
   }
   balancer.reset();
+  finder_.reset();
   index_keeper_.reset();
   // A proposal that the steward waits for ends with the loop.
   if (host_) host_->loop().stop();

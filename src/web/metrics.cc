@@ -30,9 +30,11 @@ std::string metrics_text(const redis::ServerState& server) {
 // The reasons need no password, so they name no path and no key.
 Status check_readiness(const redis::ServerState& server) {
   if (server.gauges.is_stopping) return Status::busy("the server is stopping");
+  // This comes first, because the other checks may wait for a disk that hangs.
+  if (server.router != nullptr) ASHLAR_TRY(check_cluster(server));
   ASHLAR_TRY(check_liveness(server));
   ASHLAR_TRY(check_disk_space(server));
-  return server.router != nullptr ? check_cluster(server) : check_replication(server);
+  return server.router != nullptr ? Status() : check_replication(server);
 }
 
 }  // namespace ashlar::web

@@ -1,6 +1,7 @@
 // Metrics of a node's Raft groups, and of the cluster as the node sees it.
 #include <algorithm>
 
+#include "cluster/control/redundancy.h"
 #include "web/engine_shards.h"
 #include "web/metrics_sources.h"
 
@@ -30,12 +31,17 @@ void add_shard(const Topology& topology, const cluster::ShardView& shard, Metric
   const std::vector<cluster::ReplicaId>& voters = shard.shape.members.voters;
   const auto is_up = [&](cluster::ReplicaId voter) {
     const cluster::NodeView* const node = topology.node(cluster::node_of(voter));
-    return node != nullptr && node->is_alive;
+    return node != nullptr && node->is_up();
   };
   metrics->gauge("cluster_shard_leader", shard.leader, "The node that leads the shard; 0 if none.");
   metrics->gauge("cluster_shard_voters", voters.size(), "The shard's voting replicas.");
   metrics->gauge("cluster_shard_voters_up", std::ranges::count_if(voters, is_up),
                  "Those of them whose nodes are up.");
+  metrics->gauge("cluster_shard_tolerated_failures",
+                 std::max(0, tolerated_failures(topology, shard)),
+                 "How many more voters the shard can lose.");
+  metrics->gauge("cluster_shard_survives_zone_loss", survives_zone_loss(topology, shard),
+                 "0 if the loss of one zone would lose the shard's quorum.");
 }
 
 void add_totals(const Topology& topology, MetricSet* metrics) {
@@ -44,12 +50,14 @@ void add_totals(const Topology& topology, MetricSet* metrics) {
   for (const auto& [id, node] : topology.nodes) {
     if (node.entry.state == cluster::NodeState::kRemoved) continue;
     ++nodes;
-    nodes_down += node.is_alive ? 0 : 1;
-    metrics->gauge("cluster_node_up", node.is_alive, "Whether this node hears from that one.",
+    nodes_down += node.is_up() ? 0 : 1;
+    metrics->gauge("cluster_node_up", node.is_up(),
+                   "Whether this node and that one reach each other.",
                    {{"node", std::to_string(id)}});
   }
   metrics->gauge("cluster_nodes", nodes, "Nodes of the cluster.");
-  metrics->gauge("cluster_nodes_down", nodes_down, "Nodes that this one does not hear from.");
+  metrics->gauge("cluster_nodes_down", nodes_down, "Nodes that this one does not hear or reach.");
+  metrics->gauge("cluster_replicas", topology.replicas, "Voters that each shard should have.");
   metrics->gauge("cluster_shards", topology.shards.size(), "Shards of the cluster.");
   metrics->gauge("cluster_shards_down",
                  std::ranges::count(topology.shards, 0U, &cluster::ShardView::leader),
@@ -60,7 +68,8 @@ Status check_replicas(const cluster::ClusterView& view) {
   for (const auto& replica : view.replicas()) {
     const std::string name = "the replica of shard " + shard_label(replica->group);
     if (!replica->problem().ok()) return Status::busy(name + " has failed; see the server's log");
-    if (replica->is_receiving) return Status::busy(name + " is copying its leader");
+    if (replica->is_receiving && replica->state().shape.members.has_voter(replica->id))
+      return Status::busy(name + " is copying its leader");
   }
   return {};
 }
@@ -88,18 +97,12 @@ void add_cluster_metrics(const redis::ServerState& server, MetricSet* metrics) {
   metrics->set_shard("");
 }
 
-// Keys are served without a leader of the meta group.
 Status check_cluster(const redis::ServerState& server) {
   const cluster::ClusterView& view = slot_router_of(server)->view();
   if (view.self() == 0) return Status::busy("the node belongs to no cluster yet");
   ASHLAR_TRY(cluster_metrics::check_replicas(view));
   const auto topology = view.context.directory.topology();
-  if (!topology->is_complete()) return Status::busy("the node does not know all shards yet");
-  for (const cluster::ShardView& shard : topology->shards) {
-    if (shard.leader == 0)
-      return Status::busy("shard " + shard_label(shard.group) + " has no leader");
-  }
-  return {};
+  return view.readiness.check(*topology, view.self(), redis::steady_ns());
 }
 
 }  // namespace ashlar::web

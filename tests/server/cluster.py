@@ -1,4 +1,5 @@
 """Clusters of real server processes on loopback, and a client that follows redirections."""
+import json
 import os
 import pathlib
 import time
@@ -28,6 +29,14 @@ class Node(Ashlar):
             return client(*arguments)
         finally:
             client.close()
+
+    def set_flag(self, name, value):
+        """For the next start."""
+        at = self.flags.index(name) if name in self.flags else len(self.flags)
+        self.flags[at:at + 2] = [name, str(value)]
+
+    def status_json(self):
+        return json.loads(self.call("ASH.CLUSTER", "STATUS", "JSON"))
 
     def cluster_info(self):
         reply = self.call("CLUSTER", "INFO")

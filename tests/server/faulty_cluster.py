@@ -215,7 +215,7 @@ class FaultyCluster(Cluster):
 
     def remove(self, node):
         self.leaving.append(node)
-        reply = self.command("ASH.CLUSTER", "REMOVE", self.address_of(node))
+        reply = self.command("ASH.CLUSTER", "REMOVE", self.address_of(node), "FORCE")
         assert reply == "OK" or "there is no node" in reply, reply
 
     def settle(self, seconds=120):

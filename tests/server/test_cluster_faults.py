@@ -58,7 +58,7 @@ def move_leader_to(cluster, node):
     if not code_of(node.call("SET", "leader", "here")):
         return
     for other in cluster.others(node):
-        assert cluster.command("ASH.CLUSTER", "DRAIN", cluster.address_of(other)) == "OK"
+        assert cluster.command("ASH.CLUSTER", "DRAIN", cluster.address_of(other), "FORCE") == "OK"
     write_among([node], "SET", "leader", "here")
     for other in cluster.others(node):
         assert cluster.command("ASH.CLUSTER", "RESUME", cluster.address_of(other)) == "OK"
@@ -104,7 +104,7 @@ def test_an_isolated_leader_cannot_remove_the_others(cluster):
     cluster.isolate(leader)
     clients = [leader.connect() for _ in others]
     for client, other in zip(clients, others):
-        client.send("ASH.CLUSTER", "REMOVE", cluster.address_of(other))
+        client.send("ASH.CLUSTER", "REMOVE", cluster.address_of(other), "FORCE")
     for client in clients:
         assert code_of(client.read()) in ("UNCERTAIN", "CLUSTERDOWN", "TRYAGAIN")
     assert code_of(leader.call("SET", "brain", "minority")) == "CLUSTERDOWN"

@@ -47,7 +47,7 @@ def test_the_sample_has_every_setting_with_the_default_of_the_help():
 def test_the_sample_is_valid_as_shipped_and_with_its_values(tmp_path):
     check_config(tmp_path, SAMPLE)
     # The others need files, or exclude each other.
-    usable = r"(?m)^#(?=[a-z])(?!\S+-file|cluster-init|cluster-join|shards)"
+    usable = r"(?m)^#(?=[a-z])(?!\S+-file|cluster-init|cluster-join|shards|replicas)"
     check_config(tmp_path, re.sub(usable, "", SAMPLE))
 
 

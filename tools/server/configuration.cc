@@ -101,8 +101,7 @@ Status check_cluster(const Settings& settings) {
   const ClusterSettings& cluster = settings.cluster;
   const char* problem = nullptr;
   if (!cluster.is_enabled()) {
-    if (!cluster.secret.empty() || cluster.shards != 0 || cluster.replicas != 0 ||
-        cluster.announced != net::Address())
+    if (!cluster.secret.empty() || cluster.shards != 0 || cluster.replicas != 0)
       problem = "a cluster needs --cluster-init or --cluster-join";
   } else if (!cluster.founders.empty() && cluster.join) {
     problem = "--cluster-init and --cluster-join exclude each other";

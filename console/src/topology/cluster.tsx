@@ -85,6 +85,7 @@ function Picture({ status }: { status: ClusterStatus }) {
         items={[
           ["Nodes up", `${nodes.filter(({ up }) => up).length} of ${nodes.length}`],
           ["Shards with a leader", `${led.length} of ${shards.length}`],
+          ["Replicas per shard", String(status.replicas), status.warnings.join("; ")],
           [
             "Placement",
             status.settled ? "Settled" : "Not settled",
@@ -117,13 +118,14 @@ function Picture({ status }: { status: ClusterStatus }) {
       <Card title="Nodes">
         <Table
           label="Nodes"
-          columns={["Node", "Address", "State", "Replicas", "Leads"]}
-          numeric={[3, 4]}
+          columns={["Node", "Address", "Zone", "State", "Replicas", "Leads"]}
+          numeric={[4, 5]}
           rows={nodes.map((node) => [
             <>
               <NodeName id={node.id} /> {node.id === status.self && <Badge>this node</Badge>}
             </>,
             <span class="mono">{node.client_address ?? "-"}</span>,
+            node.zone ?? "-",
             <State node={node} />,
             node.replicas,
             node.leads,

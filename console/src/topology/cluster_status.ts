@@ -10,6 +10,7 @@ export interface ClusterNode {
   leaving: boolean;
   drained: boolean;
   problem: string;
+  zone: string | null;
 }
 
 /** A Raft group. The leader and its figures are null during an election. */
@@ -36,6 +37,8 @@ export interface ClusterStatus {
   meta: Group | null;
   settled: boolean;
   next_step: string | null;
+  replicas: number;
+  warnings: string[];
 }
 
 export const readClusterStatus = async () =>

@@ -20,6 +20,8 @@ bool has_effect(const Step& step, const Topology& before, const Topology& now) {
   if (step.action == Step::Action::kRetire) {
     return now.nodes.at(static_cast<NodeId>(step.target)).entry.state == NodeState::kRemoved;
   }
+  if (step.action == Step::Action::kRecord) return now.nodes.at(node_of(step.target)).is_recorded;
+  if (step.action == Step::Action::kSetReplicas) return now.replicas == step.target;
   if (step.action == Step::Action::kSplit) return now.shards.size() > before.shards.size();
   const ShardView* const old = before.of_group(step.group);
   const ShardView* const shard = now.of_group(step.group);
@@ -29,7 +31,23 @@ bool has_effect(const Step& step, const Topology& before, const Topology& now) {
   return shard->shape.members_index != old->shape.members_index;
 }
 
+// Empty unless the step changes the table of nodes.
+Words table_edit_for(const Step& step, const Topology& topology) {
+  const std::string target = std::to_string(step.target);
+  if (step.action == Step::Action::kRetire) return {"ASH.META", "RETIRE", target};
+  if (step.action == Step::Action::kSetReplicas) return {"ASH.META", "REPLICAS", target};
+  if (step.action != Step::Action::kRecord) return {};
+  const NodeEntry& entry = topology.nodes.at(node_of(step.target)).entry;
+  return {"ASH.META", "RECORD", target, entry.address.to_string(),
+          topology.format_version >= kPlacementFormat ? entry.zone : ""};
+}
+
 }  // namespace
+
+std::optional<Step> next_step(const NodeContext& context, const Topology& topology) {
+  return plan_step(topology, redis::steady_ns(),
+                   context.server.tunables.rebuild_after_s * 1'000'000'000);
+}
 
 Result<GroupId> split_shard(ShardClient& client, const ShardView& shard, int first_slot) {
   if (shard.leader == 0) return redis::try_again("the shard has no leader");
@@ -45,10 +63,12 @@ Result<GroupId> split_shard(ShardClient& client, const ShardView& shard, int fir
   return static_cast<GroupId>(child.number);
 }
 
-Balancer::Balancer(const Directory* directory, ShardClient* client, NodeId self, redis::Log log)
-    : directory_(*directory), client_(*client), self_(self), log_(std::move(log)), thread_([this] {
-        work();
-      }) {}
+Balancer::Balancer(const NodeContext* context, ShardClient* client, const Readiness* readiness)
+    : context_(*context),
+      directory_(context->directory),
+      client_(*client),
+      readiness_(*readiness),
+      thread_([this] { work(); }) {}
 
 Balancer::~Balancer() {
   {
@@ -72,13 +92,15 @@ void Balancer::work() {
   while (!is_stopping_) {
     lock.unlock();
     const auto topology = directory_.topology();
+    const NodeId self = context_.identity.node;
+    static_cast<void>(readiness_.check(*topology, self, redis::steady_ns()).ok());
     const std::optional<Step> step =
-        topology->meta.leader == self_ ? plan_step(*topology, redis::steady_ns()) : std::nullopt;
+        topology->meta.leader == self ? next_step(context_, *topology) : std::nullopt;
     const Status taken = step ? take(*step, *topology) : Status();
     if (step) {
-      log_(taken.ok() ? LogLevel::kInfo : LogLevel::kWarning, "balancing",
-           {{"step", step->to_string()},
-            {"status", taken.ok() ? "begun" : redis::error_text(taken)}});
+      context_.server.log(taken.ok() ? LogLevel::kInfo : LogLevel::kWarning, "balancing",
+                          {{"step", step->to_string()},
+                           {"status", taken.ok() ? "begun" : redis::error_text(taken)}});
     }
     lock.lock();
     const bool awaits_effect = step && taken.ok();
@@ -94,10 +116,8 @@ void Balancer::work() {
 Status Balancer::take(const Step& step, const Topology& topology) {
   constexpr const char* kWords[] = {"ADD", "PROMOTE", "REMOVE", "TRANSFER"};
   const std::string target = std::to_string(step.target);
-  if (step.action == Step::Action::kRetire) {
-    return client_.call(kMetaGroup, {"ASH.META", "RETIRE", target}, {.is_repeatable = true})
-        .status();
-  }
+  if (const Words edit = table_edit_for(step, topology); !edit.empty())
+    return client_.call(kMetaGroup, edit, {.is_repeatable = true}).status();
   const ShardView& shard = *topology.of_group(step.group);
   const SlotRange& slots = shard.shape.slots;
   if (step.action == Step::Action::kSplit)

@@ -6,8 +6,9 @@
 
 #include "base/mutex.h"
 #include "cluster/control/plan.h"
+#include "cluster/control/readiness.h"
+#include "cluster/group/node_context.h"
 #include "cluster/link/shard_client.h"
-#include "server/state/log.h"
 
 namespace ashlar::cluster {
 
@@ -15,13 +16,17 @@ namespace ashlar::cluster {
 // commands.
 Result<GroupId> split_shard(ShardClient& client, const ShardView& shard, int first_slot);
 
+// plan_step() with the present time and this node's settings.
+std::optional<Step> next_step(const NodeContext& context, const Topology& topology);
+
 // It takes one step at a time, and waits to see its effect. A leader refuses a step that was
 // planned for other members or slots than it has, so two balancers, or a stale one, do no harm.
 //
 // Threads: any.
 class Balancer {
  public:
-  Balancer(const Directory* directory, ShardClient* client, NodeId self, redis::Log log);
+  // On every node it also shows each new topology to `readiness`.
+  Balancer(const NodeContext* context, ShardClient* client, const Readiness* readiness);
   ~Balancer();
 
   // After the topology has changed.
@@ -31,10 +36,10 @@ class Balancer {
   void work();
   Status take(const Step& step, const Topology& topology);
 
+  const NodeContext& context_;
   const Directory& directory_;
   ShardClient& client_;
-  const NodeId self_;
-  const redis::Log log_;
+  const Readiness& readiness_;
   Mutex mutex_;
   std::condition_variable changed_;
   bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;

@@ -21,6 +21,8 @@ std::string describe_terms(const redis::ClusterSettings& settings) {
                       (settings.shards == 0 ? "unset" : std::to_string(settings.shards)) +
                       " --cluster-init";
   for (const net::Address& address : addresses) terms += " " + address.to_string();
+  if (settings.replicas > kReplicasPerShard)
+    terms += " --replicas " + std::to_string(settings.replicas);
   return terms;
 }
 
@@ -30,23 +32,6 @@ Status while_waiting(const net::Address& address, const Status& status) {
 }
 
 }  // namespace
-
-struct Formation::Greeting {
-  static Result<Greeting> decode(std::string_view bytes) {
-    ByteReader in(bytes);
-    Greeting greeting{in.varint(), std::string(in.prefixed()), Founder::read(&in), {}};
-    ASHLAR_TRY_ASSIGN(greeting.founding, Founding::decode(in.prefixed()));
-    if (in.left() > 0) greeting.format = in.varint();
-    return greeting;
-  }
-
-  uint64_t cluster = 0;
-  std::string terms;
-  Founder node;  // without its address
-  Founding founding;
-  // The format version of its cluster; without one, the newest that the node supports.
-  uint64_t format = kBaselineFormat;
-};
 
 Formation::Formation(const NodeContext* context, Dialer* dialer, Identity identity,
                      std::vector<Seed> seeds)
@@ -68,13 +53,35 @@ void Formation::set_identity(const Identity& identity) {
 
 std::string Formation::greeting() const {
   const Identity own = identity();
-  std::string bytes;
-  append_varint(&bytes, own.cluster);
-  append_prefixed(&bytes, describe_terms(settings_.cluster));
-  Founder{{}, own.instance, seeds_}.append_to(&bytes);
-  append_prefixed(&bytes, own.founding.encode());
-  append_varint(&bytes, own.cluster != 0 ? context_.required_format() : kNewestFormat);
-  return bytes;
+  Greeting greeting{own.cluster,
+                    describe_terms(settings_.cluster),
+                    {{}, own.instance, seeds_, settings_.cluster.zone},
+                    own.founding,
+                    own.cluster != 0 ? context_.required_format() : kNewestFormat};
+  const auto topology = context_.directory.topology();
+  for (const auto& [id, node] : topology->nodes) {
+    if (node.is_alive) greeting.live_nodes[id] = node.entry.address;
+  }
+  return greeting.encode();
+}
+
+net::Address Formation::current_address(const Identity& identity) const {
+  const net::Address& stored = identity.address;
+  net::Address configured = own_address();
+  if (is_wildcard(configured.host)) configured.host = stored.host;
+  if (settings_.cluster.advertised) return configured;
+  std::vector<net::Address> candidates = settings_.cluster.founders;
+  const bool is_listed = std::ranges::count(candidates, stored) > 0;
+  if (configured == stored && (is_listed || candidates.empty())) return stored;
+  candidates.insert(candidates.begin(), stored);
+  // A name may fail to resolve for a while, and a certificate may need it.
+  const bool is_numeric = redis::is_loopback(stored.host).has_value();
+  if (!is_listed && is_numeric) candidates.push_back(configured);
+  for (const net::Address& candidate : candidates) {
+    const Result<Greeting> greeting = Greeting::fetch(dialer_, candidate);
+    if (greeting.ok() && greeting->node.instance == identity.instance) return candidate;
+  }
+  return stored;
 }
 
 net::Address Formation::own_address() const {
@@ -94,9 +101,7 @@ Result<Identity> Formation::found() {
   uint64_t format = kNewestFormat;
   Status waiting;
   for (const net::Address& address : addresses) {
-    const Result<Dialer::Connection> connection = dialer_.dial(address, {});
-    Result<Greeting> greeting =
-        connection.ok() ? Greeting::decode(connection->answer) : connection.status();
+    Result<Greeting> greeting = Greeting::fetch(dialer_, address);
     if (!greeting.ok()) {
       waiting = while_waiting(address, greeting.status());
       continue;
@@ -117,10 +122,20 @@ Result<Identity> Formation::found() {
     identity.founding.founders.push_back(std::move(greeting->node));
   }
   if (formed && identity.node != 0) return adopt(formed->second, formed->first, identity.address);
+  if (formed && settings_.cluster.advertised)
+    return adopt(formed->second, formed->first, own_address());
   ASHLAR_TRY(waiting);
   if (identity.node == 0) {
     return Status::invalid_argument(
         "none of the addresses in --cluster-init is this node's cluster port");
+  }
+  return complete_founding(std::move(identity), format);
+}
+
+Result<Identity> Formation::complete_founding(Identity identity, uint64_t format) const {
+  identity.founding.replicas = std::max(settings_.cluster.replicas, kReplicasPerShard);
+  if (format < kPlacementFormat) {
+    for (Founder& founder : identity.founding.founders) founder.zone.clear();
   }
   const auto has_seeds = [](const Founder& founder) { return !founder.seeds.empty(); };
   // Data that the founders bring is split only on request.
@@ -143,8 +158,11 @@ Result<Identity> Formation::adopt(const Greeting& formed, const net::Address& th
         identity.instance, formed.cluster, static_cast<NodeId>(founder - founders.begin() + 1),
         founder->address,  false,          formed.founding};
   }
-  if (founders.empty() || std::ranges::count(founders, own, &Founder::address) > 0)
-    return join(through, own);
+  // The founders' addresses are out of date after a move or a recovery.
+  if (founders.empty() || std::ranges::count(founders, own, &Founder::address) > 0 ||
+      formed.terms == describe_terms(settings_.cluster)) {
+    return join(through, settings_.cluster.advertised.value_or(own));
+  }
   return Status::invalid_argument(
       through.to_string() +
       " belongs to a cluster that this node did not found; to add it, use --cluster-join");

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "cluster/control/greeting.h"
 #include "cluster/group/node_context.h"
 #include "cluster/link/shard_client.h"
 #include "server/state/settings.h"
@@ -25,6 +26,9 @@ class Formation {
   // kBusy or kIoError while it has to wait for others; kInvalidArgument if it can never succeed
   // with these settings.
   Result<Identity> attempt();
+  // The address of a member under its present settings, which may differ from the stored one. The
+  // cluster port must be served already, since the node may greet itself.
+  net::Address current_address(const Identity& identity) const;
   // From now on it answers greetings with this.
   void set_identity(const Identity& identity);
 
@@ -32,9 +36,8 @@ class Formation {
   std::string greeting() const;
 
  private:
-  struct Greeting;
-
   Result<Identity> found();
+  Result<Identity> complete_founding(Identity identity, uint64_t format) const;
   Result<Identity> adopt(const Greeting& formed, const net::Address& through,
                          const net::Address& own);
   Result<Identity> join(const net::Address& through, const net::Address& own);

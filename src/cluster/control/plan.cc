@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 #include <vector>
+
+#include "cluster/control/redundancy.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -20,12 +23,13 @@ constexpr int kMostLearnersPerNode = 2;
 
 class Planner {
  public:
-  Planner(const Topology& topology, uint64_t now_ns) : topology_(topology), now_ns_(now_ns) {
+  Planner(const Topology& topology, uint64_t now_ns, uint64_t rebuild_after_ns)
+      : topology_(topology), now_ns_(now_ns), rebuild_after_ns_(rebuild_after_ns) {
     std::size_t active = 0;
     for (const auto& [id, node] : topology.nodes) {
-      if (node.is_listed && node.entry.state == NodeState::kActive) ++active;
+      if (node.is_active()) ++active;
     }
-    wanted_voters_ = std::min(active, kReplicasPerShard);
+    wanted_voters_ = std::min(active, topology.replicas);
     for (const ShardView& shard : topology.shards) {
       for (const ReplicaId member : shard.shape.members.all()) ++load_[node_of(member)];
       for (const ReplicaId learner : shard.shape.members.learners) ++learners_[node_of(learner)];
@@ -35,6 +39,7 @@ class Planner {
 
   Choice choose() {
     if (wanted_voters_ == 0) return std::nullopt;
+    if (Choice step = follow_settings()) return step;
     if (Choice step = repair_meta()) return step;
     for (const auto rule : {&Planner::repair, &Planner::relieve_leader}) {
       for (const ShardView& shard : topology_.shards) {
@@ -42,55 +47,79 @@ class Planner {
       }
     }
     if (Choice step = relieve_leader(topology_.meta)) return step;
-    if (!topology_.is_complete() || leads_.contains(0)) return std::nullopt;
+    if (!has_all_leaders()) return std::nullopt;
     if (Choice step = retire_node()) return step;
     if (Choice step = learners_.empty() ? split_widest() : std::nullopt) return step;
     if (Choice step = learners_.empty() ? balance_replicas() : std::nullopt) return step;
     return balance_leaders();
   }
 
+  bool expects_replicas(NodeId id) {
+    const NodeView* const node = topology_.node(id);
+    if (node == nullptr || !may_host(*node)) return false;
+    const bool balances = has_all_leaders();
+    return std::ranges::any_of(topology_.shards, [&](const ShardView& shard) {
+      const Members& members = shard.shape.members;
+      if (shard.leader == 0 || members.on_node(id) != 0) return false;
+      return sound_voters(shard) + members.learners.size() < wanted_voters_ ||
+             (balances && gain_of_move(shard, id) > kNoGain);
+    });
+  }
+
  private:
-  bool is_alive(ReplicaId member) const {
+  // What a move improves: first the spread over zones, then the gap between two nodes' replicas.
+  using Gain = std::pair<int, int>;
+  static constexpr Gain kNoGain{0, 1};
+
+  bool has_all_leaders() const { return topology_.is_complete() && !leads_.contains(0); }
+
+  bool is_down_for(ReplicaId member, uint64_t duration_ns) const {
     const NodeView* const node = topology_.node(node_of(member));
-    return node != nullptr && node->is_alive;
+    return node != nullptr && !node->is_up() && now_ns_ - node->changed_ns >= duration_ns;
+  }
+
+  bool is_leaving(ReplicaId member) const {
+    const NodeView* const node = topology_.node(node_of(member));
+    return node != nullptr && node->entry.state != NodeState::kActive;
+  }
+
+  // Whether the member is damaged, on a node that stays.
+  bool needs_rebuild(const ShardView& shard, ReplicaId member) const {
+    const NodeView* const node = topology_.node(node_of(member));
+    if (node == nullptr || is_leaving(member)) return false;
+    const ReplicaReport* const report = node->report.find(shard.group);
+    return report != nullptr && report->replica == member && report->is_damaged;
   }
 
   // It has to go.
   bool is_unsound(const ShardView& shard, ReplicaId member) const {
-    const NodeView* const node = topology_.node(node_of(member));
-    if (node == nullptr) return false;
-    const ReplicaReport* const report = node->report.find(shard.group);
-    return node->entry.state != NodeState::kActive ||
-           (report != nullptr && report->replica == member && report->is_damaged);
-  }
-
-  // A damaged replica goes on voting if its log is sound.
-  bool can_vote(const ShardView& shard, ReplicaId member) const {
-    const NodeView* const node = topology_.node(node_of(member));
-    if (node == nullptr || !node->is_alive || !has_working_disk(*node)) return false;
-    const ReplicaReport* const report = node->report.find(shard.group);
-    return report == nullptr || !report->is_damaged || report->term != 0;
-  }
-
-  bool has_caught_up(const ShardView& shard, ReplicaId member) const {
-    return is_alive(member) && std::ranges::count(shard.caught_up, member) > 0;
+    return is_leaving(member) || needs_rebuild(shard, member) ||
+           (rebuild_after_ns_ != 0 && is_down_for(member, rebuild_after_ns_));
   }
 
   bool may_lead(const ShardView& shard, ReplicaId voter) const {
     const NodeView* const node = topology_.node(node_of(voter));
     return node != nullptr && node->is_fit() && now_ns_ - node->changed_ns >= kProbationNs &&
-           has_caught_up(shard, voter);
-  }
-
-  // A damaged replica does not keep its node from getting a new one.
-  static bool has_working_disk(const NodeView& node) {
-    return node.report.problem.empty() ||
-           std::ranges::any_of(node.report.replicas, &ReplicaReport::is_damaged);
+           has_caught_up(topology_, shard, voter);
   }
 
   static bool may_host(const NodeView& node) {
-    return node.is_listed && node.entry.state == NodeState::kActive && node.is_alive &&
-           !node.is_draining() && has_working_disk(node);
+    return node.is_active() && !node.is_draining() && is_working(node);
+  }
+
+  Choice follow_settings() const {
+    if (topology_.meta.leader == 0) return std::nullopt;
+    std::set<std::size_t> asked;
+    for (const auto& [id, node] : topology_.nodes) {
+      if (!node.is_active()) continue;
+      if (node.is_up() && !node.is_recorded) return Step{Action::kRecord, kMetaGroup, id};
+      asked.insert(node.is_up() ? node.profile.replicas : 0);
+    }
+    if (asked.size() != 1 || asked.contains(0) || asked.contains(topology_.replicas) ||
+        topology_.format_version < kPlacementFormat) {
+      return std::nullopt;
+    }
+    return Step{Action::kSetReplicas, kMetaGroup, *asked.begin()};
   }
 
   // To the voter that leads fewest shards.
@@ -108,7 +137,9 @@ class Planner {
   // Only if a majority of the remaining voters can vote.
   Choice remove_voter(const ShardView& shard, ReplicaId voter) {
     const std::vector<ReplicaId>& voters = shard.shape.members.voters;
-    const auto helps = [&](ReplicaId other) { return other != voter && can_vote(shard, other); };
+    const auto helps = [&](ReplicaId other) {
+      return other != voter && can_vote(topology_, shard, other);
+    };
     if (2 * static_cast<std::size_t>(std::ranges::count_if(voters, helps)) < voters.size())
       return std::nullopt;
     if (node_of(voter) == shard.leader) return transfer_away(shard);
@@ -120,45 +151,83 @@ class Planner {
         shard.shape.members.voters, [&](ReplicaId voter) { return !is_unsound(shard, voter); }));
   }
 
+  ZoneCount zones_of_sound_voters(const ShardView& shard) const {
+    ZoneCount zones(wanted_voters_);
+    for (const ReplicaId voter : shard.shape.members.voters) {
+      if (!is_unsound(shard, voter)) zones.add(zone_of(topology_, node_of(voter)));
+    }
+    return zones;
+  }
+
   // The voter that is missed least.
-  ReplicaId spare_voter(const ShardView& shard) {
+  ReplicaId spare_voter(const ShardView& shard, const ZoneCount& zones) {
     return *std::ranges::max_element(shard.shape.members.voters, {}, [&](ReplicaId voter) {
-      return std::tuple(is_unsound(shard, voter), !can_vote(shard, voter), load_[node_of(voter)],
-                        node_of(voter) != shard.leader);
+      const NodeId node = node_of(voter);
+      return std::tuple(is_unsound(shard, voter), !can_vote(topology_, shard, voter),
+                        zones.excess(zone_of(topology_, node)), load_[node], node != shard.leader);
     });
   }
 
-  // The emptiest node without a member of the shard; 0 if there is none.
-  NodeId best_host(const ShardView& shard) {
-    NodeId best = 0;
+  // What is gained if `host` gets a voter, after which shrink() drops another.
+  Gain gain_of_move(const ShardView& shard, NodeId host) {
+    if (shard.shape.members.voters.size() != wanted_voters_) return kNoGain;
+    ZoneCount zones = zones_of_sound_voters(shard);
+    zones.add(zone_of(topology_, host));
+    const NodeId spare = node_of(spare_voter(shard, zones));
+    return {zones.excess(zone_of(topology_, spare)) - zones.excess(zone_of(topology_, host)),
+            load_[spare] - load_[host]};
+  }
+
+  // Of each zone, the emptiest node that could get a member of the shard.
+  std::map<std::string_view, NodeId> hosts_for(const ShardView& shard) {
+    std::map<std::string_view, NodeId> hosts;
     for (const auto& [id, node] : topology_.nodes) {
       if (!may_host(node) || shard.shape.members.on_node(id) != 0) continue;
+      NodeId& best = hosts[node.entry.zone];
       if (best == 0 || load_[id] < load_[best]) best = id;
     }
-    return best;
+    return hosts;
+  }
+
+  // The emptiest host among those in the least crowded zones; 0 if there is none.
+  NodeId best_host(const ShardView& shard) {
+    const ZoneCount zones = zones_of_sound_voters(shard);
+    const auto hosts = hosts_for(shard);
+    const auto best = std::ranges::min_element(hosts, {}, [&](const auto& host) {
+      return std::pair(zones.excess(host.first, 1), load_[host.second]);
+    });
+    return best == hosts.end() ? 0 : best->second;
   }
 
   // A voter is dropped before its replacement is there only to rebuild it on the same node.
   Choice shrink(const ShardView& shard) {
-    const ReplicaId spare = spare_voter(shard);
+    const std::vector<ReplicaId>& voters = shard.shape.members.voters;
     const std::size_t sound = sound_voters(shard);
-    if (!is_unsound(shard, spare))
-      return sound > wanted_voters_ ? remove_voter(shard, spare) : std::nullopt;
-    const bool is_rebuilt = topology_.nodes.at(node_of(spare)).entry.state == NodeState::kActive;
-    return sound >= wanted_voters_ || (is_rebuilt && sound > 0) ? remove_voter(shard, spare)
-                                                                : std::nullopt;
+    if (sound == 0) return std::nullopt;
+    if (voters.size() > wanted_voters_) {
+      const ReplicaId spare = spare_voter(shard, zones_of_sound_voters(shard));
+      // A dead voter in excess only enlarges the quorum.
+      const bool is_useless = voters.size() > topology_.replicas && is_down_for(spare, 0);
+      if (sound >= wanted_voters_ || is_useless) return remove_voter(shard, spare);
+    }
+    for (const bool votes : {false, true}) {
+      for (const ReplicaId voter : voters) {
+        if (needs_rebuild(shard, voter) && can_vote(topology_, shard, voter) == votes)
+          return remove_voter(shard, voter);
+      }
+    }
+    return std::nullopt;
   }
 
   Choice repair(const ShardView& shard) {
     const Members& members = shard.shape.members;
     if (!members.learners.empty()) {
       const ReplicaId learner = members.learners.front();
-      const NodeView* const node = topology_.node(node_of(learner));
-      const bool is_lost =
-          node != nullptr && !node->is_alive && now_ns_ - node->changed_ns > kLearnerPatienceNs;
-      if (is_lost || is_unsound(shard, learner)) return Step{Action::kRemove, shard.group, learner};
-      return has_caught_up(shard, learner) ? Choice({Action::kPromote, shard.group, learner})
-                                           : std::nullopt;
+      if (is_down_for(learner, kLearnerPatienceNs) || is_unsound(shard, learner))
+        return Step{Action::kRemove, shard.group, learner};
+      return has_caught_up(topology_, shard, learner)
+                 ? Choice({Action::kPromote, shard.group, learner})
+                 : std::nullopt;
     }
     const NodeId host = sound_voters(shard) < wanted_voters_ ? best_host(shard) : 0;
     if (host == 0) return shrink(shard);
@@ -172,20 +241,33 @@ class Planner {
     const Members& members = meta.shape.members;
     if (meta.leader == 0 || members.voters.empty()) return std::nullopt;
     for (const ReplicaId learner : members.learners) {
-      const bool is_damaged =
-          is_unsound(meta, learner) &&
-          topology_.nodes.at(node_of(learner)).entry.state == NodeState::kActive;
       // A node that leaves needs the table of nodes until its shards have moved.
-      if (is_damaged || (is_unsound(meta, learner) && load_[node_of(learner)] == 0)) {
+      if (needs_rebuild(meta, learner) || (is_leaving(learner) && load_[node_of(learner)] == 0)) {
         return Step{Action::kRemove, kMetaGroup, learner};
       }
-      if (sound_voters(meta) < wanted_voters_ && !is_unsound(meta, learner) &&
-          has_caught_up(meta, learner)) {
-        return Step{Action::kPromote, kMetaGroup, learner};
-      }
     }
+    if (Choice step = promote_in_meta()) return step;
     const NodeId host = best_host(meta);
     return host != 0 ? Choice({Action::kAdd, kMetaGroup, host}) : shrink(meta);
+  }
+
+  // If a voter is missing, or a learner's zone has fewer voters than another.
+  Choice promote_in_meta() {
+    const ShardView& meta = topology_.meta;
+    const ZoneCount zones = zones_of_sound_voters(meta);
+    const auto excess = [&](ReplicaId learner) {
+      return zones.excess(zone_of(topology_, node_of(learner)), 1);
+    };
+    ReplicaId best = 0;
+    for (const ReplicaId learner : meta.shape.members.learners) {
+      if (is_unsound(meta, learner) || !has_caught_up(topology_, meta, learner) ||
+          !can_vote(topology_, meta, learner))
+        continue;
+      if (best == 0 || excess(learner) < excess(best)) best = learner;
+    }
+    const bool helps = best != 0 && (sound_voters(meta) < wanted_voters_ ||
+                                     gain_of_move(meta, node_of(best)).first > 0);
+    return helps ? Choice({Action::kPromote, kMetaGroup, best}) : std::nullopt;
   }
 
   Choice relieve_leader(const ShardView& shard) {
@@ -211,23 +293,22 @@ class Planner {
         topology_.shards, {}, [](const ShardView& shard) { return shard.shape.slots.size(); });
     const std::vector<ReplicaId>& voters = widest.shape.members.voters;
     // A replica that misses the split needs two snapshots.
-    const bool is_ready =
-        std::ranges::all_of(voters, [&](ReplicaId voter) { return has_caught_up(widest, voter); });
+    const bool is_ready = std::ranges::all_of(
+        voters, [&](ReplicaId voter) { return has_caught_up(topology_, widest, voter); });
     return is_ready && voters.size() >= wanted_voters_ ? Choice({Action::kSplit, widest.group, 0})
                                                        : std::nullopt;
   }
 
-  // Once the new replica votes, shrink() drops that of the fullest node.
   Choice balance_replicas() {
     Choice best;
-    int widest_gap = 1;
+    Gain best_gain = kNoGain;
     for (const ShardView& shard : topology_.shards) {
-      const NodeId host = best_host(shard);
-      if (host == 0 || shard.shape.members.voters.size() != wanted_voters_) continue;
-      const int gap = load_[node_of(spare_voter(shard))] - load_[host];
-      if (gap <= widest_gap) continue;
-      widest_gap = gap;
-      best = {Action::kAdd, shard.group, host};
+      for (const auto& [zone, host] : hosts_for(shard)) {
+        const Gain gain = gain_of_move(shard, host);
+        if (gain <= best_gain) continue;
+        best_gain = gain;
+        best = {Action::kAdd, shard.group, host};
+      }
     }
     return best;
   }
@@ -256,6 +337,7 @@ class Planner {
 
   const Topology& topology_;
   const uint64_t now_ns_;
+  const uint64_t rebuild_after_ns_;
   std::size_t wanted_voters_ = 0;
   // By node, of the shards. leads_[0] counts those without a leader.
   std::map<NodeId, int> load_;
@@ -271,21 +353,28 @@ std::string Step::to_string() const {
                                          "remove the replica on node ",
                                          "move the leader to node ",
                                          "split",
-                                         "forget node "};
+                                         "forget node ",
+                                         "record the address and zone of node ",
+                                         "set the number of replicas to "};
   const std::string node = action == Action::kSplit ? "" : std::to_string(node_of(target));
   return folder_name_of(group) + ": " + std::string(kTexts[static_cast<std::size_t>(action)]) +
          node;
 }
 
-std::optional<Step> plan_step(const Topology& topology, uint64_t now_ns) {
-  return Planner(topology, now_ns).choose();
+std::optional<Step> plan_step(const Topology& topology, uint64_t now_ns,
+                              uint64_t rebuild_after_ns) {
+  return Planner(topology, now_ns, rebuild_after_ns).choose();
+}
+
+bool expects_replicas(const Topology& topology, NodeId node) {
+  return Planner(topology, UINT64_MAX, 0).expects_replicas(node);
 }
 
 bool is_settled(const Topology& topology) {
-  const auto is_busy = [](const ShardView& shard) {
+  const auto is_busy = [&](const ShardView& shard) {
     const Members& members = shard.shape.members;
     return shard.leader == 0 || !members.learners.empty() || shard.shape.has_foreign_keys ||
-           members.voters.size() > kReplicasPerShard;
+           members.voters.size() > topology.replicas;
   };
   const auto is_changing = [&](const auto& listed) {
     const auto& [id, node] = listed;
@@ -294,7 +383,7 @@ bool is_settled(const Topology& topology) {
       const ReplicaId member = shard.shape.members.on_node(node_id);
       return member != 0 && std::ranges::count(shard.caught_up, member) == 0;
     };
-    return !node.is_listed || !node.is_alive || !node.report.problem.empty() ||
+    return !node.is_listed || !node.is_up() || !node.report.problem.empty() ||
            std::ranges::any_of(topology.shards, lags);
   };
   return topology.is_complete() && topology.meta.leader != 0 &&

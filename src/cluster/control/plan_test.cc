@@ -4,7 +4,13 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <climits>
+#include <functional>
 #include <random>
+
+#include "cluster/control/readiness.h"
+#include "cluster/control/redundancy.h"
+#include "cluster/control/safety_checks.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -16,6 +22,7 @@ class ModelCluster {
   // Three nodes with one shard, which is then split.
   explicit ModelCluster(int shards) {
     for (int i = 0; i < 3; ++i) add_node();
+    topology_.format_version = kPlacementFormat;
     topology_.least_shards = shards;
     topology_.meta.shape.members.voters = topology_.meta.caught_up = {1, 2, 3};
     topology_.meta.leader = 1;
@@ -27,6 +34,37 @@ class ModelCluster {
 
   const Topology& topology() const { return topology_; }
   NodeView& node(NodeId id) { return topology_.nodes.at(id); }
+
+  // The nodes get the zones "a", "b" and so on, one letter each; missing nodes are added.
+  void set_zones(std::string_view letters) {
+    while (topology_.nodes.size() < letters.size()) add_node();
+    for (auto& [id, each] : topology_.nodes) each.entry.zone = letters.substr(id - 1, 1);
+  }
+
+  void ask_for_replicas(std::size_t count) {
+    for (auto& [id, each] : topology_.nodes) each.profile.replicas = count;
+  }
+
+  int fewest_tolerated_failures() const {
+    int fewest = INT_MAX;
+    for (const ShardView* shard : topology_.groups())
+      fewest = std::min(fewest, tolerated_failures(topology_, *shard));
+    return fewest;
+  }
+
+  // As the node sees it after applying all entries.
+  bool is_ready(NodeId id, const Readiness& readiness) const {
+    Topology seen = topology_;
+    for (const ShardView* shard : topology_.groups()) {
+      ReplicaReport& report = seen.nodes[id].report.replicas.emplace_back();
+      report.group = shard->group;
+      report.shape = shard->shape;
+    }
+    for (ShardView& shard : seen.shards) {
+      if (tolerated_failures(seen, shard) < 0) shard.leader = 0;
+    }
+    return readiness.check(seen, id, UINT64_MAX).ok();
+  }
 
   void add_node() {
     NodeView& added = topology_.nodes[static_cast<NodeId>(topology_.nodes.size() + 1)];
@@ -46,11 +84,12 @@ class ModelCluster {
   }
 
   // Takes steps until there is none. Returns how many replicas of shards were copied.
-  int settle() {
+  int settle(uint64_t rebuild_after_ns = 0, const std::function<void()>& before_step = [] {}) {
     int copies = 0;
     for (int steps = 0; steps < 10'000; ++steps) {
-      const std::optional<Step> step = plan_step(topology_, UINT64_MAX);
+      const std::optional<Step> step = plan_step(topology_, UINT64_MAX, rebuild_after_ns);
       if (!step) return copies;
+      before_step();
       copies += step->action == StepAction::kAdd && step->group != kMetaGroup ? 1 : 0;
       take(*step);
     }
@@ -98,7 +137,7 @@ class ModelCluster {
         EXPECT_EQ(
             std::erase(members.learners, step.target) + std::erase(members.voters, step.target),
             1U);
-        EXPECT_GE(members.voters.size(), kReplicasPerShard);
+        EXPECT_GE(members.voters.size(), topology_.replicas);
         break;
       case StepAction::kTransfer:
         EXPECT_TRUE(members.has_voter(step.target) && node(target).is_fit());
@@ -107,6 +146,12 @@ class ModelCluster {
       case StepAction::kRetire:
         EXPECT_EQ(replicas_on(target), 0);
         node(target).entry.state = NodeState::kRemoved;
+        break;
+      case StepAction::kRecord:
+        node(target).is_recorded = true;
+        break;
+      case StepAction::kSetReplicas:
+        topology_.replicas = step.target;
         break;
       case StepAction::kSplit:
         return split(shard);
@@ -212,6 +257,122 @@ TEST(Plan, RandomJoinsAndRemovalsEndBalanced) {
     ASSERT_TRUE(is_settled(cluster.topology())) << round;
     ASSERT_LE(cluster.spread(&ModelCluster::replicas_on), 1) << round;
   }
+}
+
+TEST(Plan, ANodeThatDeclinesToLeadStillCountsAsAVoter) {
+  ModelCluster cluster(8);
+  cluster.node(1).report.decline_leadership("its clock is wrong");
+  EXPECT_EQ(cluster.settle(1), 0);
+  EXPECT_EQ(cluster.leaders_on(1), 0);
+  EXPECT_EQ(cluster.fewest_tolerated_failures(), 1);
+  EXPECT_TRUE(cluster.is_ready(1, {}));
+  cluster.node(1).report.problem = "the disk hangs";
+  EXPECT_EQ(cluster.fewest_tolerated_failures(), 0);
+  EXPECT_FALSE(cluster.is_ready(1, {}));
+}
+
+TEST(Plan, ADeadNodesReplicasAreRebuiltAfterTheSetTimeIfThereIsRoom) {
+  ModelCluster cluster(8);
+  cluster.kill(1);
+  EXPECT_EQ(cluster.settle(1), 0);
+  EXPECT_EQ(cluster.replicas_on(1), 8);
+  cluster.node(1).changed_ns = UINT64_MAX - 100;
+  cluster.add_node();
+  cluster.settle(101);
+  EXPECT_GT(cluster.replicas_on(1), 0);
+  cluster.settle(100);
+  EXPECT_EQ(cluster.replicas_on(1), 0);
+  EXPECT_EQ(cluster.fewest_tolerated_failures(), 1);
+  cluster.node(1).is_alive = true;
+  EXPECT_EQ(cluster.settle(100), 6);
+}
+
+TEST(Plan, TheNumberOfReplicasChangesOnceAllNodesAskForIt) {
+  ModelCluster cluster(4);
+  cluster.set_zones("abcdef");
+  cluster.node(1).profile.replicas = 5;
+  cluster.settle();
+  EXPECT_EQ(cluster.fewest_tolerated_failures(), 1);
+  for (const int count : {5, 3}) {
+    cluster.ask_for_replicas(static_cast<std::size_t>(count));
+    cluster.settle();
+    EXPECT_EQ(cluster.fewest_tolerated_failures(), count / 2);
+    EXPECT_TRUE(is_settled(cluster.topology()));
+  }
+}
+
+TEST(Plan, NoZoneHoldsAQuorumAlsoAfterAZoneWasLostAndHasReturned) {
+  std::mt19937 random(1);
+  for (int round = 0; round < 24; ++round) {
+    std::string zones = "aabbc";
+    for (auto more = random() % 5; more > 0; --more) zones += "aaabcd"[random() % 6];
+    std::ranges::shuffle(zones, random);
+    SCOPED_TRACE(zones);
+    ModelCluster cluster(1 + round % 7);
+    cluster.set_zones(zones);
+    cluster.ask_for_replicas(round % 2 == 0 ? 3 : 5);
+    for (const char lost : {'a', 'b', 'c'}) {
+      cluster.settle();
+      ASSERT_TRUE(is_settled(cluster.topology()));
+      for (NodeId id = 1; id <= zones.size(); ++id) {
+        if (zones[id - 1] == lost) cluster.kill(id);
+      }
+      cluster.settle(1, [&] { EXPECT_GE(cluster.fewest_tolerated_failures(), 0); });
+      ASSERT_GE(cluster.fewest_tolerated_failures(), 0);
+      for (NodeId id = 1; id <= zones.size(); ++id) cluster.node(id).is_alive = true;
+    }
+  }
+}
+
+TEST(NodeReadiness, AWipedNodeIsReadyOnlyOnceAnotherMayFail) {
+  ModelCluster cluster(8);
+  const Readiness healthy;
+  const Readiness wiped;
+  ASSERT_TRUE(cluster.is_ready(2, healthy));
+  cluster.kill(1);
+  cluster.node(1).entry.state = NodeState::kLeaving;
+  cluster.add_node();
+  cluster.settle(0, [&] {
+    EXPECT_TRUE(!cluster.is_ready(4, wiped) || cluster.fewest_tolerated_failures() == 1);
+    EXPECT_TRUE(cluster.is_ready(2, healthy));
+  });
+  EXPECT_TRUE(cluster.is_ready(4, wiped));
+}
+
+TEST(NodeReadiness, ANewNodeWaitsForItsShareButNotForAShardThatIsDown) {
+  ModelCluster cluster(10);
+  cluster.set_zones("abcde");
+  cluster.settle(0, [&] { EXPECT_TRUE(!cluster.is_ready(5, {}) || cluster.replicas_on(5) == 6); });
+  cluster.kill(3);
+  cluster.kill(4);
+  ASSERT_LT(cluster.fewest_tolerated_failures(), 0);
+  for (const NodeId id : {1U, 2U, 5U}) EXPECT_TRUE(cluster.is_ready(id, {}));
+}
+
+TEST(SafetyChecks, ADrainNeedsAQuorumOfOtherVoters) {
+  const std::function<void(NodeView&)> faults[] = {
+      [](NodeView& node) { node.is_alive = false; },
+      [](NodeView& node) { node.is_unreachable = true; },
+      [](NodeView& node) { node.entry.drained_boot = node.report.boot; },
+      [](NodeView& node) { node.report.problem = "the disk hangs"; }};
+  for (const auto& fault : faults) {
+    ModelCluster cluster(1);
+    fault(cluster.node(2));
+    EXPECT_FALSE(check_drain(cluster.topology(), 1).ok());
+    EXPECT_TRUE(check_drain(cluster.topology(), 2).ok());
+  }
+}
+
+TEST(SafetyChecks, ARemovalKeepsTheLastRedundancy) {
+  ModelCluster cluster(4);
+  EXPECT_FALSE(check_removal(cluster.topology(), 1).ok());
+  cluster.set_zones("aabc");
+  cluster.settle();
+  EXPECT_TRUE(check_removal(cluster.topology(), 1).ok());
+  EXPECT_FALSE(check_removal(cluster.topology(), 3).ok());
+  cluster.kill(3);
+  EXPECT_FALSE(check_removal(cluster.topology(), 1).ok());
+  EXPECT_TRUE(check_removal(cluster.topology(), 3).ok());
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "cluster/control/redundancy.h"
 #include "cluster/group/host.h"
 #include "db/log/log_backlog.h"
 #include "version/file_names.h"
@@ -17,6 +18,7 @@ constexpr uint64_t kFirstIndex = 10;
 constexpr uint64_t kFirstTerm = 1;
 constexpr GroupId kFirstShard = 1;
 constexpr char kAdoptionFolderName[] = "standalone.moving";
+constexpr char kDiscardMarkerName[] = "standalone.empty";
 
 // A new shard, and where its first replicas are.
 struct Placement {
@@ -29,7 +31,18 @@ Status require_format_of(const NodeContext& context, const Database& seed) {
   return context.require_format(DatabaseInternals::engine(seed).format_version());
 }
 
-Status check_standalone(const NodeContext& context, const std::string& folder) {
+Result<bool> has_keys(const Database& database, int number) {
+  for (const StoredRange& range : redis::stored_ranges_of(number, {}, {})) {
+    const auto cursor = DatabaseInternals::engine(database).new_cursor(
+        {.from = range.from, .to = range.to, .keys_only = true, .heads = true}, nullptr);
+    ASHLAR_TRY(cursor->status());
+    if (cursor->valid()) return true;
+  }
+  return false;
+}
+
+// Returns whether the database has a key or an index.
+Result<bool> check_standalone(const NodeContext& context, const std::string& folder) {
   Options options = context.options_for({});
   options.create_if_missing = false;
   ASHLAR_TRY_ASSIGN(const auto database, DatabaseInternals::open_follower(folder, options));
@@ -41,16 +54,45 @@ Status check_standalone(const NodeContext& context, const std::string& folder) {
     }
   }
   for (int number = 1; number < redis::kDatabaseCount; ++number) {
-    const StoredRange range = redis::stored_ranges_of(number, {}, {}).front();
-    const auto cursor = DatabaseInternals::engine(*database).new_cursor(
-        {.from = range.from, .to = range.to, .keys_only = true, .heads = true}, nullptr);
-    ASHLAR_TRY(cursor->status());
-    if (cursor->valid()) {
+    ASHLAR_TRY_ASSIGN(const bool is_used, has_keys(*database, number));
+    if (is_used) {
       return Status::invalid_argument("a cluster has only database 0, and database " +
                                       std::to_string(number) + " has keys");
     }
   }
-  return require_format_of(context, *database);
+  ASHLAR_TRY_ASSIGN(const bool is_used, has_keys(*database, 0));
+  if (!is_used && indexes.empty()) return false;
+  ASHLAR_TRY(require_format_of(context, *database));
+  return true;
+}
+
+bool is_database_file(const std::string& name) {
+  return parse_file_name(name) || name == kLogRingName;
+}
+
+// Returns whether the node's folder holds a standalone database with data. An empty one is deleted:
+// CURRENT first becomes a marker, so that the deletion can be finished after a crash.
+Result<bool> find_standalone(const NodeContext& context) {
+  Env& env = context.env;
+  const std::string& folder = context.server.settings.dir;
+  const std::string current = join_path(folder, kCurrentFileName);
+  const std::string marker = join_path(folder, kDiscardMarkerName);
+  ASHLAR_TRY_ASSIGN(const bool exists, env.exists(current));
+  if (exists) {
+    ASHLAR_TRY_ASSIGN(const bool has_data, check_standalone(context, folder));
+    if (has_data) return true;
+    ASHLAR_TRY(env.rename(current, marker));
+  }
+  if (!env.is_name_taken(marker)) return false;
+  ASHLAR_TRY(env.sync_folder(folder));
+  ASHLAR_TRY(env.remove_tree(join_path(folder, kRetainedFolderName)));
+  ASHLAR_TRY_ASSIGN(const auto entries, env.list(folder));
+  for (const DirectoryEntry& entry : entries) {
+    if (is_database_file(entry.name)) ASHLAR_TRY(env.remove(join_path(folder, entry.name)));
+  }
+  ASHLAR_TRY(env.sync_folder(folder));
+  ASHLAR_TRY(env.remove(marker));
+  return false;
 }
 
 // Moves a standalone database into the first shard's folder. CURRENT goes last, so wherever it is,
@@ -66,7 +108,7 @@ Status adopt_standalone(const NodeContext& context) {
     ASHLAR_TRY(env.remove_tree(join_path(folder, kRetainedFolderName)));
     ASHLAR_TRY_ASSIGN(const auto entries, env.list(folder));
     for (const DirectoryEntry& entry : entries) {
-      if (!parse_file_name(entry.name) && entry.name != kLogRingName) continue;
+      if (!is_database_file(entry.name)) continue;
       ASHLAR_TRY(env.rename(join_path(folder, entry.name), join_path(moving, entry.name)));
     }
     ASHLAR_TRY(env.sync_folder(moving));
@@ -80,6 +122,28 @@ Status adopt_standalone(const NodeContext& context) {
   return env.sync_folder(folder);
 }
 
+// The founders for one group's voters. Without zones they are consecutive from the index `first`
+// on, which founders of every release must agree on. `load` counts each founder's replicas.
+std::vector<NodeId> choose_founders(const Founding& founding, std::size_t first,
+                                    std::map<NodeId, int>* load) {
+  const std::size_t count = founding.founders.size();
+  const std::size_t replicas = std::min(count, founding.replicas);
+  std::vector<NodeId> unused(count);
+  for (std::size_t i = 0; i < count; ++i) unused[i] = static_cast<NodeId>(1 + (first + i) % count);
+  ZoneCount zones(replicas);
+  std::vector<NodeId> chosen;
+  while (chosen.size() < replicas) {
+    const auto best = std::ranges::min_element(unused, {}, [&](NodeId node) {
+      return std::pair(zones.excess(founding.founders[node - 1].zone, 1), (*load)[node]);
+    });
+    zones.add(founding.founders[*best - 1].zone);
+    ++(*load)[*best];
+    chosen.push_back(*best);
+    unused.erase(best);
+  }
+  return chosen;
+}
+
 // Of a shard that several founders have restored, the first one's copy counts.
 std::map<GroupId, Placement> place_shards(const Founding& founding) {
   std::map<GroupId, Placement> shards;
@@ -89,13 +153,13 @@ std::map<GroupId, Placement> place_shards(const Founding& founding) {
       shards.emplace(seed.group, Placement{seed.slots, {node}});
   }
   if (!shards.empty()) return shards;
+  std::map<NodeId, int> load;
+  // With three founders a step of three would give one of them all leaders.
+  const std::size_t step = count > founding.replicas ? founding.replicas : 1;
   for (int i = 0; i < founding.shards; ++i) {
     Placement& shard = shards[kFirstShard + static_cast<GroupId>(i)];
     shard.slots = {i * kSlotCount / founding.shards, (i + 1) * kSlotCount / founding.shards - 1};
-    const auto replicas = std::min<NodeId>(count, kReplicasPerShard);
-    // With three founders a step of three would give one of them all leaders.
-    const auto first = static_cast<NodeId>(i) * (count > replicas ? replicas : 1);
-    for (NodeId k = 0; k < replicas; ++k) shard.nodes.push_back(1 + (first + k) % count);
+    shard.nodes = choose_founders(founding, static_cast<std::size_t>(i) * step, &load);
   }
   return shards;
 }
@@ -107,12 +171,18 @@ ShardState first_state(const SlotRange& slots, Members members) {
 
 Status set_up_meta(const NodeContext& context, GroupId last_group) {
   const Founding& founding = context.identity.founding;
-  NodeTable table{.next_group = last_group + 1, .least_shards = founding.shards, .nodes = {}};
+  NodeTable table{.next_group = last_group + 1,
+                  .least_shards = founding.shards,
+                  .nodes = {},
+                  .replicas = founding.replicas};
+  std::map<NodeId, int> load;
+  const std::vector<NodeId> voters = choose_founders(founding, 0, &load);
   Members members;
   for (const Founder& founder : founding.founders) {
-    (members.voters.size() < kReplicasPerShard ? members.voters : members.learners)
+    (std::ranges::count(voters, table.next_node) > 0 ? members.voters : members.learners)
         .push_back(table.next_node);
-    table.nodes[table.next_node++] = {founder.address, founder.instance};
+    table.nodes[table.next_node++] = {
+        .address = founder.address, .instance = founder.instance, .zone = founder.zone};
   }
   // From nothing, so that every founder's copy has the same commits.
   const std::string folder = context.folder_of(kMetaGroup);
@@ -140,13 +210,11 @@ Status set_up_shard(const NodeContext& context, GroupId group, const Placement& 
 
 Result<std::vector<Seed>> find_seeds(const NodeContext& context) {
   const std::string& folder = context.server.settings.dir;
+  ASHLAR_TRY_ASSIGN(const bool is_standalone, find_standalone(context));
   ASHLAR_TRY_ASSIGN(const auto entries, context.env.list(folder));
   std::vector<Seed> seeds;
   for (const DirectoryEntry& entry : entries) {
-    if (entry.name == kCurrentFileName) {
-      ASHLAR_TRY(check_standalone(context, folder));
-      seeds.push_back({kFirstShard, SlotRange::all()});
-    } else if (const auto group = group_of_folder(entry.name); group && *group != kMetaGroup) {
+    if (const auto group = group_of_folder(entry.name); group && *group != kMetaGroup) {
       Options options = context.options_for({});
       options.read_only = true;
       ASHLAR_TRY_ASSIGN(const auto database, Database::open(context.folder_of(*group), options));
@@ -158,9 +226,9 @@ Result<std::vector<Seed>> find_seeds(const NodeContext& context) {
     }
   }
   std::ranges::sort(seeds, {}, &Seed::group);
-  const bool is_mixed =
-      seeds.size() > 1 && std::ranges::count(entries, kCurrentFileName, &DirectoryEntry::name) > 0;
-  if (is_mixed) return Status::invalid_argument(folder + " holds both a database and shards");
+  if (!is_standalone) return seeds;
+  if (!seeds.empty()) return Status::invalid_argument(folder + " holds both a database and shards");
+  seeds.push_back({kFirstShard, SlotRange::all()});
   return seeds;
 }
 

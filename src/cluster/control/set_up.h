@@ -8,7 +8,8 @@
 namespace ashlar::cluster {
 
 // The data that the folder of a new node holds: a standalone database, or restored shard-N folders.
-// kInvalidArgument if a cluster cannot serve it.
+// kInvalidArgument if a cluster cannot serve it. A standalone database without keys and indexes,
+// such as a package's first start creates, is deleted.
 Result<std::vector<Seed>> find_seeds(const NodeContext& context);
 
 // kInvalidArgument unless the founders have no seeds, or seeds for each slot once.

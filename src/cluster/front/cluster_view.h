@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "cluster/control/readiness.h"
 #include "cluster/group/host.h"
 #include "cluster/link/shard_client.h"
 
@@ -31,6 +32,7 @@ struct ClusterView {
   ShardClient& client;
   // Set once, after the identity.
   std::atomic<Host*> host{nullptr};
+  Readiness readiness{};
 };
 
 }  // namespace ashlar::cluster

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "cluster/control/balancer.h"
+#include "cluster/control/safety_checks.h"
 #include "cluster/front/command_families.h"
 
 namespace ashlar::cluster::operator_commands {
@@ -14,6 +15,8 @@ using redis::Call;
 using redis::command_error;
 
 constexpr std::chrono::seconds kDrainTime{30};
+// An election, or a replica that lags for a moment, is no reason to refuse a step.
+constexpr std::chrono::seconds kSafetyWait{1};
 
 // By its number, its name, or the address of its client or cluster port. The newest one counts.
 Result<NodeId> node_argument(const ClusterView& view, const Topology& topology,
@@ -37,6 +40,50 @@ Status edit_table(const ClusterView& view, Call& call, const Words& command) {
       .status();
 }
 
+// Returns whether the topology has met the condition in time.
+template <typename Condition>
+Result<bool> await_topology(const ClusterView& view, Call& call, std::chrono::seconds timeout,
+                            const Condition& condition) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  while (!condition(*view.context.directory.topology())) {
+    if (std::chrono::steady_clock::now() >= deadline) return false;
+    ASHLAR_TRY(call.allowance().spend(0));
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  }
+  return true;
+}
+
+// Whether FORCE follows the command's first `count` words.
+Result<bool> force_argument(const Call& call, std::size_t count) {
+  if (call.args.size() == count) return false;
+  if (call.args.size() > count + 1 || !redis::is_word(call.args[count], "force"))
+    return redis::syntax_error();
+  return true;
+}
+
+// The meta group's leader makes the check, unless it may run a release that cannot.
+Status edit_table_safely(const ClusterView& view, Call& call, SafetyCheck check, NodeId id,
+                         Words command) {
+  Status safety;
+  const auto is_safe = [&](const Topology& topology) {
+    safety = check(topology, id);
+    return safety.ok();
+  };
+  ASHLAR_TRY(await_topology(view, call, kSafetyWait, is_safe).status());
+  if (view.context.directory.format_version() >= kPlacementFormat) {
+    command.emplace_back("CHECKED");
+  } else {
+    ASHLAR_TRY(safety);
+  }
+  return edit_table(view, call, command);
+}
+
+Status begin_removal(const ClusterView& view, Call& call, NodeId id, bool is_forced) {
+  const Words command{"ASH.META", "LEAVE", std::to_string(id)};
+  return is_forced ? edit_table(view, call, command)
+                   : edit_table_safely(view, call, check_removal, id, command);
+}
+
 Status finish(Call& call, const Status& status) {
   if (status.ok()) call.reply.ok();
   return status;
@@ -53,13 +100,15 @@ Status status(const ClusterView& view, Call& call) {
 }
 
 Status remove(const ClusterView& view, Call& call) {
+  ASHLAR_TRY_ASSIGN(const bool is_forced, force_argument(call, 3));
   const auto topology = view.context.directory.topology();
   ASHLAR_TRY_ASSIGN(const NodeId id, node_argument(view, *topology, call.args[2]));
-  return finish(call, edit_table(view, call, {"ASH.META", "LEAVE", std::to_string(id)}));
+  return finish(call, begin_removal(view, call, id, is_forced));
 }
 
 // The new node has joined. Being the emptiest, it gets the replicas.
 Status replace(const ClusterView& view, Call& call) {
+  ASHLAR_TRY_ASSIGN(const bool is_forced, force_argument(call, 4));
   const auto topology = view.context.directory.topology();
   ASHLAR_TRY_ASSIGN(const NodeId old, node_argument(view, *topology, call.args[2]));
   ASHLAR_TRY_ASSIGN(const NodeId successor, node_argument(view, *topology, call.args[3]));
@@ -67,27 +116,26 @@ Status replace(const ClusterView& view, Call& call) {
     return command_error(
         "ERR the replacement must be another node that is up; start it with --cluster-join");
   }
-  return finish(call, edit_table(view, call, {"ASH.META", "LEAVE", std::to_string(old)}));
+  return finish(call, begin_removal(view, call, old, is_forced));
 }
 
 // Returns once the node leads nothing.
 Status drain(const ClusterView& view, Call& call) {
-  auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const bool is_forced, force_argument(call, 3));
+  const auto topology = view.context.directory.topology();
   ASHLAR_TRY_ASSIGN(const NodeId id, node_argument(view, *topology, call.args[2]));
   if (!topology->node(id)->is_alive) return command_error("ERR that node is down");
   const std::string boot = std::to_string(topology->node(id)->report.boot);
-  ASHLAR_TRY(edit_table(view, call, {"ASH.META", "DRAIN", std::to_string(id), boot}));
-  const auto is_unmoved = [id](const ShardView& shard) {
-    return shard.leader == id || shard.leader == 0;
+  const Words command{"ASH.META", "DRAIN", std::to_string(id), boot};
+  ASHLAR_TRY(is_forced ? edit_table(view, call, command)
+                       : edit_table_safely(view, call, check_drain, id, command));
+  const auto leads_nothing = [id](const Topology& now) {
+    return std::ranges::none_of(now.groups(), [id](const ShardView* shard) {
+      return shard->leader == id || (shard->leader == 0 && shard->shape.members.on_node(id) != 0);
+    });
   };
-  for (const auto deadline = std::chrono::steady_clock::now() + kDrainTime;
-       std::chrono::steady_clock::now() < deadline;) {
-    topology = view.context.directory.topology();
-    if (!is_unmoved(topology->meta) && std::ranges::none_of(topology->shards, is_unmoved))
-      return finish(call, {});
-    ASHLAR_TRY(call.allowance().spend(0));
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
-  }
+  ASHLAR_TRY_ASSIGN(const bool is_drained, await_topology(view, call, kDrainTime, leads_nothing));
+  if (is_drained) return finish(call, {});
   return command_error(
       "ERR the node still leads shards that no other can take over; see ASH.CLUSTER STATUS");
 }
@@ -134,11 +182,11 @@ void add_operator_commands(redis::CommandTable* table) {
       "cluster",
       {{"ash.cluster|status", -2, redis::kAdmin | redis::kNoScript | redis::kClusterOnly, "@ashlar",
         kNoKeys, with_view(run::status), "Shows the nodes, the shards, and what is being moved."},
-       {"ash.cluster|remove", 3, kFlags, "@ashlar", kNoKeys, with_view(run::remove),
+       {"ash.cluster|remove", -3, kFlags, "@ashlar", kNoKeys, with_view(run::remove),
         "Moves a node's replicas to the others, and forgets it."},
-       {"ash.cluster|replace", 4, kFlags, "@ashlar", kNoKeys, with_view(run::replace),
+       {"ash.cluster|replace", -4, kFlags, "@ashlar", kNoKeys, with_view(run::replace),
         "Rebuilds a dead node's replicas on one that has joined."},
-       {"ash.cluster|drain", 3, kFlags, "@ashlar", kNoKeys, with_view(run::drain),
+       {"ash.cluster|drain", -3, kFlags, "@ashlar", kNoKeys, with_view(run::drain),
         "Moves a node's leaders away until it restarts."},
        {"ash.cluster|resume", 3, kFlags, "@ashlar", kNoKeys, with_view(run::resume),
         "Ends a drain, or an unfinished removal."},

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "cluster/control/safety_checks.h"
 #include "cluster/front/command_families.h"
 #include "server/run/writer.h"
 
@@ -23,8 +24,10 @@ Result<uint64_t> number_argument(std::string_view text) {
   return number;
 }
 
+using TableEdit = std::function<Result<int64_t>(NodeTable*, redis::Arguments)>;
+
 // Replies with what `change` returns.
-Status edit_table(Result<int64_t> (*change)(NodeTable*, redis::Arguments), Call& call) {
+Status edit_table(const TableEdit& change, Call& call) {
   const redis::Key key{0, kNodeTableKey};
   redis::Object stored;
   ASHLAR_TRY(call.store.load(key, &stored));
@@ -82,6 +85,41 @@ Result<int64_t> drain(NodeTable* table, redis::Arguments arguments) {
   if (node->drained_boot == 0 && node->state == NodeState::kLeaving)
     node->state = NodeState::kActive;
   return 0;
+}
+
+// node, address, zone
+Result<int64_t> record(NodeTable* table, redis::Arguments arguments) {
+  ASHLAR_TRY_ASSIGN(NodeEntry* const node, node_argument(table, arguments[0]));
+  ASHLAR_TRY_ASSIGN(node->address, net::Address::parse(arguments[1]));
+  ASHLAR_TRY(check_zone_name(arguments[2]));
+  node->zone = arguments[2];
+  return 0;
+}
+
+Result<int64_t> set_replicas(NodeTable* table, redis::Arguments arguments) {
+  ASHLAR_TRY_ASSIGN(table->replicas, number_argument(arguments[0]));
+  if (!is_replica_count(table->replicas)) return redis::syntax_error();
+  return 0;
+}
+
+// If the command ends with CHECKED, the edit is made only if it is safe. The check sees the table
+// of this batch, so of two concurrent steps the second takes the first into account.
+Status edit_table_safely(SafetyCheck check, const TableEdit& change, Call& call) {
+  if (!redis::is_word(call.args.back(), "checked")) return edit_table(change, call);
+  const auto checked = [&](NodeTable* table, redis::Arguments arguments) -> Result<int64_t> {
+    Topology topology = *view_of(call).context.directory.topology();
+    for (const auto& [id, entry] : table->nodes) {
+      NodeView& node = topology.nodes[id];
+      node.is_listed = true;
+      node.entry.state = entry.state;
+      node.entry.drained_boot = entry.drained_boot;
+    }
+    ASHLAR_TRY(node_argument(table, arguments[0]).status());
+    ASHLAR_TRY_ASSIGN(const uint64_t target, number_argument(arguments[0]));
+    ASHLAR_TRY(check(topology, static_cast<NodeId>(target)));
+    return change(table, arguments);
+  };
+  return edit_table(checked, call);
 }
 
 Result<int64_t> new_group(NodeTable* table, redis::Arguments /*arguments*/) {
@@ -165,12 +203,18 @@ void add_peer_commands(redis::CommandTable* table) {
   };
   table->add("cluster", {{"ash.meta|join", 4, kMeta, "@ashlar", kNoKeys, edit(run::join),
                           "Internal: gives a new node its id."},
-                         {"ash.meta|leave", 3, kMeta, "@ashlar", kNoKeys, edit(run::leave),
+                         {"ash.meta|leave", -3, kMeta, "@ashlar", kNoKeys,
+                          std::bind_front(run::edit_table_safely, check_removal, run::leave),
                           "Internal: begins to remove a node."},
                          {"ash.meta|retire", 3, kMeta, "@ashlar", kNoKeys, edit(run::retire),
                           "Internal: forgets a node without replicas."},
-                         {"ash.meta|drain", 4, kMeta, "@ashlar", kNoKeys, edit(run::drain),
+                         {"ash.meta|drain", -4, kMeta, "@ashlar", kNoKeys,
+                          std::bind_front(run::edit_table_safely, check_drain, run::drain),
                           "Internal: begins or ends a drain."},
+                         {"ash.meta|record", 5, kMeta, "@ashlar", kNoKeys, edit(run::record),
+                          "Internal: stores a node's address and zone."},
+                         {"ash.meta|replicas", 3, kMeta, "@ashlar", kNoKeys,
+                          edit(run::set_replicas), "Internal: stores the number of replicas."},
                          {"ash.meta|newgroup", 2, kMeta, "@ashlar", kNoKeys, edit(run::new_group),
                           "Internal: gives a new shard its number."},
                          {"ash.raft|add", 5, kRaft, "@ashlar", kNoKeys, members(MemberChange::kAdd),

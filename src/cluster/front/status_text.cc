@@ -5,7 +5,8 @@
 
 #include "base/json_object.h"
 #include "base/printable.h"
-#include "cluster/control/plan.h"
+#include "cluster/control/balancer.h"
+#include "cluster/control/redundancy.h"
 #include "cluster/front/command_families.h"
 
 namespace ashlar::cluster::status_text {
@@ -27,13 +28,38 @@ std::string align(const std::vector<Row>& rows) {
   return text;
 }
 
+std::string problem_of(const NodeView& node) {
+  if (!node.is_alive) return {};
+  return node.is_unreachable ? "unreachable at its cluster address"
+                             : printable(node.report.problem);
+}
+
 std::string state_of(const NodeView& node) {
-  std::string state = node.is_alive ? "up" : "down";
+  std::string state = node.is_up() ? "up" : "down";
   if (node.entry.state == NodeState::kLeaving) state += ", leaving";
   if (node.is_draining()) state += ", drained";
-  return node.report.problem.empty() || !node.is_alive
-             ? state
-             : state + ", " + printable(node.report.problem);
+  if (!node.entry.zone.empty()) state += ", zone " + node.entry.zone;
+  const std::string problem = problem_of(node);
+  return problem.empty() ? state : state + ", " + problem;
+}
+
+// Where the cluster falls short of what --zone and --replicas ask for.
+std::vector<std::string> warnings_of(const Topology& topology) {
+  std::vector<std::string> warnings;
+  const auto survives = [&](const ShardView* shard) {
+    return survives_zone_loss(topology, *shard);
+  };
+  if (!std::ranges::all_of(topology.groups(), survives))
+    warnings.emplace_back("the loss of one zone would lose a quorum");
+  for (const auto& [id, node] : topology.nodes) {
+    const std::size_t asked = node.profile.replicas;
+    if (!node.is_active() || asked == 0 || asked == topology.replicas) continue;
+    warnings.push_back("node " + std::to_string(id) + " has --replicas " + std::to_string(asked) +
+                       ", which takes effect " +
+                       (topology.format_version < kPlacementFormat ? "after ASH.UPGRADE RAISE"
+                                                                   : "once all nodes run with it"));
+  }
+  return warnings;
 }
 
 uint64_t count_replicas(const Topology& topology, NodeId id) {
@@ -61,7 +87,7 @@ std::vector<Row> node_rows(const Topology& topology, NodeId self) {
 // Empty if the member is well.
 std::string progress_of(const Topology& topology, const ShardView& shard, ReplicaId member) {
   const NodeView* const node = topology.node(node_of(member));
-  if (node == nullptr || !node->is_alive) return "is down";
+  if (node == nullptr || !node->is_up()) return "is down";
   const ReplicaReport* const replica = node->report.find(shard.group);
   if (replica == nullptr || replica->replica != member) return "waits for a snapshot";
   if (replica->is_damaged) return "is damaged";
@@ -118,10 +144,11 @@ std::string node_json(const Topology& topology, NodeId id, const NodeView& node)
   json.add("cluster_address", node.entry.address.to_string());
   json.add("replicas", count_replicas(topology, id));
   json.add("leads", count_leads(topology, id));
-  json.add("up", node.is_alive);
+  json.add("up", node.is_up());
   json.add("leaving", node.entry.state == NodeState::kLeaving);
   json.add("drained", node.is_draining());
-  json.add("problem", node.is_alive ? printable(node.report.problem) : std::string());
+  json.add("problem", problem_of(node));
+  json.raw("zone", node.entry.zone.empty() ? "null" : json_quoted(node.entry.zone));
   return json.finish();
 }
 
@@ -159,12 +186,15 @@ std::string describe_status(const ClusterView& view) {
       {"shard", "slots", "leader", "voters", "learners", "term", "applied", "notes"}};
   for (const ShardView& shard : topology.shards) shards.push_back(text::shard_row(topology, shard));
   shards.push_back(text::shard_row(topology, topology.meta));
-  const std::optional<Step> step = plan_step(topology, redis::steady_ns());
+  const std::optional<Step> step = next_step(view.context, topology);
   const std::string outlook = is_settled(topology) ? "settled"
                               : step               ? "next: " + step->to_string()
                                                    : "not settled";
+  std::string warnings;
+  for (const std::string& warning : text::warnings_of(topology))
+    warnings.append("warning: ").append(warning).append("\n");
   return text::align(text::node_rows(topology, view.self())) + "\n" + text::align(shards) + "\n" +
-         outlook + "\n";
+         warnings + outlook + "\n";
 }
 
 std::string status_json(const ClusterView& view) {
@@ -181,7 +211,7 @@ std::string status_json(const ClusterView& view) {
   }
   const bool settled = is_member && is_settled(topology);
   const std::optional<Step> step =
-      is_member && !settled ? plan_step(topology, redis::steady_ns()) : std::nullopt;
+      is_member && !settled ? next_step(view.context, topology) : std::nullopt;
   JsonObject json;
   json.raw("self", is_member ? std::to_string(view.self()) : "null");
   json.raw("nodes", "[" + nodes + "]");
@@ -189,6 +219,11 @@ std::string status_json(const ClusterView& view) {
   json.raw("meta", is_member ? status_text::shard_json(topology, topology.meta) : "null");
   json.add("settled", settled);
   json.raw("next_step", step ? json_quoted(step->to_string()) : "null");
+  json.add("replicas", uint64_t{topology.replicas});
+  std::string warnings;
+  for (const std::string& warning : status_text::warnings_of(topology))
+    warnings.append(warnings.empty() ? "" : ",").append(json_quoted(warning));
+  json.raw("warnings", "[" + warnings + "]");
   return json.finish();
 }
 

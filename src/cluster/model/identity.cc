@@ -68,7 +68,7 @@ uint64_t Founding::cluster_id() const {
 Result<Identity> Identity::load(Env& env, const std::string& folder) {
   if (has_interrupted_recovery(env, folder)) {
     return Status::busy("the recovery of " + folder +
-                        " was interrupted; run --cluster-recover again");
+                        " was interrupted; run `ashlar-server recover` again");
   }
   const std::string path = join_path(folder, kIdentityFileName);
   ASHLAR_TRY_ASSIGN(const std::string bytes, read_file(env, path, kMostIdentityBytes));
