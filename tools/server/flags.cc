@@ -19,6 +19,20 @@ void declare_setting(CLI::App& app, const SettingSpec& spec, SettingValues* valu
   if (spec.is_list) option->join(',');
 }
 
+void declare_recovery(CLI::App& app, Flags* flags) {
+  CLI::App* const command = app.add_subcommand(
+      "recover", "after a lost quorum, make the stopped node in --dir a new cluster");
+  command->fallthrough()->callback([flags] { flags->recovers = true; });
+  cluster::RecoveryRequest& request = flags->recovery;
+  command
+      ->add_option("--from", request.other_folders,
+                   "also use other survivors' folders, or restored backups")
+      ->type_name("FOLDER");
+  command->add_flag("--accept-lost-slots", request.accepts_lost_slots,
+                    "create empty shards for slots without a copy");
+  command->add_flag("--dry-run", request.is_dry_run, "only report what may be lost");
+}
+
 }  // namespace
 
 Result<Flags> parse_flags(int argc, char** argv) {
@@ -31,6 +45,7 @@ Result<Flags> parse_flags(int argc, char** argv) {
       ->type_name("FILE");
   app.add_flag("--check-config", flags.only_checks, "check the settings and exit");
   for (const SettingSpec& spec : setting_specs()) declare_setting(app, spec, &flags.values);
+  declare_recovery(app, &flags);
   app.get_formatter()->column_width(34);
   app.footer(
       "A setting such as --client-memory can also be given as ASHLAR_CLIENT_MEMORY, or as\n"

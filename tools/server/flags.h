@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "cluster/control/recovery.h"
 #include "tools/server/configuration.h"
 
 namespace ashlar::redis {
@@ -11,6 +12,8 @@ struct Flags {
   SettingValues values;
   std::string config_file;  // empty: none
   bool only_checks = false;
+  bool recovers = false;
+  cluster::RecoveryRequest recovery;  // without the node's folder, which is a setting
   // The text for --help or --version. If there is one, it is all that the program prints.
   std::string answer;
 };

@@ -17,6 +17,7 @@
 #include "server/state/wal_retention.h"
 #include "tools/server/config_file.h"
 #include "tools/server/flags.h"
+#include "tools/server/recover.h"
 #include "tools/server/reload.h"
 #include "tools/server/service_manager.h"
 #include "web/admin_port.h"
@@ -179,6 +180,10 @@ int run(int argc, char** argv) {
   if (flags->only_checks) {
     std::puts("the configuration is valid");
     return 0;
+  }
+  if (flags->recovers) {
+    const Status recovered = run_recovery(configuration->settings, flags->recovery);
+    return recovered.ok() ? 0 : refuse(recovered);
   }
   for (const std::string& name : configuration->ignored_variables) {
     log(LogLevel::kInfo, "ignored a service link of Kubernetes or Docker", {{"variable", name}});

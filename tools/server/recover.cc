@@ -1,0 +1,41 @@
+#include "tools/server/recover.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdio>
+
+#include "env/posix/posix_env.h"
+#include "tools/server/setting_values.h"
+
+namespace ashlar::redis {
+namespace {
+
+constexpr char kStepsAfterRecovery[] =
+    "\nThis node is now the only member of a new cluster. Start it as usual. Then start every "
+    "other\n"
+    "node with an empty folder; one that still has its old folder is told to stop.\n"
+    "The old content is in the subfolder before-recovery.N, which you can delete.\n";
+
+}  // namespace
+
+Status run_recovery(const Settings& settings, cluster::RecoveryRequest request) {
+  struct stat folder{};
+  if (::geteuid() == 0 && ::stat(settings.dir.c_str(), &folder) == 0 && folder.st_uid != 0) {
+    return Status::invalid_argument("run the recovery as the owner of " + settings.dir +
+                                    ", or the server cannot open the new files");
+  }
+  request.folder = settings.dir;
+  for (std::string& other : request.other_folders)
+    ASHLAR_TRY(take_folder(std::string(other), &other));
+  Options options;
+  options.env = real_env();
+  options.memory_budget = settings.memory;
+  options.durability = Durability::kProcess;
+  ASHLAR_TRY_ASSIGN(const std::string report, cluster::recover_cluster(request, options));
+  std::fputs(report.c_str(), stdout);
+  std::fputs(request.is_dry_run ? "\nNothing was changed.\n" : kStepsAfterRecovery, stdout);
+  return {};
+}
+
+}  // namespace ashlar::redis
