@@ -7,9 +7,10 @@
 namespace ashlar {
 
 Result<std::unique_ptr<Database>> DatabaseInternals::open_follower(const std::string& path,
-                                                                   const Options& options) {
+                                                                   const Options& options,
+                                                                   EngineHosting hosting) {
   constexpr Engine::Role kRole = Engine::Role::kFollower;
-  ASHLAR_TRY_ASSIGN(auto engine, Engine::open(path, options, kRole));
+  ASHLAR_TRY_ASSIGN(auto engine, Engine::open(path, options, kRole, hosting));
   auto parts = std::make_unique<Database::Parts>(std::move(engine), options);
   ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger, kRole));
   return std::unique_ptr<Database>(new Database(std::move(parts)));

@@ -8,7 +8,8 @@ namespace ashlar {
 struct DatabaseInternals {
   // As Database::open(), for a replica or a cluster's shard. The caller sets the engine's relay.
   static Result<std::unique_ptr<Database>> open_follower(const std::string& path,
-                                                         const Options& options);
+                                                         const Options& options,
+                                                         EngineHosting hosting = {});
   static Engine& engine(const Database& database) { return *database.engine_; }
   static IndexCatalogue& indexes(const Database& database) { return *database.parts_->indexes; }
   // For one call that changes many keys and brings none back. With [TXN-5] it could never commit

@@ -6,8 +6,9 @@ namespace ashlar {
 
 bool MemoryBudget::try_reserve(MemoryUse use, std::size_t bytes) {
   std::size_t used = used_.load(std::memory_order_relaxed);
+  const std::size_t allowed = limit();
   do {
-    if (bytes > total_ || used > total_ - bytes) return false;
+    if (bytes > allowed || used > allowed - bytes) return false;
   } while (!used_.compare_exchange_weak(used, used + bytes, std::memory_order_relaxed));
   by_use_[static_cast<std::size_t>(use)].fetch_add(bytes, std::memory_order_relaxed);
   return true;

@@ -38,6 +38,10 @@ class MemoryBudget {
   void release(MemoryUse use, std::size_t bytes);
 
   std::size_t total() const { return total_; }
+  // Memory beyond total() that the host lends for now. No fixed size may be derived from it.
+  std::size_t extra() const { return extra_.load(std::memory_order_relaxed); }
+  void set_extra(std::size_t bytes) { extra_.store(bytes, std::memory_order_relaxed); }
+  std::size_t limit() const { return total_ + extra(); }
   std::size_t used() const { return used_.load(std::memory_order_relaxed); }
   std::size_t used(MemoryUse use) const {
     return by_use_[static_cast<std::size_t>(use)].load(std::memory_order_relaxed);
@@ -48,6 +52,7 @@ class MemoryBudget {
   static constexpr std::size_t kMostSpareBytes = std::size_t{256} << 20;
 
   const std::size_t total_;
+  std::atomic<std::size_t> extra_{0};
   std::atomic<std::size_t> used_{0};
   std::array<std::atomic<std::size_t>, static_cast<std::size_t>(MemoryUse::kCount)> by_use_{};
   SpareMemory spare_memory_;  // last, as its end releases what it has

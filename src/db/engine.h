@@ -65,7 +65,8 @@ class Engine {
   // kFollower: it begins no epoch, and its clock follows; see ExpiryClock::follow().
   enum class Role : unsigned char { kLeader, kFollower };
   static Result<std::unique_ptr<Engine>> open(const std::string& path, const Options& options,
-                                              Role role = Role::kLeader);
+                                              Role role = Role::kLeader,
+                                              EngineHosting hosting = {});
   ~Engine();
   // Stops background work and closes the WAL; only the destructor may follow. An error means that
   // acknowledged commits may be lost; see Database::close().
@@ -237,9 +238,11 @@ class Engine {
   LatencyHistogram& get_latency() const { return counters_.get_latency; }
   Env& env() const { return context_.env; }
   MemoryBudget& memory_budget() const { return pools_.budget; }
+  void set_extra_cache_bytes(std::size_t bytes) { memory_.set_extra_cache_bytes(bytes); }
+  EngineHosting hosting() const { return context_.hosting; }
 
  private:
-  Engine(const std::string& path, const Options& options, Env& env);
+  Engine(const std::string& path, const Options& options, Env& env, EngineHosting hosting);
 
   // How the lower parts reach the ones above them.
   TaskRunner::Hooks task_hooks();

@@ -10,6 +10,7 @@
 #include "db/log/ballast_plan.h"
 #include "db/recovery.h"
 #include "env/posix/posix_env.h"
+#include "env/shared_threads.h"
 #include "version/file_names.h"
 
 namespace ashlar {
@@ -33,17 +34,19 @@ Status check_options(const Options& options) {
 
 }  // namespace
 
-Engine::Engine(const std::string& path, const Options& options, Env& env)
-    : context_(path, options, env),
+Engine::Engine(const std::string& path, const Options& options, Env& env, EngineHosting hosting)
+    : context_(path, options, env, hosting),
       pools_(context_),
       versions_(env, context_.path, &pools_.page_cache, &pools_.budget, &pools_.value_cache),
       health_(context_, [this] { scheduler_.wake(); }),
-      tasks_(env, task_hooks()),
+      tasks_(hosting.threads != nullptr ? hosting.threads->new_executor() : env.new_executor(),
+             task_hooks()),
       views_([this] {
         if (!context_.stopping.load()) memory_.schedule_collection();
       }),
       snapshots_(env, views_, context_.clock),
-      reader_(env, views_, context_.clock),
+      reader_(env, views_, context_.clock,
+              hosting.threads != nullptr ? &hosting.threads->reads : nullptr),
       memory_(context_, counters_, pools_, versions_, views_, tasks_, memory_hooks()),
       memtables_(context_, pools_, views_, memory_, tasks_),
       log_(context_, counters_, pools_, versions_),
@@ -114,7 +117,7 @@ CommitPipeline::Hooks Engine::commit_hooks() {
 }
 
 Result<std::unique_ptr<Engine>> Engine::open(const std::string& path, const Options& options,
-                                             Role role) {
+                                             Role role, EngineHosting hosting) {
   ASHLAR_TRY(check_options(options));
   if (path.find('\0') != std::string::npos) {  // the system would take what is before it
     return Status::invalid_argument("the path has a NUL byte");
@@ -122,7 +125,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const std::string& path, const Opti
   Env& env = options.env != nullptr ? *options.env : *real_env();
   uint64_t log_limit = UINT64_MAX;
   for (int attempt = 1;; ++attempt) {
-    std::unique_ptr<Engine> engine(new Engine(path, options, env));
+    std::unique_ptr<Engine> engine(new Engine(path, options, env, hosting));
     Status opened;
     try {
       opened = engine->open_folder(log_limit, role);

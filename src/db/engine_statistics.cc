@@ -82,7 +82,7 @@ Statistics Engine::statistics() const {
   s.log_bytes = log.segment_bytes;
   s.log_bytes_written = log.bytes_written;
   s.log_syncs = log.syncs;
-  s.memory_budget = pools_.budget.total();
+  s.memory_budget = pools_.budget.limit();
   s.memory_used = pools_.budget.used();
   s.resident_table_bytes = pools_.budget.used(MemoryUse::kTable);
   const auto cache = pools_.page_cache.statistics();

@@ -7,13 +7,15 @@
 #include <system_error>
 
 #include "base/background_thread.h"
+#include "env/worker_pool.h"
 
 namespace ashlar {
 
 ThreadPool::~ThreadPool() {
   {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
     stopping_ = true;
+    work_done_.wait(lock, [this] { return borrowed_threads_ == 0; });
   }
   work_there_.notify_all();
   for (std::thread& thread : threads_) thread.join();
@@ -36,7 +38,10 @@ void ThreadPool::run(std::size_t count, const std::function<void(std::size_t)>& 
 // As many as there can be will do.
 void ThreadPool::start_threads(std::size_t wanted) {
   try {
-    while (threads_.size() < wanted) {
+    for (; shared_ != nullptr && borrowed_threads_ < wanted; ++borrowed_threads_) {
+      shared_->submit([this] { help_as_borrowed_thread(); });
+    }
+    while (shared_ == nullptr && threads_.size() < wanted) {
       threads_.reserve(wanted);  // a running thread must not be dropped
       threads_.push_back(start_background_thread([this] { help(); }));
     }
@@ -48,15 +53,24 @@ void ThreadPool::start_threads(std::size_t wanted) {
 void ThreadPool::help() {
   pthread_setname_np(pthread_self(), "ashlar-read");
   std::unique_lock lock(mutex_);
-  const auto unbegun = [this] {
-    return std::find_if(jobs_.begin(), jobs_.end(),
-                        [](const Job* job) { return job->next < job->count; });
-  };
   while (true) {
-    work_there_.wait(lock, [&] { return stopping_ || unbegun() != jobs_.end(); });
+    work_there_.wait(lock, [&] { return stopping_ || find_unbegun_job() != nullptr; });
     if (stopping_) return;
-    do_some(*unbegun(), &lock);
+    do_some(find_unbegun_job(), &lock);
   }
+}
+
+void ThreadPool::help_as_borrowed_thread() {
+  std::unique_lock lock(mutex_);
+  while (Job* const job = find_unbegun_job()) do_some(job, &lock);
+  --borrowed_threads_;
+  if (stopping_) work_done_.notify_all();
+}
+
+ThreadPool::Job* ThreadPool::find_unbegun_job() const {
+  const auto found =
+      std::ranges::find_if(jobs_, [](const Job* job) { return job->next < job->count; });
+  return found == jobs_.end() ? nullptr : *found;
 }
 
 void ThreadPool::do_some(Job* job, std::unique_lock<std::mutex>* lock) {

@@ -41,8 +41,9 @@ struct FoundEntry {
 // Threads: any.
 class PointReader {
  public:
-  PointReader(Env& env, const ViewPublisher& views, ExpiryClock& clock)
-      : env_(env), views_(views), clock_(clock), readers_(env.reads_at_once()) {}
+  PointReader(Env& env, const ViewPublisher& views, ExpiryClock& clock,
+              WorkerPool* shared_readers = nullptr)
+      : env_(env), views_(views), clock_(clock), readers_(env.reads_at_once(), shared_readers) {}
 
   // Under an EpochGuard of the caller's; found->value is valid under it and while *found lives.
   // `now_ms`: the time by which entries are expired; 0: now.

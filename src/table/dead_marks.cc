@@ -39,7 +39,7 @@ DeadMarks::Word* DeadMarks::words_to_mark() {
   if (Word* const words = words_.load(std::memory_order_relaxed); words != nullptr) return words;
   const std::size_t bytes =
       (page_words() + (std::size_t{data_pages_} + 1) * words_per_page_) * sizeof(Word);
-  if (budget_ != nullptr && budget_->used() + bytes > budget_->total()) return nullptr;
+  if (budget_ != nullptr && budget_->used() + bytes > budget_->limit()) return nullptr;
   auto memory = HugeBuffer::allocate(bytes, MemoryUse::kTable, budget_, PageSize::kSmall);
   if (!memory.ok()) return nullptr;
   memory_ = std::move(memory).value();

@@ -9,6 +9,17 @@
 #include "base/try.h"
 
 namespace ashlar {
+namespace {
+
+// With an external log the sync only detects a failed disk or a removed folder. It comes before the
+// idle check, because the next commit after a sync is what schedules that check again.
+std::chrono::milliseconds log_sync_delay(const EngineHosting& hosting) {
+  constexpr int64_t kWithExternalLogMs = 900;
+  return std::chrono::milliseconds(hosting.has_external_log ? kWithExternalLogMs
+                                                            : kLogFlushMilliseconds);
+}
+
+}  // namespace
 
 LogMaintenance::LogMaintenance(const Parts& parts, std::function<void()> writes_arrive)
     : context_(parts.context),
@@ -37,7 +48,7 @@ void LogMaintenance::note_need(LogWriter::Need need) {
       tasks_.submit(Lane::kLog, {}, [this] { write_out(LogWriter::Reach::kSegments); });
       break;
     case LogWriter::Need::kDurability:
-      if (sync_.schedule(std::chrono::milliseconds(kLogFlushMilliseconds))) writes_arrive_();
+      if (sync_.schedule(log_sync_delay(context_.hosting))) writes_arrive_();
       break;
     case LogWriter::Need::kFiles:
       // Otherwise the writer that reaches the end of the segment creates the next one.

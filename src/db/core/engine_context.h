@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "ashlar/options.h"
+#include "db/core/engine_hosting.h"
 #include "env/env.h"
 #include "read/expiry_clock.h"
 
@@ -14,8 +15,12 @@ namespace ashlar {
 
 // Threads: any.
 struct EngineContext {
-  EngineContext(const std::string& folder, Options given, Env& world)
-      : path(world.absolute_path(folder)), options(std::move(given)), env(world), clock(world) {}
+  EngineContext(const std::string& folder, Options given, Env& world, EngineHosting host = {})
+      : path(world.absolute_path(folder)),
+        options(std::move(given)),
+        hosting(host),
+        env(world),
+        clock(world) {}
 
   void log(LogLevel level, std::string_view message) const {
     if (options.logger) options.logger(level, message);
@@ -26,6 +31,7 @@ struct EngineContext {
 
   const std::string path;
   const Options options;
+  const EngineHosting hosting;
   Env& env;
   mutable ExpiryClock clock;
   std::atomic<bool> stopping{false};  // the database is closing: background jobs end early

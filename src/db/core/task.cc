@@ -29,8 +29,8 @@ class LentLock {
 
 }  // namespace
 
-TaskRunner::TaskRunner(Env& env, Hooks hooks)
-    : hooks_(std::move(hooks)), executor_(env.new_executor()) {}
+TaskRunner::TaskRunner(std::unique_ptr<Executor> executor, Hooks hooks)
+    : hooks_(std::move(hooks)), executor_(std::move(executor)) {}
 
 void TaskRunner::submit(Lane lane, std::chrono::milliseconds delay, std::function<void()> work) {
   try {

@@ -32,7 +32,7 @@ class TaskRunner {
     std::function<void()> resume;
   };
 
-  TaskRunner(Env& env, Hooks hooks);
+  TaskRunner(std::unique_ptr<Executor> executor, Hooks hooks);
 
   // Throws std::bad_alloc after calling Hooks::out_of_memory, and std::system_error if the first
   // call cannot start the threads.

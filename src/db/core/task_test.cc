@@ -19,7 +19,8 @@ class TaskTest : public testing::Test {
   int resumed_ = 0;
   int runs_ = 0;
   TaskRunner runner_{
-      env_, {.out_of_memory = [this] { ++out_of_memory_; }, .resume = [this] { ++resumed_; }}};
+      env_.new_executor(),
+      {.out_of_memory = [this] { ++out_of_memory_; }, .resume = [this] { ++resumed_; }}};
 };
 
 TEST_F(TaskTest, ManyRequestsQueueOneRun) {

@@ -17,12 +17,13 @@ bool ImagePolicy::may_keep_merged(std::size_t bytes) const {
                            pools_.budget.used(MemoryUse::kPageCache) +
                            pools_.budget.used(MemoryUse::kValueCache);
   return versions_.current()->images().of_all() <= image_limit() &&
-         used + bytes <= pools_.plan.bytes_beside_writer(pools_.budget.used(MemoryUse::kMemtable));
+         used + bytes <=
+             pools_.cache_plan().bytes_beside_writer(pools_.budget.used(MemoryUse::kMemtable));
 }
 
 std::size_t ImagePolicy::image_limit() const {
-  const std::size_t bytes = pools_.plan.bytes_for_images(versions_.current()->images(),
-                                                         pools_.budget.used(MemoryUse::kMemtable));
+  const std::size_t bytes = pools_.cache_plan().bytes_for_images(
+      versions_.current()->images(), pools_.budget.used(MemoryUse::kMemtable));
   return bytes - std::min(bytes, pools_.excess_metadata_bytes());
 }
 
@@ -47,7 +48,8 @@ bool ImagePolicy::do_images_pay() const {
   const auto fit = [paid](uint64_t bytes, uint64_t room) {
     return bytes <= room + (paid ? room / 8 : 0);
   };
-  const uint64_t room = pools_.plan.bytes_beside_writer(0) - pools_.plan.minimum_page_cache_bytes;
+  const uint64_t room =
+      pools_.cache_plan().bytes_beside_writer(0) - pools_.plan.minimum_page_cache_bytes;
   const uint64_t two_thirds = version->images().of_all() / 3 * 2;
   return fit(tables, room) || fit(two_thirds, room + system_cache_bytes()) ||
          fits_system_cache();  // as compressed files may, whose images don't
@@ -56,7 +58,7 @@ bool ImagePolicy::do_images_pay() const {
 // The memory that nobody needs, the budget's own aside.
 uint64_t ImagePolicy::system_cache_bytes() const {
   const uint64_t unused =
-      pools_.budget.total() - std::min(pools_.budget.total(), pools_.budget.used());
+      pools_.budget.limit() - std::min(pools_.budget.limit(), pools_.budget.used());
   const uint64_t spare = env_.spare_memory();
   return spare - std::min(spare, unused);
 }

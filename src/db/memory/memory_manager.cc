@@ -56,7 +56,7 @@ void MemoryManager::update_cache_capacity() {
   const std::size_t memtables = pools_.budget.used(MemoryUse::kMemtable);
   // Without memory the capacities stay as they are until the next call.
   best_effort([&] {
-    share_among_caches(pools_.plan.bytes_for_caches(
+    share_among_caches(pools_.cache_plan().bytes_for_caches(
         pools_.budget.used(MemoryUse::kTable) + pools_.excess_metadata_bytes(), memtables));
     memtable_bytes_beside_caches_.store(memtables, std::memory_order_relaxed);
   });
@@ -93,6 +93,12 @@ void MemoryManager::lend_memtable_memory(std::size_t spare_memtables) {
   if (versions_.current()->missing_images().of_all() == 0) return;
   pools_.memtable_memory.trim(spare_memtables);
   update_cache_capacity();
+}
+
+void MemoryManager::set_extra_cache_bytes(std::size_t bytes) {
+  if (bytes == pools_.budget.extra()) return;
+  pools_.budget.set_extra(bytes);
+  schedule_loading();
 }
 
 }  // namespace ashlar

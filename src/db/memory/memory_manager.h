@@ -51,6 +51,8 @@ class MemoryManager {
   // Whether memtables have grown since the caches were last sized.
   bool caches_owe_memtables() const;
   void lend_memtable_memory(std::size_t spare_memtables);
+  // Lets images and caches exceed the budget by `bytes`. They grow or shrink in the background.
+  void set_extra_cache_bytes(std::size_t bytes);
 
   void schedule_loading();
 

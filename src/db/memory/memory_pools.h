@@ -26,6 +26,13 @@ struct MemoryPools {
     return plan.excess_metadata_bytes(budget.used(MemoryUse::kMetadata));
   }
 
+  // The plan by which images and caches are sized: they get the budget's extra memory.
+  MemoryPlan cache_plan() const {
+    MemoryPlan widened = plan;
+    widened.cache_bytes += budget.extra();
+    return widened;
+  }
+
   MemoryBudget budget;
   const MemoryPlan plan;
   PageCache page_cache;

@@ -7,6 +7,7 @@
 
 #include "base/background_thread.h"
 #include "base/check.h"
+#include "env/lane_priority.h"
 
 namespace ashlar {
 namespace {
@@ -15,13 +16,6 @@ namespace {
 constexpr std::array<const char*, kLaneCount> kThreadNames{"ashlar-log",    "ashlar-logfiles",
                                                            "ashlar-flush",  "ashlar-merge",
                                                            "ashlar-upkeep", "ashlar-memory"};
-
-// Writers never wait for what these do, or seldom: they give way to the application's threads
-// (docs/decisions/0021-background-work-gives-way.md).
-bool gives_way(Lane lane) {
-  return lane == Lane::kCompaction || lane == Lane::kMaintenance;
-}
-constexpr int kNiceness = 5;
 
 }  // namespace
 

@@ -1,0 +1,16 @@
+// What a process with many databases provides for each of them.
+#pragma once
+
+namespace ashlar {
+
+struct SharedThreads;
+
+struct EngineHosting {
+  // Must outlive the engine. Null: the engine has threads of its own, from Env::new_executor().
+  SharedThreads* threads = nullptr;
+  // Another log makes the commits durable, so the WAL is synced only about once a second. The host
+  // calls Engine::sync() before it truncates that log.
+  bool has_external_log = false;
+};
+
+}  // namespace ashlar

@@ -1,0 +1,15 @@
+// Which background work runs at a lower priority.
+#pragma once
+
+#include "env/env.h"
+
+namespace ashlar {
+
+// Writers never wait for what these do, or seldom: they give way to the application's threads
+// (docs/decisions/0021-background-work-gives-way.md).
+constexpr bool gives_way(Lane lane) {
+  return lane == Lane::kCompaction || lane == Lane::kMaintenance;
+}
+inline constexpr int kNiceness = 5;
+
+}  // namespace ashlar
