@@ -31,8 +31,14 @@ bool QueueMutex::try_lock_for(std::chrono::milliseconds timeout) {
 
 void QueueMutex::unlock() {
   const Locked guard(mutex_);
-  owner_ = first_ != nullptr ? first_->thread : std::thread::id();
-  if (first_ != nullptr) handed_over_.notify_all();
+  is_held_ = first_ != nullptr;
+  owner_ = is_held_ ? first_->thread : std::thread::id();
+  if (is_held_) handed_over_.notify_all();
+}
+
+void QueueMutex::detach() {
+  const Locked guard(mutex_);
+  owner_ = std::thread::id();
 }
 
 bool QueueMutex::is_held_by_this_thread() const {
@@ -41,7 +47,8 @@ bool QueueMutex::is_held_by_this_thread() const {
 }
 
 bool QueueMutex::take_if_free() {
-  if (owner_ != std::thread::id()) return false;
+  if (is_held_) return false;
+  is_held_ = true;
   owner_ = std::this_thread::get_id();
   return true;
 }

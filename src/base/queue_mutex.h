@@ -20,6 +20,8 @@ class QueueMutex {
   // Waits in the queue for at most `timeout`. Fails at once if the calling thread holds the lock.
   bool try_lock_for(std::chrono::milliseconds timeout);
   void unlock();
+  // The lock stays held, but by no thread. Any thread may then unlock it.
+  void detach();
 
   bool is_held_by_this_thread() const;
 
@@ -35,8 +37,8 @@ class QueueMutex {
 
   mutable Mutex mutex_;
   std::condition_variable handed_over_;
-  std::thread::id owner_
-      ASHLAR_GUARDED_BY(mutex_);  // no thread if it is free, and then the queue is empty
+  bool is_held_ ASHLAR_GUARDED_BY(mutex_) = false;   // otherwise the queue is empty
+  std::thread::id owner_ ASHLAR_GUARDED_BY(mutex_);  // no thread if it is free or detached
   Waiter* first_ ASHLAR_GUARDED_BY(mutex_) = nullptr;
 };
 

@@ -127,12 +127,14 @@ Status Server::Parts::open() {
   parking = std::make_unique<Parking>(&state.gauges);
   executor = std::make_unique<Executor>(&state, &pubsub);
   shard->writer = std::make_shared<Writer>(&state, shard, executor.get(), &pubsub, parking.get());
-  readers = std::make_unique<Workers>(executor.get(), Place::kReader, kReaderThreads);
-  scanners = std::make_unique<Workers>(executor.get(), Place::kScanner, kScannerThreads);
+  readers = std::make_unique<Workers>(&state.threads.timers, executor.get(), Place::kReader,
+                                      kReaderThreads);
+  scanners = std::make_unique<Workers>(&state.threads.timers, executor.get(), Place::kScanner,
+                                       kScannerThreads);
   connect_controls();
   if (cluster != nullptr) {
-    coordinators =
-        std::make_unique<Workers>(executor.get(), Place::kCoordinator, kCoordinatorThreads);
+    coordinators = std::make_unique<Workers>(&state.threads.timers, executor.get(),
+                                             Place::kCoordinator, kCoordinatorThreads);
     cluster->attach({state, *executor, pubsub, *parking, [this](net::Accepted accepted) {
                        const uint64_t id = state.clients.new_id();
                        loops[id % loops.size()]->adopt(std::move(accepted), id, true);

@@ -6,6 +6,7 @@
 #include "base/key_space.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "txn/write_set.h"
 
 namespace ashlar {
 namespace {
@@ -45,6 +46,15 @@ Status check_range_unchanged(const LatestState& latest, std::string_view from, s
   return changed ? conflict_on(key) : Status();
 }
 
+Status check_unwritten(const WriteSet& writes, std::string_view key) {
+  return writes.find(key) != nullptr || writes.deletes(key) ? conflict_on(key) : Status();
+}
+
+Status check_range_unwritten(const WriteSet& writes, std::string_view from, std::string_view to) {
+  const std::optional<std::string_view> key = writes.find_written(from, to);
+  return key ? conflict_on(*key) : Status();
+}
+
 void ReadSet::add_key(std::string_view key) {
   const Key sought{hash_key(key), key};
   if (many_keys_ ? many_keys_->contains(sought)
@@ -79,6 +89,13 @@ Status ReadSet::validate(const LatestState& latest, SequenceNumber since) const 
   for (const auto& [from, to] : joined_ranges()) {
     ASHLAR_TRY(check_range_unchanged(latest, from, to, since));
   }
+  return {};
+}
+
+Status ReadSet::validate(const WriteSet& writes) const {
+  for (const Key& read : keys_) ASHLAR_TRY(check_unwritten(writes, read.key));
+  for (const auto& [from, to] : joined_ranges())
+    ASHLAR_TRY(check_range_unwritten(writes, from, to));
   return {};
 }
 

@@ -14,6 +14,8 @@
 
 namespace ashlar {
 
+class WriteSet;
+
 // A range as far as it was consumed: [from, to), empty `to` for no end.
 struct ReadRange {
   std::string from;
@@ -38,6 +40,8 @@ class ReadSet {
 
   // Ok if nothing of it was changed by a commit later than `since`; else kConflict with a key.
   Status validate(const LatestState& latest, SequenceNumber since) const;
+  // Ok if none of the uncommitted `writes` changes it; else kConflict with a key.
+  Status validate(const WriteSet& writes) const;
 
  private:
   struct Key {
@@ -74,5 +78,9 @@ Status check_unchanged(const LatestState& latest, std::string_view key, uint64_t
                        SequenceNumber since);
 Status check_range_unchanged(const LatestState& latest, std::string_view from, std::string_view to,
                              SequenceNumber since);
+
+// kConflict if one of the uncommitted `writes` changes the key, or one in the range.
+Status check_unwritten(const WriteSet& writes, std::string_view key);
+Status check_range_unwritten(const WriteSet& writes, std::string_view from, std::string_view to);
 
 }  // namespace ashlar

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/hash.h"
 #include "base/head_mark.h"
 #include "base/mutants.h"
@@ -304,6 +305,10 @@ Status TransactionState::rollback_to(std::string_view name) {
 }
 
 Status TransactionState::commit() {
+  return commit_to(nullptr);
+}
+
+Status TransactionState::commit_to(CommitRelay* relay) {
   Status status = usable();
   if (status.ok()) status = settle_contested();
   // Reads alone are those of the snapshot: serialized where it was taken.
@@ -311,11 +316,48 @@ Status TransactionState::commit() {
     BegunCommit begun(engine_, *rules_);
     Commit& commit = *begun;
     status = writes_.fill(engine_, &commit);
-    if (status.ok()) status = engine_.write_through(this, &commit, options_.durability);
+    if (status.ok()) {
+      status = relay != nullptr ? relay->commit(this, &commit)
+                                : engine_.write_through(this, &commit, options_.durability);
+    }
     if (status.is(StatusCode::kConflict)) engine_.count_conflict();
   }
   end();
   return status;
+}
+
+void TransactionState::release_writes() {
+  std::destroy_at(&writes_);
+  std::construct_at(&writes_);
+}
+
+Status TransactionState::join(TransactionState* group) {
+  ASHLAR_TRY(usable());
+  ASHLAR_TRY(settle_contested());
+  if (writes_.empty()) return {};
+  ASHLAR_CHECK(&group->engine_ == &engine_);
+  Status status = validate_after(group);
+  if (status.is(StatusCode::kConflict)) engine_.count_conflict();
+  if (status.ok()) group->writes_.borrow_all(writes_);
+  return status;
+}
+
+Status TransactionState::validate_after(TransactionState* group) {
+  // An empty commit runs pass() and writes nothing.
+  BegunCommit empty(engine_, engine_.write_rules());
+  ASHLAR_TRY(engine_.write_directly(this, &*empty));
+  group->companion();
+  if (rules_ != group->rules_) {
+    return Status::conflict("an index was created or dropped meanwhile; run the transaction again");
+  }
+  const WriteSet& earlier = group->writes_;
+  if (options_.isolation == Isolation::kSerializable) return reads_.validate(earlier);
+  for (const WriteSet::Write& write : writes_.journal()) {
+    ASHLAR_TRY(write.kind == EntryKind::kDeleteRange
+                   ? check_range_unwritten(earlier, write.key, write.value)
+                   : check_unwritten(earlier, write.key));
+  }
+  return {};
 }
 
 void TransactionState::rollback() {

@@ -105,6 +105,15 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::size_t commit_limit() const { return ashlar::commit_limit(engine_.memory_budget().total()); }
 
   virtual Status commit();
+  // As commit(), but hands the commit to `relay`, unless that is null.
+  Status commit_to(CommitRelay* relay);
+  // Frees the write set of a transaction that has ended and has no cursor left.
+  void release_writes();
+  // Group commit: validates this transaction as if `group` had just committed, and appends its
+  // writes to those of `group`. The errors are those of commit(). The transaction stays open, so it
+  // can join another group if that one fails. It must outlive `group`, and no other commit may
+  // happen while `group` is open.
+  Status join(TransactionState* group);
   // Whether commit() appended to the WAL. If it failed nevertheless, the writes may take effect.
   bool was_logged() const { return was_logged_; }
   void rollback();
@@ -148,6 +157,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   Status pass(const LatestState& latest, Commit* commit) override;
   void committed(SequenceNumber) override { was_logged_ = true; }
   Status validate_writes(const LatestState& latest) const;
+  Status validate_after(TransactionState* group);
   Status validate_expiry() const;
   // kConflict if the snapshot shows the key, and it has expired by `now_ms`.
   Status check_unexpired(std::string_view key, uint64_t now_ms) const;

@@ -36,13 +36,21 @@ void WriteSet::del_range(std::string_view from, std::string_view to) {
   append(EntryKind::kDeleteRange, from, to, 0);
 }
 
+[[gnu::always_inline]] inline void WriteSet::record(const Write& write) {
+  journal_.push_back(write);
+  held_bytes_ += write.key.size() + write.value.size() + kBytesPerWrite;
+  if (write.kind == EntryKind::kDeleteRange) has_ranges_ = true;
+  if (write.kind == EntryKind::kSet && !empty_.empty()) forget_empty(journal_.back());
+}
+
 void WriteSet::append(EntryKind kind, std::string_view key, std::string_view value,
                       uint64_t expires_at_ms) {
   if (journal_.empty()) journal_.reserve(kFewWrites / 2);
-  journal_.push_back({kind, bytes_.keep(key), bytes_.keep(value), expires_at_ms});
-  held_bytes_ += key.size() + value.size() + kBytesPerWrite;
-  if (kind == EntryKind::kDeleteRange) has_ranges_ = true;
-  if (kind == EntryKind::kSet && !empty_.empty()) forget_empty(journal_.back());
+  record({kind, bytes_.keep(key), bytes_.keep(value), expires_at_ms});
+}
+
+void WriteSet::borrow_all(const WriteSet& other) {
+  for (const Write& write : other.journal_) record(write);
 }
 
 void WriteSet::put_rest_in_order() const {
@@ -95,6 +103,16 @@ bool WriteSet::deletes(std::string_view key) const {
   if (!has_ranges_) return false;
   put_in_order();
   return deleted_.around(key).has_value();
+}
+
+std::optional<std::string_view> WriteSet::find_written(std::string_view from,
+                                                       std::string_view to) const {
+  const Write* const point = next_point(from, false);
+  if (point != nullptr && before_end(point->key, to)) return point->key;
+  for (const auto& [begin, end] : deleted_) {
+    if (before_end(begin, to) && before_end(from, end)) return std::max(begin, from);
+  }
+  return std::nullopt;
 }
 
 const WriteSet::Write* WriteSet::last_about(std::string_view key) const {

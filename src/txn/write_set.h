@@ -33,6 +33,8 @@ class WriteSet {
   void set(std::string_view key, std::string_view value, uint64_t expires_at_ms);
   void del(std::string_view key);
   void del_range(std::string_view from, std::string_view to);
+  // Appends the writes of `other` without copying their bytes, so `other` must outlive this set.
+  void borrow_all(const WriteSet& other);
 
   bool empty() const { return journal_.empty(); }
   std::size_t size() const { return journal_.size(); }
@@ -60,6 +62,8 @@ class WriteSet {
   const Write* previous_point(std::string_view key) const;
   // Whether a range deletion covers the key, points aside.
   bool deletes(std::string_view key) const;
+  // A key in [from, to) that is set or deleted, if there is one. An empty `to` means no end.
+  std::optional<std::string_view> find_written(std::string_view from, std::string_view to) const;
 
   // Tells that the transaction, which has looked at all keys from `first` to `last`, sees nothing
   // there, neither of its snapshot nor of its own. Remembered until a write changes it.
@@ -95,6 +99,7 @@ class WriteSet {
 
   bool are_few() const { return journal_.size() <= kFewWrites; }
   void append(EntryKind kind, std::string_view key, std::string_view value, uint64_t expires_at_ms);
+  void record(const Write& write);
   // The last of the writes that decides about the key, point or range; null if there is none.
   const Write* last_about(std::string_view key) const;
   // Of many writes, those that decide about their keys, by their places in the journal.

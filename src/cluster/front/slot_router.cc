@@ -243,8 +243,10 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
     client.route.running = {slot, slots.first, slots.last,
                             is_clean && (client.route.group || slots == SlotRange::all())};
   }
+  // An open transaction was confirmed before it took its snapshot.
   venue.needs_confirmation =
-      venue.needs_confirmation || (!is_stale && !ASHLAR_MUTANT("read-without-read-index"));
+      venue.needs_confirmation ||
+      (open == nullptr && !is_stale && !ASHLAR_MUTANT("read-without-read-index"));
   return true;
 }
 

@@ -52,7 +52,7 @@ enum CommandFlag : CommandFlags {
   kSlow = 1ULL << 15,          // always long: never runs on an event loop
   kWriterThread = 1ULL << 16,  // runs on the writer's thread only, also inside ASH.BEGIN
   kLoopThread = 1ULL << 17,    // runs on the connection's event loop only; implies kNoMulti
-  kOwnCommit = 1ULL << 18,     // commits the open transaction, between the writer's batches
+  kOwnCommit = 1ULL << 18,     // commits the open transaction, as part of the writer's batch
   kCommitsAside = 1ULL << 19,  // changes data from a worker, outside the writer
   kAfterBatch = 1ULL << 20,    // outside MULTI, waits for the commit of the client's writes
 

@@ -123,6 +123,8 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   std::string output;
 
   uint64_t batch_number = 0;  // of the last batch that it took part in
+  // ASH.COMMIT leaves its transaction here for the batch, which gives it back if it is undone.
+  std::unique_ptr<OpenTransaction> committing;
 
   // Another thread has a duplicate of its socket, so closing must not shut that down.
   bool is_handed_over = false;

@@ -1,6 +1,7 @@
 #include "server/run/command_batch.h"
 
 #include <algorithm>
+#include <new>
 #include <ranges>
 #include <utility>
 
@@ -12,6 +13,30 @@ constexpr uint64_t kBatchNs = 4'000'000;
 constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
 // The rest of a commit's limit is left for the batch's last command.
 constexpr std::size_t kBatchShareOfCommit = 8;
+
+class ProposingRelay final : public CommitRelay {
+ public:
+  ProposingRelay(Proposer* proposer, const Proposer::Done* done)
+      : proposer_(*proposer), done_(*done) {}
+
+  Status commit(CommitGate* gate, Commit* commit) override {
+    return proposer_.propose(gate, commit, done_);
+  }
+
+ private:
+  Proposer& proposer_;
+  const Proposer::Done& done_;
+};
+
+Status propose_writes(TransactionState& transaction, Proposer* proposer,
+                      const Proposer::Done& done) {
+  try {
+    ProposingRelay relay(proposer, &done);
+    return transaction.commit_to(&relay);
+  } catch (const std::bad_alloc&) {
+    return Status::out_of_memory("the server ran out of memory");
+  }
+}
 
 }  // namespace
 
@@ -53,15 +78,17 @@ Executor::Step CommandBatch::step(Client& client) {
   const bool uses_data =
       command != nullptr &&
       (client.is_in_multi() ? command->has(kRunsQueue)
-                            : command->has(kRead | kWrite | kWriterThread | kPubSub));
-  const std::size_t first_write = write_count();
+                            : command->has(kRead | kWrite | kWriterThread | kPubSub | kOwnCommit));
   const std::size_t begin = client.output.size();
   const Executor::Step result = executor_.step(client, venue_);
   if (uses_data && client.output.size() > begin) {
     data_replies_.push_back({&client, begin, client.output.size()});
     reply_bytes_ += client.output.size() - begin;
   }
-  state_.note_writes(venue_.transaction, first_write);
+  if (client.committing != nullptr)
+    transactions_.emplace_back(&client, std::move(client.committing));
+  state_.note_writes(venue_.transaction, write_count_);
+  write_count_ = venue_.transaction.writes().size();
   return result;
 }
 
@@ -104,22 +131,39 @@ bool CommandBatch::serve(const std::string& key) {
   return true;
 }
 
-Status CommandBatch::commit() {
+// A range deletion may wait for a compaction, and a new format is written to the manifest.
+bool CommandBatch::is_slow_to_propose() const {
+  const bool has_collections = venue_.shard.engine().has_collection_format();
+  const auto may_wait = [&](const WriteSet::Write& write) {
+    return write.kind == EntryKind::kDeleteRange || write.key == kFormatKey ||
+           (!has_collections && needs_collection_format(write.key, write.expires_at_ms));
+  };
+  return venue_.transaction.held_bytes() > 2 * kLoopBatchBytes ||
+         std::ranges::any_of(venue_.transaction.writes().journal(), may_wait);
+}
+
+void CommandBatch::begin_commit(const Proposer::Done& done) {
+  Proposer* const proposer = venue_.shard.proposer;
+  if (proposer == nullptr) return done(state_.commit(venue_.transaction));
   // Without a commit, nothing else shows that what it has read is current.
-  const bool confirms = venue_.needs_confirmation && venue_.transaction.writes().empty();
-  Status status = confirms ? venue_.shard.confirm_lead() : Status();
-  if (status.ok()) status = state_.commit(venue_.transaction);
+  if (write_count() == 0) return venue_.needs_confirmation ? proposer->confirm(done) : done({});
+  Status proposed = propose_writes(venue_.transaction, proposer, done);
+  venue_.transaction.release_writes();  // the proposal is a copy
+  if (!proposed.ok()) done(std::move(proposed));
+}
+
+void CommandBatch::complete_commit(const Status& outcome) {
   const uint64_t sequence = venue_.shard.engine().last_visible();
   for (const Participant& participant : participants_) {
     participant.client->written_sequence = sequence;
   }
-  if (status.ok()) return status;
+  if (outcome.ok()) return;
   venue_.effects = {};
-  is_uncertain(status) ? replace_data_replies(status) : roll_back();
-  return status;
+  is_uncertain(outcome) ? replace_data_replies(outcome) : roll_back();
 }
 
 void CommandBatch::roll_back() {
+  for (auto& [client, transaction] : transactions_) client->transaction = std::move(transaction);
   for (Participant& participant : participants_) {
     Client& client = *participant.client;
     if (client.is_waiting) state_.waiters.remove(client);

@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include "server/run/executor.h"
@@ -10,8 +12,8 @@
 
 namespace ashlar::redis {
 
-// [SRV-2] Replies stay in the clients' buffers, and messages in the batch, until commit() has
-//         returned. No client learns anything from writes that are not yet as durable as promised.
+// [SRV-2] Replies stay in the clients' buffers, and messages in the batch, until the commit has
+//         ended. No client learns anything from writes that are not yet as durable as promised.
 //
 // Ownership: the caller holds the commit turn (index/index_catalogue.h) while it is open.
 // Threads:   the writer.
@@ -30,13 +32,18 @@ class CommandBatch {
   // Leaves keys in the state's `ready_keys` if the batch becomes full.
   void serve_waiters();
 
-  // As WriterState::commit(). After an uncertain commit, the replies that depend on the data are
-  // replaced by the error. After any other failure, every client is as it was before the batch.
-  Status commit();
+  // Whether begin_commit() may wait for the disk, or copy much, even on a shard with a Proposer.
+  bool is_slow_to_propose() const;
+  // Calls `done` once with the outcome, which is as for WriterState::commit(). On a shard with a
+  // Proposer that may happen later, on another thread.
+  void begin_commit(const Proposer::Done& done);
+  // After an uncertain commit, the replies that depend on the data are replaced by the error. After
+  // any other failure, every client is as it was before the batch.
+  void complete_commit(const Status& outcome);
 
   // Of run(); served waiters do not count.
   std::size_t request_count() const { return request_count_; }
-  std::size_t write_count() const { return venue_.transaction.writes().size(); }
+  std::size_t write_count() const { return write_count_; }
   // Those given to run() and those served, each once.
   std::vector<ClientPointer> clients() const;
   Effects& effects() { return venue_.effects; }
@@ -71,11 +78,14 @@ class CommandBatch {
 
   Executor& executor_;
   WriterState& state_;
+  // Those that ASH.COMMIT has ended. The batch's writes refer to their bytes.
+  std::vector<std::pair<Client*, std::unique_ptr<OpenTransaction>>> transactions_;
   Venue venue_;
   const std::size_t most_requests_;
   const std::size_t most_bytes_;
   const uint64_t number_;
   std::size_t request_count_ = 0;
+  std::size_t write_count_ = 0;
   std::size_t reply_bytes_ = 0;
   std::vector<Participant> participants_;
   std::vector<DataReply> data_replies_;

@@ -33,6 +33,7 @@ Result<std::string> swap_files(Shard& shard, const SwapRequest& request) {
   Env& env = shard.engine().env();
   const std::string folder = shard.engine().path();
   CommitRelay* const relay = shard.engine().relay();
+  const EngineHosting hosting = shard.engine().hosting();
   // A database that has failed is replaced like any other.
   const Status closed = Database::close(shard.take_database());
   if (request.only_reopens) ASHLAR_TRY(closed);
@@ -42,7 +43,7 @@ Result<std::string> swap_files(Shard& shard, const SwapRequest& request) {
           : swap_in_database(env, folder, request.keeps_old ? aside_label(env) : "");
   Options options = request.options;
   options.create_if_missing = false;
-  ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, options));
+  ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, options, hosting));
   DatabaseInternals::engine(*database).set_relay(relay);
   shard.open(std::move(database));
   shard.writer->note_new_database();

@@ -23,6 +23,7 @@ constexpr std::size_t kPrefetchedKeys = 64;
 constexpr std::size_t kReaderMemoryDivisor = 32;
 constexpr std::size_t kScannerMemoryDivisor = 8;
 constexpr CommandFlags kDataFlags = kRead | kWrite | kWriterThread;
+constexpr CommandFlags kNotInlineFlags = kWriterThread | kSlow | kOwnCommit;
 
 // EXEC is routed like its commands. Only the writer can check watches.
 CommandFlags routing_flags(const Client& client, const Command& command) {
@@ -36,12 +37,12 @@ bool is_for_long_commands(Place place) {
 }
 
 bool needs_batch(const Client& client, CommandFlags flags) {
-  return client.transaction == nullptr && (flags & (kWrite | kWriterThread)) != 0;
+  return (flags & kOwnCommit) != 0 ||
+         (client.transaction == nullptr && (flags & (kWrite | kWriterThread)) != 0);
 }
 
 bool needs_solitude(const Client& client, CommandFlags flags) {
-  return (flags & kOwnCommit) != 0 ||
-         (client.transaction != nullptr && (flags & kWriterThread) != 0);
+  return client.transaction != nullptr && (flags & kWriterThread) != 0;
 }
 
 // Where a command has to go; nullopt if it can run at the venue.
@@ -56,7 +57,7 @@ std::optional<Place> relocation(const Client& client, CommandFlags flags, const 
     return unless(venue.place == Place::kCoordinator, Place::kCoordinator);
   if (needs_solitude(client, flags)) return unless(is_on_writer && !venue.is_batch, Place::kWriter);
   if (needs_batch(client, flags)) {
-    if ((flags & (kWriterThread | kSlow)) == 0) return unless(venue.is_batch, Place::kLoopWriter);
+    if ((flags & kNotInlineFlags) == 0) return unless(venue.is_batch, Place::kLoopWriter);
     return unless(is_on_writer && venue.is_batch, Place::kWriter);
   }
   if ((flags & kSlow) != 0) return unless(venue.place == Place::kScanner, Place::kScanner);
@@ -167,7 +168,7 @@ void Executor::run(Client& client, Place place) {
       first != nullptr && state_.router == nullptr && client.is_authenticated &&
       client.subscription_count == 0 && !client.is_in_multi() &&
       needs_batch(client, first->flags)) {
-    client.destination = first->has(kWriterThread | kSlow) ? Place::kWriter : Place::kLoopWriter;
+    client.destination = first->has(kNotInlineFlags) ? Place::kWriter : Place::kLoopWriter;
     return;
   }
   constexpr int kMostShardsPerTurn = 32;
@@ -427,6 +428,7 @@ void Executor::answer(Client& client, const Status& status) {
   const Command& command = *client.request().command;
   command.counters.calls.fetch_add(1, std::memory_order_relaxed);
   if (command.has(kRunsQueue)) client.discard();
+  if (command.has(kOwnCommit)) client.roll_back();
   status.ok() ? reply.null_array() : reply_error(client, status, &reply);
   finish_request(client, begin);
 }

@@ -1,8 +1,7 @@
 #include "server/run/sweeper.h"
 
-#include <pthread.h>
-
 #include <algorithm>
+#include <utility>
 
 #include "api/database_internals.h"
 #include "types/sweep.h"
@@ -19,68 +18,61 @@ constexpr std::size_t kSweptBytesPerCommit = std::size_t{256} << 10;
 }  // namespace
 
 Sweeper::Sweeper(ServerState* server, Shard* shard)
-    : server_(*server), shard_(*shard), thread_([this] { work(); }) {}
-
-Sweeper::~Sweeper() {
-  {
-    const Locked lock(mutex_);
-    is_stopping_ = true;
-  }
-  stop_requested_.notify_one();
-  thread_.join();
+    : server_(*server), shard_(*shard), queue_(&server->threads.foreground) {
+  schedule(kSweepInterval);
 }
 
-bool Sweeper::pause(std::chrono::nanoseconds time) {
-  UniqueLock lock(mutex_);
-  return !stop_requested_.wait_for(lock.native(), time,
-                                   [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; });
+void Sweeper::schedule(std::chrono::nanoseconds delay) {
+  queue_.submit_after(delay, [this] { schedule(step()); });
 }
 
 bool Sweeper::is_due() const {
-  return shard_.engine().take_snapshot().sequence() != walked_sequence_ ||
-         shard_.engine().now_ms() >= first_expiry_ms_;
+  return shard_.engine().last_visible() != completed_.sequence ||
+         shard_.engine().now_ms() >= completed_.first_expiry_ms;
 }
 
-void Sweeper::work() {
-  pthread_setname_np(pthread_self(), "ashlar-sweeper");
-  StatusCode logged = StatusCode::kOk;
-  while (pause(kSweepInterval)) {
-    const Shard::Lease lease = shard_.try_lease();
-    if (!lease || !may_commit() || !is_due()) continue;
-    const Status walked = walk();
-    if (!walked.ok() && walked.code() != logged && may_commit()) {
-      server_.log(LogLevel::kWarning, "sweeping failed", {{"error", walked.to_string()}});
-    }
-    logged = walked.code();
+std::chrono::nanoseconds Sweeper::step() {
+  std::optional<Walk> walk = std::exchange(current_, std::nullopt);
+  const Shard::Lease lease = shard_.try_lease();
+  if (!lease || !may_commit()) return kSweepInterval;
+  if (!walk || walk->opening != shard_.openings) {
+    if (!is_due()) return kSweepInterval;
+    walk = Walk{.opening = shard_.openings, .sequence = shard_.engine().last_visible()};
   }
+  const uint64_t begun_ns = steady_ns();
+  const Result<bool> found = advance(&*walk);
+  if (!found.ok()) {
+    if (std::exchange(logged_, found.status().code()) != found.status().code() && may_commit()) {
+      server_.log(LogLevel::kWarning, "sweeping failed", {{"error", found.status().to_string()}});
+    }
+    return kSweepInterval;
+  }
+  const std::chrono::nanoseconds pause((steady_ns() - begun_ns) *
+                                       (*found ? 1 : kSurveyPauseFactor));
+  if (walk->next_id != 0) {
+    current_ = walk;
+    return pause;
+  }
+  completed_ = *walk;
+  logged_ = StatusCode::kOk;
+  return pause + kSweepInterval;
 }
 
-Status Sweeper::walk() {
-  uint64_t sequence = shard_.engine().take_snapshot().sequence();
-  uint64_t first_expiry_ms = UINT64_MAX;
-  uint64_t next_id = 0;
-  do {
-    const uint64_t begun_ns = steady_ns();
-    OwnerSurvey survey;
-    {
-      TransactionState snapshot(shard_.engine(), {.read_only = true});
-      Store store(snapshot, shard_.ids);
-      ASHLAR_TRY_ASSIGN(survey, survey_owners(store, next_id, kOwnersPerSurvey));
-    }
-    Status removed = remove(survey.orphans, false);
-    if (removed.is(StatusCode::kConflict)) removed = remove(survey.orphans, true);
-    // An ASH.COMMIT can conflict even then; the next walk tries again.
-    if (!removed.ok() && !removed.is(StatusCode::kConflict)) return removed;
-    if (!removed.ok()) sequence = UINT64_MAX;
-    first_expiry_ms = std::min(first_expiry_ms, survey.first_expiry_ms);
-    next_id = survey.next_id;
-    const uint64_t factor = survey.orphans.empty() ? kSurveyPauseFactor : 1;
-    if (!pause(std::chrono::nanoseconds((steady_ns() - begun_ns) * factor)) || !may_commit())
-      return {};
-  } while (next_id != 0);
-  walked_sequence_ = sequence;
-  first_expiry_ms_ = first_expiry_ms;
-  return {};
+Result<bool> Sweeper::advance(Walk* walk) {
+  OwnerSurvey survey;
+  {
+    TransactionState snapshot(shard_.engine(), {.read_only = true});
+    Store store(snapshot, shard_.ids);
+    ASHLAR_TRY_ASSIGN(survey, survey_owners(store, walk->next_id, kOwnersPerSurvey));
+  }
+  Status removed = remove(survey.orphans, false);
+  if (removed.is(StatusCode::kConflict)) removed = remove(survey.orphans, true);
+  // After another conflict the next walk tries again.
+  if (!removed.ok() && !removed.is(StatusCode::kConflict)) return removed;
+  if (!removed.ok()) walk->sequence = UINT64_MAX;
+  walk->first_expiry_ms = std::min(walk->first_expiry_ms, survey.first_expiry_ms);
+  walk->next_id = survey.next_id;
+  return !survey.orphans.empty();
 }
 
 Status Sweeper::remove(std::span<const uint64_t> orphans, bool excludes_batches) {

@@ -1,13 +1,12 @@
-// The thread that frees the space of large collections that were deleted, replaced or expired.
+// Frees the space of large collections that were deleted, replaced or expired.
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
+#include <optional>
 #include <span>
-#include <thread>
 
-#include "base/mutex.h"
+#include "env/serial_queue.h"
 #include "server/state/server_state.h"
 
 namespace ashlar::redis {
@@ -18,30 +17,33 @@ namespace ashlar::redis {
 class Sweeper {
  public:
   Sweeper(ServerState* server, Shard* shard);
-  ~Sweeper();
 
  private:
-  void work();
+  struct Walk {
+    uint64_t opening = 0;  // see Shard::openings
+    uint64_t sequence = UINT64_MAX;
+    uint64_t first_expiry_ms = UINT64_MAX;
+    uint64_t next_id = 0;
+  };
+
+  void schedule(std::chrono::nanoseconds delay);
+  // Returns the pause before the next step.
+  std::chrono::nanoseconds step();
   bool may_commit() const {
     return !shard_.is_following && !shard_.is_paused && !shard_.is_standby;
   }
   bool is_due() const;
-  Status walk();
+  // Surveys the next owner records. Returns whether it found orphans.
+  Result<bool> advance(Walk* walk);
   // `excludes_batches`: the writer waits while it reads, so that a busy key cannot starve it.
   Status remove(std::span<const uint64_t> orphans, bool excludes_batches);
-  // False if it is to stop.
-  bool pause(std::chrono::nanoseconds time);
 
   ServerState& server_;
   Shard& shard_;
-  // Of the last complete walk.
-  uint64_t walked_sequence_ = UINT64_MAX;
-  uint64_t first_expiry_ms_ = UINT64_MAX;
-
-  Mutex mutex_;
-  std::condition_variable stop_requested_;
-  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
-  std::thread thread_;
+  Walk completed_;
+  std::optional<Walk> current_;
+  StatusCode logged_ = StatusCode::kOk;
+  SerialQueue queue_;
 };
 
 }  // namespace ashlar::redis

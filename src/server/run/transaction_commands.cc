@@ -116,9 +116,9 @@ Status require_transaction(const Call& call) {
 }
 
 Status commit(ServerState* state, Call& call) {
-  WriterState* const writer = &writer_of(call);
   ASHLAR_TRY(require_transaction(call));
-  const std::unique_ptr<OpenTransaction> open = std::move(call.session.transaction);
+  std::unique_ptr<OpenTransaction>& open = client_of(call).committing;
+  open = std::move(call.session.transaction);
   ASHLAR_TRY(open->check_age());
   TransactionState& transaction = *open->state;
   if (open->has_outdated_permissions &&
@@ -129,16 +129,14 @@ Status commit(ServerState* state, Call& call) {
   }
   const Status* const refusal = call.session.write_refusal;
   if (refusal != nullptr && !transaction.writes().empty()) return *refusal;
-  // A key that expires between validation and visibility must not be read as missing meanwhile.
-  client_of(call).shard->batch_begun_ms = transaction.engine().now_ms();
-  Status status = writer->commit(transaction);
-  client_of(call).shard->batch_begun_ms = UINT64_MAX;
-  if (status.ok() || is_uncertain(status)) writer->note_writes(transaction, 0);
+  Status status = transaction.join(&call.store.transaction());
   if (status.is(StatusCode::kConflict)) ++state->counters.transaction_conflicts;
   if (status.is(StatusCode::kAborted)) return open->check_age();
   if (!status.ok()) return status;
-  state->counters.writes += transaction.writes().size();
-  call.effects = std::move(open->effects);
+  for (const Message& message : open->effects.messages) {
+    call.effects.messages.push_back(message);
+    call.effects.bytes += message.bytes();
+  }
   call.reply.ok();
   return {};
 }

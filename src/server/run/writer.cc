@@ -1,7 +1,5 @@
 #include "server/run/writer.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <chrono>
 #include <exception>
@@ -17,6 +15,26 @@ constexpr std::size_t kKeysPrefetchedPerBatch = 512;
 // How often keys that no client watches any more are forgotten.
 constexpr uint64_t kPruneIntervalNs = 1'000'000'000;
 
+QueueMutex& commit_turn_of(const Shard& shard) {
+  return DatabaseInternals::indexes(shard.database()).commit_turn();
+}
+
+// Whether one inline batch probably has room for all their requests.
+bool fit_inline_batch(const std::vector<ClientPointer>& clients) {
+  constexpr std::size_t kBytesPerArgument = 32;
+  std::size_t bytes = 0;
+  for (const ClientPointer& client : clients) {
+    if (client->destination == Place::kWriter) return false;
+    bytes += client->queued_bytes;
+    for (const std::string_view argument :
+         Arguments(client->arguments).subspan(client->request().first_argument)) {
+      bytes += kBytesPerArgument + argument.size();
+      if (bytes > CommandBatch::kLoopBatchBytes) return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 Writer::Writer(ServerState* server, Shard* shard, Executor* executor, PubSub* pubsub,
@@ -27,60 +45,93 @@ Writer::Writer(ServerState* server, Shard* shard, Executor* executor, PubSub* pu
       parking_(*parking),
       shard_(*shard),
       state_(server),
-      thread_([this] { work(); }) {}
+      timer_(&server->threads.timers, [this] { wake(); }) {}
 
 void Writer::stop() {
-  {
-    const Locked lock(mutex_);
-    is_stopping_ = true;
-  }
-  has_work_.notify_one();
-  if (thread_.joinable()) thread_.join();
-}
-
-// With the role. Serving a waiter may need the disk, and cannot be moved to another thread.
-bool Writer::may_run_on_loop(bool may_sync) const {
-  return (may_sync || server_.settings.durability == Durability::kProcess) &&
-         state_.waiters.empty() && single_requests_ == 0 && state_.unsettled.ok() &&
-         server_.tunables.sync_replicas == 0 && !shard_.confirm_lead && !shard_.is_closed() &&
-         !shard_.engine().may_stall_writer(CommandBatch::kLoopBatchBytes);
+  timer_.stop();
+  UniqueLock lock(mutex_);
+  is_stopping_ = true;
+  while (is_taken_ || is_scheduled_ || (has_work() && !has_stopped_))
+    role_is_free_.wait(lock.native());
+  has_stopped_ = true;
 }
 
 void Writer::submit(std::vector<ClientPointer>* clients, bool may_sync) {
-  Queue own(std::make_move_iterator(clients->begin()), std::make_move_iterator(clients->end()));
-  clients->clear();
-  UniqueLock lock(mutex_);
+  mutex_.lock();
   if (is_stopping_) {
-    lock.unlock();
-    return send_back({own.begin(), own.end()});
+    mutex_.unlock();
+    return send_back(std::exchange(*clients, {}));
   }
-  if (!is_taken_ && role_seekers_ == 0 && queue_.empty() && may_run_on_loop(may_sync)) {
-    is_taken_ = true;
-    lock.unlock();
-    run_batch(&own, Place::kLoopWriter);
-    lock.lock();
-    give_up_role();
-  }
-  queue_.insert(queue_.end(), own.begin(), own.end());
-  const bool wakes = !is_taken_ && thread_has_work();
-  lock.unlock();
-  if (wakes) has_work_.notify_one();
+  std::ranges::move(*clients, std::back_inserter(arrivals_));
+  clients->clear();
+  dispatch_and_unlock(may_sync);
+}
+
+// Serving a waiter may need the disk, and cannot be moved to another thread. In a cluster, requests
+// that did not fit into the batch would wait for another Raft round.
+bool Writer::may_run_inline(bool may_sync) const {
+  if (is_taken_ || is_scheduled_ || is_overdue_ || role_seekers_ > 0 || arrivals_.empty())
+    return false;
+  const bool is_quick = shard_.proposer != nullptr
+                            ? fit_inline_batch(arrivals_)
+                            : may_sync || server_.settings.durability == Durability::kProcess;
+  return is_quick && state_.waiters.empty() && single_requests_ == 0 && state_.unsettled.ok() &&
+         server_.tunables.sync_replicas == 0 && !shard_.is_closed() &&
+         !shard_.engine().may_stall_writer(CommandBatch::kLoopBatchBytes);
+}
+
+void Writer::take_role() {
+  is_taken_ = true;
+  is_overdue_ = seeker_was_last_ = false;
+  std::ranges::move(arrivals_, std::back_inserter(queue_));
+  arrivals_.clear();
 }
 
 void Writer::give_up_role() {
+  set_timer();
+  is_overdue_ = is_overdue_ || !queue_.empty() || !state_.ready_keys.empty();
   is_taken_ = false;
-  if (role_seekers_ > 0) role_is_free_.notify_all();
+  role_is_free_.notify_all();
+}
+
+void Writer::dispatch_and_unlock(bool may_sync) {
+  if (may_run_inline(may_sync)) {
+    take_role();
+    mutex_.unlock();
+    if (run_batch(Place::kLoopWriter) == Role::kPassedOn) return;
+    mutex_.lock();
+    give_up_role();
+  }
+  schedule_and_unlock();
+}
+
+// Unless work is scheduled, stop() may return and the writer be destroyed right after the unlock.
+void Writer::schedule_and_unlock() {
+  const bool schedules = is_pools_turn() && !std::exchange(is_scheduled_, true);
+  mutex_.unlock();
+  if (schedules) server_.threads.foreground.submit([this] { work(); });
+}
+
+void Writer::wake() {
+  mutex_.lock();
+  is_overdue_ = true;
+  schedule_and_unlock();
+}
+
+void Writer::resume() {
+  mutex_.lock();
+  give_up_role();
+  dispatch_and_unlock(false);
 }
 
 void Writer::run_exclusively(const std::function<void()>& task) {
-  UniqueLock lock(mutex_);
-  ++role_seekers_;
-  role_is_free_.wait(lock.native(), [this]() ASHLAR_REQUIRES(mutex_) {
-    return !is_taken_ && (!seeker_was_last_ || !thread_has_work() || is_stopping_);
-  });
-  --role_seekers_;
-  is_taken_ = true;
-  lock.unlock();
+  {
+    UniqueLock lock(mutex_);
+    ++role_seekers_;
+    while (is_taken_ || is_pools_turn()) role_is_free_.wait(lock.native());
+    --role_seekers_;
+    is_taken_ = true;
+  }
   std::exception_ptr thrown;
   try {
     task();
@@ -88,11 +139,10 @@ void Writer::run_exclusively(const std::function<void()>& task) {
     thrown = std::current_exception();
   }
   note_commits();
-  lock.lock();
+  mutex_.lock();
   seeker_was_last_ = true;
-  is_overdue_ = is_overdue_ || !state_.ready_keys.empty();
   give_up_role();
-  if (thread_has_work()) has_work_.notify_one();
+  schedule_and_unlock();
   if (thrown) std::rethrow_exception(thrown);
 }
 
@@ -119,67 +169,71 @@ void Writer::unblock(uint64_t client_id, bool with_error) {
     const Locked lock(mutex_);
     unblockings_.push_back({client_id, with_error});
   }
-  has_work_.notify_one();
+  wake();
 }
 
 void Writer::work() {
-  pthread_setname_np(pthread_self(), "ashlar-writer");
-  Queue queue;
-  uint64_t deadline_ns = UINT64_MAX;
-  uint64_t pruned_ns = 0;
   UniqueLock lock(mutex_);
-  while (!is_stopping_ || !queue_.empty() || must_redirect_) {
-    const uint64_t now_ns = steady_ns();
-    const uint64_t due_ns = std::min(deadline_ns, pruned_ns + kPruneIntervalNs);
-    is_overdue_ = is_overdue_ || now_ns > due_ns;
-    if (is_taken_ || (role_seekers_ > 0 && !seeker_was_last_) || !thread_has_work()) {
-      has_work_.wait_for(lock.native(), std::chrono::nanoseconds(
-                                            is_overdue_ ? kPruneIntervalNs : due_ns + 1 - now_ns));
-      continue;
-    }
-    is_overdue_ = seeker_was_last_ = false;
-    is_taken_ = true;
-    queue.swap(queue_);
-    const std::vector<Unblocking> unblockings = std::exchange(unblockings_, {});
+  is_scheduled_ = false;
+  while (is_pools_turn()) {
+    take_role();
     lock.unlock();
-
-    redirect_if_due();
-    // Only a failure leaves the shard closed.
-    if (shard_.is_closed()) {
-      state_.ready_keys.clear();
-      send_back({queue.begin(), queue.end()});
-      queue.clear();
-    }
-    while (!queue.empty() || !state_.ready_keys.empty()) {
-      if (state_.ready_keys.empty() && Executor::runs_alone(*queue.front())) {
-        run_alone(queue.front());
-        queue.pop_front();
-      } else {
-        run_batch(&queue, Place::kWriter);
-      }
-    }
-    for (const Unblocking& unblocking : unblockings) {
-      if (const ClientPointer client = state_.waiters.find(unblocking.client_id)) {
-        end_wait(client, unblocking.with_error);
-      }
-    }
-    deadline_ns = expire_waits();
-    if (now_ns > pruned_ns + kPruneIntervalNs) {
-      state_.watches.prune();
-      pruned_ns = now_ns;
-    }
-
+    if (run_turn() == Role::kPassedOn) return;
     lock.lock();
     give_up_role();
   }
+  role_is_free_.notify_all();
+}
+
+Writer::Role Writer::run_turn() {
+  redirect_if_due();
+  // Only a failure leaves the shard closed.
+  if (shard_.is_closed()) {
+    state_.ready_keys.clear();
+    send_back({queue_.begin(), queue_.end()});
+    queue_.clear();
+  }
+  if (state_.ready_keys.empty()) {
+    run_timed_work();
+    for (; !queue_.empty() && Executor::runs_alone(*queue_.front()); queue_.pop_front()) {
+      run_alone(queue_.front());
+    }
+    if (queue_.empty()) return Role::kKept;
+  }
+  return run_batch(Place::kWriter);
+}
+
+void Writer::run_timed_work() {
+  UniqueLock lock(mutex_);
+  const std::vector<Unblocking> unblockings = std::exchange(unblockings_, {});
+  lock.unlock();
+  for (const Unblocking& unblocking : unblockings) {
+    if (const ClientPointer client = state_.waiters.find(unblocking.client_id)) {
+      end_wait(client, unblocking.with_error);
+    }
+  }
+  const uint64_t now_ns = steady_ns();
+  while (const ClientPointer client = state_.waiters.first_due()) {
+    if (client->wait_deadline_ns > now_ns) break;
+    end_wait(client, false);
+  }
+  if (now_ns >= pruned_ns_ + kPruneIntervalNs) {
+    state_.watches.prune();
+    pruned_ns_ = now_ns;
+  }
+}
+
+void Writer::set_timer() {
+  const ClientPointer first = state_.waiters.first_due();
+  if (first == nullptr && state_.watches.empty()) return;
+  const uint64_t due_ns = std::min(pruned_ns_ + kPruneIntervalNs,
+                                   first != nullptr ? first->wait_deadline_ns : UINT64_MAX);
+  timer_.set(Timer::Clock::time_point(std::chrono::nanoseconds(due_ns)));
 }
 
 void Writer::redirect_clients() {
-  {
-    const Locked lock(mutex_);
-    must_redirect_ = is_overdue_ = true;
-  }
-  has_work_.notify_one();
+  must_redirect_ = true;
+  wake();
 }
 
 void Writer::redirect_if_due() {
@@ -206,24 +260,15 @@ void Writer::send_back(const std::vector<ClientPointer>& clients) const {
 }
 
 void Writer::run_alone(const ClientPointer& client) {
-  std::unique_lock turn(DatabaseInternals::indexes(shard_.database()).commit_turn());
-  state_.settle(shard_.engine());
   Venue venue(shard_, Place::kWriter, false);
   executor_.step(*client, venue);
-  turn.unlock();
   pubsub_.deliver(&venue.effects);
-  venue.transaction.rollback();
-  client->written_sequence = shard_.engine().last_visible();
-  note_commits();
-  // The client must not hear of its commit while a waiter's element can still be seen.
-  Queue none;
-  if (!state_.ready_keys.empty()) run_batch(&none, Place::kWriter);
   hand_back({client});
 }
 
-void Writer::prefetch(const Queue& queue) {
+void Writer::prefetch() {
   prefetched_keys_.clear();
-  for (const ClientPointer& client : queue) {
+  for (const ClientPointer& client : queue_) {
     if (prefetched_keys_.size() == kKeysPrefetchedPerBatch) break;
     Executor::collect_keys(*client, kKeysPrefetchedPerBatch, &prefetched_keys_);
   }
@@ -231,72 +276,99 @@ void Writer::prefetch(const Queue& queue) {
 }
 
 // Takes clients from the front of the queue, and puts back those that have to be tried again.
-void Writer::run_batch(Queue* queue, Place place) {
-  std::unique_lock turn(DatabaseInternals::indexes(shard_.database()).commit_turn(),
-                        std::defer_lock);
+Writer::Role Writer::run_batch(Place place) {
+  QueueMutex& turn = commit_turn_of(shard_);
   if (place == Place::kWriter) {
     turn.lock();
   } else if (!turn.try_lock()) {
-    return;
+    return Role::kKept;
   }
   redirect_if_due();
   state_.settle(shard_.engine());
-  const bool is_single = single_requests_ > 0;
-  if (single_requests_ > 0) --single_requests_;
-  prefetch(*queue);
+  prefetch();
+  fill_batch(place);
+  if (shard_.proposer == nullptr) return commit_batch();
+  turn.detach();
+  if (place == Place::kWriter || !batch_->is_slow_to_propose()) return commit_batch();
+  server_.threads.foreground.submit([this] {
+    if (commit_batch() == Role::kKept) resume();
+  });
+  return Role::kPassedOn;
+}
 
+void Writer::fill_batch(Place place) {
+  const bool is_single = single_requests_ > 0;
+  if (is_single) --single_requests_;
   // From before its transaction begins until its commit is visible.
   shard_.batch_begun_ms = shard_.engine().now_ms();
-  CommandBatch batch(&executor_, &shard_, &state_, place, is_single ? 1 : SIZE_MAX);
+  batch_ =
+      std::make_unique<CommandBatch>(&executor_, &shard_, &state_, place, is_single ? 1 : SIZE_MAX);
   // Waiters that an earlier batch had no room for get a batch of their own, before any request.
-  const bool only_serves = !state_.ready_keys.empty();
-  batch.serve_waiters();
-  while (!only_serves && !queue->empty()) {
-    const Client& next = *queue->front();
+  batch_only_serves_ = !state_.ready_keys.empty();
+  batch_->serve_waiters();
+  while (!batch_only_serves_ && !queue_.empty()) {
+    const Client& next = *queue_.front();
     if (place == Place::kWriter ? Executor::runs_alone(next) : next.destination == Place::kWriter)
       break;
-    batch.run(queue->front());
-    queue->pop_front();
-    if (is_single || batch.is_full()) break;
+    batch_->run(queue_.front());
+    queue_.pop_front();
+    if (is_single || batch_->is_full()) break;
   }
-  const bool has_writes = batch.write_count() > 0;
-  const uint64_t commit_begun_ns = steady_ns();
-  const Status committed = batch.commit();
-  if (has_writes) {
-    const uint64_t duration_ns = steady_ns() - commit_begun_ns;
+}
+
+Writer::Role Writer::commit_batch() {
+  commit_begun_ns_ = steady_ns();
+  is_half_committed_.store(false, std::memory_order_relaxed);
+  batch_->begin_commit([this](Status outcome) {
+    commit_outcome_ = std::move(outcome);
+    if (!is_half_committed_.exchange(true)) return;
+    complete_batch();
+    resume();
+  });
+  if (!is_half_committed_.exchange(true)) return Role::kPassedOn;
+  complete_batch();
+  return Role::kKept;
+}
+
+void Writer::complete_batch() {
+  const std::unique_ptr<CommandBatch> batch = std::move(batch_);
+  const Status& outcome = commit_outcome_;
+  if (batch->write_count() > 0) {
+    const uint64_t duration_ns = steady_ns() - commit_begun_ns_;
     server_.counters.commit_ns.fetch_add(duration_ns, std::memory_order_relaxed);
     server_.counters.commit_latencies.add(duration_ns);
   }
+  batch->complete_commit(outcome);
   shard_.batch_begun_ms = UINT64_MAX;
-  turn.unlock();
+  commit_turn_of(shard_).unlock();
   note_commits();
 
-  std::vector<ClientPointer> clients = batch.clients();
-  if (committed.ok()) {
+  std::vector<ClientPointer> clients = batch->clients();
+  if (outcome.ok()) {
     server_.counters.batches.fetch_add(1, std::memory_order_relaxed);
-    server_.counters.writes.fetch_add(batch.write_count(), std::memory_order_relaxed);
-    pubsub_.deliver(&batch.effects());  // [SRV-2]
-  } else if (is_try_again(committed)) {
+    server_.counters.writes.fetch_add(batch->write_count(), std::memory_order_relaxed);
+    pubsub_.deliver(&batch->effects());  // [SRV-2]
+  } else if (is_try_again(outcome)) {
     redirect_clients();
     std::erase_if(clients, [](const ClientPointer& client) { return client->is_waiting; });
     return send_back(clients);
-  } else if (!is_uncertain(committed)) {
-    if (only_serves) return fail_waiters(clients, committed);
-    recover(batch, committed, &clients, queue);
+  } else if (!is_uncertain(outcome)) {
+    if (batch_only_serves_) return fail_waiters(clients, outcome);
+    recover(*batch, outcome, &clients);
   }
   hand_back(clients);
 }
 
 // After a batch that was undone. Leaves in `clients` those that are to be handed back.
 void Writer::recover(const CommandBatch& batch, const Status& failure,
-                     std::vector<ClientPointer>* clients, Queue* queue) {
+                     std::vector<ClientPointer>* clients) {
   std::erase_if(*clients, [](const ClientPointer& client) { return client->is_waiting; });
   if (batch.request_count() == 1 && clients->size() == 1) {
     return executor_.answer(*clients->front(), failure);
   }
   // One by one, only the commands fail that cannot be committed.
   single_requests_ = std::max(batch.request_count(), clients->size());
-  queue->insert(queue->begin(), clients->begin(), clients->end());
+  queue_.insert(queue_.begin(), clients->begin(), clients->end());
   clients->clear();
 }
 
@@ -319,14 +391,6 @@ void Writer::end_wait(const ClientPointer& client, bool with_error) {
                                   : Status());
   }
   hand_back({client});
-}
-
-uint64_t Writer::expire_waits() {
-  while (const ClientPointer client = state_.waiters.first_due()) {
-    if (client->wait_deadline_ns > steady_ns()) return client->wait_deadline_ns;
-    end_wait(client, false);
-  }
-  return UINT64_MAX;
 }
 
 void Writer::hand_back(const std::vector<ClientPointer>& clients) {

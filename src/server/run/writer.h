@@ -7,26 +7,31 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <thread>
+#include <memory>
 #include <vector>
 
 #include "base/mutex.h"
+#include "env/timer.h"
 #include "server/run/command_batch.h"
 #include "server/run/parking.h"
 #include "server/run/pubsub.h"
 
 namespace ashlar::redis {
 
-// "The writer" is a role. Its own thread has it, except that an event loop borrows it for a batch
-// that need not wait, which saves two thread switches. What arrives during a sync is the next
-// batch.
+// "The writer" is a role, which is held for one turn at a time. A thread of the foreground pool
+// takes it, except that a small batch that need not wait runs inline, which saves two thread
+// switches: on the event loop that submits it, or on the thread that completes the batch before it.
+// What arrives during a commit is the next batch.
+//
+// In a cluster no thread waits for the Raft round. The proposed batch keeps the role and the commit
+// turn until its outcome is known.
 //
 // Threads: any.
 class Writer {
  public:
   Writer(ServerState* server, Shard* shard, Executor* executor, PubSub* pubsub, Parking* parking);
   ~Writer() { stop(); }
-  // Finishes the queued commands and ends the thread. Clients that wait stay as they are.
+  // Finishes the queued commands and takes no more. Clients that wait stay as they are.
   void stop();
 
   // For the handlers of commands that run in the writer.
@@ -55,26 +60,44 @@ class Writer {
     bool with_error;
   };
 
-  bool may_run_on_loop(bool may_sync) const;
-  void work();
-  void give_up_role() ASHLAR_REQUIRES(mutex_);
-  bool thread_has_work() const ASHLAR_REQUIRES(mutex_) {
-    return !queue_.empty() || !unblockings_.empty() || is_overdue_;
+  // Whether the caller still has the role after a turn.
+  enum class Role : unsigned char { kKept, kPassedOn };
+
+  bool has_work() const ASHLAR_REQUIRES(mutex_) {
+    return !arrivals_.empty() || !unblockings_.empty() || is_overdue_;
   }
+  bool is_pools_turn() const ASHLAR_REQUIRES(mutex_) {
+    return !is_taken_ && has_work() && (role_seekers_ == 0 || seeker_was_last_) && !has_stopped_;
+  }
+  bool may_run_inline(bool may_sync) const ASHLAR_REQUIRES(mutex_);
+  void take_role() ASHLAR_REQUIRES(mutex_);
+  void give_up_role() ASHLAR_REQUIRES(mutex_);
+  // Starts the next turn, if there is work: inline if that is allowed, or else on the pool.
+  void dispatch_and_unlock(bool may_sync) ASHLAR_RELEASE(mutex_);
+  void schedule_and_unlock() ASHLAR_RELEASE(mutex_);
+  void wake();
+  void work();
+
   // With the role.
+  Role run_turn();
+  void run_timed_work();
+  void set_timer();
   void note_commits();
   void redirect_if_due();
   // To their event loops, where their requests are routed anew.
   void send_back(const std::vector<ClientPointer>& clients) const;
   void run_alone(const ClientPointer& client);
-  void run_batch(Queue* queue, Place place);
-  void prefetch(const Queue& queue);
+  Role run_batch(Place place);
+  void fill_batch(Place place);
+  void prefetch();
+  Role commit_batch();
+  void complete_batch();
+  // Gives up the role that a batch has kept.
+  void resume();
   void recover(const CommandBatch& batch, const Status& failure,
-               std::vector<ClientPointer>* clients, Queue* queue);
+               std::vector<ClientPointer>* clients);
   void fail_waiters(const std::vector<ClientPointer>& clients, const Status& failure);
   void end_wait(const ClientPointer& client, bool with_error);
-  // Returns the next deadline; UINT64_MAX for none.
-  uint64_t expire_waits();
   void hand_back(const std::vector<ClientPointer>& clients);
 
   ServerState& server_;
@@ -85,26 +108,35 @@ class Writer {
 
   // Of the thread that has the role.
   WriterState state_;
+  Queue queue_;
+  std::unique_ptr<CommandBatch> batch_;  // holds the commit turn
+  bool batch_only_serves_ = false;       // it has waiters, and no new requests
+  uint64_t commit_begun_ns_ = 0;
+  uint64_t pruned_ns_ = 0;
   std::size_t single_requests_ = 0;  // so many batches take one request each
   std::vector<std::string_view> prefetched_keys_;
   std::size_t counted_waiters_ = 0;  // in the server's gauge
 
+  // The call that begins a commit and its callback each set the flag. The later one completes the
+  // batch.
+  std::atomic<bool> is_half_committed_{false};
+  Status commit_outcome_;
+
   std::atomic<bool> must_redirect_{false};
 
   Mutex mutex_;
-  std::condition_variable has_work_;
   std::condition_variable role_is_free_;
   std::size_t role_seekers_ ASHLAR_GUARDED_BY(mutex_) = 0;  // in run_exclusively()
-  bool seeker_was_last_ ASHLAR_GUARDED_BY(mutex_) =
-      false;  // then the thread goes next, if it has work
-  Queue queue_ ASHLAR_GUARDED_BY(mutex_);
+  bool seeker_was_last_ ASHLAR_GUARDED_BY(mutex_) = false;  // then queued work goes next
+  std::vector<ClientPointer> arrivals_ ASHLAR_GUARDED_BY(mutex_);
   std::vector<Unblocking> unblockings_ ASHLAR_GUARDED_BY(mutex_);
-  bool is_taken_ ASHLAR_GUARDED_BY(mutex_) = false;  // the role
-  bool is_overdue_ ASHLAR_GUARDED_BY(mutex_) =
-      false;  // the thread has timed work, and waits for the role
+  bool is_taken_ ASHLAR_GUARDED_BY(mutex_) = false;      // the role
+  bool is_overdue_ ASHLAR_GUARDED_BY(mutex_) = false;    // there is timed or unfinished work
+  bool is_scheduled_ ASHLAR_GUARDED_BY(mutex_) = false;  // work() is queued on the pool
   bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
+  bool has_stopped_ ASHLAR_GUARDED_BY(mutex_) = false;
 
-  std::thread thread_;
+  Timer timer_;
 };
 
 }  // namespace ashlar::redis

@@ -12,6 +12,7 @@
 
 #include "ashlar/database.h"
 #include "commands/core/command_table.h"
+#include "env/shared_threads.h"
 #include "server/state/client_registry.h"
 #include "server/state/log.h"
 #include "server/state/settings.h"
@@ -98,6 +99,7 @@ struct ServerState {
   std::unique_ptr<net::TlsContext> tls;  // null: no TLS
   std::shared_ptr<Users> users;
   uint64_t started_ns = 0;  // see steady_ns()
+  SharedThreads threads;
   // Declared before `commands`, whose handlers may own threads that use it.
   std::shared_ptr<Shard> shard = std::make_shared<Shard>();
   std::unique_ptr<CommandTable> commands;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "ashlar/database.h"
+#include "server/state/proposer.h"
 #include "types/collection_ids.h"
 
 namespace ashlar::redis {
@@ -65,8 +66,7 @@ class Shard {
   CollectionIds ids{1};
   // These three are constant once clients are served.
   std::shared_ptr<Writer> writer;
-  // In a cluster: waits until a majority has confirmed that this node still leads. TRYAGAIN if not.
-  std::function<Status()> confirm_lead;
+  Proposer* proposer = nullptr;  // in a cluster; valid until the writer has stopped
   // In a cluster: is told why a command has failed, which may be a damaged file.
   std::function<void(const Status&)> note_error;
   std::atomic<uint64_t> openings{0};
