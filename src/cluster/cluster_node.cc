@@ -97,8 +97,8 @@ Result<std::unique_ptr<Database>> ClusterNode::open_database(redis::ServerState*
   options.durability = Durability::kDisk;
   // A node that has lost its votes must not take part under its old id.
   options.create_if_missing = identity_.cluster == 0;
-  auto database =
-      DatabaseInternals::open_follower(join_path(settings.dir, kRaftLogFolderName), options);
+  auto database = DatabaseInternals::open_follower(join_path(settings.dir, kRaftLogFolderName),
+                                                   options, {.threads = &server->threads});
   if (database.status().is(StatusCode::kNotFound) ||
       database.status().is(StatusCode::kCorruption)) {
     return Status::corruption(

@@ -1,7 +1,6 @@
 #include "cluster/group/replica.h"
 
 #include <algorithm>
-#include <future>
 #include <utility>
 
 #include "api/database_internals.h"
@@ -57,7 +56,7 @@ Replica::Replica(const NodeContext& context, GroupId group_id, ReplicaId replica
       context_(context),
       hooks_(std::move(hooks)) {
   shard->is_standby = true;
-  shard->confirm_lead = [this] { return await_confirmation(); };
+  shard->proposer = this;
   shard->note_error = [this](const Status& error) { note_error(error); };
   const redis::ServerParts& parts = context.parts;
   shard->writer = std::make_shared<redis::Writer>(&parts.server, shard.get(), &parts.executor,
@@ -85,7 +84,8 @@ Result<std::unique_ptr<Database>> Replica::open_database() {
   // An opening removes the WAL beyond this limit, and the shard's share is not known yet.
   const uint64_t retention_without_slots =
       std::exchange(provisional.log_retention, context_.server.tunables.backlog_bytes.load());
-  ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, provisional));
+  ASHLAR_TRY_ASSIGN(auto database,
+                    DatabaseInternals::open_follower(folder, provisional, hosting()));
   ASHLAR_TRY_ASSIGN(const ShardState stored, ShardState::load(*database));
   ASHLAR_TRY(replication::remove_transfer_leftovers(context_.env, folder));
   if (stored.shape.slots.empty()) {
@@ -93,7 +93,7 @@ Result<std::unique_ptr<Database>> Replica::open_database() {
     return database;
   }
   ASHLAR_TRY(Database::close(std::move(database)));
-  return DatabaseInternals::open_follower(folder, options_for(stored.shape.slots));
+  return DatabaseInternals::open_follower(folder, options_for(stored.shape.slots), hosting());
 }
 
 Status Replica::open() {
@@ -196,12 +196,23 @@ void Replica::note_error(const Status& error) {
     is_suspect = true;
 }
 
-Status Replica::await_confirmation() const {
-  std::promise<bool> confirmed;
-  std::future<bool> answer = confirmed.get_future();
-  confirm_lead([shared = std::make_shared<std::promise<bool>>(std::move(confirmed))](
-                   bool is_confirmed) { shared->set_value(is_confirmed); });
-  return answer.get() ? Status() : redis::try_again("the shard's leader is changing");
+void Replica::confirm(Done done) {
+  confirm_lead([this, done = std::move(done)](bool is_confirmed) {
+    context_.server.threads.foreground.submit([done, is_confirmed] {
+      done(is_confirmed ? Status() : redis::try_again("the shard's leader is changing"));
+    });
+  });
+}
+
+Status Replica::propose(CommitGate* gate, Commit* commit, Done done) {
+  if (!leadership.serves()) return redis::try_again("the shard's leader is changing");
+  ASHLAR_TRY(validate(gate, commit));
+  commit->seal(context_.env.last_tick_us());
+  context_.server.threads.foreground.submit(
+      [this, body = std::string(commit->bytes()), done = std::move(done)] {
+        done(propose(Proposed::kCommit, body));
+      });
+  return {};
 }
 
 Status Replica::propose(Proposed kind, std::string_view body) {

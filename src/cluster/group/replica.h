@@ -19,7 +19,7 @@ namespace ashlar::cluster {
 // writes to it.
 //
 // Threads: any.
-class Replica final : public CommitRelay {
+class Replica final : public CommitRelay, public redis::Proposer {
  public:
   // Is given whether the replica still led at a moment after the request.
   using ReadCallback = std::function<void(bool is_confirmed)>;
@@ -85,7 +85,11 @@ class Replica final : public CommitRelay {
  private:
   Status commit(CommitGate* gate, Commit* commit) override;
   Status validate(CommitGate* gate, Commit* commit) const;
-  Status await_confirmation() const;
+  Status propose(CommitGate* gate, Commit* commit, Done done) override;
+  void confirm(Done done) override;
+  EngineHosting hosting() const {
+    return {.threads = &context_.server.threads, .has_external_log = true};
+  }
   void note_serving(bool serves);
   void note_error(const Status& error);
   Result<std::unique_ptr<Database>> open_database();
