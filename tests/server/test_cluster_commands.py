@@ -230,12 +230,36 @@ def test_an_interactive_transaction_has_savepoints_and_stays_in_its_slot(slot, c
                             ["ASH.SAVEPOINT", "one"], ["SET", slot.b, 1],
                             ["ASH.ROLLBACK", "TO", "one"]]) == ["OK"] * 8
     assert client("EVAL", "return redis.call('INCR', KEYS[1])", 1, slot.a) == 2
-    assert code_of(client("GET", slot.neighbour())) == "CROSSSLOT"
     assert slot.leader.call("EXISTS", slot.a) == 0
     assert client("ASH.COMMIT") == "OK"
     assert client("MGET", slot.a, slot.b, slot.c) == [b"2", None, None]
-    assert slot.follower.connect().pipeline(
-        [["ASH.BEGIN"], ["GET", slot.a], ["ASH.COMMIT"]]) == ["OK", slot.moved, "OK"]
+    assert client.pipeline([["ASH.BEGIN"], ["GET", slot.a]]) == ["OK", b"2"]
+    assert code_of(client("GET", slot.neighbour())) == "CROSSSLOT"
+
+
+@on_a_slot
+def test_a_transaction_with_a_redirected_command_does_not_commit(slot, client):
+    follower = slot.follower.connect()
+    for command in (["SET", slot.a, 1], ["GET", slot.a], ["EVAL", "return 1", 1, slot.a]):
+        assert follower.pipeline([["ASH.BEGIN"], command]) == ["OK", slot.moved]
+        assert code_of(follower("ASH.COMMIT")) == "TXABORTED"
+        assert follower.pipeline([["ASH.BEGIN"], ["ASH.COMMIT"]]) == ["OK", "OK"]
+    assert client("EXISTS", slot.a) == 0
+
+
+@on_a_slot
+def test_a_transaction_with_a_refused_command_does_not_commit(slot, client):
+    other = slot.neighbour()
+    for command in (["SET", other, 1], ["MSET", slot.b, 1, other, 1], ["FLUSHALL"], ["SELECT", 1],
+                    ["EVAL", "redis.pcall('SET', ARGV[1], 1)", 1, slot.a, other]):
+        client.pipeline([["ASH.BEGIN"], ["SET", slot.a, 1], ["ASH.SAVEPOINT", "s"], command,
+                         ["ASH.ROLLBACK", "TO", "s"]])
+        assert code_of(client("ASH.COMMIT")) == "TXABORTED", command
+        assert client("EXISTS", slot.a) == 0
+    # A command's own error does not end the transaction.
+    replies = client.pipeline(
+        [["ASH.BEGIN"], ["SET", slot.a, "x"], ["LPOP", slot.a], ["ASH.COMMIT"]])
+    assert code_of(replies[2]) == "WRONGTYPE" and replies[3] == "OK"
 
 
 @on_a_slot

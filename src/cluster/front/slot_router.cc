@@ -68,6 +68,31 @@ bool stay_or_move(Client& client, const redis::Venue& venue,
   return false;
 }
 
+Status route_nested(Client& client, const Command& command, redis::Arguments arguments) {
+  redis::Route::Running& running = client.route.running;
+  if (running.is_meta) return {};
+  ASHLAR_TRY(check_policy(client, command, arguments));
+  ASHLAR_TRY_ASSIGN(const int slot, slot_of_keys(command, arguments));
+  if (slot < 0)
+    return !uses_whole_shard(command) || running.has_all ? Status()
+                                                         : refuse_several_shards(command);
+  if (running.slot >= 0 && slot != running.slot) {
+    return command_error("CROSSSLOT a script may use only keys of one slot");
+  }
+  if (slot < running.first_slot || slot > running.last_slot) {
+    // A script that declares no keys is undone, and routed again by the first key that it uses.
+    if (client.transaction == nullptr && !client.route.group && !client.suspension.has_begun) {
+      client.suspension.begin(0);
+      client.suspension.memo = arguments[command.key_positions(arguments).front()];
+      running.slot = slot;
+    }
+    return command_error("ERR Script attempted to access a non local key in a cluster node");
+  }
+  running.slot = slot;
+  if (client.transaction != nullptr) client.transaction->slot = slot;
+  return {};
+}
+
 }  // namespace
 
 bool SlotRouter::run_on_node(Client& client, const redis::Venue& venue) const {
@@ -82,8 +107,10 @@ bool SlotRouter::has_node_at(std::string_view address) const {
 
 Result<bool> SlotRouter::route(Client& client, redis::Venue& venue) {
   Result<bool> runs_here = route_request(client, venue);
+  if (runs_here.ok() || client.transaction == nullptr) return runs_here;
+  client.transaction->is_incomplete = true;
   // A commit ends its transaction however it fails, or later writes would silently join that.
-  if (!runs_here.ok() && client.request().command->has(redis::kOwnCommit)) client.roll_back();
+  if (client.request().command->has(redis::kOwnCommit)) client.roll_back();
   return runs_here;
 }
 
@@ -92,6 +119,12 @@ Result<bool> SlotRouter::route_request(Client& client, redis::Venue& venue) {
   const redis::Arguments arguments = client.arguments_of(client.request());
   client.route.running = {};
   ASHLAR_TRY(check_policy(client, command, arguments));
+  if (command.has(redis::kOwnCommit) && client.transaction != nullptr &&
+      client.transaction->is_incomplete) {
+    return command_error(
+        "TXABORTED the transaction was rolled back, because one of its commands was redirected or "
+        "refused");
+  }
   // These hold no shard while they wait for others.
   if (command.has(redis::kCoordinates | redis::kOnNode)) return run_on_node(client, venue);
   const bool is_exec = command.has(redis::kRunsQueue) && client.is_in_multi();
@@ -263,29 +296,9 @@ void SlotRouter::confirm(redis::ClientPointer client) {
 
 Status SlotRouter::check_nested(redis::Session& session, const Command& command,
                                 redis::Arguments arguments) const {
-  auto& client = static_cast<Client&>(session);
-  redis::Route::Running& running = client.route.running;
-  if (running.is_meta) return {};
-  ASHLAR_TRY(check_policy(client, command, arguments));
-  ASHLAR_TRY_ASSIGN(const int slot, slot_of_keys(command, arguments));
-  if (slot < 0)
-    return !uses_whole_shard(command) || running.has_all ? Status()
-                                                         : refuse_several_shards(command);
-  if (running.slot >= 0 && slot != running.slot) {
-    return command_error("CROSSSLOT a script may use only keys of one slot");
-  }
-  if (slot < running.first_slot || slot > running.last_slot) {
-    // A script that declares no keys is undone, and routed again by the first key that it uses.
-    if (client.transaction == nullptr && !client.route.group && !client.suspension.has_begun) {
-      client.suspension.begin(0);
-      client.suspension.memo = arguments[command.key_positions(arguments).front()];
-      running.slot = slot;
-    }
-    return command_error("ERR Script attempted to access a non local key in a cluster node");
-  }
-  running.slot = slot;
-  if (client.transaction != nullptr) client.transaction->slot = slot;
-  return {};
+  Status routed = route_nested(static_cast<Client&>(session), command, arguments);
+  if (!routed.ok() && session.transaction != nullptr) session.transaction->is_incomplete = true;
+  return routed;
 }
 
 }  // namespace ashlar::cluster
