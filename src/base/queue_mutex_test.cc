@@ -9,6 +9,20 @@
 namespace ashlar {
 namespace {
 
+TEST(QueueMutex, ADetachedLockExcludesItsTakerUntilAnyThreadUnlocksIt) {
+  QueueMutex mutex;
+  mutex.lock();
+  mutex.detach();
+  EXPECT_FALSE(mutex.is_held_by_this_thread());
+  EXPECT_FALSE(mutex.try_lock());
+  EXPECT_FALSE(mutex.try_lock_for(std::chrono::milliseconds(1)));
+  std::thread other([&] { mutex.unlock(); });
+  mutex.lock();
+  EXPECT_TRUE(mutex.is_held_by_this_thread());
+  mutex.unlock();
+  other.join();
+}
+
 TEST(QueueMutex, ExcludesOtherThreadsWhetherTheyGiveUpOrNot) {
   constexpr int kRounds = 500;
   QueueMutex mutex;
