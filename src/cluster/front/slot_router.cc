@@ -105,6 +105,15 @@ bool SlotRouter::has_node_at(std::string_view address) const {
       topology->nodes, [&](const auto& node) { return node.second.client_address() == address; });
 }
 
+redis::Router::ShardLocator SlotRouter::shard_locator() const {
+  return [topology = view_.context.directory.topology()](const Command& command,
+                                                         redis::Arguments arguments) {
+    const int slot = slot_of_keys(command, arguments).value_or(-1);
+    const ShardView* const shard = slot < 0 ? nullptr : topology->of_slot(slot);
+    return shard == nullptr ? std::nullopt : std::optional<uint32_t>(shard->group);
+  };
+}
+
 Result<bool> SlotRouter::route(Client& client, redis::Venue& venue) {
   Result<bool> runs_here = route_request(client, venue);
   if (runs_here.ok() || client.transaction == nullptr) return runs_here;
@@ -287,7 +296,7 @@ void SlotRouter::confirm(redis::ClientPointer client) {
   const auto hand_back = [client](bool is_confirmed) {
     if (is_confirmed) client->route.confirmed.push_back(client->route.confirming);
     client->destination = redis::Place::kLoop;
-    client->home->put({client->id, redis::Notice::Kind::kReturned});
+    client->home->put(redis::return_notice(*client));
     client->home->ring();
   };
   const std::shared_ptr<Replica> replica = view_.find(client->route.confirming);

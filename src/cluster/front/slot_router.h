@@ -18,6 +18,7 @@ class SlotRouter final : public redis::Router {
 
   const ClusterView& view() const { return view_; }
 
+  ShardLocator shard_locator() const override;
   Result<bool> route(redis::Client& client, redis::Venue& venue) override;
   void confirm(redis::ClientPointer client) override;
   bool has_node_at(std::string_view address) const override;

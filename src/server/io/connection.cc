@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/io/pipeline_plan.h"
+
 namespace ashlar::redis {
 namespace {
 
@@ -66,7 +68,10 @@ void Connection::on_writable() {
 }
 
 void Connection::receive(Notice& notice) {
-  if (notice.kind == Notice::Kind::kReturned) {
+  if (notice.part != nullptr) {
+    split_->receive(*notice.part);
+    if (is_closed_ && !is_busy()) end();
+  } else if (notice.kind == Notice::Kind::kReturned) {
     if (is_waiting_) client_->record->active_ns.store(steady_ns(), std::memory_order_relaxed);
     is_away_ = is_waiting_ = false;
     if (is_closed_) end();
@@ -107,7 +112,7 @@ void Connection::advance() {
         self->advance();
       });
     }
-  } else if (!is_away_ && output_.bytes() == 0) {
+  } else if (!is_away_ && split_ == nullptr && output_.bytes() == 0) {
     if (has_input_ended_) return abort();
     if (client_->is_closing || is_stopping_) linger();
   }
@@ -116,6 +121,7 @@ void Connection::advance() {
 }
 
 bool Connection::has_work() const {
+  if (split_ != nullptr) return split_->has_work();
   if (client_->is_closing || is_stopping_) return false;
   return client_->has_request() || input_.has_unparsed() || !input_.error().empty();
 }
@@ -126,9 +132,11 @@ bool Connection::is_paused() const {
 
 // One turn.
 void Connection::serve() {
+  if (split_ != nullptr) return serve_split();
   Client& client = *client_;
   if (has_work() && !is_paused() && (client.has_request() || take_requests())) {
     if (client.destination == Place::kLoop) context_.executor.run(client, Place::kLoop);
+    if (try_split()) return serve_split();
     is_away_ = client.destination != Place::kLoop;
   }
   describe_session();
@@ -141,6 +149,33 @@ void Connection::serve() {
   context_.dispatch(client_);
 }
 
+// Splitting pays only if the next request is about to wait for a Raft round.
+bool Connection::try_split() {
+  const Router* const router = context_.server.router;
+  Client& client = *client_;
+  const bool awaits_round = client.destination == Place::kLoopWriter ||
+                            client.destination == Place::kWriter ||
+                            client.destination == Place::kConfirming;
+  if (router == nullptr || !awaits_round || client.next_request < planned_requests_ ||
+      client.next_request + 1 == client.requests.size()) {
+    return false;
+  }
+  const std::vector<uint32_t> shards =
+      plan_pipeline(client, *context_.server.commands, router->shard_locator());
+  planned_requests_ = client.next_request + shards.size();
+  if (std::ranges::adjacent_find(shards, std::not_equal_to()) == shards.end()) return false;
+  split_ = std::make_unique<SplitPipeline>(&client, shards);
+  describe_session();
+  return true;
+}
+
+void Connection::serve_split() {
+  if (!is_paused()) split_->run(context_.executor, context_.dispatch);
+  if (!split_->is_finished()) return;
+  split_->finish();
+  split_.reset();
+}
+
 bool Connection::take_requests() {
   Client& client = *client_;
   RequestLimits limits;
@@ -151,6 +186,7 @@ bool Connection::take_requests() {
       std::min(limits.arguments, limits.request_bytes / (2 * sizeof(std::string_view)));
   limits.is_unauthenticated = !client.is_authenticated;
   client.route.confirmed.clear();
+  planned_requests_ = 0;
   input_.parse(*context_.server.commands, limits, &client);
   if (!client.has_request() && !input_.error().empty()) {
     ++context_.server.counters.protocol_errors;
@@ -199,7 +235,8 @@ void Connection::read_if_wanted() {
 void Connection::note_hang_up() {
   client_->has_hung_up = true;
   if (is_waiting_) context_.server.controls.end_wait(client_->id, false);
-  if (is_away_) context_.parking.poke();
+  if (split_ != nullptr) split_->note_hang_up();
+  if (is_busy()) context_.parking.poke();
 }
 
 // Closing a socket with unread input resets it, and the client might lose the last replies.
@@ -232,19 +269,21 @@ void Connection::account() {
   record.input_bytes.store(input_.unparsed_bytes(), std::memory_order_relaxed);
   record.output_bytes.store(output_.bytes(), std::memory_order_relaxed);
   const std::size_t waiting_bytes = is_waiting_ ? argument_count_ * kBytesPerAwaitedKey : 0;
-  context_.memory.update(
-      record, session_bytes_ + waiting_bytes + input_.memory_bytes() + output_.memory_bytes());
+  const std::size_t split_bytes = split_ != nullptr ? split_->memory_bytes() : 0;
+  context_.memory.update(record, session_bytes_ + split_bytes + waiting_bytes +
+                                     input_.memory_bytes() + output_.memory_bytes());
 }
 
 void Connection::tick(uint64_t now_ns) {
-  if (is_away_ || is_closed_) return;
+  if (is_busy() || is_closed_) return;
   Client& client = *client_;
   if (client.transaction != nullptr) static_cast<void>(client.transaction->check_age());
   const uint64_t active_ns = client.record->active_ns.load(std::memory_order_relaxed);
   const uint64_t idle_s = now_ns > active_ns ? (now_ns - active_ns) / kSecondNs : 0;
   const uint64_t timeout_s = context_.server.tunables.idle_timeout_s;
   if (timeout_s != 0 && idle_s > timeout_s && client.subscription_count == 0) return abort();
-  if (idle_s == 0 || client.has_request() || client.record->memory_bytes == 0) return;
+  if (idle_s == 0 || split_ != nullptr || client.has_request() || client.record->memory_bytes == 0)
+    return;
   input_.release();
   client.next_request = 0;
   std::vector<Request>().swap(client.requests);
@@ -259,7 +298,8 @@ void Connection::stop() {
   client_->is_cancelled = true;
   note_hang_up();
   // A client that is between requests has no reply to lose.
-  if (!is_away_ && output_.bytes() == 0 && input_.unparsed_bytes() == 0) return abort();
+  if (!is_away_ && split_ == nullptr && output_.bytes() == 0 && input_.unparsed_bytes() == 0)
+    return abort();
   advance();
 }
 
@@ -271,7 +311,7 @@ void Connection::abort() {
   note_hang_up();
   context_.server.clients.remove(client_->id);
   context_.memory.update(*client_->record, 0);
-  if (!is_away_) end();
+  if (!is_busy()) end();
 }
 
 void Connection::end() {

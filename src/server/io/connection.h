@@ -11,6 +11,7 @@
 #include "server/io/client_memory.h"
 #include "server/io/output_queue.h"
 #include "server/io/request_buffer.h"
+#include "server/io/split_pipeline.h"
 #include "server/run/executor.h"
 #include "server/run/writer.h"
 
@@ -62,6 +63,10 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   void on_failure() override { abort(); }
 
   void serve();
+  bool try_split();
+  void serve_split();
+  // Whether another thread holds the client or one of its parts.
+  bool is_busy() const { return is_away_ || (split_ != nullptr && split_->has_parts_away()); }
   bool take_requests();
   bool has_work() const;
   bool is_paused() const;
@@ -79,6 +84,9 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   net::Socket socket_;
   RequestBuffer input_;
   OutputQueue output_;
+  // In a cluster. The client stays on the loop, and its later requests wait.
+  std::unique_ptr<SplitPipeline> split_;
+  std::size_t planned_requests_ = 0;  // those before it need not be considered for a split again
   // As of when the loop last held the client.
   std::size_t session_bytes_ = 0;
   std::size_t argument_count_ = 0;  // of its next request

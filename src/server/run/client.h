@@ -33,8 +33,8 @@ enum class Place : unsigned char {
   kLoop,         // the client's event loop: no disk reads, little work
   kReader,       // a worker that may read the disk, for a limited time
   kScanner,      // a worker for commands of any length
-  kLoopWriter,   // a batch that an event loop runs while the writer is idle; limited like kLoop
-  kWriter,       // the writer's thread
+  kLoopWriter,   // a small batch that runs inline (server/run/writer.h); limited like kLoop
+  kWriter,       // the writer, on a thread that may block
   kCoordinator,  // a worker that may wait for other nodes
   kConfirming,   // nowhere, until its shard's leadership is confirmed
   kParked,       // nowhere, until its Suspension ends
@@ -44,6 +44,7 @@ struct Request {
   const Command* command = nullptr;  // null: unknown
   uint32_t first_argument = 0;
   uint32_t argument_count = 0;
+  std::size_t reply_bytes = 0;  // once it is answered
 };
 
 // A handler that sets `is_over` replies nothing, and runs again once that returns true or the
@@ -107,6 +108,7 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   // Constant.
   std::shared_ptr<ClientRecord> record;
   Mailbox* home = nullptr;
+  bool is_part = false;  // it has one shard's requests of a split pipeline
 
   // The arguments are views of the connection's input buffer, which stays as it is until the last
   // request has run.

@@ -82,7 +82,7 @@ Executor::Step CommandBatch::step(Client& client) {
   const std::size_t begin = client.output.size();
   const Executor::Step result = executor_.step(client, venue_);
   if (uses_data && client.output.size() > begin) {
-    data_replies_.push_back({&client, begin, client.output.size()});
+    data_replies_.push_back({&client, client.next_request - 1, begin});
     reply_bytes_ += client.output.size() - begin;
   }
   if (client.committing != nullptr)
@@ -186,7 +186,8 @@ void CommandBatch::replace_data_replies(const Status& error) {
   Reply(&frame, Protocol::kResp2).error(error_text(error));
   // From the last, so that the positions of the earlier ones stay valid.
   for (const DataReply& reply : std::views::reverse(data_replies_)) {
-    reply.client->output.replace(reply.begin, reply.end - reply.begin, frame);
+    std::size_t& bytes = reply.client->requests[reply.request].reply_bytes;
+    reply.client->output.replace(reply.begin, std::exchange(bytes, frame.size()), frame);
   }
 }
 

@@ -64,8 +64,8 @@ class CommandBatch {
   // A reply that depends on the data.
   struct DataReply {
     Client* client;
+    std::size_t request;
     std::size_t begin;
-    std::size_t end;
   };
 
   void join(const ClientPointer& client);

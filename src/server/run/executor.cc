@@ -79,6 +79,13 @@ Place next_resort(const Client& client, CommandFlags flags, Place place) {
   return place == Place::kReader ? Place::kScanner : Place::kReader;
 }
 
+// The parts of a split pipeline run at once, so their large reads must move to a worker.
+std::size_t memory_divisor_in_batch(const Client& client) {
+  const bool may_move =
+      client.is_part && !needs_batch(client, routing_flags(client, *client.request().command));
+  return may_move ? kReaderMemoryDivisor : 1;
+}
+
 void enqueue(Client& client, const Command& command, Arguments arguments) {
   client.queue->push_back({&command, {arguments.begin(), arguments.end()}});
   ++client.queued_count;
@@ -122,7 +129,7 @@ void finish_request(Client& client, std::size_t begin) {
     client.wait_ticket = 0;
   }
   if (client.suspension.has_begun) client.suspension = {};
-  ++client.next_request;
+  client.requests[client.next_request++].reply_bytes = client.output.size() - begin;
   client.destination = Place::kLoop;
 }
 
@@ -279,6 +286,7 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
   const Command* const command = client.request().command;
   const Arguments arguments = client.arguments_of(client.request());
   const std::size_t begin = client.output.size();
+  if (venue.is_batch) venue.memory_divisor = memory_divisor_in_batch(client);
   Reply reply(&client.output, client.protocol, command_bytes_ / venue.memory_divisor);
   client.write_refusal = write_refusal(venue.shard);
   // Of an earlier attempt, which may have been undone before the client was parked.

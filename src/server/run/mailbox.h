@@ -33,7 +33,12 @@ struct Notice {
   Kind kind = Kind::kReturned;
   std::string replies{};
   std::shared_ptr<const Delivery> delivery{};
+  const Client* part = nullptr;  // of a split pipeline, which returns in place of the client
 };
+
+inline Notice return_notice(const Client& client) {
+  return {.client_id = client.id, .part = client.is_part ? &client : nullptr};
+}
 
 // Threads: any puts and rings; the event loop takes.
 class Mailbox {

@@ -76,7 +76,7 @@ uint64_t Parking::release_due(std::vector<ClientPointer>* clients) {
     }
     client->destination = Place::kLoop;
     --count_;
-    client->home->put({client->id, Notice::Kind::kReturned});
+    client->home->put(return_notice(*client));
     client->home->ring();
     return true;
   });

@@ -1,6 +1,9 @@
 // How a cluster takes part in the running of requests.
 #pragma once
 
+#include <functional>
+#include <optional>
+
 #include "server/run/executor.h"
 
 namespace ashlar::redis {
@@ -8,6 +11,11 @@ namespace ashlar::redis {
 // Threads: any, each with a client that it holds.
 class Router : public NestedGuard {
  public:
+  // Gives the shard of a command's keys; none if it has no keys, or keys of several slots.
+  using ShardLocator = std::function<std::optional<uint32_t>(const Command&, Arguments)>;
+
+  // The locator keeps the present slot map, so it always gives the same shard for a key.
+  virtual ShardLocator shard_locator() const = 0;
   // Is called before each request. True if it may run at the venue; false if the client has to go
   // to its `destination` first. An error is the reply. It sets Route::running.
   virtual Result<bool> route(Client& client, Venue& venue) = 0;

@@ -16,7 +16,7 @@ void Workers::submit(ClientPointer client) {
     client->record->is_on_worker = true;
     executor_.run(*client, place_);
     client->record->is_on_worker = false;
-    client->home->put({client->id, Notice::Kind::kReturned});
+    client->home->put(return_notice(*client));
     client->home->ring();
   });
 }

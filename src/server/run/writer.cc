@@ -254,7 +254,7 @@ void Writer::send_back(const std::vector<ClientPointer>& clients) const {
   for (const ClientPointer& client : clients) {
     client->shard = server_.shard;
     client->destination = Place::kLoop;
-    client->home->put({client->id, Notice::Kind::kReturned});
+    client->home->put(return_notice(*client));
     client->home->ring();
   }
 }
@@ -404,7 +404,7 @@ void Writer::hand_back(const std::vector<ClientPointer>& clients) {
   for (const ClientPointer& client : clients) {
     client->home->put(client->is_waiting ? Notice{client->id, Notice::Kind::kWaiting,
                                                   std::exchange(client->output, {})}
-                                         : Notice{client->id, Notice::Kind::kReturned});
+                                         : return_notice(*client));
   }
   const Mailbox* rung = nullptr;
   for (const ClientPointer& client : clients) {
