@@ -3,6 +3,9 @@
 //
 //	load SYSTEM write|read CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
 //	load SYSTEM failover PID ADDRESS=KEYPREFIX
+//	load ashlar multi|begin CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
+//	load ashlar pipeline CLIENTS SECONDS ADDRESS=FIRSTSLOT-LASTSLOT...
+//	load delay ROUNDTRIPMS LISTENADDRESS=TARGETADDRESS...
 //
 // The connections are spread over the addresses. "failover" kills the leader PID, and then writes
 // through the given survivor until a write is acknowledged.
@@ -84,12 +87,17 @@ func (a *ashlar) get(key string) ([]byte, error) {
 	return a.call([]byte("GET"), []byte(key))
 }
 
-func (a *ashlar) call(words ...[]byte) ([]byte, error) {
-	a.request = append(strconv.AppendInt(append(a.request[:0], '*'), int64(len(words)), 10), "\r\n"...)
+func appendRequest(out []byte, words ...[]byte) []byte {
+	out = append(strconv.AppendInt(append(out, '*'), int64(len(words)), 10), "\r\n"...)
 	for _, word := range words {
-		a.request = append(strconv.AppendInt(append(a.request, '$'), int64(len(word)), 10), "\r\n"...)
-		a.request = append(append(a.request, word...), "\r\n"...)
+		out = append(strconv.AppendInt(append(out, '$'), int64(len(word)), 10), "\r\n"...)
+		out = append(append(out, word...), "\r\n"...)
 	}
+	return out
+}
+
+func (a *ashlar) call(words ...[]byte) ([]byte, error) {
+	a.request = appendRequest(a.request[:0], words...)
 	for address := a.home; ; {
 		reply, err := a.exchange(address)
 		if err == nil {
@@ -119,12 +127,18 @@ func (a *ashlar) exchange(address string) ([]byte, error) {
 		return nil, err
 	}
 	line, err := a.input.ReadString('\n')
+	if line == "*1\r\n" { // the reply of EXEC
+		line, err = a.input.ReadString('\n')
+	}
 	if err != nil {
 		return nil, err
 	}
 	text := strings.TrimSpace(line[1:])
 	if line[0] == '-' {
 		return nil, errors.New(text)
+	}
+	if line[0] == ':' {
+		return []byte(text), nil
 	}
 	if line[0] != '$' || text == "-1" {
 		return nil, nil
@@ -186,6 +200,22 @@ func prepare(db store, prefix string, reads bool) func() {
 	}
 }
 
+func prepareClient(system, operation string, client int, targets []string) func() {
+	if operation == "pipeline" {
+		return preparePipelines(targets)
+	}
+	db, prefix := open(system, targets[client%len(targets)], usualTimeout)
+	prefix = fmt.Sprintf("%s%d:", prefix, client)
+	switch operation {
+	case "read", "write":
+		return prepare(db, prefix, operation == "read")
+	case "multi", "begin":
+		return prepareTransactions(db.(*ashlar), prefix, operation == "begin")
+	}
+	log.Fatalf("unknown operation %q", operation)
+	return nil
+}
+
 func inParallel(count int, work func(int)) {
 	var group sync.WaitGroup
 	group.Add(count)
@@ -198,11 +228,10 @@ func inParallel(count int, work func(int)) {
 	group.Wait()
 }
 
-func throughput(system string, reads bool, connections, seconds int, targets []string) {
+func throughput(system, operation string, connections, seconds int, targets []string) {
 	requests := make([]func(), connections)
 	inParallel(connections, func(i int) {
-		db, prefix := open(system, targets[i%len(targets)], usualTimeout)
-		requests[i] = prepare(db, fmt.Sprintf("%s%d:", prefix, i), reads)
+		requests[i] = prepareClient(system, operation, i, targets)
 	})
 	latencies := make([][]float64, connections)
 	began, cpuBefore := time.Now(), cpuSeconds()
@@ -254,8 +283,10 @@ func main() {
 	switch words := os.Args[1:]; {
 	case len(words) == 4 && words[1] == "failover":
 		failover(words[0], number(words[2]), words[3])
-	case len(words) > 4 && (words[1] == "read" || words[1] == "write"):
-		throughput(words[0], words[1] == "read", number(words[2]), number(words[3]), words[4:])
+	case len(words) > 2 && words[0] == "delay":
+		runProxies(time.Duration(number(words[1]))*time.Millisecond, words[2:])
+	case len(words) > 4:
+		throughput(words[0], words[1], number(words[2]), number(words[3]), words[4:])
 	default:
 		log.Fatal("this program is run by bench/cluster")
 	}

@@ -18,7 +18,7 @@ from collections.abc import Iterator
 from serving.wire import Failure, ask
 
 HOST = "127.0.0.1"
-START_SECONDS = 60
+START_SECONDS = 180
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,7 +38,7 @@ class Node:
         self.port = port
         self.peer_port = peer_port
         self.address = f"{HOST}:{port}"
-        self.peer_address = f"{HOST}:{peer_port}"
+        self.peer_address = f"{HOST}:{peer_port}"  # or that of its proxy
 
     def start(self, program: str, flags: dict[str, object]) -> None:
         words = [word for name, setting in flags.items() for word in (f"--{name}", str(setting))]
@@ -76,6 +76,10 @@ class System:
     def leaders(self) -> list[tuple[Node, str]]:
         """Each shard's leader, and a prefix of the shard's keys. Empty until all nodes agree."""
         raise NotImplementedError
+
+    def slot_ranges(self) -> list[tuple[Node, int, int]]:
+        """Each shard's leader, first slot and last slot."""
+        return [(self.nodes[0], 0, 16383)]
 
     def settle(self) -> list[tuple[Node, str]]:
         deadline = time.monotonic() + START_SECONDS
@@ -121,17 +125,32 @@ class Ashlar(System):
         if not all("cluster_settled:1" in str(ask(node.port, "CLUSTER", "INFO"))
                    for node in self.nodes):
             return []
+        return [(node, hash_tag(first, last)) for node, first, last in self.slot_ranges()]
+
+    def slot_ranges(self) -> list[tuple[Node, int, int]]:
         rows = ask(self.nodes[0].port, "CLUSTER", "SLOTS")
         assert isinstance(rows, list)
         by_port = {node.port: node for node in self.nodes}
-        leaders = []
+        ranges = []
         for row in rows:
             match row:
                 case [int(first), int(last), [_, int(port), *_], *_]:
-                    tag = next(tag for tag in itertools.count()
-                               if first <= binascii.crc_hqx(b"%d" % tag, 0) % 16384 <= last)
-                    leaders.append((by_port[port], f"{{{tag}}}"))
-        return leaders
+                    ranges.append((by_port[port], first, last))
+        return ranges
+
+
+class Standalone(System):
+    """One durable ashlar-server."""
+    name = "ashlar"
+
+    def start(self, node: Node) -> None:
+        node.start(self.setup.server, {
+            "admin-port": 0, "dir": node.folder, "bind": HOST, "port": node.port,
+            "memory": f"{self.setup.memory_mib}M", "durability": "disk"})
+
+    def leaders(self) -> list[tuple[Node, str]]:
+        ask(self.nodes[0].port, "PING")
+        return [(self.nodes[0], "{0}")]
 
 
 class Etcd(System):
@@ -160,6 +179,11 @@ class Etcd(System):
         return leaders
 
 
+def hash_tag(first_slot: int, last_slot: int) -> str:
+    return next(f"{{{tag}}}" for tag in itertools.count()
+                if first_slot <= binascii.crc_hqx(b"%d" % tag, 0) % 16384 <= last_slot)
+
+
 def free_ports(count: int) -> list[int]:
     with contextlib.ExitStack() as stack:
         probes = [stack.enter_context(socket.create_server((HOST, 0))) for _ in range(count)]
@@ -168,14 +192,31 @@ def free_ports(count: int) -> list[int]:
 
 
 @contextlib.contextmanager
-def running(kind: type[System], setup: Setup, nodes: int, shards: int) -> Iterator[System]:
+def delayed_links(system: System, ports: list[int], round_trip_ms: int) -> Iterator[None]:
+    """Puts a proxy before each node's peer port. The nodes must not have started."""
+    links = []
+    for node, port in zip(system.nodes, ports):
+        links.append(f"{HOST}:{port}={node.peer_address}")
+        node.peer_address = f"{HOST}:{port}"
+    with subprocess.Popen([system.setup.load, "delay", str(round_trip_ms), *links]) as proxies:
+        try:
+            yield
+        finally:
+            proxies.kill()
+
+
+@contextlib.contextmanager
+def running(kind: type[System], setup: Setup, nodes: int, shards: int,
+            round_trip_ms: int = 0) -> Iterator[System]:
     """A settled cluster. At the end it is killed and its data is removed."""
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(
             tempfile.TemporaryDirectory(prefix="ashlar-bench-", dir=setup.folder)))
-        ports = free_ports(2 * nodes)
+        ports = free_ports(3 * nodes)
         system = kind(setup, [Node(folder / f"node{number}", ports[number], ports[nodes + number])
                               for number in range(nodes)], shards)
+        if round_trip_ms:
+            stack.enter_context(delayed_links(system, ports[2 * nodes:], round_trip_ms))
         for node in system.nodes:
             system.start(node)
             stack.callback(node.kill)
