@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/database_internals.h"
 #include "ashlar/database.h"
 #include "ashlar/repair.h"
 #include "env/sim/sim_env.h"
@@ -340,6 +341,47 @@ TEST_F(Feed, ACheckpointSharesOnlyTheTokensBeforeIt) {  // [HIST-1]
   EXPECT_EQ(keys_after(*copy, shared).value(), (Texts{"both", "copy"}));
   EXPECT_CODE(keys_after(*copy, token_now(*db_)), kInvalidArgument);
   EXPECT_CODE(keys_after(*db_, token_now(*copy)), kInvalidArgument);
+}
+
+TEST_F(Feed, CopiesOfCopiesKeepTheBacklog) {
+  const std::string token = token_now(*db_);
+  for (uint64_t round = 0; round < 8; ++round) {
+    ASSERT_OK(db_->set("huge", Recipe{round, kHugeBytes}.make()));
+    write_and_flush(round % 3 * kMiB);
+    ASSERT_OK(db_->compact());
+    if (round % 2 == 0) ASSERT_OK(db_->set("unflushed", std::to_string(round)));
+    const Texts keys = keys_after(*db_, token).value();
+    const Entries entries = entries_of(*db_, "");
+    for (const char* const stem : {"/busy", "/idle"}) {
+      const std::string path = stem + std::to_string(round);
+      ASSERT_OK(DatabaseInternals::engine(*db_).checkpoint(path, CheckpointLog::kWithBacklog));
+      db_ = open(*sim_, path);
+      ASSERT_EQ(keys_after(*db_, token).value(), keys);
+      ASSERT_EQ(entries_of(*db_, ""), entries);
+    }
+  }
+}
+
+TEST_F(Feed, ACopysBacklogOutlivesTheOriginalsAndAPowerCut) {  // [LOG-13]
+  const std::string token = token_now(*db_);
+  write_and_flush(8 * kMiB);
+  const Texts keys = keys_after(*db_, token).value();
+  Engine& engine = DatabaseInternals::engine(*db_);
+  ASSERT_OK(engine.checkpoint("/copy", CheckpointLog::kWithBacklog));
+  engine.set_log_retention(0);
+  write_and_flush(8 * kMiB);
+  EXPECT_CODE(keys_after(*db_, token), kNotFound);
+  restart(sim_->after_power_cut(1));
+  EXPECT_EQ(keys_after(*open(*sim_, "/copy"), token).value(), keys);
+}
+
+TEST_F(Feed, ADamagedBacklogDoesNotFailACheckpoint) {
+  ASSERT_OK(db_->changes());
+  write_and_flush(kMiB / 8);
+  ASSERT_OK(db_->set("unflushed", "kept"));
+  ASSERT_OK(sim_->flip_bit(files_with(".log").front(), uint64_t{8} * 70'000));
+  ASSERT_OK(DatabaseInternals::engine(*db_).checkpoint("/copy", CheckpointLog::kWithBacklog));
+  EXPECT_EQ(entries_of(*open(*sim_, "/copy"), ""), entries_of(*db_, ""));
 }
 
 TEST_F(Feed, RestoreAndRepairKeepTheDataAndRefuseOldTokens) {

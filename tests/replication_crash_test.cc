@@ -170,6 +170,31 @@ TEST_F(ReplicaCrash, ADamagedOrTruncatedTransferIsRefused) {
   EXPECT_EQ(digest_of_folder(sim_, kFolder), old_);
 }
 
+TEST_F(ReplicaCrash, ATransferredBacklogArrivesWithItsDatabase) {
+  const std::string token = primary_->changes().value().token();
+  const std::string huge(kHugeValueBytes, 'y');
+  ASSERT_OK(primary_->set("overwritten", huge));
+  ASSERT_OK(primary_->set("overwritten", "small"));
+  ASSERT_OK(primary_->compact());
+  std::string stream;
+  ChannelWriter channel = writer_to(&stream);
+  replication::TransferProgress progress;
+  ASSERT_OK(
+      replication::Checkpoint::make(engine_of(*primary_), &channel, CheckpointLog::kWithBacklog)
+          .value()
+          .send(&channel, &progress));
+  ASSERT_OK(receive(sim_, stream));
+  sim_.record_history(true);
+  ASSERT_OK(swap_in_database(sim_, kFolder, ""));
+  at_every_operation(sim_, [&](SimEnv& after, bool is_complete) {
+    const auto db = Database::open(kFolder, options_for(after)).value();
+    if (!is_complete && digest(*db) == old_) return;
+    const auto commit = db->changes({.after = token}).value().next(std::chrono::milliseconds(0));
+    ASSERT_OK(commit);
+    EXPECT_TRUE(commit->value_or(ChangeSet()).changes.at(0).value == huge);
+  });
+}
+
 class SwapCrash : public ReplicaCrash, public testing::WithParamInterface<const char*> {};
 
 TEST_P(SwapCrash, TheFolderHasTheOldDatabaseOrTheNewOne) {

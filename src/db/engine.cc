@@ -172,7 +172,7 @@ bool Engine::is_outdated() const {
   return !replayed.ok() || replayed->segments.back().generation != log_.replayed().generation;
 }
 
-Status Engine::checkpoint(const std::string& destination) const {
+Status Engine::checkpoint(const std::string& destination, CheckpointLog log) const {
   ASHLAR_TRY_ASSIGN(const auto folder, NewFolder::create(context_.env, destination));
   const auto place = [&](const CheckpointFile& file) {
     const std::string to = join_path(folder->path(), file.name);
@@ -181,15 +181,15 @@ Status Engine::checkpoint(const std::string& destination) const {
                : copy_file(context_.env, file.open, to).status();
   };
   CheckpointInfo info;
-  ASHLAR_TRY(write_checkpoint(folder->path(), place, &info));
+  ASHLAR_TRY(write_checkpoint(folder->path(), place, &info, log));
   return folder->publish();
 }
 
 Status Engine::write_checkpoint(const std::string& folder, const PlaceCheckpointFile& place,
-                                CheckpointInfo* info) const {
+                                CheckpointInfo* info, CheckpointLog log) const {
   ASHLAR_TRY(check_process());
   const auto log_end = [this] { return read_only() ? log_.replayed().end : commits_.log_end(); };
-  return copy_database({context_, pools_.plan, versions_, log_, log_end}, folder, place, info);
+  return copy_database({context_, pools_.plan, versions_, log_, log_end}, folder, place, info, log);
 }
 
 }  // namespace ashlar

@@ -222,11 +222,13 @@ class Engine {
   // and value files are linked where the file system can. Writers go on meanwhile.
   //   kInvalidArgument  there is something called `destination`.
   //   kBusy             only if opened read-only: the writer took files away; open anew, try again.
-  Status checkpoint(const std::string& destination) const;
+  Status checkpoint(const std::string& destination,
+                    CheckpointLog log = CheckpointLog::kUnflushed) const;
   // The same into `folder`, which is empty, except that `place` sees to tables and value files, and
   // the folder's entries are not synced.
   Status write_checkpoint(const std::string& folder, const PlaceCheckpointFile& place,
-                          CheckpointInfo* info) const;
+                          CheckpointInfo* info,
+                          CheckpointLog log = CheckpointLog::kUnflushed) const;
   // For a copy that may not be the only one of its kind: a log archive, or a folder of backups,
   // must not take it for another.
   Status become_another_database() { return versions_.become_another(); }

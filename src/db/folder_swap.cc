@@ -45,6 +45,7 @@ class FolderSwap {
     }
     // Until that is durable, a new file in the folder could be taken for an old one.
     ASHLAR_TRY(env_.sync_folder(folder_));
+    ASHLAR_TRY(move_retained_values());
     ASHLAR_TRY(move_files(incoming_, folder_));
     ASHLAR_TRY(move_current(incoming_, folder_));
     ASHLAR_TRY(env_.remove_tree(incoming_));
@@ -60,6 +61,16 @@ class FolderSwap {
   Status move_current(const std::string& from, const std::string& to) {
     ASHLAR_TRY(env_.rename(join_path(from, kCurrentFileName), join_path(to, kCurrentFileName)));
     return sync_both(from, to);
+  }
+
+  Status move_retained_values() {
+    const std::string from = join_path(incoming_, kRetainedFolderName);
+    const std::string to = join_path(folder_, kRetainedFolderName);
+    ASHLAR_TRY_ASSIGN(const bool exists, env_.exists(from));
+    if (!exists) return {};
+    ASHLAR_TRY(env_.create_folder(to));
+    ASHLAR_TRY(env_.sync_folder(folder_));
+    return move_files(from, to);
   }
 
   // All of a database but CURRENT and LOCK.

@@ -19,8 +19,25 @@ constexpr std::chrono::milliseconds kKeepAliveInterval{200};
 // A file is synced after so many bytes, so that the page cache does not pile up writes.
 constexpr uint64_t kBytesPerSync = uint64_t{64} << 20;
 
+bool is_retained_file(std::string_view name) {
+  const std::string prefix = std::string(kRetainedFolderName) + "/";
+  return name.starts_with(prefix) && parse_file_name(name.substr(prefix.size()));
+}
+
 bool is_database_file(std::string_view name) {
-  return parse_file_name(name) || name == kCurrentFileName || name == kLogRingName;
+  return parse_file_name(name) || name == kCurrentFileName || name == kLogRingName ||
+         is_retained_file(name);
+}
+
+Result<std::vector<DirectoryEntry>> list_database_files(Env& env, const std::string& folder) {
+  ASHLAR_TRY_ASSIGN(std::vector<DirectoryEntry> entries, env.list(folder));
+  if (const std::string path = join_path(folder, kRetainedFolderName); env.is_name_taken(path)) {
+    ASHLAR_TRY_ASSIGN(const std::vector<DirectoryEntry> retained, env.list(path));
+    for (const DirectoryEntry& entry : retained)
+      entries.emplace_back().name = join_path(kRetainedFolderName, entry.name);
+  }
+  std::erase_if(entries, [](const DirectoryEntry& entry) { return !is_database_file(entry.name); });
+  return entries;
 }
 
 Status send_file(Env& env, const std::string& folder, const std::string& name,
@@ -42,8 +59,7 @@ Status send_file(Env& env, const std::string& folder, const std::string& name,
 
 Status send_folder(Env& env, const std::string& folder, ChannelWriter* channel,
                    TransferProgress* progress) {
-  ASHLAR_TRY_ASSIGN(std::vector<DirectoryEntry> entries, env.list(folder));
-  std::erase_if(entries, [](const DirectoryEntry& entry) { return !is_database_file(entry.name); });
+  ASHLAR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, list_database_files(env, folder));
   uint64_t total = 0;
   for (const DirectoryEntry& entry : entries) {
     ASHLAR_TRY_ASSIGN(const auto file, env.open_file(join_path(folder, entry.name), {}));
@@ -63,11 +79,11 @@ Status send_folder(Env& env, const std::string& folder, ChannelWriter* channel,
   return channel->flush();
 }
 
-Status make_checkpoint(Engine& engine, const std::string& folder) {
+Status make_checkpoint(Engine& engine, const std::string& folder, CheckpointLog log) {
   // Then there is little WAL to copy, and to replay.
   if (Status flushed = engine.flush(); !flushed.is(StatusCode::kNoSpace)) ASHLAR_TRY(flushed);
   ASHLAR_TRY(engine.env().create_folder(std::string(parent_folder(folder))));
-  return engine.checkpoint(folder);
+  return engine.checkpoint(folder, log);
 }
 
 Status receive_file(Env& env, const std::string& folder, ChannelReader* channel,
@@ -79,6 +95,7 @@ Status receive_file(Env& env, const std::string& folder, ChannelReader* channel,
   if (!in.ok() || !is_database_file(name) || size > progress->total_bytes - progress->done_bytes) {
     return malformed("file name or size");
   }
+  if (is_retained_file(name)) ASHLAR_TRY(env.create_folder(join_path(folder, kRetainedFolderName)));
   ASHLAR_TRY_ASSIGN(const auto file,
                     env.open_file(join_path(folder, name), {.mode = OpenMode::kCreate}));
   uint64_t offset = 0;
@@ -104,12 +121,12 @@ Checkpoint::Checkpoint(Env& env, std::string folder)
         delete path;
       }) {}
 
-Result<Checkpoint> Checkpoint::make(Engine& engine, ChannelWriter* channel) {
+Result<Checkpoint> Checkpoint::make(Engine& engine, ChannelWriter* channel, CheckpointLog log) {
   Env& env = engine.env();
   const Checkpoint checkpoint(
       env, join_path(join_path(engine.path(), kSendingFolderName), std::to_string(env.random())));
-  std::future<Status> making =
-      std::async(std::launch::async, [&] { return make_checkpoint(engine, *checkpoint.folder_); });
+  std::future<Status> making = std::async(
+      std::launch::async, [&] { return make_checkpoint(engine, *checkpoint.folder_, log); });
   while (making.wait_for(kKeepAliveInterval) != std::future_status::ready) {
     ASHLAR_TRY(channel->send(Type::kKeepAlive));
   }
@@ -134,6 +151,8 @@ Status receive_folder(Env& env, const std::string& folder, ChannelReader* channe
   for (uint64_t i = 0; i < files; ++i) {
     ASHLAR_TRY(receive_file(env, folder, channel, progress, on_chunk));
   }
+  if (const std::string path = join_path(folder, kRetainedFolderName); env.is_name_taken(path))
+    ASHLAR_TRY(env.sync_folder(path));
   ASHLAR_TRY(env.sync_folder(folder));
   return env.sync_folder(std::string(parent_folder(folder)));
 }

@@ -28,8 +28,9 @@ struct TransferProgress {
 // before that.
 class Checkpoint {
  public:
-  // Sends kKeepAlive meanwhile.
-  static Result<Checkpoint> make(Engine& engine, ChannelWriter* channel);
+  // Sends kKeepAlive meanwhile. The receiver of a backlog must support format version 5.
+  static Result<Checkpoint> make(Engine& engine, ChannelWriter* channel,
+                                 CheckpointLog log = CheckpointLog::kUnflushed);
   // Once.
   Status send(ChannelWriter* channel, TransferProgress* progress) const;
 

@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <ranges>
+#include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/operation.h"
 #include "base/try.h"
 #include "version/current_file.h"
 #include "version/file_names.h"
+#include "wal/log_segment.h"
 
 namespace ashlar {
 namespace {
@@ -16,7 +20,7 @@ namespace {
 // Small: nothing is ever read from the ring of a copy.
 constexpr std::size_t kCopyRingBytes = 64 << 10;
 
-// Writes commits to a new log of their own, which begins at position 0.
+// Writes commits to a new log of their own, which by default begins at position 0.
 class LogCopy {
  public:
   LogCopy(Env& env, const std::string& folder, std::size_t segment_bytes, uint64_t* next_number)
@@ -25,16 +29,26 @@ class LogCopy {
     options_.ring_bytes = kCopyRingBytes;
   }
 
+  // Makes the log take the number and position of that segment, and so continue the earlier ones.
+  void replace(const SegmentInfo& segment) {
+    first_number_ = segment.number;
+    end_ = segment.start;
+  }
+
   // `first` is the sequence of the first commit to come.
   Status begin(SequenceNumber first) {
-    ASHLAR_TRY_ASSIGN(writer_, LogWriter::create(
-                                   env_, folder_, options_, {.position = 0, .next_sequence = first},
-                                   [this] { return next_number_++; }, {}, nullptr));
+    const auto new_number = [this] {
+      return first_number_ != 0 ? std::exchange(first_number_, 0) : next_number_++;
+    };
+    ASHLAR_TRY_ASSIGN(writer_, LogWriter::create(env_, folder_, options_,
+                                                 {.position = end_, .next_sequence = first},
+                                                 new_number, {}, nullptr));
     last_ = first - 1;
     return {};
   }
   bool begun() const { return writer_ != nullptr; }
   SequenceNumber last() const { return last_; }
+  uint64_t end() const { return end_; }
 
   Status add(const LogFrame& frame) {
     if (!begun()) ASHLAR_TRY(begin(frame.sequence));
@@ -43,8 +57,7 @@ class LogCopy {
       return Status::corruption("the log has no commit " + std::to_string(last_ + 1));
     }
     ASHLAR_TRY_ASSIGN(const uint32_t digest, verify_operations(frame.operations));
-    uint64_t end = 0;
-    ASHLAR_TRY(writer_->append(frame.sequence, frame.operations, digest, &end));
+    ASHLAR_TRY(writer_->append(frame.sequence, frame.operations, digest, &end_));
     last_ = frame.sequence;
     return {};
   }
@@ -64,7 +77,36 @@ class LogCopy {
   LogOptions options_;
   std::unique_ptr<LogWriter> writer_;
   SequenceNumber last_ = 0;
+  uint64_t first_number_ = 0;
+  uint64_t end_ = 0;
 };
+
+// Whether the commits in [from, to) can be read, and end with `last` if there are any.
+bool is_log_intact(const LogRetention& log, uint64_t from, uint64_t to, SequenceNumber last) {
+  SequenceNumber found = last;
+  const Status read = log.read(from, to, [&](const LogFrame& frame) {
+    found = frame.sequence;
+    return Status();
+  });
+  return read.ok() && found == last;
+}
+
+// Gives the copy the WAL before `log_start`. The writer may still append to the segment with that
+// position, so its commits are copied. The earlier segments are linked.
+Status copy_backlog(LogRetention& log, uint64_t log_start, SequenceNumber last_in_tables,
+                    const std::string& folder, LogCopy* copy) {
+  std::vector<SegmentInfo> segments = log.writer()->segments();
+  std::erase_if(segments, [&](const SegmentInfo& info) { return info.start > log_start; });
+  if (segments.empty()) return {};
+  const SegmentInfo newest = segments.back();
+  segments.pop_back();
+  if (!is_log_intact(log, newest.start, log_start, last_in_tables)) return {};
+  for (const SegmentInfo& info : std::views::reverse(segments)) {
+    if (!log.writer()->share(info.number, segment_path(folder, info.number)).ok()) break;
+  }
+  copy->replace(newest);
+  return log.read(newest.start, log_start, [&](const LogFrame& frame) { return copy->add(frame); });
+}
 
 Status place_files(const Version& version, const PlaceCheckpointFile& place) {
   const auto put = [&](FileType type, const auto& stored) -> Status {
@@ -86,7 +128,7 @@ Status place_files(const Version& version, const PlaceCheckpointFile& place) {
 // there points to is in the version, or its commit's memtable is. The version keeps its files; the
 // log is copied before them, as all that is written meanwhile stays in it.
 Status copy_database(const CheckpointSource& source, const std::string& folder,
-                     const PlaceCheckpointFile& place, CheckpointInfo* info) {
+                     const PlaceCheckpointFile& place, CheckpointInfo* info, CheckpointLog log) {
   Env& env = source.context.env;
   std::optional<LogRetention::Hold> hold(std::in_place, source.log);
   uint64_t end = source.log_end();
@@ -107,6 +149,12 @@ Status copy_database(const CheckpointSource& source, const std::string& folder,
   VersionEdit state = frozen.state;
   const uint64_t manifest_number = next_number++;
   LogCopy copy(env, folder, source.plan.segment_bytes, &next_number);
+  if (log == CheckpointLog::kWithBacklog && source.versions.has_history() &&
+      source.log.writer() != nullptr) {
+    source.log.backlog().link_value_files(folder, manifest_number);
+    ASHLAR_TRY(copy_backlog(source.log, log_start, last_in_tables, folder, &copy));
+  }
+  state.log_start = copy.end();
   ASHLAR_TRY(
       source.log.read(log_start, end, [&](const LogFrame& frame) { return copy.add(frame); }));
   hold.reset();
@@ -119,7 +167,6 @@ Status copy_database(const CheckpointSource& source, const std::string& folder,
   // Another database from now on, so that nobody takes the files of one for the other's.
   state.database_id = env.random();
   state.next_file_number = next_number;
-  state.log_start = 0;
   state.log_synced = synced;
   ASHLAR_TRY(ManifestWriter::create(env, folder, manifest_number, state).status());
   return write_current(env, folder, manifest_number);

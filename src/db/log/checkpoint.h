@@ -30,6 +30,14 @@ struct CheckpointInfo {
   uint64_t database_id = 0;   // the original's
 };
 
+// How much of the WAL a checkpoint gets.
+enum class CheckpointLog : unsigned char {
+  kUnflushed,
+  // Also the backlog, so that change feeds can continue on the copy. It is left out as far as it is
+  // damaged or cannot be linked.
+  kWithBacklog,
+};
+
 // Puts an SSTable or value file into the copy, by a link or otherwise.
 using PlaceCheckpointFile = std::function<Status(const CheckpointFile&)>;
 
@@ -46,6 +54,6 @@ struct CheckpointSource {
 // every other file. Does not sync the folder's entries.
 //   kBusy  only in a read-only database: the writer has removed files that the copy needs.
 Status copy_database(const CheckpointSource& source, const std::string& folder,
-                     const PlaceCheckpointFile& place, CheckpointInfo* info);
+                     const PlaceCheckpointFile& place, CheckpointInfo* info, CheckpointLog log);
 
 }  // namespace ashlar

@@ -73,6 +73,20 @@ void LogBacklog::keep_value_file(const std::string& path, uint64_t number, uint6
   }
 }
 
+void LogBacklog::link_value_files(const std::string& checkpoint, uint64_t end_number) const {
+  const std::string target = join_path(checkpoint, kRetainedFolderName);
+  {
+    const Locked lock(mutex_);
+    if (value_bytes_.empty() || !env_.create_folder(target).ok()) return;
+    for (const auto& [number, bytes] : value_bytes_) {
+      if (number >= end_number) break;
+      const std::string name = file_name(FileType::kValues, number);
+      static_cast<void>(env_.link(join_path(folder_, name), join_path(target, name)).ok());
+    }
+  }
+  static_cast<void>(env_.sync_folder(target).ok());
+}
+
 // Newest first, by file number. A segment gets its number while its predecessor is in use, so its
 // last commit is older than the number of the second segment after it.
 uint64_t LogBacklog::prune(const std::vector<SegmentInfo>& segments, uint64_t end, bool keeps_any) {

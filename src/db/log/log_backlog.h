@@ -48,6 +48,9 @@ class LogBacklog {
 
   // If it cannot be linked, a reader that comes too late is told that the WAL is gone.
   void keep_value_file(const std::string& path, uint64_t number, uint64_t bytes);
+  // Links the kept value files with numbers below `end_number` into the folder of a checkpoint. A
+  // failure has the same effect as above.
+  void link_value_files(const std::string& checkpoint, uint64_t end_number) const;
   // Removes the value files beyond the limit, and returns the position from which on the WAL is
   // within it. `end` is the end of the WAL. `keeps_any` is false on a full disk.
   uint64_t prune(const std::vector<SegmentInfo>& segments, uint64_t end, bool keeps_any);
