@@ -25,8 +25,7 @@ std::optional<GroupId> group_of_folder(std::string_view name) {
 
 Status write_shard_state(const NodeContext& context, const std::string& folder,
                          const ShardState& state) {
-  ASHLAR_TRY_ASSIGN(auto database,
-                    DatabaseInternals::open_follower(folder, context.options_for({})));
+  ASHLAR_TRY_ASSIGN(auto database, context.open_provisionally(folder));
   ASHLAR_TRY(state.store(*database));
   return Database::close(std::move(database));
 }
@@ -133,8 +132,7 @@ Replica::Hooks Host::hooks_for(GroupId group, ReplicaId id) {
 
 // For a folder that a founding or a split has made.
 Result<raft::LogRecord> Host::make_record(GroupId group) {
-  ASHLAR_TRY_ASSIGN(const auto database, DatabaseInternals::open_follower(
-                                             context_.folder_of(group), context_.options_for({})));
+  ASHLAR_TRY_ASSIGN(const auto database, context_.open_provisionally(context_.folder_of(group)));
   ASHLAR_TRY_ASSIGN(const ShardState state, ShardState::load(*database));
   const raft::LogRecord record{.replica = state.shape.members.on_node(context_.identity.node),
                                .term = state.applied_term,
@@ -216,7 +214,7 @@ Status Host::create_child(Replica& parent, GroupId child, const ShardState& stat
     if (state.shape.members.on_node(context_.identity.node) == 0) return {};
     const std::string unfinished = folder + std::string(kUnfinishedSuffix);
     ASHLAR_TRY(context_.env.remove_tree(unfinished));
-    ASHLAR_TRY(parent.shard->engine().checkpoint(unfinished));
+    ASHLAR_TRY(parent.shard->engine().checkpoint(unfinished, CheckpointLog::kWithBacklog));
     ASHLAR_TRY(write_shard_state(context_, unfinished, state));
     ASHLAR_TRY(context_.env.rename(unfinished, folder));
     context_.log(LogLevel::kInfo, "shard split", parent.group,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "db/engine.h"
 
 namespace ashlar::cluster {
@@ -31,6 +32,12 @@ Options NodeContext::options_for(const SlotRange& slots) const {
   options.durability = Durability::kProcess;
   options.log_retention = options.log_retention / kSlotCount * static_cast<uint64_t>(slots.size());
   return options;
+}
+
+Result<std::unique_ptr<Database>> NodeContext::open_provisionally(const std::string& folder) const {
+  Options options = options_for({});
+  options.log_retention = server.tunables.backlog_bytes;
+  return DatabaseInternals::open_follower(folder, options);
 }
 
 void NodeContext::log(LogLevel level, std::string_view event, GroupId group,

@@ -25,6 +25,8 @@ struct NodeContext {
   std::string folder_of(GroupId group) const;
   // For the database of a replica with these slots.
   Options options_for(const SlotRange& slots) const;
+  // For a shard whose slots are not known yet. It keeps all of its WAL backlog.
+  Result<std::unique_ptr<Database>> open_provisionally(const std::string& folder) const;
   void log(LogLevel level, std::string_view event, GroupId group, redis::LogField field) const;
   // The format version that a release must support to start on this node's folder, or to connect
   // to this node. It is stored in the manifest of the Raft log's database.

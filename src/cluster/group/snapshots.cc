@@ -131,7 +131,10 @@ Status SnapshotSender::send(const Job& job) {
       Status::busy("the shard's database is being replaced");
   // Sending needs no lease, so it holds up neither a split nor the replica's removal.
   if (const redis::Shard::Lease lease = replica.shard->try_lease()) {
-    checkpoint = replication::Checkpoint::make(replica.shard->engine(), &peer.out);
+    const bool sends_backlog = context_.directory.format_version() > kBaselineFormat;
+    checkpoint = replication::Checkpoint::make(
+        replica.shard->engine(), &peer.out,
+        sends_backlog ? CheckpointLog::kWithBacklog : CheckpointLog::kUnflushed);
   }
   ASHLAR_TRY(checkpoint.status());
   ASHLAR_TRY(checkpoint->send(&peer.out, &progress));
