@@ -102,6 +102,14 @@ Status Engine::admit_range_deletion() {
   return {};
 }
 
+bool Engine::shrinks_data(const Commit& commit) const {
+  return ashlar::shrinks_data(commit, LatestState(views_, reader_, views_.visible()));
+}
+
+void Engine::release_space() {
+  if (health_.writable().ok()) space_search_.release_all();
+}
+
 Status Engine::require_format(uint64_t version) {
   if (version <= format_version()) return {};
   return version <= kNewestFormat ? write_format(version) : unknown_format(version);

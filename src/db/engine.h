@@ -123,6 +123,10 @@ class Engine {
   }
   // Whether a write found the disk full, and no set has succeeded since.
   bool is_out_of_space() const { return health_.is_out_of_space(); }
+  // For a host whose databases share a full disk: whether a commit leads to less data, and
+  // the release of all space that this database can do without, for which the caller waits.
+  bool shrinks_data(const Commit& commit) const;
+  void release_space();
   // False if the folder has never had a head or another key of the server.
   bool has_collection_format() const { return versions_.has_collection_format(); }
   // The version that a release must support to open the folder; at least kBaselineFormat.

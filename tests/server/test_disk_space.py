@@ -6,12 +6,12 @@ import contextlib
 import itertools
 import os
 import shutil
-import subprocess
 import time
 
 import pytest
 
 from client import Error
+from disks import mount_ext4
 from servers import Ashlar
 
 MIB = 1 << 20
@@ -65,15 +65,7 @@ class Disk:
 @pytest.fixture
 def make_disk(tmp_path):
     def make(mebibytes, *flags):
-        image, root = tmp_path / "image", tmp_path / "disk"
-        root.mkdir()
-        image.touch()
-        cleanup.callback(image.unlink)
-        os.truncate(image, mebibytes * MIB)
-        for command in ["mkfs.ext4", "-q", "-F", image], ["mount", "-o", "loop", image, root]:
-            if not shutil.which(command[0]) or subprocess.run(command).returncode != 0:
-                pytest.skip("needs mkfs.ext4 and the right to mount a loop device")
-        cleanup.callback(subprocess.run, ["umount", "--lazy", root], check=True)
+        root = mount_ext4(tmp_path, mebibytes, cleanup)
         server = DefaultServer(tmp_path, "--dir", root / "db", *flags).start()
         cleanup.callback(server.kill)
         return Disk(root, server)

@@ -28,6 +28,16 @@ bool SpaceSearch::advance(SpaceRequest* request) {
   return request->frees_space ? advance_deletion(request) : advance_set(request);
 }
 
+void SpaceSearch::release_all() {
+  constexpr int kMaximumPurges = 16;
+  parts_.log.drop_backlog();
+  parts_.log.writer()->drop_spares();
+  if (flush_releases_segment()) flush();
+  for (int purges = 0; purges < kMaximumPurges; ++purges) {
+    if (!parts_.reclaimer.wait_for_space([] { return false; })) break;
+  }
+}
+
 bool SpaceSearch::advance_deletion(SpaceRequest* request) {
   if (request->step >= kStepsOfDeletion.size()) return false;
   const SpaceStep step = kStepsOfDeletion[request->step++];

@@ -32,6 +32,8 @@ class SpaceSearch {
 
   // Takes the next step, after which the write is worth retrying. False if none is left.
   bool advance(SpaceRequest* request);
+  // Takes all steps that free space, although no write asks for it.
+  void release_all();
 
  private:
   bool advance_deletion(SpaceRequest* request);

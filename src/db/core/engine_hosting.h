@@ -11,6 +11,8 @@ struct EngineHosting {
   // Another log makes the commits durable, so the WAL is synced only about once a second. The host
   // calls Engine::sync() before it truncates that log.
   bool has_external_log = false;
+  // The engine sizes its memtables, WAL and backlog as if the volume were so many times smaller.
+  unsigned volume_share = 1;
 };
 
 }  // namespace ashlar

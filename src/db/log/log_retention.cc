@@ -28,7 +28,8 @@ LogRetention::LogRetention(const EngineContext& context, const Counters& counter
 
 void LogRetention::set_backlog_limit(uint64_t bytes) {
   constexpr uint64_t kShareOfVolume = 4;
-  backlog_.set_limit(std::min(bytes, context_.env.volume_bytes(context_.path) / kShareOfVolume));
+  const uint64_t volume = context_.env.volume_bytes(context_.path) / context_.hosting.volume_share;
+  backlog_.set_limit(std::min(bytes, volume / kShareOfVolume));
   const uint64_t kept_bytes = backlog_.kept_bytes();
   if (log_ == nullptr || kept_bytes <= bytes) return;
   // An idle database has no flush that would free the space. After a failure the next flush does.

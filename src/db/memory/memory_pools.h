@@ -16,7 +16,7 @@ namespace ashlar {
 struct MemoryPools {
   explicit MemoryPools(const EngineContext& context)
       : budget(choose_memory_budget(context.options.memory_budget, context.env.process_memory())),
-        plan(budget.total(), context.env.volume_bytes(context.path)),
+        plan(budget.total(), context.env.volume_bytes(context.path) / context.hosting.volume_share),
         page_cache(&budget, plan.minimum_page_cache_bytes),
         value_cache(&budget),
         memtable_memory(plan.memtable_bytes, kMaximumImmutableMemtables + 1, &budget) {}

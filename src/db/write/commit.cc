@@ -141,6 +141,7 @@ void Commit::clear() {
   encoded_.capacity() > kKeptBytes ? encoded_.reset() : encoded_.clear();
   user_bytes_ = 0;
   copied_us_ = 0;
+  is_essential_ = false;
   deletes_ranges_ = false;
 }
 

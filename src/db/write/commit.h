@@ -71,6 +71,10 @@ class Commit {
   // Sealed, and nothing is set or it was marked since: such a commit goes on on a full disk.
   bool frees_space() const { return frees_space_; }
   void mark_as_freeing_space() { frees_space_ = true; }
+  // It cannot be refused, like a Raft entry, so on a full disk it is treated as one that frees
+  // space.
+  void mark_as_essential() { is_essential_ = true; }
+  bool is_essential() const { return is_essential_; }
   // Sealed, and a single key is deleted.
   bool has_deletes() const { return has_deletes_; }
   // Sealed or not.
@@ -104,6 +108,7 @@ class Commit {
   std::vector<std::unique_ptr<const std::string>> pointers_;  // encoded; items look at them
   std::vector<uint64_t> value_files_;
   bool frees_space_ = false;
+  bool is_essential_ = false;
   bool has_deletes_ = false;
   bool deletes_ranges_ = false;
   ByteBuffer encoded_;

@@ -272,7 +272,8 @@ void CommitPipeline::note_value_file(const Operation& operation) {
 
 // For a commit that has found the disk full. Returns Commit::frees_space().
 bool CommitPipeline::mark_if_shrinking(Commit* commit) const {
-  if (shrinks_data(*commit, LatestState(views_, reader_, last_sequence_))) {
+  if (commit->is_essential() ||
+      shrinks_data(*commit, LatestState(views_, reader_, last_sequence_))) {
     commit->mark_as_freeing_space();
   }
   return commit->frees_space();

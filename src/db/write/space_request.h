@@ -21,7 +21,7 @@ struct SpaceRequest {
   uint64_t deadline_ns = 0;  // monotonic; 0 before the first step
 };
 
-// Whether the sealed commit leads to less data. Besides deletions, it may update the head of a
+// Whether the commit leads to less data. Besides deletions, it may update the head of a
 // collection that loses elements, and bring the expiry of an unchanged value forward.
 bool shrinks_data(const Commit& commit, const LatestState& latest);
 
