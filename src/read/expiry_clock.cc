@@ -5,12 +5,15 @@
 namespace ashlar {
 
 uint64_t ExpiryClock::estimate_ms() {
-  if (reported_ms_ == 0) return std::max(latest_ms_.load(), env_.wall_clock_us() / 1000);
-  return advance_to(offset_ms_ + env_.monotonic_ns() / 1'000'000);
+  const int64_t offset_us = offset_us_;
+  if (offset_us == kNoOffset) return std::max(latest_ms_.load(), env_.wall_clock_us() / 1000);
+  return advance_to((static_cast<uint64_t>(offset_us) + env_.monotonic_ns() / 1000) / 1000);
 }
 
 void ExpiryClock::follow() {
+  led_until_ms_ = latest_ms_.load();
   reported_ms_ = 0;
+  offset_us_ = kNoOffset;
   follows_ = !ASHLAR_MUTANT("replica-uses-own-clock");
 }
 
@@ -18,15 +21,20 @@ void ExpiryClock::report(uint64_t primary_ms) {
   // A report may be late. If it is this far behind, the clock here was wrong instead.
   constexpr uint64_t kLongestDelayMs = 60'000;
   if (!follows_) return;
-  offset_ms_ = primary_ms - env_.monotonic_ns() / 1'000'000;
+  set_offset(static_cast<int64_t>(primary_ms * 1000 - env_.monotonic_ns() / 1000));
   if (reported_ms_.exchange(primary_ms) == 0 || latest_ms_ > primary_ms + kLongestDelayMs) {
-    latest_ms_ = primary_ms;
+    rewind(primary_ms);
   }
 }
 
 void ExpiryClock::lead() {
   advance_to(reported_ms_);
   follows_ = false;
+}
+
+void ExpiryClock::settle(uint64_t time_ms) {
+  advance_to(time_ms);
+  reported_ms_ = time_ms;
 }
 
 }  // namespace ashlar

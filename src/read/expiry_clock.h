@@ -35,8 +35,19 @@ class ExpiryClock {
   void report(uint64_t primary_ms);
   // Back to the wall clock, but not to before the last report.
   void lead();
+  // Of a follower: the latest time by which it may have dropped entries, as a primary too.
+  uint64_t dropped_until_ms() const { return std::max(led_until_ms_.load(), reported_ms_.load()); }
+
+  // The two halves of report(), for a cluster's replica. Reads go by the monotonic clock plus the
+  // offset, but by no less than the settled time.
+  void set_offset(int64_t offset_us) { offset_us_ = offset_us; }
+  void settle(uint64_t time_ms);
+  // Forgets all times after this one. The caller answers for [TTL-1].
+  void rewind(uint64_t time_ms) { latest_ms_ = time_ms; }
 
  private:
+  static constexpr int64_t kNoOffset = INT64_MIN;
+
   uint64_t advance_to(uint64_t now) {
     uint64_t latest = latest_ms_.load(std::memory_order_relaxed);
     while (latest < now && !latest_ms_.compare_exchange_weak(latest, now)) {
@@ -49,7 +60,8 @@ class ExpiryClock {
   std::atomic<uint64_t> latest_ms_{0};
   std::atomic<bool> follows_{false};
   std::atomic<uint64_t> reported_ms_{0};  // 0: none yet
-  std::atomic<uint64_t> offset_ms_{0};    // of the primary's clock from the monotonic one
+  std::atomic<uint64_t> led_until_ms_{0};
+  std::atomic<int64_t> offset_us_{kNoOffset};  // of the primary's clock from the monotonic one
 };
 
 }  // namespace ashlar

@@ -1,6 +1,5 @@
 """Replication under kills, pauses, damaged links and files, full disks and wrong clocks."""
 import errno
-import glob
 import os
 import random
 import shutil
@@ -8,6 +7,7 @@ import time
 
 import pytest
 
+from clocks import Clock, needs_preloading
 from differential import SEED
 from replicas import (PATIENCE_SECONDS, ask, copies, digest, expect_equal, expect_sound, info,
                       offset, paused, point, promote, repeating, send, set_aside, wait_for_error,
@@ -306,25 +306,7 @@ def test_a_copy_that_does_not_fit_leaves_the_old_data(small_disk, server, client
     expect_equal(server, other)
 
 
-class Clock:
-    """Shifts the wall clock of the servers that are started with `environment`."""
-
-    def __init__(self, folder, seconds):
-        libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-        assert libraries, "install libfaketime"
-        self.file = folder / "clock"
-        self.environment = {
-            **os.environ, "LD_PRELOAD": libraries[0], "FAKETIME_TIMESTAMP_FILE": str(self.file),
-            "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-            "FAKETIME_FORCE_MONOTONIC_FIX": "0", "FAKETIME_DISABLE_SHM": "1"}
-        self.shift(seconds)
-
-    def shift(self, seconds):
-        self.file.with_suffix(".new").write_text(f"{seconds:+}")
-        self.file.with_suffix(".new").rename(self.file)
-
-
-@pytest.mark.skipif("ASHLAR_SANITIZED" in os.environ, reason="sanitizers allow no preloading")
+@needs_preloading
 @pytest.mark.parametrize("seconds", [3600, -3600], ids=["ahead", "behind"])
 def test_a_replica_with_a_wrong_clock_says_so_and_stays_right(
         server, client, start_replica, tmp_path, seconds):
@@ -350,3 +332,44 @@ def test_a_replica_with_a_wrong_clock_says_so_and_stays_right(
     assert ask(replica, "KEYS", "*") == sorted([*live, b"later"])
     assert ask(replica, "LLEN", "list") == 500 and 800 < ask(replica, "TTL", "copied") <= 1000
     expect_sound(replica)
+
+
+def expire_an_hour_early(start_server, start_replica, clock):
+    """Returns a primary whose clock has jumped past the deadline of two keys, and its replica."""
+    primary = start_server(env=clock.environment)
+    replica = start_replica(primary)
+    send(primary.connect(), ["SET", "kept", "v"], ["SET", "lock", "v", "EX", 600],
+         ["RPUSH", "list", "a"], ["EXPIRE", "list", 600], ["WAIT", 1, 0])
+    clock.shift(3600)
+    wait_until(lambda: ask(replica, "KEYS", "*") == [b"kept"])
+    return primary, replica
+
+
+@needs_preloading
+def test_expiry_goes_on_after_a_primary_with_a_wrong_clock(start_server, start_replica, tmp_path):
+    primary, replica = expire_an_hour_early(start_server, start_replica, Clock(tmp_path, 0))
+    primary.kill()
+    promote(replica)
+    assert ask(replica, "SET", "brief", "v", "PX", 50) == "OK"
+    wait_until(lambda: ask(replica, "KEYS", "*") == [b"kept"], 10)
+    replica.kill()
+    assert ask(replica.start(), "KEYS", "*") == [b"kept"]
+
+
+@needs_preloading
+@pytest.mark.parametrize("compacted, restarts", [
+    (0, True), pytest.param(1, True, marks=pytest.mark.long), (0, False),
+], ids=["primary-restarted", "replica-restarted", "primary-running"])
+def test_a_replica_equals_a_primary_whose_clock_was_corrected(
+        start_server, start_replica, tmp_path, compacted, restarts):
+    clock = Clock(tmp_path, 0)
+    primary, replica = servers = expire_an_hour_early(start_server, start_replica, clock)
+    assert ask(servers[compacted], "ASH.COMPACT") == "OK"
+    if restarts:
+        primary.kill()
+        primary.start()
+    clock.shift(0)
+    wait_until(lambda: abs(int(info(replica).get("clock_ahead_of_master_ms", 1e6))) < 60_000)
+    expect_equal(primary, replica)
+    assert ask(primary, "SET", "brief", "v", "PX", 50) == "OK"
+    wait_until(lambda: ask(primary, "EXISTS", "brief") == 0, 10)

@@ -11,6 +11,7 @@
 #include "base/mutants.h"
 #include "db/folder_swap.h"
 #include "feed/token.h"
+#include "replication/clock_rewind.h"
 #include "replication/commit_transfer.h"
 #include "resp/error.h"
 #include "server/replica/handshake.h"
@@ -226,6 +227,7 @@ Status PrimaryLink::follow(replication::ChannelReader* channel, Acknowledger* ac
     } else if (packet.type == Type::kHeartbeat) {
       ASHLAR_TRY_ASSIGN(const auto heartbeat, replication::Heartbeat::decode(packet.payload));
       acks->acknowledge(shard_.engine().last_visible(), heartbeat.wants_sync);
+      ASHLAR_TRY(check_time(heartbeat.now_ms));
       note_heartbeat(heartbeat);
     } else if (packet.type == Type::kPublish) {
       ASHLAR_TRY_ASSIGN(const auto published, replication::Publication::decode(packet.payload));
@@ -300,6 +302,16 @@ Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* 
   applied_ms_ = copy.timestamp_us() / 1000;
   has_applied_ = true;
   return {};
+}
+
+// [TTL-3] Either side may have dropped keys that are live again by the earlier time.
+Status PrimaryLink::check_time(uint64_t primary_ms) {
+  const uint64_t dropped_ms = shard_.engine().clock().dropped_until_ms();
+  if (dropped_ms <= primary_ms + replication::kMinimumRewindMs) return {};
+  wants_copy_ = true;
+  return Status::aborted("the primary's clock went back by " +
+                         std::to_string((dropped_ms - primary_ms) / 1000) +
+                         " s, so expired keys may differ; a full copy follows");
 }
 
 // The link counts as up once it has applied a commit, or has none to apply.

@@ -67,6 +67,7 @@ class PrimaryLink {
   Status take_copy(replication::ChannelReader* channel, bool keeps_old);
   Status start_streaming(std::string_view encoded_history);
   Status apply(std::string_view payload, replication::ChannelReader* channel);
+  Status check_time(uint64_t primary_ms);
   void note_heartbeat(const replication::Heartbeat& heartbeat);
   void set_phase(LinkStatus::Phase phase);
   void log(LogLevel level, std::string_view event, LogField field) const;

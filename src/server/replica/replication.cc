@@ -9,6 +9,7 @@
 #include "api/database_internals.h"
 #include "base/checksum.h"
 #include "base/mutants.h"
+#include "server/run/sweeper.h"
 #include "server/run/writer.h"
 
 namespace ashlar::redis {
@@ -97,6 +98,7 @@ Status Replication::resume_commits() {
     shard_.ids.restart_at(*first_id);
     shard_.engine().clock().lead();
     shard_.engine().set_relay(nullptr);
+    correct_expiry_clock(server_, shard_);
     shard_.is_following = false;
   });
   ASHLAR_TRY(status);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "replication/clock_rewind.h"
 #include "types/sweep.h"
 
 namespace ashlar::redis {
@@ -16,6 +17,14 @@ constexpr uint64_t kSurveyPauseFactor = 50;
 constexpr std::size_t kSweptBytesPerCommit = std::size_t{256} << 10;
 
 }  // namespace
+
+// After an error the sweeper's next round tries again.
+void correct_expiry_clock(const ServerState& server, const Shard& shard) {
+  const Result<uint64_t> rewound_ms = replication::rewind_to_wall_clock(shard.database());
+  if (rewound_ms.value_or(0) == 0) return;
+  server.log(LogLevel::kWarning, "the clock went back; keys that had expired were deleted",
+             {{"back_ms", std::to_string(*rewound_ms)}});
+}
 
 Sweeper::Sweeper(ServerState* server, Shard* shard)
     : server_(*server), shard_(*shard), queue_(&server->threads.foreground) {
@@ -35,6 +44,7 @@ std::chrono::nanoseconds Sweeper::step() {
   std::optional<Walk> walk = std::exchange(current_, std::nullopt);
   const Shard::Lease lease = shard_.try_lease();
   if (!lease || !may_commit()) return kSweepInterval;
+  if (shard_.engine().has_history()) correct_expiry_clock(server_, shard_);
   if (!walk || walk->opening != shard_.openings) {
     if (!is_due()) return kSweepInterval;
     walk = Walk{.opening = shard_.openings, .sequence = shard_.engine().last_visible()};

@@ -11,6 +11,10 @@
 
 namespace ashlar::redis {
 
+// Lets keys expire again on a primary whose clock, or whose predecessor's, was ahead. The caller
+// has a lease.
+void correct_expiry_clock(const ServerState& server, const Shard& shard);
+
 // Walks the owner records (types/sweep.h) whenever data has changed or expired since the last walk.
 // While it finds nothing, it uses about 2 % of a core. A replica gets its primary's removals
 // instead.

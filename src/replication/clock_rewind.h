@@ -1,0 +1,37 @@
+// Sets a database's expiry clock back without reviving the keys that have expired.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ashlar/database.h"
+#include "db/engine.h"
+
+namespace ashlar::replication {
+
+// After a smaller step back, a primary's expiry clock waits for its wall clock.
+inline constexpr uint64_t kMinimumRewindMs = 5000;
+
+struct Rewind {
+  uint64_t from_ms = 0;
+  uint64_t to_ms = 0;
+};
+
+struct ReturningKeys {
+  std::vector<std::string> keys;
+  std::string next_key;  // where the search goes on; empty at the end
+};
+
+// The stored keys from `first_key` on that are expired before the rewind and live after it. The
+// search ends once their deletions would take `maximum_bytes`.
+Result<ReturningKeys> find_returning_keys(const Engine& engine, const Rewind& rewind,
+                                          std::string_view first_key, std::size_t maximum_bytes);
+
+// If a primary's expiry clock is far ahead of its wall clock, deletes those keys and sets the clock
+// back. Takes the commit turn. Returns by how many milliseconds the clock went back.
+Result<uint64_t> rewind_to_wall_clock(Database& database);
+
+}  // namespace ashlar::replication
