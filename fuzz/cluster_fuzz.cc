@@ -7,10 +7,12 @@
 #include "cluster/control/plan.h"
 #include "cluster/front/index_records.h"
 #include "cluster/group/entry.h"
+#include "cluster/group/peer_flow.h"
 #include "cluster/link/envelope.h"
 #include "cluster/link/peer_handshake.h"
 #include "cluster/model/identity.h"
 #include "fuzz.h"
+#include "raft/message.h"
 
 namespace ashlar::cluster_fuzz {
 namespace {
@@ -41,12 +43,34 @@ void check_topology(std::string_view bytes) {
 
 void check_entry(std::string_view bytes) {
   constexpr std::size_t kHeaderBytes = 9;
-  const std::string entry = cluster::EntryData::decode(bytes).encode();
-  ASHLAR_CHECK(bytes.size() < kHeaderBytes || entry == bytes);
+  raft::LogEntry entry;
+  cluster::EntryData::decode(bytes).store_in(&entry);
+  ASHLAR_CHECK(bytes.size() < kHeaderBytes || entry.data == bytes);
   ByteReader in(bytes);
   const std::string envelope = cluster::Envelope::read(&in).encode();
   ByteReader again(envelope);
   ASHLAR_CHECK(cluster::Envelope::read(&again).encode() == envelope && again.ok());
+}
+
+void check_raft_message(std::string_view bytes) {
+  const std::optional<raft::Message> message = raft::Message::decode(bytes);
+  if (!message) return;
+  std::string encoded;
+  message->append_to(&encoded);
+  std::string again;
+  raft::Message::decode(encoded).value_or(raft::Message()).append_to(&again);
+  ASHLAR_CHECK(again == encoded);
+}
+
+// The input is a few prefixed kPart packets.
+void check_parts(std::string_view bytes) {
+  constexpr int kParts = 4;
+  cluster::ParcelAssembler assembler;
+  ByteReader in(bytes);
+  for (int i = 0; i < kParts; ++i) {
+    const std::optional<cluster::Parcel> parcel = assembler.add(in.prefixed());
+    ASHLAR_CHECK(!parcel || parcel->body.data.size() < bytes.size());
+  }
 }
 
 void check_versions(std::string_view bytes) {
@@ -69,6 +93,8 @@ void check(std::string_view bytes) {
   check_round_trip<cluster::IndexRecord>(bytes);
   check_topology(bytes);
   check_entry(bytes);
+  check_raft_message(bytes);
+  check_parts(bytes);
   check_versions(bytes);
 }
 

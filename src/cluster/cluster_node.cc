@@ -11,6 +11,7 @@
 #include "cluster/control/balancer.h"
 #include "cluster/control/node_finder.h"
 #include "cluster/control/set_up.h"
+#include "cluster/driver/server_shard.h"
 #include "cluster/front/command_families.h"
 #include "cluster/front/index_keeper.h"
 #include "cluster/front/slot_router.h"
@@ -26,6 +27,8 @@ namespace {
 constexpr std::chrono::milliseconds kFormationPause{100};
 // How long a node that stops waits for others to take over its shards.
 constexpr std::chrono::milliseconds kResignationTime{2000};
+// The databases of a node share one disk.
+constexpr unsigned kVolumeShareOfDatabase = 8;
 
 // The server's own shard is the Raft log's database, where no client may write.
 class NoWrites final : public CommitRelay {
@@ -61,18 +64,20 @@ class ClusterNode final : public redis::Clustering {
 
   std::unique_ptr<raft::LogStore> log_store_;
   std::unique_ptr<Directory> directory_;
+  std::unique_ptr<ClusterClock> clock_;
+  std::unique_ptr<DiskSpace> space_;
   std::unique_ptr<NodeContext> context_;
   std::unique_ptr<Dialer> dialer_;
   std::unique_ptr<ShardClient> client_;
   std::unique_ptr<ClusterView> view_;
   std::unique_ptr<SlotRouter> router_;
   std::unique_ptr<Steward> steward_;
+  std::unique_ptr<RaftLoop> loop_;
   std::unique_ptr<Formation> formation_;
   std::unique_ptr<PeerService> service_;
   std::unique_ptr<PeerListener> listener_;
   std::thread former_;
   // Once it belongs to a cluster.
-  std::unique_ptr<Transport> transport_;
   std::unique_ptr<Host> host_;
   std::unique_ptr<IndexKeeper> index_keeper_;
   std::unique_ptr<NodeFinder> finder_;
@@ -97,8 +102,9 @@ Result<std::unique_ptr<Database>> ClusterNode::open_database(redis::ServerState*
   options.durability = Durability::kDisk;
   // A node that has lost its votes must not take part under its old id.
   options.create_if_missing = identity_.cluster == 0;
-  auto database = DatabaseInternals::open_follower(join_path(settings.dir, kRaftLogFolderName),
-                                                   options, {.threads = &server->threads});
+  auto database = DatabaseInternals::open_follower(
+      join_path(settings.dir, kRaftLogFolderName), options,
+      {.threads = &server->threads, .volume_share = kVolumeShareOfDatabase});
   if (database.status().is(StatusCode::kNotFound) ||
       database.status().is(StatusCode::kCorruption)) {
     return Status::corruption(
@@ -119,13 +125,22 @@ void ClusterNode::attach(const redis::ServerParts& parts) {
     const Locked lock(balancer_mutex_);
     if (balancer_ != nullptr) balancer_->wake();
   });
-  context_ =
-      std::make_unique<NodeContext>(parts, server, *env_, identity_, *directory_, *log_store_,
-                                    MemoryShares(server.settings.memory.value_or(0)));
+  const NodeLog log = [&server](LogLevel level, std::string_view event, std::string detail) {
+    server.log(level, event, {{"detail", std::move(detail)}});
+  };
+  clock_ = std::make_unique<ClusterClock>(*env_, log);
+  space_ = std::make_unique<DiskSpace>(*env_, server.settings.dir, log);
+  const MemoryShares memory(server.settings.memory.value_or(0));
+  const EngineHosting hosting{
+      .threads = &server.threads, .has_external_log = true, .volume_share = kVolumeShareOfDatabase};
+  context_.reset(new NodeContext{
+      {server, *env_, identity_, *directory_, *log_store_, memory, *clock_, *space_, hosting},
+      parts});
   steward_ = std::make_unique<Steward>(*context_);
   dialer_ = std::make_unique<Dialer>(
       server.settings.cluster.secret, server.tls.get(), &identity_, directory_.get(),
       Dialer::Hooks{[this](Hello* hello) { complete_hello(hello); }, [this] { note_removal(); }});
+  loop_ = std::make_unique<RaftLoop>(*context_, bridge_, dialer_.get());
   client_ = std::make_unique<ShardClient>(dialer_.get(), directory_.get());
   view_ = std::make_unique<ClusterView>(*context_, *client_);
   router_ = std::make_unique<SlotRouter>(view_.get());
@@ -162,9 +177,11 @@ void ClusterNode::connect_controls() {
   context_->parts.pubsub.set_forwarder([this](const redis::Message& message) {
     if (view_->self() == 0 || message.channel.size() + message.payload.size() > kMaximumCommitBytes)
       return;
-    transport_->broadcast(
-        replication::Type::kPublish,
-        replication::Publication{message.channel, message.payload, message.is_sharded}.encode());
+    const std::string payload =
+        replication::Publication{message.channel, message.payload, message.is_sharded}.encode();
+    loop_->post([this, shared = raft::LogEntry{.data = payload}.owned()] {
+      host_->machine().publish(shared);
+    });
   });
 }
 
@@ -181,7 +198,7 @@ Status ClusterNode::start() {
   }
   formation_ =
       std::make_unique<Formation>(context_.get(), dialer_.get(), identity_, std::move(seeds));
-  service_ = std::make_unique<PeerService>(view_.get(), formation_.get());
+  service_ = std::make_unique<PeerService>(view_.get(), formation_.get(), loop_.get());
   listener_ = std::make_unique<PeerListener>(settings.cluster.secret, context_->server.tls.get(),
                                              context_->server.log,
                                              std::bind_front(&PeerService::serve, service_.get()));
@@ -221,12 +238,12 @@ Status ClusterNode::run_as(Identity identity) {
   }
   ASHLAR_TRY(directory_->learn_node(identity_.node, identity_.address, replication::Versions::own(),
                                     profile_of(server.settings.cluster)));
-  transport_ =
-      std::make_unique<Transport>(dialer_.get(), directory_.get(), identity_.node, server.log);
   host_ = std::make_unique<Host>(
-      *context_, bridge_, transport_.get(), dialer_.get(),
+      *context_, bridge_, loop_.get(),
       Host::Hooks{[this](const Envelope& envelope) { steward_->want_replica(envelope); },
-                  [this] { steward_->wake(); }});
+                  [this] { steward_->wake(); }, [this] { steward_->tick(); },
+                  std::bind_front(serve_shard, context_->parts)});
+  ASHLAR_TRY(loop_->start(host_.get()));
   ASHLAR_TRY(host_->open_all(eager));
   view_->host = host_.get();
   steward_->start(host_.get());
@@ -260,7 +277,7 @@ void ClusterNode::resign() {
   is_stopping_ = true;
   if (former_.joinable()) former_.join();
   if (view_->self() == 0 || is_removed_) return;
-  host_->loop().resign();
+  loop_->post([this] { host_->machine().resign(); });
   const auto can_hand_over = [&] {
     const auto topology = directory_->topology();
     const auto has_successor = [&](const ShardView& shard) {
@@ -293,12 +310,10 @@ Status ClusterNode::stop() {
   balancer.reset();
   finder_.reset();
   index_keeper_.reset();
-  // A proposal that the steward waits for ends with the loop.
-  if (host_) host_->loop().stop();
   steward_->stop();
+  loop_->stop();
   Status closed = host_ ? host_->close_all() : Status();
   listener_.reset();
-  transport_.reset();
   ASHLAR_TRY(failure_);
   return closed;
 }

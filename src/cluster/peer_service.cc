@@ -44,14 +44,9 @@ Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& f
     context.parts.adopt_peer(std::move(connection));
     return {};
   }
-  {
-    const Locked lock(mutex_);
-    newest_[hello.from] = &peer;
-  }
-  Status ended = read_messages(peer, hello);
-  const Locked lock(mutex_);
-  if (newest_[hello.from] == &peer) context.directory.note_silence(hello.from);
-  return ended;
+  loop_.adopt(hello.from, peer.shared_from_this(),
+              std::bind_front(&PeerService::take_packet, this, hello));
+  return {};
 }
 
 Status PeerService::admit_member(const Hello& hello) const {
@@ -90,35 +85,16 @@ Status PeerService::check_member(const Hello& hello) const {
   return Status::busy("this address belongs to node " + std::to_string(identity.node) + " now");
 }
 
-Status PeerService::read_messages(Peer& peer, const Hello& hello) {
-  using replication::Type;
-  const NodeContext& context = view_.context;
-  RaftLoop& loop = view_.host.load()->loop();
-  for (bool has_delivered = false;;) {
-    if (has_delivered && !peer.in.has_buffered()) {
-      loop.wake();
-      has_delivered = false;
-    }
-    ASHLAR_TRY_ASSIGN(const replication::Packet packet, peer.in.next());
-    if (packet.type == Type::kRaft) {
-      loop.deliver(hello.from, packet.payload);
-      has_delivered = true;
-    } else if (packet.type == Type::kReport) {
-      ASHLAR_TRY(check_member(hello));
-      ASHLAR_TRY_ASSIGN(NodeReport report, NodeReport::decode(packet.payload));
-      const ReplicaReport* const meta = report.find(kMetaGroup);
-      ASHLAR_TRY(check_versions(hello, meta == nullptr ? 0 : meta->applied_index));
-      context.directory.take_report(hello.from, std::move(report));
-    } else if (packet.type == Type::kPublish) {
-      ASHLAR_TRY_ASSIGN(const auto published, replication::Publication::decode(packet.payload));
-      redis::Effects effects;
-      effects.messages.push_back(
-          {std::string(published.channel), std::string(published.text), published.is_sharded});
-      context.parts.pubsub.deliver_here(&effects);
-    } else {
-      return replication::malformed("order of messages");
-    }
-  }
+Status PeerService::take_packet(const Hello& hello, const replication::Packet& packet) const {
+  RaftMachine& machine = view_.host.load()->machine();
+  if (machine.receive(hello.from, packet)) return {};
+  if (packet.type != replication::Type::kReport) return replication::malformed("order of messages");
+  ASHLAR_TRY(check_member(hello));
+  ASHLAR_TRY_ASSIGN(NodeReport report, NodeReport::decode(packet.payload));
+  const ReplicaReport* const meta = report.find(kMetaGroup);
+  ASHLAR_TRY(check_versions(hello, meta == nullptr ? 0 : meta->applied_index));
+  machine.take_report(hello.from, std::move(report));
+  return {};
 }
 
 Status PeerService::take_snapshot(Peer& peer, const Hello& hello) const {
@@ -129,7 +105,7 @@ Status PeerService::take_snapshot(Peer& peer, const Hello& hello) const {
   const std::shared_ptr<Replica> replica = view_.find(envelope.group);
   if (replica == nullptr || replica->id != envelope.to)
     return Status::busy("the replica is not here yet");
-  return receive_snapshot(view_.context, view_.host.load()->loop(), *replica, envelope, peer);
+  return receive_snapshot(view_.context, *view_.host.load(), *replica, envelope, peer);
 }
 
 }  // namespace ashlar::cluster

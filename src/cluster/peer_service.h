@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/control/formation.h"
+#include "cluster/driver/raft_loop.h"
 #include "cluster/front/cluster_view.h"
 
 namespace ashlar::cluster {
@@ -9,8 +10,8 @@ namespace ashlar::cluster {
 // Threads: any, one for each connection.
 class PeerService {
  public:
-  PeerService(const ClusterView* view, const Formation* formation)
-      : view_(*view), formation_(*formation) {}
+  PeerService(const ClusterView* view, const Formation* formation, RaftLoop* loop)
+      : view_(*view), formation_(*formation), loop_(*loop) {}
 
   // See PeerListener::Serve.
   Status serve(Peer& peer, const Hello& hello, const net::Accepted& from);
@@ -20,14 +21,13 @@ class PeerService {
   // `meta_index` is the last entry of the meta group that the caller has applied.
   Status check_versions(const Hello& hello, uint64_t meta_index) const;
   Status check_member(const Hello& hello) const;
-  Status read_messages(Peer& peer, const Hello& hello);
+  // An event of the state machine.
+  Status take_packet(const Hello& hello, const replication::Packet& packet) const;
   Status take_snapshot(Peer& peer, const Hello& hello) const;
 
   const ClusterView& view_;
   const Formation& formation_;
-  Mutex mutex_;
-  // The newest connection for Raft from each node.
-  std::map<NodeId, const Peer*> newest_ ASHLAR_GUARDED_BY(mutex_);
+  RaftLoop& loop_;
 };
 
 }  // namespace ashlar::cluster

@@ -59,6 +59,11 @@ class Stream {
   Result<std::size_t> read(std::span<char> buffer, Timeout timeout);
   // The timeout is for each part that the peer takes.
   Status write(std::string_view bytes, Timeout timeout = kNoTimeout);
+  // These return 0 instead of waiting, for a caller that polls descriptor(). With TLS, the next
+  // write must begin with the rest, and input may be left that the descriptor does not show.
+  Result<std::size_t> try_read(std::span<char> buffer);
+  Result<std::size_t> try_write(std::string_view bytes) const;
+  int descriptor() const { return descriptor_; }
   // What the socket takes at once; 0 also after an error. With TLS, the next write must begin with
   // the rest.
   std::size_t write_some(std::string_view bytes) const;
@@ -76,9 +81,6 @@ class Stream {
  private:
   Status wait(short events, Timeout timeout) const;
   Status shake_hands(Timeout timeout, const std::function<bool()>& is_cancelled);
-  // These return 0 instead of waiting.
-  Result<std::size_t> try_read(std::span<char> buffer);
-  Result<std::size_t> try_write(std::string_view bytes) const;
 
   const int descriptor_;
   std::shared_ptr<TlsSession> session_;

@@ -12,7 +12,6 @@ namespace ashlar::raft {
 namespace {
 
 constexpr std::string_view kLogPrefix{"\xff\xff\x06", 3};
-constexpr std::size_t kEntryHeaderBytes = 9;
 constexpr uint64_t kLeastEntryWeight = 512;
 constexpr std::size_t kBytesPerCommit = std::size_t{8} << 20;
 
@@ -33,9 +32,9 @@ Status damaged(GroupId group, const std::string& what) {
 }
 
 Result<LogEntry> decode_entry(GroupId group, uint64_t index, std::string_view value) {
-  if (value.size() < kEntryHeaderBytes) return damaged(group, "has a malformed entry");
+  if (value.size() < LogEntry::kHeaderBytes) return damaged(group, "has a malformed entry");
   return LogEntry{index, load<uint64_t>(&value.front()), value[8] != 0,
-                  value.substr(kEntryHeaderBytes)};
+                  value.substr(LogEntry::kHeaderBytes)};
 }
 
 Status read_value(const Engine& engine, std::string_view key, std::string* value) {
@@ -64,9 +63,8 @@ void LogBatch::put_record(GroupId group, const LogRecord& record) {
 void LogBatch::put_entry(GroupId group, const LogEntry& entry) {
   Change& change = changes_.emplace_back();
   change.key = entry_key(group, entry.index);
-  change.value.reserve(kEntryHeaderBytes + entry.data.size());
-  append_fixed(&change.value, entry.term);
-  change.value.append(1, entry.changes_members ? '\1' : '\0').append(entry.data);
+  change.entry = entry.owned();
+  bytes_ += entry.data.size();
 }
 
 void LogBatch::remove_entries(GroupId group, uint64_t from, uint64_t to) {
@@ -81,19 +79,23 @@ Status LogStore::write(LogBatch* batch) {
     BegunCommit begun(engine_, engine_.write_rules());
     Commit& commit = *begun;
     commit.mark_as_copy(engine_.env().last_tick_us());  // so that the engine's limit does not apply
+    commit.mark_as_essential();
     auto change = changes.begin();
-    for (std::size_t bytes = 0; change != changes.end(); bytes += change++->value.size()) {
+    for (std::size_t bytes = 0; change != changes.end(); bytes += change++->entry.data.size()) {
       if (change->removes) {
         commit.del_range(change->key, change->value);
         continue;
       }
-      if (bytes > kBytesPerCommit && change->key[kLogPrefix.size() + sizeof(GroupId)] == 'e') break;
-      ASHLAR_TRY(engine_.add_set(change->key, change->value, 0, &commit));
+      const bool is_entry = change->entry.owner != nullptr;
+      if (is_entry && bytes > kBytesPerCommit) break;
+      const std::string_view value = is_entry ? change->entry.stored() : change->value;
+      ASHLAR_TRY(engine_.add_set(change->key, value, 0, &commit));
     }
     NoGate gate;
     ASHLAR_TRY(engine_.write_directly(&gate, &commit));
     changes.erase(changes.begin(), change);
   }
+  batch->bytes_ = 0;
   return ASHLAR_MUTANT("raft-log-not-synced") ? Status() : engine_.sync();
 }
 
@@ -124,11 +126,16 @@ Result<std::vector<GroupId>> LogStore::groups() const {
   }
 }
 
-Result<LogEntry> LogStore::entry(GroupId group, uint64_t index, std::string* buffer) const {
-  const Status read = read_value(engine_, entry_key(group, index), buffer);
-  if (read.is(StatusCode::kNotFound)) return damaged(group, "lacks entry " + std::to_string(index));
-  ASHLAR_TRY(read);
-  return decode_entry(group, index, *buffer);
+Result<LogEntry> LogStore::entry(GroupId group, uint64_t index) const {
+  Result<PinnedValue> value = engine_.find_pinned(entry_key(group, index), nullptr);
+  if (value.status().is(StatusCode::kNotFound))
+    return damaged(group, "lacks entry " + std::to_string(index));
+  ASHLAR_TRY(value.status());
+  ASHLAR_TRY_ASSIGN(LogEntry entry, decode_entry(group, index, value->view()));
+  // A smaller value could pin a whole memtable.
+  if (value->size() >= kHugeValueBytes)
+    entry.owner = std::make_shared<PinnedValue>(std::move(*value));
+  return entry.owned();
 }
 
 Status LogStore::scan(GroupId group, uint64_t first,
@@ -154,6 +161,11 @@ Status GroupLog::load(const LogStore& store) {
 void GroupLog::add_slot(const LogEntry& entry) {
   slots_.push_back({entry.term, bytes_});
   bytes_ += std::max<uint64_t>(entry.data.size(), kLeastEntryWeight);
+  if (entry.changes_members) member_changes_[entry.index] = entry.data;
+}
+
+void GroupLog::evict(uint64_t index) {
+  while (!cache_.empty() && cache_.front().index <= index) cache_.pop_front();
 }
 
 uint64_t GroupLog::term_of(uint64_t index) const {
@@ -176,9 +188,11 @@ void GroupLog::append(const LogEntry& entry, LogBatch* batch) {
     batch->remove_entries(group_, entry.index, last_index() + 1);
     bytes_ = slots_[entry.index - first_index()].bytes_before;
     slots_.resize(entry.index - first_index());
+    while (!cache_.empty() && cache_.back().index >= entry.index) cache_.pop_back();
+    member_changes_.erase(member_changes_.lower_bound(entry.index), member_changes_.end());
   }
   add_slot(entry);
-  batch->put_entry(group_, entry);
+  batch->put_entry(group_, cache_.emplace_back(entry.owned()));
 }
 
 void GroupLog::set_state(uint64_t term, ReplicaId vote, uint64_t commit, LogBatch* batch) {
@@ -190,6 +204,8 @@ void GroupLog::set_state(uint64_t term, ReplicaId vote, uint64_t commit, LogBatc
 
 void GroupLog::truncate(uint64_t index, LogBatch* batch) {
   const uint64_t term = term_of(index);
+  evict(index);
+  member_changes_.erase(member_changes_.begin(), member_changes_.upper_bound(index));
   batch->remove_entries(group_, first_index(), index + 1);
   slots_.erase(slots_.begin(),
                slots_.begin() + static_cast<std::ptrdiff_t>(index - record_.base_index));
@@ -201,6 +217,8 @@ void GroupLog::truncate(uint64_t index, LogBatch* batch) {
 void GroupLog::restart_after(uint64_t index, uint64_t term, LogBatch* batch) {
   batch->remove_entries(group_, first_index(), last_index() + 1);
   slots_.clear();
+  cache_.clear();
+  member_changes_.clear();
   record_.base_index = record_.commit = index;
   record_.base_term = term;
   if (record_.term < term) {

@@ -9,12 +9,14 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "ashlar/result.h"
+#include "raft/log_entry.h"
 #include "raft/members.h"
 
 namespace ashlar {
@@ -22,13 +24,6 @@ class Engine;
 }
 
 namespace ashlar::raft {
-
-struct LogEntry {
-  uint64_t index = 0;
-  uint64_t term = 0;
-  bool changes_members = false;
-  std::string_view data;
-};
 
 struct LogRecord {
   ReplicaId replica = 0;
@@ -50,6 +45,8 @@ class LogBatch {
   // The entries in [from, to).
   void remove_entries(GroupId group, uint64_t from, uint64_t to);
   bool empty() const { return changes_.empty(); }
+  // Of the entries.
+  uint64_t bytes() const { return bytes_; }
 
  private:
   friend class LogStore;
@@ -57,9 +54,11 @@ class LogBatch {
     std::string key;
     std::string value;  // of a removal: the end
     bool removes = false;
+    LogEntry entry{};  // if it has an owner, it is the value
   };
 
   std::vector<Change> changes_;
+  uint64_t bytes_ = 0;
 };
 
 // Threads: any. Each group is written by one thread at a time.
@@ -67,14 +66,16 @@ class LogStore {
  public:
   explicit LogStore(Engine& engine) : engine_(engine) {}
 
+  Engine& engine() const { return engine_; }
+
   // Durably, and leaves the batch empty. After an error it may be written again.
   Status write(LogBatch* batch);
 
   Result<std::optional<LogRecord>> record(GroupId group) const;
   // The groups that have a record.
   Result<std::vector<GroupId>> groups() const;
-  // The entry's data is in *buffer. kCorruption if it is missing.
-  Result<LogEntry> entry(GroupId group, uint64_t index, std::string* buffer) const;
+  // The entry has an owner, and must be gone before the engine. kCorruption if it is missing.
+  Result<LogEntry> entry(GroupId group, uint64_t index) const;
   // Calls visit() for the group's entries from `first` on, in order.
   Status scan(GroupId group, uint64_t first,
               const std::function<Status(const LogEntry&)>& visit) const;
@@ -83,8 +84,8 @@ class LogStore {
   Engine& engine_;
 };
 
-// What a group's log holds, without the data. Its changes go to a batch, which must be written
-// before entries are read again.
+// What a group's log holds, with the data of only the newest entries and of changes of members. Its
+// changes go to a batch, and show here before that is written.
 //
 // Threads: one at a time.
 class GroupLog {
@@ -101,6 +102,16 @@ class GroupLog {
   uint64_t bytes_from(uint64_t index) const;
   // The first index from which on the entries weigh at most so much.
   uint64_t first_within(uint64_t bytes) const;
+  uint64_t weight_of(uint64_t index) const { return bytes_from(index) - bytes_from(index + 1); }
+  // The data of the entries that change members, by their index.
+  const std::map<uint64_t, std::string>& member_changes() const { return member_changes_; }
+
+  // The entries from this index on are in memory.
+  uint64_t first_cached() const { return last_index() + 1 - cache_.size(); }
+  // For an index from first_cached() to last_index().
+  const LogEntry& cached(uint64_t index) const { return cache_[index - first_cached()]; }
+  // Drops the entries up to `index` from memory. They must have been written.
+  void evict(uint64_t index);
 
   // Replaces the entries from its index on.
   void append(const LogEntry& entry, LogBatch* batch);
@@ -121,6 +132,8 @@ class GroupLog {
   const GroupId group_;
   LogRecord record_;
   std::deque<Slot> slots_;
+  std::deque<LogEntry> cache_;
+  std::map<uint64_t, std::string> member_changes_;
   uint64_t bytes_ = 0;  // of all entries so far, truncated ones included
 };
 

@@ -120,9 +120,8 @@ TEST(LogStore, AMissingEntryIsCorruption) {
   LogBatch batch;
   for (const uint64_t index : {1U, 2U, 4U}) batch.put_entry(7, {index, 1, false, "data"});
   ASSERT_TRUE(store.write(&batch).ok());
-  std::string buffer;
-  EXPECT_EQ(store.entry(7, 2, &buffer).value().data, "data");
-  EXPECT_TRUE(store.entry(7, 3, &buffer).status().is(StatusCode::kCorruption));
+  EXPECT_EQ(store.entry(7, 2).value().data, "data");
+  EXPECT_TRUE(store.entry(7, 3).status().is(StatusCode::kCorruption));
   EXPECT_TRUE(GroupLog(7, {}).load(store).is(StatusCode::kCorruption));
 }
 

@@ -12,6 +12,7 @@
 
 #include "raft/bridge_library.h"
 #include "raft/log_store.h"
+#include "raft/message.h"
 
 namespace ashlar::raft {
 
@@ -23,14 +24,13 @@ struct Applied {
 };
 
 struct OutgoingMessage {
-  ReplicaId to = 0;
-  bool is_from_leader = false;  // it may be sent before the entries are on disk
-  bool is_snapshot = false;     // the caller has to send one
-  std::string_view bytes;
+  Message message;  // without entries
+  uint64_t entry_count = 0;
 };
 
-// What the caller has to do, in this order: write the state and the entries, install the snapshot,
-// send the messages, call advance(), and apply entries.
+// The effects of one input. The caller's log must have the snapshot and the entries before the next
+// input. The library takes them for durable at once, so the caller must hold back the messages and
+// the commit index that depend on them until they are.
 struct Ready {
   ReplicaId leader = 0;  // 0: unknown
   uint64_t term = 0;
@@ -38,10 +38,11 @@ struct Ready {
   uint64_t commit = 0;
   bool is_transferring = false;
   uint64_t snapshot_index = 0;  // 0: none
-  uint64_t last_to_apply = 0;   // 0: none
-  std::vector<LogEntry> entries;
-  std::vector<OutgoingMessage> messages;
-  std::vector<std::pair<uint64_t, std::string_view>> reads;  // index and context
+  std::vector<LogEntry> entries{};
+  std::vector<OutgoingMessage> messages{};
+  std::vector<std::pair<uint64_t, std::string>> reads{};       // index and context
+  std::vector<std::pair<uint64_t, Members>> member_changes{};  // committed; with their indexes
+  bool has_more = false;                                       // proceed() returns it
 };
 
 struct MemberProgress {
@@ -58,10 +59,10 @@ class RaftNode {
   static constexpr int kElectionTicks = 8;  // and up to twice as many
   static constexpr int kHeartbeatTicks = 2;
 
+  // Nullopt if the input had no effect.
+  using Output = std::optional<Ready>;
   struct Parts {
     const BridgeLibrary& bridge;
-    const LogStore& store;
-    GroupId group;
     const GroupLog& log;
     std::function<Applied()> applied;
   };
@@ -71,41 +72,41 @@ class RaftNode {
   RaftNode(const RaftNode&) = delete;
   RaftNode& operator=(const RaftNode&) = delete;
 
-  // The library has found one of its invariants violated, or the log unreadable.
+  // The library has found one of its invariants violated.
   const Status& failure() const { return failure_; }
 
-  void tick(bool may_campaign) { call(ASHLAR_RAFT_TICK, may_campaign ? 0 : 1); }
-  void campaign() { call(ASHLAR_RAFT_CAMPAIGN); }
-  void step(ReplicaId sender, std::string_view message, bool may_campaign) {
-    call(ASHLAR_RAFT_STEP, sender, may_campaign ? 0 : 1, message);
+  // Also takes the effects of the committed entries that the log had at the start.
+  Output proceed() { return input(ASHLAR_RAFT_CONTINUE); }
+  // Never starts an election.
+  Output tick() { return input(ASHLAR_RAFT_TICK); }
+  Output campaign() { return input(ASHLAR_RAFT_CAMPAIGN); }
+  Output step(const Message& message);
+  Output step_snapshot(ReplicaId sender, uint64_t sender_term, const Applied& state);
+  // The entry must have the leader's term. Nullopt if it was not appended.
+  Output propose(const LogEntry& entry);
+  Output add_learner(ReplicaId id) { return input(ASHLAR_RAFT_ADD_LEARNER, id); }
+  Output promote(ReplicaId id) { return input(ASHLAR_RAFT_PROMOTE, id); }
+  Output remove(ReplicaId id) { return input(ASHLAR_RAFT_REMOVE, id); }
+  Output transfer(ReplicaId to) { return input(ASHLAR_RAFT_TRANSFER, to); }
+  Output read_index(std::string_view context) {
+    return input(ASHLAR_RAFT_READ_INDEX, 0, 0, context);
   }
-  void step_snapshot(ReplicaId sender, uint64_t sender_term, const Applied& state);
-  // These return false if nothing was appended. A change of members may also be ignored silently.
-  bool propose(std::string_view data) { return call(ASHLAR_RAFT_PROPOSE, 0, 0, data); }
-  bool add_learner(ReplicaId id) { return call(ASHLAR_RAFT_ADD_LEARNER, id); }
-  bool promote(ReplicaId id) { return call(ASHLAR_RAFT_PROMOTE, id); }
-  bool remove(ReplicaId id) { return call(ASHLAR_RAFT_REMOVE, id); }
-  void transfer(ReplicaId to) { call(ASHLAR_RAFT_TRANSFER, to); }
-  void read_index(std::string_view context) { call(ASHLAR_RAFT_READ_INDEX, 0, 0, context); }
-  void report_unreachable(ReplicaId id) { call(ASHLAR_RAFT_UNREACHABLE, id); }
-  void report_snapshot(ReplicaId to, bool has_arrived) {
-    call(ASHLAR_RAFT_SNAPSHOT_SENT, to, has_arrived ? 1 : 0);
+  Output report_unreachable(ReplicaId id) { return input(ASHLAR_RAFT_UNREACHABLE, id); }
+  Output report_snapshot(ReplicaId to, bool has_arrived) {
+    return input(ASHLAR_RAFT_SNAPSHOT_SENT, to, has_arrived ? 1 : 0);
   }
   std::vector<MemberProgress> progress();
 
-  // Nullopt if there is nothing to do. Its views last until advance(), which must be the next call.
-  std::optional<Ready> ready();
-  // Returns the changes of members among the entries to apply, each with its index.
-  std::vector<std::pair<uint64_t, Members>> advance();
-
  private:
-  bool call(int what, uint64_t a = 0, uint64_t b = 0, std::string_view bytes = {});
+  Output input(int what, uint64_t a = 0, uint64_t b = 0, std::string_view bytes = {});
+  void call(int what, uint64_t a = 0, uint64_t b = 0, std::string_view bytes = {});
   ashlar_raft_host callbacks();
   ashlar_raft_bytes read_entries(uint64_t from, uint64_t to, uint64_t most_bytes) noexcept;
 
   const Parts parts_;
-  std::string answer_;  // of the last callback
-  std::string output_;  // of the last call
+  std::string stepped_;  // the last message
+  std::string answer_;   // of the last callback
+  std::string output_;   // of the last call
   uintptr_t handle_ = 0;
   Status failure_;
 };

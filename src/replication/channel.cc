@@ -106,13 +106,14 @@ Result<Packet> ChannelReader::next() {
     const auto type = static_cast<Type>(header[0]);
     const auto length = load<uint32_t>(header + 1);
     const auto checksum = load<uint32_t>(header + 5);
-    if (load<uint32_t>(header + kCheckedHeaderBytes) != header_checksum(header, count_++)) {
+    if (load<uint32_t>(header + kCheckedHeaderBytes) != header_checksum(header, count_)) {
       return Status::corruption("the stream is damaged: a header does not verify");
     }
     if (length > most_payload_bytes_) return malformed("length");
     ASHLAR_TRY(fill(kHeaderBytes + length));
     const auto payload = std::string_view(buffer_).substr(begin_ + kHeaderBytes, length);
     begin_ += kHeaderBytes + length;
+    ++count_;
     if (crc32c(payload) != checksum && !ASHLAR_MUTANT("stream-not-verified")) {
       return Status::corruption("the stream is damaged: a message does not verify");
     }

@@ -40,6 +40,9 @@ enum class Type : unsigned char {
   kAnswer = 13,
   kRaft = 14,    // an Envelope, and a message of the raft library
   kReport = 15,  // a NodeReport
+  kPart = 16,    // cluster/group/peer_flow.h
+  kMark = 17,
+  kEcho = 18,
 };
 
 inline constexpr std::size_t kChunkBytes = std::size_t{256} << 10;
@@ -82,7 +85,8 @@ class ChannelReader {
 
   void set_limit(std::size_t most_payload_bytes) { most_payload_bytes_ = most_payload_bytes; }
 
-  // Valid until the next call. A kError message becomes the error.
+  // Valid until the next call. A kError message becomes the error. After an error of the source
+  // it may be called again.
   //   kCorruption  the stream is damaged, or is not a channel.
   Result<Packet> next();
   // The payload of the next message; kCorruption if it has another type.

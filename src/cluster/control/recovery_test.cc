@@ -12,6 +12,12 @@
 namespace ashlar::cluster {
 namespace {
 
+std::string encoded_entry(const EntryData& data) {
+  raft::LogEntry entry;
+  data.store_in(&entry);
+  return std::string(entry.data);
+}
+
 constexpr uint64_t kLostCluster = 77;
 constexpr uint64_t kAppliedBeforeLoss = 10;
 
@@ -26,14 +32,14 @@ std::string entry_that_sets(std::string_view value) {
   Commit commit;
   commit.set("key", value, 0, false);
   commit.seal(86'400'000'000);
-  return EntryData{Proposed::kCommit, 1, commit.bytes()}.encode();
+  return encoded_entry({Proposed::kCommit, 1, commit.bytes()});
 }
 
 std::string entry_that_splits(GroupId child, uint64_t first_slot) {
   std::string body;
   append_varint(&body, child);
   append_varint(&body, first_slot);
-  return EntryData{Proposed::kSplit, 1, body}.encode();
+  return encoded_entry({Proposed::kSplit, 1, body});
 }
 
 // Gives the folder "nodeN" a replica whose log ends with these unapplied entries of `term`.

@@ -27,7 +27,7 @@ struct Placement {
 };
 
 // The other founders must be able to read a seed.
-Status require_format_of(const NodeContext& context, const Database& seed) {
+Status require_format_of(const GroupContext& context, const Database& seed) {
   return context.require_format(DatabaseInternals::engine(seed).format_version());
 }
 
@@ -42,7 +42,7 @@ Result<bool> has_keys(const Database& database, int number) {
 }
 
 // Returns whether the database has a key or an index.
-Result<bool> check_standalone(const NodeContext& context, const std::string& folder) {
+Result<bool> check_standalone(const GroupContext& context, const std::string& folder) {
   Options options = context.options_for({});
   options.create_if_missing = false;
   ASHLAR_TRY_ASSIGN(const auto database, DatabaseInternals::open_follower(folder, options));
@@ -72,7 +72,7 @@ bool is_database_file(const std::string& name) {
 
 // Returns whether the node's folder holds a standalone database with data. An empty one is deleted:
 // CURRENT first becomes a marker, so that the deletion can be finished after a crash.
-Result<bool> find_standalone(const NodeContext& context) {
+Result<bool> find_standalone(const GroupContext& context) {
   Env& env = context.env;
   const std::string& folder = context.server.settings.dir;
   const std::string current = join_path(folder, kCurrentFileName);
@@ -97,7 +97,7 @@ Result<bool> find_standalone(const NodeContext& context) {
 
 // Moves a standalone database into the first shard's folder. CURRENT goes last, so wherever it is,
 // the move can be finished.
-Status adopt_standalone(const NodeContext& context) {
+Status adopt_standalone(const GroupContext& context) {
   Env& env = context.env;
   const std::string& folder = context.server.settings.dir;
   const std::string moving = join_path(folder, kAdoptionFolderName);
@@ -169,7 +169,7 @@ ShardState first_state(const SlotRange& slots, Members members) {
   return {kFirstIndex, kFirstTerm, {slots, kFirstIndex, std::move(members), kFirstIndex}};
 }
 
-Status set_up_meta(const NodeContext& context, GroupId last_group) {
+Status set_up_meta(const GroupContext& context, GroupId last_group) {
   const Founding& founding = context.identity.founding;
   NodeTable table{.next_group = last_group + 1,
                   .least_shards = founding.shards,
@@ -193,7 +193,7 @@ Status set_up_meta(const NodeContext& context, GroupId last_group) {
   return Database::close(std::move(database));
 }
 
-Status set_up_shard(const NodeContext& context, GroupId group, const Placement& shard,
+Status set_up_shard(const GroupContext& context, GroupId group, const Placement& shard,
                     bool is_seed) {
   const std::string folder = context.folder_of(group);
   if (!is_seed) ASHLAR_TRY(context.env.remove_tree(folder));
@@ -208,7 +208,7 @@ Status set_up_shard(const NodeContext& context, GroupId group, const Placement& 
 
 }  // namespace
 
-Result<std::vector<Seed>> find_seeds(const NodeContext& context) {
+Result<std::vector<Seed>> find_seeds(const GroupContext& context) {
   const std::string& folder = context.server.settings.dir;
   ASHLAR_TRY_ASSIGN(const bool is_standalone, find_standalone(context));
   ASHLAR_TRY_ASSIGN(const auto entries, context.env.list(folder));
@@ -252,7 +252,7 @@ Status check_seeds(const Founding& founding) {
                                   std::to_string(next));
 }
 
-Result<std::vector<GroupId>> set_up_founder(const NodeContext& context) {
+Result<std::vector<GroupId>> set_up_founder(const GroupContext& context) {
   const Identity& identity = context.identity;
   const std::vector<Seed>& seeds = identity.founding.founders.at(identity.node - 1).seeds;
   if (!seeds.empty()) ASHLAR_TRY(adopt_standalone(context));

@@ -10,12 +10,12 @@ namespace ashlar::cluster {
 // The data that the folder of a new node holds: a standalone database, or restored shard-N folders.
 // kInvalidArgument if a cluster cannot serve it. A standalone database without keys and indexes,
 // such as a package's first start creates, is deleted.
-Result<std::vector<Seed>> find_seeds(const NodeContext& context);
+Result<std::vector<Seed>> find_seeds(const GroupContext& context);
 
 // kInvalidArgument unless the founders have no seeds, or seeds for each slot once.
 Status check_seeds(const Founding& founding);
 
 // May be repeated after a crash. Returns the groups that this node should lead first.
-Result<std::vector<GroupId>> set_up_founder(const NodeContext& context);
+Result<std::vector<GroupId>> set_up_founder(const GroupContext& context);
 
 }  // namespace ashlar::cluster

@@ -141,13 +141,10 @@ Status change_members(MemberChange change, Call& call) {
   ASHLAR_TRY_ASSIGN(const uint64_t members_index, number_argument(call.args[3]));
   ASHLAR_TRY_ASSIGN(const uint64_t target, number_argument(call.args[4]));
   const auto begun = std::make_shared<std::promise<Status>>();
-  view.host.load()->loop().post(
-      replica->group, replica->id,
-      [=](RaftGroup* group) {
-        begun->set_value(group == nullptr ? redis::try_again("the replica is not running")
-                                          : group->change_members(change, target, members_index));
-      },
-      true);
+  view.host.load()->post(replica->group, replica->id, [=](RaftGroup* group) {
+    begun->set_value(group == nullptr ? redis::try_again("the replica is not running")
+                                      : group->change_members(change, target, members_index));
+  });
   ASHLAR_TRY(begun->get_future().get());
   call.reply.ok();
   return {};

@@ -1,20 +1,17 @@
 #include "cluster/group/applier.h"
 
-#include <pthread.h>
-
 #include <algorithm>
-#include <chrono>
 #include <exception>
+#include <mutex>
+#include <utility>
 
 #include "api/database_internals.h"
 #include "base/mutants.h"
 #include "replication/commit_transfer.h"
-#include "server/run/database_swap.h"
 
 namespace ashlar::cluster {
 namespace {
 
-constexpr std::chrono::milliseconds kApplyRetryPause{500};
 constexpr uint64_t kMostUnsyncedBytes = uint64_t{4} << 20;
 constexpr std::size_t kLeastAppliedWeight = 512;
 
@@ -26,130 +23,94 @@ bool may_pass(const Status& status) {
 
 }  // namespace
 
-Applier::Applier(const NodeContext& context, Replica* replica, CreateChild create_child)
+Applier::Applier(const GroupContext& context, Replica* replica, CreateChild create_child)
     : context_(context),
       replica_(*replica),
       create_child_(std::move(create_child)),
-      durable_index_(replica->state().applied_index),
       state_(replica->state()),
-      applied_(state_.applied_index),
-      committed_(applied_),
-      thread_([this] { work(); }) {}
+      durable_index_(state_.applied_index) {}
 
-void Applier::stop() {
-  {
-    const Locked lock(mutex_);
-    is_stopping_ = true;
+Applier::Outcome Applier::run(const Task& task) {
+  Result<bool> finished = false;
+  try {
+    finished = work(task);
+  } catch (const std::exception& error) {
+    finished = Status::out_of_memory(error.what());
   }
-  // A proposer may hold the commit turn or the writer's role, for which the thread waits.
-  replica_.leadership.suspend(Status::aborted("the node stopped serving the shard"));
-  has_work_.notify_one();
-  if (thread_.joinable()) thread_.join();
-  release_readers(true);
+  has_long_work_ = false;
+  const Status status = finished.status();
+  const bool is_stuck =
+      !status.ok() && (task.snapshot_slots || !may_pass(status) || replica_.shard->is_closed());
+  if (!status.ok() && !is_cancelled_) {
+    replica_.leadership.suspend(status);
+    is_stuck ? replica_.mark_damaged(status) : replica_.set_problem(status);
+    if (status.is(StatusCode::kNoSpace)) context_.space.release();
+  }
+  return {status, is_stuck, !finished.value_or(false), state_.applied_index, durable_index_};
 }
 
-void Applier::commit_to(uint64_t index, std::vector<std::pair<uint64_t, Members>> changes) {
-  {
-    const Locked lock(mutex_);
-    committed_ = std::max(committed_, index);
-    for (auto& [at, members] : changes) member_changes_[at] = std::move(members);
+Result<bool> Applier::work(const Task& task) {
+  if (task.snapshot_slots) {
+    replica_.leadership.suspend(Status::aborted("the shard's state was replaced"));
+    ASHLAR_TRY(reopen(*task.snapshot_slots, true));
   }
-  has_work_.notify_one();
+  for (std::size_t i = 0; state_.applied_index < task.last_index; ++i) {
+    ASHLAR_TRY_ASSIGN(const raft::LogEntry entry,
+                      task.entries.empty()
+                          ? context_.log_store.entry(replica_.group, state_.applied_index + 1)
+                          : task.entries[i]);
+    ASHLAR_TRY_ASSIGN(const bool is_applied, apply(entry, task));
+    if (!is_applied) return false;
+  }
+  if (unsynced_bytes_ >= std::min(kMostUnsyncedBytes, context_.log_limit() / 4)) {
+    if (!task.may_wait) return false;
+    ASHLAR_TRY(replica_.shard->engine().sync());
+    unsynced_bytes_ = 0;
+    durable_index_ = state_.applied_index;
+  }
+  return !replica_.leadership.is_suspended() || (task.may_wait && resume());
 }
 
-void Applier::install(const SlotRange& slots, std::function<void(Status)> done) {
-  {
-    const Locked lock(mutex_);
-    installation_ = {slots, std::move(done)};
-  }
-  has_work_.notify_one();
+// [RAFT-2] A batch that began during the suspension may have missed an entry.
+bool Applier::resume() {
+  const std::unique_lock turn(replica_.commit_turn(), context_.turn_timeout);
+  if (!turn.owns_lock()) return false;
+  replica_.set_problem({});
+  replica_.leadership.resume(state_.applied_term);
+  return true;
 }
 
-void Applier::when_applied(uint64_t index, Replica::ReadCallback callback) {
-  UniqueLock lock(mutex_);
-  const bool is_applied = applied_ >= index;
-  if (!is_applied && !is_failing_) {
-    readers_.emplace(index, std::move(callback));
-    return;
-  }
-  lock.unlock();
-  callback(is_applied);
+bool Applier::is_short(const raft::LogEntry& entry, const EntryData& data) const {
+  return data.kind == Proposed::kCommit && entry.term == state_.applied_term &&
+         !ShardClock::is_slow_to_apply(data.body) &&
+         !replica_.shard->engine().may_stall_writer(entry.data.size() + kLeastAppliedWeight);
 }
 
-void Applier::release_readers(bool has_failed) {
-  std::vector<Replica::ReadCallback> released;
-  {
-    const Locked lock(mutex_);
-    applied_ = state_.applied_index;
-    is_failing_ = has_failed;
-    const auto end = has_failed ? readers_.end() : readers_.upper_bound(applied_);
-    for (auto reader = readers_.begin(); reader != end; reader = readers_.erase(reader)) {
-      released.push_back(std::move(reader->second));
-    }
-  }
-  for (const Replica::ReadCallback& callback : released) callback(!has_failed);
-}
-
-void Applier::work() {
-  pthread_setname_np(pthread_self(), "ashlar-apply");
-  bool is_stuck = false;  // until it is rebuilt
-  UniqueLock lock(mutex_);
-  while (true) {
-    has_work_.wait(lock.native(), [&]() ASHLAR_REQUIRES(mutex_) {
-      return is_stopping_ || (!is_stuck && (installation_ || applied_ < committed_ || is_failing_));
-    });
-    if (is_stopping_) return;
-    const std::optional<Installation> installation = std::exchange(installation_, std::nullopt);
-    const bool was_failing = is_failing_;
-    const bool has_entry = applied_ < committed_;
-    lock.unlock();
-    Status status;
-    try {
-      std::string buffer;
-      if (installation) {
-        replica_.leadership.suspend(Status::aborted("the shard's state was replaced"));
-        status = reopen(installation->slots, true);
-      } else if (!has_entry) {
-        status = sync_if_due(0);  // which is what has failed
-      } else {
-        const auto entry =
-            context_.log_store.entry(replica_.group, state_.applied_index + 1, &buffer);
-        status = entry.ok() ? apply(*entry) : entry.status();
-      }
-    } catch (const std::exception& error) {
-      status = Status::out_of_memory(error.what());
-    }
-    is_stuck = !status.ok() && (installation || !may_pass(status) || replica_.shard->is_closed());
-    if (status.ok() && was_failing) {
-      replica_.set_problem({});
-      if (!is_stopping_) replica_.leadership.resume(state_.applied_term);
-    } else if (!status.ok() && !is_stopping_) {
-      replica_.leadership.suspend(status);
-      is_stuck ? replica_.mark_damaged(status) : replica_.set_problem(status);
-    }
-    release_readers(!status.ok());
-    if (installation) installation->done(status);
-    lock.lock();
-    if (!status.ok())
-      has_work_.wait_for(lock.native(), kApplyRetryPause, [this] { return is_stopping_.load(); });
-  }
-}
-
-Status Applier::apply(const raft::LogEntry& entry) {
+Result<bool> Applier::apply(const raft::LogEntry& entry, const Task& task) {
   const EntryData data = entry.changes_members ? EntryData() : EntryData::decode(entry.data);
+  if (is_cancelled_ || (!task.may_wait && !is_short(entry, data))) return false;
   const bool is_own = replica_.leadership.claim(entry.term, data.nonce);
   const bool is_new_term = entry.term != state_.applied_term;
   // [RAFT-2] An entry without data in the same term changes nothing that a proposer has read.
-  std::unique_lock turn(DatabaseInternals::indexes(replica_.shard->database()).commit_turn(),
-                        std::defer_lock);
-  if (!is_own && (is_new_term || data.kind != Proposed::kNone)) turn.lock();
+  std::unique_lock turn(replica_.commit_turn(), std::defer_lock);
+  if (!is_own && (is_new_term || data.kind != Proposed::kNone) &&
+      !(task.may_wait ? turn.try_lock_for(context_.turn_timeout) : turn.try_lock())) {
+    return false;
+  }
   ShardState state = state_;
-  ASHLAR_TRY(change_state(entry, data, &state));
+  state.applied_index = entry.index;
+  state.applied_term = entry.term;
+  if (entry.changes_members) {
+    state.shape.members = task.members.at(entry.index);
+    state.shape.members_index = entry.index;
+  }
+  ASHLAR_TRY(change_shape(data, &state));
   if (is_new_term) {
     replica_.term_begins_at = replica_.shard->engine().last_visible() + 1;
     ASHLAR_TRY(begin_term());
   }
-  ASHLAR_TRY(write(data, state));
+  ASHLAR_TRY(write(data, &state));
+  unsynced_bytes_ += std::max(entry.data.size(), kLeastAppliedWeight);
   // A removed member deletes itself once it hears of this, so a power failure must not undo it.
   // The commit stands even if the sync fails, which the engine then reports.
   if (entry.changes_members) static_cast<void>(replica_.shard->engine().sync().ok());
@@ -157,10 +118,11 @@ Status Applier::apply(const raft::LogEntry& entry) {
   state_ = state;
   if (was_split) replica_.leadership.suspend_after_proposal();
   replica_.set_state(std::move(state));
-  replica_.leadership.note_applied(entry.term, data.nonce);
+  if (const auto done = replica_.leadership.note_applied(entry.term, data.nonce)) done({});
   if (turn.owns_lock()) turn.unlock();
   // Its child has taken a part of its memory budget.
-  return was_split ? reopen(state_.shape.slots, false) : sync_if_due(entry.data.size());
+  if (was_split) ASHLAR_TRY(reopen(state_.shape.slots, false));
+  return true;
 }
 
 // This replica may be the one that leads in the new term.
@@ -171,19 +133,10 @@ Status Applier::begin_term() {
   return {};
 }
 
-Status Applier::change_state(const raft::LogEntry& entry, const EntryData& data,
-                             ShardState* state) {
-  state->applied_index = entry.index;
-  state->applied_term = entry.term;
+Status Applier::change_shape(const EntryData& data, ShardState* state) {
   Shape& shape = state->shape;
-  if (entry.changes_members) {
-    const Locked lock(mutex_);
-    member_changes_.erase(member_changes_.begin(), member_changes_.lower_bound(entry.index));
-    shape.members = member_changes_.at(entry.index);
-    shape.members_index = entry.index;
-  } else if (data.kind == Proposed::kSplit) {
-    return split(data, state);
-  } else if (data.kind == Proposed::kPurged) {
+  if (data.kind == Proposed::kSplit) return split(data, state);
+  if (data.kind == Proposed::kPurged) {
     if (ByteReader(data.body).varint() == shape.slots_index) shape.has_foreign_keys = false;
   } else if (data.kind != Proposed::kCommit && data.kind != Proposed::kNone) {
     return Status::unsupported("the Raft log has an entry of a newer version");
@@ -193,6 +146,7 @@ Status Applier::change_state(const raft::LogEntry& entry, const EntryData& data,
 
 // The child is complete before the parent's commit, so after a crash the entry is applied again.
 Status Applier::split(const EntryData& data, ShardState* state) {
+  has_long_work_ = true;
   ByteReader in(data.body);
   const auto child_group = static_cast<GroupId>(in.varint());
   const auto first_slot = static_cast<int>(std::min<uint64_t>(in.varint(), kSlotCount));
@@ -207,51 +161,44 @@ Status Applier::split(const EntryData& data, ShardState* state) {
 }
 
 // [RAFT-4]
-Status Applier::write(const EntryData& data, const ShardState& state) {
-  const std::string applied = state.encode_applied();
+Status Applier::write(const EntryData& data, ShardState* state) {
+  Engine& engine = replica_.shard->engine();
   if (ASHLAR_MUTANT("applied-index-apart")) {
-    ASHLAR_TRY(state.store(replica_.shard->database()));
+    ASHLAR_TRY(state->store(replica_.shard->database()));
     context_.env.sleep(std::chrono::milliseconds(2));
   }
-  std::string shape;
   replication::CommitCopy copy(replica_.shard->database());
-  if (data.kind == Proposed::kCommit) ASHLAR_TRY(copy.add(data.body));
+  copy.commit().mark_as_essential();
+  if (data.kind == Proposed::kCommit) {
+    if (ShardClock::is_slow_to_apply(data.body)) has_long_work_ = true;
+    ASHLAR_TRY(copy.add(data.body));
+    ASHLAR_TRY(replica_.clock.prepare(engine, &copy, state));
+  }
+  const std::string applied = state->encode_applied(engine.format_version());
   copy.commit().set(kAppliedKey, applied, 0, false);
-  if (state.shape != state_.shape) {
-    state.shape.append_to(&shape);
+  std::string shape;
+  if (state->shape != state_.shape) {
+    state->shape.append_to(&shape);
     copy.commit().set(kShapeKey, shape, 0, false);
   }
   ASHLAR_TRY(copy.write());
-  replica_.shard->last_commit = replica_.shard->engine().last_visible();
+  if (data.kind == Proposed::kCommit) replica_.clock.applied(engine, *state);
+  replica_.shard->last_commit = engine.last_visible();
   // The writer does this for its own commits.
-  if (!replica_.leadership.serves()) context_.parts.parking.poke();
-  return {};
-}
-
-Status Applier::sync_if_due(std::size_t bytes) {
-  unsynced_bytes_ += std::max(bytes, kLeastAppliedWeight);
-  if (unsynced_bytes_ < std::min(kMostUnsyncedBytes, context_.server.tunables.raft_log_bytes / 4))
-    return {};
-  ASHLAR_TRY(replica_.shard->engine().sync());
-  unsynced_bytes_ = 0;
-  durable_index_ = state_.applied_index;
+  if (!replica_.leadership.serves()) replica_.service->wake_clients();
   return {};
 }
 
 // Leadership is suspended.
 Status Applier::reopen(const SlotRange& slots, bool swaps_in_snapshot) {
-  release_readers(true);
-  ASHLAR_TRY(redis::swap_database(context_.server, *replica_.shard,
-                                  {.options = replica_.options_for(slots),
-                                   .is_cancelled = [this] { return is_stopping_.load(); },
-                                   .only_reopens = !swaps_in_snapshot})
-                 .status());
+  has_long_work_ = true;
+  ASHLAR_TRY(replica_.service->swap({.options = replica_.options_for(slots),
+                                     .is_cancelled = [this] { return is_cancelled_.load(); },
+                                     .only_reopens = !swaps_in_snapshot}));
   ASHLAR_TRY(replica_.load_state());
   state_ = replica_.state();
   durable_index_ = state_.applied_index;
-  ASHLAR_TRY(begin_term());
-  if (!is_stopping_) replica_.leadership.resume(state_.applied_term);
-  return {};
+  return begin_term();
 }
 
 }  // namespace ashlar::cluster

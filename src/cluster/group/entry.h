@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 #include <string_view>
 
 #include "base/coding.h"
+#include "raft/log_entry.h"
 
 namespace ashlar::cluster {
 
@@ -23,12 +23,13 @@ struct EntryData {
     return {static_cast<Proposed>(in.fixed<unsigned char>()), in.fixed<uint64_t>(),
             in.bytes(in.left())};
   }
-  std::string encode() const {
-    std::string data;
-    data.reserve(sizeof(kind) + sizeof(nonce) + body.size());
-    append_fixed(&data, kind);
-    append_fixed(&data, nonce);
-    return std::move(data.append(body));
+  // Gives the entry this data, and returns room for so many more bytes of the body.
+  char* store_in(raft::LogEntry* entry, std::size_t more_bytes = 0) const {
+    constexpr std::size_t kBodyOffset = sizeof(kind) + sizeof(nonce);
+    char* const data = entry->allocate(kBodyOffset + body.size() + more_bytes);
+    data[0] = static_cast<char>(kind);
+    store(data + sizeof(kind), nonce);
+    return data + kBodyOffset + body.copy(data + kBodyOffset, body.size());
   }
 
   Proposed kind = Proposed::kNone;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 #include <set>
-#include <thread>
 #include <utility>
 
 #include "api/database_internals.h"
@@ -23,50 +22,35 @@ std::optional<GroupId> group_of_folder(std::string_view name) {
   return name == folder_name_of(group) ? std::optional(group) : std::nullopt;
 }
 
-Status write_shard_state(const NodeContext& context, const std::string& folder,
+Status write_shard_state(const GroupContext& context, const std::string& folder,
                          const ShardState& state) {
   ASHLAR_TRY_ASSIGN(auto database, context.open_provisionally(folder));
   ASHLAR_TRY(state.store(*database));
   return Database::close(std::move(database));
 }
 
-Host::Host(const NodeContext& context, const raft::BridgeLibrary& bridge, Transport* transport,
-           Dialer* dialer, Hooks hooks)
+Host::Host(const GroupContext& context, const raft::BridgeLibrary& bridge, GroupDriver* driver,
+           Hooks hooks)
     : context_(context),
+      driver_(*driver),
       hooks_(std::move(hooks)),
-      snapshots_(std::make_unique<SnapshotSender>(
-          context, dialer,
-          [this](const Envelope& envelope, bool has_arrived) {
-            loop_.post(envelope.group, envelope.from, [envelope, has_arrived](RaftGroup* group) {
-              if (group != nullptr) group->snapshot_sent(envelope.to, has_arrived);
-            });
-          })),
-      loop_(context, bridge, transport,
-            {hooks_.replica_is_missing, [this](const auto& replica, const Envelope& envelope) {
-               snapshots_->add(replica, envelope);
-             }}) {}
+      machine_(context, bridge, driver, {hooks_.replica_is_missing, hooks_.tick}) {}
 
 Host::~Host() {
   static_cast<void>(close_all().ok());  // the engines log a failure
 }
 
 Status Host::close_all() {
-  loop_.stop();
-  snapshots_.reset();
-  {
-    const Locked lock(change_mutex_);
-    is_closed_ = true;
-  }
-  std::map<GroupId, Hosted> hosted;
+  machine_.close();
+  std::map<GroupId, std::shared_ptr<Replica>> hosted;
   {
     const Locked lock(mutex_);
     hosted.swap(hosted_);
   }
-  for (auto& [group, each] : hosted) each.applier.reset();
   Status first;
   for (const auto& [group, each] : hosted) {
-    Status closed = each.replica->close();
-    if (first.ok() && !each.replica->is_damaged()) first = std::move(closed);
+    Status closed = each->close();
+    if (first.ok() && !each->is_damaged()) first = std::move(closed);
   }
   return first;
 }
@@ -74,14 +58,14 @@ Status Host::close_all() {
 std::shared_ptr<Replica> Host::find(GroupId group) const {
   const Locked lock(mutex_);
   const auto found = hosted_.find(group);
-  return found == hosted_.end() ? nullptr : found->second.replica;
+  return found == hosted_.end() ? nullptr : found->second;
 }
 
 std::vector<std::shared_ptr<Replica>> Host::all() const {
   std::vector<std::shared_ptr<Replica>> replicas;
   const Locked lock(mutex_);
   replicas.reserve(hosted_.size());
-  for (const auto& [group, each] : hosted_) replicas.push_back(each.replica);
+  for (const auto& [group, each] : hosted_) replicas.push_back(each);
   return replicas;
 }
 
@@ -97,37 +81,51 @@ Result<std::vector<GroupId>> Host::list_groups() {
 
 Status Host::open_all(const std::vector<GroupId>& eager) {
   ASHLAR_TRY_ASSIGN(const std::vector<GroupId> groups, list_groups());
+  context_.space.check();
   const Locked lock(change_mutex_);
   for (const GroupId group : groups) ASHLAR_TRY(open(group, std::ranges::count(eager, group) > 0));
   return {};
 }
 
+void Host::post(GroupId group, ReplicaId id, const RaftGroup::Task& task) {
+  if (!driver_.post([this, group, id, task] { task(machine_.find(group, id)); })) task(nullptr);
+}
+
+void Host::offer_snapshot(const Envelope& envelope, const ShardState& state,
+                          const RaftGroup::SnapshotDone& done) {
+  post(envelope.group, envelope.to, [envelope, state, done](RaftGroup* group) {
+    group == nullptr ? done(false) : group->offer_snapshot(envelope, state, done);
+  });
+}
+
+void Host::snapshot_sent(const Envelope& envelope, bool has_arrived) {
+  post(envelope.group, envelope.from, [to = envelope.to, has_arrived](RaftGroup* group) {
+    if (group != nullptr) group->snapshot_sent(to, has_arrived);
+  });
+}
+
 Replica::Hooks Host::hooks_for(GroupId group, ReplicaId id) {
-  return {
-      .has_proposal =
-          [this, group, id] {
-            loop_.post(
-                group, id,
-                [](RaftGroup* running) {
-                  if (running != nullptr) running->take_proposal();
-                },
-                true);
-          },
-      .confirm_lead =
-          [this, group, id](Replica::ReadCallback callback) {
-            loop_.post(
-                group, id,
-                [callback = std::move(callback)](RaftGroup* running) {
-                  running == nullptr ? callback(false) : running->confirm_lead(callback);
-                },
-                true);
-          },
-      .changed =
-          [this] {
-            loop_.report_soon();
-            hooks_.changed();
-          },
+  const auto has_proposal = [this, group, id] {
+    post(group, id, [](RaftGroup* running) {
+      if (running != nullptr) running->take_proposal();
+    });
   };
+  const auto confirm_lead = [this, group, id](const Replica::ReadCallback& callback) {
+    const bool is_posted = driver_.post([this, group, id, read = callback]() mutable {
+      RaftGroup* const running = machine_.find(group, id);
+      running == nullptr ? read(false) : running->confirm_lead(std::move(read));
+    });
+    if (!is_posted) callback(false);
+  };
+  const auto changed = [this] {
+    driver_.post([this] { machine_.report_soon(); });
+    hooks_.changed();
+  };
+  const auto defer = [this](const std::function<void()>& reply) {
+    if (!driver_.post([this, reply] { driver_.run({Job::Kind::kReply, true, reply, [] {}}); }))
+      reply();
+  };
+  return {has_proposal, confirm_lead, changed, defer, hooks_.make_service};
 }
 
 // For a folder that a founding or a split has made.
@@ -167,28 +165,28 @@ Status Host::open(GroupId group, bool is_eager) {
   ASHLAR_TRY_ASSIGN(const std::optional<raft::LogRecord> stored, context_.log_store.record(group));
   if (stored && stored->is_removed) return context_.env.remove_tree(context_.folder_of(group));
   ASHLAR_TRY_ASSIGN(const raft::LogRecord record, stored ? *stored : make_record(group));
-  Hosted hosted{
-      std::make_shared<Replica>(context_, group, record.replica, hooks_for(group, record.replica)),
-      nullptr};
-  auto log = std::make_unique<raft::GroupLog>(group, record);
-  Status opened = hosted.replica->open();
-  if (opened.ok()) opened = fit_log(hosted.replica->state(), log.get());
+  const auto replica =
+      std::make_shared<Replica>(context_, group, record.replica, hooks_for(group, record.replica));
+  raft::GroupLog log(group, record);
+  Status opened = replica->open();
+  if (opened.ok()) opened = fit_log(replica->state(), &log);
   if (opened.is(StatusCode::kCorruption)) {
-    hosted.replica->mark_damaged(opened);
+    replica->mark_damaged(opened);
   } else {
     ASHLAR_TRY(opened);
-    hosted.applier = std::make_unique<Applier>(context_, hosted.replica.get(),
-                                               std::bind_front(&Host::create_child, this));
   }
+  RaftGroup::Opened added{replica, std::move(log), std::bind_front(&Host::create_child, this),
+                          opened.ok(), is_eager};
   const Locked lock(mutex_);
-  loop_.add(hosted.replica, hosted.applier.get(), std::move(log), is_eager);
-  hosted_[group] = std::move(hosted);
+  driver_.post([this, added = std::move(added)]() mutable { machine_.add(std::move(added)); });
+  hosted_[group] = replica;
+  context_.replica_count = hosted_.size();
   return {};
 }
 
 Status Host::create(GroupId group, ReplicaId id) {
   const Locked lock(change_mutex_);
-  if (is_closed_ || find(group) != nullptr) return {};
+  if (find(group) != nullptr) return {};
   ASHLAR_TRY_ASSIGN(const std::optional<raft::LogRecord> old, context_.log_store.record(group));
   // An earlier attempt may have failed after it wrote the record.
   if (old && !old->is_removed) return open(group, false);
@@ -205,7 +203,6 @@ Status Host::create(GroupId group, ReplicaId id) {
 
 Status Host::create_child(Replica& parent, GroupId child, const ShardState& state, bool is_leader) {
   const Locked lock(change_mutex_);
-  if (is_closed_) return Status::busy("the node is stopping");
   if (find(child) != nullptr) return {};
   const std::string folder = context_.folder_of(child);
   ASHLAR_TRY_ASSIGN(const std::optional<raft::LogRecord> old, context_.log_store.record(child));
@@ -224,18 +221,30 @@ Status Host::create_child(Replica& parent, GroupId child, const ShardState& stat
   return open(child, is_leader);
 }
 
-Status Host::remove(const Replica& replica) {
-  loop_.remove(replica.group);
-  Hosted hosted;
-  {
+void Host::remove(const std::shared_ptr<Replica>& replica) {
+  const auto work = [this, replica] {
+    const Status erased = erase(*replica);
+    if (!erased.ok() && !erased.is(StatusCode::kBusy)) {
+      context_.log(LogLevel::kWarning, "replica not removed", replica->group,
+                   {"error", erased.to_string()});
+    }
     const Locked lock(mutex_);
-    Hosted& listed = hosted_.at(replica.group);
-    hosted = {listed.replica, std::move(listed.applier)};
-  }
-  hosted.applier.reset();
-  static_cast<void>(hosted.replica->close().ok());  // its data is not needed
-  while (replica.is_receiving) std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  // If this fails it stays listed, and is removed again.
+    leaving_.erase(replica->group);
+    if (erased.ok()) hosted_.erase(replica->group);
+    context_.replica_count = hosted_.size();
+  };
+  const Locked lock(mutex_);
+  const auto listed = hosted_.find(replica->group);
+  if (listed == hosted_.end() || listed->second != replica) return;
+  if (!leaving_.insert(replica->group).second) return;
+  driver_.post([this, group = replica->group, work] {
+    machine_.remove(group, [this, work] { driver_.run({Job::Kind::kChore, false, work, [] {}}); });
+  });
+}
+
+Status Host::erase(Replica& replica) {
+  static_cast<void>(replica.close().ok());  // its data is not needed
+  if (replica.is_receiving) return Status::busy("a snapshot is still arriving");
   raft::LogBatch batch;
   batch.remove_entries(replica.group, 0, UINT64_MAX);
   batch.put_record(replica.group, {.replica = replica.id, .is_removed = true});
@@ -243,8 +252,6 @@ Status Host::remove(const Replica& replica) {
   ASHLAR_TRY(context_.env.remove_tree(context_.folder_of(replica.group)));
   context_.log(LogLevel::kInfo, "replica removed", replica.group,
                {"replica", std::to_string(replica.id)});
-  const Locked lock(mutex_);
-  hosted_.erase(replica.group);
   return {};
 }
 

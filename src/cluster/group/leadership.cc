@@ -1,7 +1,5 @@
 #include "cluster/group/leadership.h"
 
-#include <chrono>
-
 #include "base/mutants.h"
 #include "commands/core/errors.h"
 
@@ -9,13 +7,13 @@ namespace ashlar::cluster {
 namespace {
 
 // How long a deposed leader waits to learn from its successor what became of its proposal.
-constexpr std::chrono::milliseconds kFateTime{2500};
+constexpr int kFateTicks = 25;
+
+}  // namespace
 
 Status not_leader() {
   return redis::try_again("the shard's leader is changing");
 }
-
-}  // namespace
 
 void Leadership::update() {
   const bool is_current = granted_term_ == applied_term_;
@@ -28,8 +26,8 @@ void Leadership::update() {
 
 void Leadership::answer(Status outcome) {
   phase_ = Phase::kNone;
-  outcome_ = std::move(outcome);
-  changed_.notify_all();
+  entry_ = {};
+  hooks_.defer(std::bind_front(std::exchange(done_, nullptr), std::move(outcome)));
 }
 
 // [RAFT-3]
@@ -39,47 +37,49 @@ void Leadership::abandon(std::string_view reason) {
   update();
 }
 
-Status Leadership::propose(Proposed kind, uint64_t nonce, std::string_view body) {
-  std::string data = EntryData{kind, nonce, body}.encode();
-  UniqueLock lock(mutex_);
-  if (!serves()) return not_leader();
-  phase_ = Phase::kQueued;
-  data_ = std::move(data);
-  nonce_ = nonce;
-  term_ = serving_term();
-  lock.unlock();
-  hooks_.has_proposal();
-  lock.lock();
-  const auto is_answered = [this]() ASHLAR_REQUIRES(mutex_) { return phase_ == Phase::kNone; };
-  while (!is_answered()) {
-    changed_.wait(lock.native(), [&]() ASHLAR_REQUIRES(mutex_) {
-      return is_answered() || granted_term_ != term_;
-    });
-    if (!changed_.wait_for(lock.native(), kFateTime, is_answered) && phase_ == Phase::kAppended &&
-        granted_term_ != term_) {
-      abandon("this node stopped leading the shard before a majority had confirmed it");
-    }
+Status Leadership::propose(raft::LogEntry entry, Done done) {
+  {
+    const Locked lock(mutex_);
+    if (!serves() || entry.term != serving_term() || phase_ != Phase::kNone) return not_leader();
+    phase_ = Phase::kQueued;
+    nonce_ = EntryData::decode(entry.data).nonce;
+    term_ = entry.term;
+    entry_ = std::move(entry);
+    done_ = std::move(done);
+    deposed_ticks_ = 0;
   }
-  return std::exchange(outcome_, {});
+  hooks_.has_proposal();
+  return {};
+}
+
+void Leadership::tick() {
+  const Locked lock(mutex_);
+  if (phase_ == Phase::kNone || granted_term_ == term_) {
+    deposed_ticks_ = 0;
+  } else if (++deposed_ticks_ > kFateTicks) {
+    // A claimed entry is being applied without the commit turn, which resume() makes up for.
+    if (phase_ == Phase::kClaimed) is_suspended_ = true;
+    abandon("this node stopped leading the shard before a majority had confirmed it");
+  }
 }
 
 void Leadership::grant(uint64_t term) {
   const Locked lock(mutex_);
   if (granted_term_.exchange(term) == term) return;
   update();
-  changed_.notify_all();
 }
 
-std::optional<std::string> Leadership::take_proposal() {
+std::optional<raft::LogEntry> Leadership::take_proposal() {
   const Locked lock(mutex_);
   if (phase_ != Phase::kQueued) return std::nullopt;
   phase_ = Phase::kAppended;
+  raft::LogEntry entry = std::exchange(entry_, {});
   if (ASHLAR_MUTANT("reply-before-majority")) {
     is_abandoned_ = true;
     answer({});
     update();
   }
-  return std::exchange(data_, {});
+  return entry;
 }
 
 void Leadership::refuse_proposal() {
@@ -101,12 +101,14 @@ bool Leadership::claim(uint64_t term, uint64_t nonce) {
   return false;
 }
 
-void Leadership::note_applied(uint64_t term, uint64_t nonce) {
+Leadership::Done Leadership::note_applied(uint64_t term, uint64_t nonce) {
   const Locked lock(mutex_);
   applied_term_ = term;
   if (term > term_ || nonce == nonce_) is_abandoned_ = false;
-  if (phase_ == Phase::kClaimed) answer({});
   update();
+  if (phase_ != Phase::kClaimed) return nullptr;
+  phase_ = Phase::kNone;
+  return std::exchange(done_, nullptr);
 }
 
 void Leadership::suspend(const Status& reason) {

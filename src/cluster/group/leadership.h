@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -15,10 +14,13 @@
 
 namespace ashlar::cluster {
 
+// The TRYAGAIN of a replica that does not serve.
+Status not_leader();
+
 // [RAFT-1] A replica serves only while Raft says that it leads, it has applied an entry of that
-// term,
-//          and the fate of each of its proposals is known. Its database then has every commit.
-// [RAFT-2] A proposer holds the commit turn from its first read until propose() returns, and every
+//          term, and the fate of each of its proposals is known. Its database then has every
+//          commit.
+// [RAFT-2] A proposer holds the commit turn from its first read until it is answered, and every
 //          entry but its own is applied with that turn. So what it has computed is still true when
 //          the entry is applied, and nothing speculative exists.
 // [RAFT-3] A proposal that may still be committed ends in UNCERTAIN, never in TRYAGAIN.
@@ -26,11 +28,15 @@ namespace ashlar::cluster {
 // Threads: any, as each call says.
 class Leadership {
  public:
+  using Done = std::function<void(Status)>;
+  // None may wait.
   struct Hooks {
-    // With the lock, when serves() changes. Must not wait.
+    // Is called with the lock when serves() changes.
     std::function<void(bool serves)> changed;
-    // Makes the Raft loop call take_proposal() soon.
+    // Makes the state machine call take_proposal() soon.
     std::function<void()> has_proposal;
+    // Runs the function soon, outside the state machine.
+    std::function<void(std::function<void()>)> defer;
   };
 
   explicit Leadership(Hooks hooks) : hooks_(std::move(hooks)) {}
@@ -40,27 +46,31 @@ class Leadership {
 
   // Whether Raft says that it leads, which comes before serves().
   bool is_granted() const { return granted_term_ != 0; }
+  bool is_suspended() const { return is_suspended_; }
 
-  // Returns once the entry is applied here. `nonce` is random.
-  Status propose(Proposed kind, uint64_t nonce, std::string_view body);
+  // Queues an entry of the serving term. Unless this fails, `done` is called once: with ok when the
+  // entry is applied here, or with TRYAGAIN or UNCERTAIN.
+  Status propose(raft::LogEntry entry, Done done);
 
-  // --- The Raft loop ---
+  // --- The state machine ---
+  void tick();
   // The term in which it leads; 0 if it does not, or is handing over.
   void grant(uint64_t term);
-  std::optional<std::string> take_proposal();
+  std::optional<raft::LogEntry> take_proposal();
   // Raft has not appended what was taken.
   void refuse_proposal();
 
   // --- The applier ---
   // Before an entry: whether it is the waiting proposer's. Tells one whose entry was replaced.
   bool claim(uint64_t term, uint64_t nonce);
-  // After it, with the commit turn unless it was claimed.
-  void note_applied(uint64_t term, uint64_t nonce);
+  // After it, with the commit turn unless it was claimed. Returns the callback of a claimed
+  // proposal, or null.
+  Done note_applied(uint64_t term, uint64_t nonce);
   // While it is suspended it does not serve, and a waiting proposer gets UNCERTAIN.
   void suspend(const Status& reason);
   // The same, but a claimed proposal stays so.
   void suspend_after_proposal();
-  // `applied_term` is that of the database, which may have been replaced.
+  // The caller holds the commit turn. `applied_term` is that of the database.
   void resume(uint64_t applied_term);
 
  private:
@@ -74,18 +84,18 @@ class Leadership {
   std::atomic<uint64_t> serving_term_{0};
 
   Mutex mutex_;
-  std::condition_variable changed_;
   std::atomic<uint64_t> granted_term_{0};
   uint64_t applied_term_ ASHLAR_GUARDED_BY(mutex_) = 0;
-  bool is_suspended_ ASHLAR_GUARDED_BY(mutex_) = false;
+  std::atomic<bool> is_suspended_{false};
   // Of the last proposal.
   Phase phase_ ASHLAR_GUARDED_BY(mutex_) = Phase::kNone;
-  std::string data_ ASHLAR_GUARDED_BY(mutex_);
+  raft::LogEntry entry_ ASHLAR_GUARDED_BY(mutex_);
   uint64_t nonce_ ASHLAR_GUARDED_BY(mutex_) = 0;
   uint64_t term_ ASHLAR_GUARDED_BY(mutex_) = 0;
-  Status outcome_ ASHLAR_GUARDED_BY(mutex_);
-  bool is_abandoned_ ASHLAR_GUARDED_BY(mutex_) =
-      false;  // its proposer has left, and its fate is open
+  Done done_ ASHLAR_GUARDED_BY(mutex_);
+  int deposed_ticks_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  // Its proposer has left, and its fate is open.
+  bool is_abandoned_ ASHLAR_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace ashlar::cluster

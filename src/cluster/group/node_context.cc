@@ -21,11 +21,26 @@ std::size_t MemoryShares::of_shard(const SlotRange& slots) const {
                   Options::kMinimumMemoryBudget);
 }
 
-std::string NodeContext::folder_of(GroupId group) const {
+std::size_t MemoryShares::extra_for(const SlotRange& slots, std::span<const SlotRange> held) const {
+  std::size_t unused_bytes = all_shards_bytes;
+  std::size_t held_slots = 0;
+  for (const SlotRange& each : held) {
+    if (each.empty()) continue;
+    unused_bytes -= std::min(unused_bytes, of_shard(each));
+    held_slots += static_cast<std::size_t>(each.size());
+  }
+  return held_slots == 0 ? 0 : unused_bytes / held_slots * static_cast<std::size_t>(slots.size());
+}
+
+uint64_t GroupContext::log_limit() const {
+  return space.log_limit(server.tunables.raft_log_bytes, replica_count);
+}
+
+std::string GroupContext::folder_of(GroupId group) const {
   return join_path(server.settings.dir, folder_name_of(group));
 }
 
-Options NodeContext::options_for(const SlotRange& slots) const {
+Options GroupContext::options_for(const SlotRange& slots) const {
   Options options = redis::database_options(server);
   options.memory_budget = memory.of_shard(slots);
   // The Raft log is what is synced before a reply.
@@ -34,23 +49,24 @@ Options NodeContext::options_for(const SlotRange& slots) const {
   return options;
 }
 
-Result<std::unique_ptr<Database>> NodeContext::open_provisionally(const std::string& folder) const {
+Result<std::unique_ptr<Database>> GroupContext::open_provisionally(
+    const std::string& folder) const {
   Options options = options_for({});
   options.log_retention = server.tunables.backlog_bytes;
-  return DatabaseInternals::open_follower(folder, options);
+  return DatabaseInternals::open_follower(folder, options, hosting);
 }
 
-void NodeContext::log(LogLevel level, std::string_view event, GroupId group,
-                      redis::LogField field) const {
+void GroupContext::log(LogLevel level, std::string_view event, GroupId group,
+                       redis::LogField field) const {
   server.log(level, event, {{"group", folder_name_of(group)}, std::move(field)});
 }
 
-uint64_t NodeContext::required_format() const {
-  return server.shard->engine().format_version();
+uint64_t GroupContext::required_format() const {
+  return log_store.engine().format_version();
 }
 
-Status NodeContext::require_format(uint64_t version) const {
-  return server.shard->engine().require_format(version);
+Status GroupContext::require_format(uint64_t version) const {
+  return log_store.engine().require_format(version);
 }
 
 }  // namespace ashlar::cluster

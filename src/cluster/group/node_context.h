@@ -1,9 +1,13 @@
 // What the replicas of one node share.
 #pragma once
 
-#include <functional>
+#include <atomic>
+#include <chrono>
+#include <span>
 #include <string>
 
+#include "cluster/group/cluster_clock.h"
+#include "cluster/group/disk_space.h"
 #include "cluster/model/directory.h"
 #include "cluster/model/identity.h"
 #include "raft/log_store.h"
@@ -11,17 +15,20 @@
 
 namespace ashlar::cluster {
 
-// The node's one memory setting, divided. A shard's part follows its share of the slots, so the
-// parts never add up to more, whichever shards the node gets.
+// The node's one memory setting, divided. A replica's budget follows its share of all slots, so its
+// commit limit is the same wherever it moves. The rest is lent to the replicas that the node holds.
 struct MemoryShares {
   explicit MemoryShares(std::size_t node_bytes);
   std::size_t of_shard(const SlotRange& slots) const;
+  // What the replica may cache beyond its budget. `held` has the slots of all replicas here.
+  std::size_t extra_for(const SlotRange& slots, std::span<const SlotRange> held) const;
 
   std::size_t log_bytes = 0;
   std::size_t all_shards_bytes = 0;
 };
 
-struct NodeContext {
+// All that the group layer needs. It has no clients, so a simulation can provide it.
+struct GroupContext {
   std::string folder_of(GroupId group) const;
   // For the database of a replica with these slots.
   Options options_for(const SlotRange& slots) const;
@@ -33,14 +40,25 @@ struct NodeContext {
   uint64_t required_format() const;
   // Raises required_format() durably, unless it is at least `version`.
   Status require_format(uint64_t version) const;
+  // The size above which a group truncates its Raft log.
+  uint64_t log_limit() const;
 
-  redis::ServerParts parts;
   redis::ServerState& server;
   Env& env;
   const Identity& identity;
   Directory& directory;
   raft::LogStore& log_store;
   MemoryShares memory;
+  ClusterClock& clock;
+  DiskSpace& space;
+  EngineHosting hosting{};  // of the replicas' databases
+  // How long a job waits for a commit turn before it ends, to be repeated.
+  std::chrono::milliseconds turn_timeout{500};
+  mutable std::atomic<std::size_t> replica_count{0};  // written by the Host
+};
+
+struct NodeContext : GroupContext {
+  redis::ServerParts parts;
 };
 
 }  // namespace ashlar::cluster

@@ -1,6 +1,5 @@
 #include "cluster/group/purge.h"
 
-#include <mutex>
 #include <utility>
 
 #include "api/database_internals.h"
@@ -8,38 +7,70 @@
 #include "types/store.h"
 
 namespace ashlar::cluster {
+namespace {
 
-Status purge_some(Replica& replica, PurgeProgress* progress) {
-  constexpr int kKeysPerCommit = 4000;
-  constexpr std::size_t kPurgedBytesPerCommit = std::size_t{256} << 10;
-  IndexCatalogue& indexes = DatabaseInternals::indexes(replica.shard->database());
-  const std::lock_guard turn(indexes.commit_turn());
-  const Shape shape = replica.state().shape;
-  if (!replica.leadership.serves() || !shape.has_foreign_keys) return {};
-  if (progress->slots_index != shape.slots_index) *progress = {shape.slots_index, {}};
+constexpr int kKeysPerPurge = 4000;
+constexpr std::size_t kBytesPerPurge = std::size_t{256} << 10;
 
-  TransactionState transaction(replica.shard->engine(), {.isolation = Isolation::kSnapshot},
-                               &indexes);
-  redis::Store store(transaction, replica.shard->ids);
+class PurgeRelay final : public CommitRelay {
+ public:
+  PurgeRelay(Replica* replica, Replica::Done done) : replica_(*replica), done_(std::move(done)) {}
+
+  Status commit(CommitGate* gate, Commit* commit) override {
+    return replica_.propose(gate, commit, done_);
+  }
+
+ private:
+  Replica& replica_;
+  const Replica::Done done_;
+};
+
+// Returns the first key that it has not looked at, or an empty one at the end.
+Result<std::string> erase_foreign_keys(const Replica& replica, const std::string& first_key,
+                                       TransactionState* transaction) {
+  redis::Store store(*transaction, replica.shard->ids);
   std::string next_key;
   int keys = 0;
-  ASHLAR_TRY(
-      store.for_each_key(0, progress->next_key, {}, [&](std::string_view name) -> Result<bool> {
-        if (++keys > kKeysPerCommit || transaction.held_bytes() > kPurgedBytesPerCommit) {
-          next_key = name;
-          return false;
-        }
-        if (!shape.slots.contains(slot_of(name))) ASHLAR_TRY(store.erase({0, name}));
-        return true;
-      }));
-  ASHLAR_TRY(transaction.commit());
-  if (!next_key.empty()) {
-    progress->next_key = std::move(next_key);
+  ASHLAR_TRY(store.for_each_key(0, first_key, {}, [&](std::string_view name) -> Result<bool> {
+    if (++keys > kKeysPerPurge || transaction->held_bytes() > kBytesPerPurge) {
+      next_key = name;
+      return false;
+    }
+    if (!replica.owns(slot_of(name))) ASHLAR_TRY(store.erase({0, name}));
+    return true;
+  }));
+  return next_key;
+}
+
+}  // namespace
+
+Status purge_some(Replica& replica, const std::shared_ptr<PurgeProgress>& progress,
+                  const std::function<void()>& advanced) {
+  const std::shared_ptr<void> turn = replica.take_turn();
+  const Shape shape = replica.state().shape;
+  if (turn == nullptr || !replica.leadership.serves() || !shape.has_foreign_keys) return {};
+  if (progress->slots_index != shape.slots_index) *progress = {shape.slots_index, {}};
+  if (progress->has_seen_all) {
+    std::string body;
+    append_varint(&body, shape.slots_index);
+    return replica.propose(Proposed::kPurged, body, [turn](const Status& /*outcome*/) {});
+  }
+  TransactionState transaction(replica.shard->engine(), {.isolation = Isolation::kSnapshot},
+                               &DatabaseInternals::indexes(replica.shard->database()));
+  ASHLAR_TRY_ASSIGN(const std::string next_key,
+                    erase_foreign_keys(replica, progress->next_key, &transaction));
+  const auto done = [turn, progress, next_key, advanced](const Status& outcome) {
+    if (!outcome.ok()) return;
+    progress->next_key = next_key;
+    progress->has_seen_all = next_key.empty();
+    advanced();
+  };
+  if (transaction.writes().empty()) {
+    done({});
     return {};
   }
-  std::string body;
-  append_varint(&body, shape.slots_index);
-  return replica.propose(Proposed::kPurged, body);
+  PurgeRelay relay(&replica, done);
+  return transaction.commit_to(&relay);
 }
 
 }  // namespace ashlar::cluster

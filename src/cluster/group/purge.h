@@ -11,10 +11,13 @@ namespace ashlar::cluster {
 struct PurgeProgress {
   uint64_t slots_index = 0;
   std::string next_key;
+  bool has_seen_all = false;
 };
 
-// One small commit, by the leader, with a lease. After the last one the shard has no foreign keys.
-// The deletions are ordinary ones, so they maintain indexes, and the sweeper frees collections.
-Status purge_some(Replica& replica, PurgeProgress* progress);
+// The leader proposes one small commit. After the last one the shard has no foreign keys. The
+// deletions are ordinary ones, so they maintain indexes, and the sweeper frees collections.
+// The commit turn guards `progress`. `advanced` is called, on any thread, if the step succeeds.
+Status purge_some(Replica& replica, const std::shared_ptr<PurgeProgress>& progress,
+                  const std::function<void()>& advanced);
 
 }  // namespace ashlar::cluster

@@ -3,309 +3,283 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutants.h"
+
 namespace ashlar::cluster {
 namespace {
 
-constexpr uint64_t kTicksPerEagerCampaign = 3;
-constexpr uint64_t kTicksPerChore = 10;
-// A member has caught up if it lacks no more of the log than this.
-constexpr uint64_t kCaughtUpBytes = uint64_t{1} << 20;
-// While a member needs it, the log may grow to so many times its usual limit.
+// While a member needs it, the log may grow to so many times its usual limit, or to the minimum.
 constexpr uint64_t kLogGrowthForMembers = 4;
-constexpr uint64_t kLeastLogForSnapshots = uint64_t{512} << 20;
+constexpr uint64_t kMinimumLogForMembers = uint64_t{512} << 20;
+constexpr uint64_t kDiskSharesForMembers = 8;
+// Of the written entries that stay in memory for a slow member, and for a slow applier.
+constexpr uint64_t kCachedUnsentBytes = uint64_t{256} << 10;
+constexpr uint64_t kCachedUnappliedBytes = uint64_t{1} << 20;
 
 }  // namespace
 
-RaftGroup::RaftGroup(Parts parts, std::shared_ptr<Replica> replica, Applier* applier,
-                     std::unique_ptr<raft::GroupLog> log, bool is_eager)
+RaftGroup::RaftGroup(Parts parts, Opened opened)
     : parts_(std::move(parts)),
-      replica_(std::move(replica)),
-      applier_(applier),
-      log_(std::move(log)),
+      replica_(std::move(opened.replica)),
+      log_(std::move(opened.log)),
+      gate_(log_.last_index()),
+      applies_({parts_.context, parts_.driver, *replica_, log_, std::move(opened.create_child),
+                parts_.touch}),
       reads_(parts_.context.env.random()),
-      term_(log_->record().term),
-      eager_term_(is_eager ? term_ : UINT64_MAX) {
+      term_(log_.record().term),
+      eager_term_(opened.is_eager ? term_ : UINT64_MAX) {
   replica_->raft_progress.term = term_;
-  if (applier_ == nullptr) return;
+  if (!opened.is_usable) {
+    stop();
+    return;
+  }
   const auto applied = [this] {
     ShardState state = replica_->state();
     return raft::Applied{state.applied_index, state.applied_term, std::move(state.shape.members)};
   };
-  node_ = std::make_unique<raft::RaftNode>(raft::RaftNode::Parts{
-      parts_.bridge, parts_.context.log_store, replica_->group, *log_, applied});
-  if (is_eager) node_->campaign();
+  node_ = std::make_unique<raft::RaftNode>(raft::RaftNode::Parts{parts_.bridge, log_, applied});
+  restart_election_timer();
+  carry_out(node_->proceed());
+  if (is_running() && opened.is_eager && fitness() == Fitness::kFit) carry_out(node_->campaign());
 }
 
-RaftGroup::~RaftGroup() {
-  stop_serving();
-  if (snapshot_done_) snapshot_done_(is_installing_);
-}
-
-void RaftGroup::stop_serving() {
-  replica_->leadership.grant(granted_term_ = 0);
-  reads_.fail();
-}
-
-void RaftGroup::check_failure() {
-  if (node_ == nullptr || node_->failure().ok()) return;
-  replica_->mark_damaged(node_->failure());
-  leader_ = 0;
-  stop_serving();
-}
-
-ReplicaReport RaftGroup::report() {
-  ShardState state = replica_->state();
-  ReplicaReport report{
-      replica_->group,        replica_->id,           term_, replica_->leadership.serves(),
-      replica_->is_damaged(), std::move(state.shape), {},    state.applied_index};
-  if (node_ == nullptr || !node_->failure().ok()) report.term = 0;
-  if (replica_->is_receiving) {
-    report.copied_bytes = replica_->transfer.done_bytes;
-    report.total_bytes = replica_->transfer.total_bytes;
-  }
-  if (!is_running() || !leads()) return report;
-  for (const raft::MemberProgress& member : node_->progress()) {
-    // After a lost connection Raft probes a member until the next write, even if it lacks nothing.
-    if (member.last_index == log_->last_index() || member.id == replica_->id ||
-        (member.is_replicating && member.last_index + 1 >= log_->first_index() &&
-         log_->bytes_from(member.last_index + 1) <= kCaughtUpBytes)) {
-      report.caught_up.push_back(member.id);
-    }
-  }
-  return report;
+void RaftGroup::stop() {
+  node_.reset();
+  streams_.clear();
+  applies_.stop();
+  grant();
+  replica_->leadership.suspend(Status::aborted("the node stopped serving the shard"));
+  if (snapshot_done_) std::exchange(snapshot_done_, nullptr)(true);
 }
 
 void RaftGroup::tick() {
-  if (!is_running()) return;
-  grant();  // after stop_serving(), in case that no other member causes any work
-  node_->tick(may_campaign());
+  applies_.tick();
+  replica_->leadership.tick();
+  replica_->tick_clock();
   ++ticks_;
-  if (term_ == eager_term_ && leader_ == 0 && ticks_ % kTicksPerEagerCampaign == 0 &&
-      may_campaign()) {
-    node_->campaign();
+  if (is_running()) carry_out(node_->tick());
+  tick_election();
+  hand_over();
+  grant();
+  if (is_running()) truncate_log();
+}
+
+void RaftGroup::step(const raft::Message& message) {
+  using enum raft::MessageType;
+  if (!is_running() || (message.type == kTimeoutNow && fitness() != Fitness::kFit)) return;
+  if (message.type == kAppendResponse && message.term == term_) {
+    if (const auto stream = streams_.find(message.from); stream != streams_.end())
+      stream->second->note_response(message);
   }
-  if (leads() && !may_campaign() && ticks_ % kTicksPerChore == 0) hand_over();
-  truncate_log();
-}
-
-void RaftGroup::step(const Envelope& envelope, std::string_view message) {
-  if (is_running()) node_->step(envelope.from, message, may_campaign());
-}
-
-void RaftGroup::offer_snapshot(const Envelope& envelope, const ShardState& state,
-                               SnapshotDone done) {
-  if (!is_running() || snapshot_done_) return done(false);
-  offered_slots_ = state.shape.slots;
-  snapshot_done_ = std::move(done);
-  node_->step_snapshot(envelope.from, envelope.term,
-                       {state.applied_index, state.applied_term, state.shape.members});
-}
-
-void RaftGroup::snapshot_sent(ReplicaId to, bool has_arrived) {
-  snapshot_receivers_.erase(to);
-  if (is_running()) node_->report_snapshot(to, has_arrived);
+  carry_out(node_->step(message));
+  if (message.is_from_leader() && message.term == term_) quiet_ticks_ = 0;
 }
 
 void RaftGroup::take_proposal() {
-  const std::optional<std::string> data = replica_->leadership.take_proposal();
-  if (data && !(is_running() && node_->propose(*data))) replica_->leadership.refuse_proposal();
+  const std::optional<raft::LogEntry> entry = replica_->leadership.take_proposal();
+  if (!entry) return;
+  raft::RaftNode::Output ready;
+  if (leads() && entry->term == term_) ready = node_->propose(*entry);
+  if (!ready) replica_->leadership.refuse_proposal();
+  carry_out(std::move(ready));
 }
 
 void RaftGroup::confirm_lead(Replica::ReadCallback callback) {
   if (!replica_->leadership.serves()) return callback(false);
+  if (ASHLAR_MUTANT("read-without-read-index")) return callback(true);
   reads_.add(std::move(callback));
 }
 
-Status RaftGroup::change_members(MemberChange change, uint64_t target, uint64_t members_index) {
-  const Shape shape = replica_->state().shape;
-  if (!is_running() || !replica_->leadership.serves() || shape.members_index != members_index) {
-    return redis::try_again("the shard's leader or members have changed");
-  }
-  const Members& members = shape.members;
-  const bool is_valid = change == MemberChange::kAdd
-                            ? target <= raft::kLargestNodeId && target != 0 &&
-                                  members.on_node(static_cast<NodeId>(target)) == 0
-                            : target != 0 && members.has(target) && target != replica_->id;
-  if (!is_valid) return redis::command_error("ERR that is not a possible change of members");
-  // Raft has applied a change that the state does not show yet.
-  if (node_->progress().size() != members.all().size())
-    return redis::try_again("a change is under way");
-  switch (change) {
-    case MemberChange::kAdd:
-      node_->add_learner(
-          raft::make_replica_id(static_cast<NodeId>(target), log_->last_index() + 1));
-      break;
-    case MemberChange::kPromote:
-      node_->promote(target);
-      break;
-    case MemberChange::kRemove:
-      node_->remove(target);
-      break;
-    case MemberChange::kTransfer:
-      node_->transfer(target);
-      break;
-  }
-  return {};
-}
-
-bool RaftGroup::hand_over() {
-  if (!is_running() || !leads()) return false;
-  const Members members = replica_->state().shape.members;
-  const auto topology = parts_.context.directory.topology();
-  std::optional<raft::MemberProgress> best;
-  for (const raft::MemberProgress& member : node_->progress()) {
-    const NodeView* const node = topology->node(node_of(member.id));
-    const bool is_well = node != nullptr && node->is_alive && node->report.problem.empty();
-    if (member.id == replica_->id || !members.has_voter(member.id) || !is_well) continue;
-    if (!best || member.last_index > best->last_index) best = member;
-  }
-  if (best) node_->transfer(best->id);
-  return best.has_value();
-}
-
-// In large steps, and only behind what the database has on disk.
-void RaftGroup::truncate_log() {
-  const uint64_t limit = parts_.context.server.tunables.raft_log_bytes;
-  const uint64_t bytes = log_->bytes_from(0);
-  if (bytes <= limit) return;
-  uint64_t last = std::min(applier_->durable_index(), log_->first_within(limit / 2) - 1);
-  if (leads()) {
-    const auto topology = parts_.context.directory.topology();
-    for (const raft::MemberProgress& member : node_->progress()) {
-      const NodeView* const node = topology->node(node_of(member.id));
-      const bool is_copied = snapshot_receivers_.contains(member.id);
-      const bool follows =
-          node != nullptr && node->is_alive && member.last_index + 1 >= log_->first_index();
-      const uint64_t most =
-          std::max(kLogGrowthForMembers * limit, is_copied ? kLeastLogForSnapshots : 0);
-      if ((is_copied || follows) && bytes < most) last = std::min(last, member.last_index);
-    }
-  }
-  if (last >= log_->first_index() && bytes - log_->bytes_from(last + 1) >= limit / 4) {
-    log_->truncate(last, &parts_.batch);
-  }
-}
-
-void RaftGroup::note_role(const raft::Ready& ready) {
-  Replica::RaftProgress& progress = replica_->raft_progress;
-  progress.term.store(ready.term, std::memory_order_relaxed);
-  progress.commit_index.store(ready.commit, std::memory_order_relaxed);
-  if (ready.leader != leader_ && ready.leader != 0) {
-    ++progress.leader_changes;
-    parts_.context.server.log(LogLevel::kInfo, "leader elected",
-                              {{"group", folder_name_of(replica_->group)},
-                               {"node", std::to_string(node_of(ready.leader))},
-                               {"term", std::to_string(ready.term)}});
-  }
-  leader_ = ready.leader;
-  term_ = ready.term;
-  is_transferring_ = ready.is_transferring;
-  grant();
-}
-
-void RaftGroup::grant() {
-  const uint64_t term = leads() && !is_transferring_ ? term_ : 0;
-  if (term == granted_term_) return;
-  reads_.fail();
-  const Locked lock(replica_->clock_mutex);
-  if (const redis::Shard::Lease lease = replica_->shard->try_lease(); lease && term != 0) {
-    replica_->shard->engine().clock().lead();
-  }
-  replica_->leadership.grant(granted_term_ = term);
-}
-
-bool RaftGroup::prepare(bool* has_written) {
-  if (is_installing_) return false;
-  if (!ready_) {
-    if (!is_running()) {
-      check_failure();
-      return false;
-    }
-    if (const std::string_view context = reads_.begin(); !context.empty())
-      node_->read_index(context);
-    ready_ = node_->ready();
-    check_failure();
-    if (ready_) note_role(*ready_);
-    if (ready_ && ready_->snapshot_index != 0) {
-      begin_installation();
-      return false;
-    }
-  }
-  if (snapshot_done_) std::exchange(snapshot_done_, nullptr)(false);
-  if (!ready_) return false;
-  // A leader may send entries while it writes them, but not before its term is on disk. A sole
-  // voter counts them as committed at once, which its learners must not hear before they are.
-  const bool commits_unwritten =
-      !ready_->entries.empty() && ready_->commit >= ready_->entries.front().index;
-  has_sent_early_ = ready_->term == log_->record().term && !commits_unwritten;
-  *has_written = stage();
-  for (const raft::OutgoingMessage& message : ready_->messages) {
-    if (message.is_from_leader && has_sent_early_) send(message);
-  }
-  return true;
-}
-
 // The log changes only after the database: opening repairs a log that is behind it.
-void RaftGroup::begin_installation() {
+void RaftGroup::offer_snapshot(const Envelope& envelope, const ShardState& state,
+                               SnapshotDone done) {
+  if (!is_running() || parts_.node_fitness == Fitness::kDown) return done(false);
+  raft::RaftNode::Output ready = node_->step_snapshot(
+      envelope.from, envelope.term, {state.applied_index, state.applied_term, state.shape.members});
+  if (!ready || ready->snapshot_index == 0) {
+    carry_out(std::move(ready));
+    return done(false);
+  }
+  note_role(*ready);
   is_installing_ = true;
-  applier_->install(offered_slots_, [post = parts_.post](const Status& installed) {
-    post([installed](RaftGroup* group) {
-      if (group != nullptr) group->end_installation(installed);
-    });
-  });
+  snapshot_done_ = std::move(done);
+  applies_.install(state.shape.slots,
+                   std::bind_front(&RaftGroup::end_installation, this, std::move(*ready)));
 }
 
-void RaftGroup::end_installation(const Status& installed) {
-  if (snapshot_done_) std::exchange(snapshot_done_, nullptr)(!installed.ok());
-  if (!installed.ok()) return;  // it stays out of the group until it is rebuilt
-  const ShardState state = replica_->state();
-  log_->restart_after(state.applied_index, state.applied_term, &parts_.batch);
+void RaftGroup::end_installation(raft::Ready ready, const Status& installed) {
+  // After a failure it stays out of the group until it is rebuilt.
+  if (!installed.ok() || node_ == nullptr) return stop();
+  std::exchange(snapshot_done_, nullptr)(false);
   is_installing_ = false;
+  const ShardState state = replica_->state();
+  gate_.note_overwrite(log_.first_index());
+  log_.restart_after(state.applied_index, state.applied_term, parts_.log_queue.batch());
+  note_staged(true);
+  restart_election_timer();
+  carry_out(std::move(ready));
   parts_.context.log(LogLevel::kInfo, "snapshot installed", replica_->group,
                      {"index", std::to_string(state.applied_index)});
 }
 
+void RaftGroup::snapshot_sent(ReplicaId to, bool has_arrived) {
+  snapshot_receivers_.erase(to);
+  if (is_running()) carry_out(node_->report_snapshot(to, has_arrived));
+}
+
+void RaftGroup::probe_disk() {
+  if (!is_running() || awaits_log()) return;
+  parts_.log_queue.batch()->put_record(replica_->group, log_.record());
+  note_staged(false);
+}
+
+// Raft has applied every committed change of members when this returns.
+void RaftGroup::carry_out(raft::RaftNode::Output ready) {
+  while (ready) {
+    take(*ready);
+    ready = ready->has_more ? node_->proceed() : std::nullopt;
+  }
+  if (node_ == nullptr || (node_->failure().ok() && read_failure_.ok())) return;
+  replica_->mark_damaged(read_failure_.ok() ? node_->failure() : read_failure_);
+  stop();
+}
+
+void RaftGroup::take(raft::Ready& ready) {
+  note_role(ready);
+  stage(ready);
+  gate_.note_commit(ready.commit);
+  for (raft::OutgoingMessage& outgoing : ready.messages) {
+    const raft::MessageType type = outgoing.message.type;
+    const bool hands_over =
+        type == raft::MessageType::kAppend || type == raft::MessageType::kTimeoutNow;
+    // Raft waits for the report on a snapshot, so that request cannot be dropped.
+    const bool is_muted = parts_.node_fitness == Fitness::kDown && !hands_over &&
+                          type != raft::MessageType::kSnapshot;
+    if (!is_muted && !gate_.hold(&outgoing)) send(outgoing);
+  }
+  for (const auto& [index, context] : ready.reads) {
+    if (auto callback = reads_.finish(context)) applies_.when_applied(index, std::move(callback));
+  }
+  for (auto& change : ready.member_changes) {
+    std::erase_if(streams_, [&](const auto& stream) { return !change.second.has(stream.first); });
+    applies_.note_members(change.first, std::move(change.second));
+    reads_.start_over();  // the round in flight may wait for a member that is gone
+  }
+}
+
 // The commit index is written only along with something else. With each entry it must be: a replica
 // that restarts may then be no more than one change of members behind its log.
-bool RaftGroup::stage() {
-  if (!ready_) return false;
-  const raft::LogRecord& record = log_->record();
-  if (ready_->entries.empty() && ready_->term == record.term && ready_->vote == record.vote) {
-    return ready_->snapshot_index != 0;
+void RaftGroup::stage(const raft::Ready& ready) {
+  const bool changes_vote = ready.term != log_.record().term || ready.vote != log_.record().vote;
+  if (ready.entries.empty() && !changes_vote) return;
+  raft::LogBatch* const batch = parts_.log_queue.batch();
+  if (changes_vote) {
+    restart_election_timer();
+    // A crash may cut a large batch before any entry, whose term must then be known.
+    log_.set_state(ready.term, ready.vote, log_.record().commit, batch);
   }
-  for (const raft::LogEntry& entry : ready_->entries) log_->append(entry, &parts_.batch);
-  log_->set_state(ready_->term, ready_->vote, ready_->commit, &parts_.batch);
-  return true;
+  if (!ready.entries.empty()) gate_.note_overwrite(ready.entries.front().index);
+  for (const raft::LogEntry& entry : ready.entries) log_.append(entry, batch);
+  log_.set_state(ready.term, ready.vote, ready.commit, batch);
+  note_staged(changes_vote);
 }
 
-void RaftGroup::send(const raft::OutgoingMessage& message) {
-  const bool is_leaders = message.is_from_leader || message.is_snapshot;
+void RaftGroup::note_staged(bool changes_vote) {
+  gate_.note_staged(parts_.log_queue.open_number(), log_.last_index(), changes_vote);
+}
+
+void RaftGroup::send(raft::OutgoingMessage& outgoing) {
+  raft::Message& message = outgoing.message;
+  const bool is_snapshot = message.type == raft::MessageType::kSnapshot;
+  const bool is_leaders = message.is_from_leader() || is_snapshot;
+  if (is_leaders && !(leads() && message.term == term_)) return;
   const Envelope envelope{replica_->group, replica_->id, message.to, is_leaders ? term_ : 0};
-  if (message.is_snapshot) {
-    if (snapshot_receivers_.insert(message.to).second) parts_.send_snapshot(replica_, envelope);
-  } else if (!parts_.transport.send(node_of(message.to), replication::Type::kRaft,
-                                    {envelope.encode(), message.bytes}) &&
-             message.is_from_leader) {
-    unreachable_.insert(message.to);
+  if (message.type == raft::MessageType::kAppend) {
+    stream_to(message.to).add(message.index, outgoing.entry_count);
+  } else if (is_snapshot) {
+    streams_.erase(message.to);
+    if (snapshot_receivers_.insert(message.to).second)
+      parts_.driver.send_snapshot(replica_, envelope);
+  } else {
+    message.commit = std::min(message.commit, gate_.commit());  // [RAFT-7]
+    std::string payload = envelope.encode();
+    message.append_to(&payload);
+    if (!parts_.driver.send(node_of(message.to), replication::Type::kRaft, {payload}) && is_leaders)
+      unreachable_.insert(message.to);
   }
 }
 
-void RaftGroup::finish() {
-  if (!ready_) return;
-  for (const raft::OutgoingMessage& message : ready_->messages) {
-    if (!message.is_from_leader || !has_sent_early_) send(message);
+AppendStream& RaftGroup::stream_to(ReplicaId member) {
+  std::shared_ptr<AppendStream>& stream = streams_[member];
+  if (stream != nullptr) return *stream;
+  const auto dropped = [this, member](const Status& reason) {
+    if (!reason.ok()) read_failure_ = reason;
+    unreachable_.insert(member);
+    parts_.touch();
+  };
+  stream = std::make_shared<AppendStream>(AppendStream::Parts{
+      parts_.driver, parts_.flow_to(node_of(member)), parts_.context.log_store, log_,
+      gate_.commit(), Envelope{replica_->group, replica_->id, member, term_}, dropped});
+  return *stream;
+}
+
+uint64_t RaftGroup::advance(uint64_t now_ns) {
+  for (raft::OutgoingMessage& held : gate_.release(parts_.log_queue.written_number())) send(held);
+  if (reads_.next_ns() <= now_ns)
+    leads() ? carry_out(node_->read_index(reads_.begin(now_ns))) : reads_.fail();
+  for (const ReplicaId member : std::exchange(unreachable_, {})) {
+    if (is_running()) carry_out(node_->report_unreachable(member));
   }
-  for (const auto& [index, context] : ready_->reads) {
-    if (auto callback = reads_.finish(context)) applier_->when_applied(index, std::move(callback));
+  applies_.advance(gate_.commit());
+  evict_entries();
+  const bool has_committed = std::exchange(announced_commit_, gate_.commit()) != gate_.commit();
+  uint64_t deadline_ns = reads_.next_ns();
+  for (const auto& [member, stream] : streams_) {
+    if (has_committed) stream->announce();
+    deadline_ns = std::min(deadline_ns, stream->check_deadline(now_ns));
   }
-  const uint64_t last_to_apply = ready_->last_to_apply;
-  ready_.reset();
-  auto changes = node_->advance();
-  // The round in flight may wait for a member that is gone.
-  if (!changes.empty()) reads_.start_over();
-  if (last_to_apply != 0 && node_->failure().ok())
-    applier_->commit_to(last_to_apply, std::move(changes));
-  for (const ReplicaId member : std::exchange(unreachable_, {})) node_->report_unreachable(member);
+  return deadline_ns;
+}
+
+void RaftGroup::evict_entries() {
+  uint64_t first_unsent = UINT64_MAX;
+  for (const auto& [member, stream] : streams_)
+    first_unsent = std::min(first_unsent, stream->first_unsent());
+  for (uint64_t index = log_.first_cached(); index <= gate_.durable_index(); ++index) {
+    const bool is_needed =
+        index > applies_.applied_index()
+            ? log_.bytes_from(index + 1) <= kCachedUnappliedBytes
+            : index >= first_unsent && log_.bytes_from(index) <= kCachedUnsentBytes;
+    if (is_needed) return;
+    log_.evict(index);
+  }
+}
+
+// In large steps, and only behind what the database has on disk.
+void RaftGroup::truncate_log() {
+  const GroupContext& context = parts_.context;
+  const uint64_t limit = context.log_limit();
+  const uint64_t bytes = log_.bytes_from(0);
+  if (bytes <= limit) return;
+  uint64_t last = std::min(applies_.durable_index(), log_.first_within(limit / 2) - 1);
+  const uint64_t limit_for_members = std::max(
+      kLogGrowthForMembers * limit,
+      kDiskSharesForMembers * context.space.log_limit(kMinimumLogForMembers / kDiskSharesForMembers,
+                                                      context.replica_count));
+  if (leads() && bytes < limit_for_members) {
+    const auto topology = context.directory.topology();
+    for (const raft::MemberProgress& member : node_->progress()) {
+      const NodeView* const node = topology->node(node_of(member.id));
+      const bool follows =
+          node != nullptr && node->is_alive && member.last_index + 1 >= log_.first_index();
+      if (follows || snapshot_receivers_.contains(member.id))
+        last = std::min(last, member.last_index);
+    }
+  }
+  if (last >= log_.first_index() && bytes - log_.bytes_from(last + 1) >= limit / 4) {
+    log_.truncate(last, parts_.log_queue.batch());
+    note_staged(false);
+  }
 }
 
 }  // namespace ashlar::cluster

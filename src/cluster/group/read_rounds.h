@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -12,52 +13,70 @@
 
 namespace ashlar::cluster {
 
-// One round is in flight. It serves all reads that arrived before it began, and no later one.
+// A round serves all reads that arrived before it began, and no later one. Between nearby nodes one
+// round is in flight; over a long distance they overlap, so that a read takes one round trip.
 //
-// Threads: the Raft loop.
+// Threads: the state machine's.
 class ReadRounds {
  public:
   using Callback = std::function<void(bool is_confirmed)>;
 
   // `nonce` is random, so that no context of an earlier process is used again.
   explicit ReadRounds(uint64_t nonce) : nonce_(nonce) {}
-  ~ReadRounds() { fail(); }
 
   void add(Callback callback) { waiting_.push_back(std::move(callback)); }
 
-  // The context of a round to begin now; empty if there is none.
-  std::string_view begin() {
-    if (waiting_.empty() || !in_flight_.empty()) return {};
-    in_flight_.swap(waiting_);
-    context_.clear();
-    append_fixed(&context_, nonce_);
-    append_varint(&context_, ++rounds_);
-    return context_;
+  // When the next round may begin; UINT64_MAX if none is due.
+  uint64_t next_ns() const {
+    if (waiting_.empty() || in_flight_.size() == kMaximumRounds) return UINT64_MAX;
+    return in_flight_.empty() ? 0 : begun_ns_ + kOverlapNs;
   }
 
-  // One callback for all reads of that round; null if it is not the one in flight.
+  // Returns the new round's context.
+  std::string begin(uint64_t now_ns) {
+    begun_ns_ = now_ns;
+    Round& round = in_flight_.emplace_back();
+    append_fixed(&round.context, nonce_);
+    append_varint(&round.context, ++rounds_);
+    round.reads.swap(waiting_);
+    return round.context;
+  }
+
+  // One callback for all reads of that round; null unless it is the oldest in flight.
   Callback finish(std::string_view context) {
-    if (in_flight_.empty() || context != context_) return nullptr;
-    return [callbacks = std::exchange(in_flight_, {})](bool is_confirmed) {
-      for (const Callback& callback : callbacks) callback(is_confirmed);
+    if (in_flight_.empty() || context != in_flight_.front().context) return nullptr;
+    Callback all = [reads = std::move(in_flight_.front().reads)](bool is_confirmed) {
+      for (const Callback& read : reads) read(is_confirmed);
     };
+    in_flight_.pop_front();
+    return all;
   }
 
-  // The reads of the round in flight wait for the next one.
+  // The reads of the rounds in flight wait for the next one.
   void start_over() {
-    for (Callback& callback : std::exchange(in_flight_, {})) add(std::move(callback));
+    for (; !in_flight_.empty(); in_flight_.pop_front()) {
+      for (Callback& read : in_flight_.front().reads) add(std::move(read));
+    }
   }
 
   void fail() {
-    for (const Callback& callback : std::exchange(in_flight_, {})) callback(false);
-    for (const Callback& callback : std::exchange(waiting_, {})) callback(false);
+    start_over();
+    for (const Callback& read : std::exchange(waiting_, {})) read(false);
   }
 
  private:
+  static constexpr uint64_t kOverlapNs = 3'000'000;
+  static constexpr std::size_t kMaximumRounds = 32;
+
+  struct Round {
+    std::string context;
+    std::vector<Callback> reads;
+  };
+
   const uint64_t nonce_;
   uint64_t rounds_ = 0;
-  std::string context_;
-  std::vector<Callback> in_flight_;
+  uint64_t begun_ns_ = 0;
+  std::deque<Round> in_flight_;
   std::vector<Callback> waiting_;
 };
 

@@ -1,6 +1,7 @@
 #include "cluster/group/replica.h"
 
 #include <algorithm>
+#include <future>
 #include <utility>
 
 #include "api/database_internals.h"
@@ -8,8 +9,6 @@
 #include "base/status_subcode.h"
 #include "db/write/commit_size.h"
 #include "resp/error.h"
-#include "server/run/database_swap.h"
-#include "server/run/writer.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -47,20 +46,44 @@ bool changes_outdated_index(const IndexSet& indexes, const Commit& commit) {
   });
 }
 
+// As Commit::seal(), but straight into the entry, which saves a copy of large values.
+void store_commit(const Commit& commit, uint64_t nonce, uint64_t stamp_us, raft::LogEntry* entry) {
+  const auto stamped = [stamp_us](const Commit::Item& item) {
+    Operation operation = item.operation;
+    operation.timestamp_us = stamp_us;
+    return operation;
+  };
+  std::size_t bytes = 0;
+  for (const Commit::Item& item : commit.items()) bytes += encoded_operation_bytes(stamped(item));
+  char* to = EntryData{Proposed::kCommit, nonce, {}}.store_in(entry, bytes);
+  for (const Commit::Item& item : commit.items()) {
+    const Operation operation = stamped(item);
+    store_operation(to, operation);
+    to += encoded_operation_bytes(operation);
+  }
+}
+
+Status await_proposal(const std::function<Status(Replica::Done)>& propose) {
+  const auto outcome = std::make_shared<std::promise<Status>>();
+  std::future<Status> answer = outcome->get_future();
+  ASHLAR_TRY(propose([outcome](Status status) { outcome->set_value(std::move(status)); }));
+  return answer.get();
+}
+
 }  // namespace
 
-Replica::Replica(const NodeContext& context, GroupId group_id, ReplicaId replica_id, Hooks hooks)
+Replica::Replica(const GroupContext& context, GroupId group_id, ReplicaId replica_id, Hooks hooks)
     : group(group_id),
       id(replica_id),
-      leadership({[this](bool serves) { note_serving(serves); }, hooks.has_proposal}),
+      service(hooks.make_service(shard.get())),
+      leadership({[this](bool serves) { note_serving(serves); }, hooks.has_proposal, hooks.defer}),
+      clock(context.clock),
       context_(context),
-      hooks_(std::move(hooks)) {
+      hooks_(std::move(hooks)),
+      last_nonce_(context.env.random() | 1) {
   shard->is_standby = true;
   shard->proposer = this;
   shard->note_error = [this](const Status& error) { note_error(error); };
-  const redis::ServerParts& parts = context.parts;
-  shard->writer = std::make_shared<redis::Writer>(&parts.server, shard.get(), &parts.executor,
-                                                  &parts.pubsub, &parts.parking);
 }
 
 Replica::~Replica() {
@@ -85,7 +108,7 @@ Result<std::unique_ptr<Database>> Replica::open_database() {
   const uint64_t retention_without_slots =
       std::exchange(provisional.log_retention, context_.server.tunables.backlog_bytes.load());
   ASHLAR_TRY_ASSIGN(auto database,
-                    DatabaseInternals::open_follower(folder, provisional, hosting()));
+                    DatabaseInternals::open_follower(folder, provisional, context_.hosting));
   ASHLAR_TRY_ASSIGN(const ShardState stored, ShardState::load(*database));
   ASHLAR_TRY(replication::remove_transfer_leftovers(context_.env, folder));
   if (stored.shape.slots.empty()) {
@@ -93,7 +116,8 @@ Result<std::unique_ptr<Database>> Replica::open_database() {
     return database;
   }
   ASHLAR_TRY(Database::close(std::move(database)));
-  return DatabaseInternals::open_follower(folder, options_for(stored.shape.slots), hosting());
+  return DatabaseInternals::open_follower(folder, options_for(stored.shape.slots),
+                                          context_.hosting);
 }
 
 Status Replica::open() {
@@ -101,10 +125,8 @@ Status Replica::open() {
   if (database.status().is(StatusCode::kCorruption)) mark_damaged(database.status());
   ASHLAR_TRY(database.status());
   DatabaseInternals::engine(**database).set_relay(this);
-  shard->writer->run_exclusively([&] { shard->open(std::move(*database)); });
-  ASHLAR_TRY(load_state());
-  sweeper_ = std::make_unique<redis::Sweeper>(&context_.server, shard.get());
-  return {};
+  service->open(std::move(*database));
+  return load_state();
 }
 
 Status Replica::load_state() {
@@ -113,6 +135,7 @@ Status Replica::load_state() {
   const uint64_t epoch = hash_key(node_name(context_.identity.cluster, group)) | 1;
   const Status adopted = shard->engine().adopt_history({0, {{0, epoch}}});
   if (!adopted.is(StatusCode::kNoSpace)) ASHLAR_TRY(adopted);
+  clock.open(shard->engine(), stored);
   clean_from_ = UINT64_MAX;
   set_state(std::move(stored));
   return {};
@@ -121,11 +144,7 @@ Status Replica::load_state() {
 Status Replica::close() {
   if (shard->is_retired.exchange(true)) return {};
   leadership.suspend(Status::aborted("the node stopped serving the shard"));
-  sweeper_.reset();
-  shard->writer->redirect_clients();
-  shard->writer->stop();
-  redis::close_shard(context_.server, *shard, [](auto /*waited*/) { return true; });
-  context_.parts.parking.poke();
+  service->close();
   return Database::close(shard->take_database());
 }
 
@@ -182,9 +201,9 @@ void Replica::mark_damaged(const Status& reason) {
 
 void Replica::note_serving(bool serves) {
   shard->is_standby = !serves;
-  if (!serves) shard->writer->redirect_clients();
+  if (!serves) service->redirect_clients();
   hooks_.changed();
-  context_.parts.parking.poke();
+  service->wake_clients();
 }
 
 // Other corruption may lie in the data that all replicas share, or in a file of another folder, so
@@ -196,27 +215,44 @@ void Replica::note_error(const Status& error) {
     is_suspect = true;
 }
 
+void Replica::tick_clock() {
+  if (const redis::Shard::Lease lease = shard->try_lease())
+    clock.tick(shard->engine(), leadership.is_granted());
+}
+
+QueueMutex& Replica::commit_turn() const {
+  return DatabaseInternals::indexes(shard->database()).commit_turn();
+}
+
+std::shared_ptr<void> Replica::take_turn() const {
+  struct Turn {
+    redis::Shard::Lease lease;
+    std::unique_lock<QueueMutex> lock;
+  };
+  auto turn = std::make_shared<Turn>();
+  turn->lease = shard->try_lease();
+  if (turn->lease) turn->lock = std::unique_lock(commit_turn(), context_.turn_timeout);
+  if (!turn->lock.owns_lock()) return nullptr;
+  commit_turn().detach();
+  return turn;
+}
+
 void Replica::confirm(Done done) {
-  confirm_lead([this, done = std::move(done)](bool is_confirmed) {
-    context_.server.threads.foreground.submit([done, is_confirmed] {
-      done(is_confirmed ? Status() : redis::try_again("the shard's leader is changing"));
-    });
+  confirm_lead([defer = hooks_.defer, done = std::move(done)](bool is_confirmed) {
+    defer(std::bind_front(done, is_confirmed ? Status() : not_leader()));
   });
 }
 
-Status Replica::propose(CommitGate* gate, Commit* commit, Done done) {
-  if (!leadership.serves()) return redis::try_again("the shard's leader is changing");
-  ASHLAR_TRY(validate(gate, commit));
-  commit->seal(context_.env.last_tick_us());
-  context_.server.threads.foreground.submit(
-      [this, body = std::string(commit->bytes()), done = std::move(done)] {
-        done(propose(Proposed::kCommit, body));
-      });
-  return {};
+Status Replica::propose(Proposed kind, std::string_view body, Done done) {
+  if (kind == Proposed::kSplit && context_.space.is_full())
+    return Status::no_space("the leader's disk has no space for a split");
+  raft::LogEntry entry{.term = leadership.serving_term()};
+  EntryData{kind, last_nonce_ += 2, body}.store_in(&entry);
+  return leadership.propose(std::move(entry), std::move(done));
 }
 
 Status Replica::propose(Proposed kind, std::string_view body) {
-  return leadership.propose(kind, redis::random_number() | 1, body);
+  return await_proposal([&](Done done) { return propose(kind, body, std::move(done)); });
 }
 
 Status Replica::validate(CommitGate* gate, Commit* commit) const {
@@ -246,12 +282,23 @@ Status Replica::validate(CommitGate* gate, Commit* commit) const {
 }
 
 // [RAFT-2] The gate's committed() is never called: the applier does what that would.
-Status Replica::commit(CommitGate* gate, Commit* commit) {
-  if (!leadership.serves()) return redis::try_again("the shard's leader is changing");
+Status Replica::propose(CommitGate* gate, Commit* commit, Done done) {
+  raft::LogEntry entry{.term = leadership.serving_term()};
+  if (entry.term == 0) return not_leader();
   ASHLAR_TRY(validate(gate, commit));
-  if (commit->empty()) return {};
-  commit->seal(context_.env.last_tick_us());
-  return propose(Proposed::kCommit, commit->bytes());
+  if (commit->empty()) {
+    confirm(std::move(done));
+    return {};
+  }
+  const Engine& engine = shard->engine();
+  if (group != kMetaGroup)
+    ASHLAR_TRY(context_.space.admit(engine, *commit, group, *context_.directory.topology()));
+  store_commit(*commit, last_nonce_ += 2, ShardClock::stamp_us(engine), &entry);
+  return leadership.propose(std::move(entry), std::move(done));
+}
+
+Status Replica::commit(CommitGate* gate, Commit* commit) {
+  return await_proposal([&](Done done) { return propose(gate, commit, std::move(done)); });
 }
 
 }  // namespace ashlar::cluster

@@ -1,4 +1,4 @@
-// This node's copy of one Raft group: its database, and the threads that serve clients from it.
+// This node's copy of one Raft group: its database, and the way from a commit to a proposal.
 #pragma once
 
 #include <atomic>
@@ -7,11 +7,14 @@
 #include <memory>
 #include <string>
 
+#include "base/queue_mutex.h"
 #include "cluster/group/leadership.h"
 #include "cluster/group/node_context.h"
+#include "cluster/group/shard_clock.h"
+#include "cluster/group/shard_service.h"
 #include "db/write/commit_relay.h"
 #include "replication/folder_transfer.h"
-#include "server/run/sweeper.h"
+#include "server/state/proposer.h"
 
 namespace ashlar::cluster {
 
@@ -21,22 +24,25 @@ namespace ashlar::cluster {
 // Threads: any.
 class Replica final : public CommitRelay, public redis::Proposer {
  public:
-  // Is given whether the replica still led at a moment after the request.
+  // Is given whether the replica still led at a moment after the request. Must not wait.
   using ReadCallback = std::function<void(bool is_confirmed)>;
-  // How it reaches the Raft loop. None waits.
+  using MakeService = std::function<std::unique_ptr<ShardService>(redis::Shard*)>;
+  // How it reaches the state machine. None waits.
   struct Hooks {
     std::function<void()> has_proposal;
     std::function<void(ReadCallback)> confirm_lead;
-    std::function<void()> changed;  // something that the node's report shows
+    std::function<void()> changed;                     // something that the node's report shows
+    std::function<void(std::function<void()>)> defer;  // see Leadership::Hooks
+    MakeService make_service;
   };
-  // For monitoring. The Raft loop writes it.
+  // For monitoring. The state machine writes it.
   struct RaftProgress {
     std::atomic<uint64_t> term{0};
     std::atomic<uint64_t> commit_index{0};
     std::atomic<uint64_t> leader_changes{0};
   };
 
-  Replica(const NodeContext& context, GroupId group_id, ReplicaId replica_id, Hooks hooks);
+  Replica(const GroupContext& context, GroupId group_id, ReplicaId replica_id, Hooks hooks);
   ~Replica() override;
 
   // Opens the database, or creates an empty one that waits for a snapshot. kCorruption leaves the
@@ -55,9 +61,20 @@ class Replica final : public CommitRelay, public redis::Proposer {
   bool is_damaged() const { return is_damaged_; }
   void mark_damaged(const Status& reason);
 
-  // The caller holds the commit turn. TRYAGAIN if nothing was done, or UNCERTAIN.
+  // The caller has a lease.
+  QueueMutex& commit_turn() const;
+  // A lease and the commit turn, which any thread gives up by dropping the result. Null if either
+  // is not to be had soon.
+  std::shared_ptr<void> take_turn() const;
+  // The caller holds the commit turn until these have failed or called `done`; see Proposer.
+  Status propose(CommitGate* gate, Commit* commit, Done done) override;
+  Status propose(Proposed kind, std::string_view body, Done done);
+  // Waits until the entry is applied. TRYAGAIN if nothing was done, or UNCERTAIN.
   Status propose(Proposed kind, std::string_view body);
+  void confirm(Done done) override;
   void confirm_lead(ReadCallback callback) const { hooks_.confirm_lead(std::move(callback)); }
+  // Passes cluster time on to the database.
+  void tick_clock();
 
   // --- For the applier ---
   void set_state(ShardState state);
@@ -70,7 +87,9 @@ class Replica final : public CommitRelay, public redis::Proposer {
   const GroupId group;
   const ReplicaId id;
   const std::shared_ptr<redis::Shard> shard = std::make_shared<redis::Shard>();
+  const std::unique_ptr<ShardService> service;
   Leadership leadership;
+  ShardClock clock;
   RaftProgress raft_progress;
   // An error suggests damage, so the steward verifies the database.
   std::atomic<bool> is_suspect{false};
@@ -79,27 +98,20 @@ class Replica final : public CommitRelay, public redis::Proposer {
   // Of a snapshot that arrives.
   std::atomic<bool> is_receiving{false};
   replication::TransferProgress transfer;
-  // Orders the changes between the wall clock and the leader's.
-  Mutex clock_mutex;
 
  private:
   Status commit(CommitGate* gate, Commit* commit) override;
   Status validate(CommitGate* gate, Commit* commit) const;
-  Status propose(CommitGate* gate, Commit* commit, Done done) override;
-  void confirm(Done done) override;
-  EngineHosting hosting() const {
-    return {.threads = &context_.server.threads, .has_external_log = true};
-  }
   void note_serving(bool serves);
   void note_error(const Status& error);
   Result<std::unique_ptr<Database>> open_database();
 
-  const NodeContext& context_;
+  const GroupContext& context_;
   const Hooks hooks_;
   alignas(8) std::atomic<SlotRange> slots_{SlotRange()};
   std::atomic<SequenceNumber> clean_from_{UINT64_MAX};
   std::atomic<bool> is_damaged_{false};
-  std::unique_ptr<redis::Sweeper> sweeper_;
+  std::atomic<uint64_t> last_nonce_;  // odd, and random at first
 
   mutable Mutex mutex_;
   ShardState state_ ASHLAR_GUARDED_BY(mutex_);

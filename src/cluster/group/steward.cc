@@ -1,9 +1,6 @@
 #include "cluster/group/steward.h"
 
-#include <pthread.h>
-
 #include <algorithm>
-#include <chrono>
 #include <exception>
 #include <utility>
 
@@ -14,7 +11,8 @@
 namespace ashlar::cluster {
 namespace {
 
-constexpr std::chrono::milliseconds kChoreInterval{500};
+constexpr uint64_t kTicksPerRound = 5;
+constexpr uint64_t kTicksPerSpaceRelease = 10;
 
 // Any replica's members are committed. If they are newer than this replica and lack it, it was
 // removed.
@@ -25,37 +23,64 @@ bool was_removed(const Replica& replica, const Topology& topology) {
          !view->shape.members.has(replica.id);
 }
 
+Status advance_log_time(Replica& replica) {
+  const Engine& engine = replica.shard->engine();
+  if (replica.group == kMetaGroup || !replica.clock.is_entry_due(engine)) return {};
+  const std::shared_ptr<void> turn = replica.take_turn();
+  if (turn == nullptr || !replica.clock.is_entry_due(engine)) return {};
+  return replica.propose(Proposed::kCommit, replica.clock.make_entry(engine),
+                         [turn](const Status& /*outcome*/) {});
+}
+
 }  // namespace
 
 void Steward::start(Host* host) {
   host_ = host;
-  thread_ = std::thread([this] { work(); });
-}
-
-void Steward::stop() {
-  {
-    const Locked lock(mutex_);
-    is_stopping_ = true;
-  }
-  has_work_.notify_one();
-  if (thread_.joinable()) thread_.join();
-  if (verification_.valid()) verification_.wait();
+  wake();
 }
 
 void Steward::wake() {
-  {
-    const Locked lock(mutex_);
-    is_woken_ = true;
-  }
-  has_work_.notify_one();
+  if (host_ != nullptr && !is_woken_.exchange(true))
+    host().driver().post([this] { begin_round(); });
 }
 
 void Steward::want_replica(const Envelope& envelope) {
-  {
-    const Locked lock(mutex_);
-    wanted_[envelope.group] = std::max(wanted_[envelope.group], envelope.to);
-  }
+  wanted_[envelope.group] = std::max(wanted_[envelope.group], envelope.to);
   wake();
+}
+
+void Steward::tick() {
+  if (host_ == nullptr) return;
+  run_job(&is_measuring_space_, [this] { context_.space.check(); });
+  if (++ticks_ % kTicksPerSpaceRelease == 0 && context_.space.is_full())
+    run_job(&is_releasing_space_, [this] { release_space(); });
+  if (ticks_ % kTicksPerRound != 0) return;
+  wake();
+  for (const auto& replica : host().all()) {
+    if (!is_verifying_ && !replica->is_damaged() && replica->is_suspect.exchange(false))
+      run_job(&is_verifying_, [this, replica] { verify(*replica); });
+  }
+}
+
+void Steward::run_job(bool* is_running, std::function<void()> work) {
+  if (is_stopping_ || std::exchange(*is_running, true)) return;
+  const auto guarded = [this, work = std::move(work)] {
+    try {
+      work();
+    } catch (const std::exception& error) {
+      context_.log(LogLevel::kWarning, "chores failed", kMetaGroup, {"error", error.what()});
+    }
+  };
+  const auto done = [this, is_running] {
+    *is_running = false;
+    begin_round();
+  };
+  host().driver().run({Job::Kind::kChore, false, guarded, done});
+}
+
+void Steward::begin_round() {
+  if (is_in_round_ || !is_woken_.exchange(false)) return;
+  run_job(&is_in_round_, [this, wanted = std::exchange(wanted_, {})] { do_round(wanted); });
 }
 
 void Steward::note(const Status& status, std::string_view event, GroupId group) {
@@ -64,33 +89,19 @@ void Steward::note(const Status& status, std::string_view event, GroupId group) 
   context_.log(LogLevel::kWarning, event, group, {"error", redis::error_text(status)});
 }
 
-void Steward::work() {
-  pthread_setname_np(pthread_self(), "ashlar-steward");
-  UniqueLock lock(mutex_);
-  while (!is_stopping_) {
-    is_woken_ = false;
-    const std::map<GroupId, ReplicaId> wanted = std::exchange(wanted_, {});
-    lock.unlock();
-    bool has_more = false;
-    try {
-      const auto topology = context_.directory.topology();
-      for (const auto& replica : host_->all()) {
-        if (was_removed(*replica, *topology)) {
-          note(host_->remove(*replica), "replica not removed", replica->group);
-        } else if (const redis::Shard::Lease lease = replica->shard->try_lease()) {
-          has_more |= attend(*replica, *topology);
-          check_suspect(replica);
-        }
-      }
-      for (const auto& [group, id] : wanted) create(group, id, *topology);
-    } catch (const std::exception& error) {
-      note(Status::out_of_memory(error.what()), "chores failed", kMetaGroup);
+void Steward::do_round(const std::map<GroupId, ReplicaId>& wanted) {
+  const auto topology = context_.directory.topology();
+  const std::vector<std::shared_ptr<Replica>> replicas = host().all();
+  std::vector<SlotRange> held(replicas.size());
+  std::ranges::transform(replicas, held.begin(), &Replica::slots);
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    if (was_removed(*replicas[i], *topology)) {
+      host().remove(replicas[i]);
+    } else if (const redis::Shard::Lease lease = replicas[i]->shard->try_lease()) {
+      attend(*replicas[i], context_.memory.extra_for(held[i], held));
     }
-    lock.lock();
-    if (!has_more)
-      has_work_.wait_for(lock.native(), kChoreInterval,
-                         [this]() ASHLAR_REQUIRES(mutex_) { return is_woken_ || is_stopping_; });
   }
+  for (const auto& [group, id] : wanted) create(group, id, *topology);
 }
 
 // A replica here that still has the group's slots is about to split, which saves the snapshot.
@@ -100,61 +111,56 @@ void Steward::create(GroupId group, ReplicaId id, const Topology& topology) {
   const auto overlaps = [&](const auto& replica) {
     return replica->slots().overlaps(view->shape.slots);
   };
-  if (std::ranges::none_of(host_->all(), overlaps))
-    note(host_->create(group, id), "replica not created", group);
+  if (std::ranges::none_of(host().all(), overlaps))
+    note(host().create(group, id), "replica not created", group);
 }
 
-bool Steward::attend(Replica& replica, const Topology& topology) {
+void Steward::attend(Replica& replica, std::size_t extra_bytes) {
   if (replica.group == kMetaGroup) read_meta(replica);
-  set_clock(replica, topology);
   Chores& chores = chores_[replica.group];
   const uint64_t term = replica.leadership.serving_term();
   const uint64_t opening = replica.shard->openings;
   if (chores.replica != replica.id || chores.led_term != term || chores.opening != opening) {
-    chores = {replica.id, term, opening};
-    IndexCatalogue& indexes = DatabaseInternals::indexes(replica.shard->database());
-    indexes.follow();
-    const Status led = term == 0 ? Status() : indexes.lead();
+    chores = {replica.id, term, opening, std::make_shared<PurgeProgress>()};
+    DatabaseInternals::indexes(replica.shard->database()).follow();
+    const Status led = term == 0 ? Status() : resume_index_builds(replica);
     if (!led.ok()) chores.led_term = 0;
     note(led, "index builds not resumed", replica.group);
   }
-  if (term == 0 || !replica.state().shape.has_foreign_keys) return false;
-  const Status purged = purge_some(replica, &chores.purge);
-  note(purged, "foreign keys not deleted", replica.group);
-  return purged.ok();
+  if (std::exchange(chores.extra_bytes, extra_bytes) != extra_bytes)
+    replica.shard->engine().set_extra_cache_bytes(extra_bytes);
+  if (term == 0) return;
+  note(advance_log_time(replica), "time not logged", replica.group);
+  if (!replica.state().shape.has_foreign_keys) return;
+  note(purge_some(replica, chores.purge, [this] { wake(); }), "foreign keys not deleted",
+       replica.group);
 }
 
-// One at a time, on a thread of its own, since it reads all files.
-void Steward::check_suspect(const std::shared_ptr<Replica>& replica) {
-  const bool is_busy = verification_.valid() &&
-                       verification_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
-  if (is_busy || replica->is_damaged() || !replica->is_suspect.exchange(false)) return;
-  verification_ = std::async(std::launch::async, [this, watched = std::weak_ptr(replica)] {
-    const std::shared_ptr<Replica> suspect = watched.lock();
-    const redis::Shard::Lease lease = suspect ? suspect->shard->try_lease() : redis::Shard::Lease();
-    if (!lease) return;
-    // Only the files: a rebuild cannot cure a fault in the data that all replicas share.
-    const auto goes_on = [&](uint64_t /*done*/, uint64_t /*total*/) {
-      return !is_stopping_ && !suspect->shard->is_closed();
-    };
-    VerifyFindings findings;
-    if (suspect->shard->engine().verify(goes_on, &findings).ok() && !findings.problems.empty()) {
-      suspect->mark_damaged(Status::corruption(findings.problems.front()));
-    }
-  });
+Status Steward::resume_index_builds(const Replica& replica) const {
+  const std::unique_lock turn(replica.commit_turn(), context_.turn_timeout);
+  return turn.owns_lock() ? DatabaseInternals::indexes(replica.shard->database()).lead()
+                          : redis::try_again("the shard is busy");
 }
 
-// [TTL-3] A follower expires keys by its leader's clock.
-void Steward::set_clock(Replica& replica, const Topology& topology) const {
-  const ShardView* const view = topology.of_group(replica.group);
-  const NodeId leader = view == nullptr ? 0 : view->leader;
-  const std::optional<uint64_t> now_ms =
-      leader == context_.identity.node ? std::nullopt : context_.directory.clock_of(leader);
-  const Locked lock(replica.clock_mutex);
-  ExpiryClock& clock = replica.shard->engine().clock();
-  if (replica.leadership.is_granted()) return clock.lead();
-  if (!clock.follows()) clock.follow();
-  if (now_ms) clock.report(*now_ms);
+// Only the files: a rebuild cannot cure a fault in the data that all replicas share.
+void Steward::verify(Replica& suspect) const {
+  const redis::Shard::Lease lease = suspect.shard->try_lease();
+  if (!lease) return;
+  const auto goes_on = [&](uint64_t /*done*/, uint64_t /*total*/) {
+    return !is_stopping_ && !suspect.shard->is_closed();
+  };
+  VerifyFindings findings;
+  if (suspect.shard->engine().verify(goes_on, &findings).ok() && !findings.problems.empty()) {
+    suspect.mark_damaged(Status::corruption(findings.problems.front()));
+  }
+}
+
+void Steward::release_space() const {
+  context_.log_store.engine().release_space();
+  for (const auto& replica : host().all()) {
+    if (const redis::Shard::Lease lease = replica->shard->try_lease(); lease && !is_stopping_)
+      replica->shard->engine().release_space();
+  }
 }
 
 void Steward::read_meta(const Replica& meta) {

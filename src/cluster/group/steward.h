@@ -2,30 +2,29 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
-#include <future>
 #include <map>
-#include <thread>
+#include <memory>
 
-#include "base/mutex.h"
 #include "cluster/group/host.h"
 #include "cluster/group/purge.h"
 
 namespace ashlar::cluster {
 
-// Its thread creates the replicas that others send to, removes those that their groups have
-// dropped, starts and stops index builds with leadership, purges after splits, verifies suspect
-// replicas, and passes the meta group's table of nodes and format version to the directory.
+// Its jobs create the replicas that others send to, remove those that their groups have dropped,
+// divide memory, start and stop index builds with leadership, purge after splits, verify suspect
+// replicas, watch the free space, and pass the meta group's records to the directory.
 //
-// Threads: any.
+// Ownership: outlives the driver's jobs.
+// Threads:   any, but the state machine's for tick() and want_replica().
 class Steward {
  public:
-  explicit Steward(const NodeContext& context) : context_(context) {}
-  ~Steward() { stop(); }
+  explicit Steward(const GroupContext& context) : context_(context) {}
   void start(Host* host);
-  void stop();
+  // Cuts a verification short.
+  void stop() { is_stopping_ = true; }
 
   void wake();
+  void tick();
   void want_replica(const Envelope& envelope);
 
  private:
@@ -34,33 +33,40 @@ class Steward {
     ReplicaId replica = 0;
     uint64_t led_term = 0;
     uint64_t opening = 0;
-    PurgeProgress purge{};
+    std::shared_ptr<PurgeProgress> purge{};
+    std::size_t extra_bytes = SIZE_MAX;
   };
 
-  void work();
+  Host& host() const { return *host_; }
+  // Does nothing while the last job with this flag runs.
+  void run_job(bool* is_running, std::function<void()> work);
+  void begin_round();
+  void do_round(const std::map<GroupId, ReplicaId>& wanted);
   void create(GroupId group, ReplicaId id, const Topology& topology);
-  // Returns whether there is more to do at once.
-  bool attend(Replica& replica, const Topology& topology);
-  void check_suspect(const std::shared_ptr<Replica>& replica);
-  void set_clock(Replica& replica, const Topology& topology) const;
+  void attend(Replica& replica, std::size_t extra_bytes);
+  Status resume_index_builds(const Replica& replica) const;
+  void verify(Replica& suspect) const;
+  void release_space() const;
   void read_meta(const Replica& meta);
   void note(const Status& status, std::string_view event, GroupId group);
 
-  const NodeContext& context_;
-  Host* host_ = nullptr;
+  const GroupContext& context_;
+  std::atomic<Host*> host_{nullptr};
+  std::atomic<bool> is_woken_{false};
+  std::atomic<bool> is_stopping_{false};
 
-  // The thread's.
+  // The state machine's.
+  std::map<GroupId, ReplicaId> wanted_;
+  uint64_t ticks_ = 0;
+  bool is_in_round_ = false;
+  bool is_verifying_ = false;
+  bool is_measuring_space_ = false;
+  bool is_releasing_space_ = false;
+
+  // The round's.
   std::map<GroupId, Chores> chores_;
   uint64_t table_index_ = 0;
   std::string last_error_;
-  std::future<void> verification_;
-
-  Mutex mutex_;
-  std::condition_variable has_work_;
-  std::map<GroupId, ReplicaId> wanted_ ASHLAR_GUARDED_BY(mutex_);
-  bool is_woken_ ASHLAR_GUARDED_BY(mutex_) = false;
-  std::atomic<bool> is_stopping_{false};
-  std::thread thread_;
 };
 
 }  // namespace ashlar::cluster

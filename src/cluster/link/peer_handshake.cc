@@ -8,6 +8,7 @@
 
 #include "base/printable.h"
 #include "base/try.h"
+#include "net/tls_session.h"
 #include "replication/protocol.h"
 
 namespace ashlar::cluster {
@@ -103,9 +104,27 @@ Result<replication::Versions> Hello::versions() const {
 
 Peer::Peer(std::unique_ptr<net::Stream> connected)
     : stream(std::move(connected)),
-      in([this](std::span<char> buffer) { return stream->read(buffer, timeout); },
-         kLargestHelloBytes),
+      in([this](std::span<char> buffer) { return read(buffer); }, kLargestHelloBytes),
       out([this](std::string_view bytes) { return stream->write(bytes, timeout); }) {}
+
+Result<std::size_t> Peer::read(std::span<char> buffer) {
+  if (!is_polled_) return stream->read(buffer, timeout);
+  ASHLAR_TRY_ASSIGN(const std::size_t bytes, stream->try_read(buffer));
+  has_run_dry_ = bytes == 0;
+  if (has_run_dry_) return Status::busy("no input");
+  return bytes;
+}
+
+Status Peer::read_available(const std::function<Status(const replication::Packet&)>& take) {
+  is_polled_ = true;
+  has_run_dry_ = false;
+  do {
+    const Result<replication::Packet> packet = in.next();
+    if (!packet.ok()) return has_run_dry_ ? Status() : packet.status();
+    ASHLAR_TRY(take(*packet));
+  } while (in.has_buffered() || (stream->session() != nullptr && stream->session()->has_pending()));
+  return {};
+}
 
 Result<std::string> Peer::call(Hello hello, std::string_view secret) {
   ASHLAR_TRY_ASSIGN(hello.nonce, new_nonce());

@@ -54,7 +54,7 @@ struct Hello {
 // A connection between two nodes.
 //
 // Threads: one reads and one writes; any may shut the stream down.
-class Peer {
+class Peer : public std::enable_shared_from_this<Peer> {
  public:
   static constexpr std::chrono::milliseconds kUsualTimeout{5000};
 
@@ -68,11 +68,20 @@ class Peer {
   Result<std::string> call(Hello hello, std::string_view secret);
   // The callee's side, up to its answer.
   Result<Hello> greet(std::string_view secret);
+  // Passes on the packets that have arrived, without waiting. The socket stays readable if it
+  // leaves any. From the first call on, `in` must not be used directly.
+  Status read_available(const std::function<Status(const replication::Packet&)>& take);
 
   const std::shared_ptr<net::Stream> stream;
   net::Stream::Timeout timeout = kUsualTimeout;  // of each read and write
   replication::ChannelReader in;
   replication::ChannelWriter out;
+
+ private:
+  Result<std::size_t> read(std::span<char> buffer);
+
+  bool is_polled_ = false;
+  bool has_run_dry_ = false;
 };
 
 }  // namespace ashlar::cluster

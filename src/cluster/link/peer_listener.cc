@@ -51,7 +51,7 @@ Status PeerListener::listen(const std::vector<std::string>& hosts, uint16_t port
 }
 
 void PeerListener::accept(net::Accepted accepted) {
-  auto peer = std::make_unique<Peer>(std::make_unique<net::Stream>(accepted.descriptor));
+  auto peer = std::make_shared<Peer>(std::make_unique<net::Stream>(accepted.descriptor));
   std::erase_if(connections_, [](Connection& connection) {
     if (connection.has_ended) connection.thread.join();
     return !connection.thread.joinable();

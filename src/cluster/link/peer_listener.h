@@ -15,13 +15,14 @@
 
 namespace ashlar::cluster {
 
-// Each connection gets a thread. Few of them may be waiting for the proof of the secret; the oldest
-// of those gives way to a new one.
+// Each connection has a thread until it ends or is handed on. Few of them may be waiting for the
+// proof of the secret; the oldest of those gives way to a new one.
 //
 // Threads: one.
 class PeerListener {
  public:
   // Serves a connection after its proof, and must send kAnswer first. An error goes to the caller.
+  // The connection stays open while Peer::shared_from_this() is kept.
   using Serve = std::function<Status(Peer& peer, const Hello& hello, const net::Accepted& from)>;
 
   // `tls` may be null.

@@ -1,140 +1,205 @@
 #include "cluster/link/transport.h"
 
-#include <pthread.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
-#include <condition_variable>
-#include <optional>
-#include <thread>
+#include <algorithm>
+#include <span>
 #include <utility>
-
-#include "base/mutex.h"
+#include <vector>
 
 namespace ashlar::cluster {
+namespace {
 
-class Transport::Link {
- public:
-  Link(Dialer* dialer, Directory* directory, NodeId node, const redis::Log* log)
-      : dialer_(*dialer), directory_(*directory), node_(node), log_(*log), thread_([this] {
-          work();
-        }) {}
+constexpr std::size_t kMaximumUnsentBytes = std::size_t{16} << 20;
+constexpr std::size_t kKeptSendBufferBytes = std::size_t{1} << 20;
+constexpr int kLinkTimeoutTicks = 50;
+constexpr uint64_t kYoungLinkTicks = 30;
+// The key of a descriptor in epoll is its node, with this bit for an outgoing connection.
+constexpr uint64_t kOutgoingKey = uint64_t{1} << 32;
+constexpr uint64_t kWakerKey = 0;
 
-  ~Link() {
-    {
-      const Locked lock(mutex_);
-      is_stopping_ = true;
+}  // namespace
+
+Transport::Transport(Dialer* dialer, Directory* directory, redis::Log log, Offload offload)
+    : dialer_(*dialer),
+      directory_(*directory),
+      log_(std::move(log)),
+      offload_(std::move(offload)) {}
+
+Transport::~Transport() {
+  for (const int descriptor : {poller_, waker_}) {
+    if (descriptor >= 0) ::close(descriptor);
+  }
+}
+
+// The waker is edge-triggered, so it never has to be read.
+Status Transport::open() {
+  poller_ = ::epoll_create1(EPOLL_CLOEXEC);
+  waker_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (watch(EPOLL_CTL_ADD, waker_, EPOLLIN | EPOLLET, kWakerKey)) return {};
+  return Status::io_error("the server has no file descriptor left");
+}
+
+void Transport::close() {
+  incoming_.clear();
+  outgoing_.clear();
+}
+
+bool Transport::watch(int operation, int descriptor, uint32_t events, uint64_t key) const {
+  epoll_event event{events, {.u64 = key}};
+  return ::epoll_ctl(poller_, operation, descriptor, &event) == 0;
+}
+
+void Transport::wake() const {
+  ::eventfd_write(waker_, 1);
+}
+
+void Transport::wait(std::chrono::nanoseconds timeout) {
+  const auto milliseconds = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
+  const int count = ::epoll_wait(poller_, ready_.data(), static_cast<int>(ready_.size()),
+                                 static_cast<int>(milliseconds));
+  ready_count_ = static_cast<std::size_t>(std::max(count, 0));
+}
+
+void Transport::serve() {
+  for (const epoll_event& event : std::span(ready_).first(std::exchange(ready_count_, 0))) {
+    const auto node = static_cast<NodeId>(event.data.u64);
+    if ((event.data.u64 & kOutgoingKey) == 0) {
+      if (incoming_.contains(node)) read(node);
+    } else if (event.events != EPOLLOUT) {
+      end_outgoing(node, "the connection was closed");
+    } else {
+      write(node, outgoing_.at(node));
     }
-    changed_.notify_one();
-    thread_.join();
   }
+}
 
-  bool send(replication::Type type, std::initializer_list<std::string_view> parts) {
-    const Locked lock(mutex_);
-    return channel_ && unsent_.size() < kMostUnsentBytes && channel_->add(type, parts).ok();
+void Transport::tick() {
+  std::vector<NodeId> silent;
+  for (auto& [node, link] : incoming_) {
+    if (++link.silent_ticks > kLinkTimeoutTicks) silent.push_back(node);
   }
-
-  void flush() {
-    const Locked lock(mutex_);
-    if (!channel_ || !channel_->flush().ok() || unsent_.empty() || is_writing_) return;
-    // After an error the thread's write fails as well.
-    unsent_.erase(0, peer_->stream->write_some(unsent_));
-    if (unsent_.empty()) return;
-    is_writing_ = true;
-    changed_.notify_one();
+  for (const NodeId node : silent) {
+    end_incoming(node);
+    directory_.note_silence(node);
   }
-
- private:
-  static constexpr std::size_t kMostUnsentBytes = std::size_t{8} << 20;
-  static constexpr std::chrono::milliseconds kRedialPause{100};
-
-  void work() {
-    pthread_setname_np(pthread_self(), "ashlar-peer-out");
-    std::string logged;
-    for (bool goes_on = true; goes_on;) {
-      Result<Dialer::Connection> connection = dialer_.dial(node_, Purpose::kRaft);
-      directory_.note_reachable(node_, connection.ok());
-      const Status ended = connection.ok() ? write_to(connection->peer.get()) : connection.status();
-      if (dialer_.is_stopped() || ended.is(StatusCode::kNotFound)) return;
-      if (std::exchange(logged, ended.message()) != ended.message()) {
-        log_(LogLevel::kWarning, "node unreachable",
-             {{"node", std::to_string(node_)}, {"error", logged}});
-      }
-      UniqueLock lock(mutex_);
-      goes_on = !changed_.wait_for(lock.native(), kRedialPause,
-                                   [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; });
-    }
+  for (auto& [node, link] : outgoing_) {
+    ++link.age_ticks;
+    if (link.is_full && ++link.full_ticks > kLinkTimeoutTicks)
+      end_outgoing(node, "the peer takes no data");
+    dial(node);
   }
+}
 
-  Status write_to(Peer* peer) {
-    peer->stream->fail_unless_acknowledged_within(peer->timeout);
-    UniqueLock lock(mutex_);
-    peer_ = peer;
-    channel_.emplace(
-        [this](std::string_view bytes) ASHLAR_REQUIRES(mutex_) {
-          unsent_.append(bytes);
-          return Status();
-        },
-        peer->out.count());
-    Status written;
-    while (written.ok() && !is_stopping_) {
-      changed_.wait(lock.native(),
-                    [this]() ASHLAR_REQUIRES(mutex_) { return is_writing_ || is_stopping_; });
-      const std::string bytes = std::exchange(unsent_, {});
-      lock.unlock();
-      written = peer->stream->write(bytes, peer->timeout);
-      lock.lock();
-      is_writing_ = !unsent_.empty();
-    }
-    channel_.reset();
-    std::string().swap(unsent_);
-    is_writing_ = false;
-    return written;
+void Transport::adopt(NodeId from, std::shared_ptr<Peer> peer, Receive receive) {
+  if (incoming_.contains(from)) end_incoming(from);
+  if (!watch(EPOLL_CTL_ADD, peer->stream->descriptor(), EPOLLIN, from)) return;
+  incoming_[from] = {std::move(peer), std::move(receive)};
+  read(from);
+}
+
+void Transport::read(NodeId from) {
+  Incoming& link = incoming_.at(from);
+  link.silent_ticks = 0;
+  const Status status = link.peer->read_available(link.receive);
+  if (status.ok()) return;
+  if (!status.is(StatusCode::kIoError) && !status.is(StatusCode::kBusy)) {
+    log_(LogLevel::kWarning, "cluster connection refused",
+         {{"node", std::to_string(from)}, {"reason", std::string(status.message())}});
   }
+  end_incoming(from);
+  directory_.note_silence(from);
+}
 
-  Dialer& dialer_;
-  Directory& directory_;
-  const NodeId node_;
-  const redis::Log& log_;
-  Mutex mutex_;
-  std::condition_variable changed_;
-  std::optional<replication::ChannelWriter> channel_
-      ASHLAR_GUARDED_BY(mutex_);                    // into unsent_; set while it is connected
-  Peer* peer_ ASHLAR_GUARDED_BY(mutex_) = nullptr;  // valid with channel_
-  std::string unsent_ ASHLAR_GUARDED_BY(mutex_);
-  bool is_writing_ ASHLAR_GUARDED_BY(mutex_) = false;  // the thread has the socket
-  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
-  std::thread thread_;
-};
+// A sender cannot tell that a proxy discards its bytes. The receiver can, and then both nodes dial
+// again. Sparing young connections ends that exchange.
+void Transport::end_incoming(NodeId from) {
+  watch(EPOLL_CTL_DEL, incoming_.at(from).peer->stream->descriptor(), 0, from);
+  incoming_.erase(from);
+  const auto back = outgoing_.find(from);
+  if (back == outgoing_.end() || !back->second.channel || back->second.age_ticks < kYoungLinkTicks)
+    return;
+  end_outgoing(from, "its connection to this node has ended");
+  dial(from);
+}
 
-Transport::Transport(Dialer* dialer, Directory* directory, NodeId self, redis::Log log)
-    : dialer_(*dialer), directory_(*directory), self_(self), log_(std::move(log)) {}
+// Does nothing while the link is up and leads to the node's present address.
+void Transport::dial(NodeId to) {
+  Outgoing& link = outgoing_.at(to);
+  if (link.is_dialing || dialer_.is_stopped()) return;
+  const auto topology = directory_.topology();
+  const NodeView* const node = topology->node(to);
+  if (node == nullptr || node->entry.state == NodeState::kRemoved) return;
+  if (link.channel && link.address == node->entry.address) return;
+  if (link.channel) end_outgoing(to, "its address has changed");
+  link.address = node->entry.address;
+  link.is_dialing = true;
+  const auto dialed = std::make_shared<Result<Dialer::Connection>>(Dialer::Connection());
+  offload_([this, to, dialed] { *dialed = dialer_.dial(to, Purpose::kRaft); },
+           [this, to, dialed] { take_dialed(to, *dialed); });
+}
 
-Transport::~Transport() = default;
+void Transport::take_dialed(NodeId to, Result<Dialer::Connection>& dialed) {
+  Outgoing& link = outgoing_.at(to);
+  link.is_dialing = false;
+  directory_.note_reachable(to, dialed.ok());
+  if (!dialed.ok()) return end_outgoing(to, dialed.status().message());
+  link.peer = std::move(dialed->peer);
+  link.peer->stream->fail_unless_acknowledged_within(link.peer->timeout);
+  link.age_ticks = 0;
+  const auto collect = [&link](std::string_view bytes) {
+    link.bytes.append(bytes);
+    return Status();
+  };
+  link.channel.emplace(collect, link.peer->out.count());
+  if (!watch(EPOLL_CTL_ADD, link.peer->stream->descriptor(), EPOLLRDHUP, kOutgoingKey | to))
+    end_outgoing(to, "the connection cannot be watched");
+}
 
-Transport::Link& Transport::link_to(NodeId node) {
-  std::unique_ptr<Link>& link = links_[node];
-  if (link == nullptr) link = std::make_unique<Link>(&dialer_, &directory_, node, &log_);
-  return *link;
+void Transport::end_outgoing(NodeId to, std::string_view error) {
+  Outgoing& link = outgoing_.at(to);
+  if (link.peer != nullptr) watch(EPOLL_CTL_DEL, link.peer->stream->descriptor(), 0, 0);
+  link.channel.reset();
+  link.peer.reset();
+  std::string().swap(link.bytes);
+  link.written = 0;
+  link.is_full = false;
+  if (dialer_.is_stopped() || link.logged_error == error) return;
+  link.logged_error = error;
+  log_(LogLevel::kWarning, "node unreachable",
+       {{"node", std::to_string(to)}, {"error", link.logged_error}});
 }
 
 bool Transport::send(NodeId to, replication::Type type,
                      std::initializer_list<std::string_view> parts) {
-  const Locked lock(mutex_);
-  // A link ends for good once its node is unknown, which has to mean removed.
-  if (!links_.contains(to) && directory_.topology()->node(to) == nullptr) return false;
-  return link_to(to).send(type, parts);
-}
-
-void Transport::broadcast(replication::Type type, std::string_view payload) {
-  const auto topology = directory_.topology();
-  for (const auto& [id, node] : topology->nodes) {
-    if (id != self_ && node.entry.state != NodeState::kRemoved) send(id, type, {payload});
-  }
-  flush();
+  const auto [found, is_new] = outgoing_.try_emplace(to);
+  if (is_new) dial(to);
+  Outgoing& link = found->second;
+  return link.channel && link.bytes.size() - link.written < kMaximumUnsentBytes &&
+         link.channel->add(type, parts).ok();
 }
 
 void Transport::flush() {
-  const Locked lock(mutex_);
-  for (const auto& [node, link] : links_) link->flush();
+  for (auto& [node, link] : outgoing_) {
+    if (!link.is_full) write(node, link);
+  }
+}
+
+void Transport::write(NodeId to, Outgoing& link) {
+  if (!link.channel || !link.channel->flush().ok() || link.bytes.empty()) return;
+  const net::Stream& stream = *link.peer->stream;
+  const Result<std::size_t> sent =
+      stream.try_write(std::string_view(link.bytes).substr(link.written));
+  if (!sent.ok()) return end_outgoing(to, sent.status().message());
+  link.full_ticks = 0;
+  link.written += *sent;
+  if (2 * link.written >= link.bytes.size()) link.bytes.erase(0, std::exchange(link.written, 0));
+  const bool is_full = !link.bytes.empty();
+  if (!is_full && link.bytes.capacity() > kKeptSendBufferBytes) link.bytes.shrink_to_fit();
+  if (std::exchange(link.is_full, is_full) == is_full) return;
+  watch(EPOLL_CTL_MOD, stream.descriptor(), EPOLLRDHUP | (is_full ? uint32_t{EPOLLOUT} : 0),
+        kOutgoingKey | to);
 }
 
 }  // namespace ashlar::cluster

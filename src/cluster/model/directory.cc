@@ -21,13 +21,6 @@ Topology Directory::with_progress() const {
   return build();
 }
 
-std::optional<uint64_t> Directory::clock_of(NodeId id) const {
-  const Locked lock(mutex_);
-  const auto node = nodes_.find(id);
-  if (node == nodes_.end() || !node->second.is_alive) return std::nullopt;
-  return node->second.report.now_ms + (now_ns_() - heard_ns_.at(id)) / 1'000'000;
-}
-
 Topology Directory::build() const {
   Topology topology;
   topology.version = topology_->version + 1;

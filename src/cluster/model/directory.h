@@ -30,8 +30,6 @@ class Directory {
   uint64_t format_version() const { return format_version_; }
   // A topology with the newest progress in its reports.
   Topology with_progress() const;
-  // A live node's wall clock now, by its last report.
-  std::optional<uint64_t> clock_of(NodeId id) const;
 
   void set_table(const NodeTable& table);
   // Notes a node's handshake, whose address and zone override the table's. kBusy while the node is

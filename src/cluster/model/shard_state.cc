@@ -5,6 +5,19 @@
 #include "replication/commit_transfer.h"
 
 namespace ashlar::cluster {
+namespace {
+
+// Empty if the record is missing.
+Result<std::string> read_state_record(const Database& database, std::string_view key) {
+  const EpochGuard guard;
+  FoundEntry found;
+  const Status read = DatabaseInternals::engine(database).find(key, nullptr, &found);
+  if (read.is(StatusCode::kNotFound)) return std::string();
+  ASHLAR_TRY(read);
+  return std::string(found.value);
+}
+
+}  // namespace
 
 void Shape::append_to(std::string* out) const {
   slots.append_to(out);
@@ -18,33 +31,33 @@ Shape Shape::read(ByteReader* in) {
   return {SlotRange::read(in), in->varint(), Members::read(in), in->varint(), in->varint() != 0};
 }
 
-std::string ShardState::encode_applied() const {
+std::string ShardState::encode_applied(uint64_t format_version) const {
   std::string bytes;
   append_varint(&bytes, applied_index);
   append_varint(&bytes, applied_term);
+  if (format_version > kBaselineFormat) append_varint(&bytes, time_ms);
   return bytes;
 }
 
 Result<ShardState> ShardState::load(const Database& database) {
-  std::string bytes;
-  for (const std::string_view key : {kAppliedKey, kShapeKey}) {
-    const EpochGuard guard;
-    FoundEntry found;
-    const Status read = DatabaseInternals::engine(database).find(key, nullptr, &found);
-    if (read.is(StatusCode::kNotFound) && key == kAppliedKey) return ShardState();
-    if (!read.is(StatusCode::kNotFound)) ASHLAR_TRY(read);
-    if (read.ok()) bytes.append(found.value);
+  ASHLAR_TRY_ASSIGN(const std::string applied_bytes, read_state_record(database, kAppliedKey));
+  if (applied_bytes.empty()) return ShardState();
+  ASHLAR_TRY_ASSIGN(const std::string shape_bytes, read_state_record(database, kShapeKey));
+  ByteReader applied(applied_bytes);
+  ByteReader shape(shape_bytes);
+  ShardState state{applied.varint(), applied.varint(), Shape::read(&shape)};
+  if (applied.left() > 0) state.time_ms = applied.varint();
+  if (!applied.ok() || !shape.ok()) {
+    return Status::corruption(database.path() + ": the shard's state is malformed");
   }
-  ByteReader in(bytes);
-  ShardState state{in.varint(), in.varint(), Shape::read(&in)};
-  if (!in.ok()) return Status::corruption(database.path() + ": the shard's state is malformed");
   return state;
 }
 
 Status ShardState::store(Database& database, uint64_t format_version) const {
-  ASHLAR_TRY(DatabaseInternals::engine(database).require_format(format_version));  // [FMT-2]
+  Engine& engine = DatabaseInternals::engine(database);
+  ASHLAR_TRY(engine.require_format(format_version));  // [FMT-2]
   const std::string format = encode_format_record(format_version);
-  const std::string applied = encode_applied();
+  const std::string applied = encode_applied(engine.format_version());
   std::string encoded_shape;
   shape.append_to(&encoded_shape);
   replication::CommitCopy copy(database);

@@ -1,7 +1,7 @@
 // What a shard's database says about its Raft group. It changes in the same commits as the data.
 //
-//   FF FF 07 'a'   the index and term of the last applied entry
-//   FF FF 07 's'   the Shape
+//   FF FF 07 'a'   the index and term of the last applied entry, and from format 5 on the log's
+//   time FF FF 07 's'   the Shape
 #pragma once
 
 #include <cstdint>
@@ -54,11 +54,12 @@ struct ShardState {
   // Durably, in a commit of its own. For a database that no replica has open. A version above
   // the baseline is written as the format record, and must not be below the database's.
   Status store(Database& database, uint64_t format_version = kBaselineFormat) const;
-  std::string encode_applied() const;
+  std::string encode_applied(uint64_t format_version) const;
 
   uint64_t applied_index = 0;
   uint64_t applied_term = 0;
   Shape shape;
+  uint64_t time_ms = 0;  // the stamp of the last applied commit; 0 if it is not known
 };
 
 // The folder of a group's database in a node's folder: "meta", or "shard-7".

@@ -24,6 +24,8 @@ const (
 	messagesInFlight = 32
 	// The garbage collector works harder from here on.
 	softMemoryLimit = 32 << 20
+	// One for the caller and one for the garbage collector. Go would start a thread for each core.
+	processors = 2
 )
 
 var errUnexpected = errors.New("unexpected message")
@@ -32,13 +34,19 @@ var errUnexpected = errors.New("unexpected message")
 var quiet = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 
 type node struct {
-	id    uint64
-	host  *host
-	raw   *raft.RawNode
-	ready raft.Ready
+	id   uint64
+	host *host
+	raw  *raft.RawNode
+	out  []byte // reused for each output
 }
 
 func main() {}
+
+func init() {
+	raft.SetLogger(quiet)
+	debug.SetMemoryLimit(softMemoryLimit)
+	runtime.GOMAXPROCS(processors)
+}
 
 //export ashlar_raft_version
 func ashlar_raft_version() C.int {
@@ -47,8 +55,6 @@ func ashlar_raft_version() C.int {
 
 //export ashlar_raft_run
 func ashlar_raft_run(body, argument unsafe.Pointer) {
-	raft.SetLogger(quiet)
-	debug.SetMemoryLimit(softMemoryLimit)
 	done := make(chan struct{})
 	go func() {
 		runtime.LockOSThread()
@@ -63,6 +69,7 @@ func ashlar_raft_run(body, argument unsafe.Pointer) {
 func ashlar_raft_open(config C.ashlar_raft_config, callbacks C.ashlar_raft_host) (handle C.uintptr_t) {
 	h := &host{
 		callbacks: &callbacks,
+		log:       config.log,
 		initial:   pb.HardState{Term: uint64(config.term), Vote: uint64(config.vote), Commit: uint64(config.commit)},
 	}
 	defer func() {
@@ -97,7 +104,7 @@ func ashlar_raft_close(handle C.uintptr_t) {
 }
 
 //export ashlar_raft_call
-func ashlar_raft_call(handle C.uintptr_t, what C.int, a, b C.uint64_t, bytes C.ashlar_raft_bytes) (result C.int) {
+func ashlar_raft_call(handle C.uintptr_t, ends C.ashlar_raft_log, what C.int, a, b C.uint64_t, bytes C.ashlar_raft_bytes) (result C.int) {
 	n := cgo.Handle(handle).Value().(*node)
 	defer func() {
 		if problem := recover(); problem != nil {
@@ -105,25 +112,32 @@ func ashlar_raft_call(handle C.uintptr_t, what C.int, a, b C.uint64_t, bytes C.a
 			result = C.ASHLAR_RAFT_BROKEN
 		}
 	}()
-	if n.call(what, uint64(a), uint64(b), view(bytes)) != nil {
+	n.host.log = ends
+	if what == C.ASHLAR_RAFT_PROGRESS {
+		n.host.output(n.progress())
+	} else if n.call(what, uint64(a), uint64(b), view(bytes)) != nil {
 		return C.ASHLAR_RAFT_REFUSED
+	} else if n.raw.HasReady() {
+		n.out = n.takeReady(n.out[:0])
+		n.host.output(n.out)
 	}
 	return C.ASHLAR_RAFT_OK
 }
 
 func (n *node) call(what C.int, a, b uint64, bytes []byte) error {
 	switch what {
+	case C.ASHLAR_RAFT_CONTINUE:
 	case C.ASHLAR_RAFT_TICK:
-		n.tick(a == 1)
+		n.tick()
 	case C.ASHLAR_RAFT_CAMPAIGN:
 		return n.raw.Campaign()
 	case C.ASHLAR_RAFT_STEP:
-		return n.step(bytes, a, b == 1)
+		return n.step(readMessage(bytes))
 	case C.ASHLAR_RAFT_STEP_SNAPSHOT:
 		snapshot := pb.Snapshot{Metadata: readApplied(bytes)}
 		return n.raw.Step(pb.Message{Type: pb.MsgSnap, From: a, To: n.id, Term: b, Snapshot: snapshot})
 	case C.ASHLAR_RAFT_PROPOSE:
-		return n.raw.Propose(append([]byte(nil), bytes...))
+		return n.raw.Propose(nil)
 	case C.ASHLAR_RAFT_ADD_LEARNER:
 		return n.raw.ProposeConfChange(pb.ConfChange{Type: pb.ConfChangeAddLearnerNode, NodeID: a})
 	case C.ASHLAR_RAFT_PROMOTE:
@@ -142,59 +156,46 @@ func (n *node) call(what C.int, a, b uint64, bytes []byte) error {
 			status = raft.SnapshotFinish
 		}
 		n.raw.ReportSnapshot(a, status)
-	case C.ASHLAR_RAFT_READY:
-		if n.raw.HasReady() {
-			n.ready = n.raw.Ready()
-			n.host.output(n.encodeReady())
-		}
-	case C.ASHLAR_RAFT_ADVANCE:
-		n.host.output(n.advance())
-	case C.ASHLAR_RAFT_PROGRESS:
-		var out []byte
-		n.raw.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
-			out = appendNumbers(out, id, progress.Match, numberOf(progress.State == tracker.StateReplicate))
-		})
-		n.host.output(out)
 	default:
 		return errUnexpected
 	}
 	return nil
 }
 
-// A follower's clock must run even if it may not campaign, or it would never vote for another.
-func (n *node) tick(mayNotCampaign bool) {
-	if mayNotCampaign && n.raw.BasicStatus().RaftState != raft.StateLeader {
-		n.raw.TickQuiesced()
-	} else {
+// The host owns the election timer. A follower's clock must still run, or it would never vote.
+func (n *node) tick() {
+	if n.raw.BasicStatus().RaftState == raft.StateLeader {
 		n.raw.Tick()
+	} else {
+		n.raw.TickQuiesced()
 	}
 }
 
-func (n *node) step(bytes []byte, sender uint64, mayNotCampaign bool) error {
-	var message pb.Message
-	if err := message.Unmarshal(bytes); err != nil {
-		return err
-	}
-	switch message.Type {
-	case pb.MsgProp, pb.MsgSnap, pb.MsgReadIndex, pb.MsgReadIndexResp, pb.MsgTransferLeader:
-		return errUnexpected
-	}
-	if message.To != n.id || message.From != sender || message.Term == 0 ||
-		(message.Type == pb.MsgTimeoutNow && mayNotCampaign) {
-		return errUnexpected
+func (n *node) step(message pb.Message) error {
+	// On a leader transfer, raft 3.4 campaigns without checking for committed changes of members
+	// that it has not applied, and could win with the majority of an outdated configuration.
+	if message.Type == pb.MsgTimeoutNow {
+		if status := n.raw.BasicStatus(); status.Applied < status.Commit {
+			return errUnexpected
+		}
 	}
 	return n.raw.Step(message)
 }
 
-func (n *node) encodeReady() []byte {
-	ready := &n.ready
+func (n *node) progress() []byte {
+	var out []byte
+	n.raw.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
+		out = appendNumbers(out, id, progress.Match, numberOf(progress.State == tracker.StateReplicate))
+	})
+	return out
+}
+
+// takeReady advances at once. The host holds back whatever must wait for its disk.
+func (n *node) takeReady(out []byte) []byte {
+	ready := n.raw.Ready()
 	status := n.raw.BasicStatus()
-	var lastToApply uint64
-	if count := len(ready.CommittedEntries); count > 0 {
-		lastToApply = ready.CommittedEntries[count-1].Index
-	}
-	out := appendNumbers(nil, status.Lead, status.Term, status.Vote, status.Commit,
-		numberOf(status.LeadTransferee != raft.None), ready.Snapshot.Metadata.Index, lastToApply)
+	out = appendNumbers(out, status.Lead, status.Term, status.Vote, status.Commit,
+		numberOf(status.LeadTransferee != raft.None), ready.Snapshot.Metadata.Index)
 	out = appendNumbers(out, uint64(len(ready.Entries)))
 	for i := range ready.Entries {
 		entry := &ready.Entries[i]
@@ -208,39 +209,26 @@ func (n *node) encodeReady() []byte {
 	for _, read := range ready.ReadStates {
 		out = appendBytes(appendNumbers(out, read.Index), read.RequestCtx)
 	}
-	return out
+	out = n.changeMembers(out, ready.CommittedEntries)
+	n.raw.Advance(ready)
+	// After a snapshot the host's log is outdated, and must not be read.
+	return appendNumbers(out, numberOf(!raft.IsEmptySnap(ready.Snapshot) || n.raw.HasReady()))
 }
 
-func appendMessage(out []byte, message *pb.Message) []byte {
-	kind := uint64(C.ASHLAR_RAFT_MESSAGE_OTHER)
-	switch message.Type {
-	case pb.MsgSnap:
-		return appendBytes(appendNumbers(out, message.To, C.ASHLAR_RAFT_MESSAGE_SNAPSHOT), nil)
-	case pb.MsgApp, pb.MsgHeartbeat:
-		kind = C.ASHLAR_RAFT_MESSAGE_FROM_LEADER
-	}
-	size := message.Size()
-	out = append(appendNumbers(out, message.To, kind, uint64(size)), make([]byte, size)...)
-	if _, err := message.MarshalTo(out[len(out)-size:]); err != nil {
-		panic(err)
-	}
-	return out
-}
-
-func (n *node) advance() []byte {
-	var out []byte
-	for _, entry := range n.ready.CommittedEntries {
-		if entry.Type != pb.EntryConfChange {
+func (n *node) changeMembers(out []byte, committed []pb.Entry) []byte {
+	var changes []byte
+	var count uint64
+	for i := range committed {
+		if committed[i].Type != pb.EntryConfChange {
 			continue
 		}
 		var change pb.ConfChange
-		if err := change.Unmarshal(entry.Data); err != nil {
+		if err := change.Unmarshal(committed[i].Data); err != nil {
 			panic(err)
 		}
 		members := n.raw.ApplyConfChange(change)
-		out = appendIDs(appendIDs(appendNumbers(out, entry.Index), members.Voters), members.Learners)
+		changes = appendIDs(appendIDs(appendNumbers(changes, committed[i].Index), members.Voters), members.Learners)
+		count++
 	}
-	n.raw.Advance(n.ready)
-	n.ready = raft.Ready{}
-	return out
+	return append(appendNumbers(out, count), changes...)
 }

@@ -17,9 +17,10 @@ func (r *reader) number() uint64 {
 	return number
 }
 
+// bytes returns a copy.
 func (r *reader) bytes() []byte {
 	size := r.number()
-	bytes := r.rest[:size]
+	bytes := append([]byte(nil), r.rest[:size]...)
 	r.rest = r.rest[size:]
 	return bytes
 }
@@ -30,6 +31,32 @@ func (r *reader) ids() []uint64 {
 		ids[i] = r.number()
 	}
 	return ids
+}
+
+// entries takes all that is left.
+func (r *reader) entries(first uint64) []pb.Entry {
+	var entries []pb.Entry
+	for index := first; len(r.rest) > 0; index++ {
+		entries = append(entries, pb.Entry{Index: index, Term: r.number(), Type: pb.EntryType(r.number()), Data: r.bytes()})
+	}
+	return entries
+}
+
+func readMessage(bytes []byte) pb.Message {
+	in := reader{bytes}
+	message := pb.Message{
+		Type: pb.MessageType(in.number()), To: in.number(), From: in.number(), Term: in.number(),
+		LogTerm: in.number(), Index: in.number(), Commit: in.number(),
+		Reject: in.number() != 0, RejectHint: in.number(), Context: in.bytes(),
+	}
+	message.Entries = in.entries(message.Index + 1)
+	return message
+}
+
+func appendMessage(out []byte, m *pb.Message) []byte {
+	out = appendNumbers(out, uint64(m.Type), m.To, m.From, m.Term, m.LogTerm, m.Index, m.Commit,
+		numberOf(m.Reject), m.RejectHint)
+	return appendNumbers(appendBytes(out, m.Context), uint64(len(m.Entries)))
 }
 
 func readApplied(bytes []byte) pb.SnapshotMetadata {

@@ -5,8 +5,6 @@ package main
 
 // Go cannot call through a C function pointer.
 static void run_body(void (*body)(void*), void* argument) { body(argument); }
-static uint64_t first_index(ashlar_raft_host* h) { return h->first_index(h->context); }
-static uint64_t last_index(ashlar_raft_host* h) { return h->last_index(h->context); }
 static uint64_t term(ashlar_raft_host* h, uint64_t index) { return h->term(h->context, index); }
 static ashlar_raft_bytes entries(ashlar_raft_host* h, uint64_t from, uint64_t to, uint64_t most) {
   return h->entries(h->context, from, to, most);
@@ -19,7 +17,6 @@ static void output(ashlar_raft_host* h, const char* data, size_t size) {
 import "C"
 
 import (
-	"errors"
 	"unsafe"
 
 	"go.etcd.io/etcd/raft"
@@ -29,6 +26,7 @@ import (
 // host is raft.Storage on the C++ side's log, so no entry stays in Go's heap.
 type host struct {
 	callbacks *C.ashlar_raft_host
+	log       C.ashlar_raft_log
 	initial   pb.HardState
 }
 
@@ -56,11 +54,11 @@ func (h *host) InitialState() (pb.HardState, pb.ConfState, error) {
 }
 
 func (h *host) FirstIndex() (uint64, error) {
-	return uint64(C.first_index(h.callbacks)), nil
+	return uint64(h.log.first_index), nil
 }
 
 func (h *host) LastIndex() (uint64, error) {
-	return uint64(C.last_index(h.callbacks)), nil
+	return uint64(h.log.last_index), nil
 }
 
 func (h *host) Term(index uint64) (uint64, error) {
@@ -69,6 +67,8 @@ func (h *host) Term(index uint64) (uint64, error) {
 	}
 	if last, _ := h.LastIndex(); index > last {
 		return 0, raft.ErrUnavailable
+	} else if index == last {
+		return uint64(h.log.last_term), nil
 	}
 	return uint64(C.term(h.callbacks, C.uint64_t(index))), nil
 }
@@ -78,16 +78,7 @@ func (h *host) Entries(from, to, mostBytes uint64) ([]pb.Entry, error) {
 		return nil, raft.ErrCompacted
 	}
 	in := reader{view(C.entries(h.callbacks, C.uint64_t(from), C.uint64_t(to), C.uint64_t(mostBytes)))}
-	var entries []pb.Entry
-	for index := from; len(in.rest) > 0; index++ {
-		entry := pb.Entry{Index: index, Term: in.number(), Type: pb.EntryType(in.number())}
-		entry.Data = append([]byte(nil), in.bytes()...)
-		entries = append(entries, entry)
-	}
-	if len(entries) == 0 && from < to {
-		return nil, errors.New("the Raft log cannot be read")
-	}
-	return entries, nil
+	return in.entries(from), nil
 }
 
 // Snapshot has no data: the host sends a checkpoint that is at least as new.

@@ -1,6 +1,4 @@
-#include "cluster/group/snapshots.h"
-
-#include <pthread.h>
+#include "cluster/driver/snapshots.h"
 
 #include <exception>
 #include <future>
@@ -13,11 +11,11 @@ namespace {
 
 using replication::Type;
 
-constexpr int kSnapshotThreads = 2;
+constexpr int kConcurrentSnapshots = 2;
 constexpr std::chrono::seconds kSnapshotTimeout{20};
 constexpr std::chrono::milliseconds kSnapshotKeepAlive{500};
 // After a failure, since Raft asks again at once and a checkpoint is costly.
-constexpr std::chrono::milliseconds kSnapshotRetryPause{1000};
+constexpr uint64_t kSnapshotRetryTicks = 10;
 
 Result<ShardState> check_snapshot(const NodeContext& context, const std::string& folder,
                                   const std::function<bool()>& goes_on) {
@@ -28,7 +26,7 @@ Result<ShardState> check_snapshot(const NodeContext& context, const std::string&
   return ShardState::load(*database);
 }
 
-Status take_snapshot(const NodeContext& context, RaftLoop& loop, Replica& replica,
+Status take_snapshot(const NodeContext& context, Host& host, Replica& replica,
                      const Envelope& envelope, Peer& peer, const std::string& incoming,
                      bool* is_in_use) {
   const auto is_wanted = [&] { return !replica.shard->is_retired; };
@@ -46,14 +44,8 @@ Status take_snapshot(const NodeContext& context, RaftLoop& loop, Replica& replic
   ASHLAR_TRY_ASSIGN(const ShardState state,
                     check_snapshot(context, incoming, [&] { return is_wanted() && keep_alive(); }));
   const auto done = std::make_shared<std::promise<bool>>();
-  loop.post(
-      replica.group, replica.id,
-      [envelope, state, done](RaftGroup* group) {
-        const auto finish = [done](bool in_use) { done->set_value(in_use); };
-        group == nullptr ? finish(false) : group->offer_snapshot(envelope, state, finish);
-      },
-      true);
   std::future<bool> ended = done->get_future();
+  host.offer_snapshot(envelope, state, [done](bool in_use) { done->set_value(in_use); });
   while (ended.wait_for(kSnapshotKeepAlive) != std::future_status::ready) keep_alive();
   *is_in_use = ended.get();
   return peer.out.send(Type::kAnswer);
@@ -61,66 +53,64 @@ Status take_snapshot(const NodeContext& context, RaftLoop& loop, Replica& replic
 
 }  // namespace
 
-SnapshotSender::SnapshotSender(const NodeContext& context, Dialer* dialer, Report report)
-    : context_(context), dialer_(*dialer), report_(std::move(report)) {
-  for (int i = 0; i < kSnapshotThreads; ++i) threads_.emplace_back([this] { work(); });
-}
-
-SnapshotSender::~SnapshotSender() {
-  {
-    const Locked lock(mutex_);
-    is_stopping_ = true;
-  }
-  has_work_.notify_all();
-  for (std::thread& thread : threads_) thread.join();
-}
+SnapshotSender::SnapshotSender(const NodeContext& context, Dialer* dialer, GroupDriver* driver,
+                               Report report)
+    : context_(context), dialer_(*dialer), driver_(*driver), report_(std::move(report)) {}
 
 void SnapshotSender::add(std::shared_ptr<Replica> replica, const Envelope& envelope) {
-  {
-    const Locked lock(mutex_);
-    jobs_.push_back({std::move(replica), envelope});
-  }
-  has_work_.notify_all();
+  waiting_.push_back({std::move(replica), envelope});
+  start_next();
 }
 
-void SnapshotSender::work() {
-  pthread_setname_np(pthread_self(), "ashlar-snapshot");
-  UniqueLock lock(mutex_);
-  while (true) {
-    has_work_.wait(lock.native(),
-                   [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_ || !jobs_.empty(); });
-    if (is_stopping_) return;
-    const Job job = std::move(jobs_.front());
-    jobs_.pop_front();
-    lock.unlock();
-    Status sent;
-    try {
-      sent = send(job);
-    } catch (const std::exception& error) {
-      sent = Status::out_of_memory(error.what());
+void SnapshotSender::tick() {
+  for (++ticks_; !failed_.empty() && failed_.front().first <= ticks_; failed_.pop_front())
+    report_(failed_.front().second, false);
+  start_next();
+}
+
+// Until the receiver's addition is applied, a checkpoint would not name it as a member.
+void SnapshotSender::start_next() {
+  if (waiting_.empty() || running_ == kConcurrentSnapshots) return;
+  const Transfer job = std::move(waiting_.front());
+  waiting_.pop_front();
+  if (!job.replica->state().shape.members.has(job.envelope.to)) {
+    failed_.emplace_front(ticks_, job.envelope);
+    return;
+  }
+  ++running_;
+  const auto has_arrived = std::make_shared<bool>();
+  const auto work = [this, job, has_arrived] { *has_arrived = send_and_log(job); };
+  const auto done = [this, envelope = job.envelope, has_arrived] {
+    --running_;
+    if (*has_arrived) {
+      report_(envelope, true);
+    } else {
+      failed_.emplace_back(ticks_ + kSnapshotRetryTicks, envelope);
     }
-    // Damage that no read has met would otherwise be sent again and again.
-    if (sent.is(StatusCode::kCorruption)) job.replica->is_suspect = true;
-    context_.server.log(sent.ok() ? LogLevel::kInfo : LogLevel::kWarning,
-                        sent.ok() ? "snapshot sent" : "snapshot not sent",
-                        {{"group", folder_name_of(job.envelope.group)},
-                         {"node", std::to_string(node_of(job.envelope.to))},
-                         {"status", sent.to_string()}});
-    lock.lock();
-    if (!sent.ok())
-      has_work_.wait_for(lock.native(), kSnapshotRetryPause,
-                         [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; });
-    lock.unlock();
-    report_(job.envelope, sent.ok());
-    lock.lock();
-  }
+    start_next();
+  };
+  driver_.run({Job::Kind::kChore, false, work, done});
 }
 
-Status SnapshotSender::send(const Job& job) {
+bool SnapshotSender::send_and_log(const Transfer& job) {
+  Status sent;
+  try {
+    sent = send(job);
+  } catch (const std::exception& error) {
+    sent = Status::out_of_memory(error.what());
+  }
+  // Damage that no read has met would otherwise be sent again and again.
+  if (sent.is(StatusCode::kCorruption)) job.replica->is_suspect = true;
+  context_.server.log(sent.ok() ? LogLevel::kInfo : LogLevel::kWarning,
+                      sent.ok() ? "snapshot sent" : "snapshot not sent",
+                      {{"group", folder_name_of(job.envelope.group)},
+                       {"node", std::to_string(node_of(job.envelope.to))},
+                       {"status", sent.to_string()}});
+  return sent.ok();
+}
+
+Status SnapshotSender::send(const Transfer& job) {
   Replica& replica = *job.replica;
-  // Until then the checkpoint would not name the receiver as a member.
-  if (!replica.state().shape.members.has(job.envelope.to))
-    return Status::busy("the member is not applied yet");
   ASHLAR_TRY_ASSIGN(
       const Dialer::Connection connection,
       dialer_.dial(node_of(job.envelope.to), Purpose::kSnapshot, job.envelope.encode()));
@@ -141,7 +131,7 @@ Status SnapshotSender::send(const Job& job) {
   return peer.in.expect(Type::kAnswer).status();
 }
 
-Status receive_snapshot(const NodeContext& context, RaftLoop& loop, Replica& replica,
+Status receive_snapshot(const NodeContext& context, Host& host, Replica& replica,
                         const Envelope& envelope, Peer& peer) {
   if (replica.is_damaged() || replica.is_receiving.exchange(true)) {
     return Status::busy("the replica cannot take a snapshot now");
@@ -154,7 +144,7 @@ Status receive_snapshot(const NodeContext& context, RaftLoop& loop, Replica& rep
   replica.transfer.done_bytes = replica.transfer.total_bytes = 0;
   const std::string incoming = join_path(context.folder_of(replica.group), kIncomingFolderName);
   bool is_in_use = false;
-  Status taken = take_snapshot(context, loop, replica, envelope, peer, incoming, &is_in_use);
+  Status taken = take_snapshot(context, host, replica, envelope, peer, incoming, &is_in_use);
   // An installation that was cut off needs its files, and removes them when it is finished.
   if (!is_in_use) static_cast<void>(context.env.remove_tree(incoming).ok());
   return taken;

@@ -1,53 +1,53 @@
 // Sends and receives checkpoints, for replicas that the log no longer reaches.
 #pragma once
 
-#include <condition_variable>
 #include <deque>
 #include <memory>
-#include <thread>
-#include <vector>
+#include <utility>
 
-#include "base/mutex.h"
-#include "cluster/group/raft_loop.h"
+#include "cluster/group/host.h"
+#include "cluster/link/dialer.h"
 
 namespace ashlar::cluster {
 
 // Two are sent at a time.
 //
-// Threads: any.
+// Threads: the state machine's.
 class SnapshotSender {
  public:
   // `report` is given whether it has arrived.
   using Report = std::function<void(const Envelope& envelope, bool has_arrived)>;
 
-  SnapshotSender(const NodeContext& context, Dialer* dialer, Report report);
-  // The dialer has to be stopped first.
-  ~SnapshotSender();
+  SnapshotSender(const NodeContext& context, Dialer* dialer, GroupDriver* driver, Report report);
 
   void add(std::shared_ptr<Replica> replica, const Envelope& envelope);
+  void tick();
+  // Forgets those that have not begun.
+  void clear() { waiting_.clear(); }
 
  private:
-  struct Job {
+  struct Transfer {
     std::shared_ptr<Replica> replica;
     Envelope envelope;
   };
 
-  void work();
-  Status send(const Job& job);
+  void start_next();
+  bool send_and_log(const Transfer& job);
+  Status send(const Transfer& job);
 
   const NodeContext& context_;
   Dialer& dialer_;
+  GroupDriver& driver_;
   const Report report_;
-  Mutex mutex_;
-  std::condition_variable has_work_;
-  std::deque<Job> jobs_ ASHLAR_GUARDED_BY(mutex_);
-  bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;
-  std::vector<std::thread> threads_;
+  std::deque<Transfer> waiting_;
+  int running_ = 0;
+  uint64_t ticks_ = 0;
+  std::deque<std::pair<uint64_t, Envelope>> failed_;  // each with the tick of its report
 };
 
 // Serves a connection for Purpose::kSnapshot: receives and verifies the folder, and offers it to
 // Raft.
-Status receive_snapshot(const NodeContext& context, RaftLoop& loop, Replica& replica,
+Status receive_snapshot(const NodeContext& context, Host& host, Replica& replica,
                         const Envelope& envelope, Peer& peer);
 
 }  // namespace ashlar::cluster

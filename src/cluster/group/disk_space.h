@@ -1,0 +1,69 @@
+// Keeps a node's shards readable, and their keys deletable, when its disk is full.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/mutex.h"
+#include "cluster/group/node_log.h"
+#include "cluster/model/topology.h"
+#include "db/engine.h"
+
+namespace ashlar::cluster {
+
+// An entry cannot be refused once it is proposed, and one that does not fit holds up all later
+// ones, deletions included.
+//
+// [SPACE-1] A leader refuses a growing commit before proposing it, while the disks still have a
+//           margin for the entries in flight.
+// [SPACE-2] A reserve file holds space for votes, deletions and restarts, in case another program
+//           fills the disk. The disk counts as full until the file has its size again.
+//
+// Threads: any. Only check() and release() use the disk.
+class DiskSpace {
+ public:
+  // `folder` is the node's data directory.
+  DiskSpace(Env& env, std::string folder, NodeLog log);
+
+  // Measures the free space and resizes the reserve. Returns whether is_full() has changed since
+  // the last call.
+  bool check();
+  // Gives up half of the reserve for a write that has failed with kNoSpace.
+  void release();
+
+  bool is_full() const { return is_full_; }
+  // For NodeReport::problem, by which other nodes learn of it. Empty unless is_full().
+  std::string problem() const;
+  // The size above which a group truncates its Raft log, on a node with so many replicas.
+  uint64_t log_limit(uint64_t configured_bytes, std::size_t replicas) const;
+
+  // [SPACE-1] Decides on a commit of a group that this node leads.
+  //   kNoSpace  the commit does not shrink the data, and the group's disks lack room.
+  //   TRYAGAIN  only this node lacks room, and is about to hand the group over.
+  Status admit(const Engine& engine, const Commit& commit, GroupId group, const Topology& topology);
+
+ private:
+  uint64_t margin_bytes() const;
+  uint64_t wanted_reserve_bytes(uint64_t room_bytes) const;
+  void try_to_recover(uint64_t room_bytes) ASHLAR_REQUIRES(mutex_);
+  Status resize_reserve(uint64_t bytes) ASHLAR_REQUIRES(mutex_);
+  void set_full(bool is_full) ASHLAR_REQUIRES(mutex_);
+
+  Env& env_;
+  const std::string folder_;
+  const NodeLog log_;
+  std::atomic<uint64_t> volume_bytes_{UINT64_MAX};
+  // At the last check, and what the commits admitted since then will take.
+  std::atomic<uint64_t> free_bytes_{UINT64_MAX};
+  std::atomic<uint64_t> admitted_bytes_{0};
+  std::atomic<bool> is_full_{false};
+
+  Mutex mutex_;
+  uint64_t reserve_bytes_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  uint64_t next_recovery_ns_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  bool was_full_ ASHLAR_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace ashlar::cluster

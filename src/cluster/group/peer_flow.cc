@@ -1,0 +1,198 @@
+#include "cluster/group/peer_flow.h"
+
+#include <algorithm>
+
+#include "replication/protocol.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr uint64_t kMinimumWindowBytes = 2 * PeerFlow::kPartBytes;
+// A link may become slow at any moment, so the window is no larger than a fast one needs.
+constexpr uint64_t kLocalWindowBytes = uint64_t{384} << 10;
+constexpr uint64_t kRoundTripNsPerWindowByte = 20;
+constexpr uint64_t kQueueingNs = 100'000'000;
+constexpr uint64_t kMaximumRoundTripNs = 300'000'000;
+constexpr uint64_t kRoundTripStepNs = 1'000'000;
+constexpr std::size_t kMaximumPublicationBacklog = std::size_t{32} << 20;
+constexpr int kAbandonedParcelTicks = 200;
+
+}  // namespace
+
+class PeerFlow::Publications final : public Source {
+ public:
+  explicit Publications(PeerFlow* flow) : flow_(*flow) {}
+
+  void add(const raft::LogEntry& publication) {
+    if (bytes_ > kMaximumPublicationBacklog) return;
+    bytes_ += sizeof(Parcel) + publication.data.size();
+    queue_.push_back({.body = publication});
+  }
+
+  bool send_next() override {
+    if (queue_.empty()) return false;
+    Parcel& first = queue_.front();
+    const std::size_t size = first.body.data.size();
+    if (!flow_.needs_parts(size)) {
+      flow_.send(replication::Type::kPublish, first.body.data);
+    } else if (flow_.send_part(&first) && first.done_bytes < size) {
+      return true;
+    }
+    bytes_ -= sizeof(Parcel) + size;
+    queue_.pop_front();
+    return true;
+  }
+
+ private:
+  PeerFlow& flow_;
+  std::deque<Parcel> queue_;
+  std::size_t bytes_ = 0;
+};
+
+PeerFlow::PeerFlow(GroupDriver* driver, NodeId node, uint64_t nonce)
+    : driver_(*driver),
+      node_(node),
+      publications_(std::make_shared<Publications>(this)),
+      last_transfer_(nonce) {}
+
+PeerFlow::~PeerFlow() = default;
+
+void PeerFlow::schedule(const std::shared_ptr<Source>& source) {
+  if (!std::exchange(source->is_scheduled_, true)) sources_.push_back(source);
+}
+
+void PeerFlow::publish(const raft::LogEntry& publication) {
+  publications_->add(publication);
+  schedule(publications_);
+}
+
+void PeerFlow::pump() {
+  while (true) {
+    auto& queue = !awaiting_memory_.empty() && reservation_.expired() ? awaiting_memory_ : sources_;
+    if (queue.empty() || !has_room()) return;
+    const std::shared_ptr<Source> source = queue.front().lock();
+    queue.pop_front();
+    if (source == nullptr) continue;
+    source->is_scheduled_ = false;
+    if (source->send_next()) schedule(source);
+  }
+}
+
+std::shared_ptr<void> PeerFlow::reserve_memory(const std::shared_ptr<Source>& source) {
+  if (reservation_.expired()) {
+    auto reservation = std::make_shared<char>();
+    reservation_ = reservation;
+    return reservation;
+  }
+  source->is_scheduled_ = true;
+  awaiting_memory_.push_back(source);
+  return nullptr;
+}
+
+// [FLOW-1]
+bool PeerFlow::has_room() {
+  const uint64_t under_way = sent_bytes_ - echoed_bytes_;
+  if (!is_controlled_ || under_way < kMinimumWindowBytes) return true;
+  const uint64_t now_ns = driver_.now_ns();
+  const auto recent = std::ranges::partition_point(echoes_, [&](const auto& echo) {
+    return echo.first + kQueueingNs + round_trip_ns_ < now_ns;
+  });
+  const uint64_t delivered = recent == echoes_.end() ? 0 : echoed_bytes_ - recent->second;
+  return under_way < std::min(kMinimumWindowBytes + delivered,
+                              kLocalWindowBytes + round_trip_ns_ / kRoundTripNsPerWindowByte);
+}
+
+bool PeerFlow::send(replication::Type type, std::string_view payload) {
+  if (!driver_.send(node_, type, {payload})) return false;
+  count(payload.size());
+  return true;
+}
+
+bool PeerFlow::send_part(Parcel* parcel) {
+  if (parcel->done_bytes == 0) parcel->transfer = ++last_transfer_;
+  std::string header;
+  for (const uint64_t number : {parcel->stream, parcel->transfer, uint64_t{parcel->done_bytes}})
+    append_varint(&header, number);
+  if (parcel->done_bytes == 0) {
+    append_varint(&header, parcel->body.data.size());
+    append_varint(&header, parcel->body.term);
+    append_prefixed(&header, parcel->head);
+  }
+  const std::string_view data = parcel->body.data.substr(parcel->done_bytes, kPartBytes);
+  if (!is_controlled_ || !driver_.send(node_, replication::Type::kPart, {header, data}))
+    return false;
+  parcel->done_bytes += data.size();
+  count(data.size());
+  return true;
+}
+
+void PeerFlow::count(std::size_t bytes) {
+  if (!is_controlled_) return;
+  sent_bytes_ += bytes;
+  if (sent_bytes_ - marked_bytes_ >= kPartBytes) send_mark();
+}
+
+void PeerFlow::send_mark() {
+  std::string mark;
+  append_varint(&mark, sent_bytes_);
+  append_varint(&mark, marked_bytes_ == echoed_bytes_ ? driver_.now_ns() : 0);
+  marked_bytes_ = sent_bytes_;
+  // Nothing is under way on a link that is down.
+  if (!driver_.send(node_, replication::Type::kMark, {mark})) echoed_bytes_ = sent_bytes_;
+}
+
+void PeerFlow::take_echo(std::string_view payload) {
+  ByteReader in(payload);
+  const uint64_t bytes = in.varint();
+  const uint64_t idle_ns = in.varint();
+  if (!in.ok() || bytes <= echoed_bytes_ || bytes > marked_bytes_) return;
+  const uint64_t now_ns = driver_.now_ns();
+  while (!echoes_.empty() && echoes_.front().first + kQueueingNs + round_trip_ns_ < now_ns)
+    echoes_.pop_front();
+  echoes_.emplace_back(now_ns, std::exchange(echoed_bytes_, bytes));
+  // One late echo must not open the window.
+  if (idle_ns != 0) {
+    round_trip_ns_ =
+        std::min({now_ns - idle_ns, 2 * round_trip_ns_ + kRoundTripStepNs, kMaximumRoundTripNs});
+  }
+}
+
+// A mark or its echo may have been lost. On an idle link, the mark measures the round trip.
+void PeerFlow::tick() {
+  if (is_controlled_ && echoed_bytes_ < sent_bytes_) send_mark();
+}
+
+std::optional<Parcel> ParcelAssembler::add(std::string_view payload) {
+  ByteReader in(payload);
+  const uint64_t stream = in.varint();
+  const uint64_t transfer = in.varint();
+  const uint64_t offset = in.varint();
+  if (offset == 0) {
+    const uint64_t size = in.varint();
+    const uint64_t term = in.varint();
+    const std::string_view head = in.prefixed();
+    if (!in.ok() || size > replication::kLargestPayloadBytes) return std::nullopt;
+    Unfinished& begun = streams_[stream] = {{stream, std::string(head), {.term = term}, transfer}};
+    begun.data = begun.parcel.body.allocate(size);
+  }
+  const auto found = streams_.find(stream);
+  if (!in.ok() || found == streams_.end()) return std::nullopt;
+  Parcel& parcel = found->second.parcel;
+  const std::string_view data = in.bytes(in.left());
+  if (transfer != parcel.transfer || offset != parcel.done_bytes ||
+      data.size() > parcel.body.data.size() - offset) {
+    return std::nullopt;
+  }
+  parcel.done_bytes += data.copy(found->second.data + offset, data.size());
+  found->second.idle_ticks = 0;
+  if (parcel.done_bytes < parcel.body.data.size()) return std::nullopt;
+  return std::move(streams_.extract(found).mapped().parcel);
+}
+
+void ParcelAssembler::tick() {
+  for (auto& [stream, unfinished] : streams_) ++unfinished.idle_ticks;
+  std::erase_if(streams_,
+                [](const auto& each) { return each.second.idle_ticks > kAbandonedParcelTicks; });
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,29 @@
+// How a replica reaches the part of the server that runs clients' commands on its shard.
+#pragma once
+
+#include <memory>
+
+#include "server/run/database_swap.h"
+
+namespace ashlar::cluster {
+
+// A server has a writer and a sweeper behind it. The simulation has neither.
+//
+// Threads: any.
+class ShardService {
+ public:
+  virtual ~ShardService() = default;
+
+  // Calls Shard::open().
+  virtual void open(std::unique_ptr<Database> database) = 0;
+  // As redis::swap_database().
+  virtual Status swap(const redis::SwapRequest& request) = 0;
+  // Sends the clients elsewhere, and calls Shard::close().
+  virtual void close() = 0;
+  // The replica has stopped serving. Does not wait.
+  virtual void redirect_clients() = 0;
+  // Parked clients look at the shard again. Does not wait.
+  virtual void wake_clients() = 0;
+};
+
+}  // namespace ashlar::cluster
