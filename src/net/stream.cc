@@ -53,6 +53,20 @@ int finish_connecting(int descriptor, Stream::Timeout timeout,
   return ::getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
 }
 
+// The probes keep a firewall from forgetting an idle connection, and end one that it has dropped.
+void enable_keepalive(int descriptor) {
+  constexpr int kIdleSeconds = 10;
+  constexpr int kProbeIntervalSeconds = 5;
+  constexpr int kProbes = 4;
+  const auto set = [&](int level, int option, int value) {
+    ::setsockopt(descriptor, level, option, &value, sizeof(value));
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, kIdleSeconds);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, kProbeIntervalSeconds);
+  set(IPPROTO_TCP, TCP_KEEPCNT, kProbes);
+}
+
 // TCP lets a socket connect to itself when the kernel picks the target's port as the source.
 bool is_connected_to_itself(int descriptor) {
   sockaddr_storage own{};
@@ -119,6 +133,7 @@ Result<std::unique_ptr<Stream>> Stream::connect(const Address& address, Timeout 
     ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     // Otherwise its source port could keep a server on this machine from listening there.
     ::setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    enable_keepalive(descriptor);
     error = ::connect(descriptor, each->ai_addr, each->ai_addrlen) == 0 ? 0 : errno;
     if (error == EINPROGRESS) error = finish_connecting(descriptor, timeout, is_cancelled);
     if (error == 0 && is_connected_to_itself(descriptor)) error = ECONNREFUSED;

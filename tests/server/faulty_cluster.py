@@ -6,6 +6,7 @@ import random
 import signal
 import struct
 import threading
+import weakref
 
 from client import Error
 from cluster import Cluster, text_of
@@ -14,7 +15,7 @@ from servers import wait_until
 # See src/replication/channel.h and src/cluster/link/peer_handshake.h.
 HEADER_BYTES = 13
 RAFT_MESSAGE, REPORT = 14, 15
-FOR_RAFT = 2
+FOR_RAFT, FOR_CALLS = 2, 4
 
 
 def crc_of_byte(crc):
@@ -61,6 +62,11 @@ async def read_message(reader):
     return header + await reader.readexactly(struct.unpack_from("<I", header, 1)[0])
 
 
+class Flow:
+    """Both directions of a connection."""
+    is_dropped = False
+
+
 class Network:
     """`cuts` holds pairs of addresses: nothing that the first sends reaches the second. While
     `is_unruly`, Raft messages and reports are lost, repeated, delayed, and so reordered."""
@@ -71,6 +77,8 @@ class Network:
         self.random = random.Random(1)
         self.servers = []
         self.tasks = set()
+        self.calls = weakref.WeakSet()
+        self.dropping_text = None
         self.loop = asyncio.new_event_loop()
         self.thread = threading.Thread(target=self.loop.run_forever, daemon=True)
         self.thread.start()
@@ -81,6 +89,15 @@ class Network:
                                         "127.0.0.1", 0)
         self.servers.append(asyncio.run_coroutine_threadsafe(starting, self.loop).result())
         return f"127.0.0.1:{self.servers[-1].sockets[0].getsockname()[1]}"
+
+    def drop_calls(self, after=None):
+        """The connections that carry commands stay open, but pass nothing on: all present ones, or
+        the next one that carries the bytes `after`, from the packet after them."""
+        async def drop():
+            self.dropping_text = after
+            for flow in [] if after else self.calls:
+                flow.is_dropped = True
+        asyncio.run_coroutine_threadsafe(drop(), self.loop).result()
 
     def close(self):
         async def end():
@@ -103,14 +120,21 @@ class Network:
             if link not in self.cuts:
                 callee_in, callee_out = await asyncio.open_connection("127.0.0.1", port)
                 callee_out.write(hello)
-                forward = self._disturb if purpose == FOR_RAFT else self._copy
-                await asyncio.gather(forward(caller_in, callee_out, link),
-                                     self._copy(callee_in, caller_out, None))
+                flow = Flow()
+                if purpose == FOR_CALLS:
+                    self.calls.add(flow)
+                forward = (self._disturb(caller_in, callee_out, link) if purpose == FOR_RAFT
+                           else self._copy(caller_in, callee_out, link, flow))
+                await asyncio.gather(forward, self._copy(callee_in, caller_out, None, flow))
         self.tasks.discard(asyncio.current_task())
 
-    async def _copy(self, reader, writer, link):
+    async def _copy(self, reader, writer, link, flow):
         with contextlib.suppress(OSError), contextlib.closing(writer):
             while (data := await reader.read(1 << 16)) and link not in self.cuts:
+                if flow.is_dropped:
+                    continue
+                if self.dropping_text and self.dropping_text in data:
+                    flow.is_dropped, self.dropping_text = True, None
                 writer.write(data)
                 await writer.drain()
 

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "client/dispatch.h"
 #include "commands/core/errors.h"
+#include "server/run/router.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -14,6 +15,8 @@ constexpr std::size_t kMostIdleConnections = 8;  // for each node
 // A shorter wait for a reply is never given up.
 constexpr std::chrono::milliseconds kCallGrace{200};
 constexpr std::chrono::milliseconds kCallRetryPause{20};
+// A kept connection that takes longer to answer ASH.SHARD is replaced.
+constexpr std::chrono::milliseconds kIdleProbeTimeout{1000};
 
 Result<client::Reply> fail_on_error_reply(Result<client::Reply> reply) {
   if (!reply.ok() || !client::is_error(*reply)) return reply;
@@ -42,28 +45,23 @@ class ShardClient::Call final : public client::Exchange {
 
   Status send(NodeNumber /*node*/, std::span<const Attempt> /*attempts*/) override {
     ASHLAR_TRY_ASSIGN(node_, find_node_());
-    ASHLAR_TRY_ASSIGN(connection_, owner_.take_connection(node_));
-    const auto is_cancelled = [this](client::Timeout waited) {
-      interruption_ = waited < kCallGrace ? Status() : check_wait();
-      return !interruption_.ok();
-    };
-    connection_->set_options({.reply_timeout = net::Stream::kNoTimeout,
-                              .is_cancelled = is_cancelled,
-                              .most_reply_bytes = options_.most_reply_bytes});
-    connection_->send(choice_);
-    connection_->send(command_);
-    return {};
+    connection_ = owner_.take_idle_connection(node_);
+    if (connection_ != nullptr) {
+      Status begun = begin(kIdleProbeTimeout);
+      if (!begun.is(StatusCode::kIoError)) return begun;
+      owner_.close_idle_connections(node_);
+    }
+    ASHLAR_TRY_ASSIGN(connection_, owner_.open_connection(node_));
+    return begin(silence_limit());
   }
 
-  Result<client::Reply> receive(NodeNumber /*node*/, const Attempt& /*attempt*/) override {
-    Result<client::Reply> reply = connection_->receive();
-    if (reply.ok()) reply = connection_->receive();
-    if (reply.status().is(StatusCode::kAborted)) return interruption_;
-    if (reply.status().is(StatusCode::kTooLarge)) {
-      return Status::too_large("a shard's reply is too large; ask for less at a time");
-    }
-    if (reply.ok()) owner_.return_connection(node_, std::move(connection_));
-    return reply;
+  Result<client::Reply> receive(NodeNumber node, const Attempt& /*attempt*/) override {
+    Result<client::Reply> reply = finish();
+    const bool lost_only_connection = reply.status().is(StatusCode::kIoError) && interruption_.ok();
+    if (!lost_only_connection || !options_.is_repeatable) return reply;
+    // The silence may have used up the time in which dispatch() retries.
+    ASHLAR_TRY(send(node, {}));
+    return finish();
   }
 
   bool is_repeatable(std::size_t /*request*/) const override { return options_.is_repeatable; }
@@ -74,6 +72,49 @@ class ShardClient::Call final : public client::Exchange {
   }
 
  private:
+  // The reply to ASH.SHARD shows that the connection works. A command that must not run twice is
+  // sent only then, so after an error the call may always begin again.
+  Status begin(client::Timeout timeout) {
+    connection_->send(choice_);
+    if (options_.is_repeatable) connection_->send(command_);
+    ASHLAR_TRY(next_reply(timeout).status());
+    if (!options_.is_repeatable) connection_->send(command_);
+    return {};
+  }
+
+  Result<client::Reply> finish() {
+    Result<client::Reply> reply = next_reply(silence_limit());
+    if (reply.status().is(StatusCode::kIoError)) owner_.close_idle_connections(node_);
+    if (reply.ok()) owner_.return_connection(node_, std::move(connection_));
+    return reply;
+  }
+
+  // Skips heartbeats. `timeout` limits the silence between them.
+  Result<client::Reply> next_reply(client::Timeout timeout) {
+    const auto is_cancelled = [this](client::Timeout waited) {
+      interruption_ = waited < kCallGrace ? Status() : check_wait();
+      return !interruption_.ok();
+    };
+    connection_->set_options({.reply_timeout = timeout,
+                              .is_cancelled = is_cancelled,
+                              .most_reply_bytes = options_.most_reply_bytes});
+    while (true) {
+      Result<client::Reply> reply = connection_->receive();
+      if (reply.status().is(StatusCode::kAborted)) return interruption_;
+      if (reply.status().is(StatusCode::kTooLarge))
+        return Status::too_large("a shard's reply is too large; ask for less at a time");
+      if (!reply.ok() || reply->kind != client::Reply::Kind::kStatus ||
+          reply->text != redis::kPeerHeartbeat)
+        return reply;
+    }
+  }
+
+  // Without heartbeats, only TCP can tell that the connection is dead.
+  client::Timeout silence_limit() const {
+    const bool has_heartbeats = owner_.directory_.format_version() >= redis::kPeerHeartbeatFormat;
+    return has_heartbeats ? Peer::kUsualTimeout : net::Stream::kNoTimeout;
+  }
+
   // A command may take any time, as long as its node is alive.
   Status check_wait() const {
     if (options_.keep_going) ASHLAR_TRY(options_.keep_going());
@@ -95,15 +136,23 @@ class ShardClient::Call final : public client::Exchange {
 ShardClient::ShardClient(Dialer* dialer, const Directory* directory)
     : dialer_(*dialer), directory_(*directory) {}
 
-Result<std::unique_ptr<client::Connection>> ShardClient::take_connection(NodeId node) {
-  {
-    const Locked lock(mutex_);
-    while (auto idle = idle_.extract(node)) {
-      if (idle.mapped()->is_usable()) return std::move(idle.mapped());
-    }
+std::unique_ptr<client::Connection> ShardClient::take_idle_connection(NodeId node) {
+  const Locked lock(mutex_);
+  while (auto idle = idle_.extract(node)) {
+    if (idle.mapped()->is_usable()) return std::move(idle.mapped());
   }
+  return nullptr;
+}
+
+void ShardClient::close_idle_connections(NodeId node) {
+  const Locked lock(mutex_);
+  idle_.erase(node);
+}
+
+Result<std::unique_ptr<client::Connection>> ShardClient::open_connection(NodeId node) {
   const Result<Dialer::Connection> dialed = dialer_.dial(node, Purpose::kClient);
   if (!dialed.ok()) return Status::io_error(std::string(dialed.status().message()));
+  dialed->peer->stream->fail_unless_acknowledged_within(Peer::kUsualTimeout);
   return std::make_unique<client::Connection>(dialed->peer->stream, "node " + std::to_string(node),
                                               client::ConnectionOptions());
 }

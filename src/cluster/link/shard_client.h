@@ -31,6 +31,9 @@ struct CallOptions {
 // an error_status() of the same kind. Without a leader that is CLUSTERDOWN, and if a command that
 // is not repeatable may have run, UNCERTAIN.
 //
+// A firewall may drop a connection without telling either end. A call replaces a kept connection
+// that does not answer, and a connection that falls silent during the call counts as broken.
+//
 // Threads: any but an event loop or a writer.
 class ShardClient {
  public:
@@ -38,14 +41,17 @@ class ShardClient {
 
   Result<redis::ReplyValue> call(GroupId group, const Words& command,
                                  const CallOptions& options = {});
-  // For a command that needs no shard. It is tried once.
+  // For a command that needs no shard. It does not wait for the node to come up.
   Result<redis::ReplyValue> call_node(NodeId node, const Words& command,
                                       const CallOptions& options = {});
 
  private:
   class Call;
 
-  Result<std::unique_ptr<client::Connection>> take_connection(NodeId node);
+  // Null if none is kept.
+  std::unique_ptr<client::Connection> take_idle_connection(NodeId node);
+  void close_idle_connections(NodeId node);
+  Result<std::unique_ptr<client::Connection>> open_connection(NodeId node);
   void return_connection(NodeId node, std::unique_ptr<client::Connection> connection);
 
   Dialer& dialer_;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/io/pipeline_plan.h"
+#include "server/run/router.h"
 
 namespace ashlar::redis {
 namespace {
@@ -35,6 +36,7 @@ Connection::Connection(const ConnectionContext& context, ClientPointer client,
                        std::shared_ptr<net::TlsSession> session)
     : context_(context),
       client_(std::move(client)),
+      is_peer_(client_->route.is_peer),
       socket_(socket_for(context, *client_->record, std::move(session))) {
   client_->socket = &socket_;
 }
@@ -274,7 +276,16 @@ void Connection::account() {
                                      input_.memory_bytes() + output_.memory_bytes());
 }
 
+void Connection::send_peer_heartbeat() {
+  if (context_.server.router->format_version() < kPeerHeartbeatFormat) return;
+  std::string heartbeat;
+  Reply(&heartbeat, Protocol::kResp3).status(kPeerHeartbeat);
+  output_.add(&heartbeat);
+  flush();
+}
+
 void Connection::tick(uint64_t now_ns) {
+  if (is_peer_ && is_busy() && !is_closed_) send_peer_heartbeat();
   if (is_busy() || is_closed_) return;
   Client& client = *client_;
   if (client.transaction != nullptr) static_cast<void>(client.transaction->check_age());

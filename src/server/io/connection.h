@@ -76,11 +76,13 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   void note_hang_up();
   void linger();
   void describe_session();
+  void send_peer_heartbeat();
   void account();
   void end();
 
   const ConnectionContext& context_;
   const ClientPointer client_;
+  const bool is_peer_;
   net::Socket socket_;
   RequestBuffer input_;
   OutputQueue output_;

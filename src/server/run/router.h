@@ -8,6 +8,11 @@
 
 namespace ashlar::redis {
 
+// From this format version on, a node sends this status reply once a second while it runs the
+// command of another node, which can thus tell a slow command from a dead connection.
+inline constexpr uint64_t kPeerHeartbeatFormat = 5;
+inline constexpr std::string_view kPeerHeartbeat = "ASH.RUNNING";
+
 // Threads: any, each with a client that it holds.
 class Router : public NestedGuard {
  public:
