@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "feed/shard_token.h"
 #include "feed/token.h"
 #include "fuzz.h"
 #include "version/history.h"
@@ -12,6 +13,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view input = fuzz_input(data, size);
   if (const Result<Position> position = parse_token(input); position.ok()) {
     ASHLAR_CHECK(parse_token(token_of(*position)).value() == *position);
+  }
+  const std::optional<ShardToken> token = ShardToken::parse(input, 0);
+  if (const auto narrowed = token ? token->narrowed_to(100, 200) : std::nullopt) {
+    const std::string text = narrowed->text_at(size);
+    const std::optional<ShardToken> again = ShardToken::parse(text, 0);
+    ASHLAR_CHECK(again && again->text_at(again->sequence()) == text);
   }
   Result<History> history = History::decode(input);
   if (!history.ok()) return 0;

@@ -367,6 +367,7 @@ TEST_F(Feed, ACopysBacklogOutlivesTheOriginalsAndAPowerCut) {  // [LOG-13]
   write_and_flush(8 * kMiB);
   const Texts keys = keys_after(*db_, token).value();
   Engine& engine = DatabaseInternals::engine(*db_);
+  sim_->record_history(true);
   ASSERT_OK(engine.checkpoint("/copy", CheckpointLog::kWithBacklog));
   engine.set_log_retention(0);
   write_and_flush(8 * kMiB);

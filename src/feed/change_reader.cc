@@ -93,8 +93,10 @@ Status ChangeReader::add(const Operation& operation, std::vector<Change>* change
     return operation.key >= range.from && before_end(operation.key, range.to);
   };
   if (std::ranges::none_of(scope_.ranges, holds_key)) return {};
+  std::string name = name_of(operation.key);
+  if (scope_.shows && !scope_.shows(name)) return {};
   Change& change = changes->emplace_back();
-  change.key = name_of(operation.key);
+  change.key = std::move(name);
   change.expires_at_ms = deadline_of(operation.expires_at_ms);
   if (operation.kind == EntryKind::kDelete) {
     change.kind = Change::Kind::kDelete;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +21,8 @@ struct ChangeScope {
   std::vector<StoredRange> ranges;
   // The length of what precedes the name in a system key among them.
   std::size_t system_prefix_bytes = 0;
+  // If set, a key must also pass this test. Range deletions are not tested.
+  std::function<bool(std::string_view name)> shows{};
 };
 
 // The sequence of a token, if the database has had that state. Errors of Database::changes().
