@@ -171,9 +171,7 @@ void ClusterNode::connect_controls() {
   controls.await_replicas = [](uint64_t /*sequence*/) { return true; };
   controls.check_collated_index = [this] { return check_collated_index(upgrade_members(*view_)); };
   controls.format_version = [this] { return directory_->format_version(); };
-  controls.describe_replication = [] {
-    return redis::InfoFields{{"role", "master"}, {"connected_slaves", "0"}};
-  };
+  controls.describe_replication = [this] { return describe_role(*view_); };
   context_->parts.pubsub.set_forwarder([this](const redis::Message& message) {
     if (view_->self() == 0 || message.channel.size() + message.payload.size() > kMaximumCommitBytes)
       return;

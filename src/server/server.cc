@@ -20,6 +20,7 @@
 #include "server/io/client_loop.h"
 #include "server/replica/replication_commands.h"
 #include "server/run/change_commands.h"
+#include "server/run/router.h"
 #include "server/run/sweeper.h"
 #include "server/run/transaction_commands.h"
 #include "server/state/url_file.h"
@@ -367,7 +368,7 @@ Result<int> Server::connect_locally(const std::string& address) {
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
     return Status::io_error("the server has no file descriptor left");
   }
-  parts_->accept({ends[0], address, "admin-port:0", true});
+  parts_->accept({ends[0], address, kAdminPortAddress, true});
   return ends[1];
 }
 

@@ -80,11 +80,12 @@ class UserLink::Pipeline : public client::Exchange {
   NodeNumber node_for(std::size_t /*request*/) override { return first_node_; }
 
   std::optional<NodeNumber> follow(const client::Redirection& to, NodeNumber /*from*/) override {
-    if (!link_.is_in_cluster(to)) return std::nullopt;
+    const std::optional<net::Address> address = link_.address_of(to);
+    if (!address) return std::nullopt;
     std::vector<Node>& nodes = link_.nodes_;
-    const auto found = std::ranges::find(nodes, to.address, &Node::address);
+    const auto found = std::ranges::find(nodes, *address, &Node::address);
     if (found != nodes.end()) return static_cast<NodeNumber>(found - nodes.begin());
-    nodes.push_back({to.address});
+    nodes.push_back({*address});
     return nodes.size() - 1;
   }
 
@@ -218,14 +219,13 @@ Result<std::vector<client::Reply>> UserLink::run(Commands commands) {
 }
 
 // A script can return any error, and the password must go to no address of its choice.
-bool UserLink::is_in_cluster(const client::Redirection& redirection) const {
-  const net::Address& address = redirection.address;
-  return server_.state().router->has_node_at(address.host + ":" + std::to_string(address.port));
+std::optional<net::Address> UserLink::address_of(const client::Redirection& redirection) const {
+  return server_.state().router->internal_address(redirection.address);
 }
 
 bool UserLink::is_redirection(const client::Reply& reply) const {
   const std::optional<client::Redirection> redirection = client::Redirection::of(reply);
-  return redirection && is_in_cluster(*redirection);
+  return redirection && address_of(*redirection);
 }
 
 Status UserLink::run_in_cluster(Commands commands, Replies replies) {

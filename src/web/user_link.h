@@ -54,7 +54,7 @@ class UserLink {
   Result<client::Reply> connect(NodeNumber number);
   Result<client::Connection*> connection_to(NodeNumber number);
   Result<client::Reply> receive(NodeNumber node);
-  bool is_in_cluster(const client::Redirection& redirection) const;
+  std::optional<net::Address> address_of(const client::Redirection& redirection) const;
   bool is_redirection(const client::Reply& reply) const;
 
   Status run_in_cluster(Commands commands, Replies replies);

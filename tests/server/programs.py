@@ -35,20 +35,25 @@ def node_version():
     return int(re.match(r"v(\d+)", run_program("node", "--version"))[1])
 
 
-@pytest.fixture(scope="session")
-def node_folder(tmp_path_factory):
-    """A copy of clients/ with the packages. On Node.js 18, older clients hide the newest."""
-    def install(manifest_folder, place):
-        output = run_program(ROOT / "scripts/node_packages", manifest_folder, env=os.environ,
+def copy_clients(parent, overlay):
+    """Copies clients/ with its packages. Those of its subfolder `overlay` take precedence."""
+    def install(place, *arguments):
+        output = run_program(ROOT / "scripts/node_packages", *arguments, env=os.environ,
                              seconds=900)
         (place / "node_modules").symlink_to(output.splitlines()[-1])
 
-    folder = tmp_path_factory.mktemp("node") / "clients"
+    folder = parent / "clients"
     shutil.copytree(CLIENTS, folder, ignore=shutil.ignore_patterns("node_modules"))
-    install(CLIENTS, folder.parent)
-    if node_version() < 20:
-        install(CLIENTS / "node18", folder)
+    install(parent, CLIENTS)
+    if overlay:
+        install(folder, "--optional", CLIENTS / overlay)
     return folder
+
+
+@pytest.fixture(scope="session")
+def node_folder(tmp_path_factory):
+    """A copy of clients/ with the packages. On Node.js 18, older clients hide the newest."""
+    return copy_clients(tmp_path_factory.mktemp("node"), "node18" if node_version() < 20 else None)
 
 
 def ioredis_protocols():

@@ -10,8 +10,8 @@ import sys
 import pytest
 
 from cluster import Cluster
-from programs import (CLIENTS, ROOT, bare_environment, ioredis_protocols, run_node_script,
-                      run_program)
+from programs import (CLIENTS, ROOT, bare_environment, copy_clients, ioredis_protocols,
+                      run_node_script, run_program)
 from servers import wait_until
 
 PASSWORD = "open sesame"
@@ -54,11 +54,11 @@ def test_nothing_is_told_without_the_password(cluster):
         assert client(*command).startswith("NOAUTH "), command
 
 
-def test_every_shard_has_one_row_with_three_nodes(cluster):
+def test_every_shard_has_one_row_with_its_master(cluster):
     rows = cluster.nodes[0].call("CLUSTER", "SLOTS")
     assert [row[:2] for row in rows] == [[first, first + 4095] for first in range(0, 16384, 4096)]
-    for row in rows:
-        assert sorted(node[1] for node in row[2:]) == sorted(node.port for node in cluster.nodes)
+    assert [len(row) for row in rows] == [3] * 4
+    assert {row[2][1] for row in rows} == {node.port for node in cluster.nodes}
 
 
 def test_redis_cli_follows_redirections(cluster):
@@ -122,6 +122,39 @@ def test_node_clients(cluster, node_folder, script, protocol):
     run_node_script(node_folder, cluster.nodes[0].port, script, protocol,
                     *failover_arguments(cluster))
     assert len(cluster.running()) == 2
+
+
+@pytest.fixture(params=[1, 2, 8], ids="{} shards".format)
+def any_cluster(request, make_cluster):
+    """Its nodes include two replicas, one, or none."""
+    made = make_cluster("--memory", "256M", shards=request.param)
+    made.require_password(PASSWORD)
+    return made.start()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("overlay, script, package", [
+    (None, "use_ioredis_cluster.js", "ioredis"), (None, "use_node_redis_cluster.js", "redis"),
+    ("node18", "use_ioredis_cluster.js", "ioredis"),
+    ("node18", "use_node_redis_cluster.js", "redis"),
+    ("valkey", "use_ioredis_cluster.js", "iovalkey"), ("valkey", "use_glide_cluster.js", "glide")])
+def test_node_clients_in_each_layout(any_cluster, node_folder, tmp_path, overlay, script, package):
+    folder = copy_clients(tmp_path, overlay) if overlay else node_folder
+    run_node_script(folder, any_cluster.nodes[0].port, script, 2, *failover_arguments(any_cluster),
+                    package)
+    assert len(any_cluster.running()) == 2
+
+
+@pytest.mark.long
+def test_redis_py_in_each_layout(any_cluster):
+    test_redis_py(any_cluster)
+
+
+@pytest.mark.long
+def test_phpredis_in_each_layout(any_cluster):
+    output = run_program("php", CLIENTS / "use_phpredis_cluster.php", any_cluster.nodes[0].port, 2,
+                         *failover_arguments(any_cluster))
+    assert output.endswith("passed\n") and len(any_cluster.running()) == 2, output
 
 
 def test_the_quickstart_demo_loses_nothing(tmp_path):

@@ -220,7 +220,6 @@ def scan_all(client, *options):
 
 def check_keys_of_nodes(twins):
     def ask(client):
-        client("CLIENT", "SETINFO", "LIB-NAME", "ioredis")  # for SCAN of this node's slots only
         slot = client("CLUSTER", "KEYSLOT", "user:1")
         return {"keys": client("KEYS", "*"), "size": client("DBSIZE"), "any": client("RANDOMKEY"),
                 "scanned": scan_all(client, "COUNT", 17), "info": client.info(),

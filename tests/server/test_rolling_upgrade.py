@@ -109,9 +109,11 @@ def check_queries_and_indexes(node):
     assert call("ASH.COUNT", "person:", f'via = "{node.port}"', "PLAN", "index via") == 12
     assert call("ASH.INDEX", "DROP", "via") == "OK"
     expect_refusal(call("ASH.COUNT", "person:", "", "PLAN", "index via"), "ERR ", "via")
-    cursor, keys = call("SCAN", 0, "MATCH", "person:*")
+    # The previous release covers all shards without the option, and does not know it.
+    scope = [] if call("SCAN", 0, "ALLSHARDS") == "ERR syntax error" else ["ALLSHARDS"]
+    cursor, keys = call("SCAN", 0, "MATCH", "person:*", *scope)
     while cursor != b"0":
-        cursor, more = call("SCAN", cursor, "MATCH", "person:*")
+        cursor, more = call("SCAN", cursor, "MATCH", "person:*", *scope)
         keys += more
     assert set(keys) == set(people)
 

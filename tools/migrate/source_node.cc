@@ -34,8 +34,9 @@ Result<std::unique_ptr<SourceNode>> SourceNode::open(const KeySpace& space,
 }
 
 Result<std::vector<std::string>> SourceNode::scan() {
-  ASHLAR_TRY_ASSIGN(Reply reply,
-                    connection_->call({"SCAN", cursor_.value_or("0"), "COUNT", kScanCount}));
+  client::Words command{"SCAN", cursor_.value_or("0"), "COUNT", kScanCount};
+  if (space_.scans_all_shards) command.emplace_back("ALLSHARDS");
+  ASHLAR_TRY_ASSIGN(Reply reply, connection_->call(command));
   if (reply.items.size() != 2 || reply.items[0].text.empty()) return unexpected("SCAN", reply);
   cursor_ = reply.items[0].text;
   if (cursor_ == "0") cursor_.reset();

@@ -189,7 +189,8 @@ Result<Survey> survey_redis_cluster(const client::Url& url,
   return survey;
 }
 
-// SCAN on any node covers all shards, also while they move or split.
+// One SCAN covers all shards, also while they move or split. In release 0.2.0 it does so without
+// the option ALLSHARDS, which is a syntax error there.
 Result<Survey> survey_ashlar_cluster(client::Connection& connection, const client::Url& url,
                                      const client::ConnectionOptions& options,
                                      const OnNote& on_note, LeftOut* left_out) {
@@ -198,6 +199,8 @@ Result<Survey> survey_ashlar_cluster(client::Connection& connection, const clien
                     survey_servers(layout.masters, options, on_note, left_out));
   KeySpace whole{.url = url, .may_have_field_expiry = false, .lists_foreign_keys = true};
   for (const KeySpace& space : leaders.key_spaces) whole.keys += space.keys;
+  ASHLAR_TRY_ASSIGN(const Reply tried, connection.call({"SCAN", "0", "COUNT", "1", "ALLSHARDS"}));
+  whole.scans_all_shards = client::error_kind(tried) != client::ErrorKind::kInvalidArgument;
   return Survey{{whole}, {}};
 }
 

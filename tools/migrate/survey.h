@@ -20,6 +20,7 @@ struct KeySpace {
   SlotSet skipped_slots{};  // whose keys another KeySpace covers
   // Whether its SCAN rightly lists keys of slots that the server does not own.
   bool lists_foreign_keys = false;
+  bool scans_all_shards = false;  // SCAN takes Ashlar's option ALLSHARDS
 };
 
 struct Survey {

@@ -9,6 +9,8 @@ namespace ashlar::cluster {
 
 // CLUSTER, READONLY, ASH.SHARD, and what takes the place of ROLE, WAIT and REPLICAOF.
 void add_discovery_commands(redis::CommandTable* table);
+// The section Replication of INFO.
+redis::InfoFields describe_role(const ClusterView& view);
 // SCRIPT LOAD and SCRIPT FLUSH for all nodes.
 void add_script_broadcast(redis::CommandTable* table);
 // ASH.CLUSTER, for operators.
@@ -27,7 +29,7 @@ void add_wide_queries(redis::CommandTable* table);
 void add_wide_changes(redis::CommandTable* table);
 // ASH.INDEX.
 void add_wide_index_commands(redis::CommandTable* table);
-// DBSIZE, SCAN, FLUSHALL and the like, for the slots that this node leads.
+// DBSIZE, SCAN, FLUSHALL and the like.
 void add_wide_key_commands(redis::CommandTable* table);
 // ASH.VERIFY, ASH.COMPACT and ASH.CLUSTER BACKUP.
 void add_wide_maintenance(redis::CommandTable* table);

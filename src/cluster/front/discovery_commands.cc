@@ -1,12 +1,11 @@
-// How clients learn where the slots are, in Redis Cluster's forms. A node is the master of the
-// slots that it leads, and a replica for its other shards.
+// How clients learn where the slots are, in Redis Cluster's forms.
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 
 #include "cluster/control/plan.h"
 #include "cluster/front/command_families.h"
+#include "cluster/front/roles.h"
 #include "server/run/client.h"
 
 namespace ashlar::cluster::discovery_commands {
@@ -15,55 +14,37 @@ namespace {
 using redis::Call;
 using redis::Reply;
 
-// The shard's voters that clients can reach, its master first. Without a leader that is any of
-// them, which then redirects, since clients refuse a map with a gap.
-std::vector<NodeId> listed_nodes(const Topology& topology, const ShardView& shard,
-                                 bool includes_dead) {
-  std::vector<NodeId> nodes;
-  for (const ReplicaId voter : shard.shape.members.voters) {
-    const NodeView* const node = topology.node(node_of(voter));
-    if (node != nullptr && node->report.client_port != 0 && (node->is_alive || includes_dead))
-      nodes.push_back(node_of(voter));
-  }
-  if (shard.leader != 0 && std::ranges::count(nodes, shard.leader) == 0)
-    nodes.push_back(shard.leader);
-  std::ranges::stable_sort(nodes, {}, [&](NodeId node) {
-    return std::pair(node != shard.leader, !topology.node(node)->is_alive);
-  });
+// Empty if `master` is 0.
+std::vector<NodeId> master_first(NodeId master, std::vector<NodeId> nodes) {
+  if (master != 0) nodes.insert(nodes.begin(), master);
   return nodes;
 }
 
-// node-redis gives each address one role. If it reads from replicas, it would overlook a master
-// that is first listed as a replica, and reconnect whenever a row changes the role.
-bool needs_single_roles(const Call& call) {
-  const redis::ClientRecord& record = *redis::client_of(call).record;
-  const Locked lock(record.mutex);
-  return record.labels.library_name.starts_with("node-redis");
+std::vector<NodeId> live_replicas(const Topology& topology, const Roles& roles, NodeId master) {
+  std::vector<NodeId> nodes = roles.replicas_of(master);
+  std::erase_if(nodes, [&](NodeId id) { return !topology.node(id)->is_up(); });
+  return nodes;
 }
 
 Status slots(const ClusterView& view, Call& call) {
   const auto topology = view.context.directory.topology();
+  const Roles roles(*topology);
   Reply& reply = call.reply;
   const std::size_t begin = reply.position();
   std::size_t count = 0;
-  std::set<NodeId> only_masters;
-  if (needs_single_roles(call)) {
-    for (const ShardView& shard : topology->shards) only_masters.insert(shard.leader);
-  }
   for (const ShardView& shard : topology->shards) {
-    std::vector<NodeId> nodes = listed_nodes(*topology, shard, false);
+    const NodeId master = roles.master_of(shard);
+    const std::vector<NodeId> nodes = master_first(master, live_replicas(*topology, roles, master));
     if (nodes.empty()) continue;
-    std::erase_if(nodes, [&, master = nodes.front()](NodeId id) {
-      return id != master && only_masters.contains(id);
-    });
     ++count;
     reply.array(2 + nodes.size());
     reply.integer(shard.shape.slots.first);
     reply.integer(shard.shape.slots.last);
     for (const NodeId id : nodes) {
+      const net::Address address = topology->node(id)->announced_address();
       reply.array(4);
-      reply.bulk(topology->node(id)->entry.address.host);
-      reply.integer(topology->node(id)->report.client_port);
+      reply.bulk(address.host);
+      reply.integer(address.port);
       reply.bulk(view.name_of(id));
       reply.map(0);
     }
@@ -84,10 +65,12 @@ void reply_pair(Reply& reply, std::string_view name, uint64_t number) {
 
 Status shards(const ClusterView& view, Call& call) {
   const Topology topology = view.context.directory.with_progress();
+  const Roles roles(topology);
   Reply& reply = call.reply;
   reply.array(topology.shards.size());
   for (const ShardView& shard : topology.shards) {
-    const std::vector<NodeId> nodes = listed_nodes(topology, shard, true);
+    const NodeId master = roles.master_of(shard);
+    const std::vector<NodeId> nodes = master_first(master, roles.replicas_of(master));
     reply.map(3);
     reply.bulk("slots");
     reply.array(2);
@@ -98,14 +81,15 @@ Status shards(const ClusterView& view, Call& call) {
     for (const NodeId id : nodes) {
       const NodeView& node = *topology.node(id);
       const ReplicaReport* const replica = node.report.find(shard.group);
+      const net::Address address = node.announced_address();
       reply.map(7);
       reply_pair(reply, "id", view.name_of(id));
-      reply_pair(reply, "port", node.report.client_port);
-      reply_pair(reply, "ip", node.entry.address.host);
-      reply_pair(reply, "endpoint", node.entry.address.host);
-      reply_pair(reply, "role", id == shard.leader ? "master" : "replica");
+      reply_pair(reply, "port", address.port);
+      reply_pair(reply, "ip", address.host);
+      reply_pair(reply, "endpoint", address.host);
+      reply_pair(reply, "role", id == master ? "master" : "replica");
       reply_pair(reply, "replication-offset", replica == nullptr ? 0 : replica->applied_index);
-      const bool is_sound = node.is_alive && replica != nullptr && !replica->is_damaged;
+      const bool is_sound = node.is_up() && replica != nullptr && !replica->is_damaged;
       reply_pair(reply, "health", is_sound ? "online" : "fail");
     }
     reply_pair(reply, "shard", shard.group);
@@ -113,23 +97,42 @@ Status shards(const ClusterView& view, Call& call) {
   return {};
 }
 
+// A line of CLUSTER NODES, without its end.
+std::string describe_node(const ClusterView& view, const Roles& roles, NodeId id,
+                          const NodeView& node) {
+  const NodeId followed = roles.followed_by(id);
+  std::string line =
+      view.name_of(id) + " " + node.client_address() + "@" +
+      std::to_string(node.entry.address.port) + (id == view.self() ? " myself," : " ") +
+      (followed == 0 ? "master" : "slave") + (node.is_up() ? " " : ",fail ") +
+      (followed == 0 ? "-" : view.name_of(followed)) + " 0 " + std::to_string(node.report.now_ms) +
+      " " + std::to_string(id) + (node.is_up() ? " connected" : " disconnected");
+  for (const SlotRange& range : roles.slots_of(id)) line.append(" ").append(range.to_string());
+  return line;
+}
+
 Status nodes(const ClusterView& view, Call& call) {
   const auto topology = view.context.directory.topology();
-  std::map<NodeId, std::string> ranges;
-  for (const ShardView& shard : topology->shards) {
-    const std::vector<NodeId> listed = listed_nodes(*topology, shard, false);
-    if (!listed.empty()) ranges[listed.front()] += " " + shard.shape.slots.to_string();
-  }
+  const Roles roles(*topology);
   std::string text;
   for (const auto& [id, node] : topology->nodes) {
-    if (node.entry.state == NodeState::kRemoved) continue;
-    text += view.name_of(id) + " " + node.client_address() + "@" +
-            std::to_string(node.entry.address.port) +
-            (id == view.self() ? " myself,master" : " master") + (node.is_alive ? "" : ",fail") +
-            " - 0 " + std::to_string(node.report.now_ms) + " " + std::to_string(id) +
-            (node.is_alive ? " connected" : " disconnected") + ranges[id] + "\n";
+    if (node.entry.state != NodeState::kRemoved)
+      text.append(describe_node(view, roles, id, node)).append("\n");
   }
   call.reply.verbatim(text);
+  return {};
+}
+
+Status replicas(const ClusterView& view, Call& call) {
+  const auto topology = view.context.directory.topology();
+  const Roles roles(*topology);
+  const auto named = std::ranges::find_if(
+      topology->nodes, [&](const auto& node) { return view.name_of(node.first) == call.args[2]; });
+  const std::vector<NodeId> listed =
+      roles.replicas_of(named == topology->nodes.end() ? 0 : named->first);
+  call.reply.array(listed.size());
+  for (const NodeId id : listed)
+    call.reply.bulk(describe_node(view, roles, id, *topology->node(id)));
   return {};
 }
 
@@ -181,11 +184,6 @@ Status answer_ok(Call& call) {
   return {};
 }
 
-Status answer_none(Call& call) {
-  call.reply.array(0);
-  return {};
-}
-
 template <bool kReadsStale>
 Status set_read_mode(Call& call) {
   redis::client_of(call).route.reads_stale = kReadsStale;
@@ -211,11 +209,29 @@ Status choose_shard(Call& call) {
   return answer_ok(call);
 }
 
-Status role(Call& call) {
-  call.reply.array(3);
-  call.reply.bulk("master");
-  call.reply.integer(0);
-  call.reply.array(0);
+// The offsets are 0, since each shard has a log of its own.
+Status role(const ClusterView& view, Call& call) {
+  const auto topology = view.context.directory.topology();
+  const Roles roles(*topology);
+  Reply& reply = call.reply;
+  if (const NodeId followed = roles.followed_by(view.self()); followed != 0) {
+    const net::Address address = topology->node(followed)->announced_address();
+    reply.array(5);
+    reply.bulk("slave");
+    reply_pair(reply, address.host, address.port);
+    reply_pair(reply, "connected", uint64_t{0});
+    return {};
+  }
+  const std::vector<NodeId> listed = live_replicas(*topology, roles, view.self());
+  reply.array(3);
+  reply_pair(reply, "master", uint64_t{0});
+  reply.array(listed.size());
+  for (const NodeId id : listed) {
+    const net::Address address = topology->node(id)->announced_address();
+    reply.array(3);
+    reply_pair(reply, address.host, std::to_string(address.port));
+    reply.bulk("0");
+  }
   return {};
 }
 
@@ -224,8 +240,8 @@ template <bool kCountsOwnDisk>
 Status wait(const ClusterView& view, Call& call) {
   for (const std::string_view number : call.args.subspan(1))
     ASHLAR_TRY(redis::count_argument(number).status());
-  std::size_t voters = kReplicasPerShard;
   const auto topology = view.context.directory.topology();
+  std::size_t voters = topology->nodes.size();
   for (const ShardView& shard : topology->shards)
     voters = std::min(voters, shard.shape.members.voters.size());
   if (kCountsOwnDisk) {
@@ -244,6 +260,29 @@ Status refuse_cluster(Call& /*call*/) {
 }  // namespace ashlar::cluster::discovery_commands
 
 namespace ashlar::cluster {
+
+redis::InfoFields describe_role(const ClusterView& view) {
+  const auto topology = view.context.directory.topology();
+  const Roles roles(*topology);
+  if (const NodeId followed = roles.followed_by(view.self()); followed != 0) {
+    const net::Address address = topology->node(followed)->announced_address();
+    return {{"role", "slave"},
+            {"master_host", address.host},
+            {"master_port", std::to_string(address.port)},
+            {"master_link_status", "up"},
+            {"connected_slaves", "0"}};
+  }
+  const std::vector<NodeId> listed =
+      discovery_commands::live_replicas(*topology, roles, view.self());
+  redis::InfoFields fields{{"role", "master"}, {"connected_slaves", std::to_string(listed.size())}};
+  for (std::size_t i = 0; i < listed.size(); ++i) {
+    const net::Address address = topology->node(listed[i])->announced_address();
+    fields.emplace_back("slave" + std::to_string(i), "ip=" + address.host +
+                                                         ",port=" + std::to_string(address.port) +
+                                                         ",state=online,offset=0,lag=0");
+  }
+  return fields;
+}
 
 void add_discovery_commands(redis::CommandTable* table) {
   namespace run = discovery_commands;
@@ -264,7 +303,7 @@ void add_discovery_commands(redis::CommandTable* table) {
        {"cluster|keyslot", 3, redis::kClusterOnly, "", kNoKeys, run::keyslot,
         "Gives the hash slot of a key."},
        {"cluster|replicas", 3, kPlain | redis::kAdmin | redis::kNondeterministic, "", kNoKeys,
-        run::answer_none, "Returns an empty list: shards have replicas, nodes do not."},
+        with_view(run::replicas), "Lists the replicas of a master."},
        {"readonly", 1, kMode, "@fast @connection", kNoKeys, run::set_read_mode<true>,
         "Lets this connection read from followers, possibly old data."},
        {"readwrite", 1, kMode, "@fast @connection", kNoKeys, run::set_read_mode<false>,
@@ -278,7 +317,7 @@ void add_discovery_commands(redis::CommandTable* table) {
       "cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget "
       "cluster|links cluster|meet cluster|myshardid cluster|replicate cluster|reset "
       "cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|slaves");
-  table->set_cluster_handler("role", run::role);
+  table->set_cluster_handler("role", with_view(run::role));
   table->set_cluster_handler("wait", with_view(run::wait<false>));
   table->set_cluster_handler("waitaof", with_view(run::wait<true>));
   if (table->is_for_cluster()) return;

@@ -8,6 +8,9 @@
 #include <thread>
 #include <utility>
 
+#include "cluster/front/roles.h"
+#include "server/run/client.h"
+
 namespace ashlar::cluster {
 namespace {
 
@@ -160,18 +163,21 @@ std::size_t FanOut::count_shards(const SlotRange& range) const {
   return std::max<std::size_t>(1, std::ranges::count_if(topology->shards, overlaps));
 }
 
-Result<FanOut::Ranges> FanOut::led_slots() const {
+Result<FanOut::Ranges> FanOut::own_slots() const {
   while (true) {
     const auto topology = view_.context.directory.topology();
     const uint64_t now_ns = redis::steady_ns();
     bool waits = !topology->is_complete() && now_ns < topology->built_ns + kElectionWaitNs;
-    Ranges led;
     for (const ShardView& shard : topology->shards) {
-      if (shard.leader != 0 && shard.leader == view_.self()) led.push_back(shard.shape.slots);
       waits = waits || (shard.leader == 0 && view_.find(shard.group) != nullptr &&
                         now_ns < shard.leaderless_since_ns + kElectionWaitNs);
     }
-    if (!waits) return led;
+    if (!waits) {
+      const Roles roles(*topology);
+      const NodeId followed = roles.followed_by(view_.self());
+      const bool is_replica_read = followed != 0 && redis::client_of(call_).route.reads_stale;
+      return roles.slots_of(is_replica_read ? followed : view_.self());
+    }
     ASHLAR_TRY(call_.allowance().spend(0));
     std::this_thread::sleep_for(kFanOutPause);
   }

@@ -37,8 +37,9 @@ class FanOut {
 
   // The number of shards, as far as this node knows; at least 1.
   std::size_t count_shards(const SlotRange& range) const;
-  // Waits briefly for elections in which this node takes part.
-  Result<Ranges> led_slots() const;
+  // The slots whose master this node is; after READONLY on a replica, those of its master. Waits
+  // briefly for elections in which this node takes part.
+  Result<Ranges> own_slots() const;
   // For a single call to the ShardClient that may run twice.
   CallOptions repeatable_options() const;
 

@@ -99,10 +99,24 @@ bool SlotRouter::run_on_node(Client& client, const redis::Venue& venue) const {
   return stay_or_move(client, venue, view_.context.server.shard);
 }
 
-bool SlotRouter::has_node_at(std::string_view address) const {
+std::optional<net::Address> SlotRouter::internal_address(const net::Address& announced) const {
   const auto topology = view_.context.directory.topology();
-  return std::ranges::any_of(
-      topology->nodes, [&](const auto& node) { return node.second.client_address() == address; });
+  std::optional<net::Address> address;
+  for (const auto& [id, node] : topology->nodes) {
+    // A dead node's successor may announce the same address.
+    if (node.announced_address() == announced && (node.is_alive || !address))
+      address = {node.entry.address.host, node.report.client_port};
+  }
+  return address;
+}
+
+Result<redis::ShardSlots> SlotRouter::slots_of(const redis::Shard& shard) const {
+  for (const auto& replica : view_.replicas()) {
+    const SlotRange slots = replica->slots();
+    if (replica->shard.get() == &shard && !slots.empty())
+      return redis::ShardSlots{view_.context.identity.cluster, slots.first, slots.last};
+  }
+  return redis::try_again("the shard has moved");
 }
 
 redis::Router::ShardLocator SlotRouter::shard_locator() const {
@@ -274,7 +288,8 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
       slots != SlotRange{client.route.first_slot, client.route.last_slot}) {
     return redis::try_again("the shard was split");
   }
-  if (need.reads_all && (!is_clean || (!need.group && slots != SlotRange::all()))) {
+  const bool sees_foreign_keys = !is_clean && !command.has(redis::kFiltersSlots);
+  if (need.reads_all && (sees_foreign_keys || (!need.group && slots != SlotRange::all()))) {
     return redis::try_again("the shard was split, and still has keys of its other half");
   }
   if (replica.group == kMetaGroup) {

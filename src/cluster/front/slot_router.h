@@ -21,7 +21,8 @@ class SlotRouter final : public redis::Router {
   ShardLocator shard_locator() const override;
   Result<bool> route(redis::Client& client, redis::Venue& venue) override;
   void confirm(redis::ClientPointer client) override;
-  bool has_node_at(std::string_view address) const override;
+  std::optional<net::Address> internal_address(const net::Address& announced) const override;
+  Result<redis::ShardSlots> slots_of(const redis::Shard& shard) const override;
   uint64_t format_version() const override { return view_.context.directory.format_version(); }
   Status check_nested(redis::Session& session, const redis::Command& command,
                       redis::Arguments arguments) const override;

@@ -1,5 +1,5 @@
-// DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHDB and FLUSHALL for the slots that this node leads, as in
-// Redis Cluster, or for all slots; and the keys of one slot.
+// DBSIZE, KEYS, SCAN and RANDOMKEY for this node's own slots, as in Redis Cluster; FLUSHDB and
+// FLUSHALL for all slots; and the keys of one slot.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -16,35 +16,21 @@ using redis::Call;
 using redis::command_error;
 using Answers = std::vector<FanOut::Answer>;
 
-Result<Answers> read_led(const ClusterView& view, const Call& call) {
+Result<Answers> read_own(const ClusterView& view, const Call& call) {
   const FanOut fan_out(&view, &call);
-  ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
-  return fan_out.read(led, with_visible_keys(call, with_arguments({}, call.args)));
-}
-
-// Of SCAN and the flushes. Some clients, such as redis-py, take a leader for a replica if it is
-// listed as one for another shard, and would leave its keys out. So these commands cover all slots,
-// except for the clients that are known to ask every leader.
-Result<FanOut::Ranges> swept_slots(const FanOut& fan_out, const Call& call) {
-  const redis::ClientRecord& record = *redis::client_of(call).record;
-  {
-    const Locked lock(record.mutex);
-    const std::string& library = record.labels.library_name;
-    if (!library.starts_with("ioredis") && !library.starts_with("node-redis"))
-      return FanOut::Ranges{SlotRange::all()};
-  }
-  return fan_out.led_slots();
+  ASHLAR_TRY_ASSIGN(const FanOut::Ranges own, fan_out.own_slots());
+  return fan_out.read(own, with_visible_keys(call, with_arguments({}, call.args)));
 }
 
 Status dbsize(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const Answers answers, read_led(view, call));
+  ASHLAR_TRY_ASSIGN(const Answers answers, read_own(view, call));
   call.reply.integer(sum_of_numbers(answers));
   return {};
 }
 
 // The names in the shards' arrays, in ascending order.
 Status keys(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const Answers answers, read_led(view, call));
+  ASHLAR_TRY_ASSIGN(const Answers answers, read_own(view, call));
   std::vector<std::string_view> names;
   for (const FanOut::Answer& answer : answers) {
     ASHLAR_TRY(call.allowance().charge(answer.reply.items.size() * sizeof(std::string_view)));
@@ -57,7 +43,7 @@ Status keys(const ClusterView& view, Call& call) {
 }
 
 Status randomkey(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(Answers answers, read_led(view, call));
+  ASHLAR_TRY_ASSIGN(Answers answers, read_own(view, call));
   std::erase_if(answers, [](const FanOut::Answer& answer) {
     return answer.reply.kind == redis::ReplyValue::Kind::kNull;
   });
@@ -73,9 +59,8 @@ Status flush(const ClusterView& view, Call& call) {
     return redis::syntax_error();
   }
   const FanOut fan_out(&view, &call);
-  ASHLAR_TRY_ASSIGN(const FanOut::Ranges swept, swept_slots(fan_out, call));
-  ASHLAR_TRY(fan_out.write(swept, [&](const SlotRange&) { return with_arguments({}, call.args); })
-                 .status());
+  const auto command = [&](const SlotRange&) { return with_arguments({}, call.args); };
+  ASHLAR_TRY(fan_out.write({SlotRange::all()}, command).status());
   call.reply.ok();
   return {};
 }
@@ -90,12 +75,16 @@ struct ScanState {
 
   static ScanState decode(std::string_view bytes) {
     ScanState state;
-    for (ByteReader in(bytes); in.ok() && in.left() > 0;)
-      state.parts.push_back({SlotRange::read(&in), in.varint()});
+    ByteReader in(bytes);
+    for (uint64_t left = in.varint(); in.ok() && left > 0; --left)
+      state.covered.push_back(SlotRange::read(&in));
+    while (in.ok() && in.left() > 0) state.parts.push_back({SlotRange::read(&in), in.varint()});
     return state;
   }
   std::string encode() const {
     std::string bytes;
+    append_varint(&bytes, covered.size());
+    for (const SlotRange& slots : covered) slots.append_to(&bytes);
     for (const Part& part : parts) {
       part.slots.append_to(&bytes);
       append_varint(&bytes, part.cursor);
@@ -103,15 +92,26 @@ struct ScanState {
     return bytes;
   }
 
+  // Adds the ranges that are new. Shards are only ever split, so no range is partly new.
+  void cover(const FanOut::Ranges& ranges) {
+    for (const SlotRange& slots : ranges) {
+      const auto overlaps = [&](const SlotRange& other) { return other.overlaps(slots); };
+      if (std::ranges::any_of(covered, overlaps)) continue;
+      covered.push_back(slots);
+      parts.push_back({slots});
+    }
+  }
+
+  FanOut::Ranges covered;   // done, or among the parts
   std::vector<Part> parts;  // the last one is next
 };
 
 // Takes a page of the last part. A cursor stands for a key, so it serves both halves of a split.
-Status scan_part(const FanOut& fan_out, const Call& call, ScanState* state,
-                 std::vector<std::string>* names) {
+Status scan_part(const FanOut& fan_out, const Call& call, redis::Arguments command,
+                 ScanState* state, std::vector<std::string>* names) {
   const ScanState::Part part = state->parts.back();
   state->parts.pop_back();
-  Words words = with_arguments({}, call.args);
+  Words words = with_arguments({}, command);
   words[1] = std::to_string(part.cursor);
   ASHLAR_TRY_ASSIGN(Answers answers,
                     fan_out.read({part.slots}, with_visible_keys(call, std::move(words))));
@@ -125,19 +125,33 @@ Status scan_part(const FanOut& fan_out, const Call& call, ScanState* state,
   return {};
 }
 
+// A scan takes the node's slots at its start, and again at its end: a client that goes from master
+// to master would otherwise miss a shard that has come here meanwhile.
+Status refill(const FanOut& fan_out, ScanState* state) {
+  if (!state->parts.empty()) return {};
+  ASHLAR_TRY_ASSIGN(const FanOut::Ranges own, fan_out.own_slots());
+  state->cover(own);
+  return {};
+}
+
 Status scan(const ClusterView& view, redis::ScanCursors& cursors, Call& call) {
+  // The other options come in pairs.
+  const bool asks_for_all =
+      call.args.size() % 2 == 1 && redis::is_word(call.args.back(), "allshards");
+  const redis::Arguments command = call.args.first(call.args.size() - (asks_for_all ? 1 : 0));
   ASHLAR_TRY_ASSIGN(const redis::ScanArguments asked,
-                    redis::scan_arguments(call.args.subspan(1), true));
+                    redis::scan_arguments(command.subspan(1), true));
   const FanOut fan_out(&view, &call);
   ScanState state = ScanState::decode(cursors.position_of(asked.cursor));
-  if (state.parts.empty()) {
-    ASHLAR_TRY_ASSIGN(const FanOut::Ranges swept, swept_slots(fan_out, call));
-    for (const SlotRange& slots : swept) state.parts.push_back({slots});
-  }
+  // The admin port hides the nodes from its clients.
+  if (asks_for_all || redis::client_of(call).record->local_address == redis::kAdminPortAddress)
+    state.cover({SlotRange::all()});
+  ASHLAR_TRY(refill(fan_out, &state));
   std::vector<std::string> names;
   // A page goes on into the next shard while it is short.
   for (bool goes_on = !state.parts.empty(); goes_on;) {
-    ASHLAR_TRY(scan_part(fan_out, call, &state, &names));
+    ASHLAR_TRY(scan_part(fan_out, call, command, &state, &names));
+    ASHLAR_TRY(refill(fan_out, &state));
     goes_on = !state.parts.empty() && state.parts.back().cursor == 0 &&
               names.size() < asked.count &&
               call.allowance().memory_used() < call.allowance().memory_limit() / 4;
@@ -162,8 +176,8 @@ Status keys_in_slot(const ClusterView& view, Call& call) {
   }
   const SlotRange wanted{static_cast<int>(slot), static_cast<int>(slot)};
   const FanOut fan_out(&view, &call);
-  ASHLAR_TRY_ASSIGN(const FanOut::Ranges led, fan_out.led_slots());
-  if (std::ranges::none_of(led, [&](const SlotRange& slots) { return slots.overlaps(wanted); })) {
+  ASHLAR_TRY_ASSIGN(const FanOut::Ranges own, fan_out.own_slots());
+  if (std::ranges::none_of(own, [&](const SlotRange& slots) { return slots.overlaps(wanted); })) {
     lists ? call.reply.array(0) : call.reply.integer(0);
     return {};
   }

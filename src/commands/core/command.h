@@ -78,6 +78,8 @@ enum CommandFlag : CommandFlags {
   // a shard or is in a transaction.
   kFansOut = 1ULL << 35,     // to several shards
   kBroadcasts = 1ULL << 36,  // to every node
+  // It leaves out the keys of other slots, so it need not wait for their deletion after a split.
+  kFiltersSlots = 1ULL << 37,
 };
 
 // Where a cluster client should send a command, and how it should merge the replies: Redis's tips

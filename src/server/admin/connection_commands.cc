@@ -1,4 +1,5 @@
 // PING, ECHO, SELECT, AUTH, HELLO, RESET and QUIT.
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -61,6 +62,12 @@ void set_protocol(Call& call, Protocol protocol) {
   call.reply.set_protocol(protocol);
 }
 
+bool is_replica(const ServerState& state) {
+  if (state.router == nullptr) return state.shard->is_following;
+  const InfoFields fields = state.controls.describe_replication();
+  return std::ranges::count(fields, InfoFields::value_type("role", "slave")) > 0;
+}
+
 void reply_greeting(const ServerState& state, Call& call) {
   Reply& reply = call.reply;
   reply.map(7);
@@ -70,7 +77,7 @@ void reply_greeting(const ServerState& state, Call& call) {
   reply.integer(static_cast<int>(reply.protocol()));
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(call.session.id));
-  const char* const role = state.shard->is_following ? "replica" : "master";
+  const char* const role = is_replica(state) ? "replica" : "master";
   const char* const mode = state.router != nullptr ? "cluster" : "standalone";
   for (const std::string_view text : {"mode", mode, "role", role, "modules"}) {
     reply.bulk(text);

@@ -7,10 +7,10 @@
 
 #include "base/key_prefix.h"
 #include "base/limits.h"
-#include "feed/change_reader.h"
 #include "replication/digest.h"
 #include "server/access/user.h"
 #include "server/run/client.h"
+#include "server/run/feed_cursor.h"
 #include "server/state/wal_retention.h"
 #include "txn/transaction_state.h"
 
@@ -92,7 +92,7 @@ void reply_change(Reply& reply, const Change& change) {
 }
 
 // Returns the number of commits that it has added to the reply.
-Result<std::size_t> reply_commits(Call& call, ChangeReader* reader, int64_t most) {
+Result<std::size_t> reply_commits(Call& call, FeedCursor* reader, int64_t most) {
   const std::size_t begin = call.reply.position();
   std::size_t count = 0;
   for (uint64_t read = 0; std::cmp_less(count, most) && read < kMostCommitsPassed &&
@@ -104,7 +104,7 @@ Result<std::size_t> reply_commits(Call& call, ChangeReader* reader, int64_t most
     if (set->changes.empty()) continue;
     ++count;
     call.reply.array(3);
-    call.reply.bulk(set->token);
+    call.reply.bulk(reader->token());
     call.reply.integer(static_cast<int64_t>(set->timestamp_us / 1000));
     call.reply.array(set->changes.size());
     for (const Change& change : set->changes) reply_change(call.reply, change);
@@ -137,14 +137,10 @@ Status read_changes(const ServerState& server, Call& call) {
   Suspension& suspension = client.suspension;
   if (may_block && suspension.has_begun) request.after = suspension.memo;
   const SequenceNumber noted = client.shard->last_commit;
-  SequenceNumber after = transaction.sequence();
-  if (request.after) {
-    ASHLAR_TRY_ASSIGN(after, sequence_of_token(engine, *request.after));
-  }
-  ChangeReader reader(
-      engine, after,
-      {stored_ranges_of(call.database, request.prefix, end_of_prefix(request.prefix)),
-       kDatabasePrefix.size() + 1});
+  ChangeScope scope{stored_ranges_of(call.database, request.prefix, end_of_prefix(request.prefix)),
+                    kDatabasePrefix.size() + 1};
+  ASHLAR_TRY_ASSIGN(FeedCursor reader, FeedCursor::open(server, *client.shard, request.after,
+                                                        transaction.sequence(), std::move(scope)));
   const std::size_t begin = call.reply.position();
   std::size_t count = 0;
   if (request.after) {
@@ -154,7 +150,7 @@ Status read_changes(const ServerState& server, Call& call) {
     suspension.begin(*request.block_ms);
     suspension.memo = reader.token();
     // It goes back if a full copy replaces the database.
-    suspension.is_over = [shard = client.shard, noted, last = reader.commits().last()] {
+    suspension.is_over = [shard = client.shard, noted, last = reader.sequence()] {
       const SequenceNumber now = shard->last_commit;
       return now > last || now < noted;
     };
@@ -198,7 +194,7 @@ namespace ashlar::redis {
 void add_change_commands(ServerState* state) {
   state->commands->add(
       "ashlar",
-      {{"ash.changes", -1, kRead | kSlow | kNoScript, "@ashlar",
+      {{"ash.changes", -1, kRead | kSlow | kNoScript | kFiltersSlots, "@ashlar",
         keys_with_prefix(change_commands::prefix_of_feed, use::kRead),
         std::bind_front(change_commands::changes, state),
         "Returns the commits after a token, or waits for one."},

@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 
+#include "net/stream.h"
 #include "server/run/executor.h"
 
 namespace ashlar::redis {
@@ -12,6 +13,15 @@ namespace ashlar::redis {
 // command of another node, which can thus tell a slow command from a dead connection.
 inline constexpr uint64_t kPeerHeartbeatFormat = 5;
 inline constexpr std::string_view kPeerHeartbeat = "ASH.RUNNING";
+// The ClientRecord::local_address of the admin port's connections.
+inline constexpr char kAdminPortAddress[] = "admin-port:0";
+
+// The slots that a shard has now. Both ends are included.
+struct ShardSlots {
+  uint64_t cluster = 0;
+  int first = 0;
+  int last = 0;
+};
 
 // Threads: any, each with a client that it holds.
 class Router : public NestedGuard {
@@ -26,8 +36,11 @@ class Router : public NestedGuard {
   virtual Result<bool> route(Client& client, Venue& venue) = 0;
   // Takes a client whose destination is kConfirming. It comes back through its mailbox.
   virtual void confirm(ClientPointer client) = 0;
-  // Whether a node of the cluster serves clients at this "host:port", as MOVED writes it.
-  virtual bool has_node_at(std::string_view address) const = 0;
+  // Where other nodes reach the client port of the node that MOVED names by this address. Nullopt
+  // if no node announces it.
+  virtual std::optional<net::Address> internal_address(const net::Address& announced) const = 0;
+  // TRYAGAIN if the node no longer has the shard.
+  virtual Result<ShardSlots> slots_of(const Shard& shard) const = 0;
 };
 
 }  // namespace ashlar::redis

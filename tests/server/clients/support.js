@@ -52,6 +52,14 @@ export function patient(step) {
   return Object.defineProperty(repeated, "name", { value: step.name });
 }
 
+// Repeats a check until the client has caught up with a failover.
+export async function eventually(check) {
+  for (const deadline = Date.now() + 90_000; Date.now() < deadline; await sleep(100)) {
+    if (await check().then(() => true, () => false)) return;
+  }
+  await check();
+}
+
 // Kills the node on `port` in the middle of writes. All that were acknowledged must be there.
 export async function writeAcrossFailover(cluster, port) {
   for (const [number, key] of keys.entries()) {

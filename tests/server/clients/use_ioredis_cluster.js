@@ -1,11 +1,13 @@
-// ioredis's cluster mode. The last step kills a leader.
+// The cluster mode of ioredis, or of the fork that a further argument names.
+// The last step kills a leader.
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { Cluster } from "ioredis";
 import {
-  address, keys, majorVersionOf, password, patient, protocol, runSteps, waitUntil,
+  address, eventually, keys, password, patient, protocol, runSteps, waitUntil,
   writeAcrossFailover,
 } from "./support.js";
+
+const { Cluster } = await import(process.argv[6] ?? "ioredis");
 
 function connect(options = {}) {
   const opened = new Cluster([address], {
@@ -42,11 +44,13 @@ async function runsTransactionsAndScripts() {
 }
 
 async function readsFromReplicas() {
-  // Version 5 does not follow the redirections of a pipeline that has several slots.
-  const enableAutoPipelining = majorVersionOf("ioredis") >= 6;
-  const reader = connect({ scaleReads: "all", enableAutoPipelining });
-  await Promise.all(keys.map((key) => waitUntil(async () => (await reader.get(key)) === key)));
-  reader.disconnect();
+  for (const scaleReads of ["slave", "all"]) {
+    for (const enableAutoPipelining of [false, true]) {
+      const reader = connect({ scaleReads, enableAutoPipelining });
+      const read = (key) => waitUntil(async () => (await reader.get(key))?.endsWith(key));
+      await Promise.all(keys.map(read)).finally(() => reader.disconnect());
+    }
+  }
 }
 
 async function receivesMessages() {
@@ -64,6 +68,10 @@ async function receivesMessages() {
 
 async function outlastsAFailover() {
   await writeAcrossFailover(cluster, (await cluster.cluster("SLOTS"))[0][2][1]);
+  await eventually(async () => {
+    await cluster.del("{t}a");
+    await findsEachKeyOnOneMaster();
+  });
 }
 
 const steps = [reachesEveryShard, findsEachKeyOnOneMaster, runsTransactionsAndScripts,

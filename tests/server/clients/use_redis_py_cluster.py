@@ -46,8 +46,9 @@ def reaches_every_shard() -> None:
 def finds_every_key() -> None:
     cluster = connect()
     assert sorted(cluster.scan_iter(count=7)) == KEYS
-    assert sorted(cluster.keys(target_nodes=cluster.ALL_NODES)) == KEYS
-    assert cluster.dbsize(target_nodes=cluster.ALL_NODES) == len(KEYS)
+    for nodes in cluster.PRIMARIES, cluster.ALL_NODES:
+        assert sorted(cluster.keys(target_nodes=nodes)) == KEYS
+        assert cluster.dbsize(target_nodes=nodes) == len(KEYS)
 
 
 def runs_scripts_and_locks() -> None:

@@ -1,0 +1,64 @@
+#include "server/run/feed_cursor.h"
+
+#include <utility>
+
+#include "resp/hash_slot.h"
+#include "server/run/router.h"
+
+namespace ashlar::redis {
+namespace {
+
+// Releases without this format version would refuse a ShardToken.
+constexpr uint64_t kShardTokenFormat = 5;
+
+// Nullopt if the text is no ShardToken of this cluster. `end` is the shard's last commit.
+Result<std::optional<ShardToken>> read_shard_token(std::string_view text, const ShardSlots& slots,
+                                                   SequenceNumber end) {
+  std::optional<ShardToken> token = ShardToken::parse(text, slots.cluster);
+  if (!token) return token;
+  token = token->narrowed_to(slots.first, slots.last);
+  if (token && token->sequence() <= end) return token;
+  return Status::invalid_argument(
+      "the token is not of this shard's slots, or of commits that it has not received yet");
+}
+
+}  // namespace
+
+Result<FeedCursor> FeedCursor::open(const ServerState& server, Shard& shard,
+                                    std::optional<std::string_view> token, SequenceNumber now,
+                                    ChangeScope scope) {
+  FeedCursor cursor;
+  // This comes first: commits after a split must not be read with the slots from before it.
+  cursor.end_ = shard.engine().last_visible();
+  std::optional<ShardSlots> slots;
+  if (server.router != nullptr) {
+    ASHLAR_TRY_ASSIGN(const ShardSlots own, server.router->slots_of(shard));
+    ASHLAR_TRY_ASSIGN(cursor.shard_token_, read_shard_token(token.value_or(""), own, cursor.end_));
+    scope.shows = [own](std::string_view name) {  // [FEED-2]
+      const int slot = hash_slot(name);
+      return own.first <= slot && slot <= own.last;
+    };
+    if (server.router->format_version() >= kShardTokenFormat) slots = own;
+  }
+  SequenceNumber after = now;
+  if (cursor.shard_token_) {
+    after = cursor.shard_token_->sequence();
+  } else if (token) {
+    ASHLAR_TRY_ASSIGN(after, sequence_of_token(shard.engine(), *token));
+  }
+  if (slots && !cursor.shard_token_)
+    cursor.shard_token_.emplace(slots->cluster, slots->first, slots->last, after);
+  cursor.reader_ = std::make_unique<ChangeReader>(shard.engine(), after, std::move(scope));
+  return cursor;
+}
+
+Result<std::optional<ChangeSet>> FeedCursor::next() {
+  if (sequence() >= end_) return std::optional<ChangeSet>();
+  return reader_->next();
+}
+
+std::string FeedCursor::token() const {
+  return shard_token_ ? shard_token_->text_at(sequence()) : reader_->token();
+}
+
+}  // namespace ashlar::redis
