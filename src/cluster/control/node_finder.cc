@@ -1,7 +1,5 @@
 #include "cluster/control/node_finder.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <chrono>
 #include <vector>
@@ -23,21 +21,8 @@ bool has_met_all_nodes(const Topology& topology) {
 }  // namespace
 
 NodeFinder::NodeFinder(const NodeContext* context, Dialer* dialer)
-    : context_(*context), dialer_(*dialer), thread_([this] { work(); }) {}
-
-NodeFinder::~NodeFinder() {
-  {
-    const Locked lock(mutex_);
-    is_stopping_ = true;
-  }
-  stopped_.notify_one();
-  thread_.join();
-}
-
-bool NodeFinder::pause() {
-  UniqueLock lock(mutex_);
-  return !stopped_.wait_for(lock.native(), kSearchPause,
-                            [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; });
+    : context_(*context), dialer_(*dialer), queue_(&context->server.threads.foreground) {
+  queue_.submit_after(kSearchPause, [this] { search(); });
 }
 
 std::set<net::Address> NodeFinder::addresses_to_ask(const Topology& topology) const {
@@ -54,18 +39,16 @@ std::set<net::Address> NodeFinder::addresses_to_ask(const Topology& topology) co
   return addresses;
 }
 
-void NodeFinder::work() {
-  pthread_setname_np(pthread_self(), "ashlar-finder");
-  while (pause()) {
-    const auto topology = context_.directory.topology();
-    if (has_met_all_nodes(*topology)) return;
-    for (const net::Address& asked : addresses_to_ask(*topology)) {
-      const Result<Greeting> greeting = Greeting::fetch(dialer_, asked);
-      if (!greeting.ok() || greeting->cluster != context_.identity.cluster) continue;
-      for (const auto& [id, address] : greeting->live_nodes)
-        context_.directory.learn_address(id, address);
-    }
+void NodeFinder::search() {
+  const auto topology = context_.directory.topology();
+  if (has_met_all_nodes(*topology)) return;
+  for (const net::Address& asked : addresses_to_ask(*topology)) {
+    const Result<Greeting> greeting = Greeting::fetch(dialer_, asked);
+    if (!greeting.ok() || greeting->cluster != context_.identity.cluster) continue;
+    for (const auto& [id, address] : greeting->live_nodes)
+      context_.directory.learn_address(id, address);
   }
+  queue_.submit_after(kSearchPause, [this] { search(); });
 }
 
 }  // namespace ashlar::cluster
