@@ -13,6 +13,7 @@ import time
 import pytest
 
 import faulty_cluster
+from admin_port import add_admin_ports
 from client import Client, Error
 from clocks import needs_preloading
 from faulty_cluster import FaultyCluster, crc32c, number_of, numbered, parse_hello, read_message
@@ -66,6 +67,7 @@ def shared_cluster(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(faulty_cluster, "Network", SlowNetwork)
         cluster = FaultyCluster(folder, shards=6)
+    cluster.admin_ports = dict(zip(cluster.nodes, add_admin_ports(cluster)))
     preload = {} if "ASHLAR_SANITIZED" in os.environ else {"LD_PRELOAD": str(library)}
     with contextlib.closing(cluster):
         for node in cluster.nodes:
@@ -181,7 +183,11 @@ def test_a_node_whose_disk_hangs_redirects_its_clients(cluster):
         assert code_of(first("GET", "hung")) == "MOVED"
         assert cluster.client()("SET", "hung", 3) == "OK"
         wait_until(lambda: "the disk does not respond" in cluster.status())
+        for node, port in cluster.admin_ports.items():
+            assert port.get("/metrics").status == 200
+            wait_until(lambda: port.get("/readyz").status == (503 if node is leader else 200))
     cluster.settle()
+    wait_until(lambda: cluster.admin_ports[leader].get("/readyz").status == 200)
     cluster.check_replicas()
     assert cluster.client()("GET", "hung") == b"3"
 
