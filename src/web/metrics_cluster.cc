@@ -83,6 +83,13 @@ void add_cluster_metrics(const redis::ServerState& server, MetricSet* metrics) {
   const cluster::ClusterView& view = slot_router_of(server)->view();
   const auto topology = view.context.directory.topology();
   metrics->gauge("cluster_node_id", view.self(), "This node's number; 0 until it has joined.");
+  metrics->gauge("cluster_clock_offset_seconds",
+                 static_cast<double>(view.context.clock.error_ms()) / 1000,
+                 "How far this node's clock is ahead of the majority's.");
+  metrics->gauge("cluster_clock_wrong", view.context.clock.is_off(),
+                 "Whether this node avoids leading because of its clock.");
+  metrics->gauge("cluster_disk_full", view.context.space.is_full(),
+                 "Whether this node keeps its remaining disk space for deletions.");
   cluster_metrics::add_totals(*topology, metrics);
   const auto add_shard = [&](const cluster::ShardView& shard) {
     metrics->set_shard(shard_label(shard.group));
