@@ -127,6 +127,7 @@ include(indexes.cmake)
 include(queries.cmake)
 include(program.cmake)
 include(server.cmake)
+include(cluster_simulation.cmake)
 ashlar_finish_tests(EXCEPT ${tests_left_out})
 
 get_target_property(threaded_tests threaded_tests ASHLAR_TESTS)

@@ -28,7 +28,8 @@ std::string aside_label(Env& env) {
   return "aside-" + std::string(text, bytes) + "-" + std::to_string(env.random() % 10000);
 }
 
-// With the writer's role, and the shard closed.
+}  // namespace
+
 Result<std::string> swap_files(Shard& shard, const SwapRequest& request) {
   Env& env = shard.engine().env();
   const std::string folder = shard.engine().path();
@@ -46,11 +47,8 @@ Result<std::string> swap_files(Shard& shard, const SwapRequest& request) {
   ASHLAR_TRY_ASSIGN(auto database, DatabaseInternals::open_follower(folder, options, hosting));
   DatabaseInternals::engine(*database).set_relay(relay);
   shard.open(std::move(database));
-  shard.writer->note_new_database();
   return kept;
 }
-
-}  // namespace
 
 bool close_shard(ServerState& server, Shard& shard,
                  const std::function<bool(std::chrono::milliseconds waited)>& keeps_waiting) {
@@ -72,7 +70,9 @@ Result<std::string> swap_database(ServerState& server, Shard& shard, const SwapR
   while (!request.is_cancelled()) {
     std::optional<Result<std::string>> kept;
     shard.writer->run_exclusively([&] {
-      if (close_shard(server, shard, keeps_waiting)) kept = swap_files(shard, request);
+      if (!close_shard(server, shard, keeps_waiting)) return;
+      kept = swap_files(shard, request);
+      if (!shard.is_closed()) shard.writer->note_new_database();
     });
     if (kept) return std::move(*kept);
     if (!request.is_cancelled()) std::this_thread::sleep_for(kSwapPause);

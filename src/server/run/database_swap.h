@@ -25,5 +25,7 @@ bool close_shard(ServerState& server, Shard& shard,
 // After any other error the shard has the old database or the new one, or is closed if neither
 // opens.
 Result<std::string> swap_database(ServerState& server, Shard& shard, const SwapRequest& request);
+// The step of swap_database() that replaces the database of a closed shard, and opens the shard.
+Result<std::string> swap_files(Shard& shard, const SwapRequest& request);
 
 }  // namespace ashlar::redis

@@ -1,0 +1,81 @@
+#include "cluster_sim/simulation.h"
+
+#include "cluster_sim/faults.h"
+#include "cluster_sim/replica_checks.h"
+#include "cluster_sim/workload.h"
+
+namespace ashlar::cluster_sim {
+namespace {
+
+constexpr uint64_t kFaultsBegin = kSecond;
+constexpr uint64_t kFaultsEnd = 9 * kSecond;
+constexpr uint64_t kRecoveryTimeout = 60 * kSecond;
+// For cluster time and the logs to follow the corrected clocks, and for a short lease to end.
+constexpr uint64_t kClockRecoveryTime = 7 * kSecond;
+
+class Simulation {
+ public:
+  Simulation(World& world, const raft::BridgeLibrary& bridge)
+      : world_(world), cluster_(world, bridge) {}
+
+  void run() {
+    inject_faults();
+    await_rest();
+    if (!faults_.has_kept_time()) check_that_expiry_resumes();
+    expect_progress();
+    await_rest();
+    if (world_.has_failed()) return;
+    workload_.check_history();
+    checks_.compare_contents();
+  }
+
+ private:
+  void inject_faults() {
+    world_.run_for(kFaultsBegin);
+    while (world_.now() < kFaultsEnd && !world_.has_failed()) {
+      faults_.inject();
+      if (!faults_.has_kept_time()) workload_.distrust_leases_before(UINT64_MAX);
+      world_.run_for(
+          world_.random.below(world_.random.one_in(3) ? 100 * kMillisecond : 2 * kSecond));
+    }
+    faults_.heal();
+    workload_.stop();
+  }
+
+  void await_rest() {
+    if (!world_.run_until(kRecoveryTimeout, [this] { return checks_.find_unrest().empty(); }))
+      world_.fail("no recovery: " + checks_.find_unrest() + checks_.describe());
+  }
+
+  void expect_progress() {
+    if (!workload_.finish(kRecoveryTimeout))
+      world_.fail("requests do not succeed" + checks_.describe());
+  }
+
+  // [CLOCK-3]
+  void check_that_expiry_resumes() {
+    world_.run_for(kClockRecoveryTime);
+    workload_.distrust_leases_before(world_.now());
+    expect_progress();
+    world_.run_for(kClockRecoveryTime);
+  }
+
+  World& world_;
+  Cluster cluster_;
+  ReplicaChecks checks_{&cluster_};
+  Control control_{&cluster_};
+  Workload workload_{&cluster_};
+  Faults faults_{&cluster_, &control_};
+};
+
+}  // namespace
+
+Outcome simulate(uint64_t seed, bool prints_trace) {
+  static const Result<raft::BridgeLibrary> bridge = raft::BridgeLibrary::load();
+  World world(seed, prints_trace);
+  if (world.expect(bridge.status(), "loading the Raft library"))
+    bridge->run_on_go_thread([&] { Simulation(world, *bridge).run(); });
+  return world.outcome();
+}
+
+}  // namespace ashlar::cluster_sim

@@ -1,0 +1,85 @@
+// Runs seeds of tests/cluster_sim/: ASHLAR_SEEDS of them, from ASHLAR_SEED on.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <iostream>
+
+#include "base/mutants.h"
+#include "cluster_sim/simulation.h"
+
+namespace ashlar::cluster_simulation_test {
+
+using cluster_sim::Outcome;
+using cluster_sim::simulate;
+
+std::string_view planted_bug;
+
+std::string replay_command(uint64_t seed) {
+  return seed_text(seed) + " tools/cluster_simulation_test --gtest_filter='*Replay*'";
+}
+
+TEST(ClusterSimulation, EverySeedKeepsTheGuaranteesAndRepeats) {
+  constexpr int kMaximumFailures = 10;
+  const uint64_t first = environment_number("ASHLAR_SEED", 1);
+  const uint64_t count = environment_number("ASHLAR_SEEDS", 100);
+  const uint64_t stride = environment_number("ASHLAR_STRIDE", 1);
+  std::map<std::string, uint64_t> totals;
+  int failures = 0;
+  for (uint64_t seed = first; seed < first + count && failures < kMaximumFailures; ++seed) {
+    Outcome outcome = simulate(seed);
+    for (const auto& [event, times] : outcome.counts) totals[event] += times;
+    if (outcome.failure.empty() && seed % stride == 0 && simulate(seed).trace != outcome.trace)
+      outcome.failure = "a second run has another trace";
+    if (outcome.failure.empty()) continue;
+    ++failures;
+    ADD_FAILURE() << outcome.failure << "\nreplay: " << replay_command(seed);
+  }
+  for (const auto& [event, times] : totals) std::cout << times << "\t" << event << "\n";
+  if (count < 50) return;
+  for (const char* event : {"write", "read", "uncertain", "power cut", "partition", "shard split",
+                            "snapshot installed", "replica removed", "node retired"}) {
+    EXPECT_GT(totals[event], 0U) << "no run has had the event: " << event;
+  }
+}
+
+// Prints the trace if ASHLAR_SEED is set.
+TEST(ClusterSimulation, Replay) {
+  const uint64_t seed = environment_number("ASHLAR_SEED", 0);
+  const Outcome outcome = simulate(seed, seed != 0);
+  std::cout << "trace " << outcome.trace << "\n";
+  EXPECT_TRUE(outcome.failure.empty()) << outcome.failure;
+}
+
+class PlantedBug : public testing::TestWithParam<const char*> {};
+
+TEST_P(PlantedBug, IsFound) {
+  constexpr uint64_t kMaximumSeeds = 3000;
+  for (uint64_t seed = 1; seed <= kMaximumSeeds; ++seed) {
+    planted_bug = GetParam();
+    const std::string failure = simulate(seed).failure;
+    planted_bug = {};
+    if (failure.empty()) continue;
+    std::cout << "seed " << seed << " " << failure.substr(0, failure.find('\n')) << "\n";
+    EXPECT_EQ(simulate(seed).failure, "") << "the seed also fails without the bug";
+    return;
+  }
+  FAIL() << "no seed fails";
+}
+
+INSTANTIATE_TEST_SUITE_P(ClusterSimulation, PlantedBug,
+                         testing::Values("raft-log-not-synced", "read-without-read-index",
+                                         "reply-before-majority", "applied-index-apart",
+                                         "unknown-fate-denied", "node-uses-own-clock",
+                                         "rewind-revives-keys", "ack-before-sync"),
+                         [](const auto& tested) {
+                           std::string name = tested.param;
+                           std::ranges::replace(name, '-', '_');
+                           return name;
+                         });
+
+}  // namespace ashlar::cluster_simulation_test
+
+// This program has its own build of the group layer, whose planted bugs it switches at run time.
+bool ashlar::mutant_is_on(std::string_view name) {
+  return name == cluster_simulation_test::planted_bug;
+}
