@@ -1,7 +1,9 @@
 // Judges a node's disk by how long the synced writes of its Raft log take.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <utility>
 
 namespace ashlar::cluster {
 
@@ -9,12 +11,13 @@ namespace ashlar::cluster {
 inline constexpr uint64_t kWrittenBytesPerTick = uint64_t{512} << 10;
 inline constexpr uint64_t kTickNs = 100'000'000;
 
-// A hang is counted in ticks, so that a pause of the whole process is not taken for one.
+// A late tick counts for at most kLongestTickNs, so a pause of the process is not taken for a hang.
 //
 // Threads: one at a time.
 class DiskHealth {
  public:
-  static constexpr uint64_t kHangTicks = 25;
+  static constexpr uint64_t kHangNs = 2'500'000'000;
+  static constexpr uint64_t kLongestTickNs = 5 * kTickNs;
   static constexpr uint64_t kFastWriteNs = 5'000'000;
   static constexpr uint64_t kSlowWriteNs = 100'000'000;
   // is_slow() changes after every write has contradicted it for so long, and for so many writes.
@@ -23,8 +26,8 @@ class DiskHealth {
 
   void begin_write(uint64_t now_ns, uint64_t bytes) {
     is_writing_ = true;
-    begun_ns_ = now_ns;
-    ticks_ = 0;
+    begun_ns_ = ticked_ns_ = now_ns;
+    waited_ns_ = 0;
     allowance_ns_ = bytes * (kTickNs / kWrittenBytesPerTick);
   }
 
@@ -42,10 +45,14 @@ class DiskHealth {
     }
   }
 
-  void tick() { ++ticks_; }
+  void tick(uint64_t now_ns) {
+    waited_ns_ += std::min(now_ns - std::exchange(ticked_ns_, now_ns), kLongestTickNs);
+  }
 
-  bool hangs() const { return is_writing_ && ticks_ > kHangTicks + allowance_ns_ / kTickNs; }
+  bool hangs() const { return is_writing_ && waited_ns_ > kHangNs + allowance_ns_; }
   bool is_slow() const { return is_slow_; }
+  // The last write was slow, and only more writes can tell whether the disk is.
+  bool is_in_doubt() const { return !is_slow_ && contrary_writes_ > 0; }
   // Of the last write.
   bool is_fast() const { return is_fast_; }
 
@@ -56,7 +63,8 @@ class DiskHealth {
   int contrary_writes_ = 0;
   uint64_t contrary_since_ns_ = 0;
   uint64_t begun_ns_ = 0;
-  uint64_t ticks_ = 0;
+  uint64_t ticked_ns_ = 0;
+  uint64_t waited_ns_ = 0;
   uint64_t allowance_ns_ = 0;
 };
 

@@ -66,6 +66,18 @@ TEST(DiskHealth, IsSlowOnlyIfAllSmallWritesAre) {
   EXPECT_FALSE(is_slow_after(500, 10, 100));
 }
 
+TEST(DiskHealth, TellsAHangFromAPauseOfTheProcess) {
+  DiskHealth health;
+  health.begin_write(0, 100);
+  uint64_t now_ns = 60'000 * kOneMsInNs;
+  health.tick(now_ns);
+  EXPECT_FALSE(health.hangs());
+  for (int late_ticks = 0; late_ticks < 7; ++late_ticks) health.tick(now_ns += 3 * kTickNs);
+  EXPECT_TRUE(health.hangs());
+  health.end_write(now_ns);
+  EXPECT_FALSE(health.hangs());
+}
+
 TEST(MemoryShares, TheReplicasOfANodeShareAllOfIt) {
   const MemoryShares shares(std::size_t{4} << 30);
   const std::array<SlotRange, 3> held{{{}, {0, 255}, {1024, 1535}}};

@@ -46,7 +46,7 @@ void LogQueue::finish() {
 }
 
 void LogQueue::tick() {
-  health_.tick();
+  health_.tick(driver_.now_ns());
   if (retry_ticks_ > 0 && --retry_ticks_ == 0) write();
 }
 

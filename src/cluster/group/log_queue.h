@@ -26,14 +26,15 @@ class LogQueue {
   uint64_t written_number() const { return written_; }
   uint64_t unwritten_bytes() const { return open_.bytes() + writing_bytes_; }
 
-  bool can_start() const { return started_ == written_ && !open_.empty(); }
+  bool is_idle() const { return started_ == written_; }
+  bool can_start() const { return is_idle() && !open_.empty(); }
   // Begins to write the open batch if it can.
   void start();
   void tick();
 
   // Why nothing reaches the disk; empty if the log works.
   std::string problem() const;
-  bool is_slow() const { return health_.is_slow(); }
+  const DiskHealth& health() const { return health_; }
 
  private:
   void write();

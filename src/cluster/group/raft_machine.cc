@@ -179,7 +179,8 @@ void RaftMachine::tick() {
     state.flow.tick();
     state.assembler.tick();
   }
-  const bool probes = ++ticks_ % kTicksPerDiskProbe == 0 && !context_.space.is_full();
+  const bool probes = (++ticks_ % kTicksPerDiskProbe == 0 || log_queue_.health().is_in_doubt()) &&
+                      log_queue_.is_idle() && !context_.space.is_full();
   for (const auto& [id, running] : groups_) {
     running.group->tick();
     if (probes && log_queue_.batch()->empty()) running.group->probe_disk();
@@ -200,7 +201,7 @@ void RaftMachine::judge_node() {
                           {{"status", log_problem_}});
     }
   }
-  const bool is_slow = log_queue_.is_slow() &&
+  const bool is_slow = log_queue_.health().is_slow() &&
                        may_plead_slow_disk(*context_.directory.topology(), context_.identity.node);
   if (std::exchange(has_slow_disk_, is_slow) != is_slow) {
     context_.server.log(is_slow ? LogLevel::kWarning : LogLevel::kInfo,
