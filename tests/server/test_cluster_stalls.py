@@ -1,4 +1,4 @@
-"""Large values, slow links, and disks that hang or crawl: none may hold up the rest of a cluster."""
+"""Large values, slow links, and hung or slow disks must not hold up the rest of a cluster."""
 import asyncio
 import concurrent.futures
 import contextlib
@@ -40,9 +40,9 @@ class SlowNetwork(faulty_cluster.Network):
                 self.hellos[port] = hello[faulty_cluster.HEADER_BYTES:]
             callee_in, callee_out = await asyncio.open_connection("127.0.0.1", port)
             callee_out.write(hello)
-            buffer = asyncio.Queue()
-            await asyncio.gather(self._fill(caller_in, buffer), self._drain(buffer, callee_out),
-                                 self._copy(callee_in, caller_out, None))
+            forth, back = asyncio.Queue(), asyncio.Queue()
+            await asyncio.gather(self._fill(caller_in, forth), self._drain(forth, callee_out),
+                                 self._fill(callee_in, back), self._drain(back, caller_out))
 
     async def _fill(self, reader, buffer):
         with contextlib.suppress(OSError):
