@@ -49,7 +49,8 @@ Result<Flags> parse_flags(int argc, char** argv) {
   app.get_formatter()->column_width(34);
   app.footer(
       "A setting such as --client-memory can also be given as ASHLAR_CLIENT_MEMORY, or as\n"
-      "client-memory in the file. A flag overrides a variable, which overrides the file.");
+      "client-memory in the file. A flag overrides a variable, which overrides the file.\n"
+      "recover also takes --from, --accept-lost-slots and --dry-run; see recover --help.");
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {
