@@ -73,7 +73,8 @@ async function receivesMessages() {
 
 // Version 5 reads the slots again only after MOVED, which a dead node never sends.
 function reconnectingAfterErrors() {
-  const rootNodes = cluster.masters.map(({ host, port }) => ({ socket: { host, port } }));
+  const nodes = [...cluster.masters, ...reader.replicas];
+  const rootNodes = nodes.map(({ host, port }) => ({ socket: { host, port } }));
   const defaults = { password, disableOfflineQueue: true, socket: { reconnectStrategy: false } };
   let client;
   const method = (name) => async (...words) => {

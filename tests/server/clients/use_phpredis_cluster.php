@@ -33,7 +33,7 @@ function check($cluster, $keys) {
     sort($found);
     sort($listed);
     expect([$found, $listed, $size], [$keys, $keys, count($keys)]);
-    $cluster->setOption(RedisCluster::OPT_SLAVE_FAILOVER, RedisCluster::FAILOVER_DISTRIBUTE_SLAVES);
+    $cluster->setOption(RedisCluster::OPT_SLAVE_FAILOVER, RedisCluster::FAILOVER_DISTRIBUTE);
     expect(array_map([$cluster, "get"], $keys), $keys);
 }
 
