@@ -1,6 +1,7 @@
 #include "raft/bridge_library.h"
 
 #include <dlfcn.h>
+#include <sys/prctl.h>
 
 #include <filesystem>
 #include <string>
@@ -11,6 +12,14 @@ namespace ashlar::raft {
 namespace {
 
 constexpr char kLibraryName[] = "libashlar_raft.so";
+// While a thread is inside a call from Go, Go's monitor thread polls it with sleeps of 20 µs. The
+// runtime's threads inherit a timer slack that stretches those sleeps.
+constexpr unsigned long kGoTimerSlackNs = 1'000'000;
+constexpr unsigned long kUsualTimerSlackNs = 50'000;
+
+void set_timer_slack(unsigned long nanoseconds) {
+  ::prctl(PR_SET_TIMERSLACK, nanoseconds, 0UL, 0UL, 0UL);
+}
 
 template <typename Function>
 bool find_function(void* library, const char* name, Function** function) {
@@ -26,7 +35,9 @@ Result<BridgeLibrary> BridgeLibrary::load() {
       std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
   std::filesystem::path path = folder / kLibraryName;
   if (!std::filesystem::exists(path, ignored)) path = folder / ASHLAR_BRIDGE_FOLDER / kLibraryName;
+  set_timer_slack(kGoTimerSlackNs);
   void* const library = ::dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL);
+  set_timer_slack(kUsualTimerSlackNs);
   if (library == nullptr) {
     return Status::unsupported(
         std::string("a cluster needs ") + kLibraryName + " beside the server (" + ::dlerror() +
@@ -51,6 +62,7 @@ void BridgeLibrary::run_on_go_thread(std::function<void()> body) const {
   kSynchronize();
   run(
       [](void* function) {
+        set_timer_slack(kUsualTimerSlackNs);
         kSynchronize();
         (*static_cast<std::function<void()>*>(function))();
         kSynchronize();
