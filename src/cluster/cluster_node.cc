@@ -37,6 +37,12 @@ class NoWrites final : public CommitRelay {
   }
 };
 
+NodeLog node_log_of(const redis::ServerState& server) {
+  return [&server](LogLevel level, std::string_view event, std::string detail) {
+    server.log(level, event, {{"detail", std::move(detail)}});
+  };
+}
+
 class ClusterNode final : public redis::Clustering {
  public:
   ~ClusterNode() override { static_cast<void>(stop().ok()); }
@@ -102,9 +108,14 @@ Result<std::unique_ptr<Database>> ClusterNode::open_database(redis::ServerState*
   options.durability = Durability::kDisk;
   // A node that has lost its votes must not take part under its old id.
   options.create_if_missing = identity_.cluster == 0;
-  auto database = DatabaseInternals::open_follower(
-      join_path(settings.dir, kRaftLogFolderName), options,
-      {.threads = &server->threads, .volume_share = kVolumeShareOfDatabase});
+  const auto open = [&] {
+    return DatabaseInternals::open_follower(
+        join_path(settings.dir, kRaftLogFolderName), options,
+        {.threads = &server->threads, .volume_share = kVolumeShareOfDatabase});
+  };
+  space_ = std::make_unique<DiskSpace>(*env_, settings.dir, node_log_of(*server));
+  auto database = open();
+  while (database.status().is(StatusCode::kNoSpace) && space_->release()) database = open();
   if (database.status().is(StatusCode::kNotFound) ||
       database.status().is(StatusCode::kCorruption)) {
     return Status::corruption(
@@ -125,11 +136,7 @@ void ClusterNode::attach(const redis::ServerParts& parts) {
     const Locked lock(balancer_mutex_);
     if (balancer_ != nullptr) balancer_->wake();
   });
-  const NodeLog log = [&server](LogLevel level, std::string_view event, std::string detail) {
-    server.log(level, event, {{"detail", std::move(detail)}});
-  };
-  clock_ = std::make_unique<ClusterClock>(*env_, log);
-  space_ = std::make_unique<DiskSpace>(*env_, server.settings.dir, log);
+  clock_ = std::make_unique<ClusterClock>(*env_, node_log_of(server));
   const MemoryShares memory(server.settings.memory.value_or(0));
   const EngineHosting hosting{
       .threads = &server.threads, .has_external_log = true, .volume_share = kVolumeShareOfDatabase};

@@ -102,7 +102,9 @@ Status Process::start() {
   };
   clock_ = std::make_unique<cluster::ClusterClock>(env, log);
   space_ = std::make_unique<cluster::DiskSpace>(env, server_.settings.dir, log);
-  ASHLAR_TRY(open_log());
+  Status opened = open_log();
+  while (opened.is(StatusCode::kNoSpace) && space_->release()) opened = open_log();
+  ASHLAR_TRY(opened);
   const EngineHosting hosting{.has_external_log = true, .volume_share = kVolumeShare};
   context_.reset(new cluster::GroupContext{server_, env, machine_.identity, directory_, *log_store_,
                                            cluster::MemoryShares(0), *clock_, *space_, hosting,

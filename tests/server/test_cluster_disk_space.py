@@ -109,8 +109,8 @@ def test_flushall_ends_full_disks(make_cluster, mebibytes, shards, value_bytes):
 @LONG
 @pytest.mark.parametrize("from_outside", [False, True])
 def test_deletions_end_full_disks_after_elections_and_restarts(make_cluster, from_outside):
-    cluster = make_cluster(128)
-    batches = load(cluster, 2000, 200 if from_outside else None)
+    cluster = make_cluster(48)
+    batches = load(cluster, 2000, 60 if from_outside else None)
     if from_outside:
         for node in cluster.nodes:
             fill_from_outside(node)

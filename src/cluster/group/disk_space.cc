@@ -48,7 +48,10 @@ struct VoterDisks {
 }  // namespace
 
 DiskSpace::DiskSpace(Env& env, std::string folder, NodeLog log)
-    : env_(env), folder_(std::move(folder)), log_(std::move(log)) {
+    : env_(env),
+      folder_(std::move(folder)),
+      log_(std::move(log)),
+      volume_bytes_(env.volume_bytes(folder_)) {
   const auto file = env_.open_file(join_path(folder_, kReserveFileName), {});
   if (file.ok()) reserve_bytes_ = (*file)->size().value_or(0);
 }
@@ -83,18 +86,33 @@ bool DiskSpace::check() {
 void DiskSpace::try_to_recover(uint64_t room_bytes) {
   const uint64_t wanted = wanted_reserve_bytes(room_bytes);
   const uint64_t now_ns = env_.monotonic_ns();
-  if (room_bytes < wanted + margin_bytes() * 5 / 4 || now_ns < next_recovery_ns_) return;
+  if (now_ns < next_recovery_ns_) return;
+  if (room_bytes < wanted + margin_bytes() * 5 / 4) return grow_reserve(margin_bytes());
   next_recovery_ns_ = now_ns + kSpaceRecoveryPauseNs;
   if (resize_reserve(wanted + wanted / 4).is(StatusCode::kNoSpace)) return;
   static_cast<void>(resize_reserve(wanted).ok());  // the next check tries again
   set_full(false);
 }
 
-void DiskSpace::release() {
+bool DiskSpace::release() {
   const Locked lock(mutex_);
-  static_cast<void>(resize_reserve(reserve_bytes_ / 2).ok());  // the caller's retry shows it
   next_recovery_ns_ = env_.monotonic_ns() + kSpaceRecoveryPauseNs;
   set_full(true);
+  return reserve_bytes_ > 0 && volume_bytes_ != UINT64_MAX &&
+         resize_reserve(reserve_bytes_ / 2).ok();
+}
+
+void DiskSpace::refill() {
+  const Locked lock(mutex_);
+  grow_reserve(0);
+}
+
+void DiskSpace::grow_reserve(uint64_t kept_free_bytes) {
+  const uint64_t free = env_.free_bytes(folder_);
+  const uint64_t wanted = wanted_reserve_bytes(free);
+  if (free <= kept_free_bytes || wanted <= reserve_bytes_) return;
+  const uint64_t growth = std::min(free - kept_free_bytes, wanted - reserve_bytes_);
+  static_cast<void>(resize_reserve(reserve_bytes_ + growth).ok());  // it is full in any case
 }
 
 Status DiskSpace::resize_reserve(uint64_t bytes) {

@@ -21,7 +21,7 @@ namespace ashlar::cluster {
 // [SPACE-2] A reserve file holds space for votes, deletions and restarts, in case another program
 //           fills the disk. The disk counts as full until the file has its size again.
 //
-// Threads: any. Only check() and release() use the disk.
+// Threads: any. Only check(), release() and refill() use the disk.
 class DiskSpace {
  public:
   // `folder` is the node's data directory.
@@ -30,8 +30,10 @@ class DiskSpace {
   // Measures the free space and resizes the reserve. Returns whether is_full() has changed since
   // the last call.
   bool check();
-  // Gives up half of the reserve for a write that has failed with kNoSpace.
-  void release();
+  // Gives up half of the reserve for a write that has failed with kNoSpace. False if none is left.
+  bool release();
+  // Takes space that the closed databases have given up, for the next start.
+  void refill();
 
   bool is_full() const { return is_full_; }
   // For NodeReport::problem, by which other nodes learn of it. Empty unless is_full().
@@ -48,13 +50,14 @@ class DiskSpace {
   uint64_t margin_bytes() const;
   uint64_t wanted_reserve_bytes(uint64_t room_bytes) const;
   void try_to_recover(uint64_t room_bytes) ASHLAR_REQUIRES(mutex_);
+  void grow_reserve(uint64_t kept_free_bytes) ASHLAR_REQUIRES(mutex_);
   Status resize_reserve(uint64_t bytes) ASHLAR_REQUIRES(mutex_);
   void set_full(bool is_full) ASHLAR_REQUIRES(mutex_);
 
   Env& env_;
   const std::string folder_;
   const NodeLog log_;
-  std::atomic<uint64_t> volume_bytes_{UINT64_MAX};
+  std::atomic<uint64_t> volume_bytes_;
   // At the last check, and what the commits admitted since then will take.
   std::atomic<uint64_t> free_bytes_{UINT64_MAX};
   std::atomic<uint64_t> admitted_bytes_{0};

@@ -52,6 +52,7 @@ Status Host::close_all() {
     Status closed = each->close();
     if (first.ok() && !each->is_damaged()) first = std::move(closed);
   }
+  if (!hosted.empty()) context_.space.refill();
   return first;
 }
 
@@ -83,7 +84,13 @@ Status Host::open_all(const std::vector<GroupId>& eager) {
   ASHLAR_TRY_ASSIGN(const std::vector<GroupId> groups, list_groups());
   context_.space.check();
   const Locked lock(change_mutex_);
-  for (const GroupId group : groups) ASHLAR_TRY(open(group, std::ranges::count(eager, group) > 0));
+  for (const GroupId group : groups) {
+    Status opened;
+    do {
+      opened = open(group, std::ranges::count(eager, group) > 0);
+    } while (opened.is(StatusCode::kNoSpace) && context_.space.release());
+    ASHLAR_TRY(opened);
+  }
   return {};
 }
 
