@@ -5,6 +5,7 @@
 #include <iostream>
 
 #include "base/mutants.h"
+#include "cluster_sim/process.h"
 #include "cluster_sim/simulation.h"
 
 namespace ashlar::cluster_simulation_test {
@@ -40,6 +41,37 @@ TEST(ClusterSimulation, EverySeedKeepsTheGuaranteesAndRepeats) {
                             "snapshot installed", "replica removed", "node retired"}) {
     EXPECT_GT(totals[event], 0U) << "no run has had the event: " << event;
   }
+}
+
+// Node 1 proposes to remove node 2 and crashes. Node 2 may then win, and commit its own removal.
+void remove_one_of_two_voters(cluster_sim::Cluster& nodes) {
+  using cluster_sim::kSecond;
+  nodes.world.run_for(kSecond);
+  nodes.cuts.insert({2, 1});
+  nodes.process(1)->host().post(1, 1, [](cluster::RaftGroup* group) {
+    const uint64_t index = group->replica().state().shape.members_index;
+    EXPECT_TRUE(group->change_members(cluster::MemberChange::kRemove, 2, index).ok());
+  });
+  nodes.world.run_for(kSecond / 4);
+  nodes.kill(nodes.machines.at(1));
+  nodes.cuts.clear();
+  const auto is_over = [&] {
+    return nodes.process(2)->host().find(1) == nullptr && !nodes.leaders(1).empty();
+  };
+  if (!nodes.world.run_until(20 * kSecond, is_over)) nodes.world.fail("the quorum is lost");
+}
+
+TEST(ClusterSimulation, ARemovedVoterStaysUntilAnotherKnowsOfIt) {
+  const auto count_failures = [](std::string_view bug) {
+    planted_bug = bug;
+    int failures = 0;
+    for (uint64_t seed = 1; seed <= 10; ++seed) {
+      if (!cluster_sim::run_script(seed, 2, remove_one_of_two_voters).failure.empty()) ++failures;
+    }
+    return failures;
+  };
+  EXPECT_GT(count_failures("removed-on-its-own-word"), 0);
+  EXPECT_EQ(count_failures({}), 0);
 }
 
 // Prints the trace if ASHLAR_SEED is set.

@@ -11,12 +11,11 @@ net::Address address_of(NodeId id) {
   return {"node" + std::to_string(id), 1};
 }
 
-Cluster::Cluster(World& simulated, const raft::BridgeLibrary& library)
+Cluster::Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes)
     : world(simulated),
       bridge(library),
       raft_log_bytes(world.pick(std::array<uint64_t, 3>{4 << 10, 16 << 10, 1 << 20})),
       latency_(world.pick(std::array{200 * kMicrosecond, 2 * kMillisecond, 20 * kMillisecond})) {
-  const NodeId nodes = world.pick(std::array<NodeId, 10>{1, 2, 3, 3, 3, 3, 3, 3, 4, 5});
   cluster::Founding founding;
   founding.shards = world.random.one_in(4) ? 2 : 1;
   if (nodes == 5) founding.replicas = 5;

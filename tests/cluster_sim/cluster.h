@@ -41,8 +41,8 @@ class Cluster {
  public:
   using Delivery = std::function<void(Process&)>;
 
-  // Draws the number of nodes and shards, and the settings, and starts the founders.
-  Cluster(World& simulated, const raft::BridgeLibrary& library);
+  // Draws the number of shards, and the settings, and starts the founders.
+  Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes);
   ~Cluster();
 
   // Adds the machine of a node that the table of nodes has got.

@@ -15,8 +15,7 @@ constexpr uint64_t kClockRecoveryTime = 7 * kSecond;
 
 class Simulation {
  public:
-  Simulation(World& world, const raft::BridgeLibrary& bridge)
-      : world_(world), cluster_(world, bridge) {}
+  explicit Simulation(Cluster& cluster) : world_(cluster.world), cluster_(cluster) {}
 
   void run() {
     inject_faults();
@@ -61,7 +60,7 @@ class Simulation {
   }
 
   World& world_;
-  Cluster cluster_;
+  Cluster& cluster_;
   ReplicaChecks checks_{&cluster_};
   Control control_{&cluster_};
   Workload workload_{&cluster_};
@@ -70,12 +69,22 @@ class Simulation {
 
 }  // namespace
 
-Outcome simulate(uint64_t seed, bool prints_trace) {
+Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool prints_trace) {
   static const Result<raft::BridgeLibrary> bridge = raft::BridgeLibrary::load();
   World world(seed, prints_trace);
-  if (world.expect(bridge.status(), "loading the Raft library"))
-    bridge->run_on_go_thread([&] { Simulation(world, *bridge).run(); });
+  if (world.expect(bridge.status(), "loading the Raft library")) {
+    bridge->run_on_go_thread([&] {
+      Cluster cluster(world, *bridge, nodes);
+      script(cluster);
+    });
+  }
   return world.outcome();
+}
+
+Outcome simulate(uint64_t seed, bool prints_trace) {
+  constexpr NodeId kFounders[] = {3, 3, 3, 5, 3, 2, 3, 4, 3, 1, 3};
+  const auto script = [](Cluster& cluster) { Simulation(cluster).run(); };
+  return run_script(seed, kFounders[seed % std::size(kFounders)], script, prints_trace);
 }
 
 }  // namespace ashlar::cluster_sim

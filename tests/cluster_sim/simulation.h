@@ -2,10 +2,16 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 
-#include "cluster_sim/world.h"
+#include "cluster_sim/cluster.h"
 
 namespace ashlar::cluster_sim {
+
+using Script = std::function<void(Cluster&)>;
+
+// Founds a cluster without clients, balancer or faults, for a test of one chosen course of events.
+Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool prints_trace = false);
 
 // Founds a cluster, injects faults under load, heals it, and checks what clients and replicas have.
 Outcome simulate(uint64_t seed, bool prints_trace = false);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/mutants.h"
 #include "txn/transaction_state.h"
 #include "types/format_record.h"
 
@@ -15,12 +16,16 @@ constexpr uint64_t kTicksPerRound = 5;
 constexpr uint64_t kTicksPerSpaceRelease = 10;
 
 // Any replica's members are committed. If they are newer than this replica and lack it, it was
-// removed.
+// removed. But only a remaining voter's word counts: until one knows, they may need its vote.
 bool was_removed(const Replica& replica, const Topology& topology) {
-  const ShardView* const view = topology.of_group(replica.group);
-  return view != nullptr && view->shape.members_index != 0 &&
-         view->shape.members_index >= raft::birth_of(replica.id) &&
-         !view->shape.members.has(replica.id);
+  return std::ranges::any_of(topology.nodes, [&](const auto& node) {
+    const ReplicaReport* const report = node.second.report.find(replica.group);
+    return report != nullptr &&
+           (report->shape.members.has_voter(report->replica) ||
+            ASHLAR_MUTANT("removed-on-its-own-word")) &&
+           report->shape.members_index >= raft::birth_of(replica.id) &&
+           !report->shape.members.has(replica.id);
+  });
 }
 
 Status advance_log_time(Replica& replica) {
