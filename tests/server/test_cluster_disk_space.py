@@ -96,7 +96,7 @@ def expect_space_back(cluster, share):
 
 @pytest.mark.parametrize("mebibytes, shards, value_bytes", [
     (32, 2, 4000), pytest.param(64, None, 900, marks=LONG),
-    pytest.param(512, None, 4000, marks=LONG), pytest.param(256, None, 2 << 20, marks=LONG)])
+    pytest.param(512, None, 4000, marks=LONG), pytest.param(64, None, 2 << 20, marks=LONG)])
 def test_flushall_ends_full_disks(make_cluster, mebibytes, shards, value_bytes):
     cluster = make_cluster(mebibytes, shards=shards)
     batches = load(cluster, value_bytes)
@@ -133,8 +133,8 @@ def test_deletions_end_full_disks_after_elections_and_restarts(make_cluster, fro
 
 @LONG
 def test_expiry_ends_full_disks_although_nobody_writes(make_cluster):
-    cluster = make_cluster(96)
-    load(cluster, 300_000, None, "EX", 20)
+    cluster = make_cluster(48)
+    load(cluster, 300_000, 300, "EX", 20)
     expect_space_back(cluster, 0.5)
 
 
