@@ -11,9 +11,10 @@ namespace {
 
 TEST(FairMutex, IsTriedInVainOnlyWhileItIsHeld) {
   FairMutex mutex;
-  ASSERT_TRUE(mutex.try_lock());
+  std::unique_lock lock(mutex, std::try_to_lock);
+  ASSERT_TRUE(lock.owns_lock());
   EXPECT_FALSE(mutex.try_lock());
-  mutex.unlock();
+  lock.unlock();
   EXPECT_TRUE(mutex.try_lock());
 }
 
