@@ -15,8 +15,9 @@ set(ASHLAR_SYSTEM_LIBRARIES ashlar_dep_isal ashlar_dep_xxhash ashlar_dep_lz4 ash
 # HOT: sets, gets or range scans run through the layer.
 # COLD: little processor time is spent in the layer, so it is compiled with -O1.
 # PROGRAMS_ONLY: it is left out of the installed library.
+# EXCEPT FILE...: these sources are left out.
 function(ashlar_layer name)
-  cmake_parse_arguments(LAYER "ONE_THREAD;HOT;COLD;PROGRAMS_ONLY" "" "DEPS" ${ARGN})
+  cmake_parse_arguments(LAYER "ONE_THREAD;HOT;COLD;PROGRAMS_ONLY" "" "DEPS;EXCEPT" ${ARGN})
   set(folder ${PROJECT_SOURCE_DIR}/src/${name})
   set(root ${PROJECT_BINARY_DIR}/include-roots/${name})
   file(MAKE_DIRECTORY ${root})
@@ -25,6 +26,8 @@ function(ashlar_layer name)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cc)
   file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${folder} ${folder}/*.h)
   list(TRANSFORM headers PREPEND ${root}/${name}/)
+  list(TRANSFORM LAYER_EXCEPT PREPEND ${folder}/)
+  list(REMOVE_ITEM sources ${LAYER_EXCEPT})
   set(tests ${sources})
   list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
   list(FILTER tests INCLUDE REGEX "_test\\.cc$")

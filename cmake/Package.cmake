@@ -66,7 +66,10 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS nlohmann-json3-dev)
 ashlar_package(program ashlar database "command-line program"
   "This package contains the ashlar program: a shell, queries, import and export,
 backup and repair, for a database folder or a running server."
-  BUNDLES libcli11-dev nlohmann-json3-dev libasio-dev)
+  BUNDLES libcli11-dev nlohmann-json3-dev)
+# OpenSSL is loaded at run time, so dpkg-shlibdeps does not see it.
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "libssl3 | libssl3t64")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_RECOMMENDS "libssl3 | libssl3t64")
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SUGGESTS "ashlar-server, libashlar-dev")
 

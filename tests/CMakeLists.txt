@@ -102,6 +102,9 @@ else()
   list(APPEND tests_left_out replication_crash_test.cc)
 endif()
 ashlar_test(server_support IN threaded_tests)
+ashlar_test(shared_folder IN threaded_tests)
+target_link_libraries(shared_folder_test PRIVATE ashlar_connect)
+ashlar_long_test(shared_folder ASHLAR_CYCLES=200)
 ashlar_test(upkeep IN feature_tests)
 # The linker redirects all calls of this program that map memory, so it cannot be joined.
 ashlar_test(large_pages)
@@ -160,6 +163,7 @@ endif()
 # `every_crash`.
 if(ASHLAR_SANITIZE)
   set_tests_properties(every_crash PROPERTIES DISABLED TRUE)
+  set_tests_properties(shared_folder PROPERTIES ENVIRONMENT GTEST_FILTER=-SharedFolderFork.*:*Fifty*)
 endif()
 if(ASHLAR_SANITIZE STREQUAL "address")
   # Clang's sanitizer before version 18 leaves a forked process locks that other threads held.

@@ -748,6 +748,10 @@ def live_entries(folder, heads):
             require(entry.value[0] <= max(manifest.format_versions, default=0), manifest.path, 0,
                     "the version of the format record is missing")
             continue
+        if key.startswith(b"\xff\xff\x0c"):
+            require(max(manifest.format_versions, default=0) >= 5, manifest.path, 0,
+                    "a receipt needs format version 5")
+            continue
         is_of_server = b"\xff\xff\x02" <= key < b"\xff\xff\x06"
         if entry.is_head or is_of_server:
             require(3 in manifest.format_versions, manifest.path, 0, "format version 3 is missing")

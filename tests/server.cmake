@@ -1,7 +1,16 @@
 # The server: in this process on a simulated disk, and as a process of its own (tests/server/).
 if(NOT ASHLAR_SERVER)
-  list(APPEND tests_left_out format_version_test.cc server_crash_test.cc)
+  list(APPEND tests_left_out same_results_test.cc format_version_test.cc server_crash_test.cc)
   return()
+endif()
+
+ashlar_test(same_results IN feature_tests)
+target_link_libraries(same_results_test PRIVATE ashlar_connect)
+target_compile_definitions(same_results_test PRIVATE
+  ASHLAR_SERVER_PROGRAM="${PROJECT_BINARY_DIR}/tools/ashlar-server")
+if(ASHLAR_SANITIZE)
+  add_dependencies(sanitize-same_results ashlar_server_program)
+  add_dependencies(sanitize-api ashlar_server_program)
 endif()
 
 ashlar_test(format_version)

@@ -124,7 +124,7 @@ Status choose_server(const CLI::App& app, Typed typed, CommandLine* line) {
     *path = expand_home(*path);
   }
   if (!typed.timeout.empty()) options.timeout = *parse_duration(typed.timeout);
-  ASHLAR_TRY_ASSIGN(line->server, Target::make(line->path, options));
+  ASHLAR_TRY_ASSIGN(line->server, make_target(line->path, options));
   return {};
 }
 

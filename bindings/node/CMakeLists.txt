@@ -39,6 +39,11 @@ set(environment ASHLAR_NODE_ADDON=$<TARGET_FILE:ashlar_node> ${ASHLAR_BINDING_EN
 if(ASHLAR_TOOLS)
   list(APPEND environment ASHLAR_PROGRAM=$<TARGET_FILE:ashlar_program>)
 endif()
+set(modes guest)
+if(ASHLAR_SERVER)
+  list(APPEND environment ASHLAR_SERVER=$<TARGET_FILE:ashlar_server_program>)
+  list(APPEND modes server)
+endif()
 file(GLOB tests CONFIGURE_DEPENDS test/*.test.js)
 if(ASHLAR_SANITIZE)  # an instrumented module is never packaged
   list(FILTER tests EXCLUDE REGEX "/(package|types).test.js$")
@@ -52,6 +57,17 @@ endforeach()
 if(ASHLAR_SANITIZE)
   return()
 endif()
+
+# The same tests through connect(): a sample, and the others in the long suite.
+set(folder ${CMAKE_CURRENT_SOURCE_DIR}/test)
+foreach(mode IN LISTS modes)
+  add_test(NAME node-${mode} COMMAND ${run} ${folder}/transactions.test.js)
+  add_test(NAME node-${mode}-long COMMAND ${run} ${folder}/abstract_level.test.js
+    ${folder}/keys.test.js ${folder}/queries.test.js ${folder}/warnings.test.js)
+  set_tests_properties(node-${mode} node-${mode}-long PROPERTIES TIMEOUT 900
+    ENVIRONMENT "${environment};ASHLAR_MODE=${mode}")
+  set_tests_properties(node-${mode}-long PROPERTIES LABELS long)
+endforeach()
 
 # Without ASHLAR_NODE_ADDON, the packages compile the engine themselves.
 add_test(NAME node-package-long COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/test/package.test.js)

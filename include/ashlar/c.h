@@ -26,6 +26,7 @@
 // Callbacks: must return normally. Log and progress callbacks must not call this library.
 // Forks:     in a child process, calls on inherited handles are ASHLAR_INVALID_ARGUMENT, and
 //            freeing or closing them does nothing. The child can open databases of its own.
+//            A database from ashlar_connect() stays usable, but not the handles opened on it.
 #ifndef ASHLAR_C_H
 #define ASHLAR_C_H
 
@@ -63,6 +64,7 @@ enum {
   ASHLAR_ABORTED = 12,     // stopped by a callback, or by a transaction's age limit
   ASHLAR_DUPLICATE = 13,   // a unique index already has these values
   ASHLAR_WRONG_TYPE = 14,  // the key holds one of the server's collections
+  ASHLAR_UNCERTAIN = 15,   // a write may or may not have taken effect
   ASHLAR_END = 100         // not an error: a cursor has no more entries
 };
 
@@ -108,6 +110,23 @@ typedef struct ashlar_options {
 } ashlar_options;
 
 ashlar_status ashlar_open(const char* path, const ashlar_options* options, ashlar_db** db);
+
+// See ashlar/connect.h. The strings are optional.
+typedef struct ashlar_connect_options {
+  ashlar_options database;
+  int64_t timeout_ms;  // 0: 10 s; ASHLAR_NO_TIMEOUT: none
+  const char* user;
+  const char* password;
+  const char* tls_ca_file;
+  const char* tls_certificate_file;
+  const char* tls_key_file;
+} ashlar_connect_options;
+enum { ASHLAR_NO_TIMEOUT = -1 };
+
+// `target` is a folder that any number of processes may share, or a server's URL.
+ashlar_status ashlar_connect(const char* target, const ashlar_connect_options* options,
+                             ashlar_db** db);
+
 // Syncs and closes the database, and frees the handle.
 //   ASHLAR_BUSY  it still has cursors, snapshots or transactions. It stays open and usable.
 // After any other error the handle is freed, and acknowledged writes may be lost.
@@ -162,6 +181,26 @@ ashlar_status ashlar_expire_at(ashlar_db* db, const void* key, size_t key_size, 
                                const ashlar_write_options* options);
 ashlar_status ashlar_persist(ashlar_db* db, const void* key, size_t key_size,
                              const ashlar_write_options* options);
+
+enum { ASHLAR_HASH = 1, ASHLAR_LIST = 2, ASHLAR_SET = 3, ASHLAR_SORTED_SET = 4 };
+
+typedef struct ashlar_element {
+  const char* member;  // a hash's field, a list's element, or a member of a set
+  size_t member_size;
+  const char* value;  // empty except in a hash
+  size_t value_size;
+  double score;  // 0 except in a sorted set
+} ashlar_element;
+
+typedef struct ashlar_collection {
+  int type;  // ASHLAR_HASH, ASHLAR_LIST, ASHLAR_SET or ASHLAR_SORTED_SET
+  size_t count;
+  const ashlar_element* elements;
+} ashlar_collection;
+
+// Reads a collection that ashlar-server wrote. One ashlar_free() frees it with its elements.
+ashlar_status ashlar_get_collection(ashlar_db* db, const ashlar_snapshot* snapshot, const void* key,
+                                    size_t key_size, ashlar_collection** collection);
 
 // --- Range scans -------------------------------------------------------------------------------
 

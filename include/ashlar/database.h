@@ -16,7 +16,7 @@
 // Threads: any number may use one Database at once, without locks of their own.
 // Forks:   a child process may not use what its parent opened: writes, backups and checkpoints end
 //          in kReadOnly, reads may wait for ever, destroying the Database does nothing. It can open
-//          the folder itself once the parent has closed it.
+//          the folder itself once the parent has closed it. A database from connect() stays usable.
 // Ends:    destructors of static and thread_local objects may call a Database, and own one. If
 //          nobody destroys it, its work in the background goes on beside the end of the process,
 //          and may crash there while it builds an index; nothing is lost by that.
@@ -42,6 +42,8 @@
 #include "ashlar/backup.h"
 #include "ashlar/batch.h"
 #include "ashlar/changes.h"
+#include "ashlar/collection.h"
+#include "ashlar/connect.h"
 #include "ashlar/index.h"
 #include "ashlar/options.h"
 #include "ashlar/query.h"
@@ -82,6 +84,14 @@ class Database {
   //   kUnsupported      written by a newer version.
   static Result<std::unique_ptr<Database>> open(std::string_view path, const Options& options = {});
 
+  // Connects to a folder that any number of processes share, or to a server's URL; see
+  // ashlar/connect.h. It has the errors of open(), and:
+  //   kBusy             a process holds the folder through open(), or its holder does not answer.
+  //   kInvalidArgument  the URL is malformed, or the server refuses the login.
+  //   kIoError          the server cannot be reached, or the folder may not be written.
+  static Result<std::unique_ptr<Database>> connect(std::string_view target,
+                                                   const ConnectOptions& options = {});
+
   // Waits for background work to end and gives up the folder; everything acknowledged is on disk
   // then. Ranges, snapshots and pinned values must be gone.
   ~Database();
@@ -114,6 +124,12 @@ class Database {
   Status del(std::string_view key, const WriteOptions& options = {});
 
   Result<bool> exists(std::string_view key, const ReadOptions& options = {}) const;
+
+  // Reads a whole hash, list, set or sorted set that ashlar-server wrote.
+  //   kNotFound   there is no such key.
+  //   kWrongType  the key holds a plain value or a stream.
+  Result<CollectionValue> get_collection(std::string_view key,
+                                         const ReadOptions& options = {}) const;
 
   // --- Many keys -------------------------------------------------------------------------------
 
@@ -288,6 +304,7 @@ class Database {
 
   // --- Moments -----------------------------------------------------------------------------------
 
+  // If a connection cannot take one, its sequence is UINT64_MAX and its reads return the error.
   Snapshot snapshot() const;
 
   // The commits from now on, or after a token or snapshot; see ashlar/changes.h. The first feed of
@@ -336,7 +353,9 @@ class Database {
   // Takes much less time than opening.
   bool is_outdated() const;
 
+  // If a connection fails, `writable` is false and `state` has the error.
   Statistics statistics() const;
+  // The folder, or the URL without its password.
   const std::string& path() const;
 
  private:
@@ -356,7 +375,7 @@ class Database {
                       const std::function<Status(Transaction&)>& body);
 
   std::unique_ptr<Parts> parts_;
-  Engine* engine_;  // one of the parts
+  Engine* engine_;  // one of the parts; null in a database from connect()
 };
 
 }  // namespace ashlar

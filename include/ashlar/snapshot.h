@@ -25,6 +25,8 @@ class Snapshot {
   uint64_t sequence() const { return sequence_; }
 
  private:
+  friend struct DatabaseInternals;
+
   uint64_t sequence_;
   std::shared_ptr<Pin> pin_;
 };

@@ -27,6 +27,7 @@ enum class StatusCode : unsigned char {
                      // `progress` returned false
   kDuplicate,        // a unique index has the values already; the message has both keys
   kWrongType,        // the key holds one of the server's collections, not a plain value
+  kUncertain,        // a connection failed during a write, which may or may not have taken effect
 };
 
 // The code's name as printed: "not found", "invalid argument", …

@@ -31,6 +31,7 @@
 #include <vector>
 
 #include "ashlar/batch.h"
+#include "ashlar/collection.h"
 #include "ashlar/options.h"
 #include "ashlar/query.h"
 #include "ashlar/range.h"
@@ -93,6 +94,7 @@ class Transaction {
                   std::vector<std::optional<std::string>>* values);
   Status del(std::string_view key);
   Result<bool> exists(std::string_view key);
+  Result<CollectionValue> get_collection(std::string_view key);
   // `ttl` is that of sets that have none.
   Status write(const Batch& batch, std::chrono::milliseconds ttl = {});
   Status del_range(std::string_view from, std::string_view to);

@@ -109,6 +109,8 @@ class Update {
   bool is_upsert() const { return upsert_; }
 
  private:
+  friend struct DatabaseInternals;
+
   Update& add(Kind kind, std::string_view path, std::string_view json) {
     changes_.push_back({kind, std::string(path), std::string(json)});
     return *this;

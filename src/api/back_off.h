@@ -2,6 +2,7 @@
 #pragma once
 
 #include "db/engine.h"
+#include "txn/delegate.h"
 
 namespace ashlar {
 
@@ -9,10 +10,12 @@ namespace ashlar {
 // Threads:   that which made it.
 class BackOff {
  public:
-  explicit BackOff(Engine& engine) : engine_(engine) {}
+  explicit BackOff(Engine& engine) : engine_(&engine) {}
+  // Exactly one of the two is null.
+  BackOff(Engine* engine, rpc::Delegate* delegate) : engine_(engine), delegate_(delegate) {}
   // Whichever way the attempts have ended, nobody waits for them any more.
   ~BackOff() {
-    if (conflicts_ > 0) engine_.end_turn();
+    if (conflicts_ > 0) end_turn();
   }
   BackOff(const BackOff&) = delete;
   BackOff& operator=(const BackOff&) = delete;
@@ -23,7 +26,10 @@ class BackOff {
   int conflicts() const { return conflicts_; }
 
  private:
-  Engine& engine_;
+  void end_turn() noexcept;
+
+  Engine* const engine_;
+  rpc::Delegate* const delegate_ = nullptr;
   int conflicts_ = 0;
 };
 

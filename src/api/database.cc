@@ -29,6 +29,8 @@
 namespace ashlar {
 namespace {
 
+using rpc::Method;
+
 // Every how many gets of a thread one is timed.
 constexpr unsigned kLatencySampling = 64;
 
@@ -74,11 +76,13 @@ Database::Database(std::unique_ptr<Parts> parts)
 
 Database::~Database() {
   // What ends here would end in the parent process.
-  if (engine_->is_inherited()) static_cast<void>(parts_.release());
+  if (engine_ != nullptr && engine_->is_inherited()) static_cast<void>(parts_.release());
 }
 
 Status Database::close(std::unique_ptr<Database> database) {
-  if (database == nullptr || database->engine_->is_inherited()) return {};
+  if (database == nullptr) return {};
+  if (database->engine_ == nullptr) return database->parts_->delegate->close();
+  if (database->engine_->is_inherited()) return {};
   // Transactions and index builds end before the engine does.
   const std::unique_ptr<Engine> engine = std::move(database->parts_->engine);
   database.reset();
@@ -86,9 +90,20 @@ Status Database::close(std::unique_ptr<Database> database) {
 }
 
 Result<std::unique_ptr<Database>> Database::open(std::string_view path, const Options& options) {
+  auto opened = DatabaseInternals::open(path, options);
+  const Status& status = opened.status();
+  if (!is_locked_out(status)) return opened;
+  return Status(
+      status.code(), status.subcode(),
+      std::string(status.message()) +
+          "; use connect instead of open to share the folder, or lock_wait to wait for it");
+}
+
+Result<std::unique_ptr<Database>> DatabaseInternals::open(std::string_view path,
+                                                          const Options& options) {
   ASHLAR_TRY(check_folders_to_create(path, options));
   ASHLAR_TRY_ASSIGN(auto engine, open_engine(std::string(path), options));
-  auto parts = std::make_unique<Parts>(std::move(engine), options);
+  auto parts = std::make_unique<Database::Parts>(std::move(engine), options);
   ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger));
   return std::unique_ptr<Database>(new Database(std::move(parts)));
 }
@@ -108,12 +123,17 @@ Transaction* Database::reading_transaction(const Snapshot* snapshot) const {
 }
 
 const std::string& Database::path() const {
-  return engine_->path();
+  return engine_ != nullptr ? engine_->path() : parts_->delegate->path();
 }
 
 // --- One key ---------------------------------------------------------------------------------
 
 Status Database::set(std::string_view key, std::string_view value, const WriteOptions& options) {
+  if (engine_ == nullptr) [[unlikely]] {
+    if (Database* local = parts_->delegate->direct_writer()) return local->set(key, value, options);
+    return parts_->delegate->perform(
+        {.method = Method::kSet, .key = key, .value = value, .write = options});
+  }
   if (auto* tx = bound_for_write()) return tx->set(key, value, options.ttl);
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
@@ -129,6 +149,13 @@ Status Database::set(std::string_view key, std::string_view value, const WriteOp
 }
 
 Status Database::get(std::string_view key, std::string* value, const ReadOptions& options) const {
+  if (engine_ == nullptr) [[unlikely]] {
+    if (const Database* local = parts_->delegate->direct_reader(options.snapshot)) {
+      return local->get(key, value);
+    }
+    return parts_->delegate->ask({.method = Method::kGet, .key = key, .snapshot = options.snapshot},
+                                 value);
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->get(key, value);
   }
@@ -154,9 +181,14 @@ Result<std::string> Database::get(std::string_view key, const ReadOptions& optio
 }
 
 Result<PinnedValue> Database::get_pinned(std::string_view key, const ReadOptions& options) const {
-  if (auto* tx = reading_transaction(options.snapshot)) {
+  if (engine_ == nullptr) [[unlikely]] {
+    if (const Database* local = parts_->delegate->direct_reader(options.snapshot)) {
+      return local->get_pinned(key);
+    }
+  }
+  if (engine_ == nullptr || reading_transaction(options.snapshot) != nullptr) {
     auto value = std::make_shared<std::string>();
-    ASHLAR_TRY(tx->get(key, value.get()));
+    ASHLAR_TRY(get(key, value.get(), options));
     const std::string_view bytes = *value;
     return PinnedValue(bytes, std::move(value));
   }
@@ -167,6 +199,9 @@ Result<PinnedValue> Database::get_pinned(std::string_view key, const ReadOptions
 }
 
 Status Database::del(std::string_view key, const WriteOptions& options) {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->perform({.method = Method::kDelete, .key = key, .write = options});
+  }
   if (auto* tx = bound_for_write()) return tx->del(key);
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
@@ -185,6 +220,10 @@ Status Database::del(std::string_view key, const WriteOptions& options) {
 }
 
 Result<bool> Database::exists(std::string_view key, const ReadOptions& options) const {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->ask<bool>(
+        {.method = Method::kExists, .key = key, .snapshot = options.snapshot});
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->exists(key);
   }
@@ -204,6 +243,10 @@ Result<bool> Database::exists(std::string_view key, const ReadOptions& options) 
 Status Database::get_many(const std::vector<std::string_view>& keys,
                           std::vector<std::optional<std::string>>* values,
                           const ReadOptions& options) const {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->ask(
+        {.method = Method::kGetMany, .keys = &keys, .snapshot = options.snapshot}, values);
+  }
   if (auto* tx = reading_transaction(options.snapshot)) return tx->get_many(keys, values);
   if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
   for (std::string_view key : keys) ASHLAR_TRY(check_key(key));
@@ -221,6 +264,17 @@ Result<std::vector<std::optional<std::string>>> Database::get_many(
 
 EntryRange Database::range(std::string_view from, std::string_view to,
                            const RangeOptions& options) const {
+  if (engine_ == nullptr) [[unlikely]] {
+    if (const Database* local = parts_->delegate->direct_reader(options.snapshot)) {
+      return local->range(from, to, options);
+    }
+    return parts_->delegate->open<EntryRange>({.method = Method::kRange,
+                                               .key = from,
+                                               .value = to,
+                                               .reverse = options.reverse,
+                                               .limit = options.limit,
+                                               .snapshot = options.snapshot});
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->range(from, to, options.reverse, options.limit);
   }
@@ -233,6 +287,16 @@ EntryRange Database::prefix(std::string_view prefix, const RangeOptions& options
 }
 
 KeyRange Database::keys(std::string_view prefix, const RangeOptions& options) const {
+  if (engine_ == nullptr) [[unlikely]] {
+    if (const Database* local = parts_->delegate->direct_reader(options.snapshot)) {
+      return local->keys(prefix, options);
+    }
+    return parts_->delegate->open<KeyRange>({.method = Method::kKeys,
+                                             .key = prefix,
+                                             .reverse = options.reverse,
+                                             .limit = options.limit,
+                                             .snapshot = options.snapshot});
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->keys(prefix, options.reverse, options.limit);
   }
@@ -247,6 +311,10 @@ Result<uint64_t> Database::count(std::string_view prefix, const ReadOptions& opt
 
 Result<uint64_t> Database::count_range(std::string_view from, std::string_view to,
                                        const ReadOptions& options) const {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->ask<uint64_t>(
+        {.method = Method::kCountRange, .key = from, .value = to, .snapshot = options.snapshot});
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->count_range(from, to);
   }
@@ -259,6 +327,9 @@ Result<uint64_t> Database::count_range(std::string_view from, std::string_view t
 }
 
 Status Database::write(const Batch& batch, const WriteOptions& options) {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->perform({.method = Method::kWrite, .batch = &batch, .write = options});
+  }
   if (auto* tx = bound_for_write()) return tx->write(batch, options.ttl);
   const PlainBatch plain(batch, options.ttl);
   bool done = true;
@@ -287,6 +358,10 @@ Status Database::del_range(std::string_view from, std::string_view to,
 
 Result<int64_t> Database::increment(std::string_view key, int64_t delta,
                                     const WriteOptions& options) {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->ask<int64_t>(
+        {.method = Method::kIncrement, .key = key, .number = delta, .write = options});
+  }
   if (auto* tx = bound_for_write()) return tx->increment(key, delta, options.ttl);
   ASHLAR_TRY(check_key(key));
   ASHLAR_TRY_ASSIGN(const uint64_t expires_at_ms, engine_->expiry_of(options.ttl));
@@ -307,6 +382,13 @@ Result<bool> Database::compare_and_set(std::string_view key,
                                        std::optional<std::string_view> expected,
                                        std::optional<std::string_view> desired,
                                        const WriteOptions& options) {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->ask<bool>({.method = Method::kCompareAndSet,
+                                        .key = key,
+                                        .expected = expected,
+                                        .desired = desired,
+                                        .write = options});
+  }
   if (auto* tx = bound_for_write()) {
     return tx->compare_and_set(key, expected, desired, options.ttl);
   }
@@ -335,6 +417,10 @@ Result<bool> Database::compare_and_set(std::string_view key,
 
 Result<std::optional<std::chrono::milliseconds>> Database::ttl(std::string_view key,
                                                                const ReadOptions& options) const {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->ask<rpc::TimeLeft>(
+        {.method = Method::kTtl, .key = key, .snapshot = options.snapshot});
+  }
   if (auto* tx = reading_transaction(options.snapshot)) return tx->ttl(key);
   ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> expiry, expires_at_ms(key, options));
   if (!expiry) return std::optional<std::chrono::milliseconds>();
@@ -345,6 +431,10 @@ Result<std::optional<std::chrono::milliseconds>> Database::ttl(std::string_view 
 
 Result<std::optional<uint64_t>> Database::expires_at_ms(std::string_view key,
                                                         const ReadOptions& options) const {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->ask<rpc::Deadline>(
+        {.method = Method::kExpiresAt, .key = key, .snapshot = options.snapshot});
+  }
   if (auto* tx = reading_transaction(options.snapshot)) return tx->expires_at_ms(key);
   if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
   ASHLAR_TRY(check_key(key));
@@ -357,6 +447,9 @@ Result<std::optional<uint64_t>> Database::expires_at_ms(std::string_view key,
 }
 
 Status Database::persist(std::string_view key, const WriteOptions& options) {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->perform({.method = Method::kPersist, .key = key, .write = options});
+  }
   if (auto* tx = bound_for_write()) return tx->persist(key);
   return parts_->write_path().run_transaction(options, "persist",
                                               [&](Transaction& tx) { return tx.persist(key); });
@@ -364,6 +457,12 @@ Status Database::persist(std::string_view key, const WriteOptions& options) {
 
 Status Database::expire(std::string_view key, std::chrono::system_clock::time_point at,
                         const WriteOptions& options) {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->perform({.method = Method::kExpire,
+                                      .key = key,
+                                      .number = rpc::milliseconds_of(at),
+                                      .write = options});
+  }
   if (auto* tx = bound_for_write()) return tx->expire(key, at);
   return parts_->write_path().run_transaction(options, "expire",
                                               [&](Transaction& tx) { return tx.expire(key, at); });
@@ -372,24 +471,28 @@ Status Database::expire(std::string_view key, std::chrono::system_clock::time_po
 // --- Transactions ----------------------------------------------------------------------------
 
 Transaction Database::begin(const TransactionOptions& options) {
+  if (engine_ == nullptr) [[unlikely]]
+    return parts_->delegate->begin(options);
   return parts_->bypass_check.begin(*engine_, options, parts_->indexes.get());
 }
 
 Status Database::begin_transaction(const TransactionOptions& options) {
   ASHLAR_TRY(require_unbound());
-  parts_->bound.bind(begin(options), options);
+  ASHLAR_TRY_ASSIGN(Transaction begun, engine_ != nullptr ? Result<Transaction>(begin(options))
+                                                          : parts_->delegate->try_begin(options));
+  parts_->thread_transactions().bind(std::move(begun), options);
   return {};
 }
 
 Status Database::require_unbound() const {
-  ASHLAR_TRY(engine_->check_process());
-  if (bound_transaction() == nullptr) return {};
+  if (engine_ != nullptr) ASHLAR_TRY(engine_->check_process());
+  if (parts_->thread_transactions().mine() == nullptr) return {};
   return Status::invalid_argument("this thread has a transaction open already");
 }
 
 Result<Transaction*> Database::require_bound() const {
-  ASHLAR_TRY(engine_->check_process());
-  Transaction* const tx = bound_transaction();
+  if (engine_ != nullptr) ASHLAR_TRY(engine_->check_process());
+  Transaction* const tx = parts_->thread_transactions().mine();
   if (tx == nullptr) return Status::invalid_argument("this thread has no transaction open");
   return tx;
 }
@@ -400,13 +503,13 @@ Status Database::commit() {
   struct Unbound {
     ~Unbound() { bound.unbind(); }
     ThreadTransactions& bound;
-  } const unbound{parts_->bound};
+  } const unbound{parts_->thread_transactions()};
   return tx->commit();
 }
 
 Status Database::rollback() {
   ASHLAR_TRY(require_bound().status());
-  parts_->bound.unbind();
+  parts_->thread_transactions().unbind();
   return {};
 }
 
@@ -424,7 +527,7 @@ Status Database::run_attempts(const TransactionOptions& options,
                               const std::function<Status(Transaction&)>& body) {
   constexpr int kMostConflicts = 100;
   ASHLAR_TRY(require_unbound());
-  for (BackOff back_off(*engine_);; back_off.pause()) {
+  for (BackOff back_off(engine_, parts_->delegate.get());; back_off.pause()) {
     Transaction transaction = begin(options);
     Status done = body(transaction);
     if (done.ok() && transaction.is_open()) done = transaction.commit();
@@ -439,47 +542,80 @@ Status Database::create_index(std::string_view name, const IndexOptions& options
   // Here, because the limits do not apply to stored indexes. The catalogue reports other errors.
   const Status limits = parse_limited_filter(options.where).status();
   if (limits.is(StatusCode::kTooLarge)) return limits;
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform(
+        {.method = Method::kCreateIndex, .key = name, .index = &options});
+  }
   return parts_->indexes->create(name, options);
 }
 
 Status Database::drop_index(std::string_view name) {
   ASHLAR_TRY(require_unbound());
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform({.method = Method::kDropIndex, .key = name});
+  }
   return parts_->indexes->drop(name);
 }
 
 Status Database::rebuild_index(std::string_view name) {
   ASHLAR_TRY(require_unbound());
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform({.method = Method::kRebuildIndex, .key = name});
+  }
   return parts_->indexes->rebuild(name);
 }
 
 Result<std::vector<IndexInfo>> Database::indexes() const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->ask<std::vector<IndexInfo>>({.method = Method::kIndexes});
+  }
   return parts_->indexes->list();
 }
 
 // --- Moments and care ------------------------------------------------------------------------
 
 Snapshot Database::snapshot() const {
+  if (engine_ == nullptr) [[unlikely]]
+    return parts_->delegate->snapshot();
   return engine_->take_snapshot();
 }
 Status Database::flush() {
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform({.method = Method::kFlush});
+  }
   return engine_->flush();
 }
 Status Database::sync() {
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform({.method = Method::kSync});
+  }
   return engine_->sync();
 }
 Status Database::compact() {
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform({.method = Method::kCompact});
+  }
   return engine_->compact();
 }
 Status Database::wait_for_background() {
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform({.method = Method::kWaitForBackground});
+  }
   return engine_->wait_for_background();
 }
 
 Status Database::checkpoint(std::string_view destination) const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->perform({.method = Method::kCheckpoint, .key = destination});
+  }
   ASHLAR_TRY(check_folder_path(destination, &engine_->env()).status());
   return engine_->checkpoint(std::string(destination));
 }
 
 Result<BackupInfo> Database::backup(std::string_view folder) const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->ask<BackupInfo>({.method = Method::kBackup, .key = folder});
+  }
   ASHLAR_TRY(check_folder_path(folder, &engine_->env()).status());
   // Tables are copied once, the log with each backup. If that can't be flushed, it will do.
   static_cast<void>(engine_->flush().ok());
@@ -487,11 +623,16 @@ Result<BackupInfo> Database::backup(std::string_view folder) const {
 }
 
 bool Database::is_outdated() const {
-  return engine_->is_outdated();
+  return engine_ != nullptr && engine_->is_outdated();
 }
 
 Statistics Database::statistics() const {
-  return engine_->statistics();
+  Result<Statistics> read = DatabaseInternals::statistics(*this);
+  if (read.ok()) return *std::move(read);
+  Statistics none;
+  none.writable = false;
+  none.state = read.status().to_string();
+  return none;
 }
 
 }  // namespace ashlar

@@ -4,15 +4,17 @@
 #include <utility>
 
 #include "api/database_parts.h"
+#include "api/feed_state.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "feed/change_reader.h"
 
 namespace ashlar {
+namespace {
 
-class ChangeFeed::State {
+class EngineFeed final : public ChangeFeed::State {
  public:
-  State(const Engine& engine, SequenceNumber after, ChangeScope scope)
+  EngineFeed(const Engine& engine, SequenceNumber after, ChangeScope scope)
       : engine_(engine), reader_(engine, after, std::move(scope)) {}
 
   // Reads one commit ahead, so that a token that is too old is refused at once.
@@ -22,7 +24,7 @@ class ChangeFeed::State {
     return {};
   }
 
-  Result<std::optional<ChangeSet>> next(std::chrono::nanoseconds timeout) {
+  Result<std::optional<ChangeSet>> next(std::chrono::nanoseconds timeout) override {
     ASHLAR_TRY(engine_.check_process());
     const auto start = std::chrono::steady_clock::now();
     const SequenceNumber known = engine_.last_visible();
@@ -41,9 +43,9 @@ class ChangeFeed::State {
     return Status::aborted("the change feed was interrupted");
   }
 
-  std::string token() const { return first_ ? first_token_ : reader_.token(); }
+  std::string token() const override { return first_ ? first_token_ : reader_.token(); }
 
-  void interrupt() {
+  void interrupt() override {
     is_interrupted_ = true;
     engine_.commit_signal().wake();
   }
@@ -55,6 +57,8 @@ class ChangeFeed::State {
   std::optional<ChangeSet> first_;
   std::atomic<bool> is_interrupted_{false};
 };
+
+}  // namespace
 
 ChangeFeed::ChangeFeed(std::unique_ptr<State> state) : state_(std::move(state)) {}
 ChangeFeed::ChangeFeed(ChangeFeed&&) noexcept = default;
@@ -83,11 +87,12 @@ void ChangeFeed::interrupt() {
 }
 
 Result<ChangeFeed> Database::changes(const ChangeOptions& options) const {
-  ASHLAR_TRY(engine_->check_process());
-  if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
   if (options.snapshot != nullptr && !options.after.empty()) {
     return Status::invalid_argument("a change feed starts after a token or a snapshot, not both");
   }
+  if (engine_ == nullptr) return parts_->delegate->changes(options);
+  ASHLAR_TRY(engine_->check_process());
+  if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
   if (!engine_->read_only()) ASHLAR_TRY(engine_->require_history());
   SequenceNumber after =
       options.snapshot != nullptr ? options.snapshot->sequence() : engine_->last_visible();
@@ -98,7 +103,7 @@ Result<ChangeFeed> Database::changes(const ChangeOptions& options) const {
   ChangeScope scope;
   if (ranges.has_below) scope.ranges.push_back(std::move(ranges.below));
   if (ranges.has_behind) scope.ranges.push_back(std::move(ranges.behind));
-  auto state = std::make_unique<ChangeFeed::State>(*engine_, after, std::move(scope));
+  auto state = std::make_unique<EngineFeed>(*engine_, after, std::move(scope));
   ASHLAR_TRY(state->begin());
   return ChangeFeed(std::move(state));
 }

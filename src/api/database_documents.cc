@@ -22,6 +22,8 @@
 namespace ashlar {
 namespace {
 
+using rpc::Method;
+
 Status with_front(const std::string& front, const Status& status) {
   return Status(status.code(), front + ": " + std::string(status.message()));
 }
@@ -117,6 +119,10 @@ Result<std::string> Database::get_path(std::string_view key, std::string_view pa
 }
 
 Status Database::update(std::string_view key, const Update& update, const WriteOptions& options) {
+  if (engine_ == nullptr) [[unlikely]] {
+    return parts_->delegate->perform(
+        {.method = Method::kUpdate, .key = key, .update = &update, .write = options});
+  }
   ASHLAR_TRY(engine_->expiry_of(options.ttl).status());
   if (auto* tx = bound_for_write()) return tx->update(key, update);
   return parts_->write_path().run_transaction(
@@ -130,6 +136,10 @@ Result<std::string> Transaction::get_path(std::string_view key, std::string_view
 }
 
 Status Transaction::update(std::string_view key, const Update& update) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->perform(
+        {.method = Method::kUpdate, .key = key, .update = &update});
+  }
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_changes(update));
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);

@@ -16,4 +16,15 @@ Result<std::unique_ptr<Database>> DatabaseInternals::open_follower(const std::st
   return std::unique_ptr<Database>(new Database(std::move(parts)));
 }
 
+std::unique_ptr<Database> DatabaseInternals::with_delegate(
+    std::unique_ptr<rpc::DatabaseDelegate> delegate) {
+  return std::unique_ptr<Database>(
+      new Database(std::make_unique<Database::Parts>(std::move(delegate))));
+}
+
+Result<Statistics> DatabaseInternals::statistics(const Database& database) {
+  if (database.engine_ != nullptr) return database.engine_->statistics();
+  return delegate(database)->ask<Statistics>({.method = rpc::Method::kStatistics});
+}
+
 }  // namespace ashlar

@@ -6,6 +6,22 @@
 namespace ashlar {
 
 struct DatabaseInternals {
+  // As Database::open(), but kBusy has no advice for the API's users.
+  static Result<std::unique_ptr<Database>> open(std::string_view path, const Options& options);
+  static std::unique_ptr<Database> with_delegate(std::unique_ptr<rpc::DatabaseDelegate> delegate);
+  // Null unless the database comes from connect(). Such a database has no engine or indexes.
+  static rpc::DatabaseDelegate* delegate(const Database& database) {
+    return database.parts_->delegate.get();
+  }
+  static const std::shared_ptr<TransactionState>& state(const Transaction& transaction) {
+    return transaction.state_;
+  }
+  static const std::shared_ptr<Snapshot::Pin>& pin(const Snapshot& snapshot) {
+    return snapshot.pin_;
+  }
+  static std::vector<Update::Change>& changes(Update& update) { return update.changes_; }
+  // As Database::statistics(), but returns the failure of a connection.
+  static Result<Statistics> statistics(const Database& database);
   // As Database::open(), for a replica or a cluster's shard. The caller sets the engine's relay.
   static Result<std::unique_ptr<Database>> open_follower(const std::string& path,
                                                          const Options& options,
@@ -19,9 +35,13 @@ struct DatabaseInternals {
     return transaction;
   }
   // The transaction from begin_transaction() on the calling thread; null if there is none.
+  static const Transaction* bound(const Database& database) {
+    return database.parts_->thread_transactions().mine();
+  }
+  // Its state; also null if that is in another process.
   static TransactionState* bound_transaction(const Database& database) {
-    const Transaction* const bound = database.bound_transaction();
-    return bound == nullptr ? nullptr : bound->state_.get();
+    const Transaction* const transaction = bound(database);
+    return transaction == nullptr ? nullptr : transaction->state_.get();
   }
 };
 

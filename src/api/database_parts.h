@@ -5,10 +5,12 @@
 #include <utility>
 
 #include "api/bypass_check.h"
+#include "api/database_delegate.h"
 #include "api/thread_transactions.h"
 #include "api/write_path.h"
 #include "ashlar/database.h"
 #include "db/engine.h"
+#include "env/posix/posix_env.h"
 #include "index/index_catalogue.h"
 
 namespace ashlar {
@@ -17,14 +19,19 @@ namespace ashlar {
 struct Database::Parts {
   Parts(std::unique_ptr<Engine> opened, const Options& options)
       : logger(options.logger), engine(std::move(opened)) {}
+  explicit Parts(std::unique_ptr<rpc::DatabaseDelegate> connected)
+      : bound(*real_env(), logger), delegate(std::move(connected)) {}
 
   WritePath write_path() { return WritePath(*engine, *indexes); }
+  ThreadTransactions& thread_transactions() { return delegate ? delegate->bound() : bound; }
 
   const Logger logger;
   std::unique_ptr<Engine> engine;
   std::unique_ptr<IndexCatalogue> indexes;
   BypassCheck bypass_check{logger};
   ThreadTransactions bound{engine->env(), logger};
+  // Only after connect(). The other parts are then unused.
+  std::unique_ptr<rpc::DatabaseDelegate> delegate;
 };
 
 }  // namespace ashlar

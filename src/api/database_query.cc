@@ -8,6 +8,8 @@
 namespace ashlar {
 namespace {
 
+using rpc::Method;
+
 QueryMoment moment_of(Engine& engine, const IndexCatalogue& indexes, const QueryOptions& options) {
   if (options.snapshot == nullptr) return QueryMoment::now(engine, indexes);
   return QueryMoment::of(engine, indexes.shared_set(), *options.snapshot);
@@ -26,12 +28,37 @@ Status check(const TransactionState& state, const QueryOptions& options) {
   return state.usable();
 }
 
+rpc::Call query_call(Method method, std::string_view prefix, std::string_view filter,
+                     const QueryOptions& options, std::string_view operand = {},
+                     const Grouping* grouping = nullptr) {
+  return {.method = method,
+          .key = prefix,
+          .value = filter,
+          .operand = operand,
+          .grouping = grouping,
+          .query = &options,
+          .snapshot = options.snapshot};
+}
+
+Result<uint64_t> update_through(rpc::Delegate& delegate, std::string_view prefix,
+                                std::string_view filter, std::string_view update,
+                                const QueryOptions& options) {
+  const rpc::Call call = query_call(Method::kUpdateWhere, prefix, filter, options, update);
+  ASHLAR_TRY_ASSIGN(rpc::Updated updated, delegate.ask<rpc::Updated>(call));
+  if (options.upserted_key != nullptr) *options.upserted_key = std::move(updated.upserted_key);
+  return updated.documents;
+}
+
 }  // namespace
 
 // --- Database ----------------------------------------------------------------------------------
 
 DocumentRange Database::find(std::string_view prefix, std::string_view filter,
                              const QueryOptions& options) const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->open<DocumentRange>(
+        query_call(Method::kFind, prefix, filter, options));
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->find(prefix, filter, options);
   }
@@ -41,6 +68,10 @@ DocumentRange Database::find(std::string_view prefix, std::string_view filter,
 
 Result<uint64_t> Database::count_where(std::string_view prefix, std::string_view filter,
                                        const QueryOptions& options) const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->ask<uint64_t>(
+        query_call(Method::kCountWhere, prefix, filter, options));
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->count_where(prefix, filter, options);
   }
@@ -50,6 +81,10 @@ Result<uint64_t> Database::count_where(std::string_view prefix, std::string_view
 
 JsonRange Database::distinct(std::string_view prefix, std::string_view field,
                              std::string_view filter, const QueryOptions& options) const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->open<JsonRange>(
+        query_call(Method::kDistinct, prefix, filter, options, field));
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->distinct(prefix, field, filter, options);
   }
@@ -60,6 +95,10 @@ JsonRange Database::distinct(std::string_view prefix, std::string_view field,
 
 JsonRange Database::group(std::string_view prefix, const Grouping& grouping,
                           std::string_view filter, const QueryOptions& options) const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->open<JsonRange>(
+        query_call(Method::kGroup, prefix, filter, options, {}, &grouping));
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->group(prefix, grouping, filter, options);
   }
@@ -71,6 +110,7 @@ JsonRange Database::group(std::string_view prefix, const Grouping& grouping,
 Result<uint64_t> Database::update_where(std::string_view prefix, std::string_view filter,
                                         std::string_view update, const QueryOptions& options) {
   ASHLAR_TRY(check_change(options));
+  if (engine_ == nullptr) return update_through(*parts_->delegate, prefix, filter, update, options);
   if (auto* tx = bound_for_write()) return tx->update_where(prefix, filter, update, options);
   return transact(
       [&](Transaction& tx) {
@@ -82,6 +122,10 @@ Result<uint64_t> Database::update_where(std::string_view prefix, std::string_vie
 Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_view filter,
                                         const QueryOptions& options) {
   ASHLAR_TRY(check_change(options));
+  if (engine_ == nullptr) {
+    return parts_->delegate->ask<uint64_t>(
+        query_call(Method::kDeleteWhere, prefix, filter, options));
+  }
   if (auto* tx = bound_for_write()) return tx->delete_where(prefix, filter, options);
   return transact(
       [&](Transaction& tx) {
@@ -92,6 +136,10 @@ Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_vie
 
 Result<Explanation> Database::explain(std::string_view prefix, std::string_view filter,
                                       const QueryOptions& options) const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->ask<Explanation>(
+        query_call(Method::kExplain, prefix, filter, options));
+  }
   if (auto* tx = reading_transaction(options.snapshot)) {
     return tx->explain(prefix, filter, options);
   }
@@ -103,42 +151,69 @@ Result<Explanation> Database::explain(std::string_view prefix, std::string_view 
 
 DocumentRange Transaction::find(std::string_view prefix, std::string_view filter,
                                 const QueryOptions& options) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->open<DocumentRange>(
+        query_call(Method::kFind, prefix, filter, options));
+  }
   if (Status status = check(*state_, options); !status.ok()) return DocumentRange(status);
   return find_documents(QueryMoment::of(*state_), prefix, filter, options);
 }
 
 Result<uint64_t> Transaction::count_where(std::string_view prefix, std::string_view filter,
                                           const QueryOptions& options) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask<uint64_t>(
+        query_call(Method::kCountWhere, prefix, filter, options));
+  }
   ASHLAR_TRY(check(*state_, options));
   return count_documents(QueryMoment::of(*state_), prefix, filter, options);
 }
 
 JsonRange Transaction::distinct(std::string_view prefix, std::string_view field,
                                 std::string_view filter, const QueryOptions& options) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->open<JsonRange>(
+        query_call(Method::kDistinct, prefix, filter, options, field));
+  }
   if (Status status = check(*state_, options); !status.ok()) return JsonRange(status);
   return distinct_values(QueryMoment::of(*state_), prefix, field, filter, options);
 }
 
 JsonRange Transaction::group(std::string_view prefix, const Grouping& grouping,
                              std::string_view filter, const QueryOptions& options) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->open<JsonRange>(
+        query_call(Method::kGroup, prefix, filter, options, {}, &grouping));
+  }
   if (Status status = check(*state_, options); !status.ok()) return JsonRange(status);
   return group_documents(QueryMoment::of(*state_), prefix, grouping, filter, options);
 }
 
 Result<uint64_t> Transaction::update_where(std::string_view prefix, std::string_view filter,
                                            std::string_view update, const QueryOptions& options) {
+  if (state_ == nullptr) {
+    return update_through(*rpc::delegate_of(state_), prefix, filter, update, options);
+  }
   ASHLAR_TRY(check(*state_, options));
   return update_documents(*state_, prefix, filter, update, options);
 }
 
 Result<uint64_t> Transaction::delete_where(std::string_view prefix, std::string_view filter,
                                            const QueryOptions& options) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask<uint64_t>(
+        query_call(Method::kDeleteWhere, prefix, filter, options));
+  }
   ASHLAR_TRY(check(*state_, options));
   return delete_documents(*state_, prefix, filter, options);
 }
 
 Result<Explanation> Transaction::explain(std::string_view prefix, std::string_view filter,
                                          const QueryOptions& options) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask<Explanation>(
+        query_call(Method::kExplain, prefix, filter, options));
+  }
   ASHLAR_TRY(check(*state_, options));
   return explain_query(QueryMoment::of(*state_), prefix, filter, options);
 }

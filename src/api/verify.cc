@@ -33,6 +33,10 @@ Result<VerifyReport> verify_files_and_indexes(const Database& database, const Pr
 }
 
 Result<VerifyReport> Database::verify(const Progress& progress) const {
+  if (engine_ == nullptr) {
+    return parts_->delegate->ask<VerifyReport>(
+        {.method = rpc::Method::kVerify, .progress = &progress});
+  }
   ASHLAR_TRY_ASSIGN(VerifyReport report, verify_files_and_indexes(*this, progress));
   // A damaged file would be reported again for each collection in it.
   if (!report.problems.empty()) return report;

@@ -40,6 +40,8 @@ std::string_view to_string(StatusCode code) {
       return "wrong type";
     case StatusCode::kDuplicate:
       return "duplicate";
+    case StatusCode::kUncertain:
+      return "uncertain";
   }
   return "unknown";
 }

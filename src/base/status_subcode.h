@@ -13,6 +13,8 @@ enum class StatusSubcode : unsigned char {
   kUntrustedCertificate,  // the peer's TLS certificate does not verify
   kPasswordRequired,      // the server wants a password, and the client has none
   kUntaggedError,         // the server has answered ERR without naming a kind
+  kUnreachable,           // a server or a folder's holder is gone, and the call had no effect
+  kReplyLost,             // a folder's holder ended after it was sent the call
 };
 
 }  // namespace ashlar

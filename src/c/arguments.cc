@@ -1,5 +1,7 @@
 #include "c/arguments.h"
 
+#include <array>
+
 #include "base/limits.h"
 #include "base/try.h"
 
@@ -9,20 +11,23 @@ Status null_argument(const char* name) {
   return Status::invalid_argument(std::string(name) + " is NULL");
 }
 
-Status check_process(const ashlar_db& db) {
-  if (!db.is_inherited()) return {};
-  return Status::invalid_argument("the database was opened before fork(); open it in this process");
+Status check_process(const Registration& handle) {
+  if (!handle.is_inherited()) return {};
+  return Status::invalid_argument("the handle was opened before fork(); open it in this process");
 }
 
 Result<Database*> use(ashlar_db* db) {
   if (db == nullptr) return null_argument("db");
-  ASHLAR_TRY(check_process(*db));
+  if (db->is_inherited()) {
+    return Status::invalid_argument(
+        "the database was opened before fork(); open it in this process");
+  }
   return db->database.get();
 }
 
 Result<Transaction*> use(ashlar_txn* txn) {
   if (txn == nullptr) return null_argument("txn");
-  ASHLAR_TRY(check_process(*txn->registration.db()));
+  ASHLAR_TRY(check_process(txn->registration));
   if (!txn->transaction->is_open()) return Status::invalid_argument("the transaction has ended");
   return txn->transaction.get();
 }
@@ -84,6 +89,32 @@ Result<std::vector<IndexField>> index_fields(const ashlar_field* fields, std::si
     converted.emplace_back(field.path).descending = field.descending;
   }
   return converted;
+}
+
+static_assert(ASHLAR_LOG_ERROR == static_cast<int>(LogLevel::kError));
+
+Result<Options> open_options(const ashlar_options& given) {
+  static constexpr std::array kCompressions{Compression::kLz4, Compression::kNone,
+                                            Compression::kLz4, Compression::kSnappy,
+                                            Compression::kZstd};
+  Options options;
+  if (given.memory_budget != 0) options.memory_budget = given.memory_budget;
+  ASHLAR_TRY_ASSIGN(const auto chosen, durability(given.durability));
+  options.durability = chosen.value_or(options.durability);
+  ASHLAR_TRY(check_constant(given.compression, ASHLAR_COMPRESSION_ZSTD, "compression"));
+  options.compression = kCompressions[given.compression];
+  options.create_if_missing = !given.must_exist;
+  options.read_only = given.read_only;
+  ASHLAR_TRY_ASSIGN(options.lock_wait, duration(given.lock_wait_ms, "lock_wait_ms"));
+  options.log_retention = given.log_retention;
+  options.log_archive = optional_text(given.log_archive);
+  if (given.log != nullptr) {
+    options.logger = [log = given.log, context = given.log_context](LogLevel level,
+                                                                    std::string_view message) {
+      log(context, static_cast<int>(level), message.data(), message.size());
+    };
+  }
+  return options;
 }
 
 Result<ReadOptions> read_options(const ashlar_snapshot* snapshot) {

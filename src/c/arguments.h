@@ -20,7 +20,7 @@ namespace ashlar::c {
 inline constexpr std::size_t kMaximumArrayElements = std::size_t{1} << 20;
 
 Status null_argument(const char* name);
-Status check_process(const ashlar_db& db);
+Status check_process(const Registration& handle);
 
 Result<Database*> use(ashlar_db* db);
 Result<Transaction*> use(ashlar_txn* txn);
@@ -62,6 +62,7 @@ inline const Snapshot* snapshot_of(const ashlar_snapshot* snapshot) {
   return snapshot != nullptr ? snapshot->snapshot.get() : nullptr;
 }
 
+Result<Options> open_options(const ashlar_options& given);
 Result<ReadOptions> read_options(const ashlar_snapshot* snapshot);
 Result<WriteOptions> write_options(const ashlar_write_options* options);
 

@@ -12,7 +12,7 @@ namespace {
 
 // The C codes are the values of StatusCode, which may only grow at its end.
 static_assert(ASHLAR_NOT_FOUND == static_cast<int>(StatusCode::kNotFound));
-static_assert(ASHLAR_WRONG_TYPE == static_cast<int>(StatusCode::kWrongType));
+static_assert(ASHLAR_UNCERTAIN == static_cast<int>(StatusCode::kUncertain));
 
 constexpr std::size_t kMaximumMessageBytes = 2047;
 
@@ -24,7 +24,7 @@ struct LastFailure {
 constinit thread_local LastFailure last_failure{};
 
 bool is_status_code(ashlar_status code) {
-  return code >= ASHLAR_OK && code <= ASHLAR_WRONG_TYPE;
+  return code >= ASHLAR_OK && code <= ASHLAR_UNCERTAIN;
 }
 
 bool is_utf8_continuation(char byte) {

@@ -45,7 +45,7 @@ Status advance(const Range& range, ashlar_cursor* cursor, ashlar_entry* entry) {
 
 Status check_cursor(const ashlar_cursor* cursor) {
   if (cursor == nullptr) return null_argument("cursor");
-  ASHLAR_TRY(check_process(*cursor->registration.db()));
+  ASHLAR_TRY(check_process(cursor->registration));
   if (cursor->was_interrupted) return Status::out_of_memory("the cursor failed earlier");
   if (cursor->transaction != nullptr && !cursor->transaction->is_open()) {
     return Status::invalid_argument("the cursor's transaction has ended");

@@ -1,42 +1,17 @@
 // Opening, closing, snapshots and statistics.
-#include <array>
 #include <string>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "c/arguments.h"
 #include "c/boundary.h"
 
 namespace ashlar::c {
 namespace {
 
-static_assert(ASHLAR_LOG_ERROR == static_cast<int>(LogLevel::kError));
-
-Result<Options> open_options(const ashlar_options& given) {
-  static constexpr std::array kCompressions{Compression::kLz4, Compression::kNone,
-                                            Compression::kLz4, Compression::kSnappy,
-                                            Compression::kZstd};
-  Options options;
-  if (given.memory_budget != 0) options.memory_budget = given.memory_budget;
-  ASHLAR_TRY_ASSIGN(const auto chosen, durability(given.durability));
-  options.durability = chosen.value_or(options.durability);
-  ASHLAR_TRY(check_constant(given.compression, ASHLAR_COMPRESSION_ZSTD, "compression"));
-  options.compression = kCompressions[given.compression];
-  options.create_if_missing = !given.must_exist;
-  options.read_only = given.read_only;
-  ASHLAR_TRY_ASSIGN(options.lock_wait, duration(given.lock_wait_ms, "lock_wait_ms"));
-  options.log_retention = given.log_retention;
-  options.log_archive = optional_text(given.log_archive);
-  if (given.log != nullptr) {
-    options.logger = [log = given.log, context = given.log_context](LogLevel level,
-                                                                    std::string_view message) {
-      log(context, static_cast<int>(level), message.data(), message.size());
-    };
-  }
-  return options;
-}
-
 Status check_unused(const ashlar_db& db) {
-  const std::size_t cursors = db.cursors, snapshots = db.snapshots, transactions = db.transactions;
+  const std::size_t cursors = db.cursors.get(), snapshots = db.snapshots.get(),
+                    transactions = db.transactions.get();
   if (cursors + snapshots + transactions == 0) return {};
   return Status::busy("free the database's handles before closing it; cursors: " +
                       std::to_string(cursors) + ", snapshots: " + std::to_string(snapshots) +
@@ -91,7 +66,8 @@ ashlar_status ashlar_is_outdated(ashlar_db* db, bool* outdated) {
 ashlar_status ashlar_statistics(ashlar_db* db, char** json) {
   return produce_bytes(json, nullptr, [&]() -> Result<std::string> {
     ASHLAR_TRY_ASSIGN(const Database* database, use(db));
-    return database->statistics().to_json();
+    ASHLAR_TRY_ASSIGN(const Statistics statistics, DatabaseInternals::statistics(*database));
+    return statistics.to_json();
   });
 }
 

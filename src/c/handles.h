@@ -10,13 +10,38 @@
 #include "ashlar/database.h"
 #include "env/forks.h"
 
+namespace ashlar::c {
+
+// Counts the handles that this process has opened. Those of its parent do not count.
+class HandleCount {
+ public:
+  void add() {
+    uint64_t seen = state_.load();
+    while (
+        !state_.compare_exchange_weak(seen, (uint64_t{fork_count()} << 32U) + count_in(seen) + 1)) {
+    }
+  }
+  void remove() { --state_; }
+  std::size_t get() const { return count_in(state_.load()); }
+
+ private:
+  static uint32_t count_in(uint64_t state) {
+    return state >> 32U == fork_count() ? static_cast<uint32_t>(state) : 0;
+  }
+
+  std::atomic<uint64_t> state_{0};  // the fork count in the upper half
+};
+
+}  // namespace ashlar::c
+
 struct ashlar_db {
-  bool is_inherited() const { return forks != ashlar::fork_count(); }
+  bool is_inherited() const { return forks != ashlar::fork_count() && !is_connected; }
 
   std::unique_ptr<ashlar::Database> database;
   const unsigned forks = ashlar::watch_forks();
+  bool is_connected = false;
   // The handles that keep it from being closed.
-  std::atomic<std::size_t> cursors{0}, snapshots{0}, transactions{0};
+  ashlar::c::HandleCount cursors, snapshots, transactions;
 };
 
 namespace ashlar::c {
@@ -25,25 +50,26 @@ namespace ashlar::c {
 // closed before the other members are destroyed.
 class Registration {
  public:
-  Registration(ashlar_db* db, std::atomic<std::size_t> ashlar_db::* count)
-      : db_(db), count_(db->*count) {
-    ++count_;
+  Registration(ashlar_db* db, HandleCount ashlar_db::* count) : db_(db), count_(db->*count) {
+    count_.add();
   }
-  ~Registration() { --count_; }
+  ~Registration() { count_.remove(); }
   Registration(const Registration&) = delete;
   Registration& operator=(const Registration&) = delete;
 
   ashlar_db* db() const { return db_; }
+  bool is_inherited() const { return forks_ != fork_count(); }
 
  private:
   ashlar_db* const db_;
-  std::atomic<std::size_t>& count_;
+  HandleCount& count_;
+  const unsigned forks_ = fork_count();
 };
 
 // False for an inherited handle: its destructor could wait for a lock that was held at the fork.
 template <typename Handle>
 bool can_free(const Handle* handle) {
-  return handle != nullptr && !handle->registration.db()->is_inherited();
+  return handle != nullptr && !handle->registration.is_inherited();
 }
 
 }  // namespace ashlar::c

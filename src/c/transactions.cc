@@ -53,7 +53,7 @@ ashlar_status ashlar_txn_commit(ashlar_txn* txn) {
 ashlar_status ashlar_txn_rollback(ashlar_txn* txn) {
   return guarded([&]() -> Status {
     if (txn == nullptr) return null_argument("txn");
-    ASHLAR_TRY(check_process(*txn->registration.db()));
+    ASHLAR_TRY(check_process(txn->registration));
     txn->transaction->rollback();
     return {};
   });

@@ -10,7 +10,7 @@ namespace folder_path {
 namespace {
 
 constexpr std::string_view kServerAdvice =
-    "To reach a server, use a Redis client or 'ashlar redis://HOST:PORT'.";
+    "To reach a server, use connect, a Redis client or 'ashlar redis://HOST:PORT'.";
 
 bool consists_of(std::string_view text, std::string_view characters) {
   return !text.empty() && text.find_first_not_of(characters) == std::string_view::npos;

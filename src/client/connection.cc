@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <system_error>
@@ -19,6 +20,8 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr Timeout kCancelPoll{50};
+// So that an unreachable address leaves time for the others.
+constexpr Timeout kFallbackConnectTimeout{3000};
 constexpr Timeout kFullSocketPoll{1};
 constexpr std::size_t kReadAheadBytes = std::size_t{16} << 10;
 constexpr std::size_t kMostLoginReplyBytes = std::size_t{1} << 20;
@@ -93,9 +96,33 @@ Reply error_reply(ErrorKind kind, std::string message) {
 
 Result<std::unique_ptr<Connection>> Connection::open(const Url& url,
                                                      const ConnectionOptions& options) {
+  if (url.fallbacks.empty()) return open_address(url, options);
+  ConnectionOptions hurried = options;
+  hurried.connect_timeout = std::min(options.connect_timeout, kFallbackConnectTimeout);
+  std::unique_ptr<Connection> replica;
+  std::string failures;
+  Url candidate = url;
+  for (std::size_t i = 0; i <= url.fallbacks.size(); ++i) {
+    if (i > 0) candidate.address = url.fallbacks[i - 1];
+    auto opened = open_address(candidate, hurried);
+    if (opened.status().is(StatusCode::kIoError)) {
+      failures.append(failures.empty() ? "" : "; ").append(opened.status().message());
+    } else if (!opened.ok() || (*opened)->is_cluster_ || !(*opened)->is_replica_) {
+      return opened;
+    } else if (replica == nullptr) {
+      replica = *std::move(opened);
+    }
+  }
+  if (replica == nullptr) return Status::io_error(std::move(failures));
+  return replica;
+}
+
+Result<std::unique_ptr<Connection>> Connection::open_address(const Url& url,
+                                                             const ConnectionOptions& options) {
   ASHLAR_TRY_ASSIGN(auto stream, connect_stream(url, options));
   auto connection = std::make_unique<Connection>(std::move(stream), url.place(), options);
   Status status = connection->log_in(url);
+  if (status.ok() && options.check_server) status = options.check_server(*connection);
   if (status.ok()) return connection;
   const bool may_need_tls = !url.uses_tls && url.socket_path.empty();
   if (!may_need_tls || !connection->failure_.is(StatusCode::kIoError)) return status;
@@ -116,6 +143,7 @@ void Connection::set_options(ConnectionOptions options) {
 }
 
 Status Connection::log_in(const Url& url) {
+  url_ = url;
   std::vector<Words> commands;
   if (!url.user.empty()) {
     commands.push_back({"AUTH", url.user, url.password.value_or("")});
@@ -133,6 +161,7 @@ Status Connection::log_in(const Url& url) {
     if (!reply.ok()) return fail(reply.status());
     ASHLAR_TRY(check_login_reply(url, words[0], *reply));
     if (const Reply* const mode = reply->find("mode")) is_cluster_ = mode->text == "cluster";
+    if (const Reply* const role = reply->find("role")) is_replica_ = role->text != "master";
   }
   timeout_ = options_.reply_timeout;
   return {};
@@ -188,10 +217,22 @@ Result<std::size_t> Connection::read(std::span<char> buffer) {
     if (early_begin_ == early_input_.size()) early_input_.resize(early_begin_ = 0);
     return bytes;
   }
-  for (const Clock::time_point since = Clock::now(); !has_input(kCancelPoll);) {
+  const Clock::time_point since = Clock::now();
+  for (Clock::time_point probed = since; !has_input(kCancelPoll);) {
     ASHLAR_TRY(check_wait(since));
+    const bool probes = options_.probes_server && timeout_ != options_.reply_timeout &&
+                        timeout_ == net::Stream::kNoTimeout;
+    if (!probes || time_since(probed) < options_.reply_timeout) continue;
+    ASHLAR_TRY(probe_server());
+    probed = Clock::now();
   }
   return stream_->read(options_.reads_exactly ? buffer.first(1) : buffer, timeout_);
+}
+
+// Any reply will do, also the refusal of a client that has not logged in.
+Status Connection::probe_server() const {
+  ASHLAR_TRY_ASSIGN(auto stream, connect_stream(url_, options_));
+  return Connection(std::move(stream), "a second connection", options_).call({"PING"}).status();
 }
 
 Status Connection::check_wait(Clock::time_point since) const {
@@ -216,7 +257,10 @@ Status Connection::fail(const Status& cause) {
 Result<Reply> Connection::receive(bool is_slow) {
   ASHLAR_TRY(flush());
   if (is_slow) timeout_ = net::Stream::kNoTimeout;
+  // If an exception leaves the reply unread, it must not be taken for the next one.
+  if (std::exchange(is_receiving_, true)) return fail(Status::io_error("a reply was left unread"));
   Result<Reply> reply = parser_.next(options_.most_reply_bytes);
+  is_receiving_ = false;
   timeout_ = options_.reply_timeout;
   if (!reply.ok()) return fail(reply.status());
   return reply;

@@ -34,6 +34,8 @@ inline bool is_error(const Reply& reply) {
 ErrorKind error_kind(const Reply& reply);
 Reply error_reply(ErrorKind kind, std::string message);
 
+class Connection;
+
 struct ConnectionOptions {
   // Needed for rediss://. It must outlive the connection.
   const net::TlsContext* tls = nullptr;
@@ -48,6 +50,11 @@ struct ConnectionOptions {
   bool uses_resp3 = false;
   // Takes no byte beyond a reply from the stream, on which another protocol follows. This is slow.
   bool reads_exactly = false;
+  // While a slow reply is due, a second connection checks after each `reply_timeout` that the
+  // server still answers.
+  bool probes_server = false;
+  // Runs after each login. Its failure is that of Connection::open().
+  std::function<Status(Connection& connection)> check_server{};
 };
 
 // An error reply is a Reply, not a failure. After a failure the connection is of no more use.
@@ -58,7 +65,8 @@ struct ConnectionOptions {
 // Threads: one at a time.
 class Connection {
  public:
-  // Connects, logs in and selects the URL's database.
+  // Connects, logs in and selects the URL's database. Of several addresses it takes the first that
+  // answers and is no replica, or else the first replica.
   //   kInvalidArgument  the server wants a password, or refuses the password or the database.
   static Result<std::unique_ptr<Connection>> open(const Url& url, const ConnectionOptions& options);
   // Sends nothing by itself. `name` stands for the server in messages.
@@ -81,8 +89,13 @@ class Connection {
   bool is_usable() const;
   // What the server said during open().
   bool is_cluster() const { return is_cluster_; }
+  // The address that open() has chosen.
+  const net::Address& address() const { return url_.address; }
 
  private:
+  static Result<std::unique_ptr<Connection>> open_address(const Url& url,
+                                                          const ConnectionOptions& options);
+  Status probe_server() const;
   Status log_in(const Url& url);
   Result<std::size_t> read(std::span<char> buffer);
   bool has_input(Timeout timeout) const;
@@ -101,6 +114,9 @@ class Connection {
   std::size_t early_begin_ = 0;
   Status failure_;
   bool is_cluster_ = false;
+  bool is_replica_ = false;
+  bool is_receiving_ = false;
+  Url url_;
 };
 
 }  // namespace ashlar::client

@@ -106,7 +106,12 @@ Result<std::unique_ptr<Router>> Router::open(const Url& url, const ConnectionOpt
   std::unique_ptr<Router> router(new Router(url, options));
   ASHLAR_TRY_ASSIGN(const Connection* const seed, router->connect(kSeed));
   router->is_cluster_ = seed->is_cluster();
-  if (router->is_cluster_) ASHLAR_TRY(router->learn_slots_from(kSeed));
+  if (!router->is_cluster_) return router;
+  // In a cluster, a node's number must always stand for the same address.
+  Url& first = router->nodes_[kSeed].url;
+  first.address = seed->address();
+  first.fallbacks.clear();
+  ASHLAR_TRY(router->learn_slots_from(kSeed));
   return router;
 }
 

@@ -88,20 +88,31 @@ Status parse_socket(std::string_view text, Url* url) {
   return bad_url("the socket's path must be absolute: unix:///PATH");
 }
 
-Status parse_host(std::string_view text, uint16_t default_port, Url* url) {
-  if (const std::size_t slash = text.find('/'); slash != kNowhere) {
-    if (slash + 1 < text.size()) ASHLAR_TRY(parse_database(text.substr(slash + 1), url));
-    text = text.substr(0, slash);
-  }
+Result<net::Address> parse_address(std::string_view text, uint16_t default_port) {
   if (!text.starts_with('[') && std::ranges::count(text, ':') > 1) {
     return bad_url("an IPv6 address needs brackets: [::1]");
   }
   std::string place(text);
   if (text.ends_with(']') || text.find(':') == kNowhere)
     place += ":" + std::to_string(default_port);
-  const Result<net::Address> address = net::Address::parse(place);
+  Result<net::Address> address = net::Address::parse(place);
   if (!address.ok()) return bad_url(address.status().message());
-  url->address = *address;
+  return address;
+}
+
+Status parse_host(std::string_view text, uint16_t default_port, Url* url) {
+  if (const std::size_t slash = text.find('/'); slash != kNowhere) {
+    if (slash + 1 < text.size()) ASHLAR_TRY(parse_database(text.substr(slash + 1), url));
+    text = text.substr(0, slash);
+  }
+  std::size_t comma = text.find(',');
+  ASHLAR_TRY_ASSIGN(url->address, parse_address(text.substr(0, comma), default_port));
+  while (comma != kNowhere) {
+    text.remove_prefix(comma + 1);
+    comma = text.find(',');
+    ASHLAR_TRY_ASSIGN(url->fallbacks.emplace_back(),
+                      parse_address(text.substr(0, comma), default_port));
+  }
   return {};
 }
 
@@ -131,8 +142,9 @@ std::string Url::to_string() const {
     return "unix://" + login + percent_encoded(socket_path, "-._/") +
            (is_default ? "" : "?db=" + number);
   }
-  return (uses_tls ? "rediss://" : "redis://") + login + address.to_string() +
-         (is_default ? "" : "/" + number);
+  std::string places = address.to_string();
+  for (const net::Address& fallback : fallbacks) places += "," + fallback.to_string();
+  return (uses_tls ? "rediss://" : "redis://") + login + places + (is_default ? "" : "/" + number);
 }
 
 bool is_url(std::string_view text) {

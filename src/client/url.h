@@ -3,6 +3,7 @@
 //   redis://[user[:password]@]host[:port][/database]      rediss://… with TLS
 //   unix://[user[:password]@]/path[?db=database]          also redis+unix://…
 //
+// A list such as host1:port,host2:port names further servers to try.
 // User, password and path are percent-decoded.
 #pragma once
 
@@ -10,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "ashlar/result.h"
 #include "net/stream.h"
@@ -35,7 +37,8 @@ struct Url {
   std::string user{};  // empty: default
   std::optional<std::string> password{};
   int database = 0;
-  bool names_database = false;  // even if it is 0
+  bool names_database = false;            // even if it is 0
+  std::vector<net::Address> fallbacks{};  // the addresses after the first
 };
 
 // Whether the text starts with one of the schemes above and "://", in any case.

@@ -15,7 +15,6 @@
 #include <system_error>
 
 #include "base/try.h"
-#include "net/listener.h"
 #include "net/tls_session.h"
 
 namespace ashlar::net {
@@ -138,7 +137,7 @@ Result<std::unique_ptr<Stream>> Stream::connect(const Address& address, Timeout 
     if (error == EINPROGRESS) error = finish_connecting(descriptor, timeout, is_cancelled);
     if (error == 0 && is_connected_to_itself(descriptor)) error = ECONNREFUSED;
     if (error != 0) continue;
-    if (tls == nullptr) return stream;
+    if (!kHasTls || tls == nullptr) return stream;
     stream->session_ = TlsSession::dial(*tls, address.host);
     const Status shaken =
         stream->shake_hands(std::max(timeout, kShortestHandshakeTimeout), is_cancelled);
@@ -162,6 +161,7 @@ Status Stream::wait(short events, Timeout timeout) const {
 }
 
 Status Stream::shake_hands(Timeout timeout, const std::function<bool()>& is_cancelled) {
+  if (!kHasTls) return stream_error(EPROTONOSUPPORT);
   using Progress = TlsSession::Progress;
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   while (true) {
@@ -174,22 +174,8 @@ Status Stream::shake_hands(Timeout timeout, const std::function<bool()>& is_canc
   }
 }
 
-Status Stream::accept_server(const TlsContext& tls, std::string_view refusal) {
-  const std::string address = peer_address(descriptor_);
-  session_ = TlsSession::accept(tls, refusal, true);
-  Status accepted = shake_hands(kHandshakeTime, [] { return false; });
-  if (accepted.ok()) return {};
-  session_->report(tls, accepted.message(), address);
-  ::shutdown(descriptor_, SHUT_WR);
-  const auto deadline = std::chrono::steady_clock::now() + kRefusalTime;
-  while (discard_input(descriptor_) && !has_passed(deadline)) {
-    static_cast<void>(wait(POLLIN, Timeout(kConnectPollMs)).ok());
-  }
-  return accepted;
-}
-
 Result<std::size_t> Stream::try_read(std::span<char> buffer) {
-  if (session_ != nullptr) {
+  if (kHasTls && session_ != nullptr) {
     ASHLAR_TRY_ASSIGN(const Socket::Received received, session_->read(descriptor_, buffer));
     if (!received.has_ended) return received.bytes;
   } else if (const ssize_t bytes = ::recv(descriptor_, buffer.data(), buffer.size(), MSG_DONTWAIT);
@@ -200,7 +186,7 @@ Result<std::size_t> Stream::try_read(std::span<char> buffer) {
 }
 
 Result<std::size_t> Stream::try_write(std::string_view bytes) const {
-  if (session_ != nullptr) return session_->write(descriptor_, bytes, false);
+  if (kHasTls && session_ != nullptr) return session_->write(descriptor_, bytes, false);
   return transferred(::send(descriptor_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL));
 }
 
@@ -226,7 +212,7 @@ std::size_t Stream::write_some(std::string_view bytes) const {
 }
 
 bool Stream::has_input(Timeout timeout) const {
-  if (session_ == nullptr) return wait(POLLIN, timeout).ok();
+  if (!kHasTls || session_ == nullptr) return wait(POLLIN, timeout).ok();
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   // A readable socket may hold only a part of a record, or a message of TLS itself.
   for (Timeout left = timeout; session_->has_pending() || wait(POLLIN, left).ok();) {

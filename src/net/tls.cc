@@ -1,10 +1,6 @@
 #include "net/tls.h"
 
 #include <fcntl.h>
-#include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/ssl.h>
-#include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -17,6 +13,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "net/openssl.h"
 
 namespace ashlar::net {
 namespace {
@@ -29,9 +26,9 @@ constexpr char kTls13Ciphers[] =
     "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 constexpr char kTls12Ciphers[] = "ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20";
 
-using Certificate = std::unique_ptr<X509, decltype(&X509_free)>;
-using PrivateKey = std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)>;
-using Bio = std::unique_ptr<BIO, decltype(&BIO_free)>;
+using Certificate = std::unique_ptr<X509, decltype(X509_free)>;
+using PrivateKey = std::unique_ptr<EVP_PKEY, decltype(EVP_PKEY_free)>;
+using Bio = std::unique_ptr<BIO, decltype(BIO_free)>;
 
 std::string last_openssl_reason() {
   const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
@@ -220,6 +217,7 @@ Result<TlsCredentials> read_credentials(const TlsSettings& settings) {
 }  // namespace
 
 Result<std::unique_ptr<TlsContext>> TlsContext::load(const TlsSettings& settings) {
+  ASHLAR_TRY(load_openssl());
   std::unique_ptr<TlsContext> context(new TlsContext());
   ASHLAR_TRY(context->reload(settings));
   return context;

@@ -17,6 +17,14 @@ struct ssl_ctx_st;
 
 namespace ashlar::net {
 
+// False in a library that was built without OpenSSL's headers. TlsContext and TlsSession are then
+// not defined.
+#ifdef ASHLAR_WITHOUT_TLS
+inline constexpr bool kHasTls = false;
+#else
+inline constexpr bool kHasTls = true;
+#endif
+
 enum class ClientCertificates : unsigned char { kNo, kOptional, kRequired };
 
 // The files are in PEM format.

@@ -2,9 +2,6 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <openssl/err.h>
-#include <openssl/ssl.h>
-#include <openssl/x509v3.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -15,6 +12,7 @@
 
 #include "base/status_subcode.h"
 #include "base/try.h"
+#include "net/openssl.h"
 
 namespace ashlar::net {
 namespace {

@@ -54,7 +54,7 @@ constexpr ErrorSpec kErrorSpecs[] = {
     {ErrorKind::kReplica, StatusCode::kReadOnly, "READONLY ", " [replica]"},
     {ErrorKind::kMasterDown, StatusCode::kBusy, "MASTERDOWN ", " [master-down]"},
     {ErrorKind::kNoReplicas, StatusCode::kBusy, "NOREPLICAS ", " [no-replicas]"},
-    {ErrorKind::kUncertain, StatusCode::kIoError, "UNCERTAIN ", " [uncertain]"},
+    {ErrorKind::kUncertain, StatusCode::kUncertain, "UNCERTAIN ", " [uncertain]"},
     {ErrorKind::kTooOld, StatusCode::kNotFound, "TOOOLD ", " [too-old]"},
     {ErrorKind::kTransactionAborted, StatusCode::kConflict, "TXABORTED ", " [restart]"},
     {ErrorKind::kTransactionExpired, StatusCode::kAborted, "TXABORTED ", " [expired]"},

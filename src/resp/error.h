@@ -32,6 +32,7 @@ enum class ErrorKind : unsigned char {
   kOutOfMemory,      // OOM
   kDuplicate,        // DUPLICATE
   kWrongType,        // WRONGTYPE
+  kUncertain,        // UNCERTAIN
 
   // Redis fixes how these messages begin, so they need no tag.
   kUnknownCommand,  // ERR unknown command
@@ -45,7 +46,6 @@ enum class ErrorKind : unsigned char {
   kReplica,             // READONLY
   kMasterDown,          // MASTERDOWN
   kNoReplicas,          // NOREPLICAS
-  kUncertain,           // UNCERTAIN
   kTooOld,              // TOOOLD
   kTransactionAborted,  // TXABORTED: running the transaction again may succeed
   kTransactionExpired,  // TXABORTED, tagged: it was open for too long

@@ -110,7 +110,7 @@ Status Server::Parts::open_shard() {
   const Options options = database_options(state);
   ASHLAR_TRY_ASSIGN(auto database, state.settings.primary
                                        ? DatabaseInternals::open_follower(folder, options)
-                                       : Database::open(folder, options));
+                                       : DatabaseInternals::open(folder, options));
   shard.open(std::move(database));
   state.settings.memory = shard.engine().memory_budget().total();
   ASHLAR_TRY_ASSIGN(const uint64_t first_id, first_free_collection_id(shard.engine()));

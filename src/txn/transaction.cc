@@ -8,10 +8,13 @@
 #include "base/key_space.h"
 #include "base/try.h"
 #include "txn/batch_replay.h"
+#include "txn/delegate.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar {
 namespace {
+
+using rpc::Method;
 
 // The receiver of replay_batch().
 struct BatchReceiver {
@@ -40,16 +43,23 @@ Transaction& Transaction::operator=(Transaction&& other) noexcept {
 
 // Ranges may keep the state for longer.
 Transaction::~Transaction() {
-  if (state_ != nullptr) state_->rollback();
+  if (state_ != nullptr || state_.use_count() != 0) rollback();
 }
 
 Status Transaction::set(std::string_view key, std::string_view value,
                         std::chrono::milliseconds ttl) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->perform(
+        {.method = Method::kSet, .key = key, .value = value, .write = {.ttl = ttl}});
+  }
   ASHLAR_TRY(check_key(key));
   return state_->set(StoredKey(key), value, ttl);
 }
 
 Status Transaction::get(std::string_view key, std::string* value) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask({.method = Method::kGet, .key = key}, value);
+  }
   ASHLAR_TRY(check_key(key));
   return state_->get(StoredKey(key), value, nullptr);
 }
@@ -61,12 +71,18 @@ Result<std::string> Transaction::get(std::string_view key) {
 }
 
 Status Transaction::del(std::string_view key) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->perform({.method = Method::kDelete, .key = key});
+  }
   ASHLAR_TRY(check_key(key));
   return state_->del(StoredKey(key));
 }
 
 Status Transaction::get_many(const std::vector<std::string_view>& keys,
                              std::vector<std::optional<std::string>>* values) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask({.method = Method::kGetMany, .keys = &keys}, values);
+  }
   for (std::string_view key : keys) ASHLAR_TRY(check_key(key));
   values->resize(keys.size());
   return state_->get_many(StoredKeys(keys).views(), put_into(values));
@@ -80,6 +96,9 @@ Result<std::vector<std::optional<std::string>>> Transaction::get_many(
 }
 
 Result<bool> Transaction::exists(std::string_view key) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask<bool>({.method = Method::kExists, .key = key});
+  }
   ASHLAR_TRY(check_key(key));
   const Status status = state_->get(StoredKey(key), nullptr, nullptr);
   if (status.is(StatusCode::kNotFound)) return false;
@@ -88,12 +107,21 @@ Result<bool> Transaction::exists(std::string_view key) {
 }
 
 Status Transaction::write(const Batch& batch, std::chrono::milliseconds ttl) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->perform(
+        {.method = Method::kWrite, .batch = &batch, .write = {.ttl = ttl}});
+  }
   BatchReceiver receiver{*this, *state_};
   return state_->all_or_nothing(
       [&] { return replay_batch(batch, ttl, state_->engine(), &receiver); });
 }
 
 Status Transaction::del_range(std::string_view from, std::string_view to) {
+  if (state_ == nullptr) [[unlikely]] {
+    Batch batch;
+    batch.del_range(from, to);
+    return write(batch);
+  }
   ASHLAR_TRY(check_range(from, to));
   const StoredRanges ranges = stored_ranges(from, to);
   return state_->all_or_nothing([&]() -> Status {
@@ -105,6 +133,10 @@ Status Transaction::del_range(std::string_view from, std::string_view to) {
 
 EntryRange Transaction::range(std::string_view from, std::string_view to, bool reverse,
                               uint64_t limit) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->open<EntryRange>(
+        {.method = Method::kRange, .key = from, .value = to, .reverse = reverse, .limit = limit});
+  }
   return EntryRange(state_->new_cursor({std::string(from), std::string(to), reverse, limit, true}));
 }
 
@@ -113,6 +145,10 @@ EntryRange Transaction::prefix(std::string_view prefix, bool reverse, uint64_t l
 }
 
 KeyRange Transaction::keys(std::string_view prefix, bool reverse, uint64_t limit) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->open<KeyRange>(
+        {.method = Method::kKeys, .key = prefix, .reverse = reverse, .limit = limit});
+  }
   return KeyRange(
       state_->new_cursor({std::string(prefix), end_of_prefix(prefix), reverse, limit, true, true}));
 }
@@ -122,6 +158,10 @@ Result<uint64_t> Transaction::count(std::string_view prefix) {
 }
 
 Result<uint64_t> Transaction::count_range(std::string_view from, std::string_view to) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask<uint64_t>(
+        {.method = Method::kCountRange, .key = from, .value = to});
+  }
   const auto cursor = state_->new_cursor(
       {.from = std::string(from), .to = std::string(to), .user_keys = true, .keys_only = true});
   uint64_t count = 0;
@@ -132,6 +172,10 @@ Result<uint64_t> Transaction::count_range(std::string_view from, std::string_vie
 
 Result<int64_t> Transaction::increment(std::string_view key, int64_t delta,
                                        std::chrono::milliseconds ttl) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask<int64_t>(
+        {.method = Method::kIncrement, .key = key, .number = delta, .write = {.ttl = ttl}});
+  }
   ASHLAR_TRY(check_key(key));
   ASHLAR_TRY_ASSIGN(const uint64_t new_expires_at_ms, state_->engine().expiry_of(ttl));
   const StoredKey stored(key);
@@ -151,6 +195,13 @@ Result<bool> Transaction::compare_and_set(std::string_view key,
                                           std::optional<std::string_view> expected,
                                           std::optional<std::string_view> desired,
                                           std::chrono::milliseconds ttl) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask<bool>({.method = Method::kCompareAndSet,
+                                                .key = key,
+                                                .expected = expected,
+                                                .desired = desired,
+                                                .write = {.ttl = ttl}});
+  }
   std::string value;
   const Status status = get(key, &value);
   if (!status.ok() && !status.is(StatusCode::kNotFound)) return status;
@@ -160,12 +211,18 @@ Result<bool> Transaction::compare_and_set(std::string_view key,
 }
 
 Result<std::optional<std::chrono::milliseconds>> Transaction::ttl(std::string_view key) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask<rpc::TimeLeft>({.method = Method::kTtl, .key = key});
+  }
   ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> deadline, expires_at_ms(key));
   if (!deadline) return std::optional<std::chrono::milliseconds>();
   return std::optional(std::chrono::milliseconds(*deadline - state_->now_ms()));
 }
 
 Result<std::optional<uint64_t>> Transaction::expires_at_ms(std::string_view key) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->ask<rpc::Deadline>({.method = Method::kExpiresAt, .key = key});
+  }
   uint64_t expiry = 0;
   ASHLAR_TRY(check_key(key));
   ASHLAR_TRY(state_->get(StoredKey(key), nullptr, &expiry));
@@ -174,6 +231,9 @@ Result<std::optional<uint64_t>> Transaction::expires_at_ms(std::string_view key)
 }
 
 Status Transaction::persist(std::string_view key) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->perform({.method = Method::kPersist, .key = key});
+  }
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
   std::string value;
@@ -183,6 +243,10 @@ Status Transaction::persist(std::string_view key) {
 }
 
 Status Transaction::expire(std::string_view key, std::chrono::system_clock::time_point at) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->perform(
+        {.method = Method::kExpire, .key = key, .number = rpc::milliseconds_of(at)});
+  }
   ASHLAR_TRY(check_key(key));
   const StoredKey stored(key);
   std::string value;
@@ -195,19 +259,31 @@ Status Transaction::expire(std::string_view key, std::chrono::system_clock::time
 }
 
 Status Transaction::savepoint(std::string_view name) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->perform({.method = Method::kSavepoint, .key = name});
+  }
   return state_->savepoint(name);
 }
 Status Transaction::rollback_to(std::string_view name) {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->perform({.method = Method::kRollbackTo, .key = name});
+  }
   return state_->rollback_to(name);
 }
 Status Transaction::commit() {
+  if (state_ == nullptr) {
+    return rpc::delegate_of(state_)->perform({.method = Method::kCommit});
+  }
   return state_->commit();
 }
 void Transaction::rollback() {
-  state_->rollback();
+  if (state_ != nullptr) return state_->rollback();
+  (void)rpc::delegate_of(state_)->perform({.method = Method::kRollback});
 }
 bool Transaction::is_open() const {
-  return state_ != nullptr && state_->is_open();
+  if (state_ != nullptr) return state_->is_open();
+  const rpc::TransactionDelegate* const delegate = rpc::delegate_of(state_);
+  return delegate != nullptr && delegate->is_open();
 }
 
 }  // namespace ashlar

@@ -45,6 +45,9 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
     validates_expiry_ = validates && !options_.read_only;
   }
 
+  // Makes a read-only transaction read at an older snapshot, which must outlive it.
+  void read_at(const Snapshot& snapshot) { snapshot_.emplace(snapshot.sequence(), nullptr); }
+
   // Keys are stored keys (base/key_space.h).
   Status set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl);
   // As set(), with the moment of expiry instead (0: never), which may mark a head

@@ -180,6 +180,40 @@ static void a_child_process_cannot_use_inherited_handles(ashlar_db* db) {
   ashlar_txn_free(txn);
 }
 
+static void a_child_process_can_use_a_connected_database(ashlar_db* exclusive) {
+  ashlar_db* db;
+  ashlar_txn* txn;
+  OK(ashlar_connect("shared", NULL, &db));
+  OK(ashlar_txn_begin(db, NULL, &txn));
+  const pid_t child = fork();
+  if (child == 0) {
+    INVALID(ashlar_txn_commit(txn));
+    OK(ashlar_set(db, BYTES("k"), BYTES("v"), NULL));
+    EQUALS("k=v", contents(db));
+    OK(ashlar_close(db));
+    _exit(0);
+  }
+  wait_for_success(child);
+  EQUALS("k=v", contents(db));
+  RETURNS(ASHLAR_BUSY, ashlar_close(db));
+  ashlar_txn_free(txn);
+  OK(ashlar_close(db));
+  (void)exclusive;
+}
+
+static void connecting_names_what_is_wrong(ashlar_db* db) {
+  ashlar_db* other;
+  ashlar_collection* collection;
+  RETURNS(ASHLAR_BUSY,
+          ashlar_connect(DATABASE, &(ashlar_connect_options){.timeout_ms = 1}, &other));
+  MESSAGE_HAS("does not share");
+  INVALID(ashlar_connect(NULL, NULL, &other));
+  INVALID(ashlar_connect("redis://localhost:0", NULL, &other));
+  EQUALS("uncertain", ashlar_status_name(ASHLAR_UNCERTAIN));
+  OK(ashlar_set(db, BYTES("k"), BYTES("v"), NULL));
+  RETURNS(ASHLAR_WRONG_TYPE, ashlar_get_collection(db, NULL, BYTES("k"), &collection));
+}
+
 static void a_failed_allocation_is_a_status(ashlar_db* db) {
   const pid_t child = fork();
   if (child == 0) {
@@ -204,8 +238,10 @@ void run_misuse_tests(void) {
   RUN(a_database_with_handles_stays_open);
   RUN(a_snapshot_of_another_database_is_refused);
   RUN(a_cursor_may_outlive_its_transaction);
+  RUN(connecting_names_what_is_wrong);
   // The sanitizers' allocators can deadlock after a fork, and abort when memory runs out.
   if (getenv("ASHLAR_SANITIZED") != NULL) return;
   RUN(a_child_process_cannot_use_inherited_handles);
+  RUN(a_child_process_can_use_a_connected_database);
   RUN(a_failed_allocation_is_a_status);
 }

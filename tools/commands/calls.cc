@@ -130,7 +130,7 @@ class CallEvaluator {
   }
 
   Result<CallValue> stored_value(const std::string& key) {
-    const auto value = session_.backend().get(key);
+    const auto value = session_.db().get_pinned(key);
     if (value.status().is(StatusCode::kNotFound)) return CallValue{"null", true};
     ASHLAR_TRY(value.status());
     const bool is_stored_json = is_json(*value);
@@ -138,7 +138,7 @@ class CallEvaluator {
   }
 
   Result<std::string> scalar(std::string_view name, const Arguments& arguments) {
-    Backend& db = session_.backend();
+    Database& db = session_.db();
     if (name == "exists") {
       ASHLAR_TRY_ASSIGN(const bool exists, db.exists(arguments[0], {}));
       return std::string(exists ? "true" : "false");
@@ -161,7 +161,7 @@ class CallEvaluator {
     options.reverse = arguments.has("--reverse");
     ASHLAR_TRY_ASSIGN(options.limit, arguments.count("--limit", UINT64_MAX));
     const std::string prefix = arguments.size() > 0 ? arguments[0] : "";
-    const auto keys = session_.backend().keys(prefix, options);
+    const auto keys = session_.db().keys(prefix, options);
     std::string json;
     for (const std::string_view key : keys) {
       ASHLAR_TRY_ASSIGN(const std::string part, call_value_as_json({std::string(key)}));

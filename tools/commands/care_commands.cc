@@ -1,6 +1,7 @@
 // stats, verify, compact, flush: looking after a database.
 #include <fmt/format.h>
 
+#include "api/database_internals.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/server_data.h"
@@ -16,7 +17,7 @@ namespace ashlar::tools {
 namespace {
 
 Outcome stats(Session& session, const Arguments&) {
-  ASHLAR_TRY_ASSIGN(const Statistics statistics, session.backend().statistics());
+  ASHLAR_TRY_ASSIGN(const Statistics statistics, DatabaseInternals::statistics(session.db()));
   if (session.out().json()) {
     session.out().line(statistics.to_json());
   } else {
@@ -39,7 +40,7 @@ Outcome verify(Session& session, const Arguments&) {
   Result<VerifyReport> report = Status();
   {
     ProgressBar bar(stderr, "verify", "KiB");
-    report = session.backend().verify([&](uint64_t done, uint64_t total) {
+    report = session.db().verify([&](uint64_t done, uint64_t total) {
       bar.update(done, total, done >> 10);
       return !interrupted();
     });
@@ -67,7 +68,7 @@ Outcome maintenance_done(Session& session) {
 }
 
 Outcome compact(Session& session, const Arguments&) {
-  ASHLAR_TRY(session.backend().compact());
+  ASHLAR_TRY(session.db().compact());
   return maintenance_done(session);
 }
 

@@ -21,7 +21,7 @@ Outcome update(Session& session, const Arguments& arguments) {
   QueryWatch watch("update");
   query.options.progress = watch.progress();
   const auto updated =
-      session.backend().update_where(query.prefix, query.filter, query.update, query.options);
+      session.db().update_where(query.prefix, query.filter, query.update, query.options);
   watch.quiet();
   if (!updated.ok() && interrupted()) return interrupted_error();
   ASHLAR_TRY(updated.status());
@@ -40,7 +40,7 @@ Outcome delete_matching(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("delete", arguments[0]));
   QueryWatch watch("delete");
   query.options.progress = watch.progress();
-  const auto deleted = session.backend().delete_where(query.prefix, query.filter, query.options);
+  const auto deleted = session.db().delete_where(query.prefix, query.filter, query.options);
   watch.quiet();
   if (!deleted.ok() && interrupted()) return interrupted_error();
   ASHLAR_TRY(deleted.status());

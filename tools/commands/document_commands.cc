@@ -17,7 +17,7 @@ Outcome done(const Session& session) {
 }
 
 Outcome getpath(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY_ASSIGN(const PinnedValue value, session.backend().get(arguments[0]));
+  ASHLAR_TRY_ASSIGN(const PinnedValue value, session.db().get_pinned(arguments[0]));
   ASHLAR_TRY_ASSIGN(const std::string json, text_at(arguments[0], value.view(), arguments[1]));
   session.out().json() ? session.out().line(json) : session.out().value(json);
   return true;
@@ -28,12 +28,12 @@ Outcome setpath(Session& session, const Arguments& arguments) {
   if (!is_json(json)) {
     return Status::invalid_argument("not JSON: " + json + " (a text needs its quotes: '\"text\"')");
   }
-  ASHLAR_TRY(session.backend().update(arguments[0], Update().set(arguments[1], json)));
+  ASHLAR_TRY(session.db().update(arguments[0], Update().set(arguments[1], json)));
   return done(session);
 }
 
 Outcome delpath(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY(session.backend().update(arguments[0], Update().unset(arguments[1])));
+  ASHLAR_TRY(session.db().update(arguments[0], Update().unset(arguments[1])));
   return done(session);
 }
 

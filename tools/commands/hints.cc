@@ -26,9 +26,8 @@ constexpr uint64_t kDocumentsPerProbe = 2000;
 constexpr std::size_t kMaximumProbes = 8;
 
 bool has_key_with(Session& session, std::string_view prefix) {
-  const Snapshot now = session.backend().snapshot();
-  return session.backend().keys(prefix, {.limit = 1, .snapshot = &now}).begin() !=
-         std::default_sentinel;
+  const Snapshot now = session.db().snapshot();
+  return session.db().keys(prefix, {.limit = 1, .snapshot = &now}).begin() != std::default_sentinel;
 }
 
 bool is_filter(std::string_view text) {
@@ -170,13 +169,13 @@ void hint_for_query(Session& session, std::string_view command, std::string_view
 void hint_for_range(Session& session, const Arguments& arguments) {
   if (hint_for_prefix(session, "prefix", arguments[0])) return;
   if (arguments.size() < 2 || arguments[1].empty()) return;
-  const Snapshot now = session.backend().snapshot();
+  const Snapshot now = session.db().snapshot();
   if (arguments[0] > arguments[1]) {
     session.hint(
         "FROM sorts after TO: keys are ordered by their bytes, so 10 comes before 9; "
         "--reverse lists a range backwards");
   } else if (!arguments.has("--inclusive") &&
-             session.backend().exists(arguments[1], {.snapshot = &now}).value_or(false)) {
+             session.db().exists(arguments[1], {.snapshot = &now}).value_or(false)) {
     session.hint("a range excludes its end; --inclusive includes it");
   }
 }

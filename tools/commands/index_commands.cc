@@ -74,7 +74,7 @@ std::string json_of(const IndexInfo& info) {
       info.entries, info.documents_done, info.documents_total, json_text(info.message));
 }
 
-Result<std::optional<IndexInfo>> find_index(Backend& db, std::string_view name) {
+Result<std::optional<IndexInfo>> find_index(Database& db, std::string_view name) {
   ASHLAR_TRY_ASSIGN(const auto all, db.indexes());
   const auto found = std::ranges::find(all, name, &IndexInfo::name);
   return found == all.end() ? std::optional<IndexInfo>() : std::optional<IndexInfo>(*found);
@@ -82,7 +82,7 @@ Result<std::optional<IndexInfo>> find_index(Backend& db, std::string_view name) 
 
 // Waits for the index beside the thread that makes it, shows how far it is, and drops it at
 // Control-C, which ends that thread's waiting.
-Status watch_building(Backend& db, const IndexText& index) {
+Status watch_building(Database& db, const IndexText& index) {
   if (interrupted()) return interrupted_error();
   auto made =
       std::async(std::launch::async, [&] { return db.create_index(index.name, index.options); });
@@ -105,7 +105,7 @@ Status watch_building(Backend& db, const IndexText& index) {
 }
 
 Outcome create(Session& session, IndexText index, bool in_background) {
-  Backend& db = session.backend();
+  Database& db = session.db();
   ASHLAR_TRY_ASSIGN(const auto existing, find_index(db, index.name));
   index.options.wait = !in_background;
   // These fail at once, or need no watching.
@@ -133,7 +133,7 @@ Outcome create(Session& session, IndexText index, bool in_background) {
 }
 
 Outcome list(Session& session) {
-  ASHLAR_TRY_ASSIGN(const auto all, session.backend().indexes());
+  ASHLAR_TRY_ASSIGN(const auto all, session.db().indexes());
   const Output& out = session.out();
   std::vector<std::vector<std::string>> rows;
   for (const IndexInfo& info : all) {
@@ -163,7 +163,7 @@ Outcome index(Session& session, const Arguments& arguments) {
   if (text.action == IndexText::Action::kCreate) {
     return create(session, text, arguments.has("--background"));
   }
-  ASHLAR_TRY(session.backend().drop_index(text.name));
+  ASHLAR_TRY(session.db().drop_index(text.name));
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
 }

@@ -15,6 +15,7 @@
 #include "tools/io/json_text.h"
 #include "tools/io/text.h"
 #include "tools/io/units.h"
+#include "tools/io/words.h"
 
 namespace ashlar::tools {
 
@@ -43,7 +44,7 @@ Outcome set(Session& session, const Arguments& arguments) {
     ASHLAR_TRY_ASSIGN(options.ttl, parse_duration(arguments.value("--ttl")));
     if (options.ttl.count() == 0) return Status::invalid_argument("--ttl must be at least 1ms");
   }
-  ASHLAR_TRY(session.backend().set(arguments[0], value, options.ttl));
+  ASHLAR_TRY(session.db().set(arguments[0], value, options));
   warn_if_no_document(session.out(), arguments[1], value);
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
@@ -51,7 +52,7 @@ Outcome set(Session& session, const Arguments& arguments) {
 
 Outcome get(Session& session, const Arguments& arguments) {
   const std::string& key = arguments[0];
-  const auto value = session.backend().get(key);
+  const auto value = session.db().get_pinned(key);
   if (value.status().is(StatusCode::kNotFound)) return no_such_key(key);
   ASHLAR_TRY(value.status());
   const Output& out = session.out();
@@ -65,6 +66,39 @@ Outcome get(Session& session, const Arguments& arguments) {
   return true;
 }
 
+std::string element_as_text(CollectionValue::Type type, const CollectionValue::Element& element) {
+  std::string line = encode_argument(element.member);
+  if (type == CollectionValue::Type::kHash) line += "\t" + encode_argument(element.value);
+  if (type == CollectionValue::Type::kSortedSet) line += fmt::format("\t{}", element.score);
+  return line;
+}
+
+std::string collection_as_json(const std::string& key, const CollectionValue& collection) {
+  JsonLine line;
+  line.key = key;
+  CollectionPart& part = line.part.emplace();
+  part.type = static_cast<redis::KeyType>(collection.type);
+  for (const CollectionValue::Element& element : collection.elements) {
+    part.elements.push_back({{element.member}, element.score});
+    if (part.type == redis::KeyType::kHash) part.elements.back().texts.push_back(element.value);
+  }
+  return format_json_line(line);
+}
+
+Outcome members(Session& session, const Arguments& arguments) {
+  const std::string& key = arguments[0];
+  const auto collection = session.db().get_collection(key);
+  if (collection.status().is(StatusCode::kNotFound)) return no_such_key(key);
+  ASHLAR_TRY(collection.status());
+  const Output& out = session.out();
+  if (out.json()) {
+    out.json_line(collection_as_json(key, *collection));
+  } else {
+    for (const auto& each : collection->elements) out.line(element_as_text(collection->type, each));
+  }
+  return true;
+}
+
 Outcome del(Session& session, const Arguments& arguments) {
   const std::set<std::string> keys(arguments.words().begin(), arguments.words().end());
   ASHLAR_TRY_ASSIGN(const uint64_t found, session.backend().del(keys));
@@ -74,7 +108,7 @@ Outcome del(Session& session, const Arguments& arguments) {
 }
 
 Outcome exists(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY_ASSIGN(const bool found, session.backend().exists(arguments[0], {}));
+  ASHLAR_TRY_ASSIGN(const bool found, session.db().exists(arguments[0], {}));
   session.out().result(found ? "true" : "false", fmt::format("{{\"exists\": {}}}", found));
   return found;
 }
@@ -84,7 +118,7 @@ Outcome increment(Session& session, const Arguments& arguments) {
   if (arguments.size() > 1) {
     ASHLAR_TRY_ASSIGN(delta, parse_integer(arguments[1]));
   }
-  ASHLAR_TRY_ASSIGN(const int64_t sum, session.backend().increment(arguments[0], delta));
+  ASHLAR_TRY_ASSIGN(const int64_t sum, session.db().increment(arguments[0], delta));
   session.out().result(std::to_string(sum), fmt::format("{{\"value\": {}}}", sum));
   return true;
 }
@@ -106,7 +140,7 @@ Outcome cas(Session& session, const Arguments& arguments) {
     ASHLAR_TRY_ASSIGN(desired, read_value_argument(arguments[next]));
   }
   ASHLAR_TRY_ASSIGN(const bool stored,
-                    session.backend().compare_and_set(arguments[0], expected, desired));
+                    session.db().compare_and_set(arguments[0], expected, desired));
   if (stored && !deletes) warn_if_no_document(session.out(), arguments[next], *desired);
   session.out().result(stored ? "true" : "false", fmt::format("{{\"stored\": {}}}", stored));
   return stored;
@@ -140,6 +174,13 @@ std::vector<Command> key_commands() {
        .options = {{"--raw", "", "the bytes alone, without a line end"}},
        .completes_keys = true,
        .run = get},
+      {.name = "members",
+       .group = kGroup,
+       .synopsis = "KEY",
+       .summary = "Print a hash, list, set or sorted set of ashlar-server.",
+       .minimum_words = 1,
+       .maximum_words = 1,
+       .run = members},
       {.name = "del",
        .group = kGroup,
        .synopsis = "KEY...",

@@ -19,7 +19,7 @@ Status named(const Status& status, std::string_view key) {
 }
 
 Outcome ttl(Session& session, const Arguments& arguments) {
-  const auto found = session.backend().ttl(arguments[0]);
+  const auto found = session.db().ttl(arguments[0]);
   if (!found.ok()) return named(found.status(), arguments[0]);
   const auto& left = *found;
   session.out().result(
@@ -29,7 +29,7 @@ Outcome ttl(Session& session, const Arguments& arguments) {
 }
 
 Outcome persist(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY(named(session.backend().persist(arguments[0]), arguments[0]));
+  ASHLAR_TRY(named(session.db().persist(arguments[0]), arguments[0]));
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
 }
@@ -37,7 +37,7 @@ Outcome persist(Session& session, const Arguments& arguments) {
 Outcome expire(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const auto moment,
                     parse_moment(arguments[1], std::chrono::system_clock::now()));
-  ASHLAR_TRY(named(session.backend().expire(arguments[0], moment), arguments[0]));
+  ASHLAR_TRY(named(session.db().expire(arguments[0], moment), arguments[0]));
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
 }

@@ -120,7 +120,7 @@ Outcome find(Session& session, const Arguments& arguments) {
   }
   RowListing listing(session, arguments, "find");
   query.options.progress = listing.progress();
-  const DocumentRange found = session.backend().find(query.prefix, query.filter, query.options);
+  const DocumentRange found = session.db().find(query.prefix, query.filter, query.options);
   ASHLAR_TRY(found.status());
   const Outcome outcome = listing.print(
       found, format, std::move(shape),
@@ -146,10 +146,9 @@ Outcome distinct(Session& session, const Arguments& arguments) {
   shape.columns.push_back({.title = query.field, .is_whole = true});
   RowListing listing(session, arguments, "distinct");
   query.options.progress = listing.progress();
-  return print_values(
-      session, arguments, listing,
-      session.backend().distinct(query.prefix, query.field, query.filter, query.options),
-      std::move(shape));
+  return print_values(session, arguments, listing,
+                      session.db().distinct(query.prefix, query.field, query.filter, query.options),
+                      std::move(shape));
 }
 
 Outcome group(Session& session, const Arguments& arguments) {
@@ -161,10 +160,9 @@ Outcome group(Session& session, const Arguments& arguments) {
   }
   RowListing listing(session, arguments, "group");
   query.options.progress = listing.progress();
-  return print_values(
-      session, arguments, listing,
-      session.backend().group(query.prefix, query.grouping, query.filter, query.options),
-      std::move(shape));
+  return print_values(session, arguments, listing,
+                      session.db().group(query.prefix, query.grouping, query.filter, query.options),
+                      std::move(shape));
 }
 
 Outcome explain(Session& session, const Arguments& arguments) {

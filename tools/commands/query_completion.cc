@@ -18,7 +18,7 @@ constexpr uint64_t kSampledDocuments = 20;
 
 std::vector<std::string> indexes(Session& session) {
   std::vector<std::string> names;
-  const auto all = session.backend().indexes();
+  const auto all = session.db().indexes();
   if (!all.ok()) return {};
   for (const IndexInfo& info : *all) names.push_back(info.name);
   return names;
@@ -27,9 +27,8 @@ std::vector<std::string> indexes(Session& session) {
 std::set<std::string> fields(std::string_view prefix, Session& session) {
   std::set<std::string> names;
   // Naming a snapshot keeps the look out of an open transaction, where it could cause a conflict.
-  const Snapshot now = session.backend().snapshot();
-  const auto found =
-      session.backend().find(prefix, {}, {.limit = kSampledDocuments, .snapshot = &now});
+  const Snapshot now = session.db().snapshot();
+  const auto found = session.db().find(prefix, {}, {.limit = kSampledDocuments, .snapshot = &now});
   for (const auto& [key, json] : found) {
     const auto document = parse_json(json);
     if (!document.ok() || !document->is_object()) continue;

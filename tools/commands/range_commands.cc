@@ -55,7 +55,7 @@ Outcome print_entries(const Output& out, const EntryRange& entries) {
 
 Outcome keys(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
-  const auto found = session.backend().keys(argument_or_empty(arguments, 0), options);
+  const auto found = session.db().keys(argument_or_empty(arguments, 0), options);
   bool any = false;
   for (const std::string_view key : found) {
     if (interrupted()) return interrupted_error();
@@ -71,27 +71,27 @@ Outcome range(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
   const std::string end = range_end(arguments);
   note_server_keys(session, arguments[0], end);
-  return print_entries(session.out(), session.backend().range(arguments[0], end, options));
+  return print_entries(session.out(), session.db().range(arguments[0], end, options));
 }
 
 Outcome prefix(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(const RangeOptions options, range_options(arguments));
   note_server_keys_with(session, arguments[0]);
   const std::string end = end_of_prefix(arguments[0]);
-  return print_entries(session.out(), session.backend().range(arguments[0], end, options));
+  return print_entries(session.out(), session.db().range(arguments[0], end, options));
 }
 
 // Keys, or with a filter documents.
 Result<uint64_t> count_of(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("count", argument_or_empty(arguments, 0)));
   if (!query.has_filter && query.options.plan.empty()) {
-    ASHLAR_TRY_ASSIGN(const uint64_t keys, session.backend().count(query.prefix));
+    ASHLAR_TRY_ASSIGN(const uint64_t keys, session.db().count(query.prefix));
     note_server_keys_with(session, query.prefix);
     return std::min(keys - std::min(keys, query.options.skip), query.options.limit);
   }
   QueryWatch watch("count");
   query.options.progress = watch.progress();
-  return session.backend().count_where(query.prefix, query.filter, query.options);
+  return session.db().count_where(query.prefix, query.filter, query.options);
 }
 
 Outcome count_keys(Session& session, const Arguments& arguments) {
@@ -104,7 +104,7 @@ Outcome count_keys(Session& session, const Arguments& arguments) {
 }
 
 Outcome delrange(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY(session.backend().del_range(arguments[0], range_end(arguments)));
+  ASHLAR_TRY(session.db().del_range(arguments[0], range_end(arguments)));
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;
 }

@@ -10,9 +10,10 @@
 #include <thread>
 #include <utility>
 
-#include "api/lock_wait.h"
+#include "api/database_internals.h"
 #include "base/status_subcode.h"
 #include "base/try.h"
+#include "connect/connected_database.h"
 #include "tools/commands/hints.h"
 #include "tools/commands/statement.h"
 #include "tools/io/exit_code.h"
@@ -80,7 +81,7 @@ int Session::close(int code) {
 Status Session::begin(TransactionOptions options) {
   // So that the first write is refused, and not the commit.
   options.read_only = options.read_only || options_.read_only;
-  ASHLAR_TRY(backend_->begin_transaction(options));
+  ASHLAR_TRY(database_->begin_transaction(options));
   in_transaction_ = true;
   read_only_transaction_ = options.read_only;
   return {};
@@ -88,12 +89,12 @@ Status Session::begin(TransactionOptions options) {
 
 Status Session::commit() {
   in_transaction_ = false;
-  return backend_->commit();
+  return database_->commit();
 }
 
 Status Session::rollback() {
   in_transaction_ = false;
-  return backend_->rollback();
+  return database_->rollback();
 }
 
 Status Session::open(Access access) {
@@ -125,20 +126,25 @@ Status Session::open(Access access) {
   database_ = std::move(opened).value();
   backend_ = make_folder_backend(*database_);
   read_only_view_ = options_.read_only || access == Access::kRead;
-  if (!read_only_view_) remove_stale_url(path_);
+  if (!read_only_view_ && DatabaseInternals::delegate(*database_) == nullptr)
+    remove_stale_url(path_);
   return {};
 }
 
 Status Session::connect(const Target& server) {
-  const auto note = [this](const std::string& message) { out_.note(message); };
-  auto link = remote::Link::open(server, options_.read_only, note);
-  if (link.status().subcode() == StatusSubcode::kPasswordRequired) {
+  Target settings = server;
+  settings.is_read_only = options_.read_only;
+  settings.on_note = [this](const std::string& message) { out_.note(message); };
+  const auto pool = std::make_shared<remote::Server>(std::move(settings));
+  auto connected = sharing::connect_through([pool] { return pool; }, path_, options_);
+  if (connected.status().subcode() == StatusSubcode::kPasswordRequired) {
     hint("'ashlar --password-file FILE URL ...' or the variable ASHLAR_PASSWORD gives it");
-  } else if (link.status().subcode() == StatusSubcode::kUntrustedCertificate) {
+  } else if (connected.status().subcode() == StatusSubcode::kUntrustedCertificate) {
     hint("'ashlar --tls-ca-file FILE URL ...' names the authority that signed it");
   }
-  ASHLAR_TRY(link.status());
-  backend_ = std::make_unique<remote::RemoteBackend>(*std::move(link));
+  ASHLAR_TRY(connected.status());
+  database_ = *std::move(connected);
+  backend_ = std::make_unique<on_server::RemoteBackend>(*database_, pool);
   return {};
 }
 
@@ -166,7 +172,7 @@ Result<std::unique_ptr<Database>> Session::open_database(Options options) {
   for (auto left = options_.lock_wait;;) {
     options.lock_wait = follows_others_ ? std::min(left, kLockWaitSlice) : left;
     left -= options.lock_wait;
-    auto opened = Database::open(path_, options);
+    auto opened = open_folder(path_, options);
     if (!is_locked_out(opened.status())) return opened;
     if (url_of_holder(path_, opened.status()) && left.count() == 0) return opened;
     if (options_.lock_wait.count() == 0) hint("'ashlar --wait 30s DB ...' waits for the lock");
@@ -227,6 +233,10 @@ int Session::report(const std::function<Outcome()>& statement, std::string_view 
     outcome = statement();
   } catch (const std::bad_alloc&) {
     outcome = Status::out_of_memory("not enough memory for this command");
+  }
+  // Scripts know an unknown outcome as an I/O error.
+  if (outcome.status().is(StatusCode::kUncertain)) {
+    outcome = Status::io_error(std::string(outcome.status().message()));
   }
   const Status shown = out_.flush();
   if (outcome.ok() && !shown.ok() && !interrupted()) outcome = shown;

@@ -50,7 +50,6 @@ class Session {
   int close(int code);
   // Must be open.
   Backend& backend() { return *backend_; }
-  // Must be open, and a folder.
   Database& db() { return *database_; }
 
   // The transaction that all commands belong to while it is open. Errors as of Database.
@@ -96,7 +95,7 @@ class Session {
   Output out_;
   std::optional<Target> server_;
   std::unique_ptr<Database> database_;
-  std::unique_ptr<Backend> backend_;  // of one of the two
+  std::unique_ptr<Backend> backend_;
   Dialect dialect_;
   std::vector<std::string> hints_;
   bool follows_others_ = false;

@@ -57,7 +57,7 @@ Result<bool> deletes_one_key(Session& session, const Result<Arguments>& argument
   const std::string& word = (*arguments)[0];
   if (!is_unlike_a_key(word)) return true;
   ASHLAR_TRY(session.open(Access::kWrite));
-  return session.backend().exists(word, {}).value_or(false);
+  return session.db().exists(word, {}).value_or(false);
 }
 
 // `text` is the query as it was typed. For `delete`, `words` is the same taken apart.

@@ -29,7 +29,7 @@ Outcome commit(Session& session, const Arguments&) {
 
 Outcome rollback(Session& session, const Arguments& arguments) {
   if (arguments.size() > 0) {
-    Status status = session.backend().rollback_to(arguments[0]);
+    Status status = session.db().rollback_to(arguments[0]);
     if (status.ok()) return transaction_done(session);
     // SQL's ROLLBACK TRANSACTION, as no savepoint has that name.
     if (in_lower_case(arguments[0]) != "transaction") return status;
@@ -39,7 +39,7 @@ Outcome rollback(Session& session, const Arguments& arguments) {
 }
 
 Outcome savepoint(Session& session, const Arguments& arguments) {
-  ASHLAR_TRY(session.backend().savepoint(arguments[0]));
+  ASHLAR_TRY(session.db().savepoint(arguments[0]));
   return transaction_done(session);
 }
 

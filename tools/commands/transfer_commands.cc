@@ -189,7 +189,7 @@ Result<uint64_t> export_entries(Backend& db, std::string_view prefix,
                                 const Backend::VisitEntry& write_entry, ProgressBar& bar) {
   uint64_t total = 0;
   if (bar.visible()) {
-    ASHLAR_TRY_ASSIGN(total, db.count(prefix));
+    ASHLAR_TRY_ASSIGN(total, db.db().count(prefix));
   }
   uint64_t done = 0;
   const auto visit = [&](auto key, auto value, auto expires_at_ms) -> Status {

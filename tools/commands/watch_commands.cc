@@ -93,7 +93,7 @@ Status begin_retention(const Session& session) {
   if (options.read_only) return Status::read_only("--read-only is given");
   options.create_if_missing = false;
   options.lock_wait = std::max(options.lock_wait, kRetentionLockWait);
-  ASHLAR_TRY_ASSIGN(auto writer, Database::open(session.path(), options));
+  ASHLAR_TRY_ASSIGN(auto writer, open_folder(session.path(), options));
   ASHLAR_TRY(writer->changes().status());
   return Database::close(std::move(writer));
 }
@@ -109,7 +109,7 @@ void ensure_retention(Session& session) {
 
 // Until the feed is interrupted or, unless it `follows`, has caught up. *token resumes after what
 // was printed.
-Status print_feed(const Output& out, Feed& feed, bool follows, std::string* token) {
+Status print_feed(const Output& out, ChangeFeed& feed, bool follows, std::string* token) {
   const std::jthread guard([&](const std::stop_token& stop) {
     while (!stop.stop_requested() && !interrupted() && !is_output_closed(kWatchPollMs)) {
     }
@@ -141,14 +141,14 @@ Outcome watch_changes(Session& session, const Arguments& arguments) {
   if (interrupted()) return interrupted_error();
   // Gives up the lock, if an earlier command has written.
   if (!session.is_remote() && !session.is_read_only_view()) ASHLAR_TRY(session.reopen());
-  ASHLAR_TRY_ASSIGN(const auto feed,
-                    session.backend().changes({.prefix = arguments.size() > 0 ? arguments[0] : "",
-                                               .after = std::string(arguments.value("--after"))}));
+  ASHLAR_TRY_ASSIGN(ChangeFeed feed,
+                    session.db().changes({.prefix = arguments.size() > 0 ? arguments[0] : "",
+                                          .after = std::string(arguments.value("--after"))}));
   if (!session.is_remote()) ensure_retention(session);
-  std::string token = feed->token();
+  std::string token = feed.token();
   session.out().note("watching after " + token);
   const auto on_broken_pipe = std::signal(SIGPIPE, SIG_IGN);
-  const Status printed = print_feed(session.out(), *feed, !arguments.has("--no-follow"), &token);
+  const Status printed = print_feed(session.out(), feed, !arguments.has("--no-follow"), &token);
   std::signal(SIGPIPE, on_broken_pipe);
   ASHLAR_TRY(printed);
   // What a closed pipe had buffered was never read, so no token is known to be right.

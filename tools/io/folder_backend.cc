@@ -39,23 +39,14 @@ class FolderKeyWriter final : public KeyWriter {
   redis::BulkWriter writer_;
 };
 
-class FolderFeed final : public Feed {
- public:
-  explicit FolderFeed(ChangeFeed feed) : feed_(std::move(feed)) {}
-
-  Result<std::optional<ChangeSet>> next(std::chrono::milliseconds timeout) override {
-    return feed_.next(timeout);
-  }
-  std::string token() const override { return feed_.token(); }
-  void interrupt() override { feed_.interrupt(); }
-
- private:
-  ChangeFeed feed_;
-};
-
 // Reads `transaction`, or if that is null the newest commit.
 Status with_store(const Database& db, TransactionState* transaction,
                   const std::function<Status(redis::Store& store)>& use) {
+  if (transaction == nullptr && DatabaseInternals::delegate(db) != nullptr) {
+    // The engine of a shared folder may be in another process.
+    ASHLAR_TRY_ASSIGN(const auto view, Database::open(db.path(), {.read_only = true}));
+    return with_store(*view, nullptr, use);
+  }
   std::optional<TransactionState> own;
   if (transaction == nullptr) {
     transaction =
@@ -86,93 +77,15 @@ Result<bool> visit_stored_key(redis::Store& store, redis::Key key,
 
 class FolderBackend final : public Backend {
  public:
-  explicit FolderBackend(Database& db) : db_(db) {}
+  using Backend::Backend;
 
-  Status set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) override {
-    WriteOptions options;
-    options.ttl = ttl;
-    return db_.set(key, value, options);
-  }
-  Result<PinnedValue> get(std::string_view key) override { return db_.get_pinned(key); }
-  Result<bool> exists(std::string_view key, const ReadOptions& options) override {
-    return db_.exists(key, options);
-  }
   Result<uint64_t> del(const std::set<std::string>& keys) override;
-  Result<int64_t> increment(std::string_view key, int64_t delta) override {
-    return db_.increment(key, delta);
-  }
-  Result<bool> compare_and_set(std::string_view key, std::optional<std::string_view> expected,
-                               std::optional<std::string_view> desired) override {
-    return db_.compare_and_set(key, expected, desired);
-  }
-  Status update(std::string_view key, const Update& update) override {
-    return db_.update(key, update);
-  }
-  Result<std::optional<std::chrono::milliseconds>> ttl(std::string_view key) override {
-    return db_.ttl(key);
-  }
-  Status persist(std::string_view key) override { return db_.persist(key); }
-  Status expire(std::string_view key, std::chrono::system_clock::time_point at) override {
-    return db_.expire(key, at);
-  }
-
-  Snapshot snapshot() override { return db_.snapshot(); }
-  EntryRange range(std::string_view from, std::string_view to,
-                   const RangeOptions& options) override {
-    return db_.range(from, to, options);
-  }
-  KeyRange keys(std::string_view prefix, const RangeOptions& options) override {
-    return db_.keys(prefix, options);
-  }
-  Result<uint64_t> count(std::string_view prefix) override { return db_.count(prefix); }
-  Status del_range(std::string_view from, std::string_view to) override {
-    return db_.del_range(from, to);
-  }
-
-  DocumentRange find(std::string_view prefix, std::string_view filter,
-                     const QueryOptions& options) override {
-    return db_.find(prefix, filter, options);
-  }
-  Result<uint64_t> count_where(std::string_view prefix, std::string_view filter,
-                               const QueryOptions& options) override {
-    return db_.count_where(prefix, filter, options);
-  }
   Result<bool> has_match(std::string_view prefix, std::string_view filter,
                          uint64_t most_documents) override;
-  JsonRange distinct(std::string_view prefix, std::string_view field, std::string_view filter,
-                     const QueryOptions& options) override {
-    return db_.distinct(prefix, field, filter, options);
-  }
-  JsonRange group(std::string_view prefix, const Grouping& grouping, std::string_view filter,
-                  const QueryOptions& options) override {
-    return db_.group(prefix, grouping, filter, options);
-  }
-  Result<uint64_t> update_where(std::string_view prefix, std::string_view filter,
-                                std::string_view update, const QueryOptions& options) override {
-    return db_.update_where(prefix, filter, update, options);
-  }
-  Result<uint64_t> delete_where(std::string_view prefix, std::string_view filter,
-                                const QueryOptions& options) override {
-    return db_.delete_where(prefix, filter, options);
-  }
   Result<Explanation> explain(std::string_view prefix, std::string_view filter,
                               const QueryOptions& options, bool /*as_json*/) override {
     return db_.explain(prefix, filter, options);
   }
-
-  Status create_index(std::string_view name, const IndexOptions& options) override {
-    return db_.create_index(name, options);
-  }
-  Status drop_index(std::string_view name) override { return db_.drop_index(name); }
-  Result<std::vector<IndexInfo>> indexes() override { return db_.indexes(); }
-
-  Status begin_transaction(const TransactionOptions& options) override {
-    return db_.begin_transaction(options);
-  }
-  Status commit() override { return db_.commit(); }
-  Status rollback() override { return db_.rollback(); }
-  Status savepoint(std::string_view name) override { return db_.savepoint(name); }
-  Status rollback_to(std::string_view name) override { return db_.rollback_to(name); }
 
   Status for_each_entry(std::string_view prefix, const VisitEntry& visit) override;
   Status for_each_server_key(std::string_view prefix, Detail detail,
@@ -189,6 +102,11 @@ class FolderBackend final : public Backend {
     return db_.write(batch, {.durability = Durability::kProcess});
   }
   Result<std::unique_ptr<KeyWriter>> open_key_writer() override {
+    if (is_shared()) {
+      return Status::busy(
+          "collections and numbered databases cannot be imported while other processes share the "
+          "folder");
+    }
     ASHLAR_TRY_ASSIGN(
         redis::BulkWriter writer,
         redis::BulkWriter::open(DatabaseInternals::engine(db_), DatabaseInternals::indexes(db_),
@@ -198,16 +116,9 @@ class FolderBackend final : public Backend {
   Status sync() override { return db_.sync(); }
   Status flush() override { return db_.flush(); }
 
-  Result<std::unique_ptr<Feed>> changes(const ChangeOptions& options) override {
-    ASHLAR_TRY_ASSIGN(ChangeFeed feed, db_.changes(options));
-    return {std::make_unique<FolderFeed>(std::move(feed))};
-  }
-  Result<Statistics> statistics() override { return db_.statistics(); }
-  Result<VerifyReport> verify(const Progress& progress) override { return db_.verify(progress); }
-  Status compact() override { return db_.compact(); }
-
  private:
-  Database& db_;
+  bool is_shared() const { return DatabaseInternals::delegate(db_) != nullptr; }
+  Result<bool> insert_all(const Batch& batch);
 };
 
 Result<uint64_t> FolderBackend::del(const std::set<std::string>& keys) {
@@ -236,7 +147,7 @@ Result<bool> FolderBackend::has_match(std::string_view prefix, std::string_view 
 // Of one snapshot, or of the open transaction.
 Status FolderBackend::for_each_entry(std::string_view prefix, const VisitEntry& visit) {
   std::optional<Snapshot> moment;
-  if (DatabaseInternals::bound_transaction(db_) == nullptr) moment = db_.snapshot();
+  if (DatabaseInternals::bound(db_) == nullptr) moment = db_.snapshot();
   const Snapshot* const snapshot = moment ? &*moment : nullptr;
   const EntryRange entries = db_.prefix(prefix, {.snapshot = snapshot});
   for (const auto& [key, value] : entries) {
@@ -266,7 +177,7 @@ Status FolderBackend::for_each_server_key(std::string_view prefix, Detail /*deta
 
 bool FolderBackend::may_have_server_keys(std::string_view from, std::string_view to,
                                          uint64_t most_keys) {
-  if (!DatabaseInternals::engine(db_).has_collection_format()) return false;
+  if (is_shared() || !DatabaseInternals::engine(db_).has_collection_format()) return false;
   bool found = false;
   // Not in the open transaction, whose reads would grow by the search.
   const Status searched = with_store(db_, nullptr, [&](redis::Store& store) {
@@ -279,12 +190,26 @@ bool FolderBackend::may_have_server_keys(std::string_view from, std::string_view
   return found || searched.is(StatusCode::kBusy);
 }
 
-// A folder has no other writer.
-Result<std::vector<bool>> FolderBackend::insert(const Batch& batch) {
+Result<bool> FolderBackend::insert_all(const Batch& batch) {
   ASHLAR_TRY_ASSIGN(const std::vector<bool> existing, find_existing(batch));
   const bool are_unused = std::ranges::count(existing, true) == 0;
   if (are_unused) ASHLAR_TRY(write(batch));
-  return std::vector<bool>(batch.size(), are_unused);
+  return are_unused;
+}
+
+Result<std::vector<bool>> FolderBackend::insert(const Batch& batch) {
+  // Only a shared folder has other writers.
+  const bool needs_transaction = is_shared() && DatabaseInternals::bound(db_) == nullptr;
+  if (needs_transaction) ASHLAR_TRY(db_.begin_transaction({.durability = Durability::kProcess}));
+  const Result<bool> inserted = insert_all(batch);
+  Status status = inserted.status();
+  if (needs_transaction) {
+    Status ended = status.ok() ? db_.commit() : db_.rollback();
+    if (status.ok()) status = std::move(ended);
+    if (status.is(StatusCode::kConflict)) return std::vector<bool>(batch.size(), false);
+  }
+  ASHLAR_TRY(status);
+  return std::vector<bool>(batch.size(), *inserted);
 }
 
 Result<std::vector<bool>> FolderBackend::find_existing(const Batch& batch) {

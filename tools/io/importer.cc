@@ -79,7 +79,7 @@ Status Importer::open_database() {
   server_keys_.write_to(db_);
   most_batch_bytes_ = std::min(kMostBatchBytes, db_->most_batch_bytes());
   if (source_.makes_keys()) {
-    const KeyRange keys = db_->keys("", {.limit = 1});
+    const KeyRange keys = db_->db().keys("", {.limit = 1});
     counts_overwritten_ = keys.begin() != keys.end();
   }
   return {};

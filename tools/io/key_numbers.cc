@@ -10,7 +10,7 @@ namespace ashlar::tools {
 
 Status KeyNumbers::skip_used(Backend& db) {
   for (const char digit : std::string_view("123456789")) {
-    const KeyRange keys = db.keys(prefix_ + digit, {});
+    const KeyRange keys = db.db().keys(prefix_ + digit, {});
     for (const std::string_view key : keys) {
       if (interrupted()) return interrupted_error();
       // Numbers beyond int64_t stay 0 here, so that counting cannot overflow.

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "base/try.h"
+#include "remote/server_errors.h"
 #include "resp/numbers.h"
-#include "tools/remote/server_errors.h"
 
-namespace ashlar::tools::remote {
+namespace ashlar::tools::on_server {
 namespace {
 
 using redis::KeyType;
@@ -24,7 +24,7 @@ Result<redis::StreamHistory> history_of(const Reply& info) {
   const auto last = id_at("last-generated-id");
   const auto deleted = id_at("max-deleted-entry-id");
   const Reply* const added = info.find("entries-added");
-  if (!last || !deleted || added == nullptr) return unexpected_reply();
+  if (!last || !deleted || added == nullptr) return remote::unexpected_reply();
   return redis::StreamHistory{*last, *deleted, static_cast<uint64_t>(added->number)};
 }
 
@@ -72,13 +72,13 @@ Result<redis::Element> ElementPages::take_element(std::span<const Reply> parts) 
   if (type_ == KeyType::kStream) {
     const std::vector<Reply>& entry = parts[0].items;
     const auto id = entry.size() == 2 ? redis::parse_stream_id(entry[0].text) : std::nullopt;
-    if (!id) return unexpected_reply();
+    if (!id) return remote::unexpected_reply();
     element.id = *id;
     position_ = entry[0].text;
     parts = entry[1].items;
   } else if (type_ == KeyType::kSortedSet) {
     const std::optional<double> score = redis::parse_double(parts[1].text);
-    if (!score) return unexpected_reply();
+    if (!score) return remote::unexpected_reply();
     element.score = *score;
     ties_ = parts[1].text == position_ ? ties_ + 1 : 1;
     position_ = parts[1].text;
@@ -91,7 +91,7 @@ Result<redis::Element> ElementPages::take_element(std::span<const Reply> parts) 
 }
 
 Result<bool> ElementPages::take(const Reply& page, const redis::VisitElement& visit) {
-  if (is_scanned() && page.items.size() != 2) return unexpected_reply();
+  if (is_scanned() && page.items.size() != 2) return remote::unexpected_reply();
   const std::span<const Reply> parts = is_scanned() ? page.items[1].items : page.items;
   const std::size_t width = type_ == KeyType::kHash || type_ == KeyType::kSortedSet ? 2 : 1;
   const bool is_full = parts.size() == width * page_elements();
@@ -109,7 +109,7 @@ Result<std::optional<redis::StreamHistory>> ElementPages::read(Link& link, const
   ASHLAR_TRY_ASSIGN(bool has_more, take(first, visit));
   while (has_more) {
     const Result<Reply> page = link.call(request());
-    if (may_be_too_large(page.status()) && page_elements() > kLaterPageElements) {
+    if (remote::may_be_too_large(page.status()) && page_elements() > kLaterPageElements) {
       may_grow_ = false;
       continue;
     }
@@ -124,4 +124,4 @@ Result<std::optional<redis::StreamHistory>> ElementPages::read(Link& link, const
   return std::optional(history);
 }
 
-}  // namespace ashlar::tools::remote
+}  // namespace ashlar::tools::on_server

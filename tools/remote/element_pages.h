@@ -5,10 +5,10 @@
 #include <optional>
 #include <string>
 
-#include "tools/remote/link.h"
+#include "tools/remote/remote_backend.h"
 #include "types/elements.h"
 
-namespace ashlar::tools::remote {
+namespace ashlar::tools::on_server {
 
 // Threads: one.
 class ElementPages {
@@ -42,4 +42,4 @@ class ElementPages {
   bool may_grow_ = true;  // until a longer page was refused
 };
 
-}  // namespace ashlar::tools::remote
+}  // namespace ashlar::tools::on_server

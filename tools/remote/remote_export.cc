@@ -4,13 +4,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/key_prefix.h"
 #include "base/try.h"
+#include "remote/paged_cursor.h"
 #include "tools/remote/element_pages.h"
-#include "tools/remote/paged_cursor.h"
 #include "tools/remote/remote_backend.h"
 
-namespace ashlar::tools::remote {
+namespace ashlar::tools::on_server {
 namespace {
 
 // Of the keys whose details are asked for in one pipeline.
@@ -67,7 +66,8 @@ class KeyListing {
 };
 
 EntryRange entry_pages(Link& link, Words words) {
-  return EntryRange(std::make_unique<PagedCursor>(link, PagedQuery{.words = std::move(words)}));
+  return EntryRange(std::make_unique<remote::PagedCursor>(
+      remote::fetcher_of(link), remote::PagedQuery{.words = std::move(words)}));
 }
 
 // Visits one key. `replies` are those to its requests in visit_chunk().
@@ -167,57 +167,57 @@ bool may_have_keys(Link& link, const std::string& from, const std::string& to,
 }  // namespace
 
 Status RemoteBackend::for_each_entry(std::string_view prefix, const VisitEntry& visit) {
+  ASHLAR_TRY_ASSIGN(const auto link, current_link());
   const auto visit_string = [&](const ServerKey& key) -> Result<bool> {
     ASHLAR_TRY(visit(key.key.name, key.value,
                      key.expires_at_ms != 0 ? std::optional(key.expires_at_ms) : std::nullopt));
     return true;
   };
-  return visit_listing(*link_, 0, {range(prefix, end_of_prefix(prefix), {}), {}}, Detail::kSize,
-                       visit_string)
-      .status();
+  return visit_listing(*link, 0, {db_.prefix(prefix), {}}, Detail::kSize, visit_string).status();
 }
 
 Status RemoteBackend::for_each_server_key(std::string_view prefix, Detail detail,
                                           const VisitServerKey& visit) {
+  ASHLAR_TRY_ASSIGN(const auto link, current_link());
   bool goes_on = true;
   const auto visit_database = [&](int database) -> Status {
     const Words strings = database != 0 ? Words{"ASH.PREFIX", std::string(prefix)}
                                         : Words{"ASH.RANGE", "", after_empty_key()};
-    KeyListing listing(
-        database != 0 || prefix.empty() ? entry_pages(*link_, strings) : EntryRange(),
-        entry_pages(*link_, {"ASH.PREFIX", std::string(prefix), "COLLECTIONS"}));
-    ASHLAR_TRY_ASSIGN(goes_on, visit_listing(*link_, database, std::move(listing), detail, visit));
+    KeyListing listing(database != 0 || prefix.empty() ? entry_pages(*link, strings) : EntryRange(),
+                       entry_pages(*link, {"ASH.PREFIX", std::string(prefix), "COLLECTIONS"}));
+    ASHLAR_TRY_ASSIGN(goes_on, visit_listing(*link, database, std::move(listing), detail, visit));
     return {};
   };
   ASHLAR_TRY(visit_database(0));
-  const Result<std::vector<int>> others = other_databases(*link_);
+  const Result<std::vector<int>> others = other_databases(*link);
   if (others.status().is(StatusCode::kInvalidArgument)) {
-    link_->note(
+    link->note(
         fmt::format("note: the databases 1 to 15 are left out: {}", others.status().message()));
     return {};
   }
   ASHLAR_TRY(others.status());
   for (const int database : *others) {
-    if (goes_on) ASHLAR_TRY(link_->in_database(database, [&] { return visit_database(database); }));
+    if (goes_on) ASHLAR_TRY(link->in_database(database, [&] { return visit_database(database); }));
   }
   return {};
 }
 
 bool RemoteBackend::may_have_server_keys(std::string_view from, std::string_view to,
                                          uint64_t most_keys) {
+  const auto link = current_link().value_or(nullptr);
+  if (link == nullptr) return false;
   const std::string begin(from);
   const std::string end(to);
-  bool found =
-      may_have_keys(*link_, begin, end,
-                    from.empty() ? std::optional(after_empty_key()) : std::nullopt, most_keys);
+  bool found = may_have_keys(
+      *link, begin, end, from.empty() ? std::optional(after_empty_key()) : std::nullopt, most_keys);
   if (found) return true;
-  for (const int database : other_databases(*link_).value_or(std::vector<int>())) {
-    (void)link_->in_database(database, [&] {
-      found = found || may_have_keys(*link_, begin, end, end, most_keys);
+  for (const int database : other_databases(*link).value_or(std::vector<int>())) {
+    (void)link->in_database(database, [&] {
+      found = found || may_have_keys(*link, begin, end, end, most_keys);
       return Status();
     });
   }
   return found;
 }
 
-}  // namespace ashlar::tools::remote
+}  // namespace ashlar::tools::on_server

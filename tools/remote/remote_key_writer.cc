@@ -10,7 +10,7 @@
 #include "resp/numbers.h"
 #include "tools/remote/remote_backend.h"
 
-namespace ashlar::tools::remote {
+namespace ashlar::tools::on_server {
 namespace {
 
 // Of what one MULTI writes, and of the keys that are sent in one pipeline.
@@ -39,7 +39,7 @@ std::string scratch_name(std::string_view key) {
 // then renamed.
 class RemoteKeyWriter final : public KeyWriter {
  public:
-  explicit RemoteKeyWriter(Link& link) : link_(link) {}
+  explicit RemoteKeyWriter(std::shared_ptr<Link> link) : link_(std::move(link)) {}
   RemoteKeyWriter(const RemoteKeyWriter&) = delete;
   RemoteKeyWriter& operator=(const RemoteKeyWriter&) = delete;
   ~RemoteKeyWriter() override { abandon(); }
@@ -54,7 +54,7 @@ class RemoteKeyWriter final : public KeyWriter {
 
   Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {
     abandon();
-    const int database = key.database == 0 ? link_.database() : key.database;
+    const int database = key.database == 0 ? link_->database() : key.database;
     // The requests of a pipeline may run in any order.
     if (database != database_ || queued_names_.contains(key.name)) ASHLAR_TRY(commit());
     database_ = database;
@@ -102,11 +102,11 @@ class RemoteKeyWriter final : public KeyWriter {
     queued_names_.clear();
     queued_bytes_ = 0;
     if (requests.empty()) return {};
-    return link_.in_database(database_, [&]() -> Status {
-      ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link_.exchange(std::move(requests)));
+    return link_->in_database(database_, [&]() -> Status {
+      ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link_->exchange(std::move(requests)));
       Status failure;
       for (const Reply& reply : replies) {
-        Status status = link_.status_of(reply);
+        Status status = link_->status_of(reply);
         if (status.ok()) ++committed_keys_;
         // The importer may skip a key that is too large, and must not miss another failure.
         if (!status.ok() && (failure.ok() || failure.is(StatusCode::kTooLarge)))
@@ -121,7 +121,7 @@ class RemoteKeyWriter final : public KeyWriter {
 
  private:
   Status send(Request request) {
-    return link_.in_database(database_, [&] { return link_.call(std::move(request)).status(); });
+    return link_->in_database(database_, [&] { return link_->call(std::move(request)).status(); });
   }
 
   Status enqueue(std::vector<Words> commands) {
@@ -154,7 +154,7 @@ class RemoteKeyWriter final : public KeyWriter {
     if (!scratch_.empty()) (void)send(key_write({"DEL", std::exchange(scratch_, {})}));
   }
 
-  Link& link_;
+  const std::shared_ptr<Link> link_;
   int database_ = 0;  // of the queue, and of the open collection
 
   std::string name_;
@@ -175,7 +175,8 @@ class RemoteKeyWriter final : public KeyWriter {
 }  // namespace
 
 Result<std::unique_ptr<KeyWriter>> RemoteBackend::open_key_writer() {
-  return {std::make_unique<RemoteKeyWriter>(*link_)};
+  ASHLAR_TRY_ASSIGN(const auto link, current_link());
+  return {std::make_unique<RemoteKeyWriter>(link)};
 }
 
-}  // namespace ashlar::tools::remote
+}  // namespace ashlar::tools::on_server

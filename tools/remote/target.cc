@@ -5,15 +5,16 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "api/database_internals.h"
 #include "base/try.h"
+#include "connect/folder_server.h"
 #include "env/posix/posix_env.h"
+#include "tools/io/interrupt.h"
 #include "version/file_names.h"
 
 namespace ashlar::tools {
 namespace {
 
-// Written by src/server/state/url_file.cc.
-constexpr char kUrlFileName[] = "SERVER";
 constexpr char kNodeLogFolder[] = "raft-log";
 
 Status choose_password(const TargetOptions& options, client::Url* url) {
@@ -27,29 +28,9 @@ Status choose_password(const TargetOptions& options, client::Url* url) {
   return {};
 }
 
-Result<std::shared_ptr<const net::TlsContext>> load_tls(const client::Url& url,
-                                                        const net::TlsSettings& files) {
-  if (files.certificate_file.empty() != files.key_file.empty()) {
-    return Status::invalid_argument("--tls-cert-file and --tls-key-file belong together");
-  }
-  const bool has_files = files.is_enabled() || !files.ca_file.empty();
-  // A cluster's node may have a plain socket, and redirect to ports with TLS.
-  if (has_files && !url.uses_tls && url.socket_path.empty()) {
-    return Status::invalid_argument("the TLS options need a URL with rediss://");
-  }
-  std::shared_ptr<const net::TlsContext> context;
-  if (has_files || url.uses_tls) {
-    ASHLAR_TRY_ASSIGN(context, net::TlsContext::load(files));
-  }
-  return context;
-}
-
-std::optional<std::string> read_url_file(const std::filesystem::path& folder) {
-  std::error_code ignored;
-  if (!std::filesystem::is_regular_file(folder / kUrlFileName, ignored)) return std::nullopt;
-  const auto line = client::read_password_file(folder / kUrlFileName);
-  const auto url = client::Url::parse(line.value_or(""), client::kAshlarPort);
-  return url.ok() ? std::optional(url->to_string()) : std::nullopt;
+std::optional<std::string> read_url_file(const std::string& folder) {
+  const std::optional<client::Url> url = sharing::read_url_file(folder);
+  return url ? std::optional(url->to_string()) : std::nullopt;
 }
 
 bool is_running_node(const std::filesystem::path& folder) {
@@ -60,14 +41,25 @@ bool is_running_node(const std::filesystem::path& folder) {
 
 }  // namespace
 
-Result<Target> Target::make(std::string_view url, const TargetOptions& options) {
-  Target target;
-  target.timeout = options.timeout;
+Result<Target> make_target(std::string_view url, const TargetOptions& options) {
+  Target target{.timeout = options.timeout, .is_for_cli = true, .is_interrupted = interrupted};
   ASHLAR_TRY_ASSIGN(target.url, client::Url::parse(url, client::kAshlarPort));
   if (!options.user.empty()) target.url.user = options.user;
   ASHLAR_TRY(choose_password(options, &target.url));
-  ASHLAR_TRY_ASSIGN(target.tls, load_tls(target.url, options.tls));
+  if (options.tls.certificate_file.empty() != options.tls.key_file.empty()) {
+    return Status::invalid_argument("--tls-cert-file and --tls-key-file belong together");
+  }
+  ASHLAR_TRY_ASSIGN(target.tls, remote::load_tls(target.url, options.tls));
   return target;
+}
+
+Result<std::unique_ptr<Database>> open_folder(const std::string& folder, const Options& options) {
+  const auto joins = [&] { return !options.read_only && sharing::is_shared(folder); };
+  if (!joins()) {
+    auto opened = DatabaseInternals::open(folder, options);
+    if (!is_locked_out(opened.status()) || !joins()) return opened;
+  }
+  return Database::connect(folder, {.database = options});
 }
 
 bool is_mistaken_url(std::string_view text) {
@@ -96,7 +88,7 @@ std::optional<std::string> url_of_holder(const std::string& folder, const Status
 void remove_stale_url(const std::string& folder) {
   std::error_code ignored;
   if (read_url_file(folder))
-    std::filesystem::remove(std::filesystem::path(folder) / kUrlFileName, ignored);
+    std::filesystem::remove(std::filesystem::path(folder) / sharing::kUrlFileName, ignored);
 }
 
 }  // namespace ashlar::tools

@@ -1,4 +1,4 @@
-// The server that the command line names, and how to reach it.
+// The server or folder that the command line names, and how to reach it.
 #pragma once
 
 #include <chrono>
@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "client/url.h"
-#include "net/tls.h"
+#include "ashlar/database.h"
+#include "remote/settings.h"
 
 namespace ashlar::tools {
 
@@ -20,15 +20,13 @@ struct TargetOptions {
   std::optional<std::chrono::milliseconds> timeout;
 };
 
-struct Target {
-  // The password is that of the URL, else of the file, else of ASHLAR_PASSWORD.
-  static Result<Target> make(std::string_view url, const TargetOptions& options);
+using Target = remote::Settings;
 
-  client::Url url;
-  std::shared_ptr<const net::TlsContext> tls;
-  // For every reply; 0: none. If it is unset, commands that may take long have none.
-  std::optional<std::chrono::milliseconds> timeout;
-};
+// The password is that of the URL, else of the file, else of ASHLAR_PASSWORD.
+Result<Target> make_target(std::string_view url, const TargetOptions& options);
+
+// A writer joins the processes that share the folder, if there are any, and is otherwise exclusive.
+Result<std::unique_ptr<Database>> open_folder(const std::string& folder, const Options& options);
 
 // Whether the text is a mistaken URL rather than a folder: it has another scheme, or a slash too
 // few.

@@ -45,12 +45,11 @@ std::vector<std::string> keys_with(std::string_view typed, Session& session) {
   const std::string prefix = words->empty() ? std::string() : words->front();
   std::vector<std::string> keys;
   // Naming a snapshot keeps the look out of an open transaction, where it could cause a conflict.
-  const Snapshot now = session.backend().snapshot();
-  const auto first =
-      session.backend().keys(prefix, {.limit = kMaximumChoices + 1, .snapshot = &now});
+  const Snapshot now = session.db().snapshot();
+  const auto first = session.db().keys(prefix, {.limit = kMaximumChoices + 1, .snapshot = &now});
   for (const std::string_view key : first) keys.push_back(quote_word(key));
   if (keys.size() <= kMaximumChoices) return keys;
-  const auto last = session.backend().keys(prefix, {.reverse = true, .limit = 1, .snapshot = &now});
+  const auto last = session.db().keys(prefix, {.reverse = true, .limit = 1, .snapshot = &now});
   for (const std::string_view key : last) keys.push_back(quote_word(key));
   return keys;
 }

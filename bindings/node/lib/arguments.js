@@ -41,7 +41,7 @@ function choice(value, name, choices) {
 
 function folder(value, name) {
   if (value instanceof URL && value.protocol !== "file:") {
-    throw invalid(`${name} must be a path or a file URL; to reach a server, use a Redis client`);
+    throw invalid(`${name} must be a path or a file URL; a server needs connect or a Redis client`);
   }
   const location = value instanceof URL ? fileURLToPath(value) : value;
   if (typeof location === "string" && location !== "" && !location.includes("\0")) return location;

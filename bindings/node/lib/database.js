@@ -18,6 +18,8 @@ const { DatabaseWatch } = require("./watch");
 const COMPRESSIONS = { none: 0, lz4: 1, snappy: 2, zstd: 3, false: 0, true: 1 };
 const DEFAULT_RETRIES = 100;
 const INDEX_POLL_MS = 20;
+const DEFAULT_TIMEOUT_MS = 10000;
+const URL_START = /^[a-z][a-z\d+]+:\/\//i;
 
 function openOptionsOf(options) {
   const { memoryBudget, logArchive } = options;
@@ -30,6 +32,18 @@ function openOptionsOf(options) {
       memoryBudget === undefined ? undefined : wholeNumber(memoryBudget, "memoryBudget"),
     lockWait: wholeNumber(options.lockWait ?? 0, "lockWait"),
     logArchive: logArchive === undefined ? "" : folder(logArchive, "logArchive"),
+  };
+}
+
+function connectOptionsOf(options) {
+  const file = (name) => (options[name] === undefined ? "" : folder(options[name], name));
+  return {
+    timeout: wholeNumber(options.replyTimeout ?? DEFAULT_TIMEOUT_MS, "replyTimeout"),
+    user: text(options.user ?? "", "user"),
+    password: options.password === undefined ? undefined : text(options.password, "password"),
+    tlsCaFile: file("tlsCaFile"),
+    tlsCertificateFile: file("tlsCertificateFile"),
+    tlsKeyFile: file("tlsKeyFile"),
   };
 }
 
@@ -64,23 +78,21 @@ class AshlarLevel extends Store {
   }
 
   get location() {
-    return this.#location;
+    const isUrl = URL_START.test(this.#location);
+    return isUrl ? this.#location.replace(/(\/\/[^:]*):.*@/s, "$1@") : this.#location;
   }
 
   async _open(options) {
     const settings = openOptionsOf(options);
-    const location = path.resolve(this.#location);
-    if (options.errorIfExists && await exists(path.join(location, "CURRENT"))) {
-      throw failure("ASHLAR_INVALID_ARGUMENT", `Database ${location} already exists`);
-    }
-    if (settings.createIfMissing) {
-      const warning = native.checkFolderPath(this.#location);
-      if (warning) process.emitWarning(warning, { code: "ASHLAR_PATH" });
-      await fs.mkdir(path.dirname(location), { recursive: true });
-    }
+    const connection = options.connect ? connectOptionsOf(options) : undefined;
+    const location = connection && URL_START.test(this.#location)
+      ? this.#location
+      : await this.#prepareFolder(options, settings);
     const handle = native.create();
     try {
-      await native.open(handle, location, settings);
+      await (connection
+        ? native.connect(handle, location, settings, connection)
+        : native.open(handle, location, settings));
     } catch (error) {
       await native.close(handle);
       throw asOpenError(error, location);
@@ -171,6 +183,19 @@ class AshlarLevel extends Store {
       native.backup(this[kHandle], folder(backups, "the folder"))).then(backupOf);
   }
 
+  async #prepareFolder(options, settings) {
+    const location = path.resolve(this.#location);
+    if (options.errorIfExists && await exists(path.join(location, "CURRENT"))) {
+      throw failure("ASHLAR_INVALID_ARGUMENT", `Database ${location} already exists`);
+    }
+    if (settings.createIfMissing) {
+      const warning = native.checkFolderPath(this.#location);
+      if (warning) process.emitWarning(warning, { code: "ASHLAR_PATH" });
+      await fs.mkdir(path.dirname(location), { recursive: true });
+    }
+    return location;
+  }
+
   async #index(name) {
     return (await this.indexes()).find((index) => index.name === name);
   }
@@ -201,10 +226,16 @@ async function open(location, options) {
   } catch (error) {
     // abstract-level says only that the database failed to open.
     const { code, message } = error.cause ?? {};
-    if (code === "ASHLAR_INVALID_ARGUMENT") error.message += `: ${message}`;
+    const explains = ["ASHLAR_INVALID_ARGUMENT", "LEVEL_LOCKED"].includes(code) || options?.connect;
+    if (explains && message) error.message += `: ${message}`;
     throw error;
   }
   return db;
+}
+
+function connect(target, options) {
+  const isServer = target instanceof URL && target.protocol !== "file:";
+  return open(isServer ? target.href : target, { ...options, connect: true });
 }
 
 async function restoreBackup(backups, destination, options) {
@@ -218,4 +249,4 @@ async function restoreBackup(backups, destination, options) {
   }
 }
 
-module.exports = { AshlarLevel, open, restoreBackup };
+module.exports = { AshlarLevel, connect, open, restoreBackup };

@@ -42,6 +42,7 @@ export type ErrorCode =
   | "ASHLAR_NOT_LOADED"
   | "ASHLAR_OUT_OF_MEMORY"
   | "ASHLAR_TOO_LARGE"
+  | "ASHLAR_UNCERTAIN"
   | "ASHLAR_WRONG_TYPE";
 
 export interface OpenOptions extends AbstractOpenOptions {
@@ -56,6 +57,15 @@ export interface OpenOptions extends AbstractOpenOptions {
   lockWait?: number | undefined;
   /** A folder that keeps the WAL for point-in-time recovery. */
   logArchive?: Location | undefined;
+  /** Shares the folder, or takes the location as a URL. The options below need it. */
+  connect?: boolean | undefined;
+  /** Milliseconds to wait for a process or server that does not answer; 0: no limit. */
+  replyTimeout?: number | undefined;
+  user?: string | undefined;
+  password?: string | undefined;
+  tlsCaFile?: Location | undefined;
+  tlsCertificateFile?: Location | undefined;
+  tlsKeyFile?: Location | undefined;
 }
 
 export interface DatabaseOptions<K, V>
@@ -221,6 +231,10 @@ declare class Store<KDefault, VDefault>
 
   /** Milliseconds left; Infinity if the key never expires, undefined if there is no such key. */
   ttl<K = KDefault>(key: K, options?: AbstractHasOptions<K>): Promise<number | undefined>;
+  /** A server's hash (a Map), list, set or sorted set (a Map of scores); T is string or Buffer. */
+  getCollection<T = string, K = KDefault>(key: K,
+    options?: AbstractHasOptions<K> & { valueEncoding?: "utf8" | "buffer" }):
+    Promise<Map<T, T> | T[] | Set<T> | Map<T, number> | undefined>;
   /** `when` is a Date or milliseconds from now. Resolves to whether the key exists. */
   expire<K = KDefault>(key: K, when: Date | number, options?: DelOptions<K>): Promise<boolean>;
   /** Removes the expiry. Resolves to whether the key exists. */
@@ -289,6 +303,10 @@ export declare class AshlarLevel<KDefault = string, VDefault = string>
   checkpoint(destination: Location): Promise<void>;
   backup(folder: Location): Promise<BackupInfo>;
 }
+
+/** Connects to a folder that any number of processes share, or to a server's URL. */
+export declare function connect<K = string, V = string>(
+  target: Location, options?: DatabaseOptions<K, V>): Promise<AshlarLevel<K, V>>;
 
 /** Creates an AshlarLevel and waits until it is open. */
 export declare function open<K = string, V = string>(

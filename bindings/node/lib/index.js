@@ -1,6 +1,6 @@
 // The package's CommonJS entry point. docs/BINDINGS.md is the reference.
 "use strict";
 
-const { AshlarLevel, open, restoreBackup } = require("./database");
+const { AshlarLevel, connect, open, restoreBackup } = require("./database");
 
-module.exports = { AshlarLevel, open, restoreBackup };
+module.exports = { AshlarLevel, connect, open, restoreBackup };

@@ -9,6 +9,15 @@ type Bytes = string | Uint8Array;
 type OnDisk = boolean | undefined;
 type Value = string | Buffer | undefined;
 
+interface ConnectSettings {
+  timeout: number;
+  user: string;
+  password: string | undefined;
+  tlsCaFile: string;
+  tlsCertificateFile: string;
+  tlsKeyFile: string;
+}
+
 interface OpenSettings {
   createIfMissing: boolean;
   readOnly: boolean;
@@ -39,6 +48,8 @@ interface Chunk {
 export function checkFolderPath(path: string): string;
 export function create(): Handle;
 export function open(database: Handle, path: string, settings: OpenSettings): Promise<void>;
+export function connect(database: Handle, target: string, settings: OpenSettings,
+  connection: ConnectSettings): Promise<void>;
 export function close(database: Handle): Promise<void>;
 export function snapshot(database: Handle): Handle;
 export function releaseSnapshot(snapshot: Handle): void;
@@ -77,6 +88,8 @@ export function increment(source: Handle, onDisk: OnDisk, key: Bytes, delta: big
   ttl: number): Promise<bigint>;
 export function update(source: Handle, onDisk: OnDisk, key: Bytes, update: string,
   upsert: boolean): Promise<boolean>;
+export function getCollection(source: Handle, key: Bytes, asText: boolean): Promise<
+  { type: 1 | 2 | 3 | 4; elements: { member: Bytes; value: Bytes; score: number }[] } | undefined>;
 export function ttl(source: Handle, key: Bytes): Promise<number | undefined>;
 export function expire(source: Handle, onDisk: OnDisk, key: Bytes, time: number): Promise<boolean>;
 export function persist(source: Handle, onDisk: OnDisk, key: Bytes): Promise<boolean>;

@@ -12,6 +12,13 @@ const { Query, groupingOf, noFilter, updateText } = require("./query");
 
 const FIND_OPTIONS = [...Query.FIND_OPTIONS, "keyEncoding", "valueEncoding"];
 const UPDATE_OPTIONS = [...Query.WRITE_OPTIONS, "upsert", "upsertKey"];
+// By CollectionValue::Type in include/ashlar/collection.h: hash, list, set and sorted set.
+const COLLECTIONS = {
+  1: (elements) => new Map(elements.map(({ member, value }) => [member, value])),
+  2: (elements) => elements.map(({ member }) => member),
+  3: (elements) => new Set(elements.map(({ member }) => member)),
+  4: (elements) => new Map(elements.map(({ member, score }) => [member, score])),
+};
 
 // The `additionalMethods` of a manifest: the public methods that these classes define.
 function methodsOf(...classes) {
@@ -46,6 +53,14 @@ class Store extends Level {
   entriesSync(options) {
     requireOpen(this);
     return new SyncIterator(this, sourceOf(this, options), options ?? {});
+  }
+
+  getCollection(key, options) {
+    return whenOpen(this, async () => {
+      const found = await native.getCollection(sourceOf(this, options),
+        this.#encodeKey(key, options), options?.valueEncoding !== "buffer");
+      return found && COLLECTIONS[found.type](found.elements);
+    });
   }
 
   ttl(key, options) {

@@ -21,9 +21,7 @@ napi_value check_path(const Call& call) {
   return call.js.text(require(check_folder_path(call[0].bytes())));
 }
 
-// (database, path, options)
-napi_value open_store(const Call& call) {
-  const Value given = call[2];
+Options open_options(const Value& given) {
   Options options;
   if (!given["memoryBudget"].is_undefined())
     options.memory_budget = given["memoryBudget"].integer();
@@ -33,9 +31,33 @@ napi_value open_store(const Call& call) {
   options.read_only = given["readOnly"].boolean();
   options.log_archive = given["logArchive"].bytes();
   options.lock_wait = std::chrono::milliseconds(given["lockWait"].integer());
+  return options;
+}
+
+// (database, path, options)
+napi_value open_store(const Call& call) {
+  const Options options = open_options(call[2]);
   const Source& source = call.source();
   return source.submit(kSlowQueue, [source, path = call[1].bytes(), options] {
     source.store->database = require(Database::open(path, options));
+    return Reply();
+  });
+}
+
+// (database, target, options, options of the connection)
+napi_value connect_store(const Call& call) {
+  const Value given = call[3];
+  ConnectOptions options{.database = open_options(call[2]),
+                         .timeout = std::chrono::milliseconds(given["timeout"].integer()),
+                         .user = given["user"].bytes(),
+                         .tls_ca_file = given["tlsCaFile"].bytes(),
+                         .tls_certificate_file = given["tlsCertificateFile"].bytes(),
+                         .tls_key_file = given["tlsKeyFile"].bytes()};
+  if (!given["password"].is_undefined()) options.password = given["password"].bytes();
+  const Source& source = call.source();
+  source.store->is_connected = true;
+  return source.submit(kSlowQueue, [source, target = call[1].bytes(), options] {
+    source.store->database = require(Database::connect(target, options));
     return Reply();
   });
 }
@@ -163,6 +185,7 @@ std::span<const Export> database_exports() {
       {"checkFolderPath", check_path},
       {"create", create_store},
       {"open", open_store},
+      {"connect", connect_store},
       {"close", close_store},
       {"snapshot", take_snapshot},
       {"releaseSnapshot", release_snapshot},

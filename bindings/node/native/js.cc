@@ -44,6 +44,8 @@ const char* error_code(StatusCode code) {
       return "ASHLAR_OUT_OF_MEMORY";
     case StatusCode::kDuplicate:
       return "ASHLAR_DUPLICATE";
+    case StatusCode::kUncertain:
+      return "ASHLAR_UNCERTAIN";
     case StatusCode::kWrongType:
       return "ASHLAR_WRONG_TYPE";
     default:

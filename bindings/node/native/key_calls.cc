@@ -27,7 +27,7 @@ std::vector<std::string> engine_keys(const Value& keys) {
 
 // (source, key, asText)
 napi_value get_value(const Call& call) {
-  const Source source = call.source().pinned();
+  const Source source = call.source().for_one_read();
   const bool as_text = call[2].boolean();
   return source.submit(kGetQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
     std::string value;
@@ -67,7 +67,7 @@ napi_value get_bytes_now(const Call& call) {
 
 // (source, keys, asText)
 napi_value get_values(const Call& call) {
-  const Source source = call.source().pinned();
+  const Source source = call.source().for_one_read();
   const bool as_text = call[2].boolean();
   return source.submit(kSlowQueue, [source, keys = engine_keys(call[1]), as_text]() -> Reply {
     const std::vector<std::string_view> views(keys.begin(), keys.end());
@@ -84,7 +84,7 @@ napi_value get_values(const Call& call) {
 
 // (source, keys)
 napi_value have_keys(const Call& call) {
-  const Source source = call.source().pinned();
+  const Source source = call.source().for_one_read();
   return source.submit(kGetQueue, [source, keys = engine_keys(call[1])]() -> Reply {
     std::vector<bool> answers;
     answers.reserve(keys.size());
@@ -95,6 +95,26 @@ napi_value have_keys(const Call& call) {
     }
     return
         [answers](Js js) { return js.array(answers, [&](bool has) { return js.boolean(has); }); };
+  });
+}
+
+// (source, key, asText) -> {type, elements}, or undefined without the key
+napi_value get_collection(const Call& call) {
+  const Source source = call.source().for_one_read();
+  const bool as_text = call[2].boolean();
+  return source.submit(kSlowQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
+    auto result = source.transaction ? source.transaction->get_collection(key)
+                                     : source.database().get_collection(key, source.read_options());
+    if (!found(result.status())) return {};
+    return [collection = *std::move(result), as_text](Js js) {
+      const auto convert = [&](const CollectionValue::Element& element) {
+        return js.object({{"member", js.value(element.member, as_text)},
+                          {"value", js.value(element.value, as_text)},
+                          {"score", js.number(element.score)}});
+      };
+      return js.object({{"type", js.count(static_cast<uint64_t>(collection.type))},
+                        {"elements", js.array(collection.elements, convert)}});
+    };
   });
 }
 
@@ -221,7 +241,7 @@ napi_value update_document(const Call& call) {
 
 // (source, key) -> milliseconds, Infinity without an expiry, or undefined without the key
 napi_value read_ttl(const Call& call) {
-  const Source source = call.source().pinned();
+  const Source source = call.source().for_one_read();
   return source.submit(kGetQueue, [source, key = engine_key(call[1])]() -> Reply {
     const auto result = source.transaction ? source.transaction->ttl(key)
                                            : source.database().ttl(key, source.read_options());
@@ -266,6 +286,7 @@ std::span<const Export> key_exports() {
       {"getTextSync", get_text_now},
       {"getBytesSync", get_bytes_now},
       {"getMany", get_values},
+      {"getCollection", get_collection},
       {"hasMany", have_keys},
       {"write", write_one},
       {"writeMany", write_many},

@@ -47,10 +47,10 @@ napi_value Chunk::to_js(Js js) const {
 }
 
 Reader::Reader(const Source& source, Bounds bounds, bool reverse)
-    : source_(source.pinned()), bounds_(std::move(bounds)), reverse_(reverse) {}
+    : source_(source.for_reader()), bounds_(std::move(bounds)), reverse_(reverse) {}
 
 Reader::Reader(const Source& source, Query query)
-    : source_(source.pinned()), query_(std::move(query)), is_query_(true) {
+    : source_(source.for_reader()), query_(std::move(query)), is_query_(true) {
   query_.options.snapshot = source_.snapshot.get();
   query_.options.progress = [this](uint64_t) { return !aborted_; };
 }

@@ -162,9 +162,11 @@ void Scheduler::commit_together(std::span<Task> tasks) {
       for (const Task& task : tasks) append_writes(task.write.batch, &all);
       require(commit_batch(tasks.front().write, all));
     });
-    // After an I/O error the commit may be in the WAL. After other errors each write is tried
-    // alone, so that only the one at fault fails.
-    if (status.ok() || status.is(StatusCode::kIoError)) {
+    // After an I/O error or an unknown outcome the commit may be in the WAL, and a holder that does
+    // not answer would time out again. After other errors each write is tried alone, so that only
+    // the one at fault fails.
+    if (status.ok() || status.is(StatusCode::kIoError) || status.is(StatusCode::kUncertain) ||
+        status.is(StatusCode::kBusy)) {
       for (Task& task : tasks) task.status = status;
       return;
     }

@@ -17,6 +17,7 @@ namespace ashlar::node {
 struct Store {
   std::shared_ptr<Scheduler> scheduler;
   std::unique_ptr<Database> database{};
+  bool is_connected = false;
 };
 
 // Tasks copy the source, which keeps its snapshot or transaction alive while they run.
@@ -30,6 +31,16 @@ struct Source {
   Source pinned() const {
     if (snapshot || transaction) return *this;
     return {store, std::make_shared<Snapshot>(database().snapshot())};
+  }
+
+  // For a read that is one call. A connection's snapshot would make this thread wait for another
+  // process, and would be lost with the folder's holder.
+  Source for_one_read() const { return store->is_connected ? *this : pinned(); }
+
+  // For an iterator, which does without a snapshot if there can be none, as in a cluster.
+  Source for_reader() const {
+    const Source fixed = pinned();
+    return fixed.snapshot && fixed.snapshot->sequence() == UINT64_MAX ? *this : fixed;
   }
 
   // Runs `work` on the pool and returns a promise. A transaction uses its own queue instead.

@@ -7,7 +7,7 @@ const { test } = require("node:test");
 const suite = require("abstract-level/test");
 const tape = require("tape");
 const { AshlarLevel } = require("../lib");
-const { SMALL, keepFoldersInMemory, newFolder } = require("./support");
+const { MODE, SMALL, keepFoldersInMemory, newFolder, startHolder } = require("./support");
 
 // The suite creates about a thousand databases, and each creation waits for several syncs.
 keepFoldersInMemory();
@@ -15,10 +15,20 @@ keepFoldersInMemory();
 // The second half of the suite closes only its sublevels, which would leave 500 databases open.
 class TrackedLevel extends AshlarLevel {
   #tested = this;
+  #holder;
 
   // Not in the constructor, whose options the suite compares.
-  _open(options) {
-    return super._open({ ...SMALL, ...options });
+  async _open(options) {
+    // A holder would create the database whose absence or presence these options test.
+    if (MODE !== "exclusive" && options.createIfMissing && !options.errorIfExists) {
+      this.#holder = await startHolder(this.location, SMALL);
+    }
+    return super._open({ ...SMALL, ...options, connect: MODE !== "exclusive" });
+  }
+
+  async _close() {
+    await super._close();
+    await this.#holder?.close();
   }
 
   sublevel(name, options) {

@@ -8,10 +8,12 @@ const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { pathToFileURL } = require("node:url");
 const { AshlarLevel, open, restoreBackup } = require("../lib");
-const { SMALL, newFolder, withDatabase } = require("./support");
+const { MODE, SMALL, newFolder, withDatabase } = require("./support");
 
 const INVALID = { code: "ASHLAR_INVALID_ARGUMENT" };
 const HOUR = 3600 * 1000;
+const ONLY_OPEN = { skip: MODE !== "exclusive" };
+const ONLY_FOLDER = { skip: MODE === "server" };
 const hex = (data) => Buffer.from(data).toString("hex");
 
 // A linear congruential generator; returns integers below its argument.
@@ -143,7 +145,7 @@ test("a refused write does not fail the writes beside it", withDatabase(async (d
   assert.deepEqual(await db.keys().all(), ["a", "b", "c"]);
 }));
 
-test("a get does not see writes that are made after it", withDatabase(async (db) => {
+test("a get does not see writes that are made after it", ONLY_OPEN, withDatabase(async (db) => {
   const gets = Array.from({ length: 100 }, (_, i) => {
     db.putSync("key", i);
     return db.get("key");
@@ -239,7 +241,7 @@ test("opening creates parent folders, and reports what is wrong", async () => {
   await Promise.all([reader.close(), db.close()]);
 });
 
-test("the main thread runs while open() waits for the lock", withDatabase(async (db) => {
+test("the main thread runs while open() waits for the lock", ONLY_OPEN, withDatabase(async (db) => {
   const waiting = open(db.location, { ...SMALL, lockWait: 600000 });
   await sleep(50);
   await db.put("key", "value");
@@ -249,7 +251,7 @@ test("the main thread runs while open() waits for the lock", withDatabase(async 
   await next.close();
 }));
 
-test("backups and checkpoints hold the data", withDatabase(async (db) => {
+test("backups and checkpoints hold the data", ONLY_FOLDER, withDatabase(async (db) => {
   const [backups, restored, checkpoint] = [newFolder(), newFolder(), newFolder()];
   await db.put("key", "value");
   await Promise.all([db.sync(), db.flush(), db.compact()]);

@@ -1,18 +1,23 @@
 // Temporary databases and child processes for the tests.
 "use strict";
 
-const { spawnSync } = require("node:child_process");
+const { spawn, spawnSync } = require("node:child_process");
+const { once } = require("node:events");
 const fs = require("node:fs");
 const os = require("node:os");
 const path = require("node:path");
+const { setTimeout: sleep } = require("node:timers/promises");
 
 const LIBRARY = path.resolve(__dirname, "../lib");
+// What withDatabase() gives: exclusive, guest or server.
+const MODE = process.env.ASHLAR_MODE ?? "exclusive";
 // The smallest budget, so that little data causes flushes and compactions.
 const SMALL = { memoryBudget: 16 << 20, durability: "process" };
 
 let parent = os.tmpdir();
 let scratch;
 let folders = 0;
+const servers = new Set();
 
 // Has no effect where /dev/shm is small, as in many containers.
 function keepFoldersInMemory() {
@@ -23,19 +28,48 @@ function keepFoldersInMemory() {
 function newFolder() {
   if (scratch === undefined) {
     scratch = fs.mkdtempSync(path.join(parent, "ashlar-node-"));
+    process.on("exit", () => servers.forEach((server) => server.kill("SIGKILL")));
     process.on("exit", () => fs.rmSync(scratch, { recursive: true, force: true, maxRetries: 5 }));
   }
   return path.join(scratch, String(++folders));
 }
 
+async function startServer(folder, ...flags) {
+  const server = spawn(process.env.ASHLAR_SERVER, ["--dir", folder, "--port", "0", "--admin-port",
+    "0", "--memory", "64M", "--durability", "process", ...flags], { stdio: "ignore" });
+  const exited = once(server, "exit");
+  servers.add(server);
+  const file = path.join(folder, "SERVER");
+  while (!fs.statSync(file, { throwIfNoEntry: false })?.size && server.exitCode === null) {
+    await sleep(2);
+  }
+  server.unref(); // some tests leave their database open
+  const close = async () => {
+    server.ref();
+    server.kill();
+    await exited;
+  };
+  return { location: fs.readFileSync(file, "utf8").trim(), close };
+}
+
+// Returns what holds the folder in this mode, with `location` and close().
+async function startHolder(folder, options) {
+  if (MODE === "server") return startServer(folder);
+  return MODE === "guest" ? require(LIBRARY).connect(folder, options) : undefined;
+}
+
 // Returns a test body that calls `body` with a new database, and closes it afterwards.
 function withDatabase(body, options) {
   return async () => {
-    const db = await require(LIBRARY).open(newFolder(), { ...SMALL, ...options });
+    const [folder, settings] = [newFolder(), { ...SMALL, ...options }];
+    const holder = await startHolder(folder, settings);
+    const { connect, open } = require(LIBRARY);
+    const db = await (holder ? connect(holder.location, settings) : open(folder, settings));
     try {
       await body(db);
     } finally {
       await db.close();
+      await holder?.close();
     }
   };
 }
@@ -49,4 +83,7 @@ function runScript(main, ...args) {
   return spawnSync(process.execPath, ["-e", scriptOf(main, ...args)], { encoding: "utf8" });
 }
 
-module.exports = { SMALL, keepFoldersInMemory, newFolder, runScript, scriptOf, withDatabase };
+module.exports = {
+  MODE, SMALL, keepFoldersInMemory, newFolder, runScript, scriptOf, startHolder, startServer,
+  withDatabase,
+};

@@ -3,7 +3,7 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
-const { withDatabase } = require("./support");
+const { MODE, withDatabase } = require("./support");
 
 const CONFLICT = { code: "ASHLAR_CONFLICT" };
 const NOT_OPEN = { code: "LEVEL_DATABASE_NOT_OPEN" };
@@ -29,7 +29,8 @@ inDatabase("a body that throws or rolls back writes nothing", async (db) => {
     return "result";
   }), "result");
   assert.equal(await db.count(), 0);
-  assert.equal((await db.statistics()).open_transactions, 0);
+  // A server counts the command that asks.
+  assert.equal((await db.statistics()).open_transactions, MODE === "server" ? 1 : 0);
 });
 
 inDatabase("an ended transaction refuses every call", async (db) => {

@@ -13,12 +13,13 @@ with _explaining_missing_libraries():
     from ._native import VERSION as _VERSION, Cursor
 
 from ._backups import list_backups, restore_backup, verify_backups
-from ._database import Database, open
+from ._database import Database, connect, open
 from ._documents import Documents
 from ._errors import (
     AbortedError, BusyError, ClosedError, ConflictError, CorruptionError, DecodeError,
     DuplicateError, Error, ForkError, InvalidArgumentError, NoSpaceError, NotFoundError,
-    OutOfMemoryError, ReadOnlyError, StorageError, TooLargeError, UnsupportedError, WrongTypeError)
+    OutOfMemoryError, ReadOnlyError, StorageError, TooLargeError, UncertainError, UnsupportedError,
+    WrongTypeError)
 from ._records import BackupInfo, Explanation, IndexInfo
 from ._store import MISSING, Batch, Store
 from ._transactions import Snapshot, Transaction
@@ -30,8 +31,9 @@ __all__ = [
     "CorruptionError", "Cursor", "Database", "DecodeError", "Documents", "DuplicateError", "Error",
     "Explanation", "ForkError", "IndexInfo", "InvalidArgumentError", "MISSING", "NoSpaceError",
     "NotFoundError", "OutOfMemoryError", "PathWarning", "ReadOnlyError", "Snapshot", "StorageError",
-    "Store", "TooLargeError", "Transaction", "TransactionWarning", "UnsupportedError",
-    "WrongTypeError", "list_backups", "open", "restore_backup", "verify_backups",
+    "Store", "TooLargeError", "Transaction", "TransactionWarning", "UncertainError",
+    "UnsupportedError", "WrongTypeError", "connect", "list_backups", "open", "restore_backup",
+    "verify_backups",
 ]
 
 # Tracebacks then say ashlar.ConflictError, not ashlar._errors.ConflictError.

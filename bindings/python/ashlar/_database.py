@@ -42,16 +42,45 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
     deadline = time.monotonic() + seconds
     database = Database.__new__(Database)
     database.path = pathlib.Path(os.fsdecode(path))
+    database.target = str(database.path)
     database._router = Router()
+    settings = (durability, memory_budget, compression, create, read_only,
+                encode_path(log_archive or ""))
     while True:
         try:
-            database._open(encode_path(path), durability, memory_budget, compression, create,
-                           read_only, encode_path(log_archive or ""), database._router.route)
+            database._open(encode_path(path), settings, database._router.route)
             return database
         except BusyError:
             if not time.monotonic() < deadline:
                 raise
         time.sleep(LOCK_POLL_SECONDS)  # here rather than in the engine, so that Control-C works
+
+
+def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
+            password: str | None = None, tls_ca_file: Path = "", tls_certificate_file: Path = "",
+            tls_key_file: Path = "", durability: Durability = "disk",
+            memory_budget: int | None = None, compression: Compression = "lz4",
+            create: bool = True, read_only: bool = False, lock_wait: Duration = 0,
+            log_archive: Path | None = None) -> Database:
+    """Connect to a folder that any number of processes share, or to a server's URL.
+
+    `timeout` is the longest wait for a process or server that does not answer. The options from
+    `durability` on are those of open(). The database stays usable after fork().
+    """
+    name = encode_path(target)
+    is_url = b":/" in name
+    if create and not read_only and not is_url and (warning := check_folder_path(name)):
+        warn(warning, PathWarning)
+    database = Database.__new__(Database)
+    database._router = Router()
+    settings = (durability, memory_budget, compression, create, read_only,
+                encode_path(log_archive or ""))
+    database.target = database._connect(
+        name, settings, lock_wait or None, timeout, user, password, encode_path(tls_ca_file),
+        encode_path(tls_certificate_file), encode_path(tls_key_file), database._router.route)
+    if os.path.isabs(database.target):
+        database.path = pathlib.Path(os.fsdecode(target))
+    return database
 
 
 def owner_kind() -> str:
@@ -63,9 +92,10 @@ def as_text(key: Key) -> str:
 
 
 class Database(Documents):
-    """An open database, from ashlar.open(). Any number of threads may share it."""
+    """A database from ashlar.open() or ashlar.connect(). Any number of threads may share it."""
 
-    path: pathlib.Path
+    path: pathlib.Path  # not set for a URL
+    target: str  # the folder, or the URL without its password
     _router: Router
 
     def __init__(self, *_: object, **__: object) -> None:
@@ -73,7 +103,7 @@ class Database(Documents):
 
     def __repr__(self) -> str:
         state = "closed" if self.closed else "open"
-        return f"<ashlar.Database {str(self.path)!r}, {state}>"
+        return f"<ashlar.Database {self.target!r}, {state}>"
 
     def __enter__(self) -> Database:
         return self

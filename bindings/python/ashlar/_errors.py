@@ -52,6 +52,10 @@ class StorageError(Error, OSError):
     """The operating system reported an error."""
 
 
+class UncertainError(Error):
+    """A connection failed during a write, which may or may not have taken effect."""
+
+
 class NoSpaceError(StorageError):
     """The disk is full. Writes succeed again once there is space."""
 

@@ -17,6 +17,8 @@ T = TypeVar("T")
 
 # Batch::Operation in ashlar/batch.h.
 SET, DELETE, DELETE_RANGE = 1, 2, 3
+# CollectionValue::Type in ashlar/collection.h.
+HASH, LIST, SORTED_SET = 1, 2, 4
 
 
 class Missing(enum.Enum):
@@ -107,6 +109,16 @@ class Store(Handle[K, V]):
         if isinstance(keys, (str, bytes)):
             raise TypeError("get_many() takes several keys; use get() for one")
         return self._get_many(tuple(keys), default)
+
+    def get_collection(self, key: Key) -> Any:
+        """Read what ashlar-server wrote: a hash as a dict, a list as a list, a set as a set, or a
+        sorted set as a dict of scores in their order. A missing key raises NotFoundError.
+        """
+        kind, elements = self._get_collection(key)
+        if kind in (HASH, SORTED_SET):
+            return {member: value if kind == HASH else score for member, value, score in elements}
+        members = [member for member, _, _ in elements]
+        return members if kind == LIST else set(members)
 
     def batch(self, *, durability: Durability | None = None) -> Batch[V]:
         """Collect writes, to be applied atomically at the end of a `with` block."""

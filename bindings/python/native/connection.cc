@@ -44,7 +44,7 @@ void Connection::watch_process() {
   }
 }
 
-Connection::Connection() {
+Connection::Connection(bool survives_fork) : survives_fork_(survives_fork) {
   all_connections().insert(this);
 }
 
@@ -57,9 +57,21 @@ Connection::~Connection() {
   all_connections().erase(this);
 }
 
-void Connection::refuse() const {
+// In a child process, forgets the parent's calls and dependents.
+bool Connection::adopt() {
+  if (!survives_fork_) return false;
+  forks_ = process_forks_;
+  calls_ = 0;
+  routed_transactions_ = 0;
+  dependents_.clear();
+  return true;
+}
+
+void Connection::refuse() {
   if (!is_inherited()) fail("ClosedError", "the database is closed");
-  fail("ForkError", "the database was opened before fork(); open it again in this process");
+  fail("ForkError",
+       "the database was opened before fork(); open it again in this process, or use "
+       "ashlar.connect()");
 }
 
 Status Connection::close() {
@@ -67,7 +79,7 @@ Status Connection::close() {
   closed_ = true;
   close_is_deferred_ = Call::is_nested_in(*this);
   if (close_is_deferred_) return {};
-  while (calls_ != 0) {
+  while (calls_ > 0) {
     const WithoutGil unlocked;
     wait_for_calls();
   }
@@ -86,7 +98,7 @@ int Connection::take_unreported_writes() {
 }
 
 void Connection::wait_for_calls() const {
-  while (calls_ != 0) std::this_thread::sleep_for(kClosePollInterval);
+  while (calls_ > 0) std::this_thread::sleep_for(kClosePollInterval);
 }
 
 std::unique_ptr<Database> Connection::detach() {
@@ -115,14 +127,14 @@ Dependent::~Dependent() {
 OpenTransaction::~OpenTransaction() {
   set_needs_routing(false);
   report_lost_writes();
-  if (!connection().is_inherited()) return;
+  if (!is_inherited()) return;
   // [PY-3]
   [[maybe_unused]] const void* leaked = transaction.release();
   for (auto& cursor : discarded_) leaked = cursor.release();
 }
 
 bool OpenTransaction::take_unreported_writes() {
-  return std::exchange(has_unreported_writes_, false) && !has_ended && !connection().is_inherited();
+  return std::exchange(has_unreported_writes_, false) && !has_ended && !is_inherited();
 }
 
 // The package's Python code normally warns first, but it cannot once the interpreter is ending.
@@ -133,7 +145,7 @@ void OpenTransaction::report_lost_writes() {
 }
 
 void OpenTransaction::set_needs_routing(bool needs_routing) {
-  if (std::exchange(needs_routing_, needs_routing) == needs_routing) return;
+  if (std::exchange(needs_routing_, needs_routing) == needs_routing || is_inherited()) return;
   connection().routed_transactions_ += needs_routing ? 1 : -1;
 }
 

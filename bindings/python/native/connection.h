@@ -5,7 +5,8 @@
 //        Python code that runs during a call is a signal handler, from keep_going().
 // [PY-2] A call starts with the GIL held and only on an open connection. It is counted until it has
 //        left the engine, which is before it takes the GIL again. close() waits for that count.
-// [PY-3] A forked child never enters or destroys what its parent opened.
+// [PY-3] A forked child never enters or destroys what its parent opened. The exception is a
+//        database from connect(), but not that database's transactions and iterators.
 #pragma once
 
 #include <atomic>
@@ -32,12 +33,13 @@ class Connection {
   // Arranges for [PY-3], and for connections that are still open to be closed at exit.
   static void watch_process();
 
-  Connection();
+  explicit Connection(bool survives_fork = false);
   ~Connection();
 
-  bool is_inherited() const { return forks_ != process_forks_; }
-  bool is_open() const { return !closed_.load(std::memory_order_relaxed) && !is_inherited(); }
-  void require_open() const {
+  bool survives_fork() const { return survives_fork_; }
+  bool is_inherited() { return forks_ != process_forks_ && !adopt(); }
+  bool is_open() { return !closed_.load(std::memory_order_relaxed) && !is_inherited(); }
+  void require_open() {
     if (!is_open()) refuse();
   }
   // Stops running queries, waits for all calls, and releases the dependents and the database. In a
@@ -55,13 +57,15 @@ class Connection {
   friend class Dependent;
   friend class OpenTransaction;
 
-  [[noreturn]] void refuse() const;
+  [[noreturn]] void refuse();
+  bool adopt();
   void wait_for_calls() const;
   std::unique_ptr<Database> detach();
   static void close_all_at_exit();
 
   static inline unsigned process_forks_ = 0;
-  const unsigned forks_ = process_forks_;
+  const bool survives_fork_;
+  unsigned forks_ = process_forks_;
   std::atomic<bool> closed_{false};
   std::atomic<int> calls_{0};
   bool close_is_deferred_ = false;
@@ -82,9 +86,15 @@ class Dependent {
   // Returns true once if it holds uncommitted writes. The caller must warn of their loss.
   virtual bool take_unreported_writes() { return false; }
   Connection& connection() const { return *connection_; }
+  bool is_inherited() const { return forks_ != Connection::process_forks_; }
+  void require_open() const {
+    connection_->require_open();
+    if (is_inherited()) fail("ForkError", "the transaction or iterator was opened before fork()");
+  }
 
  private:
   const std::shared_ptr<Connection> connection_;
+  const unsigned forks_ = Connection::process_forks_;
 };
 
 // An engine object of any type.

@@ -34,12 +34,12 @@ Isolation to_isolation(std::string_view name) {
   fail("InvalidArgumentError", "isolation must be 'serializable' or 'snapshot'");
 }
 
-Ref open_database(PyObject* self, PyObject* arguments) {
-  const char *path, *compression, *log_archive;
-  PyObject *durability, *memory_budget, *router;
+Options to_options(PyObject* settings) {
+  const char *compression, *log_archive;
+  PyObject *durability, *memory_budget;
   int create, read_only;
-  parse(arguments, "yOOsppyO:open", &path, &durability, &memory_budget, &compression, &create,
-        &read_only, &log_archive, &router);
+  parse(settings, "OOsppy:open", &durability, &memory_budget, &compression, &create, &read_only,
+        &log_archive);
   Options options;
   options.durability = to_durability(durability).value_or(options.durability);
   if (memory_budget != Py_None) options.memory_budget = to_count(memory_budget, "memory_budget");
@@ -49,16 +49,47 @@ Ref open_database(PyObject* self, PyObject* arguments) {
   options.log_archive = log_archive;
   // The package issues Python warnings in place of those that the library would print.
   options.logger = [](LogLevel, std::string_view) {};
+  return options;
+}
 
-  auto connection = std::make_shared<Connection>();
+template <typename Open>
+Ref attach_database(PyObject* self, PyObject* router, bool survives_fork, const Open& open) {
+  auto connection = std::make_shared<Connection>(survives_fork);
   check(Call::run({*connection}, [&] {
-    auto opened = Database::open(path, options);
+    auto opened = open();
     if (!opened.ok()) return opened.status();
     connection->database = *std::move(opened);
     return Status();
   }));
   attach(self, std::move(connection)).router = Ref::to(router);
   return Ref::none();
+}
+
+Ref open_database(PyObject* self, PyObject* arguments) {
+  const char* path;
+  PyObject *settings, *router;
+  parse(arguments, "yO!O:open", &path, &PyTuple_Type, &settings, &router);
+  const Options options = to_options(settings);
+  return attach_database(self, router, false, [&] { return Database::open(path, options); });
+}
+
+// Returns the folder, or the URL without its password.
+Ref connect_database(PyObject* self, PyObject* arguments) {
+  const char *target, *user, *password, *ca_file, *certificate_file, *key_file;
+  PyObject *settings, *lock_wait, *timeout, *router;
+  parse(arguments, "yO!OOszyyyO:connect", &target, &PyTuple_Type, &settings, &lock_wait, &timeout,
+        &user, &password, &ca_file, &certificate_file, &key_file, &router);
+  ConnectOptions options{to_options(settings),
+                         to_duration(timeout, "timeout"),
+                         user,
+                         {},
+                         ca_file,
+                         certificate_file,
+                         key_file};
+  options.database.lock_wait = to_duration(lock_wait, "lock_wait");
+  if (password != nullptr) options.password = password;
+  attach_database(self, router, true, [&] { return Database::connect(target, options); });
+  return make_str(handle_of(self).open_connection().database->path());
 }
 
 Ref close_handle(PyObject* self, PyObject*) {
@@ -102,8 +133,12 @@ Ref begin_transaction(PyObject* self, PyObject* arguments) {
   begun->read_only = options.read_only;
   begun->is_bound = binds != 0;
   begun->set_needs_routing(!options.read_only);
-  // Beginning takes a snapshot and never waits, so it keeps the GIL.
-  begun->transaction = std::make_unique<Transaction>(connection.database->begin(options));
+  const auto begin = [&] {
+    begun->transaction = std::make_unique<Transaction>(connection.database->begin(options));
+    return true;
+  };
+  // After open(), beginning takes a snapshot and never waits, so it keeps the GIL.
+  connection.survives_fork() ? Call::run({connection}, begin) : begin();
   Handle& handle = attach(self, handle_of(parent).connection);
   handle.transaction = std::move(begun);
   return Ref::none();
@@ -124,7 +159,7 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
   if (handle.transaction == nullptr) fail(PyExc_TypeError, "the object is not a transaction");
   Status status;
   // Closing the database has rolled it back already.
-  if (commits != 0 || handle.connection->is_open()) {
+  if (commits != 0 || (handle.connection->is_open() && !handle.transaction->is_inherited())) {
     // A close() on another thread waits for this call, so it discards nothing.
     handle.transaction->take_unreported_writes();
     status = run_on_transaction(handle, [&](Transaction& transaction) {
@@ -141,7 +176,9 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
 
 Ref has_ended(PyObject* self, PyObject*) {
   const auto& transaction = handle_of(self).transaction;
-  return Ref::boolean(transaction == nullptr || transaction->has_ended);
+  if (transaction == nullptr || transaction->has_ended) return Ref::boolean(true);
+  // A child's calls on the database must not join a transaction of its parent.
+  return Ref::boolean(transaction->is_inherited() && transaction->connection().survives_fork());
 }
 
 Ref was_used(PyObject* self, PyObject*) {
@@ -180,6 +217,7 @@ Ref make_handle_type() {
   static Methods methods = {
       {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},
       method<open_database>("_open"),
+      method<connect_database>("_connect"),
       method<close_handle>("_close", METH_NOARGS),
       method<is_closed>("_is_closed", METH_NOARGS),
       method<require_open>("_require_open", METH_NOARGS),

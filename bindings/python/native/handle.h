@@ -23,6 +23,7 @@ struct Handle {
   // database. May run Python code.
   Scope scope(Access access = Access::kRead) const {
     Scope chosen{open_connection(), transaction};
+    if (transaction) transaction->require_open();
     if (!transaction && connection->needs_routing()) chosen.transaction = ask_router(access);
     if (chosen.transaction) chosen.transaction->note_call(access);
     return chosen;

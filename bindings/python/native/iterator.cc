@@ -59,7 +59,7 @@ Iteration::~Iteration() {
 }
 
 void Iteration::drop_source() {
-  if (connection().is_inherited()) {
+  if (is_inherited()) {
     [[maybe_unused]] const Source* const leaked = source_.release();  // [PY-3]
   } else if (scope_.transaction && source_) {
     scope_.transaction->discard(std::move(source_));
@@ -70,7 +70,7 @@ void Iteration::drop_source() {
 
 Ref Iteration::next() {
   if (is_finished_) return {};
-  connection().require_open();
+  require_open();
   const Turn turn(*this);
   if ((!failure_.ok() || rows_.is_used_up()) && !refill()) return {};
   const std::string_view first = rows_.take();
@@ -129,13 +129,15 @@ Ref Iteration::resume_token() {
   if (!is_finished_) {
     // The engine's range is on its first document before the caller has seen that.
     if (rows_.size_bytes() == 0) return Ref::none();
+    require_open();
     last_token_ = Call::run(scope_, [&] { return source_->resume_token(); });
   }
   return last_token_.empty() ? Ref::none() : make_str(last_token_);
 }
 
 void Iteration::close() {
-  if (shape_ == Shape::kDocuments && failure_.ok() && connection().is_open()) resume_token();
+  if (shape_ == Shape::kDocuments && failure_.ok() && connection().is_open() && !is_inherited())
+    resume_token();
   const Turn turn(*this);
   is_finished_ = true;
   drop_source();

@@ -204,6 +204,20 @@ Ref seconds_left(PyObject* self, PyObject* key_object) {
   return Ref(PyFloat_FromDouble(std::chrono::duration<double>(*left).count()));
 }
 
+// Returns the type's number, and a list of (member, value, score).
+Ref get_collection(PyObject* self, PyObject* key_object) {
+  const Handle& handle = handle_of(self);
+  const Bytes key = Bytes::of_key(key_object);
+  const CollectionValue collection =
+      check(run(handle.scope(), [&](auto& from) { return from.get_collection(key.view()); }));
+  const auto make_text = handle.raw ? make_bytes : make_str;
+  const Ref elements = make_list(collection.elements, [&](const CollectionValue::Element& each) {
+    return Ref(Py_BuildValue("OOd", make_text(each.member).get(), make_text(each.value).get(),
+                             each.score));
+  });
+  return Ref(Py_BuildValue("iO", static_cast<int>(collection.type), elements.get()));
+}
+
 Ref persist(PyObject* self, PyObject* key_object) {
   const Bytes key = Bytes::of_key(key_object);
   check(run_briefly(handle_of(self).scope(Access::kWrite),
@@ -292,6 +306,7 @@ Methods key_value_methods() {
       method<encode_value>("_encode", METH_O),
       method<decode_value>("_decode"),
       method<get_many>("_get_many"),
+      method<get_collection>("_get_collection", METH_O),
       method<write_batch>("_write"),
       method<increment>("_increment"),
       method<compare_and_set>("_compare_and_set"),

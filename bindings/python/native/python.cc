@@ -38,6 +38,8 @@ const char* class_name_of(StatusCode code) {
       return "DuplicateError";
     case StatusCode::kWrongType:
       return "WrongTypeError";
+    case StatusCode::kUncertain:
+      return "UncertainError";
     default:
       return "Error";
   }

@@ -6,8 +6,13 @@ import textwrap
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import ashlar
+
 ROOT = Path(__file__).resolve().parents[3]
 BUILD = Path(os.environ.get("ASHLAR_BUILD", ROOT / "build/dev")).resolve()
+# What the fixture `db` is: exclusive, guest or server.
+MODE = os.environ.get("ASHLAR_MODE", "exclusive")
+open_in_mode = ashlar.open if MODE == "exclusive" else ashlar.connect
 # Multiplies the examples and rounds.
 SCALE = int(os.environ.get("ASHLAR_SCALE", "1"))
 # Reached only if something hangs.

@@ -7,7 +7,7 @@ import pathlib
 import pytest
 
 import ashlar
-from support import in_threads, run_python
+from support import MODE, in_threads, open_in_mode, run_python
 
 pytestmark = pytest.mark.filterwarnings("error")
 
@@ -127,7 +127,8 @@ def test_the_end_of_the_owner_rolls_back_and_warns(db, run):
         run(lambda: (kept.append(db.begin_transaction()), db.set("lost", 1)))
     with one_warning("ended unused"):
         run(db.begin_transaction)
-    assert db.statistics()["open_transactions"] == 0 and db.keys() == []
+    own = 1 if MODE == "server" else 0  # A server counts the command that asks.
+    assert db.statistics()["open_transactions"] == own and db.keys() == []
 
 
 def test_a_write_that_joins_an_old_transaction_warns(db, monkeypatch):
@@ -150,7 +151,7 @@ def test_closing_warns_only_if_it_discards_writes(db, begin):
     tx["lost"] = 1
     with one_warning("closed with a transaction open"):
         db.close()
-    with ashlar.open(db.path) as reopened:
+    with open_in_mode(db.path) as reopened:
         tx = getattr(reopened, begin)()
         assert tx.keys() == []
 

@@ -5,6 +5,7 @@ from datetime import datetime, timedelta, timezone
 import pytest
 
 import ashlar
+from support import MODE
 
 
 def keys_of(cursor):
@@ -132,6 +133,7 @@ def test_exist_ok_keeps_only_the_same_index(users):
             users.create_index("by_city", "user:", "city", unique=True, exist_ok=True)
 
 
+@pytest.mark.modes("guest")
 def test_backup_and_restore(users, tmp_path):
     backups, before = tmp_path / "backups", dict(users)
     first = users.backup(backups)
@@ -165,4 +167,5 @@ def test_a_reader_beside_the_writer(users):
     with ashlar.open(users.path, read_only=True) as reader:
         users["later"] = 1
         assert len(reader) == len(reader.snapshot()) == 4 and reader.is_outdated()
-    assert users.statistics()["commits"] == 2
+    # The first write of a guest also raises the format version.
+    assert users.statistics()["commits"] == 2 + (MODE == "guest")

@@ -7,7 +7,7 @@ import threading
 import pytest
 
 import ashlar
-from support import in_threads
+from support import in_threads, open_in_mode
 
 
 def test_transfers_keep_the_total(db):
@@ -101,7 +101,7 @@ def test_closing_under_busy_threads(users):
         ashlar.open(users.path, read_only=True).close()
 
     in_threads(*(lambda call=call: repeat(call) for call in calls), close, close)
-    assert ashlar.open(users.path)["n"] >= 1
+    assert open_in_mode(users.path)["n"] >= 1
 
 
 def test_everything_raises_after_close(users):
@@ -119,7 +119,7 @@ def test_everything_raises_after_close(users):
         with pytest.raises(ashlar.ClosedError):
             use()
     tx.rollback(), snapshot.close(), cursors[2].close()
-    assert "uncommitted" not in ashlar.open(users.path)
+    assert "uncommitted" not in open_in_mode(users.path)
 
 
 def test_an_iterator_keeps_an_unreferenced_database_open(tmp_path):

@@ -12,21 +12,22 @@ namespace ashlar::redis::query_commands {
 
 // A clause is a keyword and its values. Clauses come in any order; those marked "…" may repeat.
 enum Clause : uint32_t {
-  kLimit = 1U << 0,      // LIMIT count
-  kSkip = 1U << 1,       // SKIP count
-  kAfter = 1U << 2,      // AFTER token
-  kReverse = 1U << 3,    // REV
-  kKeysOnly = 1U << 4,   // KEYSONLY
-  kSortBy = 1U << 5,     // SORTBY field [ASC|DESC] …, COLLATION locale
-  kSelect = 1U << 6,     // FIELD field …, WITHOUT field …
-  kPlan = 1U << 7,       // PLAN plan
-  kGroupBy = 1U << 8,    // BY field …
-  kAggregate = 1U << 9,  // COUNT [AS name] …, SUM|AVG|MIN|MAX field [AS name] …
-  kAsJson = 1U << 10,    // JSON
-  kIndex = 1U << 11,     // the options of ASH.INDEX CREATE, but for NOWAIT
-  kNoWait = 1U << 12,    // NOWAIT
-  kUpsert = 1U << 13,    // UPSERT [KEY key]
-  kHeads = 1U << 14,     // COLLECTIONS [WITHIN count]
+  kLimit = 1U << 0,       // LIMIT count
+  kSkip = 1U << 1,        // SKIP count
+  kAfter = 1U << 2,       // AFTER token
+  kReverse = 1U << 3,     // REV
+  kKeysOnly = 1U << 4,    // KEYSONLY
+  kSortBy = 1U << 5,      // SORTBY field [ASC|DESC] …, COLLATION locale
+  kSelect = 1U << 6,      // FIELD field …, WITHOUT field …
+  kPlan = 1U << 7,        // PLAN plan
+  kGroupBy = 1U << 8,     // BY field …
+  kAggregate = 1U << 9,   // COUNT [AS name] …, SUM|AVG|MIN|MAX field [AS name] …
+  kAsJson = 1U << 10,     // JSON
+  kIndex = 1U << 11,      // the options of ASH.INDEX CREATE, but for NOWAIT
+  kNoWait = 1U << 12,     // NOWAIT
+  kUpsert = 1U << 13,     // UPSERT [KEY key]
+  kHeads = 1U << 14,      // COLLECTIONS [WITHIN count]
+  kLastToken = 1U << 15,  // LASTTOKEN
 };
 
 struct Syntax {
@@ -42,6 +43,7 @@ struct Clauses {
   IndexOptions index;
   bool reverse = false;
   bool as_json = false;
+  bool wants_last_token = false;
   // For COLLECTIONS: how many strings the scan may pass. 0 without that clause.
   uint64_t collections_within = 0;
 };

@@ -28,10 +28,10 @@ struct QuerySyntax : Syntax {
   bool needs_filter = false;
 };
 constexpr QuerySyntax kFindSyntax{
-    {kFindClauses,
+    {kFindClauses | kLastToken,
      "ASH.FIND prefix [filter [SORTBY field [ASC|DESC]]... [COLLATION locale] [FIELD field]... "
      "[WITHOUT field]... "
-     "[KEYSONLY] [SKIP count] [LIMIT count] [AFTER token] [PLAN plan]]"}};
+     "[KEYSONLY] [SKIP count] [LIMIT count] [AFTER token] [LASTTOKEN] [PLAN plan]]"}};
 constexpr QuerySyntax kExplainSyntax{
     {kFindClauses | kAsJson, "ASH.EXPLAIN prefix [filter [JSON] [option of ASH.FIND]...]"}};
 constexpr QuerySyntax kCountSyntax{
@@ -82,7 +82,7 @@ Status find_page(const Call& call, Query& query) {
     if (page.is_full()) return page.finish(found.resume_token());
   }
   ASHLAR_TRY(found.status());
-  return page.finish();
+  return page.finish({}, query.wants_last_token ? found.resume_token() : std::string());
 }
 
 Status count_matches(const Call& call, Query& query) {

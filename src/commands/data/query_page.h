@@ -41,12 +41,13 @@ class Page {
     return keys_only ? add_row({key}) : add_row({key, value});
   }
 
-  // `token` is empty after the last page.
-  Status finish(std::string_view token = {}) const {
-    call_.reply.array(2);
+  // `token` is empty after the last page. A `last_token` becomes a third element.
+  Status finish(std::string_view token = {}, std::string_view last_token = {}) const {
+    call_.reply.array(last_token.empty() ? 2 : 3);
     token.empty() ? call_.reply.null() : call_.reply.bulk(token);
     call_.reply.array(elements_);
     call_.reply.raw(frames_);
+    if (!last_token.empty()) call_.reply.bulk(last_token);
     return {};
   }
 

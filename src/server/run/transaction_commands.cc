@@ -91,7 +91,8 @@ void open_state(const ServerState& state, const Client& client, OpenTransaction*
       TransactionOptions{
           .isolation = open->is_serializable ? Isolation::kSerializable : Isolation::kSnapshot,
           .age_limit = age_limit,
-          .owner = "client " + std::to_string(client.id)},
+          .owner = "client " + std::to_string(client.id),
+          .immediate_uniqueness = open->has_immediate_uniqueness},
       &DatabaseInternals::indexes(shard.database()));
   open->state->set_validates_expiry(true);
   open->lease = std::make_shared<Shard::Lease>(shard.share());
@@ -100,13 +101,23 @@ void open_state(const ServerState& state, const Client& client, OpenTransaction*
 
 Status begin(const ServerState* state, Call& call) {
   auto open = std::make_unique<OpenTransaction>();
-  open->is_serializable = call.args.size() == 1;
-  if (!open->is_serializable && (call.args.size() > 2 || !is_word(call.args[1], "snapshot"))) {
-    return command_error("ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT]");
+  bool replies_sequence = false;
+  for (const std::string_view option : call.args.subspan(1)) {
+    if (is_word(option, "snapshot") && open->is_serializable) {
+      open->is_serializable = false;
+    } else if (is_word(option, "immediate")) {
+      open->has_immediate_uniqueness = true;
+    } else if (is_word(option, "sequence")) {
+      replies_sequence = true;
+    } else {
+      return command_error(
+          "ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT] [IMMEDIATE] [SEQUENCE]");
+    }
   }
   open_state(*state, client_of(call), open.get());
+  const auto sequence = static_cast<int64_t>(open->state->sequence());
   call.session.transaction = std::move(open);
-  call.reply.ok();
+  replies_sequence ? call.reply.integer(sequence) : call.reply.ok();
   return {};
 }
 

@@ -1,0 +1,51 @@
+// connect() across processes and on a server. With ASHLAR_MODE, the other files use it too.
+"use strict";
+
+const assert = require("node:assert/strict");
+const { execFileSync, spawn } = require("node:child_process");
+const { once } = require("node:events");
+const fs = require("node:fs");
+const { test } = require("node:test");
+const { connect, open } = require("../lib");
+const { SMALL, newFolder, scriptOf, startServer } = require("./support");
+
+const skip = !fs.existsSync(process.env.ASHLAR_SERVER ?? "") && "needs ashlar-server";
+
+test("a holder serves while its event loop is blocked, and is replaced when killed", async () => {
+  const folder = newFolder();
+  const holder = spawn(process.execPath, ["-e", scriptOf(async (ashlar, location) => {
+    await ashlar.connect(location);
+    require("node:fs").writeSync(1, "ready");
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60000);
+  }, folder)]);
+  await once(holder.stdout, "data");
+  const db = await connect(folder, SMALL);
+  await assert.rejects(open(folder), /connect/);
+  const sums = Array.from({ length: 500 }, () => db.increment("n"));
+  await sums[0];
+  holder.kill("SIGKILL");
+  assert.deepEqual(await Promise.all(sums), sums.map((_, index) => index + 1));
+  await db.close();
+});
+
+test("a server with TLS and a password, and its collections", { skip }, async () => {
+  const [key, certificate, password] = [newFolder(), newFolder(), newFolder()];
+  execFileSync("openssl", ["req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=test",
+    "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
+  { stdio: "ignore" });
+  fs.writeFileSync(password, "sesame");
+  const server = await startServer(newFolder(), "--password-file", password,
+    "--tls-cert-file", certificate, "--tls-key-file", key);
+  const url = server.location.replace("//", "//default:sesame@");
+  execFileSync("redis-cli", ["--no-auth-warning", "--tls", "--cacert", certificate, "-u", url],
+    { input: "HSET h f v\nRPUSH l b a\nSADD s a\nZADD z 1.5 a\n" });
+  const db = await connect(new URL(url), { tlsCaFile: certificate });
+  assert.doesNotMatch(db.location, /sesame/);
+  assert.deepEqual(await Promise.all([..."hlszx"].map((name) => db.getCollection(name))),
+    [new Map([["f", "v"]]), ["b", "a"], new Set("a"), new Map([["a", 1.5]]), undefined]);
+  await assert.rejects(connect(server.location, { tlsCaFile: certificate, password: "wrong" }),
+    /wrong user or password/);
+  await server.close();
+  await assert.rejects(db.get("k"), /refused/);
+  await db.close();
+});

@@ -1,0 +1,18 @@
+// The source of a ChangeFeed's commits.
+#pragma once
+
+#include "ashlar/changes.h"
+
+namespace ashlar {
+
+// The functions mean the same as in ChangeFeed.
+class ChangeFeed::State {
+ public:
+  virtual ~State() = default;
+
+  virtual Result<std::optional<ChangeSet>> next(std::chrono::nanoseconds timeout) = 0;
+  virtual std::string token() const = 0;
+  virtual void interrupt() = 0;
+};
+
+}  // namespace ashlar

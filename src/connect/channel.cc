@@ -1,0 +1,115 @@
+#include "connect/channel.h"
+
+#include <sys/socket.h>
+#include <sys/time.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <system_error>
+#include <utility>
+
+#include "base/coding.h"
+#include "remote/endpoint.h"
+
+namespace ashlar::sharing {
+namespace {
+
+constexpr std::size_t kLengthBytes = sizeof(uint64_t);
+constexpr std::size_t kFirstInputBytes = std::size_t{16} << 10;
+constexpr std::size_t kKeptBufferBytes = std::size_t{1} << 20;
+
+Status peer_has_closed() {
+  return remote::unreachable("the folder's holder has ended");
+}
+
+}  // namespace
+
+Channel::Channel(PrivateDescriptor socket, std::chrono::milliseconds timeout)
+    : socket_(std::move(socket)), timeout_(timeout) {
+  const timeval limit{timeout.count() / 1000, timeout.count() % 1000 * 1000};
+  for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO}) {
+    ::setsockopt(descriptor(), SOL_SOCKET, option, &limit, sizeof(limit));
+  }
+}
+
+// Ok if the system call that set errno should be repeated. Each signal restarts the kernel's timer.
+// The silence counts only if nothing has arrived, since this process may have been the stopped one.
+Status Channel::check_failure(std::chrono::steady_clock::time_point since) const {
+  if (errno == EPIPE || errno == ECONNRESET) return peer_has_closed();
+  if (errno != EINTR && errno != EAGAIN)
+    return Status::busy(std::generic_category().message(errno));
+  const bool has_time =
+      timeout_.count() == 0 || std::chrono::steady_clock::now() - since < timeout_;
+  char byte = 0;
+  if (errno == EINTR &&
+      (has_time || ::recv(descriptor(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) >= 0)) {
+    return {};
+  }
+  return Status::busy("no answer for " + std::to_string(timeout_.count()) +
+                      " ms; it may be stopped");
+}
+
+std::string* Channel::compose() {
+  return &output_.assign(kLengthBytes, '\0');
+}
+
+Status Channel::send() {
+  store<uint64_t>(output_.data(), output_.size() - kLengthBytes);
+  for (std::string_view left = output_; !left.empty();) {
+    const auto since = std::chrono::steady_clock::now();
+    ssize_t sent = 0;
+    while ((sent = ::send(descriptor(), left.data(), left.size(), MSG_NOSIGNAL)) < 0) {
+      ASHLAR_TRY(check_failure(since));
+    }
+    left.remove_prefix(static_cast<std::size_t>(sent));
+  }
+  return {};
+}
+
+// The buffer grows with the bytes that arrive, so a wrong length takes no memory.
+Status Channel::fill(std::size_t bytes) {
+  while (end_ - begin_ < bytes) {
+    if (begin_ > 0) std::memmove(input_.data(), input_.data() + begin_, end_ - begin_);
+    end_ -= std::exchange(begin_, 0);
+    if (end_ == input_.size()) input_.resize(std::max(kFirstInputBytes, std::min(bytes, 4 * end_)));
+    const auto since = std::chrono::steady_clock::now();
+    ssize_t received = 0;
+    while ((received = ::recv(descriptor(), input_.data() + end_, input_.size() - end_, 0)) < 0) {
+      ASHLAR_TRY(check_failure(since));
+    }
+    if (received == 0) return peer_has_closed();
+    end_ += static_cast<std::size_t>(received);
+  }
+  return {};
+}
+
+Result<std::string_view> Channel::receive() {
+  ASHLAR_TRY(fill(kLengthBytes));
+  const auto bytes = load<uint64_t>(input_.data() + begin_);
+  begin_ += kLengthBytes;
+  ASHLAR_TRY(fill(bytes));
+  return std::string_view(input_).substr(std::exchange(begin_, begin_ + bytes), bytes);
+}
+
+void Channel::trim() {
+  if (output_.capacity() > kKeptBufferBytes) std::string().swap(output_);
+  if (input_.size() <= kKeptBufferBytes || begin_ != end_) return;
+  std::string().swap(input_);
+  begin_ = end_ = 0;
+}
+
+void Channel::send_heartbeat() const {
+  const uint64_t length = 0;
+  ::send(descriptor(), &length, sizeof(length), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+void Channel::stop_receiving() const {
+  ::shutdown(descriptor(), SHUT_RD);
+}
+
+void Channel::shut_down() const {
+  ::shutdown(descriptor(), SHUT_RDWR);
+}
+
+}  // namespace ashlar::sharing

@@ -1,0 +1,51 @@
+// Messages on a blocking Unix socket. Each follows its length in eight bytes.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "ashlar/result.h"
+#include "connect/private_descriptor.h"
+
+namespace ashlar::sharing {
+
+// Errors:  remote::unreachable() once the peer has closed the connection. kBusy if the peer was
+//          silent for the timeout, or after another failure that leaves the peer's state unknown.
+//          The channel is of no use after either.
+// Threads: one at a time, except where noted.
+class Channel {
+ public:
+  // A timeout of zero means none.
+  explicit Channel(PrivateDescriptor socket, std::chrono::milliseconds timeout = {});
+
+  int descriptor() const { return socket_.get(); }
+
+  // Returns the buffer to which the caller appends a message for send().
+  std::string* compose();
+  // After a failure, the peer has not received the whole message.
+  Status send();
+  // The message is valid until the next receive() or trim().
+  Result<std::string_view> receive();
+  // Frees the memory of a large message.
+  void trim();
+
+  // Another thread may call these, but must not send a heartbeat during send().
+  void send_heartbeat() const;  // an empty message, if the socket has room
+  void stop_receiving() const;
+  void shut_down() const;
+
+ private:
+  Status fill(std::size_t bytes);
+  Status check_failure(std::chrono::steady_clock::time_point since) const;
+
+  const PrivateDescriptor socket_;
+  const std::chrono::milliseconds timeout_;
+  std::string output_;
+  std::string input_;
+  std::size_t begin_ = 0;  // of the unread input
+  std::size_t end_ = 0;
+};
+
+}  // namespace ashlar::sharing

@@ -1,0 +1,70 @@
+// Database::connect().
+#include <algorithm>
+#include <utility>
+
+#include "api/usage_warning.h"
+#include "ashlar/path.h"
+#include "connect/connected_database.h"
+#include "connect/folder_server.h"
+#include "connect/shared_folder.h"
+#include "env/posix/posix_env.h"
+
+namespace ashlar {
+namespace {
+
+Result<std::unique_ptr<Database>> connect_to_server(std::string_view target,
+                                                    const ConnectOptions& options) {
+  ASHLAR_TRY_ASSIGN(client::Url url, client::Url::parse(target, client::kAshlarPort));
+  ASHLAR_TRY_ASSIGN(auto settings, sharing::server_settings(std::move(url), options));
+  const auto make = [settings] { return std::make_shared<remote::Server>(settings); };
+  return sharing::connect_through(make, settings.url.to_string(), options.database);
+}
+
+Result<std::unique_ptr<Database>> connect_to_folder(std::string_view target,
+                                                    ConnectOptions options) {
+  const Result<std::string> warning = check_folder_path(target);
+  // The target looks like a URL with another scheme, and may hold a password.
+  if (warning.status().is(StatusCode::kInvalidArgument)) return connect_to_server(target, options);
+  if (warning.ok() && !warning->empty()) warn_of_usage(options.database.logger, warning->c_str());
+  // The working directory may have changed by the time of a takeover.
+  std::string folder = real_env()->absolute_path(std::string(target));
+  std::string& archive = options.database.log_archive;
+  ASHLAR_TRY(check_folder_path(archive).status());
+  if (!archive.empty()) archive = real_env()->absolute_path(archive);
+  const auto make = [folder, options] {
+    return std::make_shared<sharing::SharedFolder>(folder, options);
+  };
+  return sharing::connect_through(make, std::move(folder), options.database);
+}
+
+Status check_connect_options(const ConnectOptions& options) {
+  const Options& database = options.database;
+  if (database.env != nullptr)
+    return Status::invalid_argument("connect needs the real environment");
+  if (options.timeout.count() < 0) return Status::invalid_argument("timeout is negative");
+  if (database.lock_wait.count() < 0) return Status::invalid_argument("lock_wait is negative");
+  // A guest would otherwise learn of it only when it has to take over.
+  if (database.memory_budget.value_or(SIZE_MAX) < Options::kMinimumMemoryBudget) {
+    return Status::invalid_argument("memory_budget must be at least 16 MiB");
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Database>> Database::connect(std::string_view target,
+                                                    const ConnectOptions& options) {
+  if (target.empty() || target.find('\0') != std::string_view::npos) {
+    return Status::invalid_argument("the target must be a folder or a URL");
+  }
+  ASHLAR_TRY(check_connect_options(options));
+  // Far from overflowing in nanoseconds.
+  constexpr std::chrono::milliseconds kLongestWait = std::chrono::years(10);
+  ConnectOptions limited = options;
+  limited.timeout = std::min(options.timeout, kLongestWait);
+  limited.database.lock_wait = std::min(options.database.lock_wait, kLongestWait);
+  if (client::is_url(target)) return connect_to_server(target, limited);
+  return connect_to_folder(target, std::move(limited));
+}
+
+}  // namespace ashlar

@@ -1,0 +1,64 @@
+// The holder's threads, which serve the other processes.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <list>
+#include <map>
+#include <memory>
+#include <thread>
+
+#include "connect/channel.h"
+#include "connect/session.h"
+
+namespace ashlar::sharing {
+
+// One thread accepts connections and sends heartbeats during calls, by which a guest tells a long
+// call from a stopped process. Each connection has a thread of its own. None of them runs the
+// application's code, except for its logger and listener.
+//
+// Ownership: the database and the receipts must outlive it.
+// Threads:   one constructs and destroys it.
+class GuestService {
+ public:
+  static Result<std::unique_ptr<GuestService>> start(Database& database, ReceiptStore& receipts,
+                                                     PrivateDescriptor listener);
+  // Waits briefly for open transactions and ranges, and then for the running calls.
+  ~GuestService();
+
+ private:
+  enum class Phase : unsigned char {
+    kServing,
+    kDraining,  // only guests that have open objects are served
+    kStopping,
+  };
+  class Connection;
+
+  GuestService(Database& database, ReceiptStore& receipts, PrivateDescriptor listener);
+
+  void accept_until_stopped();
+  bool accept_one();
+  bool tend_connections();
+  void serve(Connection& connection);
+  Status serve_request(Connection& connection, std::string_view message);
+  Reply run(Connection& connection, const Request& request);
+  bool admit(Connection& connection, uint64_t session);
+  bool is_drained() const ASHLAR_REQUIRES(mutex_);
+  void end_connections();
+
+  Database& database_;
+  ReceiptStore& receipts_;
+  const PrivateDescriptor listener_;
+  const PrivateDescriptor stop_event_;
+  std::atomic<Phase> phase_{Phase::kServing};  // changed under the mutex
+
+  Mutex mutex_;
+  std::condition_variable changed_;
+  std::list<Connection> connections_ ASHLAR_GUARDED_BY(mutex_);
+  std::map<uint64_t, std::weak_ptr<Session>> sessions_ ASHLAR_GUARDED_BY(mutex_);
+  int running_calls_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  int running_threads_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  std::thread acceptor_;
+};
+
+}  // namespace ashlar::sharing

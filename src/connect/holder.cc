@@ -1,0 +1,45 @@
+#include "connect/holder.h"
+
+#include <utility>
+
+#include "api/database_internals.h"
+#include "api/usage_warning.h"
+
+namespace ashlar::sharing {
+
+Result<std::shared_ptr<Endpoint>> Holder::start(std::shared_ptr<Rendezvous> place,
+                                                const Options& options) {
+  place->set(Rendezvous::Mark::kServing, true);
+  auto database = DatabaseInternals::open(place->folder(), options);
+  if (!database.ok()) {
+    place->set(Rendezvous::Mark::kServing, false);
+    return std::move(database).status();
+  }
+  auto holder = std::make_shared<Holder>(std::move(place), *std::move(database));
+  // A full disk, or a file system without sockets, still allows one process.
+  if (const Status serving = holder->serve(); !serving.ok()) {
+    holder->place_->set(Rendezvous::Mark::kServing, false);
+    const std::string warning =
+        "other processes cannot share the folder: " + std::string(serving.message());
+    warn_of_usage(options.logger, warning.c_str());
+  }
+  return {std::move(holder)};
+}
+
+Status Holder::serve() {
+  ASHLAR_TRY_ASSIGN(PrivateDescriptor listener, place_->listen());
+  ASHLAR_TRY_ASSIGN(service_, GuestService::start(*database_, receipts_, std::move(listener)));
+  return {};
+}
+
+void Holder::stop_serving() {
+  service_.reset();
+  if (database_ != nullptr) place_->remove_socket();  // [SHARE-1]
+}
+
+Status Holder::close() {
+  stop_serving();
+  return Database::close(std::move(database_));
+}
+
+}  // namespace ashlar::sharing

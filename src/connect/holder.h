@@ -1,0 +1,44 @@
+// The engine of a shared folder, in the process that holds its lock.
+#pragma once
+
+#include <memory>
+
+#include "connect/guest_service.h"
+#include "connect/rendezvous.h"
+
+namespace ashlar::sharing {
+
+// The holder's own calls go straight to the engine, and need no receipts.
+//
+// Threads: any, except for close().
+class Holder final : public Endpoint {
+ public:
+  // Opens the database and begins to serve it. Errors are those of Database::open().
+  static Result<std::shared_ptr<Endpoint>> start(std::shared_ptr<Rendezvous> place,
+                                                 const Options& options);
+  Holder(std::shared_ptr<Rendezvous> place, std::unique_ptr<Database> database)
+      : place_(std::move(place)), database_(std::move(database)), receipts_(*database_) {}
+  ~Holder() override { stop_serving(); }
+
+  Result<Answer> run(const Call& call) override {
+    return execute_on_holder(*database_, receipts_, call);
+  }
+  rpc::Scan scan(const Call& call) override { return open_cursor(*database_, call); }
+  Result<Transaction> begin(const TransactionOptions& options) override {
+    return database_->begin(options);
+  }
+  Result<Snapshot> snapshot() override { return database_->snapshot(); }
+  Database* local() override { return database_.get(); }
+  Status close() override;
+
+ private:
+  Status serve();
+  void stop_serving();
+
+  const std::shared_ptr<Rendezvous> place_;
+  std::unique_ptr<Database> database_;
+  ReceiptStore receipts_;
+  std::unique_ptr<GuestService> service_;
+};
+
+}  // namespace ashlar::sharing

@@ -1,0 +1,50 @@
+// A guest's pool of connections to the holder.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <vector>
+
+#include "base/mutex.h"
+#include "connect/receipts.h"
+#include "connect/rendezvous.h"
+#include "connect/wire.h"
+
+namespace ashlar::sharing {
+
+// Ownership: shared by a Guest and its transactions, snapshots and cursors. The holder drops those
+//            objects when the last connection closes.
+// Threads:   any.
+class HolderLink {
+ public:
+  HolderLink(std::shared_ptr<Rendezvous> place, std::chrono::milliseconds timeout)
+      : place_(std::move(place)), timeout_(timeout) {}
+
+  // Runs a call on an object, or with 0 on the database. The Reply has the call's own outcome, and
+  // a failure is that of the connection:
+  //   remote::unreachable()  the holder or the object is gone, and nothing was committed.
+  //   kBusy                  the holder is silent, and nothing was committed.
+  //   kUncertain             the call may have committed; with kReplyLost, it no longer can.
+  Result<Reply> exchange(uint64_t object, const Call& call, const Progress& progress);
+  // Joins the two kinds of failure.
+  Result<Answer> run(uint64_t object, const Call& call);
+  // Does not wait for the holder.
+  void release(uint64_t object) noexcept;
+
+ private:
+  Result<std::unique_ptr<Channel>> send(const Request& request);
+  void give_back(std::unique_ptr<Channel> channel);
+  Status naming_holder(const Status& failure) const;
+
+  const std::shared_ptr<Rendezvous> place_;
+  const std::chrono::milliseconds timeout_;
+  const uint64_t session_ = random_id();
+  Mutex mutex_;
+  std::vector<std::unique_ptr<Channel>> idle_ ASHLAR_GUARDED_BY(mutex_);
+};
+
+// The call's callback in one form; empty if it has none.
+Progress progress_of(const Call& call);
+Result<Answer> answer_in(Result<Reply> reply);
+
+}  // namespace ashlar::sharing

@@ -1,0 +1,126 @@
+#include "connect/receipts.h"
+
+#include <random>
+
+#include "api/database_internals.h"
+#include "base/coding.h"
+#include "base/format_version.h"
+#include "connect/wire.h"
+#include "types/format_record.h"
+
+namespace ashlar::sharing {
+namespace {
+
+constexpr std::string_view kReceiptPrefix = "\xff\xff\x0c";
+constexpr uint64_t kReceiptFormat = 5;
+constexpr std::chrono::hours kReceiptLifetime{24};
+// As in Database::update_where(). Other writes are tried until they succeed.
+constexpr int kMaximumQueryConflicts = 100;
+
+std::string key_of_slot(uint64_t slot) {
+  std::string key(kReceiptPrefix);
+  append_fixed(&key, slot);
+  return key;
+}
+
+}  // namespace
+
+Result<bool> ReceiptStore::enable() {
+  if (is_enabled_) return true;
+  Result<bool> enabled = database_.transact([](Transaction& transaction) {
+    return redis::try_format_version(*DatabaseInternals::state(transaction), kReceiptFormat);
+  });
+  if (enabled.value_or(false)) is_enabled_ = true;
+  return enabled;
+}
+
+Status ReceiptStore::commit(Transaction& transaction, const rpc::Receipt& receipt,
+                            const Answer& answer) {
+  TransactionState& state = *DatabaseInternals::state(transaction);
+  if (receipt.slot == 0 || state.writes().empty()) return transaction.commit();
+  ASHLAR_TRY_ASSIGN(const bool is_enabled, enable());
+  if (is_enabled) {  // [SHARE-2]
+    std::string record;
+    append_varint(&record, receipt.number);
+    encode(answer, &record);
+    ASHLAR_TRY(state.set(key_of_slot(receipt.slot), record, kReceiptLifetime));
+  }
+  return transaction.commit();
+}
+
+Result<Answer> ReceiptStore::attempt(const Call& call) {
+  Transaction transaction =
+      database_.begin({.durability = call.write.durability, .owner = "guest"});
+  if (call.batch != nullptr || call.query != nullptr)
+    DatabaseInternals::ignoring_expiry(transaction);
+  Result<Answer> answer = execute(transaction, call);
+  if (answer.ok()) ASHLAR_TRY(commit(transaction, call.receipt, *answer));
+  return answer;
+}
+
+Result<Answer> ReceiptStore::write(const Call& call) {
+  Engine& engine = DatabaseInternals::engine(database_);
+  if (call.method == Method::kUpdate || call.method == Method::kCompareAndSet) {
+    ASHLAR_TRY(engine.expiry_of(call.write.ttl).status());
+  }
+  for (BackOff back_off(engine);; back_off.pause()) {
+    Result<Answer> answer = attempt(call);
+    const bool is_last = call.query != nullptr && back_off.conflicts() == kMaximumQueryConflicts;
+    if (!answer.status().is(StatusCode::kConflict) || is_last) return answer;
+  }
+}
+
+Result<Answer> ReceiptStore::find(const rpc::Receipt& receipt) {
+  // The answer must also hold after a power loss.
+  ASHLAR_TRY(database_.sync());
+  ASHLAR_TRY_ASSIGN(const bool is_enabled, enable());
+  if (!is_enabled) return Status::unsupported("the folder's format version has no receipts");
+  TransactionState reader(DatabaseInternals::engine(database_), {.read_only = true});
+  std::string record;
+  ASHLAR_TRY(reader.get(key_of_slot(receipt.slot), &record, nullptr));
+  ByteReader in(record);
+  if (in.varint() != receipt.number) return Status::no_such_key();
+  Answer answer;
+  ASHLAR_TRY(decode(in.bytes(in.left()), &answer));
+  return answer;
+}
+
+rpc::Receipt ReceiptSlots::take() {
+  const Locked lock(mutex_);
+  if (free_.empty()) return {random_id()};
+  const rpc::Receipt slot = free_.back();
+  free_.pop_back();
+  return slot;
+}
+
+void ReceiptSlots::give_back(const rpc::Receipt& slot) {
+  const Locked lock(mutex_);
+  free_.push_back(slot);
+}
+
+Result<Answer> ReceiptSlots::send_once(Call call, rpc::Receipt slot, const Send& send) {
+  ++slot.number;
+  call.receipt = slot;
+  const auto sent = std::chrono::system_clock::now();
+  Result<Answer> answer = send(call);
+  if (answer.status().subcode() == StatusSubcode::kReplyLost) {  // [SHARE-3]
+    answer = folder_.run({.method = Method::kFindReceipt, .receipt = slot});
+    const bool is_recent = std::chrono::system_clock::now() - sent < kReceiptLifetime / 2;
+    if (answer.status().is(StatusCode::kNotFound) && is_recent) {  // [SHARE-4]
+      answer = remote::unreachable("the folder's holder has ended");
+    } else if (!answer.ok()) {
+      return remote::uncertain("the folder's holder has ended; " +
+                               std::string(answer.status().message()));
+    }
+  }
+  // A write that commits late would replace the receipt of the slot's next one.
+  if (!answer.status().is(StatusCode::kUncertain)) give_back(slot);
+  return answer;
+}
+
+uint64_t random_id() {
+  std::random_device source;
+  return std::uniform_int_distribution<uint64_t>(1)(source);
+}
+
+}  // namespace ashlar::sharing

@@ -1,0 +1,68 @@
+// Receipts let a guest learn whether a holder that has ended committed its write.
+//
+// [SHARE-2] A guest's write and its receipt are one commit. The receipt holds the write's number
+//           and answer, under the key of a slot that has one write at a time.
+// [SHARE-3] A guest looks for a receipt only when the write can no longer commit: the holder has
+//           closed the connection, and a closing holder answers no further call.
+// [SHARE-4] A write is sent again only if its receipt is missing and cannot have expired.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "base/mutex.h"
+#include "connect/execute.h"
+
+namespace ashlar::sharing {
+
+// The holder's side.
+//
+// Ownership: the database must outlive it.
+// Threads:   any.
+class ReceiptStore {
+ public:
+  explicit ReceiptStore(Database& database) : database_(database) {}
+
+  // Raises the format version for receipts. False if that has to wait for the operator.
+  Result<bool> enable();
+  // Runs a write that belongs to no transaction.
+  Result<Answer> write(const Call& call);
+  Status commit(Transaction& transaction, const rpc::Receipt& receipt, const Answer& answer);
+  // kNotFound proves that the write had no effect.
+  Result<Answer> find(const rpc::Receipt& receipt);
+
+ private:
+  Result<Answer> attempt(const Call& call);
+
+  Database& database_;
+  std::atomic<bool> is_enabled_{false};
+};
+
+// The guest's side.
+//
+// Threads: any.
+class ReceiptSlots {
+ public:
+  using Send = std::function<Result<Answer>(const Call& call)>;
+
+  // `folder` finds receipts through whichever process is its holder, and must outlive this object.
+  explicit ReceiptSlots(rpc::Delegate& folder) : folder_(folder) {}
+
+  rpc::Receipt take();
+  void give_back(const rpc::Receipt& slot);
+  // Sends a write or a commit with the slot's next number, and resolves a lost reply. Gives the
+  // slot back unless the outcome is kUncertain. remote::unreachable() if the write had no effect.
+  Result<Answer> send_once(Call call, rpc::Receipt slot, const Send& send);
+
+ private:
+  rpc::Delegate& folder_;
+  Mutex mutex_;
+  std::vector<rpc::Receipt> free_ ASHLAR_GUARDED_BY(mutex_);
+};
+
+// Never 0, and independent of the parent's numbers in a forked child.
+uint64_t random_id();
+
+}  // namespace ashlar::sharing

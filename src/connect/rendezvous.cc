@@ -1,0 +1,134 @@
+#include "connect/rendezvous.h"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <fstream>
+
+#include "env/env.h"
+#include "env/posix/posix_error.h"
+#include "remote/endpoint.h"
+#include "version/file_names.h"
+
+namespace ashlar::sharing {
+namespace {
+
+struct flock lock_of(Rendezvous::Mark mark, short type) {
+  struct flock lock{};
+  lock.l_type = type;
+  lock.l_start = static_cast<off_t>(mark);
+  lock.l_len = 1;
+  return lock;
+}
+
+PrivateDescriptor new_socket(int flags) {
+  return PrivateDescriptor(
+      [flags] { return ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0); });
+}
+
+}  // namespace
+
+Result<std::shared_ptr<Rendezvous>> Rendezvous::open(const std::string& folder) {
+  PrivateDescriptor descriptor(
+      [&] { return ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
+  if (descriptor.is_open()) return std::make_shared<Rendezvous>(folder, std::move(descriptor));
+  return errno == ENOENT ? Status::not_found("no database in " + folder)
+                         : posix_error("open", folder, errno);
+}
+
+void Rendezvous::set(Mark mark, bool is_set) const {
+  struct flock lock = lock_of(mark, is_set ? F_RDLCK : F_UNLCK);
+  ::fcntl(descriptor_.get(), F_OFD_SETLK, &lock);
+}
+
+bool Rendezvous::is_set_by_another(Mark mark) const {
+  struct flock lock = lock_of(mark, F_WRLCK);
+  return ::fcntl(descriptor_.get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+std::string Rendezvous::socket_path() const {
+  return join_path(folder_, kSocketName);
+}
+
+// An address has only 107 bytes, so a deep folder is named by its descriptor.
+sockaddr_un Rendezvous::address() const {
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  std::string path = socket_path();
+  if (path.size() >= sizeof(address.sun_path)) {
+    path = "/proc/self/fd/" + std::to_string(descriptor_.get()) + "/" + kSocketName;
+  }
+  path.copy(address.sun_path, path.size());
+  return address;
+}
+
+bool Rendezvous::copy_permissions() const {
+  const int folder = descriptor_.get();
+  struct stat lock{};
+  if (::fstatat(folder, std::string(kLockFileName).c_str(), &lock, 0) != 0) return false;
+  const auto give_to = [&](uid_t owner) {
+    return ::fchownat(folder, kSocketName, owner, lock.st_gid, AT_SYMLINK_NOFOLLOW) == 0;
+  };
+  // The group's rights must not go to another group.
+  const bool has_group = give_to(lock.st_uid) || give_to(static_cast<uid_t>(-1));
+  const mode_t others = lock.st_mode & S_IRWXO;
+  const mode_t group = has_group ? lock.st_mode & S_IRWXG : others << 3U;
+  return ::fchmodat(folder, kSocketName, (lock.st_mode & S_IRWXU) | group | others,
+                    AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+Result<PrivateDescriptor> Rendezvous::listen() const {
+  remove_socket();
+  const sockaddr_un name = address();
+  PrivateDescriptor socket = new_socket(SOCK_NONBLOCK);
+  // Nobody can connect before listen(), so the permissions come in time.
+  if (socket.is_open() &&
+      ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&name), sizeof(name)) == 0 &&
+      copy_permissions() && ::listen(socket.get(), SOMAXCONN) == 0) {
+    return socket;
+  }
+  const int error = errno;
+  remove_socket();
+  return posix_error("listen on", socket_path(), error);
+}
+
+void Rendezvous::remove_socket() const {
+  struct stat file{};
+  if (::fstatat(descriptor_.get(), kSocketName, &file, AT_SYMLINK_NOFOLLOW) != 0) return;
+  if (S_ISSOCK(file.st_mode)) ::unlinkat(descriptor_.get(), kSocketName, 0);
+}
+
+Result<std::unique_ptr<Channel>> Rendezvous::dial(std::chrono::milliseconds timeout) const {
+  const std::string lock = join_path(folder_, kLockFileName);
+  const std::string path = socket_path();
+  // A socket also works on a read-only mount, and after a chmod of the regular files.
+  if (::faccessat(AT_FDCWD, lock.c_str(), W_OK, AT_EACCESS) != 0 && errno != ENOENT) {
+    return posix_error("connect needs write access to", lock, errno);
+  }
+  const sockaddr_un name = address();
+  PrivateDescriptor socket = new_socket(0);
+  if (!socket.is_open()) return posix_error("connect to", path, errno);
+  auto channel = std::make_unique<Channel>(std::move(socket), timeout);
+  while (::connect(channel->descriptor(), reinterpret_cast<const sockaddr*>(&name), sizeof(name)) !=
+         0) {
+    if (errno != EINTR)
+      return remote::unreachable(posix_error("connect to", path, errno).message());
+  }
+  return channel;
+}
+
+std::string Rendezvous::holder_id() const {
+  uint64_t id = 0;
+  std::ifstream(join_path(folder_, kLockFileName)) >> id;
+  return id != 0 ? std::to_string(id) : "unknown";
+}
+
+bool is_shared(const std::string& folder) {
+  const auto opened = Rendezvous::open(folder);
+  return opened.ok() && (*opened)->is_set_by_another(Rendezvous::Mark::kConnected);
+}
+
+}  // namespace ashlar::sharing

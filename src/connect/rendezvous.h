@@ -1,0 +1,59 @@
+// How the processes that share a folder find each other.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "connect/channel.h"
+
+struct sockaddr_un;
+
+namespace ashlar::sharing {
+
+inline constexpr char kSocketName[] = ".socket";
+
+// An open folder, with its socket and its marks.
+//
+// [SHARE-1] Only the flock on LOCK elects a holder. Only the holder creates or removes the socket.
+//
+// A mark is a shared lock on one byte of the folder itself, so it ends with its process. Marks only
+// tell whether waiting is worthwhile; a file system that refuses them loses no safety.
+//
+// Threads: any.
+class Rendezvous {
+ public:
+  enum class Mark : unsigned char {
+    kConnected,
+    kServing,  // also while the process tries to become the holder, recovers or closes
+  };
+
+  static Result<std::shared_ptr<Rendezvous>> open(const std::string& folder);
+  Rendezvous(std::string folder, PrivateDescriptor descriptor)
+      : folder_(std::move(folder)), descriptor_(std::move(descriptor)) {}
+
+  const std::string& folder() const { return folder_; }
+  void set(Mark mark, bool is_set) const;
+  bool is_set_by_another(Mark mark) const;
+
+  // Replaces the socket with one that has the owner and permissions of LOCK. It does not block.
+  Result<PrivateDescriptor> listen() const;
+  void remove_socket() const;
+  // remote::unreachable() if no process listens.
+  Result<std::unique_ptr<Channel>> dial(std::chrono::milliseconds timeout) const;
+  // The id of the process that locked the folder last, or "unknown".
+  std::string holder_id() const;
+
+ private:
+  std::string socket_path() const;
+  sockaddr_un address() const;
+  bool copy_permissions() const;
+
+  const std::string folder_;
+  const PrivateDescriptor descriptor_;
+};
+
+// Whether any process has the folder open through connect().
+bool is_shared(const std::string& folder);
+
+}  // namespace ashlar::sharing

@@ -1,0 +1,51 @@
+// What the holder keeps for one guest: its open transactions, snapshots and cursors.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "base/mutex.h"
+#include "connect/receipts.h"
+#include "connect/wire.h"
+
+namespace ashlar::sharing {
+
+// Any connection of the guest may use any of its objects, so the holder needs a thread for each
+// concurrent call, but none for an open transaction.
+//
+// Ownership: shared by the guest's connections. The database and the receipts must outlive it.
+// Threads:   any.
+class Session {
+ public:
+  Session(Database& database, ReceiptStore& receipts) : database_(database), receipts_(receipts) {}
+
+  // `progress` is valid during the call.
+  Reply serve(const Request& request, const Progress& progress);
+  void release(uint64_t object);
+  bool has_objects() const;
+
+ private:
+  struct Source;
+  struct Object;
+
+  uint64_t add(std::shared_ptr<Object> object);
+  std::shared_ptr<Object> find(uint64_t object) const;
+  Result<Answer> run(const Request& request, const std::shared_ptr<Object>& object,
+                     const Progress& progress);
+  Result<Answer> open(const Call& call);
+  Result<Answer> run_on(Source& source, const Call& call);
+  Result<Answer> scan(const std::shared_ptr<Source>& source, const Call& call,
+                      const Progress& progress);
+
+  Database& database_;
+  ReceiptStore& receipts_;
+  mutable Mutex mutex_;
+  // Starts at random, so that a number from an earlier session finds nothing.
+  uint64_t last_object_ ASHLAR_GUARDED_BY(mutex_) = random_id() / 2;
+  std::map<uint64_t, std::shared_ptr<Object>> objects_ ASHLAR_GUARDED_BY(mutex_);
+};
+
+// As execute(), and also finds receipts.
+Result<Answer> execute_on_holder(Database& database, ReceiptStore& receipts, const Call& call);
+
+}  // namespace ashlar::sharing

@@ -1,0 +1,46 @@
+// A Transaction or Snapshot whose counterpart is in another process.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+
+#include "remote/endpoint.h"
+#include "remote/process_owned.h"
+
+namespace ashlar::remote {
+
+using Counterpart = std::shared_ptr<rpc::Delegate>;
+
+// Answers every call with the failure.
+Counterpart failed_counterpart(Status failure);
+
+// The counterpart gets kCommit or kRollback once, and no call after that.
+Transaction make_transaction(Counterpart counterpart, const TransactionOptions& options);
+// Null unless make_transaction() made the transaction.
+Counterpart counterpart_of(const Transaction& transaction);
+
+// The failure of a transaction whose counterpart is gone. One that stands for a snapshot cannot be
+// run again.
+StatusCode code_of_loss(const TransactionOptions& options);
+
+// Whether each fetched row can make the transaction conflict.
+inline bool validates_reads(const TransactionOptions& options) {
+  return !options.read_only && options.isolation == Isolation::kSerializable;
+}
+// The size of the next page in such a transaction, which therefore reads little ahead.
+inline uint64_t cautious_page_rows(uint64_t rows_so_far) {
+  return std::max<uint64_t>(1, rows_so_far / 8);
+}
+
+struct RemoteSnapshot {
+  explicit RemoteSnapshot(Counterpart reader) : counterpart(std::move(reader)) {}
+
+  ProcessOwned<Counterpart> counterpart;
+  const void* database = nullptr;  // identifies the one that took the snapshot
+};
+
+Snapshot make_snapshot(Counterpart counterpart, uint64_t sequence);
+// Null unless make_snapshot() made the snapshot.
+RemoteSnapshot* remote_part(const Snapshot& snapshot);
+
+}  // namespace ashlar::remote

@@ -1,0 +1,342 @@
+#include "remote/link.h"
+
+#include <algorithm>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "base/try.h"
+#include "remote/handles.h"
+#include "remote/server_errors.h"
+
+namespace ashlar::remote {
+namespace {
+
+using std::chrono::milliseconds;
+
+// A short wait is seen through after Control-C, so that the outcome of a write is known.
+constexpr milliseconds kInterruptGrace{1000};
+constexpr int kMostNodesTried = 5;
+constexpr int kMostConflicts = 100;
+constexpr unsigned kLongestConflictPauseMs = 20;
+
+Request keyed_request(Words words, bool is_read) {
+  const int slot = redis::hash_slot(words[1]);
+  return {.words = std::move(words), .slot = slot, .is_repeatable = is_read};
+}
+
+Request select_request(int database) {
+  return {.words = {"SELECT", std::to_string(database)}, .is_repeatable = true};
+}
+
+bool has_write(std::span<const Request> requests) {
+  return !std::ranges::all_of(requests, &Request::is_repeatable);
+}
+
+Status no_open_transaction() {
+  return Status::invalid_argument("this thread has no transaction open");
+}
+
+// For a failure of the router, which reports a write that may have been executed as a reply.
+Status without_effect(const Status& status) {
+  const bool is_plain = status.is(StatusCode::kIoError) && status.subcode() == StatusSubcode::kNone;
+  return is_plain ? unreachable(status.message()) : status;
+}
+
+Status shard_has_moved() {
+  return Status::conflict("the shard's leader has changed; run the transaction again");
+}
+
+}  // namespace
+
+Request key_read(Words words) {
+  return keyed_request(std::move(words), true);
+}
+
+Request key_write(Words words) {
+  return keyed_request(std::move(words), false);
+}
+
+Request atomic_write(std::vector<Words> commands) {
+  Request request = key_write(std::move(commands.front()));
+  commands.erase(commands.begin());
+  request.followers = std::move(commands);
+  return request;
+}
+
+Request long_read(Words words) {
+  return {.words = std::move(words), .is_repeatable = true, .is_slow = true};
+}
+
+Request long_write(Words words) {
+  return {.words = std::move(words), .is_slow = true};
+}
+
+Link::Link(Settings settings) : settings_(std::move(settings)), selected_(database()) {
+  options_.tls = settings_.tls.get();
+  options_.is_cancelled = [this](milliseconds waited) { return is_cancelled(waited); };
+  options_.probes_server = !settings_.is_for_cli;
+  options_.check_server = settings_.check_server;
+  if (settings_.timeout == milliseconds(0)) {
+    options_.reply_timeout = net::Stream::kNoTimeout;
+  } else if (settings_.timeout) {
+    options_.reply_timeout = options_.connect_timeout = *settings_.timeout;
+  }
+}
+
+Result<std::unique_ptr<Link>> Link::open(Settings settings) {
+  std::unique_ptr<Link> link(new Link(std::move(settings)));
+  ASHLAR_TRY(link->connect());
+  return link;
+}
+
+Status Link::connect() {
+  auto router = client::Router::open(settings_.url, options_);
+  ASHLAR_TRY(without_effect(router.status()));
+  router_ = *std::move(router);
+  pinned_.reset();
+  must_reconnect_ = false;
+  return without_effect(check_server());
+}
+
+bool Link::is_cancelled(milliseconds waited) const {
+  return (waited >= kInterruptGrace && is_interrupted()) ||
+         (progress_ != nullptr && !(*progress_)(0));
+}
+
+// After a failover, another of the URL's addresses may be the primary.
+void Link::leave_replica(const Reply& reply) {
+  if (settings_.url.fallbacks.empty()) return;
+  must_reconnect_ = must_reconnect_ || client::error_kind(reply) == client::ErrorKind::kReplica;
+}
+
+StatusCode Link::code_of_lost(const OpenTransaction& open) const {
+  return settings_.is_for_cli ? StatusCode::kIoError : code_of_loss(open.options);
+}
+
+// A user who may not run INFO learns it from the first unknown command.
+Status Link::check_server() {
+  ASHLAR_TRY_ASSIGN(const Reply info,
+                    router_->call({.words = {"INFO", "server"}, .is_repeatable = true}));
+  if (client::error_kind(info) == client::ErrorKind::kNoPermission ||
+      info.text.find("ashlar_version:") != std::string::npos)
+    return {};
+  return Status::unsupported(settings_.url.place() + " is not ashlar-server; 'ashlar DB import " +
+                             settings_.url.to_string() + "' copies the data of a Redis server");
+}
+
+Status Link::check_writable() const {
+  if (transaction_ && transaction_->options.read_only) {
+    return Status::invalid_argument("the transaction is read-only");
+  }
+  return settings_.is_read_only
+             ? Status::read_only(settings_.url.to_string() + " was opened read-only")
+             : Status();
+}
+
+Status Link::status_of(const Reply& reply) const {
+  if (transaction_ && client::is_worth_retrying(reply)) return shard_has_moved();
+  return status_of_reply(reply, settings_.url.place());
+}
+
+Status Link::prepare(std::vector<Request>* requests) {
+  if (has_write(*requests)) ASHLAR_TRY(check_writable());
+  for (Request& request : *requests) {
+    if (settings_.timeout && settings_.is_for_cli) request.is_slow = false;
+    if (request.followers.empty() || may_use_multi_ || transaction_) continue;
+    // If MULTI were refused, the commands after it would run one by one.
+    const Request probe[] = {{.words = {"MULTI"}, .is_repeatable = true},
+                             {.words = {"DISCARD"}, .is_repeatable = true}};
+    ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, router_->pipeline(probe));
+    ASHLAR_TRY(status_of(replies.front()));
+    may_use_multi_ = true;
+  }
+  if (selected_ != database()) {
+    requests->insert(requests->begin(), select_request(selected_));
+    requests->push_back(select_request(database()));
+  }
+  return {};
+}
+
+Result<std::vector<Reply>> Link::exchange(std::vector<Request> requests, Scope scope) {
+  if (requests.empty()) return std::vector<Reply>();
+  if (must_reconnect_ && !transaction_) ASHLAR_TRY(connect());
+  ASHLAR_TRY(without_effect(prepare(&requests)));
+  const bool is_inside = transaction_ && scope == Scope::kTransaction;
+  auto replies = is_inside ? run_in(*transaction_, requests) : router_->pipeline(requests);
+  if (replies.status().is(StatusCode::kAborted) && !is_inside && has_write(requests)) {
+    note("warning: the server may still carry out the interrupted write");
+  }
+  ASHLAR_TRY(without_effect(replies.status()));
+  leave_replica(replies->back());
+  if (selected_ != database()) {
+    ASHLAR_TRY(status_of(replies->front()));
+    replies->erase(replies->begin());
+    replies->pop_back();
+  }
+  return replies;
+}
+
+Result<std::vector<Reply>> Link::pipeline(std::vector<Request> requests, Scope scope) {
+  ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, exchange(std::move(requests), scope));
+  // An unknown outcome is reported before any refusal, after which a caller may write again.
+  const auto uncertain =
+      std::ranges::find(replies, client::ErrorKind::kUncertain, client::error_kind);
+  if (uncertain != replies.end()) return status_of(*uncertain);
+  for (const Reply& reply : replies) ASHLAR_TRY(status_of(reply));
+  return replies;
+}
+
+Result<Reply> Link::call(Request request, Scope scope) {
+  std::vector<Request> requests;
+  requests.push_back(std::move(request));
+  ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, pipeline(std::move(requests), scope));
+  return std::move(replies.front());
+}
+
+Result<Reply> Link::query(Request request, const QueryProgress& progress) {
+  const auto forget = [](Link* link) { link->progress_ = nullptr; };
+  const std::unique_ptr<Link, decltype(forget)> watched(this);
+  if (progress && !settings_.is_for_cli) progress_ = &progress;
+  return call(std::move(request));
+}
+
+Status Link::in_database(int database, const std::function<Status()>& use) {
+  if (database == selected_) return use();
+  if (is_cluster()) return Status::invalid_argument("a cluster has only database 0");
+  const int before = std::exchange(selected_, database);
+  // If SELECT were refused, the requests after it would go to the wrong database.
+  Status status = call(select_request(database)).status();
+  if (status.ok()) status = use();
+  selected_ = before;
+  return status;
+}
+
+// A request's followers need no MULTI here. The reply is the first error, or else the last reply.
+Result<std::vector<Reply>> Link::send_pinned(std::span<const Request> requests) {
+  for (const Request& request : requests) {
+    pinned_->send(request.words);
+    for (const Words& words : request.followers) pinned_->send(words);
+  }
+  std::vector<Reply> replies;
+  for (const Request& request : requests) {
+    Reply& reply = replies.emplace_back();
+    for (std::size_t i = 0; i <= request.followers.size(); ++i) {
+      ASHLAR_TRY_ASSIGN(Reply next, pinned_->receive(request.is_slow));
+      if (!client::is_error(reply)) reply = std::move(next);
+    }
+  }
+  return replies;
+}
+
+Status Link::move_to_node_of(const Request& request, const OpenTransaction& open) {
+  const Request probe = request.slot < 0 ? long_read({"ASH.PREFIX", "", "LIMIT", "1", "KEYSONLY"})
+                                         : key_read({"EXISTS", request.words[1]});
+  ASHLAR_TRY_ASSIGN(pinned_, router_->connect_for(probe));
+  ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, pinned_->pipeline(open.preamble));
+  return status_of(replies.front());
+}
+
+Result<std::vector<Reply>> Link::run_in(OpenTransaction& open, std::span<const Request> requests) {
+  ASHLAR_TRY(open.failure);
+  open.has_written = open.has_written || has_write(requests);
+  Result<std::vector<Reply>> replies = send_pinned(requests);
+  for (int tried = 1; !open.has_key && tried < kMostNodesTried && is_cluster(); ++tried) {
+    const bool is_elsewhere = replies.ok() ? client::is_worth_retrying(replies->front())
+                                           : replies.status().is(StatusCode::kIoError);
+    if (!is_elsewhere) break;
+    const Status moved = move_to_node_of(requests.front(), open);
+    replies = moved.ok() ? send_pinned(requests) : moved;
+  }
+  if (replies.ok()) {
+    const std::string& command = requests.front().words.front();
+    open.has_key = open.has_key || (command != "ASH.SAVEPOINT" && command != "ASH.ROLLBACK");
+    return replies;
+  }
+  pinned_.reset();
+  const bool is_lost = replies.status().is(StatusCode::kIoError);
+  open.failure = {is_lost ? code_of_lost(open) : replies.status().code(),
+                  std::string(replies.status().message()) +
+                      "; the transaction is lost, and none of it is written"};
+  return open.failure;
+}
+
+Status Link::begin(const TransactionOptions& options, uint64_t* sequence) {
+  if (must_reconnect_) ASHLAR_TRY(connect());
+  if (pinned_ == nullptr || !pinned_->is_usable()) {
+    auto connection = router_->connect_for({.words = {"PING"}, .is_repeatable = true});
+    ASHLAR_TRY(without_effect(connection.status()));
+    pinned_ = *std::move(connection);
+  }
+  Words words = {"ASH.BEGIN"};
+  if (options.isolation == Isolation::kSnapshot) words.emplace_back("SNAPSHOT");
+  if (options.immediate_uniqueness) words.emplace_back("IMMEDIATE");
+  if (sequence != nullptr) words.emplace_back("SEQUENCE");
+  const Result<Reply> reply = pinned_->call(words);
+  ASHLAR_TRY(without_effect(reply.status()));
+  if (sequence != nullptr && is_untagged(status_of(*reply))) return begin(options);
+  ASHLAR_TRY(status_of(*reply));
+  if (sequence != nullptr) *sequence = static_cast<uint64_t>(reply->number);
+  transaction_ = {options, {std::move(words)}};
+  return {};
+}
+
+Status Link::commit() {
+  if (!transaction_) return no_open_transaction();
+  const OpenTransaction ended = *std::move(transaction_);
+  transaction_.reset();
+  ASHLAR_TRY(ended.failure);
+  if (!pinned_->is_usable()) {
+    return {code_of_lost(ended),
+            "the server has closed the connection; none of the transaction is written"};
+  }
+  const Result<Reply> reply = pinned_->call({"ASH.COMMIT"});
+  if (reply.ok() && !client::is_error(*reply)) return {};
+  // A refused ASH.COMMIT may leave the transaction open.
+  if (!reply.ok() || client::error_kind(*reply) != client::ErrorKind::kConflict) pinned_.reset();
+  if (reply.ok()) return client::is_worth_retrying(*reply) ? shard_has_moved() : status_of(*reply);
+  const std::string cause(reply.status().message());
+  if (!ended.has_written) return {code_of_lost(ended), cause};
+  return {StatusCode::kUncertain, "the commit may or may not have taken effect: " + cause};
+}
+
+Status Link::rollback() {
+  if (!std::exchange(transaction_, std::nullopt)) return no_open_transaction();
+  if (pinned_ == nullptr) return {};
+  const Result<Reply> reply = pinned_->call({"ASH.ROLLBACK"});
+  if (!reply.ok() || client::is_error(*reply)) pinned_.reset();  // which rolls back too
+  return {};
+}
+
+Status Link::control(Words words) {
+  if (!transaction_) return no_open_transaction();
+  OpenTransaction& open = *transaction_;
+  ASHLAR_TRY(call({.words = words, .is_repeatable = true}).status());
+  if (!open.has_key) open.preamble.push_back(std::move(words));
+  return {};
+}
+
+Status Link::savepoint(std::string_view name) {
+  return control({"ASH.SAVEPOINT", std::string(name)});
+}
+
+Status Link::rollback_to(std::string_view name) {
+  return untagged_as(StatusCode::kNotFound, control({"ASH.ROLLBACK", "TO", std::string(name)}));
+}
+
+Status Link::transact(const std::function<Status()>& body) {
+  if (transaction_) return body();
+  for (int conflicts = 0;; ++conflicts) {
+    ASHLAR_TRY(begin({}));
+    Status status = body();
+    if (status.ok()) {
+      status = commit();
+    } else {
+      (void)rollback();
+    }
+    if (!status.is(StatusCode::kConflict) || conflicts == kMostConflicts) return status;
+    std::this_thread::sleep_for(milliseconds(std::random_device()() % kLongestConflictPauseMs));
+  }
+}
+
+}  // namespace ashlar::remote

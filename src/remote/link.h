@@ -1,0 +1,111 @@
+// One caller's connections to a server or a cluster, and the transaction that is open on them.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ashlar/transaction.h"
+#include "client/router.h"
+#include "remote/settings.h"
+
+namespace ashlar::remote {
+
+using client::Reply;
+using client::Request;
+using client::Words;
+using QueryProgress = std::function<bool(uint64_t looked_at)>;
+
+// For a command whose first argument is its key.
+Request key_read(Words words);
+Request key_write(Words words);
+// For one or more such writes in one slot, which make one commit.
+Request atomic_write(std::vector<Words> commands);
+// For a command without a key, which may take long.
+Request long_read(Words words);
+Request long_write(Words words);
+
+// Errors are those of status_of_reply() and client::Router.
+// Requests that are not repeatable count as writes.
+//
+// Threads: one at a time.
+class Link {
+ public:
+  enum class Scope : unsigned char { kTransaction, kOutside };
+
+  // kUnsupported if the server is not ashlar-server.
+  static Result<std::unique_ptr<Link>> open(Settings settings);
+
+  bool is_cluster() const { return router_->is_cluster(); }
+  int database() const { return settings_.url.database; }
+  bool in_transaction() const { return transaction_.has_value(); }
+  void note(const std::string& message) const { settings_.on_note(message); }
+  bool is_interrupted() const { return settings_.is_interrupted(); }
+  // Whether the pages of a range are read in one transaction.
+  bool takes_snapshots() const { return !settings_.is_for_cli && !is_cluster(); }
+  Status check_writable() const;
+
+  // In the open transaction, if there is one and `scope` allows it.
+  Result<Reply> call(Request request, Scope scope = Scope::kTransaction);
+  // Fails if one of them does. In a cluster their order must not matter, except in a transaction.
+  Result<std::vector<Reply>> pipeline(std::vector<Request> requests,
+                                      Scope scope = Scope::kTransaction);
+  // The same with error replies, which status_of() explains.
+  Result<std::vector<Reply>> exchange(std::vector<Request> requests,
+                                      Scope scope = Scope::kTransaction);
+  Status status_of(const Reply& reply) const;
+  // As call(), for a read. While it waits, `progress` can end it with kAborted.
+  Result<Reply> query(Request request, const QueryProgress& progress);
+
+  // Runs `use` with all requests going to another database.
+  Status in_database(int database, const std::function<Status()>& use);
+
+  // As in Database. In a cluster a transaction lives on the node of its first key.
+  // *sequence gets that of its snapshot, or 0 from a server of release 0.2.0.
+  Status begin(const TransactionOptions& options, uint64_t* sequence = nullptr);
+  Status commit();
+  Status rollback();
+  Status savepoint(std::string_view name);
+  Status rollback_to(std::string_view name);
+  // Runs `body` in the open transaction, or else in one of its own, again after a conflict.
+  Status transact(const std::function<Status()>& body);
+
+ private:
+  struct OpenTransaction {
+    TransactionOptions options;
+    // What it has sent before its first key, to be sent again to that key's node.
+    std::vector<Words> preamble{};
+    bool has_key = false;
+    bool has_written = false;
+    Status failure{};  // of its connection, which has taken the transaction with it
+  };
+
+  explicit Link(Settings settings);
+
+  Status connect();
+  Status check_server();
+  bool is_cancelled(std::chrono::milliseconds waited) const;
+  void leave_replica(const Reply& reply);
+  StatusCode code_of_lost(const OpenTransaction& open) const;
+  Status prepare(std::vector<Request>* requests);
+  Result<std::vector<Reply>> run_in(OpenTransaction& open, std::span<const Request> requests);
+  Result<std::vector<Reply>> send_pinned(std::span<const Request> requests);
+  Status move_to_node_of(const Request& request, const OpenTransaction& open);
+  Status control(Words words);
+
+  const Settings settings_;
+  client::ConnectionOptions options_;
+  std::unique_ptr<client::Router> router_;
+  std::unique_ptr<client::Connection> pinned_;  // of the open or the last transaction
+  std::optional<OpenTransaction> transaction_;
+  int selected_;
+  bool may_use_multi_ = false;
+  const QueryProgress* progress_ = nullptr;  // during query()
+  bool must_reconnect_ = false;
+};
+
+}  // namespace ashlar::remote

@@ -1,0 +1,126 @@
+#include "remote/paged_cursor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "remote/handles.h"
+#include "remote/server_errors.h"
+
+namespace ashlar::remote {
+namespace {
+
+constexpr uint64_t kServerPageRows = 1000;  // without LIMIT
+constexpr uint64_t kPageMemoryBytes = uint64_t{8} << 20;
+constexpr uint64_t kLargestCount = INT64_MAX;
+
+}  // namespace
+
+PagedCursor::PagedCursor(PageFetcher fetcher, PagedQuery query)
+    : fetcher_(std::move(fetcher)),
+      query_(std::move(query)),
+      rows_to_drop_(query_.after.empty() ? 0 : std::min(query_.skip, kLargestCount)),
+      rows_left_(std::min(query_.limit, kLargestCount) + rows_to_drop_),
+      next_token_(query_.after) {
+  next();
+}
+
+void PagedCursor::next() {
+  for (;; --rows_to_drop_) {
+    while (at_ == page_.size() && !is_last_page_ && rows_left_ > 0 && status_.ok())
+      status_ = fetch();
+    valid_ = at_ < page_.size();
+    if (!valid_) return;
+    entry_ = {};
+    if (query_.rows != PagedQuery::Rows::kValues) entry_.key = page_[at_++].text;
+    if (query_.rows != PagedQuery::Rows::kKeys) entry_.value = page_[at_++].text;
+    if (rows_to_drop_ == 0) return;
+  }
+}
+
+Result<Reply> PagedCursor::request_page(const std::string& after, uint64_t rows) const {
+  Words words = query_.words;
+  if (query_.paging.asks_last_token) words.emplace_back("LASTTOKEN");
+  if (rows != 0) words.insert(words.end(), {"LIMIT", std::to_string(rows)});
+  if (!after.empty()) {
+    words.insert(words.end(), {"AFTER", after});
+  } else if (query_.skip != 0) {
+    words.insert(words.end(), {"SKIP", std::to_string(std::min(query_.skip, kLargestCount))});
+  }
+  ASHLAR_TRY_ASSIGN(Reply reply, fetcher_(long_read(std::move(words)), query_.progress));
+  if (reply.items.size() < 2) return unexpected_reply();
+  const std::size_t elements = reply.items[1].items.size();
+  if (elements % width() != 0 || elements / width() > (rows != 0 ? rows : rows_left_))
+    return unexpected_reply();
+  return reply;
+}
+
+// A range needs twice the memory of GET, so a server may hold values that only GET can return.
+Result<Reply> PagedCursor::request_huge_entry() const {
+  Words words = query_.words;
+  words.insert(words.end(), {"KEYSONLY", "LIMIT", "1", "AFTER", next_token_});
+  ASHLAR_TRY_ASSIGN(Reply page, fetcher_(long_read(std::move(words)), query_.progress));
+  if (page.items.size() != 2 || page.items[1].items.size() > 1) return unexpected_reply();
+  std::vector<Reply>& row = page.items[1].items;
+  if (row.empty()) return page;
+  ASHLAR_TRY_ASSIGN(Reply value, fetcher_(key_read({"GET", row[0].text}), query_.progress));
+  if (value.kind == Reply::Kind::kNull) {
+    row.clear();
+  } else {
+    row.push_back(std::move(value));
+  }
+  return page;
+}
+
+Status PagedCursor::fetch() {
+  if (rows_fetched_ > 0 && query_.progress && !query_.progress(rows_fetched_))
+    return Status::aborted("the query was ended by its caller");
+  const bool is_free = page_rows_ == 0 && rows_left_ > kServerPageRows;
+  uint64_t rows = is_free ? 0 : std::min(rows_left_, page_rows_ != 0 ? page_rows_ : UINT64_MAX);
+  if (query_.paging.is_cautious) {
+    rows = std::clamp<uint64_t>(rows, 1, cautious_page_rows(rows_fetched_));
+  }
+  Result<Reply> reply = request_page(next_token_, rows);
+  // A server of release 0.2.0 lacks that clause.
+  if (is_untagged(reply.status()) && std::exchange(query_.paging.asks_last_token, false)) {
+    reply = request_page(next_token_, rows);
+  }
+  // The rows may be much larger than those before them.
+  while (may_be_too_large(reply.status()) && rows != 1) {
+    rows = std::max<uint64_t>(1, rows / 8);
+    reply = request_page(next_token_, rows);
+  }
+  if (may_be_too_large(reply.status()) && width() == 2 && query_.words[0] != "ASH.FIND") {
+    reply = request_huge_entry();
+  }
+  ASHLAR_TRY(reply.status());
+  is_last_page_ = reply->items[0].text.empty();
+  if (reply->items[1].items.empty()) {
+    if (!is_last_page_) next_token_ = std::move(reply->items[0].text);
+    return {};
+  }
+  page_token_ = std::exchange(next_token_, std::move(reply->items[0].text));
+  if (reply->items.size() > 2) next_token_ = std::move(reply->items[2].text);
+  page_ = std::move(reply->items[1].items);
+  at_ = 0;
+  uint64_t bytes = 0;
+  for (const Reply& element : page_) bytes += sizeof(Reply) + element.text.size();
+  const uint64_t fetched = page_.size() / width();
+  page_rows_ = std::max<uint64_t>(1, kPageMemoryBytes * fetched / std::max<uint64_t>(1, bytes));
+  rows_fetched_ += fetched;
+  rows_left_ -= fetched;
+  return {};
+}
+
+std::string PagedCursor::resume_token() const {
+  if ((!next_token_.empty() && at_ == page_.size()) || page_.empty()) return next_token_;
+  // Only a full page has a token, so the rows up to this one are asked for again.
+  const Result<Reply> again = request_page(page_token_, at_ / width());
+  const std::size_t last = at_ - width();
+  const bool is_same = again.ok() && again->items[1].items.size() == at_ &&
+                       again->items[1].items[last].text == page_[last].text;
+  // Otherwise rows are repeated, rather than missed.
+  return is_same ? again->items[0].text : page_token_;
+}
+
+}  // namespace ashlar::remote

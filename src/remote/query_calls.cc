@@ -1,0 +1,202 @@
+// Ranges and queries.
+#include <algorithm>
+#include <utility>
+
+#include "base/key_prefix.h"
+#include "base/try.h"
+#include "query/query_spec.h"
+#include "query/update_text.h"
+#include "remote/calls.h"
+#include "remote/local_results.h"
+#include "remote/paged_cursor.h"
+#include "remote/server_errors.h"
+
+namespace ashlar::remote {
+namespace {
+
+using Rows = PagedQuery::Rows;
+
+// ASH.PREFIX asks only one shard if the prefix has a hash tag.
+PagedQuery range_query(const Call& call, std::string_view to, Rows rows) {
+  PagedQuery query{
+      .words = {"ASH.PREFIX", std::string(call.key)}, .rows = rows, .limit = call.limit};
+  if (call.key.empty() || to != end_of_prefix(call.key)) {
+    query.words = {"ASH.RANGE", std::string(std::max(call.key, kLeastKey)), std::string(to)};
+  }
+  if (call.reverse) query.words.emplace_back("REV");
+  if (rows == Rows::kKeys) query.words.emplace_back("KEYSONLY");
+  return query;
+}
+
+void add_clause(std::string_view keyword, std::string_view value, Words* words) {
+  if (!value.empty()) words->insert(words->end(), {std::string(keyword), std::string(value)});
+}
+
+Result<Words> query_words(std::string_view command, const Call& call) {
+  // This is the last moment at which a write can be called off.
+  if (call.query->progress && !call.query->progress(0)) {
+    return Status::aborted("the query was ended by its caller");
+  }
+  ASHLAR_TRY(QuerySpec::make(call.key, call.value, *call.query).status());
+  if (!call.query->after.empty() && call.method != Method::kFind &&
+      call.method != Method::kExplain) {
+    return Status::unsupported("on a server, only find and explain take a resume token");
+  }
+  Words words = {std::string(command), std::string(call.key), std::string(call.value)};
+  if (call.method == Method::kDistinct || call.method == Method::kUpdateWhere) {
+    words.emplace_back(call.operand);
+  }
+  add_clause("PLAN", call.query->plan, &words);
+  return words;
+}
+
+void add_order(const QueryOptions& options, Words* words) {
+  for (const SortField& field : options.sort) {
+    words->insert(words->end(), {"SORTBY", field.path, field.descending ? "DESC" : "ASC"});
+  }
+  add_clause("COLLATION", options.collation, words);
+}
+
+void add_projection(const QueryOptions& options, Words* words) {
+  for (const std::string& field : options.fields) words->insert(words->end(), {"FIELD", field});
+  for (const std::string& field : options.without) words->insert(words->end(), {"WITHOUT", field});
+  if (options.keys_only) words->emplace_back("KEYSONLY");
+}
+
+// The server has no LIMIT 0, but skipping everything has the same effect.
+void add_window(const QueryOptions& options, Words* words) {
+  const uint64_t skip =
+      options.limit == 0 ? INT64_MAX : std::min<uint64_t>(options.skip, INT64_MAX);
+  if (skip != 0) add_clause("SKIP", std::to_string(skip), words);
+  if (options.limit != 0 && options.limit <= INT64_MAX)
+    add_clause("LIMIT", std::to_string(options.limit), words);
+}
+
+void add_grouping(const Grouping& grouping, Words* words) {
+  constexpr std::string_view kAggregateWords[] = {"COUNT", "SUM", "AVG", "MIN", "MAX"};
+  for (const std::string& field : grouping.by) words->insert(words->end(), {"BY", field});
+  for (const Aggregate& value : grouping.values) {
+    words->emplace_back(kAggregateWords[static_cast<std::size_t>(value.kind)]);
+    if (value.kind != Aggregate::Kind::kCount) words->push_back(value.field);
+    add_clause("AS", value.name, words);
+  }
+}
+
+// In ASH.GROUP and ASH.DISTINCT, LIMIT counts results and not documents.
+bool has_window(const QueryOptions& options) {
+  return options.skip != 0 || options.limit != UINT64_MAX;
+}
+
+rpc::Scan pages_of(PageFetcher fetcher, PagedQuery query) {
+  auto cursor = std::make_unique<PagedCursor>(std::move(fetcher), std::move(query));
+  ASHLAR_TRY(cursor->status());
+  return {std::move(cursor)};
+}
+
+rpc::Scan scan_documents(PageFetcher fetcher, const Call& call, bool asks_last_token) {
+  const QueryOptions& options = *call.query;
+  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.FIND", call));
+  add_order(options, &words);
+  add_projection(options, &words);
+  return pages_of(
+      std::move(fetcher),
+      {std::move(words), options.keys_only ? Rows::kKeys : Rows::kEntries, options.limit,
+       options.skip, options.after, options.progress, Paging{asks_last_token}});
+}
+
+// For groups and distinct values.
+rpc::Scan scan_results(PageFetcher fetcher, Call call) {
+  const QueryOptions options{.limit = call.query->limit,
+                             .skip = call.query->skip,
+                             .plan = call.query->plan,
+                             .progress = call.query->progress};
+  call.query = &options;
+  const bool groups = call.method == Method::kGroup;
+  // ASH.GROUP would add a count to a grouping without aggregates.
+  if (has_window(options) || (groups && call.grouping->values.empty())) {
+    call.method = Method::kFind;
+    ASHLAR_TRY_ASSIGN(auto documents, scan_documents(std::move(fetcher), call, false));
+    return query_copy_of(DocumentRange(std::move(documents)), [&](const Database& copy) {
+      return groups ? copy.group({}, *call.grouping) : copy.distinct({}, call.operand);
+    });
+  }
+  ASHLAR_TRY_ASSIGN(Words words, query_words(groups ? "ASH.GROUP" : "ASH.DISTINCT", call));
+  if (groups) add_grouping(*call.grouping, &words);
+  return pages_of(std::move(fetcher),
+                  {.words = std::move(words), .rows = Rows::kValues, .progress = options.progress});
+}
+
+}  // namespace
+
+rpc::Scan scan_with(PageFetcher fetcher, const Call& call, Paging paging) {
+  if (call.method == Method::kFind) {
+    return scan_documents(std::move(fetcher), call, paging.asks_last_token);
+  }
+  if (call.query != nullptr) return scan_results(std::move(fetcher), call);
+  PagedQuery query = call.method == Method::kKeys
+                         ? range_query(call, end_of_prefix(call.key), Rows::kKeys)
+                         : range_query(call, call.value, Rows::kEntries);
+  query.paging.is_cautious = paging.is_cautious;
+  return pages_of(std::move(fetcher), std::move(query));
+}
+
+Result<uint64_t> count_range(Link& link, const Call& call) {
+  PagedCursor keys(fetcher_of(link), range_query(call, call.value, Rows::kKeys));
+  uint64_t found = 0;
+  for (; keys.valid(); keys.next(), ++found) {
+    if (link.is_interrupted()) return Status::aborted("interrupted");
+  }
+  ASHLAR_TRY(keys.status());
+  return found;
+}
+
+Result<uint64_t> count_where(Link& link, const Call& call) {
+  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.COUNT", call));
+  add_window(*call.query, &words);
+  ASHLAR_TRY_ASSIGN(const Reply reply,
+                    link.query(long_read(std::move(words)), call.query->progress));
+  return static_cast<uint64_t>(reply.number);
+}
+
+Result<rpc::Updated> update_where(Link& link, const Call& call) {
+  const QueryOptions& options = *call.query;
+  ASHLAR_TRY(parse_update(call.operand).status());
+  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.UPDATE", call));
+  add_order(options, &words);
+  add_window(options, &words);
+  if (options.upsert) words.emplace_back("UPSERT");
+  add_clause("KEY", options.upsert_key, &words);
+  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_write(std::move(words))));
+  if (!options.upsert) return rpc::Updated{static_cast<uint64_t>(reply.number)};
+  if (reply.items.size() != 2) return unexpected_reply();
+  return rpc::Updated{static_cast<uint64_t>(reply.items[0].number), reply.items[1].text};
+}
+
+Result<uint64_t> delete_where(Link& link, const Call& call) {
+  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.DELETE", call));
+  add_order(*call.query, &words);
+  add_window(*call.query, &words);
+  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_write(std::move(words))));
+  return static_cast<uint64_t>(reply.number);
+}
+
+Result<std::string> explain_as(Link& link, const Call& call, bool as_json) {
+  const QueryOptions& options = *call.query;
+  ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.EXPLAIN", call));
+  add_order(options, &words);
+  add_projection(options, &words);
+  add_window(options, &words);
+  add_clause("AFTER", options.after, &words);
+  if (as_json) words.emplace_back("JSON");
+  ASHLAR_TRY_ASSIGN(Reply reply, link.query(long_read(std::move(words)), options.progress));
+  return std::move(reply.text);
+}
+
+Result<Explanation> explain(Link& link, const Call& call) {
+  Explanation explanation;
+  ASHLAR_TRY_ASSIGN(explanation.text, explain_as(link, call, false));
+  ASHLAR_TRY_ASSIGN(explanation.json, explain_as(link, call, true));
+  return explanation;
+}
+
+}  // namespace ashlar::remote

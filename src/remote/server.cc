@@ -1,0 +1,149 @@
+#include "remote/server.h"
+
+#include <exception>
+#include <utility>
+
+#include "base/best_effort.h"
+#include "remote/calls.h"
+#include "remote/handles.h"
+
+namespace ashlar::remote {
+namespace {
+
+constexpr std::size_t kMaximumIdleLinks = 32;
+
+// The server applies its own durability, which may be the weaker one.
+Status make_durable(Link& link, std::optional<Durability> durability) {
+  if (durability != Durability::kDisk) return {};
+  const Status synced = sync_log(link);
+  return synced.ok() ? Status() : uncertain(synced.message());
+}
+
+TransactionOptions snapshot_options() {
+  return {.isolation = Isolation::kSnapshot, .read_only = true};
+}
+
+// An open ASH.BEGIN.
+//
+// Ownership: shared with its cursors.
+// Threads:   any, since it may stand for a snapshot.
+class ServerTransaction final : public rpc::Delegate,
+                                public std::enable_shared_from_this<ServerTransaction> {
+ public:
+  explicit ServerTransaction(std::shared_ptr<Link> link,
+                             const TransactionOptions& options = snapshot_options())
+      : durability_(options.durability),
+        paging_{link->takes_snapshots(), validates_reads(options)},
+        link_(std::move(link)) {}
+  ~ServerTransaction() override {
+    if (Link* const link = link_.get()) best_effort([link] { (void)link->rollback(); });
+  }
+
+  Result<Answer> run(const Call& call) override {
+    const Locked lock(mutex_);
+    if (call.method != Method::kCommit && call.method != Method::kRollback)
+      return run_on(*link_, call);
+    const std::shared_ptr<Link> link = std::move(link_);
+    if (call.method == Method::kRollback) return answer_of(link->rollback());
+    ASHLAR_TRY(link->commit());
+    return answer_of(make_durable(*link, durability_));
+  }
+
+  rpc::Scan scan(const Call& call) override {
+    return scan_with(std::bind_front(&ServerTransaction::fetch, shared_from_this()), call, paging_);
+  }
+
+  std::shared_ptr<Link> link() {
+    const Locked lock(mutex_);
+    return link_;
+  }
+
+ private:
+  Result<Reply> fetch(Request request, const QueryProgress& progress) {
+    const Locked lock(mutex_);
+    if (link_ == nullptr) return Status::invalid_argument("the transaction has ended");
+    return link_->query(std::move(request), progress);
+  }
+
+  const std::optional<Durability> durability_;
+  const Paging paging_;
+  Mutex mutex_;
+  std::shared_ptr<Link> link_ ASHLAR_GUARDED_BY(mutex_);  // null after the end
+};
+
+}  // namespace
+
+Server::Server(Settings settings) : settings_(std::move(settings)) {
+  idle_.reserve(kMaximumIdleLinks);
+}
+
+Result<std::shared_ptr<Link>> Server::lease() {
+  std::unique_ptr<Link> link;
+  if (const Locked lock(mutex_); !idle_.empty()) {
+    link = std::move(idle_.back());
+    idle_.pop_back();
+  }
+  if (link == nullptr) {
+    ASHLAR_TRY_ASSIGN(link, Link::open(settings_));
+  }
+  return std::shared_ptr<Link>(link.release(), [pool = shared_from_this()](Link* used) {
+    pool->take_back(std::unique_ptr<Link>(used));
+  });
+}
+
+void Server::take_back(std::unique_ptr<Link> link) {
+  // After an exception, a reply may be unread.
+  if (link->in_transaction() || std::uncaught_exceptions() > 0) return;
+  const Locked lock(mutex_);
+  if (idle_.size() < kMaximumIdleLinks) idle_.push_back(std::move(link));
+}
+
+Result<std::shared_ptr<Link>> Server::link_of(const Transaction& transaction) {
+  const auto open = std::dynamic_pointer_cast<ServerTransaction>(counterpart_of(transaction));
+  if (open == nullptr) return rpc::mismatched_call();
+  return open->link();
+}
+
+Result<Answer> Server::run(const Call& call) {
+  if (call.method == Method::kGoFirst) return Answer();  // a server has no write turns
+  ASHLAR_TRY_ASSIGN(auto link, lease());
+  if (call.method == Method::kCountRange && link->takes_snapshots()) {
+    ASHLAR_TRY(link->begin(snapshot_options()));
+    return ServerTransaction(std::move(link)).run(call);
+  }
+  Result<Answer> answer = run_on(*link, call);
+  if (answer.ok()) ASHLAR_TRY(make_durable(*link, call.write.durability));
+  return answer;
+}
+
+rpc::Scan Server::scan(const Call& call) {
+  ASHLAR_TRY_ASSIGN(auto link, lease());
+  if (link->takes_snapshots()) {
+    ASHLAR_TRY(link->begin(snapshot_options()));
+    return std::make_shared<ServerTransaction>(std::move(link))->scan(call);
+  }
+  link.reset();
+  const auto fetch = [pool = shared_from_this()](Request request,
+                                                 const QueryProgress& progress) -> Result<Reply> {
+    ASHLAR_TRY_ASSIGN(const auto any, pool->lease());
+    return any->query(std::move(request), progress);
+  };
+  return scan_with(fetch, call, {});
+}
+
+Result<Transaction> Server::begin(const TransactionOptions& options) {
+  ASHLAR_TRY_ASSIGN(auto link, lease());
+  ASHLAR_TRY(link->begin(options));
+  return make_transaction(std::make_shared<ServerTransaction>(std::move(link), options), options);
+}
+
+Result<Snapshot> Server::snapshot() {
+  if (settings_.is_for_cli) return make_snapshot(shared_from_this(), 0);
+  ASHLAR_TRY_ASSIGN(auto link, lease());
+  if (link->is_cluster()) return Status::unsupported("a cluster has no snapshot of all its shards");
+  uint64_t sequence = 0;
+  ASHLAR_TRY(link->begin(snapshot_options(), &sequence));
+  return make_snapshot(std::make_shared<ServerTransaction>(std::move(link)), sequence);
+}
+
+}  // namespace ashlar::remote

@@ -1,0 +1,24 @@
+// A server's error replies, as the statuses that the same failures have on a folder.
+#pragma once
+
+#include <string_view>
+
+#include "client/connection.h"
+
+namespace ashlar::remote {
+
+// Ok unless the reply is an error, or is that of an EXEC and holds one. `server` is for messages.
+Status status_of_reply(const client::Reply& reply, std::string_view server);
+
+// Whether the server has answered a plain ERR. Ashlar 0.2.0 does so for limits and missing names
+// too.
+bool is_untagged(const Status& failure);
+// Whether a smaller request may succeed.
+bool may_be_too_large(const Status& failure);
+// For a request whose plain ERR can have only one cause.
+Status untagged_as(StatusCode code, const Status& status);
+
+// For a reply that has not the form which its command promises.
+Status unexpected_reply();
+
+}  // namespace ashlar::remote

@@ -1,0 +1,41 @@
+#include "txn/delegate.h"
+
+namespace ashlar::rpc {
+namespace {
+
+struct DelegateOwner {
+  void operator()(TransactionState* /*null*/) { delegate.reset(); }
+
+  std::shared_ptr<TransactionDelegate> delegate;
+};
+
+}  // namespace
+
+Result<Answer> answer_of(Status status) {
+  if (!status.ok()) return status;
+  return Answer();
+}
+
+Status mismatched_call() {
+  return Status::unsupported("the call or its answer is not understood");
+}
+
+Status Delegate::perform(const Call& call) {
+  return run(call).status();
+}
+
+Transaction delegating_transaction(std::shared_ptr<TransactionDelegate> delegate) {
+  return Transaction(
+      std::shared_ptr<TransactionState>(nullptr, DelegateOwner{std::move(delegate)}));
+}
+
+TransactionDelegate* delegate_of(const std::shared_ptr<TransactionState>& state) {
+  const auto* const owner = std::get_deleter<DelegateOwner>(state);
+  return owner != nullptr ? owner->delegate.get() : nullptr;
+}
+
+int64_t milliseconds_of(std::chrono::system_clock::time_point time) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
+}
+
+}  // namespace ashlar::rpc

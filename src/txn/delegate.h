@@ -1,0 +1,213 @@
+// The public calls as data, for a database whose engine may be in another process.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "ashlar/database.h"
+#include "base/try.h"
+
+namespace ashlar::rpc {
+
+// The comments give a method's arguments in Call, and its answer if it has one.
+enum class Method : unsigned char {
+  // Reads.
+  kGet,            // key -> string
+  kGetMany,        // keys -> Values
+  kExists,         // key -> bool
+  kGetCollection,  // key -> CollectionValue
+  kTtl,            // key -> TimeLeft
+  kExpiresAt,      // key -> Deadline
+  kCountRange,     // from `key` to `value` -> uint64_t
+  kCountWhere,     // the prefix in `key`, the filter in `value`, query -> uint64_t
+  kExplain,        // as kCountWhere -> Explanation
+  // Scans. A holder answers with a Page of up to `number` rows.
+  kRange,     // from `key` to `value`, reverse, limit
+  kKeys,      // the prefix in `key`, reverse, limit
+  kFind,      // as kCountWhere
+  kDistinct,  // as kCountWhere, and the field in `operand`
+  kGroup,     // as kCountWhere, and grouping
+  // Writes, which also take `write`.
+  kSet,            // key, value
+  kDelete,         // key
+  kWrite,          // batch
+  kIncrement,      // key, number -> int64_t
+  kCompareAndSet,  // key, expected, desired -> bool
+  kUpdate,         // key, update
+  kPersist,        // key
+  kExpire,         // key, milliseconds since 1970 in `number`
+  kUpdateWhere,    // as kCountWhere, and the update in `operand` -> Updated
+  kDeleteWhere,    // as kCountWhere -> uint64_t
+  // Only on a transaction.
+  kSavepoint,   // the name in `key`
+  kRollbackTo,  // the name in `key`
+  kCommit,
+  kRollback,
+  // Only on a database.
+  kCreateIndex,   // the name in `key`, index
+  kDropIndex,     // the name in `key`
+  kRebuildIndex,  // the name in `key`
+  kFlush,
+  kSync,
+  kCompact,
+  kIndexes,  // -> a vector of IndexInfo
+  kWaitForBackground,
+  kVerify,       // progress -> VerifyReport
+  kStatistics,   // -> Statistics
+  kCheckpoint,   // the folder in `key`
+  kBackup,       // the folder in `key` -> BackupInfo
+  kFeedToken,    // the prefix in `key` -> the token of the snapshot or of now, as a string
+  kChanges,      // the prefix in `key`, a token in `value`, the wait in ms in `number` -> Commits
+  kGoFirst,      // the length of a write turn in ms in `number`; 0 ends the turn
+  kFindReceipt,  // receipt -> the answer of that write
+  // Only between a guest and its holder.
+  kPing,
+  kBegin,     // transaction -> Opened
+  kSnapshot,  // -> Opened
+  kNextPage,  // the number of rows in `number` -> Page
+  kRelease,
+};
+
+constexpr bool is_scan(Method method) {
+  return method >= Method::kRange && method <= Method::kGroup;
+}
+constexpr bool is_write(Method method) {
+  return method >= Method::kSet && method <= Method::kDeleteWhere;
+}
+constexpr bool joins_transaction(Method method) {
+  return method <= Method::kDeleteWhere;
+}
+constexpr bool changes_indexes(Method method) {
+  return method >= Method::kCreateIndex && method <= Method::kRebuildIndex;
+}
+constexpr bool needs_write_access(Method method) {
+  return is_write(method) || (method >= Method::kCreateIndex && method <= Method::kCompact);
+}
+
+// Identifies one write to a shared folder; see connect/receipts.h. Slot 0 means none.
+struct Receipt {
+  uint64_t slot = 0;
+  uint64_t number = 0;
+};
+
+// Ownership: refers to the caller's arguments. A scan copies what it needs later.
+struct Call {
+  Method method = Method::kPing;
+  std::string_view key{};
+  std::string_view value{};
+  std::string_view operand{};
+  std::optional<std::string_view> expected{};
+  std::optional<std::string_view> desired{};
+  int64_t number = 0;
+  bool reverse = false;
+  uint64_t limit = UINT64_MAX;
+  const std::vector<std::string_view>* keys = nullptr;
+  const Batch* batch = nullptr;
+  const Update* update = nullptr;
+  const Grouping* grouping = nullptr;
+  const QueryOptions* query = nullptr;
+  const IndexOptions* index = nullptr;
+  const TransactionOptions* transaction = nullptr;
+  const Progress* progress = nullptr;
+  const Snapshot* snapshot = nullptr;  // equals that of `query`
+  WriteOptions write{};
+  Receipt receipt{};
+};
+
+using Values = std::vector<std::optional<std::string>>;
+using TimeLeft = std::optional<std::chrono::milliseconds>;
+using Deadline = std::optional<uint64_t>;
+
+struct Updated {
+  uint64_t documents = 0;
+  std::string upserted_key{};
+};
+
+struct Commits {
+  std::vector<ChangeSet> commits{};
+  std::string token{};  // resumes after them
+};
+
+// A transaction or snapshot in the holder.
+struct Opened {
+  uint64_t object = 0;
+  uint64_t sequence = 0;
+};
+
+struct Page {
+  uint64_t cursor = 0;  // 0 in the last page
+  std::string rows{};   // key, value and resume token, each after its length
+  Status end{};         // the cursor's status after the last page
+  std::string end_token{};
+};
+
+// Stored receipts hold the first five alternatives by their index (docs/FORMAT.md).
+using Answer =
+    std::variant<std::monostate, bool, int64_t, uint64_t, Updated, std::string, Values, TimeLeft,
+                 Deadline, CollectionValue, Explanation, std::vector<IndexInfo>, VerifyReport,
+                 Statistics, BackupInfo, Commits, Opened, Page>;
+using Scan = Result<std::unique_ptr<DocumentCursor>>;
+
+Result<Answer> answer_of(Status status);
+template <typename Value>
+Result<Answer> answer_of(Result<Value> result) {
+  if (!result.ok()) return std::move(result).status();
+  return Answer(std::in_place_type<Value>, *std::move(result));
+}
+
+// For a method that its receiver does not have, or an answer of the wrong type.
+Status mismatched_call();
+
+template <typename Value>
+Result<Value> value_in(Result<Answer> answer) {
+  if (!answer.ok()) return std::move(answer).status();
+  Value* const value = std::get_if<Value>(&*answer);
+  if (value == nullptr) return mismatched_call();
+  return std::move(*value);
+}
+
+// Runs the calls of a database, a transaction or a snapshot.
+class Delegate {
+ public:
+  virtual ~Delegate() = default;
+
+  virtual Result<Answer> run(const Call& call) = 0;
+  virtual Scan scan(const Call& call) = 0;
+
+  Status perform(const Call& call);
+  template <typename Value>
+  [[gnu::noinline]] Result<Value> ask(const Call& call) {
+    return value_in<Value>(run(call));
+  }
+  template <typename Value>
+  [[gnu::noinline]] Status ask(const Call& call, Value* value) {
+    ASHLAR_TRY_ASSIGN(*value, ask<Value>(call));
+    return {};
+  }
+  template <typename Range>
+  [[gnu::noinline]] Range open(const Call& call) {
+    Scan cursor = scan(call);
+    return cursor.ok() ? Range(*std::move(cursor)) : Range(std::move(cursor).status());
+  }
+};
+
+class TransactionDelegate : public Delegate {
+ public:
+  virtual bool is_open() const = 0;
+};
+
+// The state of a Transaction that has a delegate is a null pointer whose deleter owns the delegate.
+// Transaction therefore keeps the size that released programs were compiled with.
+Transaction delegating_transaction(std::shared_ptr<TransactionDelegate> delegate);
+// Null for the state of any other transaction.
+[[gnu::cold]] TransactionDelegate* delegate_of(const std::shared_ptr<TransactionState>& state);
+
+int64_t milliseconds_of(std::chrono::system_clock::time_point time);
+
+}  // namespace ashlar::rpc
