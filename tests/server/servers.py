@@ -1,19 +1,45 @@
 """Starts and stops the servers that tests talk to, on loopback."""
+import contextlib
 import os
+import random
 import signal
 import socket
 import subprocess
+import threading
 import time
 
 from client import Client
 
 START_SECONDS = 60
+PORTS_PER_BLOCK = 100
+
+
+def _binds(sock, address):
+    try:
+        sock.bind(address)
+    except OSError:
+        return False
+    return True
+
+
+def _reserved_ports():
+    """Yields ports below the kernel's ephemeral range, which no outgoing connection takes while a
+    server is down. An abstract socket reserves each block against the other test processes."""
+    firsts = range(12000, 32000, PORTS_PER_BLOCK)
+    with contextlib.ExitStack() as reservations:
+        for first in random.SystemRandom().sample(firsts, len(firsts)):
+            reservation = reservations.enter_context(socket.socket(socket.AF_UNIX))
+            if _binds(reservation, f"\0ashlar-test-ports-{first}"):
+                yield from range(first, first + PORTS_PER_BLOCK)
+
+
+_ports = _reserved_ports()
+_ports_lock = threading.Lock()
 
 
 def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    with _ports_lock, socket.socket() as probe:
+        return next(port for port in _ports if _binds(probe, ("127.0.0.1", port)))
 
 
 def wait_until(condition, seconds=30):
