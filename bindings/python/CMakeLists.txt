@@ -27,7 +27,17 @@ foreach(file IN LISTS package_files)
 endforeach()
 
 file(GLOB sources CONFIGURE_DEPENDS native/*.cc)
-Python3_add_library(ashlar_python MODULE WITH_SOABI ${sources})
+if(Python3_SOABI MATCHES "^cpython-[0-9]+t")  # a free-threaded Python has no limited API
+  Python3_add_library(ashlar_python MODULE WITH_SOABI ${sources})
+else()
+  Python3_add_library(ashlar_python MODULE ${sources})
+  set_target_properties(ashlar_python PROPERTIES SUFFIX .abi3.so)
+  target_compile_definitions(ashlar_python PRIVATE Py_LIMITED_API=0x030b0000)
+  # Python would prefer the module that an older build left here.
+  file(REMOVE ${package}/_native.${Python3_SOABI}.so)
+endif()
+# The limited API has function calls in place of macros.
+target_compile_options(ashlar_python PRIVATE -fno-plt)
 set_target_properties(ashlar_python PROPERTIES OUTPUT_NAME _native
   LIBRARY_OUTPUT_DIRECTORY ${package} CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 # NDEBUG turns off the assertions in CPython's inline functions, as every extension module does.

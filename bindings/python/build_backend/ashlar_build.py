@@ -23,7 +23,8 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[3]
 PACKAGE = ROOT / "bindings/python/ashlar"
-EXTENSION = f"_native{sysconfig.get_config_var('EXT_SUFFIX')}"
+EXTENSION = "_native" + (sysconfig.get_config_var("EXT_SUFFIX") if "t" in sys.abiflags
+                         else ".abi3.so")
 SDIST_CONTENT = ["CMakeLists.txt", "LICENSE", "pyproject.toml", "cmake", "include", "src",
                  "bindings/python"]
 # The release preset, for the library and the binding alone.

@@ -205,8 +205,7 @@ auto run(const Scope& scope, Work&& work) {
 // has no other thread that could use it.
 template <typename Work>
 auto run_briefly(const Scope& scope, Work&& work) {
-  const PyThreadState* const thread = PyThreadState_Get();
-  if (thread->prev != nullptr || thread->next != nullptr) return run(scope, work);
+  if (has_other_threads()) return run(scope, work);
   scope.connection.require_open();
   if (!scope.transaction) return work(*scope.connection.database);
   return Call::is_nested() ? run(scope, work) : work(*scope.transaction->transaction);

@@ -22,8 +22,8 @@ bool equals(PyObject* object, const char* ascii) {
 double seconds_of(PyObject* duration, const char* name) {
   const bool is_number = PyNumber_Check(duration) && !PyBool_Check(duration);
   if (!is_number && !PyObject_HasAttrString(duration, "total_seconds")) {
-    fail(PyExc_TypeError, "%s must be seconds or a timedelta, not %s", name,
-         Py_TYPE(duration)->tp_name);
+    fail(PyExc_TypeError, "%s must be seconds or a timedelta, not %U", name,
+         type_name(duration).get());
   }
   const Ref number =
       is_number ? Ref::to(duration) : Ref(PyObject_CallMethod(duration, "total_seconds", nullptr));
@@ -37,22 +37,20 @@ double seconds_of(PyObject* duration, const char* name) {
 Bytes Bytes::of_other_key(PyObject* key) {
   if (!PyUnicode_Check(key)) {
     if (is_bytes_like(key)) return of_value(key);
-    fail(PyExc_TypeError, "expected str or bytes, not %s", Py_TYPE(key)->tp_name);
+    fail(PyExc_TypeError, "expected str or bytes, not %U", type_name(key).get());
   }
-  if (!PyUnicode_IS_COMPACT_ASCII(key)) {
-    return Bytes(Ref(PyUnicode_AsEncodedString(key, "utf-8", "surrogateescape")));
-  }
-  Bytes ascii;
-  ascii.view_ =
-      std::string_view(static_cast<const char*>(PyUnicode_DATA(key)), PyUnicode_GET_LENGTH(key));
-  return ascii;
+  const std::optional<std::string_view> utf8 = utf8_of(key);
+  if (!utf8) return Bytes(Ref(PyUnicode_AsEncodedString(key, "utf-8", "surrogateescape")));
+  Bytes text;
+  text.view_ = *utf8;
+  return text;
 }
 
 Bytes Bytes::of_value(PyObject* value) {
   if (PyBytes_Check(value)) return Bytes(value);
   // Copied, because another thread could change it during the call.
   if (PyObject_CheckBuffer(value)) return Bytes(Ref(PyBytes_FromObject(value)));
-  fail(PyExc_TypeError, "a raw value must be bytes-like, not %s", Py_TYPE(value)->tp_name);
+  fail(PyExc_TypeError, "a raw value must be bytes-like, not %U", type_name(value).get());
 }
 
 std::string to_string(PyObject* text) {
@@ -62,9 +60,9 @@ std::string to_string(PyObject* text) {
 std::vector<std::string> to_strings(PyObject* list) {
   const Ref items(PySequence_Tuple(list));
   std::vector<std::string> strings;
-  strings.reserve(PyTuple_GET_SIZE(items.get()));
-  for (Py_ssize_t i = 0; i < PyTuple_GET_SIZE(items.get()); ++i) {
-    strings.push_back(to_string(PyTuple_GET_ITEM(items.get(), i)));
+  strings.reserve(PyTuple_Size(items.get()));
+  for (Py_ssize_t i = 0; i < PyTuple_Size(items.get()); ++i) {
+    strings.push_back(to_string(PyTuple_GetItem(items.get(), i)));
   }
   return strings;
 }
@@ -117,8 +115,8 @@ Ref make_value(std::string_view value, std::string_view key, bool raw) {
 
 void match_keywords(const char* function, std::span<const char* const> names, PyObject* keywords,
                     PyObject* const* values, PyObject** matched) {
-  for (Py_ssize_t i = 0; i < PyTuple_GET_SIZE(keywords); ++i) {
-    PyObject* const keyword = PyTuple_GET_ITEM(keywords, i);
+  for (Py_ssize_t i = 0; i < PyTuple_Size(keywords); ++i) {
+    PyObject* const keyword = PyTuple_GetItem(keywords, i);
     const auto name = std::find_if(names.begin(), names.end(),
                                    [&](const char* each) { return equals(keyword, each); });
     if (name == names.end()) {

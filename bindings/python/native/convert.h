@@ -21,7 +21,7 @@ class Bytes {
  public:
   // A bytes-like object, or a str as UTF-8. Escaped surrogates (PEP 383) stand for single bytes.
   static Bytes of_key(PyObject* key) {
-    if (PyBytes_Check(key)) return Bytes(key);
+    if (PyBytes_CheckExact(key)) return Bytes(key);
     return of_other_key(key);
   }
   // A bytes-like object.
@@ -31,7 +31,7 @@ class Bytes {
 
  private:
   Bytes() = default;
-  explicit Bytes(PyObject* bytes) : view_(PyBytes_AS_STRING(bytes), PyBytes_GET_SIZE(bytes)) {}
+  explicit Bytes(PyObject* bytes) : view_(view_of_bytes(bytes)) {}
   explicit Bytes(Ref bytes) : Bytes(bytes.get()) { copy_ = std::move(bytes); }
   static Bytes of_other_key(PyObject* key);
 

@@ -206,7 +206,8 @@ Ref with_savepoint(PyObject* self, PyObject* name) {
 std::shared_ptr<OpenTransaction> Handle::ask_router(Access access) const {
   PyObject* result = nullptr;
   Finalization::stop_if_ended_in([&] {
-    result = PyObject_CallOneArg(router.get(), access == Access::kWrite ? Py_True : Py_False);
+    result = PyObject_CallFunctionObjArgs(router.get(),
+                                          access == Access::kWrite ? Py_True : Py_False, nullptr);
   });
   const Ref chosen(result);
   if (PyObject_TypeCheck(chosen.get(), handle_type) == 0) return nullptr;

@@ -84,12 +84,11 @@ Ref Iteration::next() {
 // for bytes: the garbage collector would have to know of a pair that holds a container.
 Ref Iteration::make_pair(Ref key, Ref value) {
   const bool reuses = last_pair_.get() != nullptr && Py_REFCNT(last_pair_.get()) == 1;
-  Ref pair = reuses ? Ref::to(last_pair_.get()) : Ref(PyTuple_New(2));
-  PyObject** const items = &PyTuple_GET_ITEM(pair.get(), 0);
-  Py_XDECREF(std::exchange(items[0], key.release()));
-  Py_XDECREF(std::exchange(items[1], value.release()));
+  Ref pair = reuses ? std::move(last_pair_) : Ref(PyTuple_New(2));
+  check(PyTuple_SetItem(pair.get(), 0, key.release()));
+  check(PyTuple_SetItem(pair.get(), 1, value.release()));
   // From Python 3.14 on, a tuple caches its hash.
-  if (raw_ && !reuses && PY_VERSION_HEX < 0x030e0000) last_pair_ = Ref::to(pair.get());
+  if (raw_ && Py_Version < 0x030e0000) last_pair_ = Ref::to(pair.get());
   return pair;
 }
 

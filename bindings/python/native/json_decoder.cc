@@ -1,6 +1,5 @@
 #include <array>
 #include <charconv>
-#include <cstring>
 
 #include "json.h"
 
@@ -11,26 +10,29 @@ namespace {
 constexpr std::size_t kDirectlyParsedDigits = 600;
 constexpr std::size_t kMaximumCachedNameBytes = 32;
 constexpr std::size_t kMaximumQuotedKeyBytes = 200;
+constexpr Py_UCS4 kHighSurrogate = 0xd800, kLowSurrogate = 0xdc00, kSurrogateBits = 0x3ff;
 
 Ref ascii_string(std::string_view ascii) {
-  Ref string(PyUnicode_New(std::ssize(ascii), 127));
-  std::memcpy(PyUnicode_DATA(string.get()), ascii.data(), ascii.size());
-  return string;
+  return Ref(PyUnicode_DecodeASCII(ascii.data(), std::ssize(ascii), nullptr));
 }
 
 // Documents repeat their member names. Reusing the str saves allocating and hashing it.
 Ref cached_name(std::string_view ascii) {
-  static std::array<PyObject*, 512> names{};
+  struct Name {
+    PyObject* string = nullptr;
+    std::string_view text;  // points into `string`
+  };
+  static std::array<Name, 512> names{};
   if (ascii.size() > kMaximumCachedNameBytes) return ascii_string(ascii);
   std::size_t hash = 0;
   for (const char byte : ascii) hash = hash * 31 + static_cast<unsigned char>(byte);
-  PyObject*& name = names[hash % names.size()];
-  if (name == nullptr || ascii != std::string_view(static_cast<const char*>(PyUnicode_DATA(name)),
-                                                   PyUnicode_GET_LENGTH(name))) {
-    PyObject* const fresh = ascii_string(ascii).release();
-    Py_XDECREF(std::exchange(name, fresh));
+  Name& name = names[hash % names.size()];
+  if (name.string == nullptr || ascii != name.text) {
+    Ref fresh = ascii_string(ascii);
+    name.text = utf8_of(fresh.get()).value_or("");
+    Py_XDECREF(std::exchange(name.string, fresh.release()));
   }
-  return Ref::to(name);
+  return Ref::to(name.string);
 }
 
 Ref natural_number(std::string_view digits) {
@@ -166,16 +168,15 @@ class Decoder {
     bool is_ascii = true;
     const std::string_view run = take_unescaped(&is_ascii);
     if (take('"')) return is_ascii ? from_ascii(run) : from_utf8(run);
-    std::u32string characters;
+    std::wstring characters;
     append(run, is_ascii, &characters);
     while (!take('"')) {
       if (!take('\\')) refuse(at_ == end_ ? "unterminated string" : "control character");
-      characters += escaped_character();
+      characters += static_cast<wchar_t>(escaped_character());
       const std::string_view next = take_unescaped(&is_ascii);
       append(next, is_ascii, &characters);
     }
-    return Ref(
-        PyUnicode_FromKindAndData(PyUnicode_4BYTE_KIND, characters.data(), std::ssize(characters)));
+    return Ref(PyUnicode_FromWideChar(characters.data(), std::ssize(characters)));
   }
 
   std::string_view take_unescaped(bool* is_ascii) {
@@ -202,15 +203,16 @@ class Decoder {
     return Ref(string);
   }
 
-  void append(std::string_view run, bool is_ascii, std::u32string* characters) const {
+  void append(std::string_view run, bool is_ascii, std::wstring* characters) const {
     if (is_ascii) {
       for (const char byte : run) *characters += static_cast<unsigned char>(byte);
       return;
     }
     const Ref string = from_utf8(run);
-    for (Py_ssize_t i = 0; i < PyUnicode_GET_LENGTH(string.get()); ++i) {
-      *characters += PyUnicode_READ_CHAR(string.get(), i);
-    }
+    const Py_ssize_t length = PyUnicode_GetLength(string.get());
+    const std::size_t start = characters->size();
+    characters->resize(start + length);
+    if (PyUnicode_AsWideChar(string.get(), &(*characters)[start], length) < 0) throw PythonError();
   }
 
   // Starts after the backslash.
@@ -223,9 +225,11 @@ class Decoder {
     if (!take('u')) refuse("unknown escape");
     const Py_UCS4 first = code_unit();
     const char* const after_first = at_;
-    if (Py_UNICODE_IS_HIGH_SURROGATE(first) && take("\\u")) {
+    if ((first & ~kSurrogateBits) == kHighSurrogate && take("\\u")) {
       const Py_UCS4 second = code_unit();
-      if (Py_UNICODE_IS_LOW_SURROGATE(second)) return Py_UNICODE_JOIN_SURROGATES(first, second);
+      if ((second & ~kSurrogateBits) == kLowSurrogate) {
+        return 0x10000 + ((first & kSurrogateBits) << 10 | (second & kSurrogateBits));
+      }
       at_ = after_first;
     }
     return first;

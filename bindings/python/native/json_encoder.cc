@@ -17,23 +17,25 @@ class Encoder {
   explicit Encoder(std::string* text) : text_(*text) {}
 
   void add(PyObject* value, int depth) {
-    if (PyUnicode_Check(value)) {
+    const unsigned long flags = PyType_GetFlags(Py_TYPE(value));
+    if (flags & Py_TPFLAGS_UNICODE_SUBCLASS) {
       add_string(value);
     } else if (value == Py_None) {
       text_ += "null";
     } else if (PyBool_Check(value)) {
       text_ += value == Py_True ? "true" : "false";
-    } else if (PyLong_Check(value)) {
+    } else if (flags & Py_TPFLAGS_LONG_SUBCLASS) {
       add_integer(value);
-    } else if (PyDict_Check(value)) {
+    } else if (flags & Py_TPFLAGS_DICT_SUBCLASS) {
       add_object(value, deeper(depth));
-    } else if (PyList_Check(value) || PyTuple_Check(value)) {
-      add_array(value, deeper(depth));
+    } else if (flags & Py_TPFLAGS_LIST_SUBCLASS) {
+      add_array<PyList_GetItem>(value, deeper(depth));
+    } else if (flags & Py_TPFLAGS_TUPLE_SUBCLASS) {
+      add_array<PyTuple_GetItem>(value, deeper(depth));
     } else if (PyFloat_Check(value)) {
-      add_float(PyFloat_AS_DOUBLE(value));
+      add_float(PyFloat_AsDouble(value));
     } else {
-      fail(PyExc_TypeError, "a value of type %s cannot be stored as JSON%s",
-           Py_TYPE(value)->tp_name,
+      fail(PyExc_TypeError, "a value of type %U cannot be stored as JSON%s", type_name(value).get(),
            PyObject_CheckBuffer(value) ? "; use db.raw to store bytes" : "");
     }
     if (text_.size() > kMaximumTextBytes) fail("TooLargeError", "the JSON text exceeds 1 GiB");
@@ -47,11 +49,12 @@ class Encoder {
   }
 
   // Elements are held while they are encoded: the items() of a dict subclass can run any code.
+  template <auto GetItem>
   void add_array(PyObject* array, int depth) {
     text_ += '[';
-    for (Py_ssize_t i = 0; i < PySequence_Fast_GET_SIZE(array); ++i) {
+    for (Py_ssize_t i = 0; i < Py_SIZE(array); ++i) {
       if (i > 0) text_ += ',';
-      add(Ref::to(PySequence_Fast_GET_ITEM(array, i)).get(), depth);
+      add(Ref::to(GetItem(array, i)).get(), depth);
     }
     text_ += ']';
   }
@@ -63,9 +66,9 @@ class Encoder {
     PyObject* value = nullptr;
     bool is_first = true;
     for (Py_ssize_t position = 0; PyDict_Next(members.get(), &position, &name, &value);) {
-      if (!PyUnicode_Check(name)) {
-        fail(PyExc_TypeError, "the keys of a JSON object must be str, not %s",
-             Py_TYPE(name)->tp_name);
+      if (!PyUnicode_CheckExact(name) && !PyUnicode_Check(name)) {
+        fail(PyExc_TypeError, "the keys of a JSON object must be str, not %U",
+             type_name(name).get());
       }
       if (!std::exchange(is_first, false)) text_ += ',';
       const Ref held = Ref::to(value);
@@ -84,35 +87,32 @@ class Encoder {
   }
 
   void add_string(PyObject* string) {
-    const Py_ssize_t length = PyUnicode_GetLength(string);
-    if (length < 0) throw PythonError();
-    const void* const data = PyUnicode_DATA(string);
     text_ += '"';
-    if (PyUnicode_IS_ASCII(string)) {
-      add_ascii({static_cast<const char*>(data), static_cast<std::size_t>(length)});
+    if (const std::optional<std::string_view> utf8 = utf8_of(string)) {
+      add_utf8(*utf8);
     } else {
-      const int kind = PyUnicode_KIND(string);
-      for (Py_ssize_t i = 0; i < length; ++i) add_character(PyUnicode_READ(kind, data, i));
+      const Py_ssize_t length = PyUnicode_GetLength(string);
+      for (Py_ssize_t i = 0; i < length; ++i) add_character(PyUnicode_ReadChar(string, i));
     }
     text_ += '"';
   }
 
   static bool needs_escape(Py_UCS4 code) { return code < 0x20 || code == '"' || code == '\\'; }
 
-  void add_ascii(std::string_view ascii) {
+  void add_utf8(std::string_view utf8) {
     std::size_t start = 0;
-    for (std::size_t i = 0; i < ascii.size(); ++i) {
-      const auto code = static_cast<unsigned char>(ascii[i]);
+    for (std::size_t i = 0; i < utf8.size(); ++i) {
+      const auto code = static_cast<unsigned char>(utf8[i]);
       if (!needs_escape(code)) continue;
-      text_ += ascii.substr(start, i - start);
+      text_ += utf8.substr(start, i - start);
       add_escape(code);
       start = i + 1;
     }
-    text_ += ascii.substr(start);
+    text_ += utf8.substr(start);
   }
 
   void add_character(Py_UCS4 code) {
-    if (needs_escape(code) || Py_UNICODE_IS_SURROGATE(code)) return add_escape(code);
+    if (needs_escape(code) || (code >= 0xd800 && code <= 0xdfff)) return add_escape(code);
     static constexpr Py_UCS4 kLeadBits[] = {0x00, 0xc0, 0xe0, 0xf0};
     int following = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
     text_ += static_cast<char>(kLeadBits[following] | code >> (6 * following));
@@ -149,7 +149,8 @@ class Encoder {
     }
     if (overflow < 0) text_ += '-';
     // int.__abs__ returns a plain int, whatever a subclass overrides.
-    add_digits(Ref(PyLong_Type.tp_as_number->nb_absolute(integer)).get(), 0);
+    const auto absolute = reinterpret_cast<unaryfunc>(PyType_GetSlot(&PyLong_Type, Py_nb_absolute));
+    add_digits(Ref(absolute(integer)).get(), 0);
   }
 
   // Pads with zeros to `width` digits.
@@ -158,17 +159,17 @@ class Encoder {
         PyLong_AsSize_t(Ref(PyObject_CallMethod(natural, "bit_length", nullptr)).get());
     if (bits <= kDirectlyFormattedBits) {
       const Ref string(PyObject_Str(natural));
-      const auto length = static_cast<std::size_t>(PyUnicode_GET_LENGTH(string.get()));
-      if (length < width) text_.append(width - length, '0');
-      text_.append(static_cast<const char*>(PyUnicode_DATA(string.get())), length);
+      const std::string_view digits = utf8_of(string.get()).value_or("");
+      if (digits.size() < width) text_.append(width - digits.size(), '0');
+      text_ += digits;
       return;
     }
     const std::size_t low_digits = bits * 3 / 20;  // just under half of all digits
     const Ref scale(PyNumber_Power(Ref(PyLong_FromLong(10)).get(),
                                    Ref(PyLong_FromSize_t(low_digits)).get(), Py_None));
     const Ref halves(PyNumber_Divmod(natural, scale.get()));
-    add_digits(PyTuple_GET_ITEM(halves.get(), 0), width > low_digits ? width - low_digits : 0);
-    add_digits(PyTuple_GET_ITEM(halves.get(), 1), low_digits);
+    add_digits(PyTuple_GetItem(halves.get(), 0), width > low_digits ? width - low_digits : 0);
+    add_digits(PyTuple_GetItem(halves.get(), 1), low_digits);
   }
 
   std::string& text_;

@@ -159,8 +159,8 @@ Ref write_batch(PyObject* self, PyObject* arguments) {
   parse(arguments, "O!O", &PyTuple_Type, &writes, &durability);
   const WriteOptions options{to_durability(durability)};
   Batch batch;
-  for (Py_ssize_t i = 0; i < PyTuple_GET_SIZE(writes); ++i) {
-    add_write(PyTuple_GET_ITEM(writes, i), &batch);
+  for (Py_ssize_t i = 0; i < PyTuple_Size(writes); ++i) {
+    add_write(PyTuple_GetItem(writes, i), &batch);
   }
   check(run(handle_of(self).scope(Access::kWrite),
             [&](auto& to) { return to.write(batch, options_for(to, options)); }));
@@ -181,18 +181,16 @@ Ref increment(PyObject* self, PyObject* arguments) {
 
 // Takes stored bytes, and None for an absent key.
 Ref compare_and_set(PyObject* self, PyObject* arguments) {
-  PyObject *key_object, *ttl;
-  const char *expected, *desired;
-  Py_ssize_t expected_size, desired_size;
-  parse(arguments, "Oz#z#O", &key_object, &expected, &expected_size, &desired, &desired_size, &ttl);
-  const auto optional = [](const char* bytes, Py_ssize_t size) {
-    return bytes == nullptr ? std::nullopt : std::optional(std::string_view(bytes, size));
+  PyObject *key_object, *expected_object, *desired_object, *ttl;
+  parse(arguments, "OOOO", &key_object, &expected_object, &desired_object, &ttl);
+  const auto optional = [](PyObject* bytes) {
+    return bytes == Py_None ? std::nullopt : std::optional(view_of_bytes(bytes));
   };
+  const auto expected = optional(expected_object), desired = optional(desired_object);
   const Bytes key = Bytes::of_key(key_object);
   const WriteOptions options{.ttl = to_duration(ttl, "ttl")};
   return Ref::boolean(check(run_briefly(handle_of(self).scope(Access::kWrite), [&](auto& in) {
-    return in.compare_and_set(key.view(), optional(expected, expected_size),
-                              optional(desired, desired_size), options_for(in, options));
+    return in.compare_and_set(key.view(), expected, desired, options_for(in, options));
   })));
 }
 

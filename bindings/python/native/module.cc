@@ -12,6 +12,7 @@ Ref make_module() {
   static PyModuleDef definition{
       PyModuleDef_HEAD_INIT, "ashlar._native", nullptr, -1, functions.data(), {}, {}, {}, {}};
   import_errors();
+  watch_threads();
   Finalization::watch();
   Connection::watch_process();
   Ref native(PyModule_Create(&definition));

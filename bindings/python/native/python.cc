@@ -8,6 +8,12 @@ namespace {
 PyObject* errors_module = nullptr;
 std::atomic<pid_t> finalizing_thread{0};
 
+// The limited API cannot list threads, so the module calls _thread._count(). The function is null
+// if this Python lacks it, or once a thread has appeared that it does not count.
+PyCFunction count_threads = nullptr;
+PyObject* thread_module = nullptr;
+const PyThreadState* main_thread = nullptr;
+
 const char* class_name_of(StatusCode code) {
   switch (code) {
     case StatusCode::kNotFound:
@@ -61,6 +67,25 @@ void fail(const char* class_name, std::string_view message) {
 
 void fail(const Status& status) {
   fail(class_name_of(status.code()), status.message());
+}
+
+void watch_threads() {
+  thread_module = Ref(PyImport_ImportModule("_thread")).release();
+  PyObject* const count = PyDict_GetItemString(PyModule_GetDict(thread_module), "_count");
+  if (count != nullptr && PyCFunction_Check(count) && PyCFunction_GetFlags(count) == METH_NOARGS &&
+      PyCFunction_GetSelf(count) == thread_module) {
+    count_threads = PyCFunction_GetFunction(count);
+  }
+}
+
+bool has_other_threads() {
+  if (count_threads == nullptr) return true;
+  if (PyLong_AsSsize_t(Ref(count_threads(thread_module, nullptr)).get()) != 0) return true;
+  const PyThreadState* const thread = PyThreadState_Get();
+  if (main_thread == nullptr && gettid() == getpid()) main_thread = thread;
+  if (thread == main_thread) return false;
+  count_threads = nullptr;
+  return true;
 }
 
 void Finalization::watch() {

@@ -1,16 +1,16 @@
-// Owned references, errors and the GIL, on top of the CPython API.
+// Owned references, errors and the GIL, on top of CPython's limited API (abi3).
 //
 // Inside the module, a function that fails sets the Python exception and throws PythonError.
 // Boundary turns that into CPython's return values, so no C++ exception reaches the interpreter.
 #pragma once
 
-#define PY_SSIZE_T_CLEAN
 #include <Python.h>
 #include <cxxabi.h>
 
 #include <atomic>
 #include <exception>
 #include <new>
+#include <optional>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -105,11 +105,40 @@ inline void check(int result) {
   if (result < 0) throw PythonError();
 }
 
-// PyArg_ParseTuple.
+inline Ref type_name(PyObject* object) {
+  return Ref(PyType_GetName(Py_TYPE(object)));
+}
+
+// The view lives as long as `bytes`.
+inline std::string_view view_of_bytes(PyObject* bytes) {
+  char* data = nullptr;
+  Py_ssize_t size = 0;
+  check(PyBytes_AsStringAndSize(bytes, &data, &size));
+  return {data, static_cast<std::size_t>(size)};
+}
+
+// The view lives as long as `string`. Returns nullopt if the str has a surrogate.
+inline std::optional<std::string_view> utf8_of(PyObject* string) {
+  Py_ssize_t size = 0;
+  if (const char* const data = PyUnicode_AsUTF8AndSize(string, &size)) {
+    return std::string_view(data, static_cast<std::size_t>(size));
+  }
+  if (PyErr_ExceptionMatches(PyExc_UnicodeEncodeError) == 0) throw PythonError();
+  PyErr_Clear();
+  return std::nullopt;
+}
+
+// PyArg_ParseTuple. Formats with '#' fail on Python 3.11 and 3.12 if built with newer headers.
 template <typename... Targets>
 void parse(PyObject* arguments, const char* format, Targets*... targets) {
   if (PyArg_ParseTuple(arguments, format, targets...) == 0) throw PythonError();
 }
+
+// Whether another thread may want the GIL. A thread that Python did not start, such as one of
+// uWSGI, counts from its first call of this function.
+bool has_other_threads();
+// Must be called once before has_other_threads().
+void watch_threads();
 
 // Takes the GIL back.
 inline void restore_thread(PyThreadState* thread) {
@@ -176,15 +205,15 @@ struct Object {
 
   static Ref make(PyTypeObject* type) {
     static_assert(std::is_nothrow_default_constructible_v<State>);
-    Ref object(type->tp_alloc(type, 0));
+    Ref object(PyType_GenericAlloc(type, 0));
     new (&of(object.get())) State();
     return object;
   }
   static void destroy(PyObject* object) {
     PyTypeObject* const type = Py_TYPE(object);
     of(object).~State();
-    type->tp_free(object);
-    Py_DECREF(type);
+    reinterpret_cast<freefunc>(PyType_GetSlot(type, Py_tp_free))(object);
+    Py_DECREF(reinterpret_cast<PyObject*>(type));
   }
   static State& of(PyObject* object) { return reinterpret_cast<Object*>(object)->state; }
 };

@@ -39,10 +39,10 @@ struct Query {
 // `tuples` holds (Aggregate::Kind, field).
 std::vector<Aggregate> to_aggregates(PyObject* tuples) {
   std::vector<Aggregate> aggregates;
-  for (Py_ssize_t i = 0; i < PyTuple_GET_SIZE(tuples); ++i) {
+  for (Py_ssize_t i = 0; i < PyTuple_Size(tuples); ++i) {
     unsigned char kind;
     PyObject* field;
-    parse(PyTuple_GET_ITEM(tuples, i), "bO", &kind, &field);
+    parse(PyTuple_GetItem(tuples, i), "bO", &kind, &field);
     aggregates.push_back({static_cast<Aggregate::Kind>(kind), to_string(field)});
   }
   return aggregates;

@@ -7,7 +7,7 @@ import threading
 import pytest
 
 import ashlar
-from support import in_threads, open_in_mode
+from support import in_threads, open_in_mode, run_python
 
 
 def test_transfers_keep_the_total(db):
@@ -80,6 +80,24 @@ def test_calls_release_the_gil(db, call):
     finally:
         sys.setswitchinterval(interval)
         other.join()
+
+
+def test_a_thread_that_python_did_not_start_releases_the_gil(tmp_path):
+    assert run_python("""
+        import ashlar, ctypes, sys, threading
+        db, started, ran = ashlar.open(sys.argv[1]), threading.Event(), []
+
+        @ctypes.CFUNCTYPE(None)
+        def read():
+            started.set()
+            print(any(db.get("k") or ran for _ in range(2_000_000)))
+
+        sys.setswitchinterval(1000)
+        libc, thread = ctypes.CDLL(None), ctypes.c_ulong()
+        libc.pthread_create(ctypes.byref(thread), None, read, None)
+        ran.append(started.wait())
+        libc.pthread_join(thread, None)
+    """, tmp_path) == "True\n"
 
 
 def test_closing_under_busy_threads(users):
