@@ -13,6 +13,7 @@ with _explaining_missing_libraries():
     from ._native import VERSION as _VERSION, Cursor
 
 from ._backups import list_backups, restore_backup, verify_backups
+from ._codec import encode_common
 from ._database import Database, connect, open
 from ._documents import Documents
 from ._errors import (
@@ -32,8 +33,8 @@ __all__ = [
     "Explanation", "ForkError", "IndexInfo", "InvalidArgumentError", "MISSING", "NoSpaceError",
     "NotFoundError", "OutOfMemoryError", "PathWarning", "ReadOnlyError", "Snapshot", "StorageError",
     "Store", "TooLargeError", "Transaction", "TransactionWarning", "UncertainError",
-    "UnsupportedError", "WrongTypeError", "connect", "list_backups", "open", "restore_backup",
-    "verify_backups",
+    "UnsupportedError", "WrongTypeError", "connect", "encode_common", "list_backups", "open",
+    "restore_backup", "verify_backups",
 ]
 
 # Tracebacks then say ashlar.ConflictError, not ashlar._errors.ConflictError.

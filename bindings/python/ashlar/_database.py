@@ -16,7 +16,8 @@ from ._records import BackupInfo, IndexInfo
 from ._router import Router, current_task
 from ._transactions import BoundTransaction, Snapshot, Transaction
 from ._types import (
-    Compression, Durability, Duration, Filter, Isolation, Key, Order, Path, encode_path)
+    Compression, DecodeHook, Durability, Duration, EncodeHook, Filter, Isolation, Key, Order, Path,
+    encode_path)
 from ._warnings import PathWarning, warn
 
 T = TypeVar("T")
@@ -29,21 +30,23 @@ LONGEST_RETRY_PAUSE_SECONDS = 0.02
 
 def open(path: Path, *, durability: Durability = "disk", memory_budget: int | None = None,
          compression: Compression = "lz4", create: bool = True, read_only: bool = False,
-         lock_wait: Duration = 0, log_archive: Path | None = None) -> Database:
+         lock_wait: Duration = 0, log_archive: Path | None = None,
+         encode: EncodeHook | None = None, decode: DecodeHook | None = None) -> Database:
     """Open the database in the folder `path`, and create it if there is none.
 
     With durability="disk" a write survives power loss; with "process" it survives the death of this
     process. `memory_budget` is in bytes. If another writer has the database open, BusyError is
     raised after `lock_wait`.
+
+    `encode` replaces each value of a type that JSON lacks, and `decode` each dict that is read.
     """
     if create and not read_only and (warning := check_folder_path(encode_path(path))):
         warn(warning, PathWarning)
     seconds = lock_wait.total_seconds() if isinstance(lock_wait, timedelta) else lock_wait
     deadline = time.monotonic() + seconds
-    database = Database.__new__(Database)
+    database = new_database(encode, decode)
     database.path = pathlib.Path(os.fsdecode(path))
     database.target = str(database.path)
-    database._router = Router()
     settings = (durability, memory_budget, compression, create, read_only,
                 encode_path(log_archive or ""))
     while True:
@@ -61,7 +64,8 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
             tls_key_file: Path = "", durability: Durability = "disk",
             memory_budget: int | None = None, compression: Compression = "lz4",
             create: bool = True, read_only: bool = False, lock_wait: Duration = 0,
-            log_archive: Path | None = None) -> Database:
+            log_archive: Path | None = None, encode: EncodeHook | None = None,
+            decode: DecodeHook | None = None) -> Database:
     """Connect to a folder that any number of processes share, or to a server's URL.
 
     `timeout` is the longest wait for a process or server that does not answer. The options from
@@ -71,8 +75,7 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
     is_url = b":/" in name
     if create and not read_only and not is_url and (warning := check_folder_path(name)):
         warn(warning, PathWarning)
-    database = Database.__new__(Database)
-    database._router = Router()
+    database = new_database(encode, decode)
     settings = (durability, memory_budget, compression, create, read_only,
                 encode_path(log_archive or ""))
     database.target = database._connect(
@@ -80,6 +83,16 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
         encode_path(tls_certificate_file), encode_path(tls_key_file), database._router.route)
     if os.path.isabs(database.target):
         database.path = pathlib.Path(os.fsdecode(target))
+    return database
+
+
+def new_database(encode: EncodeHook | None, decode: DecodeHook | None) -> Database:
+    for name, hook in ("encode", encode), ("decode", decode):
+        if hook is not None and not callable(hook):
+            raise TypeError(f"{name} must be a function, not {type(hook).__name__}")
+    database = Database.__new__(Database)
+    database._router = Router()
+    database._set_hooks(encode, decode)
     return database
 
 

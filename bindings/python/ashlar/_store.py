@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import enum
+import math
 import operator
 import time
 from collections.abc import Iterable, Iterator, Mapping
@@ -148,11 +149,12 @@ class Store(Handle[K, V]):
     def compare_and_set(self, key: Key, expected: V | Missing, desired: V | Missing, *,
                         ttl: Duration | None = None) -> bool:
         """Store `desired` if the value equals `expected`. MISSING stands for an absent key."""
-        wanted = MISSING if expected is MISSING else self._decode(key, self._encode(expected))
+        wanted = (MISSING if expected is MISSING
+                  else self._decode(key, self._encode(expected), False))
         replacement = None if desired is MISSING else self._encode(desired)
         while True:
             # Equal values can differ as text, in white space or in the order of members.
-            stored, value = self._read(key)
+            stored, value = self._read(key, uses_hook=False)
             if not same_value(value, wanted):
                 return False
             if self._compare_and_set(key, stored, replacement, ttl):
@@ -181,9 +183,9 @@ class Store(Handle[K, V]):
                 return default
         return value
 
-    def _read(self, key: Key) -> tuple[bytes | None, V | Missing]:
+    def _read(self, key: Key, uses_hook: bool = True) -> tuple[bytes | None, V | Missing]:
         stored = self._raw_view().get(key)
-        return stored, MISSING if stored is None else self._decode(key, stored)
+        return stored, MISSING if stored is None else self._decode(key, stored, uses_hook)
 
     def ttl(self, key: Key) -> float | None:
         """Return the seconds until the key expires, or None if it never does."""
@@ -193,7 +195,9 @@ class Store(Handle[K, V]):
         """Let the key expire after a duration or at a time. A time in the past deletes it."""
         if isinstance(when, timedelta):
             when = when.total_seconds()
-        self._expire(key, when.timestamp() if isinstance(when, datetime) else time.time() + when)
+        # Adding a numpy.float32 with + would round the time to two minutes.
+        self._expire(key, when.timestamp() if isinstance(when, datetime)
+                     else math.fsum((time.time(), when)))
 
     def persist(self, key: Key) -> None:
         """Remove the key's expiry."""

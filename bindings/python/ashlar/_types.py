@@ -1,6 +1,6 @@
 """The types of arguments, and the conversion of paths."""
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from datetime import timedelta
 from typing import Any, Literal, TypeAlias
 
@@ -15,6 +15,8 @@ Order: TypeAlias = str | Mapping[str, Direction] | Iterable[str | tuple[str, Dir
 Durability: TypeAlias = Literal["disk", "process"]
 Isolation: TypeAlias = Literal["serializable", "snapshot"]
 Compression: TypeAlias = Literal["none", "lz4", "snappy", "zstd"]
+EncodeHook: TypeAlias = Callable[[Any], Any]  # like `default` of json.dumps()
+DecodeHook: TypeAlias = Callable[[dict[str, Any]], Any]  # like `object_hook` of json.loads()
 
 
 def encode_path(path: Path) -> bytes:

@@ -109,8 +109,8 @@ Ref make_str(std::string_view utf8) {
       PyUnicode_DecodeUTF8(utf8.data(), static_cast<Py_ssize_t>(utf8.size()), "surrogateescape"));
 }
 
-Ref make_value(std::string_view value, std::string_view key, bool raw) {
-  return raw ? make_bytes(value) : decode_json(value, key);
+Ref make_value(std::string_view value, std::string_view key, const Codec& codec) {
+  return codec.raw ? make_bytes(value) : decode_json(value, key, codec.decode_hook.get());
 }
 
 void match_keywords(const char* function, std::span<const char* const> names, PyObject* keywords,

@@ -12,6 +12,14 @@ Ref new_handle(PyTypeObject* type, PyObject*, PyObject*) {
   return Object<Handle>::make(type);
 }
 
+// A hook may be a method of the object that owns the database.
+int traverse_handle(PyObject* self, visitproc visit, void* arg) {
+  Py_VISIT(Py_TYPE(self));
+  Py_VISIT(handle_of(self).codec.encode_hook.get());
+  Py_VISIT(handle_of(self).codec.decode_hook.get());
+  return 0;
+}
+
 // Running calls rely on a handle keeping its connection.
 Handle& attach(PyObject* self, std::shared_ptr<Connection> connection) {
   Handle& handle = handle_of(self);
@@ -92,6 +100,13 @@ Ref connect_database(PyObject* self, PyObject* arguments) {
   return make_str(handle_of(self).open_connection().database->path());
 }
 
+Ref set_hooks(PyObject* self, PyObject* arguments) {
+  PyObject *encode, *decode;
+  parse(arguments, "OO", &encode, &decode);
+  attach(self, nullptr).codec = {false, Ref::to_optional(encode), Ref::to_optional(decode)};
+  return Ref::none();
+}
+
 Ref close_handle(PyObject* self, PyObject*) {
   if (const auto& connection = handle_of(self).connection) check(connection->close());
   return Ref::none();
@@ -113,7 +128,7 @@ Ref become_raw_view(PyObject* self, PyObject* arguments) {
   Handle& view = attach(self, handle_of(parent).connection);
   view.transaction = handle_of(parent).transaction;
   if (PyObject* const router = handle_of(parent).router.get()) view.router = Ref::to(router);
-  view.raw = true;
+  view.codec.raw = true;
   return Ref::none();
 }
 
@@ -141,6 +156,7 @@ Ref begin_transaction(PyObject* self, PyObject* arguments) {
   connection.survives_fork() ? Call::run({connection}, begin) : begin();
   Handle& handle = attach(self, handle_of(parent).connection);
   handle.transaction = std::move(begun);
+  handle.codec = handle_of(parent).codec.copy();
   return Ref::none();
 }
 
@@ -204,12 +220,7 @@ Ref with_savepoint(PyObject* self, PyObject* name) {
 }  // namespace
 
 std::shared_ptr<OpenTransaction> Handle::ask_router(Access access) const {
-  PyObject* result = nullptr;
-  Finalization::stop_if_ended_in([&] {
-    result = PyObject_CallFunctionObjArgs(router.get(),
-                                          access == Access::kWrite ? Py_True : Py_False, nullptr);
-  });
-  const Ref chosen(result);
+  const Ref chosen = call_function(router.get(), access == Access::kWrite ? Py_True : Py_False);
   if (PyObject_TypeCheck(chosen.get(), handle_type) == 0) return nullptr;
   return handle_of(chosen.get()).transaction;
 }
@@ -217,6 +228,7 @@ std::shared_ptr<OpenTransaction> Handle::ask_router(Access access) const {
 Ref make_handle_type() {
   static Methods methods = {
       {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, nullptr},
+      method<set_hooks>("_set_hooks"),
       method<open_database>("_open"),
       method<connect_database>("_connect"),
       method<close_handle>("_close", METH_NOARGS),
@@ -239,10 +251,11 @@ Ref make_handle_type() {
   std::vector<PyType_Slot> slots = key_value_slots();
   slots.push_back(slot<new_handle>(Py_tp_new));
   slots.push_back({Py_tp_dealloc, reinterpret_cast<void*>(&Object<Handle>::destroy)});
+  slots.push_back(slot<traverse_handle>(Py_tp_traverse));
   slots.push_back({Py_tp_methods, methods.data()});
   slots.push_back({});
   PyType_Spec spec{"ashlar._native.Handle", sizeof(Object<Handle>), 0,
-                   Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, slots.data()};
+                   Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE | Py_TPFLAGS_HAVE_GC, slots.data()};
   handle_type = reinterpret_cast<PyTypeObject*>(Ref(PyType_FromSpec(&spec)).release());
   return Ref::to(reinterpret_cast<PyObject*>(handle_type));
 }

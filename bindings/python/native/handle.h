@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "connection.h"
+#include "convert.h"
 #include "python.h"
 
 namespace ashlar::python {
@@ -32,8 +33,8 @@ struct Handle {
 
   std::shared_ptr<Connection> connection;
   std::shared_ptr<OpenTransaction> transaction;
-  Ref router;        // Router.route() of _router.py; set if `transaction` is not
-  bool raw = false;  // keys and values are bytes, not str and JSON
+  Ref router;  // Router.route() of _router.py; set if `transaction` is not
+  Codec codec;
 };
 
 inline Handle& handle_of(PyObject* self) {

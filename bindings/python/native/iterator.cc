@@ -52,7 +52,10 @@ class Iteration::Turn {
 };
 
 Iteration::Iteration(const Handle& handle, Shape shape)
-    : Dependent(handle.connection), scope_(handle.scope()), shape_(shape), raw_(handle.raw) {}
+    : Dependent(handle.connection),
+      scope_(handle.scope()),
+      shape_(shape),
+      codec_(handle.codec.copy()) {}
 
 Iteration::~Iteration() {
   drop_source();
@@ -75,8 +78,8 @@ Ref Iteration::next() {
   if ((!failure_.ok() || rows_.is_used_up()) && !refill()) return {};
   const std::string_view first = rows_.take();
   if (shape_ == Shape::kKeys) return make_key(first);
-  if (shape_ == Shape::kValues) return make_value(first, {}, false);
-  Ref value = make_value(rows_.take(), first, raw_);
+  if (shape_ == Shape::kValues) return make_value(first, {}, codec_);
+  Ref value = make_value(rows_.take(), first, codec_);
   return make_pair(make_key(first), std::move(value));
 }
 
@@ -88,12 +91,12 @@ Ref Iteration::make_pair(Ref key, Ref value) {
   check(PyTuple_SetItem(pair.get(), 0, key.release()));
   check(PyTuple_SetItem(pair.get(), 1, value.release()));
   // From Python 3.14 on, a tuple caches its hash.
-  if (raw_ && Py_Version < 0x030e0000) last_pair_ = Ref::to(pair.get());
+  if (codec_.raw && Py_Version < 0x030e0000) last_pair_ = Ref::to(pair.get());
   return pair;
 }
 
 Ref Iteration::make_key(std::string_view key) const {
-  return raw_ ? make_bytes(key) : make_str(key);
+  return codec_.raw ? make_bytes(key) : make_str(key);
 }
 
 bool Iteration::refill() {

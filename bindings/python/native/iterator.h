@@ -117,7 +117,7 @@ class Iteration final : public Dependent {
 
   const Scope scope_;
   const Shape shape_;
-  const bool raw_;
+  const Codec codec_;
   std::unique_ptr<Source> source_;  // null after the last row
   Rows rows_;
   std::size_t rows_to_read_ = 1;

@@ -50,8 +50,8 @@ Ref natural_number(std::string_view digits) {
 
 class Decoder {
  public:
-  Decoder(std::string_view text, std::string_view key)
-      : begin_(text.data()), end_(begin_ + text.size()), at_(begin_), key_(key) {}
+  Decoder(std::string_view text, std::string_view key, PyObject* hook)
+      : begin_(text.data()), end_(begin_ + text.size()), at_(begin_), key_(key), hook_(hook) {}
 
   Ref document() {
     Ref result = value(0);
@@ -90,12 +90,16 @@ class Decoder {
   Ref value(int depth) {
     if (take_token('"')) return string(ascii_string);
     if (peek() == '-' || is_digit(peek())) return number();
-    if (take('{')) return object(deeper(depth));
+    if (take('{')) return through_hook(object(deeper(depth)));
     if (take('[')) return array(deeper(depth));
     if (take("true")) return Ref::boolean(true);
     if (take("false")) return Ref::boolean(false);
     if (take("null")) return Ref::none();
     refuse("expected a value");
+  }
+
+  Ref through_hook(Ref dict) const {
+    return hook_ == nullptr ? std::move(dict) : call_function(hook_, dict.get());
   }
 
   int deeper(int depth) const {
@@ -248,12 +252,13 @@ class Decoder {
   const char* const end_;
   const char* at_;
   const std::string_view key_;
+  PyObject* const hook_;
 };
 
 }  // namespace
 
-Ref decode_json(std::string_view text, std::string_view key) {
-  return Decoder(text, key).document();
+Ref decode_json(std::string_view text, std::string_view key, PyObject* hook) {
+  return Decoder(text, key, hook).document();
 }
 
 }  // namespace ashlar::python

@@ -12,11 +12,36 @@ constexpr std::size_t kMaximumTextBytes = std::size_t{1} << 30;
 // 602 digits. sys.set_int_max_str_digits() cannot restrict conversions of up to 640.
 constexpr std::size_t kDirectlyFormattedBits = 2000;
 
+// From _codec.py.
+PyObject* substitute_function = nullptr;
+PyObject* describe_function = nullptr;
+
+// The position of a value in its document, for error messages. A substitute has neither a name nor
+// an index.
+struct Field {
+  // Returns a list of names and indexes, outermost first.
+  Ref path() const {
+    Ref steps(PyList_New(0));
+    for (const Field* field = this; field != nullptr; field = field->parent) {
+      if (field->name == nullptr && field->index < 0) continue;
+      const Ref step = field->name ? Ref::to(field->name) : Ref(PyLong_FromSsize_t(field->index));
+      check(PyList_Insert(steps.get(), 0, step.get()));
+    }
+    return steps;
+  }
+  Ref description() const { return call_function(describe_function, path().get()); }
+
+  const Field* parent = nullptr;
+  int depth = 0;
+  PyObject* name = nullptr;
+  Py_ssize_t index = -1;
+};
+
 class Encoder {
  public:
-  explicit Encoder(std::string* text) : text_(*text) {}
+  Encoder(PyObject* hook, std::string* text) : hook_(hook ? hook : Py_None), text_(*text) {}
 
-  void add(PyObject* value, int depth) {
+  void add(PyObject* value, const Field& field) {
     const unsigned long flags = PyType_GetFlags(Py_TYPE(value));
     if (flags & Py_TPFLAGS_UNICODE_SUBCLASS) {
       add_string(value);
@@ -27,54 +52,56 @@ class Encoder {
     } else if (flags & Py_TPFLAGS_LONG_SUBCLASS) {
       add_integer(value);
     } else if (flags & Py_TPFLAGS_DICT_SUBCLASS) {
-      add_object(value, deeper(depth));
+      add_object(value, deeper(field));
     } else if (flags & Py_TPFLAGS_LIST_SUBCLASS) {
-      add_array<PyList_GetItem>(value, deeper(depth));
+      add_array<PyList_GetItem>(value, deeper(field));
     } else if (flags & Py_TPFLAGS_TUPLE_SUBCLASS) {
-      add_array<PyTuple_GetItem>(value, deeper(depth));
+      add_array<PyTuple_GetItem>(value, deeper(field));
     } else if (PyFloat_Check(value)) {
-      add_float(PyFloat_AsDouble(value));
+      add_float(PyFloat_AsDouble(value), field);
     } else {
-      fail(PyExc_TypeError, "a value of type %U cannot be stored as JSON%s", type_name(value).get(),
-           PyObject_CheckBuffer(value) ? "; use db.raw to store bytes" : "");
+      add(call_function(substitute_function, value, hook_, field.path().get()).get(),
+          deeper(field));
     }
     if (text_.size() > kMaximumTextBytes) fail("TooLargeError", "the JSON text exceeds 1 GiB");
   }
 
  private:
-  static int deeper(int depth) {
-    if (depth < kMaximumJsonDepth) return depth + 1;
+  static Field deeper(const Field& field) {
+    if (field.depth < kMaximumJsonDepth) return {&field, field.depth + 1};
     fail("InvalidArgumentError", "the value contains itself, or is nested more than " +
                                      std::to_string(kMaximumJsonDepth) + " deep");
   }
 
-  // Elements are held while they are encoded: the items() of a dict subclass can run any code.
+  // Elements are held while they are encoded: a hook or a dict subclass can run any code.
   template <auto GetItem>
-  void add_array(PyObject* array, int depth) {
+  void add_array(PyObject* array, Field element) {
     text_ += '[';
     for (Py_ssize_t i = 0; i < Py_SIZE(array); ++i) {
       if (i > 0) text_ += ',';
-      add(Ref::to(GetItem(array, i)).get(), depth);
+      element.index = i;
+      add(Ref::to(GetItem(array, i)).get(), element);
     }
     text_ += ']';
   }
 
-  void add_object(PyObject* object, int depth) {
+  void add_object(PyObject* object, Field member) {
     const Ref members = PyDict_CheckExact(object) ? Ref::to(object) : plain_copy(object);
     text_ += '{';
     PyObject* name = nullptr;
     PyObject* value = nullptr;
     bool is_first = true;
     for (Py_ssize_t position = 0; PyDict_Next(members.get(), &position, &name, &value);) {
+      const Ref held_name = Ref::to(name), held_value = Ref::to(value);
       if (!PyUnicode_CheckExact(name) && !PyUnicode_Check(name)) {
-        fail(PyExc_TypeError, "the keys of a JSON object must be str, not %U",
-             type_name(name).get());
+        fail(PyExc_TypeError, "the keys of a JSON object must be str, not %U%U",
+             type_name(name).get(), member.parent->description().get());
       }
       if (!std::exchange(is_first, false)) text_ += ',';
-      const Ref held = Ref::to(value);
+      member.name = name;
       add_string(name);
       text_ += ':';
-      add(value, depth);
+      add(value, member);
     }
     text_ += '}';
   }
@@ -131,8 +158,12 @@ class Encoder {
     for (int shift = 12; shift >= 0; shift -= 4) text_ += "0123456789abcdef"[code >> shift & 15];
   }
 
-  void add_float(double number) {
-    if (!std::isfinite(number)) fail("InvalidArgumentError", "JSON has no NaN or infinity");
+  void add_float(double number, const Field& field) {
+    if (!std::isfinite(number)) {
+      fail("InvalidArgumentError",
+           "JSON has no NaN or infinity" +
+               std::string(utf8_of(field.description().get()).value_or("")));
+    }
     const std::unique_ptr<char, void (*)(void*)> digits(
         PyOS_double_to_string(number, 'r', 0, Py_DTSF_ADD_DOT_0, nullptr), PyMem_Free);
     if (digits == nullptr) throw PythonError();
@@ -172,13 +203,20 @@ class Encoder {
     add_digits(PyTuple_GetItem(halves.get(), 1), low_digits);
   }
 
+  PyObject* const hook_;
   std::string& text_;
 };
 
 }  // namespace
 
-void encode_json(PyObject* value, std::string* text) {
-  Encoder(text).add(value, 0);
+void import_codec() {
+  const Ref codec(PyImport_ImportModule("ashlar._codec"));
+  substitute_function = Ref(PyObject_GetAttrString(codec.get(), "substitute")).release();
+  describe_function = Ref(PyObject_GetAttrString(codec.get(), "describe_field")).release();
+}
+
+void encode_json(PyObject* value, PyObject* hook, std::string* text) {
+  Encoder(hook, text).add(value, {});
 }
 
 }  // namespace ashlar::python

@@ -34,7 +34,7 @@ Ref read_value(const Handle& handle, PyObject* key_object) {
       run_briefly(handle.scope(), [&](auto& from) { return from.get(key.view(), &value.text); });
   if (status.is(StatusCode::kNotFound)) return {};
   check(status);
-  return make_value(value.text, key.view(), handle.raw);
+  return make_value(value.text, key.view(), handle.codec);
 }
 
 void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
@@ -45,9 +45,9 @@ void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
       return to.set(key.view(), bytes, options_for(to, options));
     }));
   };
-  if (handle.raw) return write(Bytes::of_value(value).view());
+  if (handle.codec.raw) return write(Bytes::of_value(value).view());
   Buffer json;
-  encode_json(value, &json.text);
+  encode_json(value, handle.codec.encode_hook.get(), &json.text);
   write(json.text);
 }
 
@@ -113,16 +113,19 @@ int assign_item(PyObject* self, PyObject* key, PyObject* value) {
 }
 
 Ref encode_value(PyObject* self, PyObject* value) {
-  if (handle_of(self).raw) return make_bytes(Bytes::of_value(value).view());
+  if (handle_of(self).codec.raw) return make_bytes(Bytes::of_value(value).view());
   Buffer json;
-  encode_json(value, &json.text);
+  encode_json(value, handle_of(self).codec.encode_hook.get(), &json.text);
   return make_bytes(json.text);
 }
 
 Ref decode_value(PyObject* self, PyObject* arguments) {
   PyObject *key, *value;
-  parse(arguments, "OS", &key, &value);
-  return make_value(Bytes::of_value(value).view(), Bytes::of_key(key).view(), handle_of(self).raw);
+  int uses_hook;
+  parse(arguments, "OSp", &key, &value, &uses_hook);
+  const Codec& codec = handle_of(self).codec;
+  const Codec plain{.raw = codec.raw};
+  return make_value(view_of_bytes(value), Bytes::of_key(key).view(), uses_hook ? codec : plain);
 }
 
 Ref get_many(PyObject* self, PyObject* arguments) {
@@ -135,7 +138,7 @@ Ref get_many(PyObject* self, PyObject* arguments) {
   auto key = keys.begin();
   return make_list(values, [&](const std::optional<std::string>& value) {
     const std::string_view its_key = *key++;
-    return value ? make_value(*value, its_key, handle.raw) : Ref::to(otherwise);
+    return value ? make_value(*value, its_key, handle.codec) : Ref::to(otherwise);
   });
 }
 
@@ -208,7 +211,7 @@ Ref get_collection(PyObject* self, PyObject* key_object) {
   const Bytes key = Bytes::of_key(key_object);
   const CollectionValue collection =
       check(run(handle.scope(), [&](auto& from) { return from.get_collection(key.view()); }));
-  const auto make_text = handle.raw ? make_bytes : make_str;
+  const auto make_text = handle.codec.raw ? make_bytes : make_str;
   const Ref elements = make_list(collection.elements, [&](const CollectionValue::Element& each) {
     return Ref(Py_BuildValue("OOd", make_text(each.member).get(), make_text(each.value).get(),
                              each.score));

@@ -1,6 +1,7 @@
 // The extension module ashlar._native.
 #include "handle.h"
 #include "iterator.h"
+#include "json.h"
 
 namespace ashlar::python {
 namespace {
@@ -12,6 +13,7 @@ Ref make_module() {
   static PyModuleDef definition{
       PyModuleDef_HEAD_INIT, "ashlar._native", nullptr, -1, functions.data(), {}, {}, {}, {}};
   import_errors();
+  import_codec();
   watch_threads();
   Finalization::watch();
   Connection::watch_process();

@@ -70,6 +70,10 @@ class Ref {
   }
 
   static Ref to(PyObject* borrowed) { return Ref(Py_NewRef(borrowed)); }
+  // Null and None give no reference.
+  static Ref to_optional(PyObject* borrowed) {
+    return borrowed == nullptr || borrowed == Py_None ? Ref() : to(borrowed);
+  }
   static Ref none() { return to(Py_None); }
   static Ref boolean(bool value) { return to(value ? Py_True : Py_False); }
 
@@ -103,6 +107,14 @@ T check(Result<T> result) {
 // For CPython calls that return a negative number on failure.
 inline void check(int result) {
   if (result < 0) throw PythonError();
+}
+
+template <typename... Objects>
+Ref call_function(PyObject* function, Objects*... arguments) {
+  PyObject* result = nullptr;
+  Finalization::stop_if_ended_in(
+      [&] { result = PyObject_CallFunctionObjArgs(function, arguments..., nullptr); });
+  return Ref(result);
 }
 
 inline Ref type_name(PyObject* object) {
@@ -211,6 +223,7 @@ struct Object {
   }
   static void destroy(PyObject* object) {
     PyTypeObject* const type = Py_TYPE(object);
+    if (PyType_IS_GC(type)) PyObject_GC_UnTrack(object);
     of(object).~State();
     reinterpret_cast<freefunc>(PyType_GetSlot(type, Py_tp_free))(object);
     Py_DECREF(reinterpret_cast<PyObject*>(type));

@@ -119,7 +119,7 @@ Ref get_path(PyObject* self, PyObject* arguments) {
   auto json =
       run_briefly(handle_of(self).scope(), [&](auto& in) { return in.get_path(key, path); });
   if (json.status().is(StatusCode::kNotFound)) return Ref::to(otherwise);
-  return decode_json(check(std::move(json)), key);
+  return make_value(check(std::move(json)), key, handle_of(self).codec);
 }
 
 Ref patch(PyObject* self, PyObject* arguments) {

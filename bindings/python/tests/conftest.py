@@ -1,16 +1,9 @@
 """Fixtures for the tests of the Python binding. PYTHONPATH must lead to the built package."""
-import contextlib
-import os
-import sys
-
 import pytest
 from hypothesis import HealthCheck, settings
 
-import ashlar
-from support import BUILD, MODE, ROOT, SCALE, open_in_mode
-
-sys.path.append(str(ROOT / "tests/server"))
-os.environ.setdefault("ASHLAR_SERVER", str(BUILD / "tools/ashlar-server"))
+from support import MODE, SCALE
+from targets import Target, new_server
 
 settings.register_profile("ashlar", max_examples=100 * SCALE, deadline=None, database=None,
                           suppress_health_check=list(HealthCheck), print_blob=True)
@@ -23,10 +16,10 @@ def pytest_configure(config):
 
 
 def pytest_collection_modifyitems(items):
-    """The other modes change only the fixture `db`."""
+    """The other modes change only the fixture `target`, and those that build on it."""
     def runs(item):
         modes = item.get_closest_marker("modes")
-        return "db" in item.fixturenames and (modes is None or MODE in modes.args)
+        return "target" in item.fixturenames if modes is None else MODE in modes.args
 
     if MODE != "exclusive":
         items[:] = filter(runs, items)
@@ -34,13 +27,10 @@ def pytest_collection_modifyitems(items):
 
 @pytest.fixture
 def start_server(tmp_path):
-    from servers import Ashlar
     started = []
 
     def start(*flags, port=None):
-        if not os.path.exists(os.environ["ASHLAR_SERVER"]):
-            pytest.skip("needs ashlar-server")
-        started.append(server := Ashlar(tmp_path / f"server{len(started)}", *flags))
+        started.append(server := new_server(tmp_path / f"server{len(started)}", *flags))
         server.port = port or server.port
         return server.start()
 
@@ -50,15 +40,14 @@ def start_server(tmp_path):
 
 
 @pytest.fixture
-def db(tmp_path, start_server):
-    options = {"durability": "process", "memory_budget": 64 << 20}
-    server = start_server() if MODE == "server" else None
-    target = f"redis://127.0.0.1:{server.port}" if server else tmp_path / "db"
-    with ashlar.connect(target, **options) if MODE == "guest" else contextlib.nullcontext():
-        with open_in_mode(target, **options) as opened:
-            if server:
-                opened.path = server.dir  # for the tests that open the folder beside it
-            yield opened
+def target(tmp_path):
+    with Target(tmp_path) as prepared:
+        yield prepared
+
+
+@pytest.fixture
+def db(target):
+    return target.open()
 
 
 @pytest.fixture

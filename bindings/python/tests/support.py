@@ -18,6 +18,9 @@ SCALE = int(os.environ.get("ASHLAR_SCALE", "1"))
 # Reached only if something hangs.
 TIMEOUT_SECONDS = 300
 
+sys.path.append(str(ROOT / "tests/server"))
+os.environ.setdefault("ASHLAR_SERVER", str(BUILD / "tools/ashlar-server"))
+
 
 def run(*command, **options):
     """Returns the output of a command that must succeed."""

@@ -9,7 +9,7 @@ import pytest
 import ashlar
 from support import BUILD, TIMEOUT_SECONDS, in_threads, python_command, run, run_python
 
-# conftest.py finds these in tests/server.
+# support.py finds these in tests/server.
 from certificates import Authority
 from cluster import Cluster
 

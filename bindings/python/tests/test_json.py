@@ -8,6 +8,9 @@ import pytest
 from hypothesis import example, given, strategies as st
 
 import ashlar
+from targets import Target
+
+pytestmark = pytest.mark.modes("guest", "server")
 
 scalars = (st.none() | st.booleans() | st.integers() | st.text()
            | st.floats(allow_nan=False, allow_infinity=False))
@@ -21,8 +24,8 @@ fragments = st.sampled_from([
 
 @pytest.fixture(scope="module")
 def db(tmp_path_factory):
-    with ashlar.open(tmp_path_factory.mktemp("json"), durability="process") as database:
-        yield database
+    with Target(tmp_path_factory.mktemp("json")) as target:
+        yield target.open()
 
 
 def assert_parsed_like_json_loads(db, text):

@@ -11,11 +11,18 @@ import pytest
 
 import ashlar
 from support import run_python
+from targets import MODES, Target
 
 
-def test_the_founding_examples_run_verbatim(tmp_path, monkeypatch):
+@pytest.mark.parametrize("mode", MODES)
+def test_the_founding_examples_run_verbatim(tmp_path, monkeypatch, mode):
     monkeypatch.chdir(tmp_path)
-    db = ashlar.open("shop")
+    with Target(tmp_path, mode) as target:
+        name = target.name if mode == "server" else target.folder.name
+        run_founding_examples(getattr(ashlar, target.function)(name))
+
+
+def run_founding_examples(db):
     db.update({"user:2": 2, "user:3": 3})
 
     db.set("user:1", {"name": "Alice", "age": 30})

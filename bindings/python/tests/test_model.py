@@ -1,12 +1,17 @@
 """Random operations on a database and on a dict must give the same results."""
 import shutil
 import tempfile
+from pathlib import Path
 
+import pytest
 from hypothesis import settings, strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 import ashlar
 from support import SCALE
+from targets import Target
+
+pytestmark = pytest.mark.modes("guest", "server")
 
 # The order of code points is that of their UTF-8 bytes.
 prefixes = st.text("a\0é😀", max_size=2)
@@ -20,17 +25,18 @@ class Model(RuleBasedStateMachine):
     def __init__(self):
         super().__init__()
         self.folder = tempfile.mkdtemp()
+        self.target = Target(Path(self.folder), memory_budget=16 << 20)
         self.model = {}
         self.open()
         self.db.create_index("by_n", "a", "n")
 
     def open(self):
-        self.db = ashlar.open(self.folder, durability="process", memory_budget=16 << 20)
+        self.db = self.target.open()
         self.committed = None  # the model as of begin_transaction()
         self.views = []  # pairs of a reader and what it must return
 
     def teardown(self):
-        self.db.close()
+        self.target.close()
         shutil.rmtree(self.folder)
 
     def entries(self, start="", stop=""):

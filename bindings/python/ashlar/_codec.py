@@ -1,0 +1,78 @@
+"""Values of types that JSON lacks. The extension's encoder calls this module for each."""
+import dataclasses
+import datetime
+import enum
+import sys
+from typing import Any
+
+from ._types import EncodeHook
+
+
+def is_instance(value: object, module: str, name: str) -> bool:
+    """Like isinstance(), without the cost of importing a module that the program does not use."""
+    return isinstance(value, getattr(sys.modules.get(module), name, ()))
+
+
+def common_form(value: Any) -> Any:
+    """Returns `value` itself if it has none."""
+    if isinstance(value, (datetime.date, datetime.time)):
+        return value.isoformat()
+    if is_instance(value, "decimal", "Decimal") or is_instance(value, "uuid", "UUID"):
+        return str(value)
+    if isinstance(value, enum.Enum):
+        return value.value
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    return value.tolist() if is_instance(value, "numpy", "ndarray") else value
+
+
+def encode_common(value: Any) -> Any:
+    """An `encode` hook for common types. They are read back in their stored form.
+
+    Dates and times become ISO 8601 text, Decimal and UUID text, a dataclass a dict, an Enum its
+    value, and a numpy array a list.
+    """
+    if (form := common_form(value)) is value:
+        raise TypeError(f"encode_common() does not convert {type_name(value)}")
+    return form
+
+
+def type_name(value: object) -> str:
+    kind = type(value)
+    return f"{kind.__module__}.{kind.__name__}".removeprefix("builtins.").removeprefix("__main__.")
+
+
+def describe_field(path: list[str | int]) -> str:
+    field = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in path)
+    return f" (field {field.removeprefix('.')!r})" if path else ""
+
+
+def refusal(value: object, path: list[str | int], advice: str) -> TypeError:
+    return TypeError(f"a value of type {type_name(value)} cannot be stored as JSON"
+                     f"{describe_field(path)}; {advice}")
+
+
+def advice_for(value: Any) -> str:
+    if common_form(value) is not value:
+        return "convert it, or pass encode=ashlar.encode_common to connect() or open()"
+    if isinstance(value, (bytes, bytearray, memoryview)) or is_instance(value, "array", "array"):
+        return "use db.raw to store bytes"
+    return "convert it, or pass an `encode` hook to connect() or open()"
+
+
+def substitute(value: Any, hook: EncodeHook | None, path: list[str | int]) -> Any:
+    """Returns what to store in place of the value at `path` in its document."""
+    if is_instance(value, "numpy", "generic") and value.dtype.kind in "biuf":
+        return float(value) if value.dtype.kind == "f" else value.item()
+    if hook is None:
+        raise refusal(value, path, advice_for(value))
+    try:
+        replacement = hook(value)
+    except TypeError as error:
+        raise refusal(value, path, f"the `encode` hook raised {error!r}") from error
+    except Exception as error:
+        error.add_note(f"while encoding a value of type {type_name(value)}{describe_field(path)}")
+        raise
+    if replacement is value:
+        raise refusal(value, path, "the `encode` hook returned it unchanged")
+    return replacement

@@ -1,0 +1,44 @@
+"""Where a test's database is, in each mode."""
+import contextlib
+import os
+
+import pytest
+
+import ashlar
+from support import MODE
+
+# support.py finds this in tests/server.
+from servers import Ashlar
+
+MODES = ("exclusive", "holder", "guest", "server")
+
+
+def new_server(folder, *flags):
+    if not os.path.exists(os.environ["ASHLAR_SERVER"]):
+        pytest.skip("needs ashlar-server")
+    return Ashlar(folder, *flags)
+
+
+class Target(contextlib.ExitStack):
+    """A folder with the holder or server that the mode needs. Closing it closes its databases."""
+
+    def __init__(self, parent, mode=MODE, memory_budget=64 << 20):
+        super().__init__()
+        self.options = {"durability": "process", "memory_budget": memory_budget}
+        self.function = "open" if mode == "exclusive" else "connect"
+        self.name = self.folder = parent / "db"
+        if mode == "guest":
+            self.open()
+        elif mode == "server":
+            self.server = new_server(parent / "server")
+            self.callback(self.server.start().kill)
+            self.name, self.folder = f"redis://127.0.0.1:{self.server.port}", self.server.dir
+
+    def call(self, module, **options):
+        return getattr(module, self.function)(self.name, **{**self.options, **options})
+
+    def open(self, **options):
+        db = self.enter_context(self.call(ashlar, **options))
+        if self.name != self.folder:
+            db.path = self.folder  # for the tests that open the folder beside the server
+        return db
