@@ -13,6 +13,7 @@ with _explaining_missing_libraries():
     from ._native import VERSION as _VERSION, Cursor
 
 from ._backups import list_backups, restore_backup, verify_backups
+from ._changes import Change, ChangeFeed, ChangeSet
 from ._codec import encode_common
 from ._database import Database, connect, open
 from ._documents import Documents
@@ -28,13 +29,13 @@ from ._warnings import PathWarning, TransactionWarning
 
 __version__ = _VERSION
 __all__ = [
-    "AbortedError", "BackupInfo", "Batch", "BusyError", "ClosedError", "ConflictError",
-    "CorruptionError", "Cursor", "Database", "DecodeError", "Documents", "DuplicateError", "Error",
-    "Explanation", "ForkError", "IndexInfo", "InvalidArgumentError", "MISSING", "NoSpaceError",
-    "NotFoundError", "OutOfMemoryError", "PathWarning", "ReadOnlyError", "Snapshot", "StorageError",
-    "Store", "TooLargeError", "Transaction", "TransactionWarning", "UncertainError",
-    "UnsupportedError", "WrongTypeError", "connect", "encode_common", "list_backups", "open",
-    "restore_backup", "verify_backups",
+    "AbortedError", "BackupInfo", "Batch", "BusyError", "Change", "ChangeFeed", "ChangeSet",
+    "ClosedError", "ConflictError", "CorruptionError", "Cursor", "Database", "DecodeError",
+    "Documents", "DuplicateError", "Error", "Explanation", "ForkError", "IndexInfo",
+    "InvalidArgumentError", "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError",
+    "PathWarning", "ReadOnlyError", "Snapshot", "StorageError", "Store", "TooLargeError",
+    "Transaction", "TransactionWarning", "UncertainError", "UnsupportedError", "WrongTypeError",
+    "connect", "encode_common", "list_backups", "open", "restore_backup", "verify_backups",
 ]
 
 # Tracebacks then say ashlar.ConflictError, not ashlar._errors.ConflictError.

@@ -9,9 +9,10 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Any, TypeVar
 
+from ._changes import ChangeFeed
 from ._documents import Documents, ordered_paths
 from ._errors import BusyError, ConflictError, InvalidArgumentError
-from ._native import check_folder_path
+from ._native import Cursor, check_folder_path
 from ._records import BackupInfo, IndexInfo
 from ._router import Router, current_task
 from ._transactions import BoundTransaction, Snapshot, Transaction
@@ -92,6 +93,7 @@ def new_database(encode: EncodeHook | None, decode: DecodeHook | None) -> Databa
             raise TypeError(f"{name} must be a function, not {type(hook).__name__}")
     database = Database.__new__(Database)
     database._router = Router()
+    database._decode_hook = decode
     database._set_hooks(encode, decode)
     return database
 
@@ -110,6 +112,7 @@ class Database(Documents):
     path: pathlib.Path  # not set for a URL
     target: str  # the folder, or the URL without its password
     _router: Router
+    _decode_hook: DecodeHook | None
 
     def __init__(self, *_: object, **__: object) -> None:
         raise TypeError("use ashlar.open(path) to open a database")
@@ -219,6 +222,19 @@ class Database(Documents):
     def _require_no_transaction(self) -> None:
         if self.in_transaction:
             raise InvalidArgumentError(f"this {owner_kind()} has a transaction open already")
+
+    def changes(self, prefix: Key = "", *, after: str | None = None) -> ChangeFeed:
+        """Follow the commits to keys with the prefix, from now on or after a token.
+
+        NotFoundError, here or later, means that the WAL no longer has the next commit.
+        """
+        return ChangeFeed(self._changes(prefix, "" if after is None else after), self._decode_hook)
+
+    def items_and_changes(self, prefix: Key = "") -> tuple[Cursor[tuple[str, Any]], ChangeFeed]:
+        """Return items(prefix), and a feed of exactly the commits that those do not include."""
+        self._require_no_transaction()
+        items, feed = self._items_and_changes(prefix)
+        return items, ChangeFeed(feed, self._decode_hook)
 
     def create_index(self, name: str, prefix: Key, fields: Order, *, unique: bool = False,
                      sparse: bool = False, where: Filter | None = None, collation: str = "",

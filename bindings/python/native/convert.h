@@ -90,6 +90,15 @@ struct Codec {
 
 Ref make_value(std::string_view value, std::string_view key, const Codec& codec);
 
+inline Ref make_number(uint64_t number) {
+  return Ref(PyLong_FromUnsignedLongLong(number));
+}
+
+template <typename... Refs>
+Ref make_record(const Refs&... fields) {
+  return Ref(PyTuple_Pack(sizeof...(fields), fields.get()...));
+}
+
 template <typename Elements, typename Make>
 Ref make_list(const Elements& elements, Make&& make) {
   Ref list(PyList_New(0));

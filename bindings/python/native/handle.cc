@@ -243,7 +243,8 @@ Ref make_handle_type() {
       method<with_savepoint<&Transaction::savepoint>>("_savepoint", METH_O),
       method<with_savepoint<&Transaction::rollback_to>>("_rollback_to", METH_O),
   };
-  for (const Methods& more : {key_value_methods(), query_methods(), maintenance_methods()}) {
+  for (const Methods& more :
+       {key_value_methods(), query_methods(), feed_methods(), maintenance_methods()}) {
     methods.insert(methods.end(), more.begin(), more.end());
   }
   methods.push_back({});

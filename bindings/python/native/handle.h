@@ -41,11 +41,12 @@ inline Handle& handle_of(PyObject* self) {
   return Object<Handle>::of(self);
 }
 
-// From key_value.cc, queries.cc and maintenance.cc.
+// From key_value.cc, queries.cc, feed.cc and maintenance.cc.
 using Methods = std::vector<PyMethodDef>;
 Methods key_value_methods();
 std::vector<PyType_Slot> key_value_slots();
 Methods query_methods();
+Methods feed_methods();
 Methods maintenance_methods();
 Methods maintenance_functions();
 

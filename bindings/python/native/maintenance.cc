@@ -56,15 +56,6 @@ Ref create_index(PyObject* self, PyObject* arguments) {
   return Ref::none();
 }
 
-Ref make_number(uint64_t number) {
-  return Ref(PyLong_FromUnsignedLongLong(number));
-}
-
-template <typename... Refs>
-Ref make_record(const Refs&... fields) {
-  return Ref(PyTuple_Pack(sizeof...(fields), fields.get()...));
-}
-
 // In the order of _records.IndexInfo.
 Ref make_index_info(const IndexInfo& index) {
   const IndexOptions& options = index.options;

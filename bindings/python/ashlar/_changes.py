@@ -1,0 +1,136 @@
+"""The change feed."""
+from __future__ import annotations
+
+import functools
+import math
+import threading
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta, timezone
+from typing import Any, Literal, TypeAlias
+
+from ._errors import BusyError, ClosedError, InvalidArgumentError
+from ._native import Feed, Handle
+from ._records import EPOCH
+from ._types import DecodeHook, Duration
+
+Kind: TypeAlias = Literal["set", "delete", "delete_range", "collection"]
+# Change::Kind in ashlar/changes.h.
+KINDS: tuple[Kind, ...] = ("set", "delete", "delete_range", "collection")
+# A wait ends at the first commit. This limit is how soon an idle feed notices a signal or close().
+LONGEST_WAIT_SECONDS = 0.1
+
+
+@dataclass(frozen=True)
+class Change:
+    """One write of a commit. The kind "collection" is a write to a server's hash, list or set."""
+
+    kind: Kind
+    key: str  # the start of a deleted range
+    raw_value: bytes | None = None  # of a set
+    stop: str | None = None  # the excluded end of a deleted range, if it has one
+    expires_at: datetime | None = None
+    _decode_hook: DecodeHook | None = field(default=None, repr=False, compare=False)
+
+    @functools.cached_property
+    def value(self) -> Any:
+        """The value of a set, or None. A value that is not JSON raises DecodeError."""
+        if self.raw_value is None:
+            return None
+        decoder: Handle[str, Any] = Handle()
+        decoder._set_hooks(None, self._decode_hook)
+        return decoder._decode(self.key, self.raw_value, True)
+
+
+@dataclass(frozen=True)
+class ChangeSet:
+    """One commit. Applying its changes in order gives its effect."""
+
+    sequence: int
+    time: datetime
+    token: str  # resumes after this commit
+    changes: list[Change]
+
+
+def expiry_time(milliseconds: int) -> datetime | None:
+    try:
+        return EPOCH + timedelta(milliseconds=milliseconds) if milliseconds else None
+    except OverflowError:  # other clients can set an expiry after the year 9999
+        return datetime.max.replace(tzinfo=timezone.utc)
+
+
+def waits(timeout: Duration | None) -> Iterator[float]:
+    """Divides a timeout into at least one short wait, in seconds."""
+    seconds = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
+    left = math.inf if seconds is None else seconds
+    if not left >= 0:
+        raise InvalidArgumentError("timeout must not be negative")
+    deadline = time.monotonic() + float(left)
+    while True:
+        yield min(left, LONGEST_WAIT_SECONDS)
+        if (left := deadline - time.monotonic()) <= 0:
+            return
+
+
+class ChangeFeed(Iterator[ChangeSet]):
+    """Commits in their order. Iterating waits for the next one, until the feed is closed.
+
+    One thread at a time may read it. Any thread or signal handler may close it.
+    """
+
+    def __init__(self, feed: Feed, decode_hook: DecodeHook | None) -> None:
+        self._feed: Feed | None = feed
+        self._decode_hook = decode_hook
+        self._token = feed.token()
+        self._reading = threading.Lock()
+
+    def __enter__(self) -> ChangeFeed:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __next__(self) -> ChangeSet:
+        if (commit := self._wait(None)) is None:
+            raise StopIteration
+        return commit
+
+    @property
+    def token(self) -> str:
+        """The `after` argument that resumes after all commits returned or passed over so far."""
+        return self._token
+
+    def poll(self, timeout: Duration | None = 0) -> ChangeSet | None:
+        """Return the next commit, or None if there is none within the timeout."""
+        if self._feed is None:
+            raise ClosedError("the change feed is closed")
+        return self._wait(timeout)
+
+    def close(self) -> None:
+        self._feed = None
+
+    def _wait(self, timeout: Duration | None) -> ChangeSet | None:
+        if self._reading.locked():
+            raise BusyError("the change feed is already being read")
+        with self._reading:
+            for seconds in waits(timeout):
+                if (feed := self._feed) is None:
+                    break
+                fields = feed.next(self._token, math.ceil(seconds * 1000))
+                commit = None if fields is None else self._commit(*fields)
+                self._token = feed.token()
+                if commit is not None:
+                    return commit
+        return None
+
+    def _commit(self, sequence: int, time_us: int, token: str,
+                changes: list[tuple[int, str, bytes, int]]) -> ChangeSet:
+        return ChangeSet(sequence, EPOCH + timedelta(microseconds=time_us), token,
+                         [self._change(*fields) for fields in changes])
+
+    def _change(self, number: int, key: str, value: bytes, expires_at_ms: int) -> Change:
+        if (kind := KINDS[number]) == "delete_range":
+            return Change(kind, key, stop=value.decode("utf-8", "surrogateescape") or None)
+        return Change(kind, key, value if kind == "set" else None, None, expiry_time(expires_at_ms),
+                      self._decode_hook)
