@@ -7,6 +7,9 @@
         for key, user in db.find("user:", "age >= 18"):
             print(key, user["name"])
 """
+import importlib as _importlib
+import typing as _typing
+
 from ._libraries import explaining_missing_libraries as _explaining_missing_libraries
 
 with _explaining_missing_libraries():
@@ -26,6 +29,14 @@ from ._records import BackupInfo, Explanation, IndexInfo
 from ._store import MISSING, Batch, Store
 from ._transactions import Snapshot, Transaction
 from ._warnings import PathWarning, TransactionWarning
+
+if _typing.TYPE_CHECKING:
+    from . import aio as aio  # noqa: F401
+else:
+    def __getattr__(name):
+        if name == "aio":  # on first use, because importing asyncio is slow
+            return _importlib.import_module(".aio", __name__)
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 __version__ = _VERSION
 __all__ = [

@@ -65,7 +65,7 @@ class CorruptionError(Error):
 
 
 class UnsupportedError(Error):
-    """The database was written by a newer version."""
+    """The database was written by a newer version, or the call needs a local folder."""
 
 
 class OutOfMemoryError(Error, MemoryError):

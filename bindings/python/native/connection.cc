@@ -6,6 +6,8 @@
 #include <cstdio>
 #include <thread>
 
+#include "cancellation.h"
+
 namespace ashlar::python {
 namespace {
 
@@ -83,9 +85,11 @@ Status Connection::close() {
     const WithoutGil unlocked;
     wait_for_calls();
   }
-  std::unique_ptr<Database> detached = detach();
+  Released released = release_dependents();
+  std::unique_ptr<Database> detached = std::move(database);
   ++calls_;  // another close(), or the exit, waits for this one
   const WithoutGil unlocked;
+  released.clear();
   Status closed = close_database(std::move(detached));
   --calls_;
   return closed;
@@ -101,9 +105,10 @@ void Connection::wait_for_calls() const {
   while (calls_ > 0) std::this_thread::sleep_for(kClosePollInterval);
 }
 
-std::unique_ptr<Database> Connection::detach() {
-  for (Dependent* dependent : dependents_) dependent->release();
-  return std::move(database);
+Released Connection::release_dependents() {
+  Released released;
+  for (Dependent* dependent : dependents_) dependent->release(&released);
+  return released;
 }
 
 // The interpreter is gone, but daemon threads may still be in the engine.
@@ -112,7 +117,8 @@ void Connection::close_all_at_exit() {
     if (connection->is_inherited()) continue;
     connection->closed_ = true;
     connection->wait_for_calls();
-    report_implicit_close(close_database(connection->detach()));
+    connection->release_dependents();
+    report_implicit_close(close_database(std::move(connection->database)));
   }
 }
 
@@ -127,7 +133,11 @@ Dependent::~Dependent() {
 OpenTransaction::~OpenTransaction() {
   set_needs_routing(false);
   report_lost_writes();
-  if (!is_inherited()) return;
+  if (!is_inherited()) {
+    discarded_.clear();
+    if (!has_ended) Call::destroy(connection(), std::move(transaction));
+    return;
+  }
   // [PY-3]
   [[maybe_unused]] const void* leaked = transaction.release();
   for (auto& cursor : discarded_) leaked = cursor.release();
@@ -149,10 +159,10 @@ void OpenTransaction::set_needs_routing(bool needs_routing) {
   connection().routed_transactions_ += needs_routing ? 1 : -1;
 }
 
-void OpenTransaction::release() {
+void OpenTransaction::release(Released* released) {
   report_lost_writes();
   discarded_.clear();
-  transaction.reset();
+  released->emplace_back(std::move(transaction));
 }
 
 void OpenTransaction::discard(std::unique_ptr<Resource> cursor) {
@@ -163,10 +173,10 @@ void OpenTransaction::discard(std::unique_ptr<Resource> cursor) {
   }
 }
 
-Call::Call(const Scope& scope) : scope_(scope) {
-  scope.connection.require_open();
-  for (const Call* call = outer_; call != nullptr && scope.transaction; call = call->outer_) {
-    if (call->scope_.transaction != scope.transaction) continue;
+void Call::check_entry() const {
+  scope_.connection.require_open();
+  for (const Call* call = outer_; call != nullptr && scope_.transaction; call = call->outer_) {
+    if (call->scope_.transaction != scope_.transaction) continue;
     fail("BusyError", "a signal handler cannot use the transaction whose query it interrupted");
   }
 }
@@ -210,7 +220,8 @@ bool Call::poll() {
     }
   }
   stopped_by_close_ = !scope_.connection.is_open();
-  return !handler_raised_ && !stopped_by_close_;
+  was_cancelled_ = is_cancelled();
+  return !handler_raised_ && !was_cancelled_ && !stopped_by_close_;
 }
 
 void Call::finish() {
@@ -218,6 +229,7 @@ void Call::finish() {
   if (stopped_by_close_ && connection.close_is_deferred_) report_implicit_close(connection.close());
   if (handler_raised_) throw PythonError();
   if (stopped_by_close_) connection.refuse();
+  if (was_cancelled_) fail_as_cancelled();
 }
 
 bool keep_going() {

@@ -26,6 +26,10 @@ class OpenTransaction;
 
 enum class Access : unsigned char { kRead, kWrite };
 
+// Engine objects to be destroyed without the GIL, because ending a server's transaction or range
+// waits for the server.
+using Released = std::vector<std::shared_ptr<void>>;
+
 // Ownership: shared by the handles, transactions and iterators of one database.
 // Threads:   any, with the GIL.
 class Connection {
@@ -60,7 +64,7 @@ class Connection {
   [[noreturn]] void refuse();
   bool adopt();
   void wait_for_calls() const;
-  std::unique_ptr<Database> detach();
+  Released release_dependents();
   static void close_all_at_exit();
 
   static inline unsigned process_forks_ = 0;
@@ -81,8 +85,8 @@ class Dependent {
   Dependent(const Dependent&) = delete;
   Dependent& operator=(const Dependent&) = delete;
 
-  // Destroys the engine objects. No call is using them.
-  virtual void release() = 0;
+  // Gives up the engine objects. No call is using them.
+  virtual void release(Released* released) = 0;
   // Returns true once if it holds uncommitted writes. The caller must warn of their loss.
   virtual bool take_unreported_writes() { return false; }
   Connection& connection() const { return *connection_; }
@@ -108,7 +112,7 @@ class OpenTransaction final : public Dependent {
   using Dependent::Dependent;
   ~OpenTransaction() override;
 
-  void release() override;
+  void release(Released* released) override;
   bool take_unreported_writes() override;
   // A bound transaction needs routing until it ends, because calls on the database may join it.
   // Another needs it until its first use, to notice the writes that bypass it.
@@ -146,7 +150,7 @@ struct Scope {
 };
 
 // For the engine's progress callbacks. Runs signal handlers from time to time, and returns false if
-// one of them raised an exception or if the database is being closed.
+// one of them raised an exception, if the call is cancelled, or if the database is being closed.
 bool keep_going();
 
 // One call into the engine without the GIL.
@@ -155,12 +159,24 @@ class Call {
   template <typename Work>
   static auto run(const Scope& scope, Work&& work) {
     Call call(scope);
+    call.check_entry();
     auto result = [&] {
       const Inside inside(call);
       return work();
     }();
     call.finish();
     return result;
+  }
+
+  // Destroys an engine object that no other call can use. It raises no exception.
+  template <typename T>
+  static void destroy(Connection& connection, std::unique_ptr<T> object) {
+    const bool may_wait = object != nullptr && connection.survives_fork() && connection.is_open();
+    if (!may_wait) return;
+    const Scope scope{connection};
+    Call call(scope);
+    const Inside inside(call);
+    object.reset();
   }
 
   // Whether the calling thread is in a signal handler that interrupted a call.
@@ -179,7 +195,8 @@ class Call {
     Call& call_;
   };
 
-  explicit Call(const Scope& scope);
+  explicit Call(const Scope& scope) : scope_(scope) {}
+  void check_entry() const;
   bool poll();
   void finish();
 
@@ -189,6 +206,7 @@ class Call {
   PyThreadState* thread_ = nullptr;
   std::chrono::steady_clock::time_point next_poll_{};
   bool handler_raised_ = false;
+  bool was_cancelled_ = false;
   bool stopped_by_close_ = false;
 };
 

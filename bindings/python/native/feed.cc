@@ -40,7 +40,7 @@ class OpenFeed final : public Dependent {
   }
 
   const std::string& token() const { return token_; }
-  void release() override { feed_.reset(); }
+  void release(Released* released) override { released->emplace_back(std::move(feed_)); }
 
  private:
   std::unique_ptr<ChangeFeed> feed_;

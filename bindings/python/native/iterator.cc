@@ -67,7 +67,7 @@ void Iteration::drop_source() {
   } else if (scope_.transaction && source_) {
     scope_.transaction->discard(std::move(source_));
   } else {
-    source_.reset();
+    Call::destroy(connection(), std::move(source_));
   }
 }
 

@@ -105,7 +105,7 @@ class Iteration final : public Dependent {
   Ref next();
   Ref resume_token();
   void close();
-  void release() override { source_.reset(); }
+  void release(Released* released) override { released->emplace_back(std::move(source_)); }
 
  private:
   class Turn;

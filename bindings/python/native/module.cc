@@ -1,4 +1,5 @@
 // The extension module ashlar._native.
+#include "cancellation.h"
 #include "feed.h"
 #include "handle.h"
 #include "iterator.h"
@@ -22,6 +23,7 @@ Ref make_module() {
   check(PyModule_AddObjectRef(native.get(), "Handle", make_handle_type().get()));
   check(PyModule_AddObjectRef(native.get(), "Cursor", make_cursor_type().get()));
   check(PyModule_AddObjectRef(native.get(), "Feed", make_feed_type().get()));
+  check(PyModule_AddObjectRef(native.get(), "Cancellation", make_cancellation_type().get()));
   check(PyModule_AddStringConstant(native.get(), "VERSION", ASHLAR_VERSION));
   return native;
 }

@@ -84,7 +84,7 @@ def test_comparisons_and_reports_bypass_the_decode_hook(target):
     db = target.open(decode=lambda members: object())
     db["k"] = {"a": 1}
     assert db.compare_and_set("k", {"a": 1}, 2)
-    assert type(db.statistics()) is type(db.explain().details) is dict
+    assert isinstance(db.statistics(), dict) and isinstance(db.explain().details, dict)
 
 
 @pytest.mark.parametrize("hook, error, text", [

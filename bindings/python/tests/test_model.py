@@ -7,7 +7,6 @@ import pytest
 from hypothesis import settings, strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
-import ashlar
 from support import SCALE
 from targets import Target
 

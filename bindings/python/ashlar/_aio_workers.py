@@ -1,0 +1,173 @@
+"""Runs the blocking calls of the asyncio interface on threads."""
+from __future__ import annotations
+
+import asyncio
+import collections
+import contextlib
+import contextvars
+import functools
+import os
+import sys
+import threading
+from collections.abc import Callable, Coroutine, Generator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+
+from ._native import Cancellation
+
+P = ParamSpec("P")
+T = TypeVar("T")
+ResourceT = TypeVar("ResourceT", bound="contextlib.AbstractAsyncContextManager[Any]")
+
+
+def post(loop: asyncio.AbstractEventLoop, callback: Callable[..., object], *arguments: Any) -> None:
+    with contextlib.suppress(RuntimeError):  # the loop is closed, so nothing waits
+        loop.call_soon_threadsafe(callback, *arguments)
+
+
+def wake(future: asyncio.Future[None], results: list[Any]) -> None:
+    if future.cancelled():
+        results.clear()
+    else:
+        future.set_result(None)
+
+
+class Runner:
+    def submit(self, job: Callable[[], object]) -> None:
+        """Start a job that raises no exception."""
+        raise NotImplementedError
+
+    def submit_cleanup(self, cleanup: Callable[[], object]) -> None:
+        """Start a job whose outcome no caller waits for."""
+        def job() -> None:
+            with contextlib.suppress(Exception):
+                cleanup()
+
+        self.submit(job)
+
+    async def run(self, function: Callable[[], T], *, cancellable: bool = True) -> T:
+        """Return function(). A cancelled caller stops waiting at once.
+
+        A cancellable function is then not started, or its running query ends.
+        """
+        loop, context = asyncio.get_running_loop(), contextvars.copy_context()
+        finished, cancellation = loop.create_future(), Cancellation()
+        results: list[T] = []
+        errors: list[BaseException] = []
+
+        def job() -> None:
+            try:
+                results.append(context.run(lambda: cancellation.run(function)))
+            except BaseException as error:
+                if not finished.cancelled():
+                    errors.append(error)
+            post(loop, wake, finished, results)
+
+        self.submit(job)
+        try:
+            await finished
+        except asyncio.CancelledError:
+            results.clear()  # the traceback must not keep a new database or transaction open
+            if cancellable:
+                cancellation.cancel()
+            raise
+        if errors:
+            raise errors.pop()
+        return results.pop()
+
+
+class Pool(Runner):
+    """Threads that start on demand, also after fork() and stop()."""
+
+    def __init__(self, threads: int) -> None:
+        self._threads = threads
+        self._executors: dict[int, ThreadPoolExecutor] = {}  # by process
+
+    def submit(self, job: Callable[[], object]) -> None:
+        if (executor := self._executors.get(os.getpid())) is None:
+            executor = self._executors[os.getpid()] = ThreadPoolExecutor(self._threads, "ashlar")
+        executor.submit(job)
+
+    def stop(self) -> None:
+        """The threads of a dropped executor end after its last job."""
+        self._executors.pop(os.getpid(), None)
+
+
+class SerialQueue(Runner):
+    """Runs jobs in order, one at a time. A waiting job occupies no thread."""
+
+    def __init__(self, runner: Runner) -> None:
+        self._runner = runner
+        self._lock = threading.Lock()
+        self._jobs: collections.deque[Callable[[], object]] = collections.deque()
+        self._is_running = False
+
+    def submit(self, job: Callable[[], object]) -> None:
+        with self._lock:
+            self._jobs.append(job)
+            was_running, self._is_running = self._is_running, True
+        if not was_running:
+            self._runner.submit(self._drain)
+
+    def _drain(self) -> None:
+        while True:
+            self._jobs.popleft()()
+            with self._lock:
+                if not self._jobs:
+                    self._is_running = False
+                    return
+
+
+class Wrapper:
+    """Owns a blocking object, whose calls and destruction it keeps off the event loop."""
+
+    def __init__(self, blocking: Any, runner: Runner) -> None:
+        self._blocking = blocking
+        self._runner = runner
+
+    def _holds_resources(self) -> bool:
+        return True
+
+    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        if is_finalizing() or "_blocking" not in vars(self) or not self._holds_resources():
+            return
+        # The garbage collector may have interrupted submit(), whose locks are not reentrant.
+        with contextlib.suppress(RuntimeError):  # this thread has no loop to protect
+            asyncio.get_running_loop().call_soon_threadsafe(
+                self._runner.submit, [vars(self).pop("_blocking")].clear)
+
+
+def threaded(method: Callable[Concatenate[Any, P], T]
+             ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
+    """Turns a method of a blocking class into a coroutine method of its Wrapper."""
+    async def call(self: Wrapper, /, *arguments: P.args, **options: P.kwargs) -> T:
+        return await self._runner.run(lambda: method(self._blocking, *arguments, **options))
+
+    functools.update_wrapper(call, method)
+    return call
+
+
+class Opening(Coroutine[Any, Any, ResourceT], Generic[ResourceT]):
+    """A coroutine that returns a resource, and that `async with` can also take directly."""
+
+    def __init__(self, coroutine: Coroutine[Any, Any, ResourceT]) -> None:
+        self._coroutine = coroutine
+
+    def __await__(self) -> Generator[Any, None, ResourceT]:
+        return self._coroutine.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._coroutine.send(value)
+
+    def throw(self, *exception: Any) -> Any:
+        return self._coroutine.throw(*exception)
+
+    async def __aenter__(self) -> ResourceT:
+        self._resource = await self._coroutine
+        return self._resource
+
+    async def __aexit__(self, *exception: Any) -> None:
+        await self._resource.__aexit__(*exception)
+
+    def close(self) -> None:
+        self._coroutine.close()

@@ -1,0 +1,15 @@
+// The type _native.Cancellation, with which the asyncio interface ends a query on another thread.
+#pragma once
+
+#include "python.h"
+
+namespace ashlar::python {
+
+// Whether this thread is inside run() of a Cancellation that was cancelled. It needs no GIL.
+bool is_cancelled();
+[[noreturn]] void fail_as_cancelled();
+
+// Returns the type; to be called once.
+Ref make_cancellation_type();
+
+}  // namespace ashlar::python
