@@ -70,18 +70,19 @@ if(ASHLAR_SANITIZE)
   return()
 endif()
 
-# The tests that take the fixture `db`, through connect(): a sample, and all in the long suite.
+# The tests that take the fixture `db` or `target`, through connect(): a sample, and all in the long suite.
 set(folder ${CMAKE_CURRENT_SOURCE_DIR}/tests)
 foreach(mode guest server)
-  ashlar_pytest(python-${mode} ${folder}/test_transactions.py ${folder}/test_queries.py)
+  ashlar_pytest(python-${mode} ${folder}/test_transactions.py ${folder}/test_queries.py
+    ${folder}/test_changes.py)
   ashlar_pytest(python-${mode}-long ${folder})
   set_tests_properties(python-${mode} python-${mode}-long PROPERTIES TIMEOUT 900
     ENVIRONMENT "${environment};ASHLAR_MODE=${mode}")
   set_tests_properties(python-${mode}-long PROPERTIES LABELS long)
 endforeach()
 
-# More examples and rounds, and packaging from source.
-foreach(name json model processes packaging)
+# More examples and rounds, more web servers, and packaging from source.
+foreach(name applications asyncio json model processes packaging)
   ashlar_pytest(python-${name}-long ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_${name}.py)
   set_tests_properties(python-${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${environment};ASHLAR_SCALE=20")

@@ -6,7 +6,7 @@ import pytest
 
 import ashlar
 from ashlar import Change
-from support import TIMEOUT_SECONDS, in_threads, run_python
+from support import MODE, TIMEOUT_SECONDS, in_threads, run_python
 from targets import Target
 
 
@@ -28,7 +28,8 @@ def test_each_kind_of_change(db):
     with pytest.raises(ashlar.DecodeError):
         change.value
     assert deletion.changes == [Change("delete", "user:1")]
-    assert cleared.changes == [Change("delete_range", "user:2", stop="user:3")]
+    assert cleared.changes == [Change("delete", "user:2") if MODE == "server"
+                               else Change("delete_range", "user:2", stop="user:3")]
     assert all(one.sequence < later.sequence for one, later in zip(commits, commits[1:]))
     assert abs(datetime.now(timezone.utc) - both.time).total_seconds() < TIMEOUT_SECONDS
 
