@@ -87,11 +87,13 @@ Ref Iteration::next() {
 // for bytes: the garbage collector would have to know of a pair that holds a container.
 Ref Iteration::make_pair(Ref key, Ref value) {
   const bool reuses = last_pair_.get() != nullptr && Py_REFCNT(last_pair_.get()) == 1;
-  Ref pair = reuses ? std::move(last_pair_) : Ref(PyTuple_New(2));
-  check(PyTuple_SetItem(pair.get(), 0, key.release()));
-  check(PyTuple_SetItem(pair.get(), 1, value.release()));
+  Ref pair = reuses ? Ref() : Ref(PyTuple_New(2));
+  PyObject* const tuple = reuses ? last_pair_.get() : pair.get();
+  check(PyTuple_SetItem(tuple, 0, key.release()));
+  check(PyTuple_SetItem(tuple, 1, value.release()));
+  if (reuses) return Ref::to(tuple);
   // From Python 3.14 on, a tuple caches its hash.
-  if (codec_.raw && Py_Version < 0x030e0000) last_pair_ = Ref::to(pair.get());
+  if (codec_.raw && Py_Version < 0x030e0000) last_pair_ = Ref::to(tuple);
   return pair;
 }
 

@@ -80,10 +80,10 @@ class Decoder {
     return true;
   }
   void skip_space() {
-    while (peek() <= ' ' && (take(' ') || take('\n') || take('\t') || take('\r'))) continue;
+    while (take(' ') || take('\n') || take('\t') || take('\r')) continue;
   }
   bool take_token(char wanted) {
-    skip_space();
+    if (peek() <= ' ') skip_space();  // compact text saves the call
     return take(wanted);
   }
 
@@ -172,6 +172,11 @@ class Decoder {
     bool is_ascii = true;
     const std::string_view run = take_unescaped(&is_ascii);
     if (take('"')) return is_ascii ? from_ascii(run) : from_utf8(run);
+    return escaped_string(run, is_ascii);
+  }
+
+  // Starts after `run`, the first unescaped part.
+  Ref escaped_string(std::string_view run, bool is_ascii) {
     std::wstring characters;
     append(run, is_ascii, &characters);
     while (!take('"')) {

@@ -1,6 +1,5 @@
 #include <charconv>
 #include <cmath>
-#include <memory>
 
 #include "json.h"
 
@@ -164,10 +163,12 @@ class Encoder {
            "JSON has no NaN or infinity" +
                std::string(utf8_of(field.description().get()).value_or("")));
     }
-    const std::unique_ptr<char, void (*)(void*)> digits(
-        PyOS_double_to_string(number, 'r', 0, Py_DTSF_ADD_DOT_0, nullptr), PyMem_Free);
-    if (digits == nullptr) throw PythonError();
-    text_ += digits.get();
+    // The text of repr(), several times faster.
+    const bool is_fixed = number == 0 || (std::abs(number) >= 1e-4 && std::abs(number) < 1e16);
+    const auto format = is_fixed ? std::chars_format::fixed : std::chars_format::scientific;
+    char digits[32];
+    text_.append(digits, std::to_chars(digits, std::end(digits), number, format).ptr - digits);
+    if (is_fixed && number == std::trunc(number)) text_ += ".0";
   }
 
   void add_integer(PyObject* integer) {

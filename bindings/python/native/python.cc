@@ -80,7 +80,12 @@ void watch_threads() {
 
 bool has_other_threads() {
   if (count_threads == nullptr) return true;
-  if (PyLong_AsSsize_t(Ref(count_threads(thread_module, nullptr)).get()) != 0) return true;
+  static PyObject* const zero = PyLong_FromLong(0);  // CPython shares its small integers
+  PyObject* const count = count_threads(thread_module, nullptr);
+  if (count == nullptr) throw PythonError();
+  const bool has_started_threads = count != zero;
+  Py_DECREF(count);
+  if (has_started_threads) return true;
   const PyThreadState* const thread = PyThreadState_Get();
   if (main_thread == nullptr && gettid() == getpid()) main_thread = thread;
   if (thread == main_thread) return false;

@@ -64,9 +64,7 @@ class Ref {
     return *this;
   }
   ~Ref() {
-    if (object_ == nullptr) return;
-    Finalization::stop_if_ending_this_thread();
-    Finalization::stop_if_ended_in([&] { Py_DECREF(object_); });
+    if (object_ != nullptr) drop(object_);
   }
 
   static Ref to(PyObject* borrowed) { return Ref(Py_NewRef(borrowed)); }
@@ -81,6 +79,11 @@ class Ref {
   PyObject* release() { return std::exchange(object_, nullptr); }
 
  private:
+  static void drop(PyObject* object) noexcept {
+    Finalization::stop_if_ending_this_thread();
+    Finalization::stop_if_ended_in([&] { Py_DECREF(object); });
+  }
+
   PyObject* object_ = nullptr;
 };
 

@@ -2,6 +2,7 @@
 import collections
 import enum
 import json
+import math
 import sys
 
 import pytest
@@ -44,6 +45,8 @@ def assert_parsed_like_json_loads(db, text):
 
 @given(values)
 @example([-0.0, 1e22, 5e-324, -2**63, 2**63, "\x7f\x80\u07ff\u0800\uffff\U00010000\u0122"])
+@example([math.nextafter(sign * 10.0**power, toward * 10.0**power) for power in range(-7, 24)
+          for sign in (1, -1) for toward in (-2, sign, 2)])
 def test_values_are_stored_as_compact_json(db, value):
     db["k"] = value
     assert db.raw["k"] == json.dumps(value, separators=(",", ":"), ensure_ascii=False).encode()
