@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 from . import _changes, _native
 from ._aio_workers import Opening, Pool, Runner, SerialQueue, Wrapper
 from ._changes import ChangeSet
-from ._errors import AbortedError, ClosedError
+from ._errors import AbortedError, ClosedError, InvalidArgumentError
 from ._types import Duration
 
 T = TypeVar("T")
@@ -54,7 +54,7 @@ class RowBuffer:
     def resume_token(self) -> str | None:
         token = None if self._cursor is None else self._cursor.resume_token()
         if token is not None and self.rows:
-            raise AbortedError("the cursor has no resume token after a cancelled read")
+            raise AbortedError("the cursor has no resume token after a cancelled or failed read")
         return token
 
     def close(self) -> None:
@@ -94,15 +94,18 @@ class Cursor(Wrapper, AsyncIterator[T]):
             self._rows_ahead += 1
         return self._project(self._blocking.rows.popleft())
 
-    async def to_list(self) -> list[T]:
-        """Return all remaining rows, which is faster than `async for`."""
-        rows, buffered = [], self._blocking.rows
+    async def to_list(self, length: int | None = None) -> list[T]:
+        """Return the next `length` rows, or all. This is faster than `async for`."""
+        rows: list[Any] = []
+        buffered, wanted = self._blocking.rows, math.inf if length is None else length
+        if wanted < 0:
+            raise InvalidArgumentError("length must not be negative")
         try:
-            while await self._fill(math.inf):
-                while buffered:
+            while len(rows) < wanted and await self._fill(wanted - len(rows)):
+                while buffered and len(rows) < wanted:
                     rows.append(buffered.popleft())
-        except asyncio.CancelledError:
-            buffered.extendleft(reversed(rows))
+        except BaseException:
+            buffered.extendleft(reversed(rows))  # for the next read
             raise
         return list(map(self._project, rows))
 

@@ -31,7 +31,6 @@ TransactionT = TypeVar("TransactionT", bound="Transaction")
 
 # As many as the library keeps idle connections. Concurrent durable writes share a sync.
 THREADS_PER_DATABASE = 32
-LONGEST_RETRY_PAUSE_SECONDS = 2
 
 
 class Transaction(Documents):
@@ -95,6 +94,7 @@ class Database(Documents):
         if not isinstance(database, _database.Database):
             raise TypeError("use `await ashlar.aio.connect(target)` to open a database")
         super().__init__(database, Pool(THREADS_PER_DATABASE), True)
+        self._transacting_tasks = 0
 
     create_index = threaded(_database.Database.create_index)
     drop_index = threaded(_database.Database.drop_index)
@@ -160,6 +160,7 @@ class Database(Documents):
         pause = 0.0
         while True:
             start = time.monotonic()
+            self._transacting_tasks += 1
             try:
                 async with self.transaction(isolation=isolation, durability=durability,
                                             timeout=timeout) as transaction:
@@ -167,10 +168,14 @@ class Database(Documents):
             except ConflictError:
                 if retries <= 0:
                     raise
-            retries -= 1
-            # Thousands of tasks may compete, and an attempt's duration grows with their number.
-            pause = min(2 * max(pause, time.monotonic() - start), LONGEST_RETRY_PAUSE_SECONDS)
-            await asyncio.sleep(random.SystemRandom().uniform(0, pause))
+                retries -= 1
+                # Thousands of tasks may compete, so the pauses must grow with their number.
+                duration = time.monotonic() - start
+                longest = self._transacting_tasks * _database.LONGEST_RETRY_PAUSE_SECONDS
+                pause = max(duration, min(2 * pause, longest))
+                await asyncio.sleep(random.SystemRandom().uniform(0, pause))
+            finally:
+                self._transacting_tasks -= 1
 
     def snapshot(self) -> Opening[Snapshot]:
         return Opening(self._runner.run(

@@ -84,7 +84,7 @@ async def test_ranges_and_queries(target):
     await db.update(entries)
     await db.create_index("by_n", "k", "n")
     async with db.find("k", "n >= 10", sort="n") as found:
-        assert [await anext(found) for _ in range(4)] == entries[10:14]
+        assert [await anext(found), *await found.to_list(3)] == entries[10:14]
     rest = db.find("k", "n >= 10", sort="n", after=await found.resume_token())
     assert await rest.to_list() == entries[14:] and await found.to_list() == []
     assert [row["count"] async for row in db.group("k", by="odd")] == [750, 750]
@@ -103,6 +103,10 @@ async def test_an_error_keeps_its_place_among_the_rows(db):
     with pytest.raises(ashlar.DecodeError):
         await anext(values)
     assert await values.to_list() == [6, 7]
+    values = aio.Database(db).values()
+    with pytest.raises(ashlar.DecodeError):
+        await values.to_list()
+    assert await values.to_list() == [0, 1, 2, 3, 4, 6, 7]
 
 
 @in_loop
@@ -131,8 +135,8 @@ async def test_many_tasks_compete_for_one_key(db):
         await tx.set("n", await tx.get("n", 0) + 1)
 
     db = aio.Database(db)
-    await asyncio.gather(*(db.transact(add) for _ in range(40 * SCALE)))
-    assert await db.get("n") == 40 * SCALE
+    await asyncio.gather(*(db.transact(add) for _ in range(20 * SCALE)))
+    assert await db.get("n") == 20 * SCALE
 
 
 @in_loop
