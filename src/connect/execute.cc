@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "ashlar/size.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -191,6 +192,8 @@ Result<Answer> maintain(Database& database, const Call& call) {
       return answer_of(database.verify(*call.progress));
     case Method::kStatistics:
       return Answer(database.statistics());
+    case Method::kApproximateSize:
+      return answer_of(approximate_size(database, call.key, call.value));
     case Method::kCheckpoint:
       return answer_of(database.checkpoint(call.key));
     case Method::kBackup:

@@ -84,6 +84,8 @@ Result<Answer> run_control(Link& link, const Call& call) {
       return answer_of(verify(link));
     case Method::kStatistics:
       return answer_of(read_statistics(link));
+    case Method::kApproximateSize:
+      return answer_of(size_of_range(link, call));
     case Method::kFeedToken:
       return answer_of(feed_token(link, call));
     case Method::kChanges:

@@ -51,6 +51,7 @@ Status create_index(Link& link, const Call& call);
 Status drop_index(Link& link, const Call& call);
 Result<std::vector<IndexInfo>> list_indexes(Link& link);
 Result<Statistics> read_statistics(Link& link);
+Result<uint64_t> size_of_range(Link& link, const Call& call);
 Result<VerifyReport> verify(Link& link);
 Status compact(Link& link);
 Status sync_log(Link& link);

@@ -86,6 +86,12 @@ Result<Statistics> read_statistics(Link& link) {
   return sum;
 }
 
+Result<uint64_t> size_of_range(Link& link, const Call& call) {
+  Words words = {"ASH.SIZE", std::string(call.key), std::string(call.value)};
+  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_read(std::move(words))));
+  return static_cast<uint64_t>(reply.number);
+}
+
 Result<VerifyReport> verify(Link& link) {
   ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_read({"ASH.VERIFY"})));
   VerifyReport report{

@@ -72,6 +72,8 @@ enum class Method : unsigned char {
   kSnapshot,  // -> Opened
   kNextPage,  // the number of rows in `number` -> Page
   kRelease,
+  // Only on a database. New methods go last, because guests send these numbers.
+  kApproximateSize,  // from `key` to `value` -> uint64_t
 };
 
 constexpr bool is_scan(Method method) {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "api/approximate_size.h"
 #include "commands/core/call.h"
 #include "commands/core/session.h"
 #include "web/engine_json.h"
@@ -103,6 +104,21 @@ Status locate(const ServerState& server, Call& call) {
   return {};
 }
 
+Status estimate_size(const ServerState& server, Call& call) {
+  uint64_t bytes = 0;
+  for (const LocalShard& local : local_shards(server)) {
+    if (local.replica != nullptr && local.replica->is_damaged()) continue;
+    const Shard::Lease lease = local.shard->try_lease();
+    if (!lease) return being_replaced();
+    for (const auto& range : redis::stored_ranges_of(call.database, call.args[1], call.args[2])) {
+      ASHLAR_TRY_ASSIGN(const uint64_t more, approximate_stored_size(local.shard->engine(), range));
+      bytes += more;
+    }
+  }
+  call.reply.integer(static_cast<int64_t>(bytes));
+  return {};
+}
+
 Status flush(const ServerState& server, Call& call) {
   for (const LocalShard& local : local_shards(server)) {
     if (local.replica != nullptr && local.replica->is_damaged()) continue;
@@ -135,6 +151,8 @@ void add_engine_commands(redis::ServerState* server) {
         "Describes the WAL, memtables, SSTables, flushes and compactions, as JSON."},
        {"ash.locate", 2, kFlags, "@read @dangerous @ashlar", redis::key_at(1, redis::use::kRead),
         with_server(run::locate), "Tells where each version of a key is stored, as JSON."},
+       {"ash.size", 3, kFlags, "@read @ashlar", redis::all_keys(redis::use::kRead),
+        with_server(run::estimate_size), "Estimates the stored bytes of a range of keys."},
        {"ash.flush", 1, kFlags | redis::kAdmin, "@ashlar", redis::kNoKeys, with_server(run::flush),
         "Writes the memtables to SSTables. It deletes nothing."}});
 }

@@ -1,4 +1,4 @@
-"""ASH.ENGINE, ASH.LOCATE and ASH.FLUSH."""
+"""ASH.ENGINE, ASH.LOCATE, ASH.SIZE and ASH.FLUSH."""
 import json
 import os
 import random
@@ -54,6 +54,14 @@ def test_an_empty_database(client):
     located = locate(client, "k")
     assert (located["status"], located["versions"]) == ("absent", [])
     assert client("ASH.FLUSH") == "OK"
+
+
+def test_the_size_of_a_range_is_that_in_the_selected_database(client):
+    send(client, ("SET", "a", "x" * 99), ("SET", "b", "x" * 9), ("SELECT", 1))
+    assert client("ASH.SIZE", "", "") == 0
+    send(client, ("SET", "a", "x" * 500), ("SELECT", 0))
+    ranges = ("", ""), ("a", "b"), ("b", ""), ("b", "a")
+    assert [client("ASH.SIZE", *bounds) for bounds in ranges] == [110, 100, 10, 0]
 
 
 def test_writes_move_from_the_memtable_to_the_files_that_it_names(server, client):

@@ -1,0 +1,20 @@
+// The space that a range of keys takes.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "ashlar/database.h"
+
+namespace ashlar {
+
+// Estimates the stored bytes of the keys in [from, to) and their values, without scanning them. An
+// empty `to` means no upper bound.
+//
+// Flushed entries count with their compressed size, and overwritten or deleted ones count until
+// compaction drops them. Indexes and the elements of a server's collections do not count. On a
+// cluster, the result covers the replicas on one node.
+Result<uint64_t> approximate_size(const Database& database, std::string_view from,
+                                  std::string_view to);
+
+}  // namespace ashlar
