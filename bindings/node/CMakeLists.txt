@@ -39,6 +39,10 @@ set(environment ASHLAR_NODE_ADDON=$<TARGET_FILE:ashlar_node> ${ASHLAR_BINDING_EN
 if(ASHLAR_TOOLS)
   list(APPEND environment ASHLAR_PROGRAM=$<TARGET_FILE:ashlar_program>)
 endif()
+if(TARGET ashlar_python)
+  list(APPEND environment ASHLAR_PYTHON=${Python3_EXECUTABLE}
+    PYTHONPATH=${PROJECT_BINARY_DIR}/bindings/python)
+endif()
 set(modes guest)
 if(ASHLAR_SERVER)
   list(APPEND environment ASHLAR_SERVER=$<TARGET_FILE:ashlar_server_program>)
@@ -58,12 +62,13 @@ if(ASHLAR_SANITIZE)
   return()
 endif()
 
-# The same tests through connect(): a sample, and the others in the long suite.
+# The same tests through connect(): a sample, and in the long suite all that depend on the mode.
+list(FILTER tests EXCLUDE REGEX "/(connect|languages|package|types).test.js$")
 set(folder ${CMAKE_CURRENT_SOURCE_DIR}/test)
 foreach(mode IN LISTS modes)
-  add_test(NAME node-${mode} COMMAND ${run} ${folder}/transactions.test.js)
-  add_test(NAME node-${mode}-long COMMAND ${run} ${folder}/abstract_level.test.js
-    ${folder}/keys.test.js ${folder}/queries.test.js ${folder}/warnings.test.js)
+  add_test(NAME node-${mode} COMMAND ${run} ${folder}/transactions.test.js
+    ${folder}/changes.test.js ${folder}/keys.test.js)
+  add_test(NAME node-${mode}-long COMMAND ${run} ${tests})
   set_tests_properties(node-${mode} node-${mode}-long PROPERTIES TIMEOUT 900
     ENVIRONMENT "${environment};ASHLAR_MODE=${mode}")
   set_tests_properties(node-${mode}-long PROPERTIES LABELS long)

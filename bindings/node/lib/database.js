@@ -7,10 +7,11 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const native = require("./native");
 const { choice, failure, folder, invalid, knownOptions, onDisk, text, wholeNumber } =
   require("./arguments");
-const { Snapshot, kDatabase, kHandle, kWatch, whenOpen } = require("./level");
+const { ChangeFeed } = require("./feed");
+const { Snapshot, kDatabase, kHandle, kWatch, requireOpen, whenOpen } = require("./level");
 const { hasDefinition, indexOptionsOf } = require("./query");
 const { Retries } = require("./retries");
-const { Store, methodsOf } = require("./store");
+const { Store, encodeKey, methodsOf } = require("./store");
 const { Transaction, kEndedByCaller } = require("./transaction");
 const { DatabaseWatch } = require("./watch");
 
@@ -127,6 +128,11 @@ class AshlarLevel extends Store {
     return this.#retries.run(() => this.#attempt(body, settings), wholeNumber(retries, "retries"));
   }
 
+  changes(options) {
+    if (this.status !== "opening") requireOpen(this);
+    return new ChangeFeed(this, options);
+  }
+
   createIndex(name, options) {
     return whenOpen(this, async () => {
       const definition = indexOptionsOf(options);
@@ -167,6 +173,11 @@ class AshlarLevel extends Store {
 
   verify() {
     return whenOpen(this, () => native.verify(this[kHandle]));
+  }
+
+  approximateSize(start, end, options) {
+    return whenOpen(this, () => native.approximateSize(this[kHandle],
+      encodeKey(this, start, options), encodeKey(this, end, options)));
   }
 
   statistics() {

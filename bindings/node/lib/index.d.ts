@@ -189,6 +189,40 @@ export interface TransactionOptions extends WriteOptions {
   timeout?: number | undefined;
 }
 
+export interface ChangeOptions<K, V> {
+  prefix?: Prefix | undefined;
+  /** A token of a commit or feed. Without it or a snapshot, the feed starts now. */
+  after?: string | undefined;
+  /** Starts with the first commit that this snapshot does not see. */
+  snapshot?: AbstractSnapshot | undefined;
+  signal?: AbortSignal | undefined;
+  keyEncoding?: string | Transcoder.PartialDecoder<K> | undefined;
+  valueEncoding?: string | Transcoder.PartialDecoder<V> | undefined;
+}
+
+export type Change<K = string, V = string> =
+  | { type: "put"; key: K; value: V; expiresAt?: Date }
+  | { type: "del"; key: K }
+  /** A range deletion. Its bounds are bytes, whatever the key encoding. */
+  | { type: "clear"; gte: Buffer; lt?: Buffer }
+  /** A server has written a hash, list, set, sorted set or stream. */
+  | { type: "collection"; key: K; expiresAt?: Date };
+
+export interface Commit<K = string, V = string> {
+  sequence: number;
+  time: Date;
+  /** The `after` option that resumes after this commit. */
+  token: string;
+  changes: Array<Change<K, V>>;
+}
+
+export interface ChangeFeed<K = string, V = string> extends AsyncIterableIterator<Commit<K, V>> {
+  /** Resumes after all commits that the feed has returned or passed over. */
+  readonly token: string;
+  /** Ends the iteration, also while it waits. Closing the database does the same. */
+  close(): Promise<void>;
+}
+
 export interface BackupInfo {
   number: number;
   takenAt: Date;
@@ -289,6 +323,9 @@ export declare class AshlarLevel<KDefault = string, VDefault = string>
     body: (transaction: Transaction<KDefault, VDefault>) => T | Promise<T>,
     options?: TransactionOptions & { retries?: number }): Promise<T>;
 
+  /** The commits of all writers, in order. Iterating waits for the next one. */
+  changes<K = KDefault, V = VDefault>(options?: ChangeOptions<K, V>): ChangeFeed<K, V>;
+
   createIndex(name: string, options: IndexOptions): Promise<void>;
   dropIndex(name: string): Promise<void>;
   rebuildIndex(name: string): Promise<void>;
@@ -299,6 +336,9 @@ export declare class AshlarLevel<KDefault = string, VDefault = string>
   flush(): Promise<void>;
   compact(): Promise<void>;
   verify(): Promise<VerifyReport>;
+  /** Estimates the stored bytes of the entries with start <= key < end. */
+  approximateSize<K = KDefault>(
+    start: K, end: K, options?: Pick<AbstractHasOptions<K>, "keyEncoding">): Promise<number>;
   statistics(): Promise<Record<string, any>>;
   checkpoint(destination: Location): Promise<void>;
   backup(folder: Location): Promise<BackupInfo>;

@@ -2,7 +2,7 @@
 import type { IndexInfo } from "./index";
 import type { Query, groupingOf, indexOptionsOf } from "./query";
 
-/** Names a database, snapshot, transaction or reader. */
+/** Names a database, snapshot, transaction, reader or feed. */
 type Handle = number;
 type Bytes = string | Uint8Array;
 /** Undefined selects the database's durability. */
@@ -44,6 +44,13 @@ interface Chunk {
   resumeToken: string;
 }
 
+interface Commit {
+  sequence: number;
+  time: number;
+  token: string;
+  changes: { kind: number; key: Bytes; value: Bytes; expiresAt: number }[];
+}
+
 // native/database_calls.cc
 export function checkFolderPath(path: string): string;
 export function create(): Handle;
@@ -67,7 +74,15 @@ export function restoreBackup(database: Handle, folder: string, destination: str
   number: number): Promise<Backup>;
 export function verify(database: Handle):
   Promise<{ files: number; bytes: number; entries: number; problems: string[] }>;
+export function approximateSize(database: Handle, from: Bytes, to: Bytes): Promise<number>;
 export function statistics(database: Handle): Promise<string>;
+
+// native/feed_calls.cc
+export function openFeed(source: Handle, prefix: Bytes,
+  after: string): { handle: Handle; token: string };
+export function readFeed(feed: Handle, keysAsText: boolean,
+  valuesAsText: boolean): Promise<{ commits: Commit[]; token: string }>;
+export function releaseFeed(feed: Handle): void;
 
 // native/key_calls.cc
 export function get(source: Handle, key: Bytes, asText: boolean): Promise<Value>;

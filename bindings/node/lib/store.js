@@ -29,12 +29,17 @@ function methodsOf(...classes) {
   return Object.fromEntries(names);
 }
 
+function encodeKey(level, key, options) {
+  level._assertValidKey(key);
+  return level.keyEncoding(options?.keyEncoding).encode(key);
+}
+
 class Store extends Level {
   putSync(key, value, options) {
     this.#requireSyncWrites();
     // @ts-expect-error: abstract-level's types omit its protected methods.
     this._assertValidValue(value);
-    const encodedKey = this.#encodeKey(key, options);
+    const encodedKey = encodeKey(this, key, options);
     const valueEncoding = this.valueEncoding(options?.valueEncoding);
     const encodedValue = valueEncoding.encode(value);
     native.writeSync(targetOf(this), onDisk(options), encodedKey, encodedValue,
@@ -45,7 +50,7 @@ class Store extends Level {
 
   delSync(key, options) {
     this.#requireSyncWrites();
-    const encodedKey = this.#encodeKey(key, options);
+    const encodedKey = encodeKey(this, key, options);
     native.writeSync(targetOf(this), onDisk(options), encodedKey);
     if (this.listenerCount("write") > 0) this.#emitWrite({ type: "del", key, encodedKey }, options);
   }
@@ -58,13 +63,13 @@ class Store extends Level {
   getCollection(key, options) {
     return whenOpen(this, async () => {
       const found = await native.getCollection(sourceOf(this, options),
-        this.#encodeKey(key, options), options?.valueEncoding !== "buffer");
+        encodeKey(this, key, options), options?.valueEncoding !== "buffer");
       return found && COLLECTIONS[found.type](found.elements);
     });
   }
 
   ttl(key, options) {
-    return whenOpen(this, () => native.ttl(sourceOf(this, options), this.#encodeKey(key, options)));
+    return whenOpen(this, () => native.ttl(sourceOf(this, options), encodeKey(this, key, options)));
   }
 
   expire(key, when, options) {
@@ -73,13 +78,13 @@ class Store extends Level {
       if (when === null || !Number.isFinite(time)) {
         throw invalid("the expiry must be a Date or a number of milliseconds from now");
       }
-      return native.expire(targetOf(this), onDisk(options), this.#encodeKey(key, options), time);
+      return native.expire(targetOf(this), onDisk(options), encodeKey(this, key, options), time);
     });
   }
 
   persist(key, options) {
     return whenOpen(this, () =>
-      native.persist(targetOf(this), onDisk(options), this.#encodeKey(key, options)));
+      native.persist(targetOf(this), onDisk(options), encodeKey(this, key, options)));
   }
 
   increment(key, delta = 1, options) {
@@ -88,14 +93,14 @@ class Store extends Level {
         throw invalid("the delta must be a safe integer or a BigInt");
       }
       const sum = await native.increment(targetOf(this), onDisk(options),
-        this.#encodeKey(key, options), BigInt(delta), ttlOf(options?.ttl));
+        encodeKey(this, key, options), BigInt(delta), ttlOf(options?.ttl));
       return typeof delta === "number" && Number.isSafeInteger(Number(sum)) ? Number(sum) : sum;
     });
   }
 
   update(key, update, options) {
     return whenOpen(this, () => native.update(targetOf(this), onDisk(options),
-      this.#encodeKey(key, options), updateText(update), Boolean(options?.upsert)));
+      encodeKey(this, key, options), updateText(update), Boolean(options?.upsert)));
   }
 
   count(prefix = "", options) {
@@ -142,12 +147,6 @@ class Store extends Level {
     return this.#change(prefix, filter, options, Query.WRITE_OPTIONS, native.deleteWhere);
   }
 
-  #encodeKey(key, options) {
-    // @ts-expect-error: abstract-level's types omit its protected methods.
-    this._assertValidKey(key);
-    return this.keyEncoding(options?.keyEncoding).encode(key);
-  }
-
   #requireSyncWrites() {
     requireOpen(this);
     // @ts-expect-error: abstract-level's types omit `noop`.
@@ -191,4 +190,4 @@ class Store extends Level {
   }
 }
 
-module.exports = { Store, methodsOf };
+module.exports = { Store, encodeKey, methodsOf };

@@ -27,7 +27,9 @@ void close_databases(Addon& addon) {
   for (const auto& weak : addon.stores) {
     if (auto store = weak.lock()) stores.push_back(std::move(store));
   }
+  for (const auto& [handle, feed] : addon.feeds) feed.changes->interrupt();
   for (const auto& store : stores) store->scheduler->abandon();
+  addon.feeds.clear();
   addon.readers.clear();
   addon.sources.clear();
   for (const auto& store : stores) store->database.reset();
@@ -79,7 +81,7 @@ napi_value load(napi_env env, napi_value exports) {
   [[maybe_unused]] static const int registered = std::atexit(close_databases_at_exit);
   instances = new Instance{{}, {}, instances};
   check(napi_add_env_cleanup_hook(env, unload, instances));
-  for (const auto group : {database_exports(), key_exports(), query_exports()}) {
+  for (const auto group : {database_exports(), feed_exports(), key_exports(), query_exports()}) {
     for (const auto& [name, function] : group) {
       instances->exports.push_back({&instances->addon, function});
       napi_value value = nullptr;

@@ -33,15 +33,20 @@ struct Addon {
     readers.emplace(++last_handle, std::move(reader));
     return last_handle;
   }
+  Handle add(Feed feed) {
+    feeds.emplace(++last_handle, std::move(feed));
+    return last_handle;
+  }
 
   Handle last_handle = 0;
   std::vector<std::weak_ptr<Store>> stores;  // includes those that are closing
   std::unordered_map<Handle, Source> sources;
   std::unordered_map<Handle, std::shared_ptr<Reader>> readers;
+  std::unordered_map<Handle, Feed> feeds;
   std::string value;  // reused by synchronous gets
 };
 
-// One call from JavaScript. Its first argument is the handle of a source or a reader.
+// One call from JavaScript. Its first argument is the handle of a source, reader or feed.
 struct Call {
   Value operator[](std::size_t index) const { return {js.env, arguments[index]}; }
   Handle handle() const { return (*this)[0].integer(); }
@@ -74,6 +79,7 @@ struct Export {
 };
 
 std::span<const Export> database_exports();
+std::span<const Export> feed_exports();
 std::span<const Export> key_exports();
 std::span<const Export> query_exports();
 

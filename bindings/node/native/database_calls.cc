@@ -4,6 +4,7 @@
 
 #include "addon.h"
 #include "ashlar/path.h"
+#include "ashlar/size.h"
 
 namespace ashlar::node {
 namespace {
@@ -62,12 +63,13 @@ napi_value connect_store(const Call& call) {
   });
 }
 
-// (database). Pending calls finish first, and they hold the last references to readers, snapshots
-// and transactions.
+// (database). Pending calls finish first, and they hold the last references to readers, feeds,
+// snapshots and transactions.
 napi_value close_store(const Call& call) {
   const std::shared_ptr<Store> store = call.source().store;
   std::erase_if(call.addon.readers,
                 [&](const auto& entry) { return entry.second->source().store == store; });
+  std::erase_if(call.addon.feeds, [&](const auto& entry) { return entry.second.store == store; });
   std::erase_if(call.addon.sources, [&](const auto& entry) { return entry.second.store == store; });
   return store->scheduler->submit_last(
       [store] { return status_reply(Database::close(std::move(store->database))); });
@@ -101,8 +103,13 @@ napi_value begin_transaction(const Call& call) {
 // (transaction, commit)
 napi_value end_transaction(const Call& call) {
   const Source source = call.take(call.addon.sources);
-  return source.submit(kSlowQueue, [source, commit = call[1].boolean()] {
-    if (commit) return status_reply(source.transaction->commit());
+  if (call[1].boolean()) {
+    return source.submit(kSlowQueue, [source, reads = source.store->scheduler->pending_reads()] {
+      for (const auto& read : reads) read.wait();
+      return status_reply(source.transaction->commit());
+    });
+  }
+  return source.submit(kSlowQueue, [source] {
     source.transaction->rollback();
     return Reply();
   });
@@ -171,6 +178,15 @@ napi_value verify_files(const Call& call) {
   });
 }
 
+// (database, from, to) -> bytes
+napi_value estimate_size(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source, from = call[1].bytes(), to = call[2].bytes()] {
+    // The engine takes an empty `to` for no bound, and abstract-level for the least key.
+    return count_reply(to.empty() ? 0 : require(approximate_size(source.database(), from, to)));
+  });
+}
+
 // (database) -> JSON
 napi_value read_statistics(const Call& call) {
   const Source& source = call.source();
@@ -200,6 +216,7 @@ std::span<const Export> database_exports() {
       {"backup", make_backup},
       {"restoreBackup", restore_from_backup},
       {"verify", verify_files},
+      {"approximateSize", estimate_size},
       {"statistics", read_statistics},
   };
   return kExports;

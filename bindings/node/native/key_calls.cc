@@ -29,7 +29,7 @@ std::vector<std::string> engine_keys(const Value& keys) {
 napi_value get_value(const Call& call) {
   const Source source = call.source().for_one_read();
   const bool as_text = call[2].boolean();
-  return source.submit(kGetQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
+  return source.submit_read(kGetQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
     std::string value;
     if (!source.get(key, &value)) return {};
     return [value = std::move(value), as_text](Js js) { return js.value(value, as_text); };
@@ -69,7 +69,7 @@ napi_value get_bytes_now(const Call& call) {
 napi_value get_values(const Call& call) {
   const Source source = call.source().for_one_read();
   const bool as_text = call[2].boolean();
-  return source.submit(kSlowQueue, [source, keys = engine_keys(call[1]), as_text]() -> Reply {
+  return source.submit_read(kSlowQueue, [source, keys = engine_keys(call[1]), as_text]() -> Reply {
     const std::vector<std::string_view> views(keys.begin(), keys.end());
     auto values =
         require(source.transaction ? source.transaction->get_many(views)
@@ -82,19 +82,35 @@ napi_value get_values(const Call& call) {
   });
 }
 
+std::vector<bool> which_exist(const Source& source, const std::vector<std::string>& keys) {
+  std::vector<bool> answers;
+  answers.reserve(keys.size());
+  // Without a snapshot, only a single call reads all keys at one point in time.
+  if (keys.size() > 1 && !source.snapshot && !source.transaction) {
+    auto values =
+        source.database().get_many(std::vector<std::string_view>(keys.begin(), keys.end()));
+    if (values.status().is(StatusCode::kWrongType) || values.status().is(StatusCode::kTooLarge)) {
+      if (const Source fixed = source.for_reader(); fixed.snapshot) return which_exist(fixed, keys);
+    } else {
+      for (const auto& value : require(std::move(values))) answers.push_back(value.has_value());
+      return answers;
+    }
+  }
+  for (const std::string& key : keys) {
+    answers.push_back(require(source.transaction
+                                  ? source.transaction->exists(key)
+                                  : source.database().exists(key, source.read_options())));
+  }
+  return answers;
+}
+
 // (source, keys)
 napi_value have_keys(const Call& call) {
   const Source source = call.source().for_one_read();
-  return source.submit(kGetQueue, [source, keys = engine_keys(call[1])]() -> Reply {
-    std::vector<bool> answers;
-    answers.reserve(keys.size());
-    for (const std::string& key : keys) {
-      answers.push_back(require(source.transaction
-                                    ? source.transaction->exists(key)
-                                    : source.database().exists(key, source.read_options())));
-    }
-    return
-        [answers](Js js) { return js.array(answers, [&](bool has) { return js.boolean(has); }); };
+  return source.submit_read(kGetQueue, [source, keys = engine_keys(call[1])]() -> Reply {
+    return [answers = which_exist(source, keys)](Js js) {
+      return js.array(answers, [&](bool has) { return js.boolean(has); });
+    };
   });
 }
 
@@ -102,7 +118,7 @@ napi_value have_keys(const Call& call) {
 napi_value get_collection(const Call& call) {
   const Source source = call.source().for_one_read();
   const bool as_text = call[2].boolean();
-  return source.submit(kSlowQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
+  return source.submit_read(kSlowQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
     auto result = source.transaction ? source.transaction->get_collection(key)
                                      : source.database().get_collection(key, source.read_options());
     if (!found(result.status())) return {};
@@ -163,6 +179,7 @@ napi_value write_many(const Call& call) {
 napi_value write_now(const Call& call) {
   const Source& source = call.source();
   source.require_idle();
+  if (!source.transaction) source.store->scheduler->finish_reads();
   const Bytes key_bytes(call[2]);
   const std::string_view key = engine_key(key_bytes.view());
   WriteOptions options{.durability = durability_of(call[1])};
@@ -242,7 +259,7 @@ napi_value update_document(const Call& call) {
 // (source, key) -> milliseconds, Infinity without an expiry, or undefined without the key
 napi_value read_ttl(const Call& call) {
   const Source source = call.source().for_one_read();
-  return source.submit(kGetQueue, [source, key = engine_key(call[1])]() -> Reply {
+  return source.submit_read(kGetQueue, [source, key = engine_key(call[1])]() -> Reply {
     const auto result = source.transaction ? source.transaction->ttl(key)
                                            : source.database().ttl(key, source.read_options());
     if (!found(result.status())) return {};

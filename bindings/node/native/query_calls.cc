@@ -155,7 +155,7 @@ napi_value delete_documents(const Call& call) {
 // (source, prefix)
 napi_value count_keys(const Call& call) {
   const Source source = call.source().for_one_read();
-  return source.submit(kSlowQueue, [source, prefix = call[1].bytes()] {
+  return source.submit_read(kSlowQueue, [source, prefix = call[1].bytes()] {
     return count_reply(require(source.transaction
                                    ? source.transaction->count(prefix)
                                    : source.database().count(prefix, source.read_options())));

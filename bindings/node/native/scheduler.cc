@@ -1,6 +1,7 @@
 #include "scheduler.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <mutex>
 #include <utility>
@@ -8,7 +9,7 @@
 namespace ashlar::node {
 namespace {
 
-constexpr QueueId kLastQueue = -3;
+constexpr QueueId kLastQueue = -4;
 constexpr std::size_t kMaximumJobTasks = 1024;
 // The default size of Node's thread pool.
 constexpr std::size_t kParallelGetJobs = 4;
@@ -16,7 +17,7 @@ constexpr std::size_t kParallelGetJobs = 4;
 constexpr std::size_t kMaximumSharedCommitBytes = std::size_t{1} << 20;
 
 std::size_t job_limit(QueueId queue) {
-  if (queue == kSlowQueue) return SIZE_MAX;
+  if (queue == kSlowQueue || queue == kWaitingQueue) return SIZE_MAX;
   return queue == kGetQueue ? kParallelGetJobs : 1;
 }
 
@@ -44,6 +45,10 @@ Status commit_batch(const Write& write, const Batch& batch) {
   return write.database->write(batch, {.durability = write.durability});
 }
 
+bool has_ended(const PendingRead& read) {
+  return read.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+}
+
 }  // namespace
 
 napi_value Scheduler::submit(QueueId queue, Work work) {
@@ -54,15 +59,34 @@ napi_value Scheduler::submit(Write write) {
   return enqueue(kWriteQueue, {.write = std::move(write)});
 }
 
+napi_value Scheduler::submit_before_writes(QueueId queue, Work work) {
+  reads_.push_back(std::async(std::launch::deferred, std::move(work)));
+  return submit(queue, [read = reads_.back()]() -> Reply {
+    if (!read.get()) return {};
+    return [read](Js js) { return read.get()(js); };
+  });
+}
+
+void Scheduler::finish_reads() {
+  for (; !reads_.empty(); reads_.pop_front()) reads_.front().wait();
+}
+
 napi_value Scheduler::submit_last(Work work) {
   return submit(kLastQueue, std::move(work));
 }
 
 void Scheduler::abandon() {
-  const std::unique_lock lock(running_);
-  abandoned_ = true;
+  {
+    const std::unique_lock lock(running_);
+    abandoned_ = true;
+  }
   queues_.clear();
-  for (Job& job : jobs_) job.tasks.clear();
+  reads_.clear();
+  for (Job& job : jobs_) {
+    if (job.thread.joinable()) job.thread.join();
+    job.tasks.clear();
+    job.earlier_reads.clear();
+  }
 }
 
 napi_value Scheduler::enqueue(QueueId queue, Task task) {
@@ -83,37 +107,64 @@ void Scheduler::dispatch(QueueId id) {
     Job job{shared_from_this(), id};
     job.tasks.assign(std::make_move_iterator(waiting.begin()), std::make_move_iterator(end));
     waiting.erase(waiting.begin(), end);
+    if (id == kWriteQueue) job.earlier_reads = pending_reads();
     start(std::move(job));
     ++running_jobs;
   }
   if (running_jobs == 0) queues_.erase(position);
 }
 
+void Scheduler::execute(napi_env /*env*/, void* job) {
+  Job& own = *static_cast<Job*>(job);
+  const std::shared_lock lock(own.scheduler->running_);
+  if (own.scheduler->abandoned_) return;
+  for (const PendingRead& read : own.earlier_reads) read.wait();
+  run(own.tasks);
+}
+
+void Scheduler::complete(napi_env /*env*/, napi_status /*status*/, void* job) {
+  Job& own = *static_cast<Job*>(job);
+  const std::shared_ptr<Scheduler> scheduler = own.scheduler;
+  // This fails only without memory, or while the JavaScript thread is being terminated.
+  static_cast<void>(status_of_call([&] { scheduler->finish(own); }));
+}
+
+// The thread-safe function is never called. It keeps the event loop alive, and its finalizer runs
+// on the JavaScript thread once the job's thread has released it.
+void Scheduler::start_thread(Job& job) const {
+  const auto finalize = [](napi_env env, void* data, void*) { complete(env, napi_ok, data); };
+  const auto unused = [](napi_env, napi_value, void*, void*) {};
+  napi_threadsafe_function running = nullptr;
+  check(napi_create_threadsafe_function(js_.env, nullptr, nullptr, js_.ascii("ashlar"), 0, 1, &job,
+                                        finalize, nullptr, unused, &running));
+  try {
+    job.thread = std::thread([&job, running] {
+      execute(nullptr, &job);
+      napi_release_threadsafe_function(running, napi_tsfn_release);
+    });
+  } catch (...) {
+    job.tasks.front().status = current_failure();
+    napi_release_threadsafe_function(running, napi_tsfn_release);
+  }
+}
+
 void Scheduler::start(Job job) {
-  const auto execute = [](napi_env, void* data) {
-    Job& own = *static_cast<Job*>(data);
-    const std::shared_lock lock(own.scheduler->running_);
-    if (!own.scheduler->abandoned_) run(own.tasks);
-  };
-  const auto complete = [](napi_env, napi_status, void* data) {
-    Job& own = *static_cast<Job*>(data);
-    const std::shared_ptr<Scheduler> scheduler = own.scheduler;
-    // This fails only without memory, or while the JavaScript thread is being terminated.
-    static_cast<void>(status_of_call([&] { scheduler->finish(own); }));
-  };
   const auto position = jobs_.insert(jobs_.end(), std::move(job));
   position->position = position;
+  if (position->queue == kWaitingQueue) return start_thread(*position);
   check(napi_create_async_work(js_.env, nullptr, js_.ascii("ashlar"), execute, complete, &*position,
                                &position->handle));
   check(napi_queue_async_work(js_.env, position->handle));
 }
 
 void Scheduler::finish(Job& job) {
+  if (job.thread.joinable()) job.thread.join();
   const QueueId queue = job.queue;
   std::vector<Task> tasks = std::move(job.tasks);
-  napi_delete_async_work(js_.env, job.handle);
+  if (job.handle != nullptr) napi_delete_async_work(js_.env, job.handle);
   jobs_.erase(job.position);
   if (abandoned_) return;
+  while (!reads_.empty() && has_ended(reads_.front())) reads_.pop_front();
   --queues_[queue].running_jobs;
   dispatch(queue);
   for (const Task& task : tasks) settle(task);

@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <future>
 #include <list>
 #include <map>
 #include <memory>
 #include <optional>
 #include <shared_mutex>
 #include <span>
+#include <thread>
 #include <vector>
 
 #include "ashlar/database.h"
@@ -28,6 +30,12 @@ using QueueId = int64_t;
 inline constexpr QueueId kWriteQueue = 0;  // in order
 inline constexpr QueueId kGetQueue = -1;   // point reads, in parallel
 inline constexpr QueueId kSlowQueue = -2;  // each task is a job of its own
+// Each task has a thread of its own, since four idle change feeds would occupy the whole pool.
+inline constexpr QueueId kWaitingQueue = -3;
+
+// A read without a snapshot. The first thread that waits for it runs it, so a write can wait for
+// earlier reads even if the pool has no free thread.
+using PendingRead = std::shared_future<Reply>;
 
 // An atomic write that may share a commit with its neighbours in the write queue.
 struct Write {
@@ -49,8 +57,14 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   // These return a promise.
   napi_value submit(QueueId queue, Work work);
   napi_value submit(Write write);
+  // For a read without a snapshot: later tasks of the write queue start after it has ended.
+  napi_value submit_before_writes(QueueId queue, Work work);
   // Runs `work` once all other tasks have ended and been destroyed.
   napi_value submit_last(Work work);
+
+  // A write outside the write queue must first wait for these reads, or call finish_reads().
+  std::vector<PendingRead> pending_reads() const { return {reads_.begin(), reads_.end()}; }
+  void finish_reads();
 
   bool is_idle(QueueId queue) const { return !queues_.contains(queue); }
 
@@ -74,13 +88,18 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
     std::shared_ptr<Scheduler> scheduler;
     QueueId queue = 0;
     std::vector<Task> tasks{};
-    napi_async_work handle = nullptr;
+    std::vector<PendingRead> earlier_reads{};
+    napi_async_work handle = nullptr;  // null in kWaitingQueue
+    std::thread thread{};              // only in kWaitingQueue
     std::list<Job>::iterator position{};
   };
 
   napi_value enqueue(QueueId queue, Task task);
   void dispatch(QueueId id);
   void start(Job job);
+  void start_thread(Job& job) const;
+  static void execute(napi_env env, void* job);
+  static void complete(napi_env env, napi_status status, void* job);
   void finish(Job& job);
   void settle(const Task& task) const;
   static void run(std::span<Task> tasks);
@@ -89,8 +108,9 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   Js js_;
   std::map<QueueId, Queue> queues_;  // only those with tasks
   std::list<Job> jobs_;
-  std::shared_mutex running_;  // shared by jobs while they run
-  bool abandoned_ = false;     // written under the exclusive lock
+  std::deque<PendingRead> reads_;  // oldest first
+  std::shared_mutex running_;      // shared by jobs while they run
+  bool abandoned_ = false;         // written under the exclusive lock
 };
 
 }  // namespace ashlar::node

@@ -33,8 +33,8 @@ struct Source {
     return {store, std::make_shared<Snapshot>(database().snapshot())};
   }
 
-  // For a read that is one call. A connection's snapshot would make this thread wait for another
-  // process, and would be lost with the folder's holder.
+  // For a read that is one call, which goes to submit_read(). A connection's snapshot would make
+  // this thread wait for another process, and would be lost with the folder's holder.
   Source for_one_read() const { return store->is_connected ? *this : pinned(); }
 
   // For an iterator, which does without a snapshot if there can be none, as in a cluster.
@@ -46,6 +46,12 @@ struct Source {
   // Runs `work` on the pool and returns a promise. A transaction uses its own queue instead.
   napi_value submit(QueueId queue, Work work) const {
     return store->scheduler->submit(transaction ? transaction_queue : queue, std::move(work));
+  }
+
+  // As submit(), for a read that must not see the writes of later calls.
+  napi_value submit_read(QueueId queue, Work work) const {
+    if (snapshot || transaction) return submit(queue, std::move(work));
+    return store->scheduler->submit_before_writes(queue, std::move(work));
   }
 
   // Whether the JavaScript thread may use the source.
@@ -77,6 +83,12 @@ struct Source {
   std::shared_ptr<Snapshot> snapshot{};
   std::shared_ptr<Transaction> transaction{};
   QueueId transaction_queue = 0;
+};
+
+// A change feed. One task at a time reads it.
+struct Feed {
+  std::shared_ptr<Store> store;
+  std::shared_ptr<ChangeFeed> changes;
 };
 
 // Undefined: the database's setting. Otherwise whether the write must reach the disk.

@@ -37,9 +37,12 @@ test("a server with TLS and a password, and its collections", { skip }, async ()
   const server = await startServer(newFolder(), "--password-file", password,
     "--tls-cert-file", certificate, "--tls-key-file", key);
   const url = server.location.replace("//", "//default:sesame@");
+  const db = await connect(new URL(url), { tlsCaFile: certificate });
+  const feed = db.changes();
   execFileSync("redis-cli", ["--no-auth-warning", "--tls", "--cacert", certificate, "-u", url],
     { input: "HSET h f v\nRPUSH l b a\nSADD s a\nZADD z 1.5 a\n" });
-  const db = await connect(new URL(url), { tlsCaFile: certificate });
+  assert.deepEqual((await feed.next()).value.changes, [{ type: "collection", key: "h" }]);
+  assert.deepEqual(await db.hasMany(["h", "x"]), [true, false]);
   assert.doesNotMatch(db.location, /sesame/);
   assert.deepEqual(await Promise.all([..."hlszx"].map((name) => db.getCollection(name))),
     [new Map([["f", "v"]]), ["b", "a"], new Set("a"), new Map([["a", 1.5]]), undefined]);

@@ -8,7 +8,8 @@ const fs = require("node:fs");
 const { test } = require("node:test");
 const { Worker } = require("node:worker_threads");
 const { open } = require("../lib");
-const { SMALL, newFolder, runScript, scriptOf, withDatabase } = require("./support");
+const { MODE, SMALL, newFolder, runScript, scriptOf, withDatabase, withTarget } =
+  require("./support");
 
 const NOT_OPEN = { code: "LEVEL_DATABASE_NOT_OPEN" };
 
@@ -53,12 +54,13 @@ test("close() beside begin() leaves no transaction behind", withDatabase(async (
   await assert.rejects(begun.value.get("a"), NOT_OPEN);
 }));
 
-test("close() reports a removed folder, and can be repeated", withDatabase(async (db) => {
+test("close() reports a removed folder, and can be repeated", async () => {
+  const db = await open(newFolder(), { ...SMALL, connect: MODE !== "exclusive" });
   await db.put("a", "1");
   fs.rmSync(db.location, { recursive: true });
   await assert.rejects(db.close(), { code: "LEVEL_DATABASE_NOT_CLOSED" });
   await assert.rejects(db.get("a"), /closed/);
-}));
+});
 
 // Runs in a child process or a worker. It leaves every kind of handle open, then ends as told.
 async function leaveHandlesOpen(ashlar, folder, options, ending) {
@@ -67,6 +69,9 @@ async function leaveHandlesOpen(ashlar, folder, options, ending) {
   const tx = await db.begin();
   await tx.put("uncommitted", 1);
   db.snapshot();
+  // A waiting feed keeps the program running.
+  const feeds = [db.changes(), db.changes({ prefix: "idle" })];
+  if (ending !== "return") feeds.forEach((feed) => feed.next());
   for (const iterator of [db.iterator(), db.entriesSync(), tx.find("key:", "", { sort: "-n" })]) {
     await iterator.next();
   }
@@ -80,33 +85,33 @@ async function leaveHandlesOpen(ashlar, folder, options, ending) {
   for (;;) await Promise.all([db.put("more:0", { n: 0 }), db.keys().all(), db.getSync("key:1")]);
 }
 
-async function assertIntact(folder) {
-  const db = await open(folder, SMALL);
+async function assertIntact(...target) {
+  const db = await open(...target);
   assert.deepEqual([await db.count("key:"), await db.has("uncommitted")], [3000, false]);
   assert.deepEqual((await db.verify()).problems, []);
   await db.close();
 }
 
 for (const [ending, status] of Object.entries({ return: 0, exit: 7, throw: 1 })) {
-  test(`a process with open handles ends cleanly by ${ending}`, async () => {
-    const folder = newFolder();
-    const child = runScript(leaveHandlesOpen, folder, SMALL, ending);
-    assert.deepEqual([child.signal, child.status], [null, status], child.stderr);
-    await assertIntact(folder);
-  });
+  test(`a process with open handles ends cleanly by ${ending}`,
+    withTarget(async (...target) => {
+      const child = runScript(leaveHandlesOpen, ...target, ending);
+      assert.deepEqual([child.signal, child.status], [null, status], child.stderr);
+      await assertIntact(...target);
+    }));
 }
 
 for (const [ending, status] of Object.entries({ return: 0, exit: 7, throw: 1, terminate: 1 })) {
-  test(`a worker with open handles releases the database by ${ending}`, async () => {
-    const folder = newFolder();
-    const worker = new Worker(scriptOf(leaveHandlesOpen, folder, SMALL, ending), { eval: true });
-    const errors = [];
-    worker.on("message", () => worker.terminate());
-    worker.on("error", (error) => errors.push(error.message));
-    assert.equal(await new Promise((resolve) => worker.on("exit", resolve)), status);
-    assert.deepEqual(errors, ending === "throw" ? ["thrown on purpose"] : []);
-    await assertIntact(folder);
-  });
+  test(`a worker with open handles releases the database by ${ending}`,
+    withTarget(async (...target) => {
+      const worker = new Worker(scriptOf(leaveHandlesOpen, ...target, ending), { eval: true });
+      const errors = [];
+      worker.on("message", () => worker.terminate());
+      worker.on("error", (error) => errors.push(error.message));
+      assert.equal(await new Promise((resolve) => worker.on("exit", resolve)), status);
+      assert.deepEqual(errors, ending === "throw" ? ["thrown on purpose"] : []);
+      await assertIntact(...target);
+    }));
 }
 
 test("a process exits cleanly while only its worker has loaded the addon", async () => {
@@ -116,7 +121,7 @@ test("a process exits cleanly while only its worker has loaded the addon", async
     .on("message", () => process.exit(7))`;
   const child = spawnSync(process.execPath, ["-e", start, script]);
   assert.deepEqual([child.signal, child.status], [null, 7], String(child.stderr));
-  await assertIntact(folder);
+  await assertIntact(folder, SMALL);
 });
 
 test("workers read beside the writer and write their own databases", withDatabase(async (db) => {
@@ -129,7 +134,8 @@ test("workers read beside the writer and write their own databases", withDatabas
     require("node:worker_threads").parentPort.postMessage(await target.values().all());
   }
   await Promise.all(Array.from({ length: 3 }, async () => {
-    const worker = new Worker(scriptOf(copy, db.location, newFolder(), SMALL), { eval: true });
+    const options = { ...SMALL, connect: MODE !== "exclusive" };
+    const worker = new Worker(scriptOf(copy, db.location, newFolder(), options), { eval: true });
     const [[values]] = await Promise.all([once(worker, "message"), once(worker, "exit")]);
     assert.deepEqual(values, new Array(500).fill("value"));
   }));

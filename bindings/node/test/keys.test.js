@@ -3,6 +3,7 @@
 
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
+const { randomBytes } = require("node:crypto");
 const path = require("node:path");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
@@ -145,13 +146,49 @@ test("a refused write does not fail the writes beside it", withDatabase(async (d
   assert.deepEqual(await db.keys().all(), ["a", "b", "c"]);
 }));
 
-test("a get does not see writes that are made after it", ONLY_OPEN, withDatabase(async (db) => {
+test("a get does not see writes that are made after it", withDatabase(async (db) => {
   const gets = Array.from({ length: 100 }, (_, i) => {
     db.putSync("key", i);
     return db.get("key");
   });
   assert.deepEqual(await Promise.all(gets), gets.map((_, i) => String(i)));
 }));
+
+test("no kind of read sees any kind of later write", withDatabase(async (db) => {
+  const reads = [() => db.get("k"), () => db.getMany(["k"]), () => db.has("k"), () => db.ttl("k"),
+    () => db.hasMany(["j", "k"]), () => db.count()];
+  const read = () => Promise.all(Array.from({ length: 120 }, (_, i) => reads[i % reads.length]()));
+  await db.put("k", "{}");
+  const expected = await read();
+  for (const write of [() => db.del("k"), () => db.delSync("k"), () => db.clear(),
+    () => db.expire("k", HOUR), () => db.deleteWhere("", {}), (tx) => tx.commit()]) {
+    const tx = await db.begin();
+    await tx.del("k");
+    assert.deepEqual((await Promise.all([read(), write(tx)]))[0], expected, String(write));
+    await tx.rollback();
+    await db.put("k", "{}");
+  }
+}));
+
+test("approximateSize follows the data from memory into the files", withDatabase(async (db) => {
+  const groups = [["a", 4000, 100], ["b", 100, 20000], ["c", 1000, 300]];
+  for (const [name, count, bytes] of groups) {
+    await Promise.all(Array.from({ length: count },
+      (_, i) => db.put(name + (1e4 + i), randomBytes(bytes))));
+  }
+  for (const stage of ["sync", "flush", "compact"]) {
+    await db[stage]();
+    for (const [start, end, bytes] of [["a", "b", 4e5], ["a11000", "a12000", 1e5], ["b", "c", 2e6],
+      ["b10050", "b10075", 5e5], ["c", "d", 3e5], ["", "z", 27e5], ["d", "z", 0], ["c", "a", 0],
+      ["b", "b", 0], ["a", "", 0]]) {
+      const size = await db.approximateSize(start, end);
+      assert.ok(size >= bytes * 0.7 && size <= bytes * 1.6, `${stage}, ${start}-${end}: ${size}`);
+    }
+  }
+  assert.equal(await db.approximateSize("61", "62", { keyEncoding: "hex" }),
+    await db.approximateSize("a", "b"));
+  await assert.rejects(db.approximateSize("a"), { code: "LEVEL_INVALID_KEY" });
+}, { valueEncoding: "buffer" }));
 
 test("a value that its encoding cannot express is refused", withDatabase(async (db) => {
   await db.put("key", 1);

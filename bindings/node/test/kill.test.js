@@ -7,7 +7,7 @@ const { once } = require("node:events");
 const { createInterface } = require("node:readline");
 const { test } = require("node:test");
 const { open } = require("../lib");
-const { SMALL, newFolder, scriptOf } = require("./support");
+const { scriptOf, withTarget } = require("./support");
 
 // Runs in the child. Each writer counts up in its own keys, and prints what was acknowledged.
 async function writeForEver(ashlar, folder, options) {
@@ -31,10 +31,9 @@ async function writeForEver(ashlar, folder, options) {
   }));
 }
 
-test("acknowledged writes survive kill -9, and atomic ones stay whole", async () => {
-  const folder = newFolder();
+async function killWriters(folder, settings) {
   for (let cycle = 0; cycle < Number(process.env.ASHLAR_CYCLES ?? 4); cycle++) {
-    const options = { ...SMALL, durability: cycle % 2 ? "disk" : "process" };
+    const options = { ...settings, durability: cycle % 2 ? "disk" : "process" };
     const child = spawn(process.execPath, ["-e", scriptOf(writeForEver, folder, options)],
       { stdio: ["ignore", "pipe", "inherit"] });
     const exited = once(child, "exit");
@@ -46,11 +45,13 @@ test("acknowledged writes survive kill -9, and atomic ones stay whole", async ()
     }
     assert.deepEqual(await exited, [null, "SIGKILL"]);
 
-    const db = await open(folder, { ...SMALL, valueEncoding: "json" });
+    const db = await open(folder, { ...settings, valueEncoding: "json" });
     for (const [name, n] of acknowledged) assert.ok(db.getSync(name) >= Number(n), `${name} ${n}`);
     for (const name of ["batch", "transaction"]) {
-      assert.equal(db.getSync(name), db.getSync(`${name}:copy`));
+      assert.equal(...await db.getMany([name, `${name}:copy`]));
     }
     await db.close();
   }
-});
+}
+
+test("acknowledged writes survive kill -9, and atomic ones stay whole", withTarget(killWriters));

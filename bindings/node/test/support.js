@@ -9,7 +9,7 @@ const path = require("node:path");
 const { setTimeout: sleep } = require("node:timers/promises");
 
 const LIBRARY = path.resolve(__dirname, "../lib");
-// What withDatabase() gives: exclusive, guest or server.
+// What withDatabase() and withTarget() give: exclusive, guest or server.
 const MODE = process.env.ASHLAR_MODE ?? "exclusive";
 // The smallest budget, so that little data causes flushes and compactions.
 const SMALL = { memoryBudget: 16 << 20, durability: "process" };
@@ -58,20 +58,29 @@ async function startHolder(folder, options) {
   return MODE === "guest" ? require(LIBRARY).connect(folder, options) : undefined;
 }
 
-// Returns a test body that calls `body` with a new database, and closes it afterwards.
-function withDatabase(body, options) {
+// Returns a test body that calls `body` with the arguments of open() for a new database.
+function withTarget(body, options) {
   return async () => {
     const [folder, settings] = [newFolder(), { ...SMALL, ...options }];
     const holder = await startHolder(folder, settings);
-    const { connect, open } = require(LIBRARY);
-    const db = await (holder ? connect(holder.location, settings) : open(folder, settings));
+    try {
+      await body(holder?.location ?? folder, { ...settings, connect: holder !== undefined });
+    } finally {
+      await holder?.close();
+    }
+  };
+}
+
+// Returns a test body that calls `body` with a new database, and closes it afterwards.
+function withDatabase(body, options) {
+  return withTarget(async (location, settings) => {
+    const db = await require(LIBRARY).open(location, settings);
     try {
       await body(db);
     } finally {
       await db.close();
-      await holder?.close();
     }
-  };
+  }, options);
 }
 
 // The source of a script that calls `main` with the package and `args`.
@@ -85,5 +94,5 @@ function runScript(main, ...args) {
 
 module.exports = {
   MODE, SMALL, keepFoldersInMemory, newFolder, runScript, scriptOf, startHolder, startServer,
-  withDatabase,
+  withDatabase, withTarget,
 };

@@ -25,6 +25,12 @@ export async function use(): Promise<unknown[]> {
   const entries: Array<[string, User]> = [...db.entriesSync({ gte: "user:" })];
   const groups = await db.group("user:", { by: "name", values: { mean: { $avg: "age" } } });
   const taken: Date = (await restoreBackup("backups", "restored")).takenAt;
+  const bytes: number = await db.approximateSize("user:", "user;");
+  for await (const { changes } of db.changes({ prefix: "user:", after: db.changes().token })) {
+    for (const change of changes) if (change.type === "put") db.putSync(change.key, change.value);
+    // @ts-expect-error: only a put has a value
+    changes[0].value;
+  }
 
   // @ts-expect-error: the value is not a User
   db.putSync("user:1", 5);
@@ -32,5 +38,5 @@ export async function use(): Promise<unknown[]> {
   new AshlarLevel("shop", { durability: "none" });
   // @ts-expect-error: a deletion needs a filter
   await db.deleteWhere("user:");
-  return [level, user, age, entries, groups, taken];
+  return [level, user, age, entries, groups, taken, bytes];
 }

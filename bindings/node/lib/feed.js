@@ -1,0 +1,125 @@
+// The change feed, as an asynchronous iterator of commits.
+"use strict";
+
+const native = require("./native");
+const { failure, invalid, knownOptions, text, textOrBytes } = require("./arguments");
+const { throwIfAborted, watchSignal } = require("./cursor");
+const { sourceOf, whenOpen } = require("./level");
+
+const OPTIONS = ["prefix", "after", "snapshot", "signal", "keyEncoding", "valueEncoding"];
+// By Change::Kind in include/ashlar/changes.h.
+const TYPES = ["put", "del", "clear", "collection"];
+
+class ChangeFeed {
+  #db;
+  #signal;
+  #keyEncoding;
+  #valueEncoding;
+  #opening;
+  #handle = 0;
+  #token;
+  #stopWatching;
+  #isClosed = false;
+  #commits = this.#generate();
+
+  constructor(db, options) {
+    const given = knownOptions(options, OPTIONS);
+    if (given.signal && typeof given.signal.addEventListener !== "function") {
+      throw invalid("signal must be an AbortSignal");
+    }
+    this.#db = db;
+    this.#signal = given.signal;
+    this.#keyEncoding = db.keyEncoding(given.keyEncoding);
+    this.#valueEncoding = db.valueEncoding(given.valueEncoding);
+    this.#token = text(given.after ?? "", "after");
+    const prefix = textOrBytes(given.prefix ?? "", "prefix");
+    if (db.status === "opening") {
+      this.#opening = whenOpen(db, () => this.#open(prefix, given));
+      this.#opening.catch(() => {}); // next() reports the error
+    } else {
+      this.#open(prefix, given);
+    }
+  }
+
+  get token() {
+    return this.#token;
+  }
+
+  [Symbol.asyncIterator]() {
+    return this;
+  }
+
+  next() {
+    return this.#commits.next();
+  }
+
+  return() {
+    this.#release();
+    return this.#commits.return(undefined);
+  }
+
+  async close() {
+    await this.return();
+  }
+
+  #open(prefix, options) {
+    if (this.#isClosed || this.#signal?.aborted) return;
+    const { handle, token } = native.openFeed(sourceOf(this.#db, options), prefix, this.#token);
+    this.#handle = handle;
+    this.#token = token;
+    this.#db.attachResource(this);
+    this.#stopWatching = watchSignal(this.#signal, () => this.#release());
+  }
+
+  #release() {
+    this.#isClosed = true;
+    this.#stopWatching?.();
+    this.#db.detachResource(this);
+    native.releaseFeed(this.#handle);
+  }
+
+  #mayContinue() {
+    throwIfAborted(this.#signal);
+    return !this.#isClosed;
+  }
+
+  async *#generate() {
+    const [keys, values] = [this.#keyEncoding.format, this.#valueEncoding.format];
+    try {
+      await this.#opening;
+      while (this.#mayContinue()) {
+        const page = await native.readFeed(this.#handle, keys === "utf8", values === "utf8");
+        for (const commit of page.commits) {
+          if (!this.#mayContinue()) return;
+          const changes = commit.changes.map((change) => this.#decode(change));
+          this.#token = commit.token;
+          yield { ...commit, time: new Date(commit.time), changes };
+        }
+        this.#token = page.token;
+      }
+    } catch (error) {
+      if (this.#mayContinue()) throw error;
+    } finally {
+      this.#release();
+    }
+  }
+
+  #decode({ kind, key, value, expiresAt }) {
+    const type = TYPES[kind];
+    // A bound need not be a key that the encoding could have produced.
+    if (type === "clear") return { type, gte: key, ...(value.length > 0 && { lt: value }) };
+    try {
+      return {
+        type,
+        key: this.#keyEncoding.decode(key),
+        ...(type === "put" && { value: this.#valueEncoding.decode(value) }),
+        ...(expiresAt > 0 && { expiresAt: new Date(expiresAt) }),
+      };
+    } catch (cause) {
+      const message = `The change feed could not decode the entry ${JSON.stringify(String(key))}`;
+      throw failure("LEVEL_DECODE_ERROR", message, { cause });
+    }
+  }
+}
+
+module.exports = { ChangeFeed };
