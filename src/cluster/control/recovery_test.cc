@@ -28,10 +28,19 @@ Options recovery_options(Env& env) {
   return options;
 }
 
-std::string entry_that_sets(std::string_view value) {
+std::string entry_that_sets(std::string_view value, uint64_t deadline_ms = 0) {
   Commit commit;
-  commit.set("key", value, 0, false);
+  commit.set("key", value, deadline_ms, false);
   commit.seal(86'400'000'000);
+  return encoded_entry({Proposed::kCommit, 1, commit.bytes()});
+}
+
+std::string entry_that_rewinds(uint64_t from_ms, uint64_t to_ms) {
+  std::string key = "\xff\xff\x07r";
+  append_varint(&key, from_ms);
+  Commit commit;
+  commit.del(key);
+  commit.seal(to_ms * 1000);
   return encoded_entry({Proposed::kCommit, 1, commit.bytes()});
 }
 
@@ -87,6 +96,20 @@ TEST(QuorumRecovery, AppliesTheRestOfTheLogWithItsSplits) {
   const std::string report = recover_cluster({"node1"}, recovery_options(env)).value();
   EXPECT_NE(report.find("after 1970-01-02 00:00:00 UTC may be lost"), report.npos) << report;
   EXPECT_EQ(recovered_content(env), "0-99=b 100-16383=a ");
+}
+
+// [CLOCK-3]
+TEST(QuorumRecovery, ARewindOfTheClockRevivesNoExpiredKey) {
+  constexpr uint64_t kHourMs = 3'600'000;
+  for (const uint64_t hours : {1U, 3U}) {
+    SimEnv env(1);
+    const uint64_t now_ms = env.wall_clock_us() / 1000;
+    write_survivor(env, 1, 1, SlotRange::all(), 1,
+                   {entry_that_sets("a", now_ms + hours * kHourMs),
+                    entry_that_rewinds(now_ms + 2 * kHourMs, now_ms)});
+    ASSERT_TRUE(recover_cluster({"node1"}, recovery_options(env)).ok());
+    EXPECT_EQ(recovered_content(env), hours == 1 ? "0-16383= " : "0-16383=a ");
+  }
 }
 
 TEST(QuorumRecovery, ALaterTermWinsOverALongerLog) {

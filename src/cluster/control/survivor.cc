@@ -6,6 +6,7 @@
 #include "api/database_internals.h"
 #include "cluster/group/entry.h"
 #include "cluster/group/host.h"
+#include "cluster/group/shard_clock.h"
 #include "replication/commit_transfer.h"
 #include "version/file_names.h"
 
@@ -26,7 +27,11 @@ struct LogReplay {
       return Status::unsupported("the Raft log has an entry of a newer version");
     replication::CommitCopy commit(database);
     ASHLAR_TRY(commit.add(data.body));
-    return commit.write();
+    Engine& engine = DatabaseInternals::engine(database);
+    ASHLAR_TRY(clock.prepare(engine, &commit, &states[group]));  // [CLOCK-3]
+    ASHLAR_TRY(commit.write());
+    clock.applied(engine, states[group]);
+    return {};
   }
 
   Status split(std::string_view body) {
@@ -44,6 +49,7 @@ struct LogReplay {
   }
 
   Database& database;
+  ShardClock& clock;
   const std::string& destination;
   GroupId group = 0;
   std::map<GroupId, ShardState> states;
@@ -155,7 +161,9 @@ Result<std::map<GroupId, ShardState>> Survivor::extract(const ShardCopy& copy,
   }
   ASHLAR_TRY_ASSIGN(auto database,
                     DatabaseInternals::open_follower(join_path(destination, name), options_));
-  LogReplay replay{*database, destination, copy.group, {{copy.group, copy.state}}};
+  ClusterClock cluster_clock(*options_.env, {});
+  ShardClock clock(cluster_clock);
+  LogReplay replay{*database, clock, destination, copy.group, {{copy.group, copy.state}}};
   if (copy.last_index > copy.state.applied_index) {
     ASHLAR_TRY(log_->scan(copy.group, copy.state.applied_index + 1,
                           [&](const raft::LogEntry& entry) { return replay.apply(entry); }));
