@@ -280,6 +280,8 @@ def test_a_server_that_has_lost_its_wal_is_not_ready(admin):  # noqa: F811
 def test_raft_metrics_and_readiness_follow_the_loss_of_nodes(make_cluster):
     cluster = make_cluster(shards=3)
     ports = add_admin_ports(cluster)
+    for node, zone in zip(cluster.nodes, "aab"):
+        node.set_flag("--zone", zone)
     cluster.nodes[0].start()
     wait_for_readiness(ports[0].wait(), "no cluster yet")
     assert Scrape(ports[0])("cluster_node_id") == 0
@@ -295,9 +297,13 @@ def test_raft_metrics_and_readiness_follow_the_loss_of_nodes(make_cluster):
                         now("raft_commit_index", **shard) > 1 and now)
     assert (before("cluster_nodes"), before("cluster_shards")) == (3, 3)
     assert before("memory_budget_bytes") == 128 << 20
+    assert before("cluster_replicas") == 3
+    assert before.values("cluster_shard_survives_zone_loss") == [0] * 4
+    wait_until(lambda: Scrape(first).values("cluster_shard_tolerated_failures") == [1] * 4)
     leader.kill()
     after = wait_until(lambda: (now := Scrape(first))("cluster_shard_leader", **shard) not in (
         0, before("cluster_shard_leader", **shard)) and now("cluster_nodes_down") == 1 and now)
+    assert after.values("cluster_shard_tolerated_failures") == [0] * 4
     for name in "raft_term", "raft_leader_changes_total":
         assert after(name, **shard) > before(name, **shard)
     assert after("cluster_shard_voters_up", **shard) == 2
