@@ -6,8 +6,9 @@ import subprocess
 
 import pytest
 
-from admin_port import add_admin_ports
+from admin_port import AdminPort, add_admin_ports
 from programs import run_program
+from replicas import paused
 from servers import free_port, wait_until
 
 KEYS = [f"key:{number}" for number in range(30)]
@@ -62,6 +63,21 @@ def test_nodes_can_be_wiped_in_turn_on_the_readiness_signal(make_cluster, shards
     check(cluster)
 
 
+@pytest.mark.parametrize("shards", [1, pytest.param(8, marks=pytest.mark.long)])
+def test_a_replacement_at_a_new_address_is_ready_once_another_node_may_fail(make_cluster, shards):
+    cluster = make_cluster(shards=shards).start()
+    fill(cluster)
+    dead = cluster.nodes[0].status_json()["self"]
+    cluster.nodes[0].kill()
+    port = AdminPort(free_port())
+    cluster.flags += ("--admin-port", port.port)
+    replacement = cluster.join()
+    await_ready(port)
+    assert not any(dead in group["voters"] for group in groups_of(replacement))
+    cluster.nodes[1].kill()
+    check(cluster)
+
+
 @pytest.mark.long
 def test_healthy_nodes_are_ready_while_a_shard_is_down(make_cluster):
     cluster = make_cluster(nodes=5, shards=5)
@@ -94,6 +110,15 @@ def test_steps_that_lose_a_quorum_or_the_redundancy_need_force(make_cluster):
         assert "no quorum" in client.read()
     assert "syntax" in node.call("ASH.CLUSTER", "DRAIN", node.cluster_address, "PLEASE")
     assert node.call("ASH.CLUSTER", "DRAIN", node.cluster_address, "force") == "OK"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("step, nodes", [("DRAIN", 3), ("REMOVE", 4)])
+def test_a_step_is_refused_right_after_another_node_has_frozen(make_cluster, step, nodes):
+    cluster = make_cluster(shards=1, nodes=nodes).start()
+    node, frozen, *_ = sorted(cluster.nodes, key=lambda each: each.cluster_port)
+    with paused(frozen):
+        assert "add FORCE" in node.call("ASH.CLUSTER", step, node.cluster_address)
 
 
 def test_founders_with_empty_databases_form_a_cluster(make_cluster):
@@ -164,7 +189,12 @@ def test_the_loss_of_any_zone_loses_no_quorum(make_cluster, replicas):
     nodes = sorted(cluster.nodes, key=lambda node: node.cluster_port)
     for node, zone in zip(nodes, "aabbcc"):
         node.set_flag("--zone", zone)
+    port = add_admin_ports(cluster)[0]
     fill(cluster.start())
+    metrics = port.wait().get("/metrics").text
+    assert f"ashlar_cluster_replicas {replicas}\n" in metrics
+    for name, value in ("survives_zone_loss", 1), ("tolerated_failures", replicas // 2):
+        assert f'ashlar_cluster_shard_{name}{{shard="1"}} {value}\n' in metrics
     assert {len(group["voters"]) for group in groups_of(nodes[0])} == {replicas}
     assert nodes[0].status_json()["warnings"] == []
     for zone in nodes[:2], nodes[2:4], nodes[4:]:

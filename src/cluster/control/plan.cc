@@ -1,6 +1,7 @@
 #include "cluster/control/plan.h"
 
 #include <algorithm>
+#include <climits>
 #include <map>
 #include <set>
 #include <tuple>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "cluster/control/redundancy.h"
+#include "cluster/model/directory.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -57,6 +59,7 @@ class Planner {
   bool expects_replicas(NodeId id) {
     const NodeView* const node = topology_.node(id);
     if (node == nullptr || !may_host(*node)) return false;
+    if (!votes_in(topology_.meta, id) && should_vote_in_meta(id)) return true;
     const bool balances = has_all_leaders();
     return std::ranges::any_of(topology_.shards, [&](const ShardView& shard) {
       const Members& members = shard.shape.members;
@@ -70,12 +73,22 @@ class Planner {
   // What a move improves: first the spread over zones, then the gap between two nodes' replicas.
   using Gain = std::pair<int, int>;
   static constexpr Gain kNoGain{0, 1};
+  // Taking a dead node's place is worth more than any gap.
+  static constexpr int kReplacementGain = INT_MAX;
 
   bool has_all_leaders() const { return topology_.is_complete() && !leads_.contains(0); }
 
   bool is_down_for(ReplicaId member, uint64_t duration_ns) const {
     const NodeView* const node = topology_.node(node_of(member));
     return node != nullptr && !node->is_up() && now_ns_ - node->changed_ns >= duration_ns;
+  }
+
+  // Whether `host` joined while the other node was down, and that is still down.
+  bool is_replacement(NodeId host, NodeId other) const {
+    const uint64_t joined_ns = topology_.nodes.at(host).joined_ns;
+    const NodeView* const node = topology_.node(other);
+    return joined_ns != 0 && node != nullptr && !node->is_up() &&
+           node->changed_ns <= joined_ns + Directory::kSilenceNs;
   }
 
   bool is_leaving(ReplicaId member) const {
@@ -175,7 +188,7 @@ class Planner {
     zones.add(zone_of(topology_, host));
     const NodeId spare = node_of(spare_voter(shard, zones));
     return {zones.excess(zone_of(topology_, spare)) - zones.excess(zone_of(topology_, host)),
-            load_[spare] - load_[host]};
+            is_replacement(host, spare) ? kReplacementGain : load_[spare] - load_[host]};
   }
 
   // Of each zone, the emptiest node that could get a member of the shard.
@@ -251,7 +264,12 @@ class Planner {
     return host != 0 ? Choice({Action::kAdd, kMetaGroup, host}) : shrink(meta);
   }
 
-  // If a voter is missing, or a learner's zone has fewer voters than another.
+  // If a voter is missing, the node's zone has fewer voters than another, or it replaces a voter.
+  bool should_vote_in_meta(NodeId node) {
+    return sound_voters(topology_.meta) < wanted_voters_ ||
+           gain_of_move(topology_.meta, node) >= Gain{0, kReplacementGain};
+  }
+
   Choice promote_in_meta() {
     const ShardView& meta = topology_.meta;
     const ZoneCount zones = zones_of_sound_voters(meta);
@@ -261,13 +279,11 @@ class Planner {
     ReplicaId best = 0;
     for (const ReplicaId learner : meta.shape.members.learners) {
       if (is_unsound(meta, learner) || !has_caught_up(topology_, meta, learner) ||
-          !can_vote(topology_, meta, learner))
+          !can_vote(topology_, meta, learner) || !should_vote_in_meta(node_of(learner)))
         continue;
       if (best == 0 || excess(learner) < excess(best)) best = learner;
     }
-    const bool helps = best != 0 && (sound_voters(meta) < wanted_voters_ ||
-                                     gain_of_move(meta, node_of(best)).first > 0);
-    return helps ? Choice({Action::kPromote, kMetaGroup, best}) : std::nullopt;
+    return best != 0 ? Choice({Action::kPromote, kMetaGroup, best}) : std::nullopt;
   }
 
   Choice relieve_leader(const ShardView& shard) {
@@ -299,11 +315,27 @@ class Planner {
                                                        : std::nullopt;
   }
 
+  // The replacement of a dead voter need not be the emptiest node.
+  std::vector<NodeId> targets_of_moves(const ShardView& shard) {
+    const Members& members = shard.shape.members;
+    std::vector<NodeId> targets;
+    targets.reserve(topology_.nodes.size());
+    for (const auto& [zone, host] : hosts_for(shard)) targets.push_back(host);
+    for (const ReplicaId voter : members.voters) {
+      if (!is_down_for(voter, 0)) continue;
+      for (const auto& [id, node] : topology_.nodes) {
+        if (is_replacement(id, node_of(voter)) && may_host(node) && members.on_node(id) == 0)
+          targets.push_back(id);
+      }
+    }
+    return targets;
+  }
+
   Choice balance_replicas() {
     Choice best;
     Gain best_gain = kNoGain;
     for (const ShardView& shard : topology_.shards) {
-      for (const auto& [zone, host] : hosts_for(shard)) {
+      for (const NodeId host : targets_of_moves(shard)) {
         const Gain gain = gain_of_move(shard, host);
         if (gain <= best_gain) continue;
         best_gain = gain;

@@ -39,8 +39,9 @@ struct Step {
 //      learner, promoted when it has caught up, and only then is another removed.
 //   3. Nodes that are draining, leaving or unwell give up their leaders.
 //   4. Shards are split up to the least number.
-//   5. One replica at a time leaves a zone that has too many of its shard, or moves from the
-//      fullest node to the emptiest while they differ by two.
+//   5. One replica at a time leaves a zone that has too many of its shard, moves from a dead node
+//      to one that has joined since, or moves from the fullest node to the emptiest while they
+//      differ by two.
 //   6. Leaders are spread evenly.
 //
 // The replicas of a node that is down for `rebuild_after_ns` count as unsound; with 0 they never
@@ -48,7 +49,7 @@ struct Step {
 std::optional<Step> plan_step(const Topology& topology, uint64_t now_ns,
                               uint64_t rebuild_after_ns = 0);
 
-// Whether later steps may give the node a replica of a further shard.
+// Whether later steps may give the node a replica of a further shard, or a vote in the meta group.
 bool expects_replicas(const Topology& topology, NodeId node);
 
 // Whether nothing is being moved, rebuilt, split or removed, and nothing is due.

@@ -339,6 +339,29 @@ TEST(NodeReadiness, AWipedNodeIsReadyOnlyOnceAnotherMayFail) {
   EXPECT_TRUE(cluster.is_ready(4, wiped));
 }
 
+TEST(NodeReadiness, ANodeThatJoinsTakesADeadNodesVotesBeforeItIsReady) {
+  for (const std::string zones : {"abc", "abcde", "aabbcc"}) {
+    for (const int shards : {1, 8}) {
+      SCOPED_TRACE(zones + std::to_string(shards));
+      ModelCluster cluster(shards);
+      cluster.set_zones(zones);
+      cluster.settle();
+      cluster.kill(3);
+      cluster.set_zones(zones + zones[2]);
+      const auto added = static_cast<NodeId>(zones.size() + 1);
+      cluster.node(added).joined_ns = 1;
+      cluster.settle(0, [&] {
+        EXPECT_TRUE(!cluster.is_ready(added, {}) || cluster.fewest_tolerated_failures() == 1);
+      });
+      EXPECT_TRUE(cluster.is_ready(added, {}));
+      EXPECT_EQ(cluster.fewest_tolerated_failures(), 1);
+      cluster.kill(1);
+      cluster.node(1).changed_ns = UINT64_MAX;
+      EXPECT_EQ(cluster.settle(), 0);
+    }
+  }
+}
+
 TEST(NodeReadiness, ANewNodeWaitsForItsShareButNotForAShardThatIsDown) {
   ModelCluster cluster(10);
   cluster.set_zones("abcde");

@@ -10,6 +10,10 @@ bool is_working(const NodeView& node) {
                           std::ranges::any_of(report.replicas, &ReplicaReport::is_damaged));
 }
 
+bool votes_in(const ShardView& shard, NodeId node) {
+  return shard.shape.members.has_voter(shard.shape.members.on_node(node));
+}
+
 bool can_vote(const Topology& topology, const ShardView& shard, ReplicaId member) {
   const NodeView* const node = topology.node(node_of(member));
   if (node == nullptr || !is_working(*node)) return false;

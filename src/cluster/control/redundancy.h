@@ -15,6 +15,7 @@ constexpr std::size_t quorum_of(std::size_t voters) {
 
 // Whether the node is up and can store entries. One damaged replica does not count against it.
 bool is_working(const NodeView& node);
+bool votes_in(const ShardView& shard, NodeId node);
 // A damaged replica goes on voting if its log is sound.
 bool can_vote(const Topology& topology, const ShardView& shard, ReplicaId member);
 // Whether the member is up, and its leader reports that it has nearly all entries.

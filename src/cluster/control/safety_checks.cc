@@ -23,10 +23,6 @@ std::string hindrance_of(const Topology& topology, const ShardView& shard, Repli
   return has_caught_up(topology, shard, voter) ? "" : "has not caught up";
 }
 
-bool votes_in(const ShardView& shard, NodeId node) {
-  return shard.shape.members.has_voter(shard.shape.members.on_node(node));
-}
-
 // Whether the active nodes but `absent` can hold `voters` replicas with a minority in each zone.
 bool can_spread(const Topology& topology, std::size_t voters, NodeId absent) {
   ZoneCount zones(voters);

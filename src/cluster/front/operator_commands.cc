@@ -61,9 +61,22 @@ Result<bool> force_argument(const Call& call, std::size_t count) {
   return true;
 }
 
+// A node that has lost power or its network counts as up for a moment. Each call lasts until the
+// node answers or counts as down.
+Status probe_nodes(const ClusterView& view, Call& call) {
+  const auto keep_going = [&] { return call.allowance().spend(0); };
+  const auto topology = view.context.directory.topology();
+  for (const auto& [id, node] : topology->nodes) {
+    if (id != view.self() && node.is_up())
+      static_cast<void>(view.client.call_node(id, {"PING"}, {.keep_going = keep_going}).ok());
+  }
+  return keep_going();
+}
+
 // The meta group's leader makes the check, unless it may run a release that cannot.
 Status edit_table_safely(const ClusterView& view, Call& call, SafetyCheck check, NodeId id,
                          Words command) {
+  ASHLAR_TRY(probe_nodes(view, call));
   Status safety;
   const auto is_safe = [&](const Topology& topology) {
     safety = check(topology, id);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/control/redundancy.h"
+
 namespace ashlar::cluster {
 
 Roles::Roles(const Topology& topology) : topology_(topology) {
@@ -34,13 +36,10 @@ NodeId Roles::choose_interim_master(const ShardView& shard) const {
 
 // Prefers the master with the fewest replicas.
 NodeId Roles::choose_master_for(NodeId node) const {
-  const auto votes_in = [node](const ShardView* shard) {
-    const Members& members = shard->shape.members;
-    return members.has_voter(members.on_node(node));
-  };
+  const auto has_vote = [node](const ShardView* shard) { return votes_in(*shard, node); };
   NodeId chosen = 0;
   for (const auto& [master, shards] : shards_) {
-    if (!std::ranges::all_of(shards, votes_in)) continue;
+    if (!std::ranges::all_of(shards, has_vote)) continue;
     if (chosen == 0 || replicas_of(master).size() < replicas_of(chosen).size()) chosen = master;
   }
   return chosen;

@@ -1,5 +1,7 @@
 #include "cluster/model/directory.h"
 
+#include <algorithm>
+
 #include "server/state/client_registry.h"
 
 namespace ashlar::cluster {
@@ -70,8 +72,11 @@ void Directory::set_table(const NodeTable& table) {
     replicas_ = table.replicas;
   }
   update([&](auto& nodes, auto& /*heard_ns*/) {
+    const bool had_table =
+        std::ranges::any_of(nodes, [](const auto& node) { return node.second.is_listed; });
     for (const auto& [id, entry] : table.nodes) {
       NodeView& node = nodes[id];
+      if (!node.is_listed && (had_table || id == newcomer_)) node.joined_ns = now_ns_();
       if (entry.state == NodeState::kRemoved) node = {};
       if (node.changed_ns == 0) node.changed_ns = now_ns_();
       node.entry = entry;

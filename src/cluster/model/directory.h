@@ -32,6 +32,8 @@ class Directory {
   Topology with_progress() const;
 
   void set_table(const NodeTable& table);
+  // Notes that this process has joined the cluster as that node. Call it before set_table().
+  void note_own_join(NodeId id) { newcomer_ = id; }
   // Notes a node's handshake, whose address and zone override the table's. kBusy while the node is
   // alive at another address, as when a copy of its folder was started.
   Status learn_node(NodeId id, const net::Address& address, const replication::Versions& versions,
@@ -61,6 +63,7 @@ class Directory {
   const std::function<uint64_t()> now_ns_;
   std::atomic<uint64_t> version_{0};
   std::atomic<uint64_t> format_version_{kBaselineFormat};  // written under mutex_
+  std::atomic<NodeId> newcomer_{0};
   mutable Mutex mutex_;
   std::map<NodeId, NodeView> nodes_ ASHLAR_GUARDED_BY(mutex_);  // with the table's entries
   std::map<NodeId, uint64_t> heard_ns_ ASHLAR_GUARDED_BY(mutex_);

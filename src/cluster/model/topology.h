@@ -42,6 +42,7 @@ struct NodeView {
   NodeProfile profile{};                            // from its last handshake
   bool is_unreachable = false;                      // the last attempt to connect to it has failed
   bool is_recorded = true;  // the NodeTable has its present address and zone
+  uint64_t joined_ns = 0;   // 0 if it joined before this process started
 };
 
 struct ShardView {
