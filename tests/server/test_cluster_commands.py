@@ -230,11 +230,11 @@ def test_an_interactive_transaction_has_savepoints_and_stays_in_its_slot(slot, c
                             ["ASH.SAVEPOINT", "one"], ["SET", slot.b, 1],
                             ["ASH.ROLLBACK", "TO", "one"]]) == ["OK"] * 8
     assert client("EVAL", "return redis.call('INCR', KEYS[1])", 1, slot.a) == 2
+    assert code_of(client("GET", slot.neighbour())) == "CROSSSLOT"
+    assert "several shards" in client("DBSIZE")
     assert slot.leader.call("EXISTS", slot.a) == 0
     assert client("ASH.COMMIT") == "OK"
     assert client("MGET", slot.a, slot.b, slot.c) == [b"2", None, None]
-    assert client.pipeline([["ASH.BEGIN"], ["GET", slot.a]]) == ["OK", b"2"]
-    assert code_of(client("GET", slot.neighbour())) == "CROSSSLOT"
 
 
 @on_a_slot

@@ -78,8 +78,11 @@ def test_a_replica_refuses_every_way_to_write(server, client, replica):
         assert reader(*command).startswith("READONLY"), command
     queued, executed = reader.pipeline([["MULTI"], ["DEL", "k"], ["EXEC"]])[1:]
     assert queued.startswith("READONLY") and executed.startswith("EXECABORT")
-    replies = reader.pipeline([["ASH.BEGIN"], ["DEL", "k"], ["GET", "k"], ["ASH.COMMIT"]])
-    assert replies[1].startswith("READONLY") and replies[2:] == [b"v", "OK"]
+    for write in ["DEL", "k"], ["EVAL", "return redis.pcall('DEL', 'k')", 0]:
+        replies = reader.pipeline([["ASH.BEGIN"], write, ["GET", "k"], ["ASH.COMMIT"]])
+        assert replies[1].startswith("READONLY") and replies[2] == b"v"
+        assert replies[3].startswith("TXABORTED")
+    assert reader.pipeline([["ASH.BEGIN"], ["GET", "k"], ["ASH.COMMIT"]]) == ["OK", b"v", "OK"]
     assert reader("EVAL", "return redis.call('GET', 'k')", 0) == b"v"
     assert reader("WAIT", 0, 0).startswith("ERR WAIT cannot be used with replica")
     expect_equal(server, replica)
@@ -252,6 +255,16 @@ def test_a_durable_acknowledgement_follows_a_sync(client, replica):
     for number in range(100):
         assert client.pipeline([["SET", "k", number], ["WAITAOF", 0, 1, 0]]) == ["OK", [1, 1]]
     assert int(info(replica)["ashlar_log_syncs"]) >= before + 100
+
+
+def test_a_transaction_with_a_refused_write_does_not_commit_the_others(server, client):
+    operator = server.connect()
+    assert client.pipeline([["ASH.BEGIN"], ["SET", "debit", 1]]) == ["OK", "OK"]
+    assert operator("CONFIG", "SET", "sync-replicas", 1) == "OK"
+    assert client("SET", "credit", 1).startswith("NOREPLICAS")
+    assert operator("CONFIG", "SET", "sync-replicas", 0) == "OK"
+    assert client("ASH.COMMIT").startswith("TXABORTED")
+    assert client("EXISTS", "debit", "credit") == 0
 
 
 def test_sync_replicas_holds_replies_or_refuses_writes(start_server, start_replica):

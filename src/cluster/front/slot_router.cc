@@ -59,6 +59,13 @@ Status refuse_several_shards(const Command& command) {
           "' would cover several shards here; send it by itself, or choose a shard with ASH.SHARD");
 }
 
+// A read that no node would run in this transaction leaves nothing of it undone.
+bool prevents_commit(const Command& command, const Status& refusal) {
+  const bool only_reads = command.has(redis::kRead) && !command.has(kWriteFlags);
+  const redis::ErrorKind kind = redis::kind_of(refusal);
+  return !only_reads || (kind != redis::ErrorKind::kCrossSlot && !redis::is_generic(kind));
+}
+
 // False if the client has to move for that.
 bool stay_or_move(Client& client, const redis::Venue& venue,
                   const std::shared_ptr<redis::Shard>& shard) {
@@ -131,7 +138,8 @@ redis::Router::ShardLocator SlotRouter::shard_locator() const {
 Result<bool> SlotRouter::route(Client& client, redis::Venue& venue) {
   Result<bool> runs_here = route_request(client, venue);
   if (runs_here.ok() || client.transaction == nullptr) return runs_here;
-  client.transaction->is_incomplete = true;
+  if (prevents_commit(*client.request().command, runs_here.status()))
+    client.transaction->is_incomplete = true;
   // A commit ends its transaction however it fails, or later writes would silently join that.
   if (client.request().command->has(redis::kOwnCommit)) client.roll_back();
   return runs_here;
@@ -142,12 +150,8 @@ Result<bool> SlotRouter::route_request(Client& client, redis::Venue& venue) {
   const redis::Arguments arguments = client.arguments_of(client.request());
   client.route.running = {};
   ASHLAR_TRY(check_policy(client, command, arguments));
-  if (command.has(redis::kOwnCommit) && client.transaction != nullptr &&
-      client.transaction->is_incomplete) {
-    return command_error(
-        "TXABORTED the transaction was rolled back, because one of its commands was redirected or "
-        "refused");
-  }
+  if (command.has(redis::kOwnCommit) && client.transaction != nullptr)
+    ASHLAR_TRY(redis::check_complete(*client.transaction));
   // These hold no shard while they wait for others.
   if (command.has(redis::kCoordinates | redis::kOnNode)) return run_on_node(client, venue);
   const bool is_exec = command.has(redis::kRunsQueue) && client.is_in_multi();

@@ -75,6 +75,8 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   const AccessGuard* const access = outer.session.access;
   Status status = access != nullptr ? access->check_nested(outer, command, args) : Status();
   if (status.ok() && is_refused) status = *refusal;
+  if (is_refused && outer.session.transaction != nullptr)
+    outer.session.transaction->is_incomplete = true;
   if (const NestedGuard* const guard = outer.session.guard; guard != nullptr && status.ok()) {
     status = guard->check_nested(outer.session, command, args);
   }

@@ -57,7 +57,7 @@ struct OpenTransaction {
   // In a cluster, from its first key on.
   std::optional<uint32_t> group;
   int slot = -1;
-  // Routing has redirected or refused one of its commands, so it must not commit.
+  // Routing or Session::write_refusal has refused one of its commands, so it must not commit.
   bool is_incomplete = false;
   Effects effects;
   // Its user or the rules have changed, so its writes so far may no longer be permitted.

@@ -108,6 +108,11 @@ bool has_strayed(const Route::Running& running) {
          (running.slot < running.first_slot || running.slot > running.last_slot);
 }
 
+bool is_refused_write(const Client& client, const Command& command) {
+  return client.write_refusal != nullptr && command.has(kWrite | kCommitsAside) &&
+         !command.has(kScript);
+}
+
 bool may_commit(CommandFlags flags) {
   return (flags & (kWrite | kOwnCommit | kCommitsAside)) != 0;
 }
@@ -266,10 +271,7 @@ Status Executor::admit(const Client& client, const Command* command, Arguments a
   if (client.is_in_multi() && command->has(kNoMulti) && !command->has(kNotQueued)) {
     return command_error("ERR Command not allowed inside a transaction");
   }
-  if (client.write_refusal != nullptr && command->has(kWrite | kCommitsAside) &&
-      !command->has(kScript)) {
-    return *client.write_refusal;
-  }
+  if (is_refused_write(client, *command)) return *client.write_refusal;
   if (client.transaction == nullptr) return {};
   if (command->has(kNoTransaction)) {
     return command_error("ERR '" + std::string(command->name) + "' is not allowed after ASH.BEGIN");
@@ -304,6 +306,8 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
   if (!refusal.ok()) {
     if (command != nullptr) command->counters.rejected.fetch_add(1, std::memory_order_relaxed);
     client.queue_has_error = client.is_in_multi();
+    if (command != nullptr && client.transaction != nullptr && is_refused_write(client, *command))
+      client.transaction->is_incomplete = true;
     if (command != nullptr && command->has(kRunsQueue)) {
       client.discard();
       // A cluster's client follows a redirection only in its own form.

@@ -140,6 +140,7 @@ Status commit(ServerState* state, Call& call) {
   }
   const Status* const refusal = call.session.write_refusal;
   if (refusal != nullptr && !transaction.writes().empty()) return *refusal;
+  ASHLAR_TRY(check_complete(*open));
   Status status = transaction.join(&call.store.transaction());
   if (status.is(StatusCode::kConflict)) ++state->counters.transaction_conflicts;
   if (status.is(StatusCode::kAborted)) return open->check_age();
@@ -220,6 +221,13 @@ void add(ServerState* state) {
 }  // namespace ashlar::redis::transaction_commands
 
 namespace ashlar::redis {
+
+Status check_complete(const OpenTransaction& open) {
+  if (!open.is_incomplete) return {};
+  return command_error(
+      "TXABORTED the transaction was rolled back, because one of its commands was redirected or "
+      "refused");
+}
 
 Status restart_transaction(const ServerState& state, Client& client) {
   OpenTransaction& open = *client.transaction;
