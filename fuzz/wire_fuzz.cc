@@ -1,9 +1,11 @@
 // The messages of a shared folder from any bytes. What decodes encodes to a message that decodes.
+// The same holds for the token of a cluster's feed.
 #include <string>
 
 #include "base/check.h"
 #include "connect/wire.h"
 #include "fuzz.h"
+#include "remote/cluster_token.h"
 
 namespace ashlar::wire_fuzz {
 namespace {
@@ -25,5 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view bytes = ashlar::fuzz_input(data, size);
   ashlar::wire_fuzz::check_message<ashlar::sharing::Request>(bytes);
   ashlar::wire_fuzz::check_message<ashlar::sharing::Reply>(bytes);
+  const auto token = ashlar::remote::ClusterToken::parse(bytes);
+  ASHLAR_CHECK(!token.ok() || token->text() == bytes);
   return 0;
 }

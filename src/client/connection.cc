@@ -22,6 +22,7 @@ using Clock = std::chrono::steady_clock;
 constexpr Timeout kCancelPoll{50};
 // So that an unreachable address leaves time for the others.
 constexpr Timeout kFallbackConnectTimeout{3000};
+constexpr Timeout kPrimarySearchInterval{250};
 constexpr Timeout kFullSocketPoll{1};
 constexpr std::size_t kReadAheadBytes = std::size_t{16} << 10;
 constexpr std::size_t kMostLoginReplyBytes = std::size_t{1} << 20;
@@ -101,19 +102,22 @@ Result<std::unique_ptr<Connection>> Connection::open(const Url& url,
   hurried.connect_timeout = std::min(options.connect_timeout, kFallbackConnectTimeout);
   std::unique_ptr<Connection> replica;
   std::string failures;
+  const Clock::time_point begin = Clock::now();
   Url candidate = url;
   for (std::size_t i = 0; i <= url.fallbacks.size(); ++i) {
     if (i > 0) candidate.address = url.fallbacks[i - 1];
     auto opened = open_address(candidate, hurried);
     if (opened.status().is(StatusCode::kIoError)) {
       failures.append(failures.empty() ? "" : "; ").append(opened.status().message());
-    } else if (!opened.ok() || (*opened)->is_cluster_ || !(*opened)->is_replica_) {
+    } else if (!opened.ok() || !(*opened)->is_replica()) {
       return opened;
     } else if (replica == nullptr) {
       replica = *std::move(opened);
     }
   }
   if (replica == nullptr) return Status::io_error(std::move(failures));
+  // The search takes at most a tenth of the caller's time.
+  replica->outdated_at_ = Clock::now() + std::max(kPrimarySearchInterval, 10 * time_since(begin));
   return replica;
 }
 
@@ -184,15 +188,10 @@ Status Connection::flush() {
       continue;
     }
     // The server may take no more until its replies are read. Reading also reveals a failure.
-    const Status status = has_input(kFullSocketPoll) ? read_ahead() : check_wait(since);
+    const Status status = stream_->has_input(kFullSocketPoll) ? read_ahead() : check_wait(since);
     if (!status.ok()) return fail(status);
   }
   return {};
-}
-
-// Stream::has_input() is also true when a signal has ended its wait, and a read would then block.
-bool Connection::has_input(Timeout timeout) const {
-  return stream_->has_input(timeout) && stream_->has_input(Timeout(0));
 }
 
 Status Connection::read_ahead() {
@@ -218,7 +217,7 @@ Result<std::size_t> Connection::read(std::span<char> buffer) {
     return bytes;
   }
   const Clock::time_point since = Clock::now();
-  for (Clock::time_point probed = since; !has_input(kCancelPoll);) {
+  for (Clock::time_point probed = since; !stream_->has_input(kCancelPoll);) {
     ASHLAR_TRY(check_wait(since));
     const bool probes = options_.probes_server && timeout_ != options_.reply_timeout &&
                         timeout_ == net::Stream::kNoTimeout;

@@ -12,6 +12,7 @@
 
 #include "ashlar/result.h"
 #include "client/url.h"
+#include "net/private_descriptor.h"
 #include "net/stream.h"
 #include "resp/error.h"
 #include "resp/reply_parser.h"
@@ -89,6 +90,9 @@ class Connection {
   bool is_usable() const;
   // What the server said during open().
   bool is_cluster() const { return is_cluster_; }
+  bool is_replica() const { return is_replica_ && !is_cluster_; }
+  // Whether open() settled for a replica, and it is time to look for a primary again.
+  bool is_outdated() const { return std::chrono::steady_clock::now() >= outdated_at_; }
   // The address that open() has chosen.
   const net::Address& address() const { return url_.address; }
 
@@ -98,13 +102,13 @@ class Connection {
   Status probe_server() const;
   Status log_in(const Url& url);
   Result<std::size_t> read(std::span<char> buffer);
-  bool has_input(Timeout timeout) const;
   Status read_ahead();
   // Fails if a wait that began at `since` is cancelled or has timed out.
   Status check_wait(std::chrono::steady_clock::time_point since) const;
   Status fail(const Status& cause);
 
   const std::shared_ptr<net::Stream> stream_;
+  const net::ClosedInChild closed_in_child_{stream_->descriptor()};
   const std::string name_;
   ConnectionOptions options_;
   redis::ReplyParser parser_;
@@ -117,6 +121,7 @@ class Connection {
   bool is_replica_ = false;
   bool is_receiving_ = false;
   Url url_;
+  std::chrono::steady_clock::time_point outdated_at_ = std::chrono::steady_clock::time_point::max();
 };
 
 }  // namespace ashlar::client

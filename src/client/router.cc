@@ -16,13 +16,19 @@ bool is_slot(int64_t number) {
   return number >= 0 && number < redis::kHashSlots;
 }
 
+bool is_reusable(const Connection* connection) {
+  return connection != nullptr && connection->is_usable() && !connection->is_outdated();
+}
+
 void send_request(const Request& request, bool asks, Connection* connection) {
   const bool is_multi = !request.followers.empty();
+  if (!request.shard_choice.empty()) connection->send(request.shard_choice);
   if (asks) connection->send(Words{"ASKING"});
   if (is_multi) connection->send(Words{"MULTI"});
   connection->send(request.words);
   for (const Words& words : request.followers) connection->send(words);
   if (is_multi) connection->send(Words{"EXEC"});
+  if (!request.shard_choice.empty()) connection->send(Words{"ASH.SHARD", "NONE"});
 }
 
 // The first error, or else the last reply.
@@ -39,6 +45,14 @@ Result<Reply> receive_reply(const Request& request, bool asks, Connection* conne
   // Without ASKING, two nodes would redirect the request to each other until the timeout.
   if (is_error(asking) && Redirection::of(reply)) return asking;
   return reply;
+}
+
+Result<Reply> receive_from_shard(const Request& request, bool asks, Connection* connection) {
+  if (request.shard_choice.empty()) return receive_reply(request, asks, connection);
+  ASHLAR_TRY_ASSIGN(Reply chosen, connection->receive());
+  ASHLAR_TRY_ASSIGN(Reply reply, receive_reply(request, asks, connection));
+  ASHLAR_TRY(connection->receive().status());
+  return std::move(is_error(chosen) ? chosen : reply);
 }
 
 }  // namespace
@@ -76,8 +90,8 @@ class Router::Pipeline final : public Exchange {
   }
 
   Result<Reply> receive(NodeNumber node, const Attempt& attempt) override {
-    return receive_reply(request_at(attempt.request), attempt.asks,
-                         router_.nodes_[node].connection.get());
+    return receive_from_shard(request_at(attempt.request), attempt.asks,
+                              router_.nodes_[node].connection.get());
   }
 
   bool is_repeatable(std::size_t request) const override {
@@ -102,11 +116,13 @@ Router::Router(const Url& url, ConnectionOptions options) : options_(std::move(o
   nodes_.push_back({url, nullptr});
 }
 
-Result<std::unique_ptr<Router>> Router::open(const Url& url, const ConnectionOptions& options) {
+Result<std::unique_ptr<Router>> Router::open(const Url& url, const ConnectionOptions& options,
+                                             Timeout patience) {
   std::unique_ptr<Router> router(new Router(url, options));
   ASHLAR_TRY_ASSIGN(const Connection* const seed, router->connect(kSeed));
   router->is_cluster_ = seed->is_cluster();
   if (!router->is_cluster_) return router;
+  router->patience_ = patience;
   // In a cluster, a node's number must always stand for the same address.
   Url& first = router->nodes_[kSeed].url;
   first.address = seed->address();
@@ -134,8 +150,9 @@ Router::NodeNumber Router::owner_of(int slot) const {
 
 Result<Connection*> Router::connect(NodeNumber number) {
   Node& node = nodes_[number];
-  if (node.connection != nullptr && node.connection->is_usable()) return node.connection.get();
+  if (is_reusable(node.connection.get())) return node.connection.get();
   node.connection.reset();
+  node.spare.reset();
   ConnectionOptions options = options_;
   if (is_cluster_) options.connect_timeout = std::min(options.connect_timeout, kNodeConnectTimeout);
   ASHLAR_TRY_ASSIGN(node.connection, Connection::open(node.url, options));
@@ -176,7 +193,7 @@ void Router::learn_slots(std::size_t turn) {
 
 Result<std::vector<Reply>> Router::pipeline(std::span<const Request> requests) {
   Pipeline exchange(*this, requests);
-  const RetryPolicy policy{.timeout = is_cluster_ ? Timeout(kPatience) : Timeout(0)};
+  const RetryPolicy policy{.timeout = patience_};
   ASHLAR_TRY_ASSIGN(auto outcomes, dispatch(exchange, requests.size(), policy));
   std::vector<Reply> replies(requests.size());
   for (std::size_t request = 0; request < requests.size(); ++request) {
@@ -192,7 +209,26 @@ Result<Reply> Router::call(const Request& request) {
 
 Result<std::unique_ptr<Connection>> Router::connect_for(const Request& probe) {
   if (is_cluster_) ASHLAR_TRY(call(probe).status());
-  return Connection::open(nodes_[owner_of(probe.slot)].url, options_);
+  return take_connection(probe.slot);
+}
+
+Result<std::unique_ptr<Connection>> Router::take_connection(int slot) {
+  Node& node = nodes_[owner_of(slot)];
+  if (is_reusable(node.spare.get())) return std::move(node.spare);
+  return Connection::open(node.url, options_);
+}
+
+void Router::give_back(std::unique_ptr<Connection> connection) {
+  const auto node = std::ranges::find_if(
+      nodes_, [&](const Node& each) { return each.url.address == connection->address(); });
+  if (node != nodes_.end()) node->spare = std::move(connection);
+}
+
+bool Router::find_primary() {
+  if (nodes_[kSeed].url.fallbacks.empty()) return false;
+  nodes_[kSeed].connection.reset();
+  const Result<Connection*> chosen = connect(kSeed);
+  return chosen.ok() && !(*chosen)->is_replica();
 }
 
 }  // namespace ashlar::client

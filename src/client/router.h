@@ -26,11 +26,13 @@ struct Request {
   // If there are any, they run with `words` between MULTI and EXEC. The reply is that of EXEC, or
   // the first error before it.
   std::vector<Words> followers{};
+  // If not empty, the ASH.SHARD command that chooses the shard for this request alone.
+  Words shard_choice{};
 };
 
 // It reconnects as needed, so a pipeline must leave no state in a connection.
 //
-// In a cluster it follows MOVED and ASK, and for up to kPatience repeats what met TRYAGAIN,
+// In a cluster it follows MOVED and ASK, and for up to `patience` repeats what met TRYAGAIN,
 // CLUSTERDOWN or an unreachable node. A request that is not repeatable is never sent again once it
 // may have been executed: its reply is then the error UNCERTAIN. Failures are those of Connection.
 //
@@ -41,23 +43,31 @@ class Router {
 
   // Other nodes get the URL's user and password. They are dialled with TLS if the URL says so, or
   // if it names a Unix socket and `options` has TLS.
-  static Result<std::unique_ptr<Router>> open(const Url& url, const ConnectionOptions& options);
+  static Result<std::unique_ptr<Router>> open(const Url& url, const ConnectionOptions& options,
+                                              Timeout patience = kPatience);
 
   bool is_cluster() const { return is_cluster_; }
+  // Chooses among the URL's addresses again, and returns whether one of them is a primary.
+  bool find_primary();
 
   Result<Reply> call(const Request& request);
   // The replies are in the order of the requests. So is their execution, except in a cluster: a
   // pipeline there must not have two requests whose order matters.
   Result<std::vector<Reply>> pipeline(std::span<const Request> requests);
 
-  // A new connection for the caller alone, as for a transaction, to the node on which `probe` is
+  // A connection for the caller alone, as for a transaction, to the node on which `probe` is
   // answered without a redirection.
   Result<std::unique_ptr<Connection>> connect_for(const Request& probe);
+  // The same without a probe, to the last known owner of a slot, or with -1 to any node.
+  Result<std::unique_ptr<Connection>> take_connection(int slot);
+  // Keeps such a connection, which has no state left, for the next caller that needs its node.
+  void give_back(std::unique_ptr<Connection> connection);
 
  private:
   struct Node {
     Url url;
     std::unique_ptr<Connection> connection;
+    std::unique_ptr<Connection> spare{};
   };
   using NodeNumber = Exchange::NodeNumber;
   class Pipeline;
@@ -73,6 +83,7 @@ class Router {
   void learn_slots(std::size_t turn);
 
   const ConnectionOptions options_;
+  Timeout patience_{0};
   std::deque<Node> nodes_;
   NodeNumber home_ = kSeed;                        // for requests without a known owner
   std::vector<std::optional<NodeNumber>> owners_;  // by slot

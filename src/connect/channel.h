@@ -7,9 +7,11 @@
 #include <string_view>
 
 #include "ashlar/result.h"
-#include "connect/private_descriptor.h"
+#include "net/private_descriptor.h"
 
 namespace ashlar::sharing {
+
+using net::PrivateDescriptor;
 
 // Errors:  remote::unreachable() once the peer has closed the connection. kBusy if the peer was
 //          silent for the timeout, or after another failure that leaves the peer's state unknown.

@@ -153,9 +153,16 @@ Stream::~Stream() {
 
 Status Stream::wait(short events, Timeout timeout) const {
   pollfd watched{descriptor_, events, 0};
-  const int ready =
-      ::poll(&watched, 1, static_cast<int>(std::min<int64_t>(timeout.count(), INT32_MAX)));
-  if (ready > 0 || (ready < 0 && errno == EINTR)) return {};
+  const auto begin = std::chrono::steady_clock::now();
+  int ready = 0;
+  for (Timeout left = timeout;;) {
+    ready = ::poll(&watched, 1, static_cast<int>(std::min<int64_t>(left.count(), INT32_MAX)));
+    if (ready >= 0 || errno != EINTR) break;
+    // A signal is neither input nor a reason to wait longer.
+    const auto waited = std::chrono::floor<Timeout>(std::chrono::steady_clock::now() - begin);
+    if (timeout.count() > 0) left = std::max(Timeout(0), timeout - waited);
+  }
+  if (ready > 0) return {};
   if (ready < 0) return stream_error(errno);
   return Status::io_error("the peer was silent for " + std::to_string(timeout.count()) + " ms");
 }

@@ -59,5 +59,10 @@ Status sync_log(Link& link);
 // In feed_calls.cc.
 Result<std::string> feed_token(Link& link, const Call& call);
 Result<rpc::Commits> read_changes(Link& link, const Call& call);
+Request changes_request(const Call& call);
+Result<rpc::Commits> commits_in(const Reply& reply);
+
+// In cluster_feed.cc. Without a token in `call`, the page is empty and has the token of now.
+Result<rpc::Commits> read_cluster_changes(Link& link, const Call& call);
 
 }  // namespace ashlar::remote

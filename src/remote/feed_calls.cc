@@ -11,8 +11,9 @@ namespace {
 
 constexpr uint64_t kManyCommits = 10'000;
 
+// A shard's own position is the last part of its token.
 uint64_t sequence_in(std::string_view token) {
-  return parse_token(token).value_or(Position()).sequence;
+  return parse_token(token.substr(token.rfind('.') + 1)).value_or(Position()).sequence;
 }
 
 Result<Change> change_of(const std::vector<Reply>& parts) {
@@ -37,11 +38,21 @@ Result<ChangeSet> commit_of(const std::vector<Reply>& parts) {
 }
 
 Result<rpc::Commits> read_page(Link& link, const Call& call) {
+  if (link.merges_feeds()) return read_cluster_changes(link, call);
+  ASHLAR_TRY_ASSIGN(const Reply reply, link.call(changes_request(call)));
+  return commits_in(reply);
+}
+
+}  // namespace
+
+Request changes_request(const Call& call) {
   Words words = {"ASH.CHANGES", "PREFIX", std::string(call.key)};
   if (!call.value.empty()) words.insert(words.end(), {"AFTER", std::string(call.value)});
   if (call.number > 0) words.insert(words.end(), {"BLOCK", std::to_string(call.number)});
-  ASHLAR_TRY_ASSIGN(const Reply reply,
-                    link.call({.words = std::move(words), .is_repeatable = true}));
+  return {.words = std::move(words), .is_repeatable = true};
+}
+
+Result<rpc::Commits> commits_in(const Reply& reply) {
   if (reply.items.size() != 2) return unexpected_reply();
   rpc::Commits page{.token = reply.items[0].text};
   for (const Reply& commit : reply.items[1].items) {
@@ -49,8 +60,6 @@ Result<rpc::Commits> read_page(Link& link, const Call& call) {
   }
   return page;
 }
-
-}  // namespace
 
 Result<std::string> feed_token(Link& link, const Call& call) {
   ASHLAR_TRY_ASSIGN(rpc::Commits none, read_page(link, call));

@@ -163,13 +163,16 @@ Status delete_key(Link& link, const Call& call) {
 
 Result<int64_t> increment(Link& link, const Call& call) {
   ASHLAR_TRY(check_ttl(call.write.ttl));
-  if (call.write.ttl.count() == 0) {
-    const Result<Reply> reply = call_on_key(
-        link, key_write({"INCRBY", std::string(call.key), std::to_string(call.number)}));
-    if (reply.ok()) return reply->number;
-    // The library also reads numbers that Redis refuses, such as 007.
-    if (!is_untagged(reply.status())) return reply.status();
+  std::vector<Words> commands;
+  if (call.write.ttl.count() != 0) {
+    commands.push_back(set_command({Batch::Operation::kSet, call.key, "0", call.write.ttl, {}}));
+    commands.back().emplace_back("NX");
   }
+  commands.push_back({"INCRBY", std::string(call.key), std::to_string(call.number)});
+  const Result<Reply> reply = call_on_key(link, atomic_write(std::move(commands)));
+  if (reply.ok()) return reply->items.empty() ? reply->number : reply->items.back().number;
+  // The library also reads numbers that Redis refuses, such as 007.
+  if (!is_untagged(reply.status())) return reply.status();
   int64_t sum = 0;
   const auto add = [&](const Value& value) -> Result<std::string> {
     ASHLAR_TRY_ASSIGN(sum, add_to_decimal(value.value_or("0"), call.number));

@@ -17,7 +17,8 @@ using std::chrono::milliseconds;
 // A short wait is seen through after Control-C, so that the outcome of a write is known.
 constexpr milliseconds kInterruptGrace{1000};
 constexpr int kMostNodesTried = 5;
-constexpr int kMostConflicts = 100;
+// On a folder these calls never fail with a conflict, so the limit is far beyond a busy key's.
+constexpr int kMostConflicts = 1000;
 constexpr unsigned kLongestConflictPauseMs = 20;
 
 Request keyed_request(Words words, bool is_read) {
@@ -91,11 +92,12 @@ Result<std::unique_ptr<Link>> Link::open(Settings settings) {
 }
 
 Status Link::connect() {
-  auto router = client::Router::open(settings_.url, options_);
+  const milliseconds timeout = settings_.timeout.value_or(milliseconds(0));
+  const bool limits_failover = !settings_.is_for_cli && timeout.count() > 0;
+  auto router = client::Router::open(settings_.url, options_,
+                                     limits_failover ? timeout : client::Router::kPatience);
   ASHLAR_TRY(without_effect(router.status()));
   router_ = *std::move(router);
-  pinned_.reset();
-  must_reconnect_ = false;
   return without_effect(check_server());
 }
 
@@ -104,10 +106,10 @@ bool Link::is_cancelled(milliseconds waited) const {
          (progress_ != nullptr && !(*progress_)(0));
 }
 
-// After a failover, another of the URL's addresses may be the primary.
-void Link::leave_replica(const Reply& reply) {
-  if (settings_.url.fallbacks.empty()) return;
-  must_reconnect_ = must_reconnect_ || client::error_kind(reply) == client::ErrorKind::kReplica;
+// True if a replica has refused a write, and another of the URL's addresses is the primary now.
+bool Link::leave_replica(std::span<const Reply> replies) {
+  return std::ranges::count(replies, client::ErrorKind::kReplica, client::error_kind) > 0 &&
+         router_->find_primary();
 }
 
 StatusCode Link::code_of_lost(const OpenTransaction& open) const {
@@ -158,17 +160,24 @@ Status Link::prepare(std::vector<Request>* requests) {
   return {};
 }
 
+Result<std::vector<Reply>> Link::run_outside(std::span<const Request> requests) {
+  Result<std::vector<Reply>> replies = router_->pipeline(requests);
+  if (!replies.ok() || !leave_replica(*replies)) return replies;
+  if (!transaction_) pinned_.reset();
+  // Of several requests, some may have been executed before the server became a replica.
+  if (requests.size() > 1) return replies;
+  return router_->pipeline(requests);
+}
+
 Result<std::vector<Reply>> Link::exchange(std::vector<Request> requests, Scope scope) {
   if (requests.empty()) return std::vector<Reply>();
-  if (must_reconnect_ && !transaction_) ASHLAR_TRY(connect());
   ASHLAR_TRY(without_effect(prepare(&requests)));
   const bool is_inside = transaction_ && scope == Scope::kTransaction;
-  auto replies = is_inside ? run_in(*transaction_, requests) : router_->pipeline(requests);
+  auto replies = is_inside ? run_in(*transaction_, requests) : run_outside(requests);
   if (replies.status().is(StatusCode::kAborted) && !is_inside && has_write(requests)) {
     note("warning: the server may still carry out the interrupted write");
   }
   ASHLAR_TRY(without_effect(replies.status()));
-  leave_replica(replies->back());
   if (selected_ != database()) {
     ASHLAR_TRY(status_of(replies->front()));
     replies->erase(replies->begin());
@@ -229,10 +238,21 @@ Result<std::vector<Reply>> Link::send_pinned(std::span<const Request> requests) 
   return replies;
 }
 
-Status Link::move_to_node_of(const Request& request, const OpenTransaction& open) {
+// Waits for a failover if need be.
+Status Link::find_leader_for(const Request& request) {
   const Request probe = request.slot < 0 ? long_read({"ASH.PREFIX", "", "LIMIT", "1", "KEYSONLY"})
                                          : key_read({"EXISTS", request.words[1]});
-  ASHLAR_TRY_ASSIGN(pinned_, router_->connect_for(probe));
+  ASHLAR_TRY_ASSIGN(const Reply reply, router_->call(probe));
+  return client::is_worth_retrying(reply) ? status_of_reply(reply, settings_.url.place())
+                                          : Status();
+}
+
+Status Link::move_to_node_of(const Request& request, const OpenTransaction& open) {
+  if (pinned_ != nullptr) {
+    const Result<Reply> ended = pinned_->call({"ASH.ROLLBACK"});
+    if (ended.ok() && !client::is_error(*ended)) router_->give_back(std::move(pinned_));
+  }
+  ASHLAR_TRY_ASSIGN(pinned_, router_->take_connection(request.slot));
   ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, pinned_->pipeline(open.preamble));
   return status_of(replies.front());
 }
@@ -245,36 +265,55 @@ Result<std::vector<Reply>> Link::run_in(OpenTransaction& open, std::span<const R
     const bool is_elsewhere = replies.ok() ? client::is_worth_retrying(replies->front())
                                            : replies.status().is(StatusCode::kIoError);
     if (!is_elsewhere) break;
+    // As a conflict, a cluster that is down would be waited for again in each attempt.
+    if (const Status found = find_leader_for(requests.front()); !found.ok())
+      return lose(open, found.code(), found.message());
     const Status moved = move_to_node_of(requests.front(), open);
     replies = moved.ok() ? send_pinned(requests) : moved;
   }
+  if (replies.ok() && leave_replica(*replies))
+    return lose(open, StatusCode::kConflict, "the primary has changed");
   if (replies.ok()) {
     const std::string& command = requests.front().words.front();
     open.has_key = open.has_key || (command != "ASH.SAVEPOINT" && command != "ASH.ROLLBACK");
     return replies;
   }
-  pinned_.reset();
   const bool is_lost = replies.status().is(StatusCode::kIoError);
-  open.failure = {is_lost ? code_of_lost(open) : replies.status().code(),
-                  std::string(replies.status().message()) +
-                      "; the transaction is lost, and none of it is written"};
+  return lose(open, is_lost ? code_of_lost(open) : replies.status().code(),
+              replies.status().message());
+}
+
+Status Link::lose(OpenTransaction& open, StatusCode code, std::string_view cause) {
+  pinned_.reset();
+  open.failure = {code,
+                  std::string(cause) + "; the transaction is lost, and none of it is written"};
   return open.failure;
 }
 
-Status Link::begin(const TransactionOptions& options, uint64_t* sequence) {
-  if (must_reconnect_) ASHLAR_TRY(connect());
-  if (pinned_ == nullptr || !pinned_->is_usable()) {
-    auto connection = router_->connect_for({.words = {"PING"}, .is_repeatable = true});
-    ASHLAR_TRY(without_effect(connection.status()));
-    pinned_ = *std::move(connection);
+Result<Reply> Link::send_begin(const Words& words) {
+  if (pinned_ != nullptr && pinned_->is_usable() && !pinned_->is_outdated()) {
+    Result<Reply> reply = pinned_->call(words);
+    const bool has_others = is_cluster() || !settings_.url.fallbacks.empty();
+    if (!reply.status().is(StatusCode::kIoError) || !has_others) return reply;
   }
+  ASHLAR_TRY_ASSIGN(pinned_, router_->connect_for({.words = {"PING"}, .is_repeatable = true}));
+  return pinned_->call(words);
+}
+
+Status Link::begin(const TransactionOptions& options, uint64_t* sequence) {
   Words words = {"ASH.BEGIN"};
   if (options.isolation == Isolation::kSnapshot) words.emplace_back("SNAPSHOT");
   if (options.immediate_uniqueness) words.emplace_back("IMMEDIATE");
+  const std::size_t required = words.size();
+  if (options.read_only && takes_snapshots()) words.emplace_back("READONLY");
   if (sequence != nullptr) words.emplace_back("SEQUENCE");
-  const Result<Reply> reply = pinned_->call(words);
+  Result<Reply> reply = send_begin(words);
+  // A server of release 0.2.0 lacks the last two options.
+  if (reply.ok() && words.size() > required && is_untagged(status_of(*reply))) {
+    words.resize(required);
+    reply = send_begin(words);
+  }
   ASHLAR_TRY(without_effect(reply.status()));
-  if (sequence != nullptr && is_untagged(status_of(*reply))) return begin(options);
   ASHLAR_TRY(status_of(*reply));
   if (sequence != nullptr) *sequence = static_cast<uint64_t>(reply->number);
   transaction_ = {options, {std::move(words)}};
@@ -294,6 +333,8 @@ Status Link::commit() {
   if (reply.ok() && !client::is_error(*reply)) return {};
   // A refused ASH.COMMIT may leave the transaction open.
   if (!reply.ok() || client::error_kind(*reply) != client::ErrorKind::kConflict) pinned_.reset();
+  if (reply.ok() && leave_replica({&*reply, 1}))
+    return Status::conflict("the primary has changed; run the transaction again");
   if (reply.ok()) return client::is_worth_retrying(*reply) ? shard_has_moved() : status_of(*reply);
   const std::string cause(reply.status().message());
   if (!ended.has_written) return {code_of_lost(ended), cause};

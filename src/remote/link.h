@@ -47,6 +47,7 @@ class Link {
   bool is_interrupted() const { return settings_.is_interrupted(); }
   // Whether the pages of a range are read in one transaction.
   bool takes_snapshots() const { return !settings_.is_for_cli && !is_cluster(); }
+  bool merges_feeds() const { return !settings_.is_for_cli && is_cluster(); }
   Status check_writable() const;
 
   // In the open transaction, if there is one and `scope` allows it.
@@ -89,11 +90,15 @@ class Link {
   Status connect();
   Status check_server();
   bool is_cancelled(std::chrono::milliseconds waited) const;
-  void leave_replica(const Reply& reply);
+  bool leave_replica(std::span<const Reply> replies);
+  Result<std::vector<Reply>> run_outside(std::span<const Request> requests);
+  Result<Reply> send_begin(const Words& words);
+  Status lose(OpenTransaction& open, StatusCode code, std::string_view cause);
   StatusCode code_of_lost(const OpenTransaction& open) const;
   Status prepare(std::vector<Request>* requests);
   Result<std::vector<Reply>> run_in(OpenTransaction& open, std::span<const Request> requests);
   Result<std::vector<Reply>> send_pinned(std::span<const Request> requests);
+  Status find_leader_for(const Request& request);
   Status move_to_node_of(const Request& request, const OpenTransaction& open);
   Status control(Words words);
 
@@ -105,7 +110,6 @@ class Link {
   int selected_;
   bool may_use_multi_ = false;
   const QueryProgress* progress_ = nullptr;  // during query()
-  bool must_reconnect_ = false;
 };
 
 }  // namespace ashlar::remote

@@ -141,7 +141,14 @@ rpc::Scan scan_with(PageFetcher fetcher, const Call& call, Paging paging) {
 }
 
 Result<uint64_t> count_range(Link& link, const Call& call) {
-  PagedCursor keys(fetcher_of(link), range_query(call, call.value, Rows::kKeys));
+  PagedQuery query = range_query(call, call.value, Rows::kKeys);
+  Words counting = query.words;
+  counting.emplace_back("COUNTONLY");
+  const Result<Reply> counted = link.call(long_read(std::move(counting)));
+  if (counted.ok()) return static_cast<uint64_t>(counted->number);
+  if (!is_untagged(counted.status())) return counted.status();
+  // A server of release 0.2.0 lacks that clause.
+  PagedCursor keys(fetcher_of(link), std::move(query));
   uint64_t found = 0;
   for (; keys.valid(); keys.next(), ++found) {
     if (link.is_interrupted()) return Status::aborted("interrupted");

@@ -107,10 +107,6 @@ Result<std::shared_ptr<Link>> Server::link_of(const Transaction& transaction) {
 Result<Answer> Server::run(const Call& call) {
   if (call.method == Method::kGoFirst) return Answer();  // a server has no write turns
   ASHLAR_TRY_ASSIGN(auto link, lease());
-  if (call.method == Method::kCountRange && link->takes_snapshots()) {
-    ASHLAR_TRY(link->begin(snapshot_options()));
-    return ServerTransaction(std::move(link)).run(call);
-  }
   Result<Answer> answer = run_on(*link, call);
   if (answer.ok()) ASHLAR_TRY(make_durable(*link, call.write.durability));
   return answer;

@@ -33,7 +33,7 @@ std::string describe_server_error(const redis::Error& error, std::string_view se
       return "the cluster's nodes keep redirecting";
     case ErrorKind::kTransactionExpired:
       return "the transaction was open for too long and was rolled back (the server's "
-             "transaction-time-limit)";
+             "transaction-time-limit, or for snapshots and ranges its snapshot-time-limit)";
     default:
       return error.message;
   }

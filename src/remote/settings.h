@@ -21,6 +21,7 @@ struct Settings {
   // The `ashlar` CLI documents other rules than the library:
   // - snapshots and ranges take no transaction on the server, so they have no time limit;
   // - a transaction that loses its connection fails with kIoError rather than kConflict;
+  // - a change feed needs a cluster of one shard;
   // - a timeout that is set also limits queries and maintenance.
   bool is_for_cli = false;
   // True ends a wait of over a second with kAborted.

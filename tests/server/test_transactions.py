@@ -195,3 +195,18 @@ def test_a_duplicate_in_a_unique_index_undoes_the_whole_exec(client):
     replies = client.pipeline([["MULTI"], ["INCR", "n"], ["SET", "b", '{"mail": "x"}'], ["EXEC"]])
     assert replies[-1].startswith("DUPLICATE")
     assert client("KEYS", "*") == [b"a"]
+
+
+def test_a_read_only_transaction_has_a_limit_of_its_own(server):
+    client = server.connect()
+    client("MSET", "a", 1, "b", 2)
+    assert client("ASH.BEGIN", "READONLY") == "OK"
+    for write in "SET a 2", "INCR a", "HSET h f v", "DEL a", "ASH.DELRANGE a z":
+        assert "read-only" in client(*write.split())
+    assert server.connect()("DEL", "b") == 1
+    assert client("ASH.RANGE", "a", "", "COUNTONLY") == 2
+    assert client("ASH.PREFIX", "", "COUNTONLY", "LIMIT", 1) == 1
+    assert client("ASH.COMMIT") == "OK" and client("GET", "a") == b"1"
+    assert client("CONFIG", "SET", "snapshot-time-limit", 1) == "OK"
+    assert client("ASH.BEGIN", "READONLY") == "OK"
+    wait_until(lambda: "TXABORTED" in str(client("GET", "a")))

@@ -42,8 +42,13 @@ Status reply_entries(const ClusterView& view, const Call& call, const steps::Cla
 
 Status range(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const steps::RangeQuery query, steps::parse_range(call.args));
-  return reply_entries(view, call, query,
-                       query.is_prefix ? slots_of_prefix(query.from) : SlotRange::all());
+  const SlotRange slots = query.is_prefix ? slots_of_prefix(query.from) : SlotRange::all();
+  if (!query.counts_only) return reply_entries(view, call, query, slots);
+  ASHLAR_TRY_ASSIGN(const auto answers,
+                    FanOut(&view, &call).read({slots}, with_arguments({}, call.args)));
+  const auto keys = static_cast<uint64_t>(sum_of_numbers(answers));
+  call.reply.integer(static_cast<int64_t>(std::min(keys, query.query.limit)));
+  return {};
 }
 
 Status find(const ClusterView& view, Call& call) {

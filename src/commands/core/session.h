@@ -53,6 +53,7 @@ struct OpenTransaction {
   std::shared_ptr<TransactionState> state;  // null once it was rolled back for its age
   const void* shard = nullptr;
   bool is_serializable = true;
+  bool is_read_only = false;
   bool has_immediate_uniqueness = false;
   // In a cluster, from its first key on.
   std::optional<uint32_t> group;

@@ -51,6 +51,7 @@ class ClauseParser {
     if (take(kGroupBy, "by")) return take_text(&clauses_.grouping.by.emplace_back());
     if (take(kAsJson, "json")) return set_flag(&clauses_.as_json, true);
     if (take(kLastToken, "lasttoken")) return set_flag(&clauses_.wants_last_token, true);
+    if (take(kCountOnly, "countonly")) return set_flag(&clauses_.counts_only, true);
     if (take(kHeads, "collections")) return take_collections();
     for (const auto& [word, kind] : kAggregates) {
       if (take(kAggregate, word)) return take_aggregate(kind);

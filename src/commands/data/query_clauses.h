@@ -28,6 +28,7 @@ enum Clause : uint32_t {
   kUpsert = 1U << 13,     // UPSERT [KEY key]
   kHeads = 1U << 14,      // COLLECTIONS [WITHIN count]
   kLastToken = 1U << 15,  // LASTTOKEN
+  kCountOnly = 1U << 16,  // COUNTONLY
 };
 
 struct Syntax {
@@ -43,6 +44,7 @@ struct Clauses {
   IndexOptions index;
   bool reverse = false;
   bool as_json = false;
+  bool counts_only = false;
   bool wants_last_token = false;
   // For COLLECTIONS: how many strings the scan may pass. 0 without that clause.
   uint64_t collections_within = 0;

@@ -13,13 +13,13 @@
 namespace ashlar::redis::query_commands {
 namespace {
 
-constexpr uint32_t kRangeClauses = kReverse | kLimit | kKeysOnly | kAfter | kHeads;
+constexpr uint32_t kRangeClauses = kReverse | kLimit | kKeysOnly | kAfter | kHeads | kCountOnly;
 constexpr Syntax kRangeSyntax{kRangeClauses,
                               "ASH.RANGE from to [REV] [LIMIT count] [KEYSONLY] [AFTER token] "
-                              "[COLLECTIONS [WITHIN count]]"};
+                              "[COLLECTIONS [WITHIN count]] [COUNTONLY]"};
 constexpr Syntax kPrefixSyntax{kRangeClauses,
                                "ASH.PREFIX prefix [REV] [LIMIT count] [KEYSONLY] [AFTER token] "
-                               "[COLLECTIONS [WITHIN count]]"};
+                               "[COLLECTIONS [WITHIN count]] [COUNTONLY]"};
 
 char token_kind(const Clauses& clauses) {
   return clauses.reverse ? 'r' : 'k';
@@ -95,8 +95,19 @@ Status delete_range(Call& call) {
   return {};
 }
 
+Status reply_range_count(Call& call, const RangeQuery& range) {
+  uint64_t keys = 0;
+  ASHLAR_TRY(scan_range(call, range, [&](std::string_view, std::string_view) -> Result<bool> {
+    ASHLAR_TRY(call.keep_going());
+    return ++keys < range.query.limit;
+  }));
+  call.reply.integer(static_cast<int64_t>(keys));
+  return {};
+}
+
 Status reply_range(Call& call) {
   ASHLAR_TRY_ASSIGN(const RangeQuery range, parse_range(call.args));
+  if (range.counts_only) return reply_range_count(call, range);
   Page page(call, range);
   std::string token;
   ASHLAR_TRY(
@@ -132,11 +143,11 @@ Status scan_range(const Call& call, const RangeQuery& range, const VisitString& 
   if (range.collections_within != 0) return scan_collections(call, range, parts, visit);
   for (StoredRange& part : parts) {
     // Unlike Store::range(), this can leave large values unread.
-    const EntryRange entries(
-        call.store.transaction().new_cursor({.from = std::move(part.from),
-                                             .to = std::move(part.to),
-                                             .reverse = range.reverse,
-                                             .keys_only = range.query.keys_only}));
+    const EntryRange entries(call.store.transaction().new_cursor(
+        {.from = std::move(part.from),
+         .to = std::move(part.to),
+         .reverse = range.reverse,
+         .keys_only = range.query.keys_only || range.counts_only}));
     for (const auto& [stored, value] : entries) {
       const std::optional<Key> key = key_of_stored(stored);
       if (!key) continue;

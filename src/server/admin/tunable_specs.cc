@@ -65,6 +65,8 @@ std::span<const TunableSpec> tunable_specs() {
        "largest argument and string"},
       {"transaction-time-limit", "", "MS", 1, INT32_MAX, ASHLAR_TUNABLE(transaction_age_ms),
        "roll back an ASH.BEGIN that is open for so long"},
+      {"snapshot-time-limit", "", "MS", 1, INT32_MAX, ASHLAR_TUNABLE(snapshot_age_ms),
+       "end an ASH.BEGIN READONLY that is open for so long"},
       {"lua-time-limit", "busy-reply-threshold", "MS", 0, INT32_MAX,
        ASHLAR_TUNABLE(scripts.time_ms), "stop a script that runs for so long; 0: never"},
       {"lua-memory-limit", "", "SIZE", 1 << 20, int64_t{1} << 40,

@@ -84,12 +84,14 @@ Status unwatch(Call& call) {
 
 // On the client's shard, of which the caller has a lease.
 void open_state(const ServerState& state, const Client& client, OpenTransaction* open) {
-  const std::chrono::milliseconds age_limit(state.tunables.transaction_age_ms);
+  const std::chrono::milliseconds age_limit(open->is_read_only ? state.tunables.snapshot_age_ms
+                                                               : state.tunables.transaction_age_ms);
   Shard& shard = *client.shard;
   open->state = std::make_shared<TransactionState>(
       shard.engine(),
       TransactionOptions{
           .isolation = open->is_serializable ? Isolation::kSerializable : Isolation::kSnapshot,
+          .read_only = open->is_read_only,
           .age_limit = age_limit,
           .owner = "client " + std::to_string(client.id),
           .immediate_uniqueness = open->has_immediate_uniqueness},
@@ -107,11 +109,13 @@ Status begin(const ServerState* state, Call& call) {
       open->is_serializable = false;
     } else if (is_word(option, "immediate")) {
       open->has_immediate_uniqueness = true;
+    } else if (is_word(option, "readonly")) {
+      open->is_read_only = true;
     } else if (is_word(option, "sequence")) {
       replies_sequence = true;
     } else {
       return command_error(
-          "ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT] [IMMEDIATE] [SEQUENCE]");
+          "ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT] [READONLY] [IMMEDIATE] [SEQUENCE]");
     }
   }
   open_state(*state, client_of(call), open.get());

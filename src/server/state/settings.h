@@ -91,6 +91,7 @@ struct Tunables {
   // The largest argument and string. Half of the client memory is a further limit.
   std::atomic<uint64_t> max_bulk_bytes{uint64_t{512} << 20};
   std::atomic<uint64_t> transaction_age_ms{30000};
+  std::atomic<uint64_t> snapshot_age_ms{3'600'000};
   // Negative: the slow log is off.
   std::atomic<int64_t> slow_log_threshold_us{10000};
   std::atomic<uint64_t> slow_log_length{128};

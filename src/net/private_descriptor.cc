@@ -1,4 +1,4 @@
-#include "connect/private_descriptor.h"
+#include "net/private_descriptor.h"
 
 #include <pthread.h>
 #include <unistd.h>
@@ -7,7 +7,7 @@
 
 #include "base/mutex.h"
 
-namespace ashlar::sharing {
+namespace ashlar::net {
 namespace {
 
 class DescriptorRegistry {
@@ -30,6 +30,11 @@ class DescriptorRegistry {
     const Locked lock(mutex_);
     std::erase(numbers_, number);
     ::close(number);
+  }
+
+  void forget(int number) {
+    const Locked lock(mutex_);
+    std::erase(numbers_, number);
   }
 
  private:
@@ -59,4 +64,11 @@ PrivateDescriptor::~PrivateDescriptor() {
   if (is_open()) DescriptorRegistry::instance().close(number_);
 }
 
-}  // namespace ashlar::sharing
+ClosedInChild::ClosedInChild(int number)
+    : number_(DescriptorRegistry::instance().add([number] { return number; })) {}
+
+ClosedInChild::~ClosedInChild() {
+  DescriptorRegistry::instance().forget(number_);
+}
+
+}  // namespace ashlar::net

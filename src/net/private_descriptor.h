@@ -5,7 +5,7 @@
 #include <functional>
 #include <utility>
 
-namespace ashlar::sharing {
+namespace ashlar::net {
 
 // Ownership: a child process must not destroy the objects that it inherits.
 class PrivateDescriptor {
@@ -23,4 +23,16 @@ class PrivateDescriptor {
   int number_ = -1;
 };
 
-}  // namespace ashlar::sharing
+// The same for a descriptor that something else closes, after the end of this object.
+class ClosedInChild {
+ public:
+  explicit ClosedInChild(int number);
+  ClosedInChild(const ClosedInChild&) = delete;
+  ClosedInChild& operator=(const ClosedInChild&) = delete;
+  ~ClosedInChild();
+
+ private:
+  const int number_;
+};
+
+}  // namespace ashlar::net

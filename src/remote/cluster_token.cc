@@ -1,0 +1,46 @@
+#include "remote/cluster_token.h"
+
+#include <iterator>
+#include <utility>
+
+#include "resp/hash_slot.h"
+#include "resp/numbers.h"
+
+namespace ashlar::remote {
+
+Result<ClusterToken> ClusterToken::parse(std::string_view text) {
+  ClusterToken token;
+  int64_t next_slot = redis::kHashSlots;
+  for (std::size_t comma = text.rfind(','); comma != std::string_view::npos;
+       comma = text.rfind(',')) {
+    const std::string_view part = text.substr(comma + 1);
+    const std::size_t colon = part.find(':');
+    const int64_t slot = redis::parse_integer(part.substr(0, colon)).value_or(0);
+    if (comma == 0 || slot <= 0 || slot >= next_slot || colon >= part.size() - 1)
+      return Status::invalid_argument("that is not the token of a cluster's change feed");
+    token.set(static_cast<int>(slot), std::string(part.substr(colon + 1)));
+    next_slot = slot;
+    text = text.substr(0, comma);
+  }
+  token.set(0, std::string(text));
+  return token;
+}
+
+const std::string& ClusterToken::of_shard(int first_slot) const {
+  return std::prev(by_first_slot_.upper_bound(first_slot))->second;
+}
+
+void ClusterToken::set(int first_slot, std::string token) {
+  by_first_slot_[first_slot] = std::move(token);
+}
+
+std::string ClusterToken::text() const {
+  std::string text;
+  for (const auto& [slot, token] : by_first_slot_) {
+    if (slot != 0) text.append(",").append(std::to_string(slot)).append(":");
+    text.append(token);
+  }
+  return text;
+}
+
+}  // namespace ashlar::remote

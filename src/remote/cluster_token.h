@@ -1,0 +1,27 @@
+// The token of a change feed over all shards of a cluster.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "ashlar/result.h"
+
+namespace ashlar::remote {
+
+// The text is the first shard's token, and then ",SLOT:TOKEN" for each other shard, with its first
+// slot. The servers check the shards' tokens.
+class ClusterToken {
+ public:
+  static Result<ClusterToken> parse(std::string_view text);
+
+  // A shard that is new to this token gets the token of the shard that it was split from [FEED-2].
+  const std::string& of_shard(int first_slot) const;
+  void set(int first_slot, std::string token);
+  std::string text() const;
+
+ private:
+  std::map<int, std::string> by_first_slot_{{0, ""}};
+};
+
+}  // namespace ashlar::remote
