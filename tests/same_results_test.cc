@@ -6,6 +6,7 @@
 #include <future>
 
 #include "api/database_internals.h"
+#include "ashlar/c.h"
 #include "connect/folder_server.h"
 #include "support/child_process.h"
 #include "support/expect.h"
@@ -45,6 +46,7 @@ class SameResults : public testing::TestWithParam<std::string> {
       return;
     }
     if (GetParam() == "Guest") holder = Database::connect(path, {kSmall}).value();
+    if (GetParam() == "ServerFolder") start_server();
     db = Database::connect(is_server() ? start_server() : path, {kSmall}).value();
   }
 
@@ -94,7 +96,7 @@ class SameResults : public testing::TestWithParam<std::string> {
 };
 
 INSTANTIATE_TEST_SUITE_P(Connect, SameResults,
-                         testing::Values("Exclusive", "Holder", "Guest", "Server"),
+                         testing::Values("Exclusive", "Holder", "Guest", "Server", "ServerFolder"),
                          [](const auto& mode) { return mode.param; });
 
 TEST_P(SameResults, KeysAndCounters) {
@@ -289,7 +291,7 @@ TEST_P(SameResults, IndexesAndMaintenance) {
   ASSERT_OK(db->drop_index("age"));
   EXPECT_CODE(db->drop_index("age"), kNotFound);
   const StatusCode code = is_server() ? StatusCode::kUnsupported : StatusCode::kOk;
-  EXPECT_EQ(db->wait_for_background().code(), code);
+  EXPECT_EQ(db->wait_for_background().code(), server != nullptr ? StatusCode::kUnsupported : code);
   EXPECT_EQ(db->backup(folder / "backups").status().code(), code);
   ASSERT_EQ(db->checkpoint(folder / "copy").code(), code);
   if (!is_server()) {
@@ -348,6 +350,31 @@ TEST_P(SameResults, Collections) {
   EXPECT_CODE(db->get_collection("zset"), kWrongType);
   EXPECT_CODE(db->get_collection("none"), kNotFound);
   EXPECT_CODE(db->get_many({"zset", "hash"}), kWrongType);
+}
+
+TEST_P(SameResults, CollectionsInC) {
+  stop();
+  write_collections(**Database::open(path, kSmall));
+  if (GetParam() != "Exclusive" && GetParam() != "Holder") start();
+  ashlar_db* handle = nullptr;
+  const std::string target = is_server() ? db->path() : path;
+  ASSERT_EQ(GetParam() == "Exclusive" ? ashlar_open(target.c_str(), nullptr, &handle)
+                                      : ashlar_connect(target.c_str(), nullptr, &handle),
+            ASHLAR_OK);
+  const auto last_element = [&](std::string_view key, int type) -> CollectionValue::Element {
+    ashlar_collection* read = nullptr;
+    if (ashlar_get_collection(handle, nullptr, key.data(), key.size(), &read) != ASHLAR_OK)
+      return {ashlar_error_message()};
+    const std::unique_ptr<void, void (*)(void*)> owner(read, ashlar_free);
+    EXPECT_TRUE(read->type == type && read->count == 300);
+    const ashlar_element& last = read->elements[read->count - 1];
+    return {{last.member, last.member_size}, {last.value, last.value_size}, last.score};
+  };
+  EXPECT_EQ(last_element("hash", ASHLAR_HASH), (CollectionValue::Element{"1299", "v"}));
+  EXPECT_EQ(last_element("list", ASHLAR_LIST).member, "1000");
+  EXPECT_EQ(last_element("set", ASHLAR_SET).member, "1299");
+  EXPECT_EQ(last_element("zset", ASHLAR_SORTED_SET).score, 299.1);
+  EXPECT_EQ(ashlar_close(handle), ASHLAR_OK);
 }
 
 }  // namespace

@@ -5,7 +5,7 @@ if(NOT ASHLAR_SERVER)
 endif()
 
 ashlar_test(same_results IN feature_tests)
-target_link_libraries(same_results_test PRIVATE ashlar_connect)
+target_link_libraries(same_results_test PRIVATE ashlar_c)
 target_compile_definitions(same_results_test PRIVATE
   ASHLAR_SERVER_PROGRAM="${PROJECT_BINARY_DIR}/tools/ashlar-server")
 if(ASHLAR_SANITIZE)

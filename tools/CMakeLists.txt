@@ -29,7 +29,7 @@ list(REMOVE_ITEM sources ${io_sources} ${import_sources})
 # io/ and import/ are separate libraries, so that their fuzz targets do not need the whole program.
 add_library(ashlar_tools_io STATIC ${io_sources})
 target_include_directories(ashlar_tools_io PUBLIC ${root})
-target_link_libraries(ashlar_tools_io PRIVATE ashlar_flags PUBLIC ashlar_api ashlar_types
+target_link_libraries(ashlar_tools_io PRIVATE ashlar_flags ashlar_connect PUBLIC ashlar_api ashlar_types
   ashlar_dep_nlohmann_json ashlar_dep_fmt ashlar_dep_icu ashlar_dep_zlib)
 ashlar_optimize(ashlar_tools_io PROGRAMS_ONLY)
 

@@ -45,6 +45,17 @@ std::optional<client::Url> read_url_file(const std::string& folder) {
   return url.ok() ? std::optional(*std::move(url)) : std::nullopt;
 }
 
+Result<std::shared_ptr<remote::Endpoint>> reach_server_socket(
+    const std::shared_ptr<Rendezvous>& place, std::chrono::milliseconds timeout) {
+  remote::Settings settings{.url = {.socket_path = place->short_path(kServerSocketName)},
+                            .timeout = timeout};
+  // Only the folder's server listens there, but the path needs `place` to stay open.
+  settings.check_server = [place](client::Connection& /*server*/) { return Status(); };
+  auto server = std::make_shared<remote::Server>(std::move(settings));
+  ASHLAR_TRY(server->reach());
+  return {std::move(server)};
+}
+
 Result<std::shared_ptr<remote::Endpoint>> reach_folder_server(
     const std::shared_ptr<Rendezvous>& place, const ConnectOptions& options) {
   std::optional<client::Url> url = read_url_file(place->folder());

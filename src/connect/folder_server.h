@@ -18,7 +18,12 @@ Result<remote::Settings> server_settings(client::Url url, const ConnectOptions& 
 // The URL that a server has left in its folder. The server may have been killed since.
 std::optional<client::Url> read_url_file(const std::string& folder);
 
-// For a folder that is locked. remote::unreachable() unless a running server holds it.
+// Through the folder's socket, which needs no login. remote::unreachable() if no server listens.
+Result<std::shared_ptr<remote::Endpoint>> reach_server_socket(
+    const std::shared_ptr<Rendezvous>& place, std::chrono::milliseconds timeout);
+
+// Through the URL of a server without that socket, as in release 0.2.0. The folder is locked.
+// remote::unreachable() unless a running server holds it.
 Result<std::shared_ptr<remote::Endpoint>> reach_folder_server(
     const std::shared_ptr<Rendezvous>& place, const ConnectOptions& options);
 

@@ -6,11 +6,10 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <exception>
 #include <utility>
 
-#include "base/background_thread.h"
 #include "base/best_effort.h"
+#include "connect/mark_watch.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -19,15 +18,6 @@ constexpr std::chrono::milliseconds kHeartbeatInterval{50};
 // A guest is asked at a call's first progress report, and then at most this often.
 constexpr std::chrono::milliseconds kProgressInterval{5};
 constexpr std::chrono::milliseconds kDrainTime{400};
-
-// The thread is not joinable if the system has none left.
-std::thread try_start_thread(std::function<void()> body) {
-  try {
-    return start_background_thread(std::move(body));
-  } catch (const std::exception&) {
-    return {};
-  }
-}
 
 }  // namespace
 
@@ -81,7 +71,8 @@ GuestService::GuestService(Database& database, ReceiptStore& receipts, PrivateDe
 
 Result<std::unique_ptr<GuestService>> GuestService::start(Database& database,
                                                           ReceiptStore& receipts,
-                                                          PrivateDescriptor listener) {
+                                                          const Rendezvous& place) {
+  ASHLAR_TRY_ASSIGN(PrivateDescriptor listener, place.listen());
   std::unique_ptr<GuestService> service(new GuestService(database, receipts, std::move(listener)));
   if (service->stop_event_.is_open()) {
     service->acceptor_ = try_start_thread([self = service.get()] { self->accept_until_stopped(); });

@@ -8,7 +8,7 @@
 #include <memory>
 #include <thread>
 
-#include "connect/channel.h"
+#include "connect/rendezvous.h"
 #include "connect/session.h"
 
 namespace ashlar::sharing {
@@ -22,7 +22,7 @@ namespace ashlar::sharing {
 class GuestService {
  public:
   static Result<std::unique_ptr<GuestService>> start(Database& database, ReceiptStore& receipts,
-                                                     PrivateDescriptor listener);
+                                                     const Rendezvous& place);
   // Waits briefly for open transactions and ranges, and then for the running calls.
   ~GuestService();
 

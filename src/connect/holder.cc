@@ -7,8 +7,8 @@
 
 namespace ashlar::sharing {
 
-Result<std::shared_ptr<Endpoint>> Holder::start(std::shared_ptr<Rendezvous> place,
-                                                const Options& options) {
+Result<std::shared_ptr<Holder>> Holder::start(std::shared_ptr<Rendezvous> place,
+                                              const Options& options) {
   place->set(Rendezvous::Mark::kServing, true);
   auto database = DatabaseInternals::open(place->folder(), options);
   if (!database.ok()) {
@@ -23,12 +23,11 @@ Result<std::shared_ptr<Endpoint>> Holder::start(std::shared_ptr<Rendezvous> plac
         "other processes cannot share the folder: " + std::string(serving.message());
     warn_of_usage(options.logger, warning.c_str());
   }
-  return {std::move(holder)};
+  return holder;
 }
 
 Status Holder::serve() {
-  ASHLAR_TRY_ASSIGN(PrivateDescriptor listener, place_->listen());
-  ASHLAR_TRY_ASSIGN(service_, GuestService::start(*database_, receipts_, std::move(listener)));
+  ASHLAR_TRY_ASSIGN(service_, GuestService::start(*database_, receipts_, *place_));
   return {};
 }
 

@@ -14,10 +14,12 @@ namespace ashlar::sharing {
 class Holder final : public Endpoint {
  public:
   // Opens the database and begins to serve it. Errors are those of Database::open().
-  static Result<std::shared_ptr<Endpoint>> start(std::shared_ptr<Rendezvous> place,
-                                                 const Options& options);
+  static Result<std::shared_ptr<Holder>> start(std::shared_ptr<Rendezvous> place,
+                                               const Options& options);
   Holder(std::shared_ptr<Rendezvous> place, std::unique_ptr<Database> database)
-      : place_(std::move(place)), database_(std::move(database)), receipts_(*database_) {}
+      : place_(std::move(place)),
+        database_(std::move(database)),
+        receipts_(*database_, role_of_folder(place_->folder())) {}
   ~Holder() override { stop_serving(); }
 
   Result<Answer> run(const Call& call) override {
@@ -30,6 +32,7 @@ class Holder final : public Endpoint {
   Result<Snapshot> snapshot() override { return database_->snapshot(); }
   Database* local() override { return database_.get(); }
   Status close() override;
+  bool is_serving() const { return service_ != nullptr; }
 
  private:
   Status serve();

@@ -23,6 +23,12 @@ Result<Reply> await_reply(Channel& channel, const Progress& progress) {
   }
 }
 
+Status ping(Channel& channel, uint64_t session) {
+  encode(Request{.session = session}, channel.compose());
+  ASHLAR_TRY(channel.send());
+  return await_reply(channel, {}).status();
+}
+
 bool may_commit(uint64_t object, const Call& call) {
   if (call.method == Method::kCommit) return true;
   return object == 0 && (is_write(call.method) || changes_indexes(call.method));
@@ -44,6 +50,10 @@ Result<std::unique_ptr<Channel>> HolderLink::send(const Request& request) {
   }
   if (channel == nullptr) {
     ASHLAR_TRY_ASSIGN(channel, place_->dial(timeout_));
+    // A holder that closes drops the connections that it has not accepted, without an answer.
+    const bool needs_ping = may_commit(request.object, request.call);
+    if (const Status served = needs_ping ? ping(*channel, session_) : Status(); !served.ok())
+      return naming_holder(served);
   }
   encode(request, channel->compose());
   if (const Status sent = channel->send(); !sent.ok()) return naming_holder(sent);

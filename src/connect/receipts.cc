@@ -27,8 +27,11 @@ std::string key_of_slot(uint64_t slot) {
 
 Result<bool> ReceiptStore::enable() {
   if (is_enabled_) return true;
-  Result<bool> enabled = database_.transact([](Transaction& transaction) {
-    return redis::try_format_version(*DatabaseInternals::state(transaction), kReceiptFormat);
+  Result<bool> enabled = database_.transact([this](Transaction& transaction) -> Result<bool> {
+    TransactionState& state = *DatabaseInternals::state(transaction);
+    if (role_ != FolderRole::kNone) return redis::try_format_version(state, kReceiptFormat);
+    ASHLAR_TRY(redis::raise_format_version(state, kReceiptFormat));
+    return true;
   });
   if (enabled.value_or(false)) is_enabled_ = true;
   return enabled;

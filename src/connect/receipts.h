@@ -14,6 +14,7 @@
 
 #include "base/mutex.h"
 #include "connect/execute.h"
+#include "connect/folder_role.h"
 
 namespace ashlar::sharing {
 
@@ -23,9 +24,10 @@ namespace ashlar::sharing {
 // Threads:   any.
 class ReceiptStore {
  public:
-  explicit ReceiptStore(Database& database) : database_(database) {}
+  ReceiptStore(Database& database, FolderRole role) : database_(database), role_(role) {}
 
-  // Raises the format version for receipts. False if that has to wait for the operator.
+  // Raises the format version for receipts. False if that has to wait for the operator of a server,
+  // whose replicas may run an older release.
   Result<bool> enable();
   // Runs a write that belongs to no transaction.
   Result<Answer> write(const Call& call);
@@ -37,6 +39,7 @@ class ReceiptStore {
   Result<Answer> attempt(const Call& call);
 
   Database& database_;
+  const FolderRole role_;
   std::atomic<bool> is_enabled_{false};
 };
 

@@ -26,7 +26,7 @@ class Receipts : public testing::Test, public rpc::Delegate {
   SimEnv env_{1};
   std::unique_ptr<Database> db_ =
       Database::open("db", {.memory_budget = 16 << 20, .env = &env_}).value();
-  ReceiptStore store_{*db_};
+  ReceiptStore store_{*db_, FolderRole::kPrimary};
   ReceiptSlots slots_{*this};
 };
 
@@ -44,6 +44,62 @@ TEST_F(Receipts, AreNotWrittenWhereAnOlderReplicaMayFollow) {
   ASSERT_TRUE(db_->changes().ok());
   EXPECT_TRUE(increment_and_lose_reply(true).status().is(StatusCode::kUncertain));
   EXPECT_EQ(*db_->get("n"), "1");
+}
+
+TEST_F(Receipts, AreWrittenAfterAFeedInAFolderWithoutAServer) {
+  ASSERT_TRUE(db_->changes().ok());
+  ReceiptStore store(*db_, FolderRole::kNone);
+  ASSERT_TRUE(
+      store.write({.method = Method::kIncrement, .key = "n", .number = 7, .receipt = {1, 1}}).ok());
+  EXPECT_EQ(*rpc::value_in<int64_t>(store.find({1, 1})), 7);
+}
+
+std::unique_ptr<Database> open_on(SimEnv& env) {
+  return Database::open("db", {.memory_budget = 16 << 20, .env = &env}).value();
+}
+
+// Write number N has set "n" to N. Returns the number of the last write that the disk holds.
+int64_t check_receipts(SimEnv& env, int64_t writes) {
+  const auto db = open_on(env);
+  const int64_t last = std::stoll(db->get("n").value_or("0"));
+  ReceiptStore store(*db, FolderRole::kNone);
+  for (int64_t number = 1; number <= writes; ++number) {
+    const auto found = rpc::value_in<int64_t>(store.find({1, static_cast<uint64_t>(number)}));
+    EXPECT_EQ(found.status().code(), number == last ? StatusCode::kOk : StatusCode::kNotFound);
+    EXPECT_EQ(found.value_or(number), number);
+  }
+  // What a guest has been told survives another power loss.
+  EXPECT_EQ(open_on(*env.after_power_cut(1))->get("n").value_or("0"), std::to_string(last));
+  return last;
+}
+
+// [SHARE-2]
+TEST_F(Receipts, SurviveAPowerLossExactlyIfTheirWriteDoes) {
+  int64_t durable = 0;
+  for (int64_t number = 1; number <= 6; ++number) {
+    env_.forget_history();
+    const Durability durability = number % 2 == 0 ? Durability::kDisk : Durability::kProcess;
+    ASSERT_TRUE(store_
+                    .write({.method = Method::kIncrement,
+                            .key = "n",
+                            .number = 1,
+                            .write = {durability},
+                            .receipt = {1, static_cast<uint64_t>(number)}})
+                    .ok());
+    if (number == 3) {
+      ASSERT_TRUE(db_->flush().ok());
+    }
+    SimRandom random(static_cast<uint64_t>(number));
+    SimCrash crash = env_.crash_points();
+    for (std::size_t at = 0; at <= crash.operation_count(); ++at) {
+      crash.advance_to(at);
+      EXPECT_GE(check_receipts(*env_.restart(crash.image(crash.random_fates(&random)), 1), number),
+                durable);
+    }
+    if (durability == Durability::kDisk) durable = number;
+    EXPECT_GE(check_receipts(*env_.after_power_cut(2), number), durable);
+    EXPECT_EQ(check_receipts(*env_.after_kill(3), number), number);
+  }
 }
 
 }  // namespace

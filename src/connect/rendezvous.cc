@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -30,6 +31,18 @@ PrivateDescriptor new_socket(int flags) {
       [flags] { return ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0); });
 }
 
+// With an ACL, the group's bits of a mode are only a mask, so the mode alone could grant too much.
+bool copy_access_list(const std::string& from, const std::string& to) {
+  constexpr char kAttribute[] = "system.posix_acl_access";
+  std::string list(std::size_t{64} << 10, '\0');
+  const ssize_t bytes = ::getxattr(from.c_str(), kAttribute, list.data(), list.size());
+  if (bytes > 0)
+    return ::lsetxattr(to.c_str(), kAttribute, list.data(), static_cast<std::size_t>(bytes), 0) ==
+           0;
+  ::lremovexattr(to.c_str(), kAttribute);  // one that the folder has passed on
+  return true;
+}
+
 }  // namespace
 
 Result<std::shared_ptr<Rendezvous>> Rendezvous::open(const std::string& folder) {
@@ -50,65 +63,64 @@ bool Rendezvous::is_set_by_another(Mark mark) const {
   return ::fcntl(descriptor_.get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
-std::string Rendezvous::socket_path() const {
-  return join_path(folder_, kSocketName);
+// An address has only 107 bytes, so a deep folder is named by its descriptor.
+std::string Rendezvous::short_path(const char* name) const {
+  std::string path = join_path(folder_, name);
+  if (path.size() < sizeof(sockaddr_un::sun_path)) return path;
+  return "/proc/self/fd/" + std::to_string(descriptor_.get()) + "/" + name;
 }
 
-// An address has only 107 bytes, so a deep folder is named by its descriptor.
-sockaddr_un Rendezvous::address() const {
+sockaddr_un Rendezvous::address(const char* name) const {
   sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
-  std::string path = socket_path();
-  if (path.size() >= sizeof(address.sun_path)) {
-    path = "/proc/self/fd/" + std::to_string(descriptor_.get()) + "/" + kSocketName;
-  }
-  path.copy(address.sun_path, path.size());
+  short_path(name).copy(address.sun_path, sizeof(address.sun_path) - 1);
   return address;
 }
 
-bool Rendezvous::copy_permissions() const {
+bool Rendezvous::copy_permissions(const char* name) const {
   const int folder = descriptor_.get();
   struct stat lock{};
   if (::fstatat(folder, std::string(kLockFileName).c_str(), &lock, 0) != 0) return false;
   const auto give_to = [&](uid_t owner) {
-    return ::fchownat(folder, kSocketName, owner, lock.st_gid, AT_SYMLINK_NOFOLLOW) == 0;
+    return ::fchownat(folder, name, owner, lock.st_gid, AT_SYMLINK_NOFOLLOW) == 0;
   };
   // The group's rights must not go to another group.
   const bool has_group = give_to(lock.st_uid) || give_to(static_cast<uid_t>(-1));
+  if (!copy_access_list(join_path(folder_, kLockFileName), join_path(folder_, name))) return false;
   const mode_t others = lock.st_mode & S_IRWXO;
   const mode_t group = has_group ? lock.st_mode & S_IRWXG : others << 3U;
-  return ::fchmodat(folder, kSocketName, (lock.st_mode & S_IRWXU) | group | others,
-                    AT_SYMLINK_NOFOLLOW) == 0;
+  return ::fchmodat(folder, name, (lock.st_mode & S_IRWXU) | group | others, AT_SYMLINK_NOFOLLOW) ==
+         0;
 }
 
-Result<PrivateDescriptor> Rendezvous::listen() const {
-  remove_socket();
-  const sockaddr_un name = address();
+Result<PrivateDescriptor> Rendezvous::listen(const char* name) const {
+  remove_socket(name);
+  const sockaddr_un place = address(name);
   PrivateDescriptor socket = new_socket(SOCK_NONBLOCK);
   // Nobody can connect before listen(), so the permissions come in time.
   if (socket.is_open() &&
-      ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&name), sizeof(name)) == 0 &&
-      copy_permissions() && ::listen(socket.get(), SOMAXCONN) == 0) {
+      ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&place), sizeof(place)) == 0 &&
+      copy_permissions(name) && ::listen(socket.get(), SOMAXCONN) == 0) {
     return socket;
   }
   const int error = errno;
-  remove_socket();
-  return posix_error("listen on", socket_path(), error);
+  remove_socket(name);
+  return posix_error("listen on", join_path(folder_, name), error);
 }
 
-void Rendezvous::remove_socket() const {
+void Rendezvous::remove_socket(const char* name) const {
   struct stat file{};
-  if (::fstatat(descriptor_.get(), kSocketName, &file, AT_SYMLINK_NOFOLLOW) != 0) return;
-  if (S_ISSOCK(file.st_mode)) ::unlinkat(descriptor_.get(), kSocketName, 0);
+  if (::fstatat(descriptor_.get(), name, &file, AT_SYMLINK_NOFOLLOW) != 0) return;
+  if (S_ISSOCK(file.st_mode)) ::unlinkat(descriptor_.get(), name, 0);
 }
 
 Result<std::unique_ptr<Channel>> Rendezvous::dial(std::chrono::milliseconds timeout) const {
   const std::string lock = join_path(folder_, kLockFileName);
-  const std::string path = socket_path();
+  const std::string path = join_path(folder_, kSocketName);
   // A socket also works on a read-only mount, and after a chmod of the regular files.
   if (::faccessat(AT_FDCWD, lock.c_str(), W_OK, AT_EACCESS) != 0 && errno != ENOENT) {
     return posix_error("connect needs write access to", lock, errno);
   }
-  const sockaddr_un name = address();
+  const sockaddr_un name = address(kSocketName);
   PrivateDescriptor socket = new_socket(0);
   if (!socket.is_open()) return posix_error("connect to", path, errno);
   auto channel = std::make_unique<Channel>(std::move(socket), timeout);

@@ -12,6 +12,8 @@ struct sockaddr_un;
 namespace ashlar::sharing {
 
 inline constexpr char kSocketName[] = ".socket";
+// The socket of ashlar-server, which speaks the Redis protocol.
+inline constexpr char kServerSocketName[] = ".server";
 
 // An open folder, with its socket and its marks.
 //
@@ -26,6 +28,8 @@ class Rendezvous {
   enum class Mark : unsigned char {
     kConnected,
     kServing,  // also while the process tries to become the holder, recovers or closes
+    kServer,   // ashlar-server holds the folder, or waits for it
+    kStandIn,  // see StandIn
   };
 
   static Result<std::shared_ptr<Rendezvous>> open(const std::string& folder);
@@ -37,17 +41,18 @@ class Rendezvous {
   bool is_set_by_another(Mark mark) const;
 
   // Replaces the socket with one that has the owner and permissions of LOCK. It does not block.
-  Result<PrivateDescriptor> listen() const;
-  void remove_socket() const;
+  Result<PrivateDescriptor> listen(const char* name = kSocketName) const;
+  void remove_socket(const char* name = kSocketName) const;
+  // A path that fits a socket address. It is valid as long as this object.
+  std::string short_path(const char* name) const;
   // remote::unreachable() if no process listens.
   Result<std::unique_ptr<Channel>> dial(std::chrono::milliseconds timeout) const;
   // The id of the process that locked the folder last, or "unknown".
   std::string holder_id() const;
 
  private:
-  std::string socket_path() const;
-  sockaddr_un address() const;
-  bool copy_permissions() const;
+  sockaddr_un address(const char* name) const;
+  bool copy_permissions(const char* name) const;
 
   const std::string folder_;
   const PrivateDescriptor descriptor_;

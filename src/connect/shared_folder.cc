@@ -16,7 +16,7 @@ namespace {
 constexpr std::chrono::milliseconds kFirstElectionPause{1};
 constexpr std::chrono::milliseconds kLongestElectionPause{16};
 // connect() waits at least so long for a process that has the lock and does not serve. That may be
-// one that is dying, a server that is starting, or a short command of the CLI.
+// one that is dying, or a CLI that is opening or closing the folder.
 constexpr std::chrono::milliseconds kExclusiveGrace{1000};
 // The holder may remove files while a guest copies them.
 constexpr int kMaximumCopyAttempts = 50;
@@ -33,6 +33,29 @@ Status with_remark(const Status& failure, std::string_view remark) {
   return {failure.code(), failure.subcode(), std::string(failure.message()).append(remark)};
 }
 
+Status locked_out(std::string message) {
+  return {StatusCode::kBusy, StatusSubcode::kLockedOut, std::move(message)};
+}
+
+// Lets the election go on while the server is unreachable.
+Result<std::shared_ptr<Endpoint>> or_retry(const std::string& folder,
+                                           Result<std::shared_ptr<Endpoint>> outcome) {
+  if (!remote::is_unreachable(outcome.status())) return outcome;
+  return locked_out(folder +
+                    ": its server does not answer: " + std::string(outcome.status().message()));
+}
+
+bool expects_answer(const Rendezvous& place) {
+  return place.is_set_by_another(Rendezvous::Mark::kServing) ||
+         place.is_set_by_another(Rendezvous::Mark::kServer);
+}
+
+Status refuse_node(const std::string& folder) {
+  const std::optional<client::Url> url = read_url_file(folder);
+  return Status::invalid_argument(folder + " belongs to a cluster's node; connect to " +
+                                  (url ? url->to_string() : "the cluster's URL"));
+}
+
 }  // namespace
 
 bool SharedFolder::may_create() const {
@@ -44,20 +67,42 @@ bool SharedFolder::has_timed_out(Clock::time_point since) const {
          Clock::now() - since >= std::max(options_.timeout, options_.database.lock_wait);
 }
 
-// Fails with is_locked_out() if another attempt may succeed.
-Result<SharedFolder::Route> SharedFolder::try_routes(const std::shared_ptr<Rendezvous>& place,
-                                                     bool creates) {
+Result<SharedFolder::Route> SharedFolder::reach_holder(const std::shared_ptr<Rendezvous>& place) {
   Route guest = std::make_shared<Guest>(std::make_shared<HolderLink>(place, options_.timeout),
                                         slots_, options_.database.durability);
-  Status reached = guest->reach();
-  if (reached.ok()) return guest;
-  if (!remote::is_unreachable(reached)) return reached;
+  ASHLAR_TRY(guest->reach());
+  return guest;
+}
 
+Result<SharedFolder::Route> SharedFolder::take_over(const std::shared_ptr<Rendezvous>& place,
+                                                    bool creates) {
   Options options = options_.database;
   options.create_if_missing = creates;
   options.read_only = false;
   options.lock_wait = {};
-  Result<Route> holder = Holder::start(place, options);
+  if (role_of_folder(folder_) == FolderRole::kNone) {
+    ASHLAR_TRY_ASSIGN(Route holder, Holder::start(place, options));
+    return holder;
+  }
+  ASHLAR_TRY_ASSIGN(stand_in_, StandIn::start(folder_, options));
+  return or_retry(folder_, reach_holder(place));
+}
+
+// Fails with is_locked_out() if another attempt may succeed.
+Result<SharedFolder::Route> SharedFolder::try_routes(const std::shared_ptr<Rendezvous>& place,
+                                                     bool creates) {
+  const FolderRole role = role_of_folder(folder_);
+  if (role == FolderRole::kNode) return refuse_node(folder_);
+  Result<Route> guest = reach_holder(place);
+  if (!remote::is_unreachable(guest.status())) return guest;
+  if (place->is_set_by_another(Rendezvous::Mark::kServer))
+    return or_retry(folder_, reach_server_socket(place, options_.timeout));
+  if (role == FolderRole::kReplica) {
+    return locked_out(
+        folder_ +
+        " belongs to a replica that is not running; start its server, or use open with read_only");
+  }
+  Result<Route> holder = take_over(place, creates);
   if (!is_locked_out(holder.status())) return holder;
 
   Result<Route> server = reach_folder_server(place, options_);
@@ -69,7 +114,7 @@ Result<SharedFolder::Route> SharedFolder::try_routes(const std::shared_ptr<Rende
   }
   return with_remark(
       holder.status(),
-      ", which does not answer: " + std::string((is_server ? server.status() : reached).message()));
+      ", which does not answer: " + std::string((is_server ? server : guest).status().message()));
 }
 
 Status SharedFolder::elect(Clock::time_point since, bool is_first) {
@@ -82,7 +127,7 @@ Status SharedFolder::elect(Clock::time_point since, bool is_first) {
       ASHLAR_TRY_ASSIGN(route_, std::move(route));
       break;
     }
-    if (is_first && !place->is_set_by_another(Rendezvous::Mark::kServing)) grace -= pause;
+    if (is_first && !expects_answer(*place)) grace -= pause;
     std::this_thread::sleep_for(pause);
   }
   if (route_->local() == nullptr) return {};
@@ -157,7 +202,9 @@ Result<Snapshot> SharedFolder::snapshot() {
 
 Status SharedFolder::close() {
   Endpoint* const holder = holder_.load();
-  return holder != nullptr ? holder->close() : Status();
+  if (holder != nullptr) return holder->close();
+  const Locked lock(mutex_);
+  return stand_in_ != nullptr ? stand_in_->close() : Status();
 }
 
 }  // namespace ashlar::sharing

@@ -9,6 +9,7 @@
 #include "base/mutex.h"
 #include "connect/receipts.h"
 #include "connect/rendezvous.h"
+#include "connect/stand_in.h"
 
 namespace ashlar::sharing {
 
@@ -39,7 +40,11 @@ class SharedFolder final : public Endpoint {
   auto on_route(const Use& use) -> decltype(use(std::declval<Endpoint&>()));
   Result<Route> route_other_than(const Route& failed, Clock::time_point since);
   Status elect(Clock::time_point since, bool is_first) ASHLAR_REQUIRES(mutex_);
-  Result<Route> try_routes(const std::shared_ptr<Rendezvous>& place, bool creates);
+  Result<Route> try_routes(const std::shared_ptr<Rendezvous>& place, bool creates)
+      ASHLAR_REQUIRES(mutex_);
+  Result<Route> reach_holder(const std::shared_ptr<Rendezvous>& place);
+  Result<Route> take_over(const std::shared_ptr<Rendezvous>& place, bool creates)
+      ASHLAR_REQUIRES(mutex_);
   bool has_timed_out(Clock::time_point since) const;
   bool may_create() const;
   Result<Answer> copy_files(const Call& call);
@@ -48,6 +53,7 @@ class SharedFolder final : public Endpoint {
   const ConnectOptions options_;
   ReceiptSlots slots_{*this};
   Mutex mutex_;
+  std::unique_ptr<StandIn> stand_in_ ASHLAR_GUARDED_BY(mutex_);
   Route route_ ASHLAR_GUARDED_BY(mutex_);
   // Of the last election, for the threads that have waited for it.
   Status failure_ ASHLAR_GUARDED_BY(mutex_);

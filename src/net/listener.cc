@@ -1,5 +1,6 @@
 #include "net/listener.h"
 
+#include <fcntl.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -124,6 +125,19 @@ Result<std::unique_ptr<Listener>> Listener::on_unix_socket(EventLoop& loop,
   ASHLAR_TRY(listen_on(*listener->acceptor_, asio::local::stream_protocol::endpoint(path), path));
   listener->path_ = path;
   return listener;
+}
+
+Result<std::unique_ptr<Listener>> Listener::on_copy_of(EventLoop& loop, int descriptor,
+                                                       std::string path) {
+  std::unique_ptr<Listener> listener(new Listener(loop));
+  listener->path_ = std::move(path);
+  const int copy = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+  if (copy < 0) return Status::io_error("the server has no file descriptor left");
+  std::error_code error;
+  std::ignore = listener->acceptor_->assign(AnyProtocol(AF_UNIX, 0), copy, error);
+  if (!error) return listener;
+  ::close(copy);
+  return Status::io_error("cannot listen on " + listener->path_ + ": " + error.message());
 }
 
 uint16_t Listener::port() const {

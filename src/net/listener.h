@@ -41,6 +41,9 @@ class Listener {
                                                   uint16_t port);
   // Replaces a socket file that no process listens on. Only the owner and the group may connect.
   static Result<std::unique_ptr<Listener>> on_unix_socket(EventLoop& loop, const std::string& path);
+  // Duplicates a nonblocking Unix socket that listens at `path`.
+  static Result<std::unique_ptr<Listener>> on_copy_of(EventLoop& loop, int descriptor,
+                                                      std::string path);
   ~Listener();
 
   uint16_t port() const;

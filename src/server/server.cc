@@ -23,6 +23,7 @@
 #include "server/run/router.h"
 #include "server/run/sweeper.h"
 #include "server/run/transaction_commands.h"
+#include "server/state/folder_claim.h"
 #include "server/state/url_file.h"
 
 namespace ashlar::redis {
@@ -75,6 +76,7 @@ struct Server::Parts {
   void request_stop();
   Status stop();
 
+  FolderClaim claim;
   ServerState state;
   PubSub pubsub{&state.gauges};
   std::unique_ptr<ClientMemory> memory;
@@ -106,6 +108,7 @@ Status Server::Parts::open_shard() {
     shard.open(std::move(database));
     return {};
   }
+  claim.announce(state.settings);
   const std::string& folder = state.settings.dir;
   const Options options = database_options(state);
   ASHLAR_TRY_ASSIGN(auto database, state.settings.primary
@@ -244,6 +247,13 @@ Status Server::Parts::listen() {
   }
   for (const auto& listener : listeners) {
     listener->start([this](net::Accepted accepted) { accept(std::move(accepted)); });
+  }
+  if (auto listener = claim.listen(state, events)) {
+    listener->start([this](net::Accepted accepted) {
+      accepted.local_address = kFolderAddress;
+      accept(std::move(accepted));
+    });
+    listeners.push_back(std::move(listener));
   }
   return {};
 }

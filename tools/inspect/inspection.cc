@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "base/try.h"
+#include "connect/folder_role.h"
 #include "connect/rendezvous.h"
 #include "table/format/table_format.h"
 #include "table/table_description.h"
@@ -59,7 +60,10 @@ Status inspect_table(Env& env, const std::string& path, const InspectionOptions&
 std::string role_of(std::string_view name, const std::vector<NumberedFile>& own) {
   if (name == kCurrentFileName) return "names the manifest in force";
   if (name == kLockFileName) return "held by the process that writes";
-  if (name == sharing::kSocketName) return "connects the processes that share the folder";
+  if (name == sharing::kSocketName || name == sharing::kServerSocketName)
+    return "connects the processes that share the folder";
+  if (name == sharing::kPrimaryFileName || name == sharing::kReplicaFileName)
+    return "the last role of the folder's server";
   if (name == kLogRingName) return "the last bytes of the log, mapped into memory";
   const auto parsed = parse_file_name(name);
   const auto is_this = [&](const NumberedFile& file) {

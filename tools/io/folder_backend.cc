@@ -7,6 +7,7 @@
 #include "api/database_internals.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "connect/on_demand_service.h"
 #include "txn/transaction_state.h"
 #include "types/bulk_writer.h"
 #include "types/server_keys.h"
@@ -77,7 +78,9 @@ Result<bool> visit_stored_key(redis::Store& store, redis::Key key,
 
 class FolderBackend final : public Backend {
  public:
-  using Backend::Backend;
+  explicit FolderBackend(Database& db) : Backend(db) {
+    if (!is_shared() && !DatabaseInternals::engine(db).read_only()) service_.emplace(db);
+  }
 
   Result<uint64_t> del(const std::set<std::string>& keys) override;
   Result<bool> has_match(std::string_view prefix, std::string_view filter,
@@ -119,6 +122,8 @@ class FolderBackend final : public Backend {
  private:
   bool is_shared() const { return DatabaseInternals::delegate(db_) != nullptr; }
   Result<bool> insert_all(const Batch& batch);
+
+  std::optional<sharing::OnDemandService> service_;
 };
 
 Result<uint64_t> FolderBackend::del(const std::set<std::string>& keys) {
@@ -198,8 +203,8 @@ Result<bool> FolderBackend::insert_all(const Batch& batch) {
 }
 
 Result<std::vector<bool>> FolderBackend::insert(const Batch& batch) {
-  // Only a shared folder has other writers.
-  const bool needs_transaction = is_shared() && DatabaseInternals::bound(db_) == nullptr;
+  const auto alone = service_ ? service_->try_exclude_guests() : std::unique_lock<std::mutex>();
+  const bool needs_transaction = !alone.owns_lock() && DatabaseInternals::bound(db_) == nullptr;
   if (needs_transaction) ASHLAR_TRY(db_.begin_transaction({.durability = Durability::kProcess}));
   const Result<bool> inserted = insert_all(batch);
   Status status = inserted.status();

@@ -7,6 +7,7 @@
 
 #include "api/database_internals.h"
 #include "base/try.h"
+#include "connect/folder_role.h"
 #include "connect/folder_server.h"
 #include "env/posix/posix_env.h"
 #include "tools/io/interrupt.h"
@@ -14,8 +15,6 @@
 
 namespace ashlar::tools {
 namespace {
-
-constexpr char kNodeLogFolder[] = "raft-log";
 
 Status choose_password(const TargetOptions& options, client::Url* url) {
   if (url->password) return {};
@@ -34,7 +33,7 @@ std::optional<std::string> read_url_file(const std::string& folder) {
 }
 
 bool is_running_node(const std::filesystem::path& folder) {
-  const std::filesystem::path lock = folder / kNodeLogFolder / kLockFileName;
+  const std::filesystem::path lock = folder / sharing::kNodeLogFolderName / kLockFileName;
   std::error_code ignored;
   return std::filesystem::exists(lock, ignored) && is_locked_out(real_env()->lock(lock).status());
 }

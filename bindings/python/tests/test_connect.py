@@ -1,6 +1,7 @@
 """connect() across processes, and on servers that need a login, fail, or redirect."""
 import os
 import signal
+import socket
 import subprocess
 import time
 
@@ -12,6 +13,7 @@ from support import BUILD, TIMEOUT_SECONDS, in_threads, python_command, run, run
 # support.py finds these in tests/server.
 from certificates import Authority
 from cluster import Cluster
+from servers import wait_until
 
 PROGRAM = BUILD / "tools/ashlar"
 needs_program = pytest.mark.skipif(not PROGRAM.exists(), reason="needs the ashlar program")
@@ -119,20 +121,130 @@ def test_a_folder_that_a_server_holds(tmp_path, start_server):
         assert db.raw.get_collection(b"s") == {b"a"}
 
 
+@needs_program
+def test_an_application_starts_while_the_cli_holds_the_folder(tmp_path):
+    with subprocess.Popen([PROGRAM, tmp_path], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          bufsize=0) as cli:
+        cli.stdin.write(b"increment n\n")
+        assert cli.stdout.readline() == b"1\n"
+        with ashlar.connect(tmp_path, timeout=TIMEOUT_SECONDS) as db:
+            assert db.increment("n") == 2
+            assert cli.communicate(b"increment n\n")[0] == b"3\n"
+            assert db.increment("n") == 4
+
+
+def test_a_server_restarts_beside_an_application(tmp_path, start_server):
+    folder = tmp_path / ("deep" * 40)
+    server = start_server("--dir", folder)
+    with ashlar.connect(folder, timeout=TIMEOUT_SECONDS) as early:
+        for done, end in (0, server.stop), (4, server.kill):
+            end()
+            with ashlar.connect(folder, timeout=TIMEOUT_SECONDS) as late:
+                assert [late.increment("n"), early.increment("n")] == [done + 1, done + 2]
+                server.start()
+                assert [late.increment("n"), early.increment("n")] == [done + 3, done + 4]
+    client = server.connect()
+    assert [client("GET", "n"), client("DBSIZE"), client("KEYS", "*")] == [b"8", 1, [b"n"]]
+
+
+def test_a_replicas_folder_is_never_written(start_server):
+    primary, replica = start_server(), start_server()
+    primary.connect()("SET", "n", 1)
+    with ashlar.connect(replica.dir, timeout=TIMEOUT_SECONDS) as db:
+        replica.connect()("REPLICAOF", "127.0.0.1", primary.port)
+        assert eventually(lambda: db["n"], (KeyError, ashlar.Error)) == 1
+        with pytest.raises(ashlar.ReadOnlyError):
+            db["n"] = 2
+        replica.kill()
+        with pytest.raises(ashlar.BusyError, match="replica that is not running"):
+            ashlar.connect(replica.dir, timeout=0.05)
+        replica.flags = ["--replicaof", f"127.0.0.1:{primary.port}"]
+        assert replica.start().connect()("REPLICAOF", "NO", "ONE") == "OK"
+        replica.kill()
+        assert db.increment("n") == 2
+
+
+def test_the_folders_socket_gives_data_but_no_control(start_server, monkeypatch):
+    server = start_server()
+    admin = server.connect()
+    admin("PING")
+    monkeypatch.chdir(server.dir)
+    assert os.stat(".server").st_mode & 0o777 == os.stat("LOCK").st_mode & 0o777
+    with socket.socket(socket.AF_UNIX) as raw, raw.makefile("rb") as replies:
+        raw.connect(".server")
+        for command in "CONFIG SET timeout 1", "ACL LIST", "SHUTDOWN", "PUBLISH a b", "BGSAVE":
+            raw.sendall(command.encode() + b"\r\n")
+            assert replies.readline().startswith(b"-NOPERM")
+        assert admin("ACL", "SETUSER", "default", ">sesame") == "OK"
+        raw.sendall(b"INCR n\r\n")
+        assert replies.readline() == b":1\r\n"
+
+
+def test_ranges_and_snapshots_outlast_the_limit_of_transactions(start_server):
+    server = start_server()
+    client = server.connect()
+    with ashlar.connect(url_of(server)) as db:
+        db.update({str(n): n for n in range(3000)})
+        client("CONFIG", "SET", "transaction-time-limit", 1)
+        items, before = db.items(), db.snapshot()
+        next(items)
+        client("FLUSHDB")
+        client("ASH.BEGIN")
+        wait_until(lambda: "TXABORTED" in str(client("GET", "k")))
+        assert len(list(items)) == 2999 and before.count() == 3000 and db.count() == 0
+
+
+def test_a_forked_child_does_not_keep_connections_open(start_server):
+    server = start_server()
+    script = """
+        import ashlar, os, sys
+        snapshot = ashlar.connect(sys.argv[1]).snapshot()
+        if os.fork() == 0:
+            sys.stdin.read()
+        os._exit(0)
+    """
+    with subprocess.Popen(python_command(script, url_of(server)), stdin=subprocess.PIPE) as parent:
+        assert parent.wait() == 0
+        client = server.connect()
+        wait_until(lambda: client("CLIENT", "LIST").count(b"\n") == 1)
+
+
+def test_signals_break_no_transaction(start_server):
+    assert run_python("""
+        import ashlar, signal, sys
+        db = ashlar.connect(sys.argv[1], timeout=None)
+        signal.signal(signal.SIGALRM, lambda *_: None)
+        signal.setitimer(signal.ITIMER_REAL, 0.0002, 0.0002)
+        for _ in range(1000):
+            with db.transaction() as transaction:
+                transaction.increment("n")
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        print(db["n"])
+    """, url_of(start_server())) == "1000\n"
+
+
+def test_counters_with_a_ttl_do_not_conflict(start_server):
+    server = start_server()
+    with ashlar.connect(url_of(server)) as db:
+        in_threads(*[lambda: [db.increment("n", ttl=999) for _ in range(50)]] * 4)
+        assert db["n"] == 200 and db.ttl("n") > 1
+    assert b"transaction_conflicts:0" in server.connect()("INFO", "everything")
+
+
 def test_logins_never_show_the_password(tmp_path, start_server):
     authority = Authority(tmp_path / "ca")
     (tmp_path / "password").write_text("sesame/1\n")
-    socket = tmp_path / "socket"
-    server = start_server(*authority.issue("server").flags(), "--unix-socket", socket,
+    path = tmp_path / "socket"
+    server = start_server(*authority.issue("server").flags(), "--unix-socket", path,
                           "--password-file", tmp_path / "password")
     place, trust = f"localhost:{server.port}", {"tls_ca_file": authority.root}
     for target, options in [(f"rediss://default:sesame%2F1@{place}", trust),
-                            (f"unix://{socket}", {"password": "sesame/1"}),
-                            (server.dir, {"password": "sesame/1", **trust})]:
+                            (f"unix://{path}", {"password": "sesame/1"}),
+                            (server.dir, {"password": "sesame/1", **trust}), (server.dir, {})]:
         with ashlar.connect(target, **options) as db:
             assert db.increment("n") and "sesame" not in repr(db)
     for target, options, cause in [(f"rediss://:sesame@{place}", trust, "wrong user or password"),
-                                   (server.dir, trust, "needs a password"),
+                                   (f"rediss://{place}", trust, "needs a password"),
                                    (f"rediss://:sesame@{place}", {}, "does not verify"),
                                    (f"redis://:sesame@{place}", {}, "TLS"),
                                    (f"redis:/:sesame@{place}", {}, "bad URL")]:
@@ -182,9 +294,91 @@ def test_several_addresses_lead_to_the_primary(start_server):
             eventually(lambda: copy["n"], (KeyError, ashlar.Error))
         replica.connect()("REPLICAOF", "NO", "ONE")
         primary.connect()("REPLICAOF", "127.0.0.1", replica.port)
-        assert eventually(lambda: db.increment("n"), ashlar.ReadOnlyError) == 2
+        assert db.increment("n") == 2
         replica.kill()
         assert eventually(lambda: "n" in db, ashlar.Error)
+
+
+def test_readers_return_from_a_replica_and_transactions_follow_a_failover(start_server):
+    first, second, dead = start_server(), start_server(), start_server()
+    dead.kill()
+    second.connect()("REPLICAOF", "127.0.0.1", dead.port)
+    first.connect()("SET", "n", 1)
+    first.kill()
+    with ashlar.connect(url_of(first, second)) as db:
+        assert db.keys() == []
+        first.start()
+        wait_until(lambda: db.get("n") == 1 and db.keys() == ["n"])
+        first.connect()("REPLICAOF", "127.0.0.1", dead.port)
+        second.connect()("REPLICAOF", "NO", "ONE")
+        assert db.transact(lambda transaction: transaction.increment("n", 5)) == 5
+
+
+def test_a_clusters_feed_continues_across_a_split_and_a_failover(tmp_path):
+    def write_and_follow(db, feed, value):
+        waiting = set("abcdefghijklmnop")
+        for key in waiting:
+            eventually(lambda: db.get(key) == value or db.set(key, value),
+                       ashlar.UncertainError)
+        while waiting:
+            commit = feed.poll(TIMEOUT_SECONDS)
+            assert commit.sequence > 0 and {change.value for change in commit.changes} == {value}
+            waiting.remove(commit.changes[0].key)
+            feed = db.changes(after=commit.token) if len(waiting) % 5 == 0 else feed
+        return feed
+
+    cluster = Cluster(tmp_path / "cluster", shards=1)
+    try:
+        with ashlar.connect(url_of(*cluster.start().nodes), timeout=TIMEOUT_SECONDS) as db:
+            feed = write_and_follow(db, db.changes(), 1)
+            cluster.client()("ASH.CLUSTER", "SPLIT", 1)
+            wait_until(lambda: len(cluster.shards()) > 1, TIMEOUT_SECONDS)
+            cluster.settle()
+            feed = write_and_follow(db, feed, 2)
+            cluster.leader_of("a").kill()
+            write_and_follow(db, feed, 3)
+            write_and_follow(db, db.changes(), 4)
+            for token in "nonsense", feed.token + ",", ",1:x":
+                with pytest.raises(ashlar.InvalidArgumentError):
+                    db.changes(after=token)
+            many = dict.fromkeys((f"{{x}}{n}" for n in range(3000)), 0)
+            eventually(lambda: db.update(many), ashlar.UncertainError)
+            feed = db.changes()
+            eventually(db.clear, ashlar.UncertainError)
+            with pytest.raises(ashlar.Error, match="range deletion"):
+                while feed.poll(TIMEOUT_SECONDS):
+                    pass
+    finally:
+        for node in cluster.running():
+            node.kill()
+
+
+def test_a_cluster_fails_over_and_then_fails_promptly(tmp_path):
+    def count_up(db, key):
+        return eventually(lambda: db.transact(lambda t: t.increment(key)), ashlar.UncertainError)
+
+    cluster = Cluster(tmp_path / "cluster", shards=3)
+    try:
+        url = url_of(*cluster.start().nodes)
+        with ashlar.connect(url, timeout=TIMEOUT_SECONDS) as db:
+            terms = [row[5] for row in cluster.shards()]
+            before = sum(node.call("CLIENT", "ID") for node in cluster.nodes)
+            counts = {key: count_up(db, key) for key in "abc" * 20}
+            opened = sum(node.call("CLIENT", "ID") for node in cluster.nodes) - before
+            assert opened < 30 or terms != [row[5] for row in cluster.shards()]
+            cluster.nodes[0].kill()
+            assert all(count_up(db, key) > count for key, count in counts.items())
+            assert db.count() == 3 and db.count("b") == 1 and db.keys() == list("abc")
+        for folder in cluster.nodes[0].dir, cluster.nodes[0].dir / "shard-1", cluster.nodes[1].dir:
+            with pytest.raises(ashlar.InvalidArgumentError, match="cluster's node"):
+                ashlar.connect(folder)
+        with eventually(lambda: ashlar.connect(url, timeout=0.5), ashlar.Error) as db:
+            cluster.nodes[1].kill()
+            with pytest.raises((ashlar.BusyError, ashlar.StorageError, ashlar.UncertainError)):
+                db.transact(lambda t: t.increment("a"))
+    finally:
+        for node in cluster.running():
+            node.kill()
 
 
 @pytest.mark.skipif(not (BUILD / "tools/libashlar_raft.so").exists(), reason="needs a cluster")

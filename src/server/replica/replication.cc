@@ -11,6 +11,7 @@
 #include "base/mutants.h"
 #include "server/run/sweeper.h"
 #include "server/run/writer.h"
+#include "server/state/folder_claim.h"
 
 namespace ashlar::redis {
 namespace {
@@ -122,6 +123,7 @@ void Replication::become_replica(const net::Address& primary, Takeover takeover)
                                                      "replica?)"));
     });
   }
+  record_role(server_, true);
   server_.log(LogLevel::kInfo, "following a primary", {{"primary", primary.to_string()}});
   auto next = std::make_shared<PrimaryLink>(PrimaryLink::Parts{server_, replicas_, pubsub_, id_},
                                             primary, takeover);
@@ -142,6 +144,7 @@ Status Replication::become_primary() {
     become_replica(old->status().primary, Takeover::kNone);
     return status;
   }
+  record_role(server_, false);
   server_.log(LogLevel::kInfo, "promoted to primary",
               {{"sequence", std::to_string(shard_.engine().last_visible())}});
   const Locked lock(link_mutex_);

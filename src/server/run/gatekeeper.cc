@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "server/access/client_description.h"
+#include "server/access/rules.h"
+#include "server/state/folder_claim.h"
 
 namespace ashlar::redis {
 namespace {
@@ -35,10 +37,27 @@ const DenialTexts& texts_of(const Denial& denial) {
   return kDenialTexts[static_cast<std::size_t>(denial.reason)];
 }
 
+constexpr uint64_t kFolderUserSerial = UINT64_MAX;
+
+// Whoever may write the folder's files gets its data, but no control of the server.
+UserPointer make_folder_user(const CommandTable& commands) {
+  constexpr std::string_view kRules[] = {"~*",         "+@read",     "+@write",     "+@transaction",
+                                         "-@admin",    "+ping",      "+info",       "+waitaof",
+                                         "+ash.index", "+ash.stats", "+ash.verify", "+ash.compact",
+                                         "+ash.flush", "+ash.size"};
+  User user{.name = "(folder)", .serial = kFolderUserSerial, .is_enabled = true};
+  for (const std::string_view& rule : kRules) {
+    // A server without extensions lacks some of the commands.
+    if (User wider = user; !apply_rules(commands, {&rule, 1}, &wider)) user = std::move(wider);
+  }
+  return std::make_shared<const User>(std::move(user));
+}
+
 // The newest state of the user that a client has logged in as; null if that login has ended.
-UserPointer successor_of(const User& user, const Users& users) {
-  const UserPointer newest = users.find(user.name);
-  return newest != nullptr && newest->serial == user.serial ? newest : nullptr;
+UserPointer successor_of(const UserPointer& user, const Users& users) {
+  if (user->serial == kFolderUserSerial) return user;
+  const UserPointer newest = users.find(user->name);
+  return newest != nullptr && newest->serial == user->serial ? newest : nullptr;
 }
 
 UserPointer user_of(const ClientRecord& record) {
@@ -66,7 +85,10 @@ bool accepts_login(const UserPointer& user, std::string_view password) {
 }  // namespace
 
 Gatekeeper::Gatekeeper(ServerState* state, PubSub* pubsub)
-    : state_(*state), users_(*state->users), pubsub_(*pubsub) {
+    : state_(*state),
+      users_(*state->users),
+      pubsub_(*pubsub),
+      folder_user_(make_folder_user(*state->commands)) {
   ServerControls& controls = state->controls;
   controls.log_in = [this](const Call& call, std::string_view name, std::string_view password) {
     return log_in(client_of(call), name, password);
@@ -108,10 +130,12 @@ void Gatekeeper::look_up_user(Client& client) const {
   client.users_version = users_.version();
   if (client.route.is_peer) return;
   if (client.user == nullptr) {
+    if (client.record->local_address == kFolderAddress && !client.is_closing)
+      return assign(client, folder_user_);
     UserPointer user = users_.find(kDefaultUser);
     return assign(client, user->is_open() && !client.is_closing ? std::move(user) : nullptr);
   }
-  assign(client, successor_of(*client.user, users_));
+  assign(client, successor_of(client.user, users_));
   if (client.user == nullptr) client.is_closing = true;
 }
 
@@ -200,7 +224,7 @@ void Gatekeeper::enforce_rules(Client* caller) const {
   pubsub_.silence([&](uint64_t client_id, SubscriptionKind kind, std::string_view name) {
     const std::shared_ptr<ClientRecord> record = state_.clients.find(client_id);
     const UserPointer known = record != nullptr ? user_of(*record) : nullptr;
-    const UserPointer user = known != nullptr ? successor_of(*known, users_) : nullptr;
+    const UserPointer user = known != nullptr ? successor_of(known, users_) : nullptr;
     if (user != nullptr && may_use_channel(*user, name, kind == kPattern)) return false;
     if (record != nullptr) close(*record);
     return true;
@@ -211,7 +235,7 @@ void Gatekeeper::enforce_rules(Client* caller) const {
 bool Gatekeeper::is_still_permitted(const ClientRecord& record) const {
   const UserPointer known = user_of(record);
   if (known == nullptr) return true;
-  const UserPointer user = successor_of(*known, users_);
+  const UserPointer user = successor_of(known, users_);
   if (user == nullptr || record.kind != ClientRecord::Kind::kReplica) return user != nullptr;
   const Command& command = *state_.replica_command;
   return !find_denial(*user, command, Arguments(&command.name, 1));

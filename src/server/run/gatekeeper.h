@@ -51,6 +51,7 @@ class Gatekeeper final : public AccessGuard {
   ServerState& state_;
   Users& users_;
   PubSub& pubsub_;
+  const UserPointer folder_user_;
   LoginThrottle throttle_;
 };
 

@@ -1,0 +1,37 @@
+#include "connect/on_demand_service.h"
+
+#include <utility>
+
+namespace ashlar::sharing {
+
+OnDemandService::OnDemandService(Database& database)
+    : database_(database),
+      role_(role_of_folder(database.path())),
+      receipts_(database, role_),
+      place_(Rendezvous::open(database.path()).value_or(nullptr)) {
+  if (place_ == nullptr || role_ == FolderRole::kReplica) return;
+  place_->set(Rendezvous::Mark::kServing, true);
+  watch_.emplace(place_, Rendezvous::Mark::kConnected, [this] { serve(); });
+}
+
+OnDemandService::~OnDemandService() {
+  watch_.reset();
+  service_.reset();
+  if (is_wanted_) place_->remove_socket();  // [SHARE-1]
+}
+
+void OnDemandService::serve() {
+  is_wanted_ = true;
+  const Locked lock(exclusion_);
+  auto service = GuestService::start(database_, receipts_, *place_);
+  place_->set(Rendezvous::Mark::kServing, service.ok());
+  if (service.ok()) service_ = *std::move(service);
+}
+
+std::unique_lock<std::mutex> OnDemandService::try_exclude_guests() {
+  std::unique_lock lock(exclusion_.native());
+  if (is_wanted_) lock.unlock();
+  return lock;
+}
+
+}  // namespace ashlar::sharing
