@@ -373,3 +373,41 @@ def test_a_replica_equals_a_primary_whose_clock_was_corrected(
     expect_equal(primary, replica)
     assert ask(primary, "SET", "brief", "v", "PX", 50) == "OK"
     wait_until(lambda: ask(primary, "EXISTS", "brief") == 0, 10)
+
+
+@needs_preloading
+@pytest.mark.parametrize("compacted", [pytest.param(0, marks=pytest.mark.long), 1])
+def test_a_replica_that_restarts_notices_the_correction(
+        start_server, start_replica, tmp_path, compacted):
+    clock = Clock(tmp_path, 0)
+    servers = expire_an_hour_early(start_server, start_replica, clock)
+    assert ask(servers[compacted], "ASH.COMPACT") == "OK"
+    for server in servers:
+        server.kill()
+    for server in servers:
+        server.start()
+    expect_equal(*servers)
+
+
+@needs_preloading
+@pytest.mark.long
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_replica_that_missed_the_wrong_time_equals_its_primary(
+        start_server, start_replica, tmp_path, restarts):
+    clock = Clock(tmp_path, 0)
+    primary = start_server(env=clock.environment)
+    replica = start_replica(primary)
+    send(primary.connect(), ["SET", "kept", "v"], ["SET", "lock", "v", "EX", 600], ["WAIT", 1, 0])
+    replica.stop()
+    clock.shift(3600)
+    assert ask(primary, "ASH.COMPACT") == "OK"
+    record = primary.dir / ".time"
+    wait_until(lambda: record.exists() and
+               int.from_bytes(record.read_bytes()[:8], "little") / 1000 > time.time() + 3000)
+    if restarts:
+        primary.kill()
+        primary.start()
+    clock.shift(0)
+    wait_until(lambda: int.from_bytes(record.read_bytes()[:8], "little") / 1000 < time.time() + 60)
+    expect_equal(primary, replica.start())
+    assert ask(replica, "KEYS", "*") == [b"kept"]

@@ -268,6 +268,7 @@ Status PrimaryLink::take_copy(replication::ChannelReader* channel, bool keeps_ol
                                               return is_stopping_.load();
                                             }}));
   wants_copy_ = false;
+  replication::record_time(shard_.engine(), 0);
   if (!kept.empty()) log(LogLevel::kWarning, "old data set aside", {"folder", kept});
   log(LogLevel::kInfo, "full copy finished",
       {"sequence", std::to_string(shard_.engine().last_visible())});
@@ -282,12 +283,17 @@ Status PrimaryLink::start_streaming(std::string_view encoded_history) {
     return Status::corruption("the stream is of another database");
   }
   is_up_ = has_applied_ = false;
+  recorded_ms_ = replication::recorded_time_ms(engine);
   return engine.adopt_history(history);
 }
 
 Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* channel) {
   replication::CommitCopy copy(shard_.database());
   ASHLAR_TRY(copy.receive(payload, channel));
+  if (replication::announces_rewind(copy.commit())) {
+    wants_copy_ = true;
+    return Status::aborted("the primary's clock went back; a full copy follows");
+  }
   Status written;
   shard_.writer->run_exclusively([&] {
     written = copy.write();
@@ -306,7 +312,11 @@ Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* 
 
 // [TTL-3] Either side may have dropped keys that are live again by the earlier time.
 Status PrimaryLink::check_time(uint64_t primary_ms) {
-  const uint64_t dropped_ms = shard_.engine().clock().dropped_until_ms();
+  if (primary_ms > recorded_ms_ + replication::kMinimumRewindMs) {
+    recorded_ms_ = primary_ms;
+    replication::record_time(shard_.engine(), primary_ms);
+  }
+  const uint64_t dropped_ms = std::max(shard_.engine().clock().dropped_until_ms(), recorded_ms_);
   if (dropped_ms <= primary_ms + replication::kMinimumRewindMs) return {};
   wants_copy_ = true;
   return Status::aborted("the primary's clock went back by " +

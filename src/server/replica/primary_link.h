@@ -86,7 +86,8 @@ class PrimaryLink {
   bool wants_copy_ = false;
   bool may_have_asked_ = false;  // for the takeover
   bool has_wrong_clock_ = false;
-  bool is_up_ = false;  // these two since the stream's last beginning
+  uint64_t recorded_ms_ = 0;  // see replication::recorded_time_ms()
+  bool is_up_ = false;        // these two since the stream's last beginning
   bool has_applied_ = false;
 
   mutable Mutex mutex_;
