@@ -172,7 +172,9 @@ int run(int argc, char** argv) {
   }
   const Result<Configuration> configuration = read_configuration(*flags);
   if (!configuration.ok()) return refuse(configuration.status());
-  const Log log = make_event_log(configuration->log_format, configuration->log_level);
+  // A cluster's node must redirect its clients even if the hung disk also holds its log.
+  const Log log = make_event_log(configuration->log_format, configuration->log_level,
+                                 !configuration->settings.cluster.is_enabled());
   if (const Status checked = Server::check(configuration->settings, add_program_commands);
       !checked.ok()) {
     return refuse(checked);
