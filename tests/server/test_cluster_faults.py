@@ -268,13 +268,18 @@ def test_a_node_with_a_full_disk_stops_leading_recovers_and_can_be_rebuilt(tmp_p
         check_keys(cluster, keys)
 
 
-def damage_a_value(cluster, key):
+def damage_a_value(cluster, key, leader=None):
     """Writes a value that gets a file of its own, and damages the leader's. Returns both."""
     value = random.Random(key).randbytes(1_200_000)
-    leader = write_among(cluster.nodes, "SET", key, value)
-    files = filter(Path.is_file, (leader.dir / "shard-1").iterdir())
-    path = next(path for path in files if value[50_000:50_016] in path.read_bytes())
-    with path.open("r+b") as file:
+    if leader is None:
+        leader = write_among(cluster.nodes, "SET", key, value)
+    else:
+        wait_until(lambda: move_leader_to(cluster, leader) or
+                   leader.call("SET", key, value) == "OK")
+    # A repeated SET leaves several files.
+    paths = [path for path in (leader.dir / "shard-1").glob("*.values")
+             if value[50_000:50_016] in path.read_bytes()]
+    with max(paths).open("r+b") as file:
         file.seek(100_000)
         file.write(bytes(500_000))
     return leader, value
@@ -305,11 +310,15 @@ def test_a_shard_that_cannot_be_opened_is_rebuilt(cluster, harm):
 @pytest.mark.parametrize("reader", [["GET"], ["EVAL", "return redis.call('GET', KEYS[1])", 1]],
                          ids=["command", "script"])
 def test_a_leader_that_reads_damage_stops_leading_and_is_rebuilt(cluster, reader):
-    key = f"read by {reader[0]}"
-    leader, value = damage_a_value(cluster, key)
+    leader = write_among(cluster.nodes, "SET", "leader", "any")
     with rebuilding(cluster, leader):
-        move_leader_to(cluster, leader)
-        assert code_of(leader.call(*reader, key)) is not None
+        # The engine loads files into memory in the background, at times before they are damaged.
+        for key in (f"read {attempt} by {reader[0]}" for attempt in range(5)):
+            _, value = damage_a_value(cluster, key, leader)
+            move_leader_to(cluster, leader)
+            if (reply := leader.call(*reader, key)) != value:
+                break
+        assert code_of(reply) is not None
     assert cluster.client()(*reader, key) == value
 
 

@@ -2,12 +2,14 @@
 
 ASHLAR_HISTORIES is the number of random ones in the long suite, and ASHLAR_SEED chooses them.
 """
+import contextlib
 import os
 import random
 import time
 
 import pytest
 
+from disks import lose_unsynced_writes, mount_ext4
 from faulty_cluster import FaultyCluster
 from linearizability import check
 from recorded_load import Workload
@@ -62,15 +64,20 @@ class Nemesis:
             node.kill()
             self.cluster.restart(node)
 
-    def kill_all(self):
+    def kill_all(self, while_down=lambda node: None):
         time.sleep(self.random.uniform(0, 0.4))
         nodes = self.cluster.running()
         for node in nodes:
             node.process.kill()
         for node in nodes:
             node.kill()
+            while_down(node)
+        for node in nodes:
             self.cluster.restart(node)
         self.hold()
+
+    def cut_all_power(self):
+        self.kill_all(lambda node: lose_unsynced_writes(node.dir.parent))
 
     def pause_leader(self):
         with self.cluster.paused(self.leader()):
@@ -183,3 +190,15 @@ def test_random_histories_are_linearizable(tmp_path, first):
             change = generator.choice([[], [], ["resize"], ["resize"], ["split"]])
             run_history(cluster, f"{SEED}-{number}",
                         change + generator.choices(Nemesis.FAULTS, k=2))
+
+
+@pytest.mark.long
+def test_histories_with_power_cuts_are_linearizable(tmp_path):
+    generator = random.Random(SEED)
+    cluster = make_faulty_cluster(tmp_path, shards=2)
+    with contextlib.ExitStack() as cleanup:
+        for node in cluster.nodes:
+            node.dir = mount_ext4(node.folder, 512, cleanup) / "db"
+        cleanup.enter_context(cluster)
+        for number, fault in enumerate(["split", *generator.sample(Nemesis.FAULTS, 5)]):
+            run_history(cluster, f"{SEED}-{number}", [fault, "cut_all_power", "cut_all_power"])
