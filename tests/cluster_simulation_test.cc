@@ -10,6 +10,7 @@
 
 namespace ashlar::cluster_simulation_test {
 
+using cluster_sim::Focus;
 using cluster_sim::Outcome;
 using cluster_sim::simulate;
 
@@ -55,6 +56,11 @@ void remove_one_of_two_voters(cluster_sim::Cluster& nodes) {
   nodes.world.run_for(kSecond / 4);
   nodes.kill(nodes.machines.at(1));
   nodes.cuts.clear();
+  nodes.on_applied = [&nodes](cluster_sim::Process& process) {
+    const auto replica = process.led_replica(1);
+    if (replica != nullptr && !replica->state().shape.members.has(replica->id))
+      nodes.world.fail("a removed leader serves reads that no voter confirms");
+  };
   const auto is_over = [&] {
     return nodes.process(2)->host().find(1) == nullptr && !nodes.leaders(1).empty();
   };
@@ -71,28 +77,64 @@ TEST(ClusterSimulation, ARemovedVoterStaysUntilAnotherKnowsOfIt) {
     return failures;
   };
   EXPECT_GT(count_failures("removed-on-its-own-word"), 0);
+  EXPECT_GT(count_failures("removed-leader-serves"), 0);
   EXPECT_EQ(count_failures({}), 0);
+}
+
+// Returns the leader of shard 1.
+cluster::NodeId fill_all_disks(cluster_sim::Cluster& nodes) {
+  nodes.world.run_for(2 * cluster_sim::kSecond);
+  for (auto& [id, machine] : nodes.machines)
+    nodes.world.expect(cluster_sim::fill_disk(*machine.env), "filling a disk");
+  nodes.world.run_for(3 * cluster_sim::kSecond);
+  return nodes.leaders(1).at(0)->id();
+}
+
+// Clients get CLUSTERDOWN after 3 s without a leader.
+TEST(ClusterSimulation, FullDisksDoNotDelayASuccessor) {
+  for (const bool dies : {false, true}) {
+    const auto script = [dies](cluster_sim::Cluster& nodes) {
+      cluster_sim::Machine& leader = nodes.machines.at(fill_all_disks(nodes));
+      leader.is_retired = true;
+      dies ? nodes.kill(leader)
+           : leader.process->host().find(1)->mark_damaged(Status::corruption("a test"));
+      const auto has_successor = [&] {
+        const auto leaders = nodes.leaders(1);
+        return leaders.size() == 1 && leaders[0]->id() != leader.id();
+      };
+      EXPECT_TRUE(nodes.world.run_until(3 * cluster_sim::kSecond, has_successor)) << dies;
+    };
+    EXPECT_EQ(cluster_sim::run_script(1, 3, script).failure, "");
+  }
 }
 
 // Prints the trace if ASHLAR_SEED is set.
 TEST(ClusterSimulation, Replay) {
   const uint64_t seed = environment_number("ASHLAR_SEED", 0);
-  const Outcome outcome = simulate(seed, seed != 0);
+  const Outcome outcome = simulate(seed, Focus::kNone, seed != 0);
   std::cout << "trace " << outcome.trace << "\n";
   EXPECT_TRUE(outcome.failure.empty()) << outcome.failure;
+}
+
+// Among all kinds of faults, these bugs can take over a hundred seeds.
+Focus focus_for(std::string_view bug) {
+  if (bug == "node-uses-own-clock" || bug == "rewind-revives-keys") return Focus::kClocks;
+  if (bug == "read-without-read-index") return Focus::kPartitions;
+  return bug == "ack-before-sync" ? Focus::kPowerCuts : Focus::kNone;
 }
 
 class PlantedBug : public testing::TestWithParam<const char*> {};
 
 TEST_P(PlantedBug, IsFound) {
   constexpr uint64_t kMaximumSeeds = 3000;
+  const Focus focus = focus_for(GetParam());
   for (uint64_t seed = 1; seed <= kMaximumSeeds; ++seed) {
     planted_bug = GetParam();
-    const std::string failure = simulate(seed).failure;
+    const std::string failure = simulate(seed, focus).failure;
     planted_bug = {};
     if (failure.empty()) continue;
     std::cout << "seed " << seed << " " << failure.substr(0, failure.find('\n')) << "\n";
-    EXPECT_EQ(simulate(seed).failure, "") << "the seed also fails without the bug";
+    EXPECT_EQ(simulate(seed, focus).failure, "") << "the seed also fails without the bug";
     return;
   }
   FAIL() << "no seed fails";

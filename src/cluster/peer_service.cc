@@ -105,7 +105,8 @@ Status PeerService::take_snapshot(Peer& peer, const Hello& hello) const {
   const std::shared_ptr<Replica> replica = view_.find(envelope.group);
   if (replica == nullptr || replica->id != envelope.to)
     return Status::busy("the replica is not here yet");
-  return receive_snapshot(view_.context, *view_.host.load(), *replica, envelope, peer);
+  return receive_snapshot(view_.context, *view_.host.load(), *replica, envelope, peer,
+                          hello.newest_format > kBaselineFormat);
 }
 
 }  // namespace ashlar::cluster

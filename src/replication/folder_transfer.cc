@@ -41,7 +41,7 @@ Result<std::vector<DirectoryEntry>> list_database_files(Env& env, const std::str
 }
 
 Status send_file(Env& env, const std::string& folder, const std::string& name,
-                 ChannelWriter* channel, TransferProgress* progress) {
+                 ChannelWriter* channel, TransferProgress* progress, const Pace& pace) {
   ASHLAR_TRY_ASSIGN(const auto file, env.open_file(join_path(folder, name), {}));
   ASHLAR_TRY_ASSIGN(const uint64_t size, file->size());
   file->advise(0, size, File::Advice::kSequential);
@@ -49,7 +49,8 @@ Status send_file(Env& env, const std::string& folder, const std::string& name,
   append_varint(&bytes, size);
   ASHLAR_TRY(channel->add(Type::kFile, {bytes, name}));
   for (uint64_t offset = 0; offset < size; offset += bytes.size()) {
-    bytes.resize(std::min<uint64_t>(kChunkBytes, size - offset));
+    ASHLAR_TRY_ASSIGN(const std::size_t chunk_bytes, pace ? pace() : kChunkBytes);
+    bytes.resize(std::min<uint64_t>(chunk_bytes, size - offset));
     ASHLAR_TRY(file->read(offset, bytes.data(), bytes.size()));
     ASHLAR_TRY(channel->add(Type::kChunk, {bytes}));
     progress->done_bytes += bytes.size();
@@ -58,7 +59,7 @@ Status send_file(Env& env, const std::string& folder, const std::string& name,
 }
 
 Status send_folder(Env& env, const std::string& folder, ChannelWriter* channel,
-                   TransferProgress* progress) {
+                   TransferProgress* progress, const Pace& pace) {
   ASHLAR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, list_database_files(env, folder));
   uint64_t total = 0;
   for (const DirectoryEntry& entry : entries) {
@@ -72,7 +73,7 @@ Status send_folder(Env& env, const std::string& folder, ChannelWriter* channel,
   append_varint(&counts, total);
   ASHLAR_TRY(channel->add(Type::kFolder, {counts}));
   for (const DirectoryEntry& entry : entries) {
-    ASHLAR_TRY(send_file(env, folder, entry.name, channel, progress));
+    ASHLAR_TRY(send_file(env, folder, entry.name, channel, progress, pace));
     // The link may be all that keeps a compacted file on the disk.
     ASHLAR_TRY(env.remove(join_path(folder, entry.name)));
   }
@@ -134,12 +135,14 @@ Result<Checkpoint> Checkpoint::make(Engine& engine, ChannelWriter* channel, Chec
   return checkpoint;
 }
 
-Status Checkpoint::send(ChannelWriter* channel, TransferProgress* progress) const {
-  return send_folder(*env_, *folder_, channel, progress);
+Status Checkpoint::send(ChannelWriter* channel, TransferProgress* progress,
+                        const Pace& pace) const {
+  return send_folder(*env_, *folder_, channel, progress, pace);
 }
 
 Status receive_folder(Env& env, const std::string& folder, ChannelReader* channel,
-                      TransferProgress* progress, const std::function<Status()>& on_chunk) {
+                      TransferProgress* progress, const std::function<Status()>& on_chunk,
+                      const std::function<Status(uint64_t)>& admit) {
   ASHLAR_TRY_ASSIGN(const std::string_view payload, channel->expect(Type::kFolder));
   ByteReader in(payload);
   const uint64_t files = in.varint();
@@ -147,6 +150,7 @@ Status receive_folder(Env& env, const std::string& folder, ChannelReader* channe
   progress->total_bytes = in.varint();
   if (!in.ok() || in.left() > 0) return malformed("list of files");
   ASHLAR_TRY(env.remove_tree(folder));
+  if (admit) ASHLAR_TRY(admit(progress->total_bytes));
   ASHLAR_TRY(env.create_folder(folder));
   for (uint64_t i = 0; i < files; ++i) {
     ASHLAR_TRY(receive_file(env, folder, channel, progress, on_chunk));

@@ -24,6 +24,9 @@ struct TransferProgress {
   std::atomic<uint64_t> total_bytes{0};
 };
 
+// Waits until the next chunk may be sent, and returns its largest size, from 1 to kChunkBytes.
+using Pace = std::function<Result<std::size_t>()>;
+
 // A checkpoint in kSendingFolderName, which is removed with the object. The engine may be closed
 // before that.
 class Checkpoint {
@@ -32,7 +35,7 @@ class Checkpoint {
   static Result<Checkpoint> make(Engine& engine, ChannelWriter* channel,
                                  CheckpointLog log = CheckpointLog::kUnflushed);
   // Once.
-  Status send(ChannelWriter* channel, TransferProgress* progress) const;
+  Status send(ChannelWriter* channel, TransferProgress* progress, const Pace& pace = {}) const;
 
  private:
   Checkpoint(Env& env, std::string folder);
@@ -41,10 +44,12 @@ class Checkpoint {
   std::shared_ptr<const std::string> folder_;  // its deleter removes the folder
 };
 
-// Replaces `folder` by the files that arrive, durably. `on_chunk` may end it with an error.
+// Replaces `folder` by the files that arrive, durably. `on_chunk` may end it with an error, and so
+// may `admit`, which is given their total size before any is written.
 //   kCorruption  the stream is malformed, or names a file that no database has.
 Status receive_folder(Env& env, const std::string& folder, ChannelReader* channel,
-                      TransferProgress* progress, const std::function<Status()>& on_chunk);
+                      TransferProgress* progress, const std::function<Status()>& on_chunk,
+                      const std::function<Status(uint64_t)>& admit = {});
 
 // Reads all of a received database and checks it, within the smallest memory budget.
 //   kCorruption  names the first problem.

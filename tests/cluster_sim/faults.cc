@@ -8,15 +8,15 @@ namespace {
 constexpr int64_t kHourUs = 3'600'000'000;
 constexpr char kFillerPath[] = "/filler";
 
+}  // namespace
+
 Status fill_disk(Env& env) {
   if (env.is_name_taken(kFillerPath)) return {};
   ASHLAR_TRY_ASSIGN(const auto file, env.open_file(kFillerPath, {.mode = OpenMode::kCreate}));
   return file->allocate(env.free_bytes("/"));
 }
 
-}  // namespace
-
-Faults::Faults(Cluster* cluster, Control* control)
+Faults::Faults(Cluster* cluster, Control* control, Focus focus)
     : cluster_(*cluster),
       world_(cluster->world),
       skewed_node_(pick_machine().id()),
@@ -45,6 +45,14 @@ Faults::Faults(Cluster* cluster, Control* control)
                                       [control] { control->move_leader(); }};
   for (uint64_t count = world_.random.between(2, 8); count > 0; --count)
     kinds_.push_back(world_.pick(all));
+  focus_on(focus);
+}
+
+void Faults::focus_on(Focus focus) {
+  if (focus == Focus::kClocks) kinds_ = {[this] { skew_clock(); }};
+  if (focus == Focus::kPartitions) kinds_ = {[this] { partition(); }, [this] { pause(); }};
+  if (focus == Focus::kPowerCuts)
+    kinds_ = {[this] { slow_down_disk(); }, [this] { cluster_.cut_power(pick_machine()); }};
 }
 
 void Faults::inject() {

@@ -7,13 +7,19 @@
 
 namespace ashlar::cluster_sim {
 
+// Takes the free space, as another program would.
+Status fill_disk(Env& env);
+
+// Chooses the kinds of faults, to find a rare bug with few seeds.
+enum class Focus : unsigned char { kNone, kClocks, kPowerCuts, kPartitions };
+
 // Each run uses a random subset of the kinds of faults, so that some runs have much of one kind
 // (Groce et al., "Swarm Testing", 2012). Faults overlap, and most end by themselves.
 //
 // Threads: the world's.
 class Faults {
  public:
-  Faults(Cluster* cluster, Control* control);
+  Faults(Cluster* cluster, Control* control, Focus focus);
 
   void inject();
   // Ends all faults.
@@ -22,6 +28,7 @@ class Faults {
   bool has_kept_time() const { return has_kept_time_; }
 
  private:
+  void focus_on(Focus focus);
   // Often the leader of a shard.
   Machine& pick_machine();
   uint64_t pick_duration();

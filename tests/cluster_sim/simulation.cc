@@ -1,6 +1,5 @@
 #include "cluster_sim/simulation.h"
 
-#include "cluster_sim/faults.h"
 #include "cluster_sim/replica_checks.h"
 #include "cluster_sim/workload.h"
 
@@ -15,7 +14,8 @@ constexpr uint64_t kClockRecoveryTime = 7 * kSecond;
 
 class Simulation {
  public:
-  explicit Simulation(Cluster& cluster) : world_(cluster.world), cluster_(cluster) {}
+  Simulation(Cluster& cluster, Focus focus)
+      : world_(cluster.world), cluster_(cluster), faults_(&cluster_, &control_, focus) {}
 
   void run() {
     inject_faults();
@@ -64,7 +64,7 @@ class Simulation {
   ReplicaChecks checks_{&cluster_};
   Control control_{&cluster_};
   Workload workload_{&cluster_};
-  Faults faults_{&cluster_, &control_};
+  Faults faults_;
 };
 
 }  // namespace
@@ -81,9 +81,9 @@ Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool print
   return world.outcome();
 }
 
-Outcome simulate(uint64_t seed, bool prints_trace) {
+Outcome simulate(uint64_t seed, Focus focus, bool prints_trace) {
   constexpr NodeId kFounders[] = {3, 3, 3, 5, 3, 2, 3, 4, 3, 1, 3};
-  const auto script = [](Cluster& cluster) { Simulation(cluster).run(); };
+  const auto script = [focus](Cluster& cluster) { Simulation(cluster, focus).run(); };
   return run_script(seed, kFounders[seed % std::size(kFounders)], script, prints_trace);
 }
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "cluster_sim/cluster.h"
+#include "cluster_sim/faults.h"
 
 namespace ashlar::cluster_sim {
 
@@ -14,6 +14,6 @@ using Script = std::function<void(Cluster&)>;
 Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool prints_trace = false);
 
 // Founds a cluster, injects faults under load, heals it, and checks what clients and replicas have.
-Outcome simulate(uint64_t seed, bool prints_trace = false);
+Outcome simulate(uint64_t seed, Focus focus = Focus::kNone, bool prints_trace = false);
 
 }  // namespace ashlar::cluster_sim

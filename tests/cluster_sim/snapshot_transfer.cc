@@ -55,7 +55,11 @@ void receive_transfer(Cluster& cluster, Process& receiver,
   Env& env = receiver.context().env;
   const std::string folder =
       join_path(receiver.context().folder_of(envelope.group), kIncomingFolderName);
-  const bool is_written = write_checkpoint(env, folder, *transfer).ok();
+  uint64_t bytes = 0;
+  for (const auto& file : transfer->files) bytes += file.second.size();
+  const bool is_written =
+      receiver.context().space.admit_snapshot(bytes, replica->stored_bytes()).ok() &&
+      write_checkpoint(env, folder, *transfer).ok();
   const auto done = [=, &cluster, &env](bool is_in_use) {
     replica->is_receiving = false;
     if (is_in_use) return;

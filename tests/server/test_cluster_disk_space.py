@@ -1,4 +1,5 @@
 """With all disks full, a cluster with default settings reads, deletes and gets its space back."""
+import concurrent.futures
 import contextlib
 import itertools
 import os
@@ -8,12 +9,17 @@ import time
 import pytest
 
 from client import Error
-from disks import mount_ext4
+from disks import frozen, mount_ext4
 from faulty_cluster import FaultyCluster
 from servers import wait_until
 
 LONG = pytest.mark.long
-TAGS = 32  # enough to reach every shard
+TAGS = 32
+
+
+def tag_of(number):
+    """These hash tags reach each of eight shards, which consecutive numbers would not."""
+    return f"{{{number % TAGS * 3}}}"
 
 
 class DirectCluster(FaultyCluster):
@@ -25,10 +31,13 @@ class DirectCluster(FaultyCluster):
 
 @pytest.fixture
 def make_cluster(tmp_path):
-    def make(mebibytes, **options):
+    def make(mebibytes, last_mebibytes=None, logs_on_disk=False, **options):
         cluster = DirectCluster(tmp_path, **options)
         for node in cluster.nodes:
-            node.dir = mount_ext4(node.folder, mebibytes, cleanup) / "db"
+            size = last_mebibytes if last_mebibytes and node is cluster.nodes[-1] else mebibytes
+            node.dir = mount_ext4(node.folder, size, cleanup) / "db"
+            if logs_on_disk:
+                node.log = node.dir.with_name("log")
             command = [node.program, "--dir", node.dir, "--port", str(node.port),
                        "--admin-port", "0", *node.flags]
             node.command = command.copy
@@ -53,7 +62,7 @@ def load(cluster, value_bytes, count=None, *options):
     for a moment. Returns the batches that were stored."""
     client, batches, stored_at = cluster.client(), [], time.monotonic()
     for number in itertools.islice(itertools.count(), count):
-        keys = [f"{{{number % TAGS}}}{number}:{n}" for n in range(1 + 200_000 // value_bytes)]
+        keys = [f"{tag_of(number)}{number}:{n}" for n in range(1 + 200_000 // value_bytes)]
         pairs = itertools.chain(*((key, os.urandom(value_bytes)) for key in keys))
         if not is_refused(client("SET" if options else "MSET", *pairs, *options, seconds=20)):
             batches.append(keys)
@@ -88,7 +97,7 @@ def expect_space_back(cluster, share):
     client, start = cluster.client(), time.monotonic()
     wait_until(lambda: used_share(cluster) < share, 90)
     for tag in range(TAGS):
-        wait_until(lambda: not is_refused(client("SET", f"{{{tag}}}new", "v")), 60)
+        wait_until(lambda: not is_refused(client("SET", f"{tag_of(tag)}new", "v")), 60)
     print(f"{used_share(cluster):.0%} in use after {time.monotonic() - start:.1f} s")
     cluster.settle()
     cluster.check_replicas()
@@ -143,3 +152,45 @@ def test_a_value_that_does_not_fit_is_refused(make_cluster):
     client = make_cluster(48, shards=1).client()
     assert is_refused(client("SET", "large", os.urandom(40 << 20), seconds=20))
     assert client("SET", "small", "v") == "OK"
+
+
+@LONG
+@pytest.mark.parametrize("from_outside, kept_keys", [(False, 0), (False, 3), (True, 0)])
+def test_deletions_reach_the_only_node_with_a_full_disk(make_cluster, from_outside, kept_keys):
+    cluster = make_cluster(1024, last_mebibytes=96)
+    if from_outside:
+        load(cluster, 4000, 150)
+        fill_from_outside(cluster.nodes[-1])
+    batches, client = load(cluster, 4000, 700), cluster.client()
+    assert len(batches) == 700
+    wait_until(lambda: "no space left" in cluster.status())
+    if kept_keys:
+        for keys in batches:
+            assert client("DEL", *keys[kept_keys:]) == len(keys) - kept_keys
+    else:
+        assert cluster.command("FLUSHALL") == "OK"
+    cluster.settle(60)
+    cluster.check_replicas()
+    assert all(client("EXISTS", *keys) == kept_keys for keys in batches)
+
+
+@LONG
+def test_a_node_whose_data_and_log_are_frozen_redirects_its_clients(make_cluster):
+    cluster = make_cluster(512, logs_on_disk=True)
+    node = cluster.nodes[0]
+
+    def repeat_until_moved(tag):
+        client = node.connect(timeout=10)
+        command = ["SET", tag_of(tag), bytes(1000 * tag)] if tag % 4 else ["GET", tag_of(tag)]
+        wait_until(lambda: str(client(*command)).startswith("MOVED"), 20)
+
+    with concurrent.futures.ThreadPoolExecutor(TAGS) as pool:
+        ends = pool.map(repeat_until_moved, range(TAGS))
+        load(cluster, 4000, TAGS)
+        with frozen(node.dir.parent):
+            began = time.monotonic()
+            list(ends)
+            assert time.monotonic() - began < 5
+    cluster.settle()
+    cluster.check_replicas()
+    assert "the disk does not respond" in node.log.read_text()

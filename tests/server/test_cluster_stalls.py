@@ -24,12 +24,17 @@ FOREVER_MS = 10**9
 HELLO, PROOF, FOR_CLIENT = 11, 12, 4
 
 
+class Buffer(asyncio.Queue):
+    bytes = 0
+
+
 class SlowNetwork(faulty_cluster.Network):
     """Each link carries `rate` bytes a second, behind a buffer without a limit."""
 
     def __init__(self):
         super().__init__()
         self.rate = None
+        self.longest_queue_bytes = 0
         self.hellos = {}  # of a connection for Raft, by the callee's port
 
     async def _serve(self, caller_in, caller_out, port):
@@ -40,7 +45,7 @@ class SlowNetwork(faulty_cluster.Network):
                 self.hellos[port] = hello[faulty_cluster.HEADER_BYTES:]
             callee_in, callee_out = await asyncio.open_connection("127.0.0.1", port)
             callee_out.write(hello)
-            forth, back = asyncio.Queue(), asyncio.Queue()
+            forth, back = Buffer(), Buffer()
             await asyncio.gather(self._fill(caller_in, forth), self._drain(forth, callee_out),
                                  self._fill(callee_in, back), self._drain(back, caller_out))
 
@@ -48,6 +53,8 @@ class SlowNetwork(faulty_cluster.Network):
         with contextlib.suppress(OSError):
             while data := await reader.read(1 << 14):
                 buffer.put_nowait(data)
+                buffer.bytes += len(data)
+                self.longest_queue_bytes = max(self.longest_queue_bytes, buffer.bytes)
         buffer.put_nowait(b"")
 
     async def _drain(self, buffer, writer):
@@ -55,6 +62,7 @@ class SlowNetwork(faulty_cluster.Network):
             while (data := await buffer.get()) and not writer.is_closing():
                 if self.rate and len(data) > 1000:
                     await asyncio.sleep(len(data) / self.rate)
+                buffer.bytes -= len(data)
                 writer.write(data)
 
 
@@ -151,6 +159,19 @@ def test_a_large_message_on_slow_links_causes_no_election(cluster):
 
 
 @pytest.mark.long
+def test_a_snapshot_does_not_fill_the_buffers_of_a_slow_link(tmp_path, monkeypatch):
+    """Heartbeats would wait behind it in a router."""
+    monkeypatch.setattr(faulty_cluster, "Network", SlowNetwork)
+    with FaultyCluster(tmp_path, nodes=2, shards=1) as cluster:
+        assert cluster.client()("SET", "big", random.Random(1).randbytes(3_000_000)) == "OK"
+        cluster.network.rate, cluster.network.longest_queue_bytes = 1_000_000, 0
+        cluster.join()
+        cluster.settle()
+        assert cluster.network.longest_queue_bytes < cluster.network.rate / 2
+        cluster.check_replicas()
+
+
+@pytest.mark.long
 def test_the_largest_values_commit_and_catch_up_within_the_memory(make_cluster):
     cluster = make_cluster("--memory", "256M").start()
     value, before = random.Random(1).randbytes(63 * MIB), terms(cluster)
@@ -172,15 +193,20 @@ def test_the_largest_values_commit_and_catch_up_within_the_memory(make_cluster):
 
 
 @needs_preloading
-def test_a_node_whose_disk_hangs_redirects_its_clients(cluster):
+@pytest.mark.parametrize("is_timed", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_a_node_whose_disk_hangs_redirects_its_clients(cluster, is_timed):
     leader = cluster.leader_of("hung")
-    first, second = leader.connect(timeout=10), leader.connect(timeout=10)
+    first, second = leader.connect(), leader.connect()
     with slow_disks([leader], FOREVER_MS):
         began = time.monotonic()
-        assert code_of(first("SET", "hung", 1)) in ("UNCERTAIN", "MOVED")
-        assert code_of(second("SET", "hung", 2)) == "MOVED"
-        assert time.monotonic() - began < 5
-        assert code_of(first("GET", "hung")) == "MOVED"
+        codes = [code_of(first("SET", "hung", 1)), code_of(second("SET", "hung", 2))]
+        seconds = time.monotonic() - began
+        codes.append(code_of(first("GET", "hung")))
+        if is_timed:
+            assert codes[0] in ("UNCERTAIN", "MOVED") and codes[1:] == ["MOVED"] * 2 and seconds < 5
+        # On a busy host the successor's election may outlast a request's wait.
+        assert set(codes) <= {"UNCERTAIN", "MOVED", "TRYAGAIN", "CLUSTERDOWN"}
+        wait_until(lambda: code_of(first("GET", "hung")) == "MOVED")
         assert cluster.client()("SET", "hung", 3) == "OK"
         wait_until(lambda: "the disk does not respond" in cluster.status())
         for node, port in cluster.admin_ports.items():

@@ -4,6 +4,7 @@
 #include <future>
 #include <utility>
 
+#include "cluster/group/flow_window.h"
 #include "db/folder_swap.h"
 
 namespace ashlar::cluster {
@@ -16,6 +17,47 @@ constexpr std::chrono::seconds kSnapshotTimeout{20};
 constexpr std::chrono::milliseconds kSnapshotKeepAlive{500};
 // After a failure, since Raft asks again at once and a checkpoint is costly.
 constexpr uint64_t kSnapshotRetryTicks = 10;
+// The answer of a receiver that follows each chunk with a kEcho of the bytes so far, as a varint.
+constexpr std::string_view kPacedAnswer = "paced";
+constexpr uint64_t kRoundTripsOfDial = 3;
+
+// [FLOW-1] A snapshot has its own connection, but shares the network's buffers with heartbeats.
+Status send_paced(const replication::Checkpoint& checkpoint, Peer& peer, uint64_t round_trip_ns) {
+  FlowWindow window(round_trip_ns);
+  replication::TransferProgress progress;
+  const auto take_echoes = [&](bool takes_all) -> Status {
+    window.note_sent(progress.done_bytes - window.sent_bytes());
+    while (takes_all ? window.bytes_under_way() > 0 : !window.has_room(redis::steady_ns())) {
+      ASHLAR_TRY(peer.out.flush());
+      ASHLAR_TRY_ASSIGN(const std::string_view echo, peer.in.expect(Type::kEcho));
+      if (!window.note_delivered(ByteReader(echo).varint(), redis::steady_ns()))
+        return replication::malformed("acknowledgement");
+    }
+    return {};
+  };
+  const auto pace = [&]() -> Result<std::size_t> {
+    ASHLAR_TRY(take_echoes(false));
+    return window.part_bytes(redis::steady_ns());
+  };
+  ASHLAR_TRY(checkpoint.send(&peer.out, &progress, pace));
+  return take_echoes(true);
+}
+
+Status receive_files(const NodeContext& context, Replica& replica, Peer& peer,
+                     const std::string& incoming, bool is_paced) {
+  const auto on_chunk = [&] {
+    if (replica.shard->is_retired) return Status::busy("the replica was removed");
+    std::string echo;
+    append_varint(&echo, replica.transfer.done_bytes);
+    return is_paced ? peer.out.send(Type::kEcho, {echo}) : Status();
+  };
+  const auto admit = [&](uint64_t bytes) {
+    return context.space.admit_snapshot(bytes, replica.stored_bytes());
+  };
+  ASHLAR_TRY(peer.out.send(Type::kAnswer, {is_paced ? kPacedAnswer : std::string_view()}));
+  return replication::receive_folder(context.env, incoming, &peer.in, &replica.transfer, on_chunk,
+                                     admit);
+}
 
 Result<ShardState> check_snapshot(const NodeContext& context, const std::string& folder,
                                   const std::function<bool()>& goes_on) {
@@ -30,10 +72,6 @@ Status take_snapshot(const NodeContext& context, Host& host, Replica& replica,
                      const Envelope& envelope, Peer& peer, const std::string& incoming,
                      bool* is_in_use) {
   const auto is_wanted = [&] { return !replica.shard->is_retired; };
-  ASHLAR_TRY(peer.out.send(Type::kAnswer));
-  ASHLAR_TRY(replication::receive_folder(context.env, incoming, &peer.in, &replica.transfer, [&] {
-    return is_wanted() ? Status() : Status::busy("the replica was removed");
-  }));
   auto sent_at = std::chrono::steady_clock::now();
   const auto keep_alive = [&] {
     const auto now = std::chrono::steady_clock::now();
@@ -92,6 +130,10 @@ void SnapshotSender::start_next() {
   driver_.run({Job::Kind::kChore, false, work, done});
 }
 
+bool SnapshotSender::goes_to_full_disk(const Transfer& job) const {
+  return reports_full_disk(context_.directory.topology()->node(node_of(job.envelope.to)));
+}
+
 bool SnapshotSender::send_and_log(const Transfer& job) {
   Status sent;
   try {
@@ -101,7 +143,9 @@ bool SnapshotSender::send_and_log(const Transfer& job) {
   }
   // Damage that no read has met would otherwise be sent again and again.
   if (sent.is(StatusCode::kCorruption)) job.replica->is_suspect = true;
-  context_.server.log(sent.ok() ? LogLevel::kInfo : LogLevel::kWarning,
+  // A node with a full disk is offered snapshots until one fits.
+  const LogLevel failure_level = goes_to_full_disk(job) ? LogLevel::kDebug : LogLevel::kWarning;
+  context_.server.log(sent.ok() ? LogLevel::kInfo : failure_level,
                       sent.ok() ? "snapshot sent" : "snapshot not sent",
                       {{"group", folder_name_of(job.envelope.group)},
                        {"node", std::to_string(node_of(job.envelope.to))},
@@ -111,9 +155,11 @@ bool SnapshotSender::send_and_log(const Transfer& job) {
 
 Status SnapshotSender::send(const Transfer& job) {
   Replica& replica = *job.replica;
+  const uint64_t dialed_ns = redis::steady_ns();
   ASHLAR_TRY_ASSIGN(
       const Dialer::Connection connection,
       dialer_.dial(node_of(job.envelope.to), Purpose::kSnapshot, job.envelope.encode()));
+  const uint64_t round_trip_ns = (redis::steady_ns() - dialed_ns) / kRoundTripsOfDial;
   Peer& peer = *connection.peer;
   peer.timeout = kSnapshotTimeout;
   replication::TransferProgress progress;
@@ -121,18 +167,20 @@ Status SnapshotSender::send(const Transfer& job) {
       Status::busy("the shard's database is being replaced");
   // Sending needs no lease, so it holds up neither a split nor the replica's removal.
   if (const redis::Shard::Lease lease = replica.shard->try_lease()) {
-    const bool sends_backlog = context_.directory.format_version() > kBaselineFormat;
+    const bool sends_backlog =
+        context_.directory.format_version() > kBaselineFormat && !goes_to_full_disk(job);
     checkpoint = replication::Checkpoint::make(
         replica.shard->engine(), &peer.out,
         sends_backlog ? CheckpointLog::kWithBacklog : CheckpointLog::kUnflushed);
   }
   ASHLAR_TRY(checkpoint.status());
-  ASHLAR_TRY(checkpoint->send(&peer.out, &progress));
+  ASHLAR_TRY(connection.answer == kPacedAnswer ? send_paced(*checkpoint, peer, round_trip_ns)
+                                               : checkpoint->send(&peer.out, &progress));
   return peer.in.expect(Type::kAnswer).status();
 }
 
 Status receive_snapshot(const NodeContext& context, Host& host, Replica& replica,
-                        const Envelope& envelope, Peer& peer) {
+                        const Envelope& envelope, Peer& peer, bool is_paced) {
   if (replica.is_damaged() || replica.is_receiving.exchange(true)) {
     return Status::busy("the replica cannot take a snapshot now");
   }
@@ -144,7 +192,9 @@ Status receive_snapshot(const NodeContext& context, Host& host, Replica& replica
   replica.transfer.done_bytes = replica.transfer.total_bytes = 0;
   const std::string incoming = join_path(context.folder_of(replica.group), kIncomingFolderName);
   bool is_in_use = false;
-  Status taken = take_snapshot(context, host, replica, envelope, peer, incoming, &is_in_use);
+  Status taken = receive_files(context, replica, peer, incoming, is_paced);
+  if (taken.ok())
+    taken = take_snapshot(context, host, replica, envelope, peer, incoming, &is_in_use);
   // An installation that was cut off needs its files, and removes them when it is finished.
   if (!is_in_use) static_cast<void>(context.env.remove_tree(incoming).ok());
   return taken;

@@ -32,6 +32,7 @@ class SnapshotSender {
   };
 
   void start_next();
+  bool goes_to_full_disk(const Transfer& job) const;
   bool send_and_log(const Transfer& job);
   Status send(const Transfer& job);
 
@@ -46,8 +47,8 @@ class SnapshotSender {
 };
 
 // Serves a connection for Purpose::kSnapshot: receives and verifies the folder, and offers it to
-// Raft.
+// Raft. If `is_paced`, which the sender must support, each chunk is acknowledged.
 Status receive_snapshot(const NodeContext& context, Host& host, Replica& replica,
-                        const Envelope& envelope, Peer& peer);
+                        const Envelope& envelope, Peer& peer, bool is_paced);
 
 }  // namespace ashlar::cluster

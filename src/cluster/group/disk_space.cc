@@ -29,14 +29,14 @@ constexpr uint64_t kSmallRaftLogBytes = uint64_t{128} << 10;
 constexpr uint64_t kSpaceRecoveryPauseNs = 1'000'000'000;
 
 struct VoterDisks {
-  VoterDisks(GroupId group, const Topology& topology) {
+  VoterDisks(GroupId group, const Topology& topology, ReplicaId ignored = 0) {
     const ShardView* const shard = topology.of_group(group);
     if (shard == nullptr) return;
     quorum = shard->shape.members.voters.size() / 2 + 1;
     for (const ReplicaId voter : shard->shape.members.voters) {
       const NodeView* const node = topology.node(node_of(voter));
-      if (node == nullptr || !node->is_alive) continue;
-      ++(node->report.problem == kDiskFullProblem ? full : with_room);
+      if (voter == ignored || node == nullptr || !node->is_alive) continue;
+      ++(reports_full_disk(node) ? full : with_room);
     }
   }
 
@@ -46,6 +46,10 @@ struct VoterDisks {
 };
 
 }  // namespace
+
+bool reports_full_disk(const NodeView* node) {
+  return node != nullptr && node->is_alive && node->report.problem == kDiskFullProblem;
+}
 
 DiskSpace::DiskSpace(Env& env, std::string folder, NodeLog log)
     : env_(env),
@@ -71,6 +75,12 @@ bool DiskSpace::check() {
   const uint64_t free = std::min(env_.free_bytes(folder_), UINT64_MAX / 2);
   const uint64_t room = free + reserve_bytes_;
   const uint64_t wanted = wanted_reserve_bytes(room);
+  kept_bytes_ = std::min(margin_bytes(), is_full_ ? std::max(kept_bytes_, room / 2) : room / 2);
+  spendable_bytes_ = room - std::min(room, kept_bytes_);
+  if (has_refused_entries_.exchange(false)) {
+    set_full(true);
+    next_recovery_ns_ = env_.monotonic_ns() + kSpaceRecoveryPauseNs;
+  }
   if (is_full_) {
     try_to_recover(room);
   } else if (room < wanted + margin_bytes() || resize_reserve(wanted).is(StatusCode::kNoSpace)) {
@@ -78,7 +88,7 @@ bool DiskSpace::check() {
     if (free < margin_bytes() / 2) static_cast<void>(resize_reserve(reserve_bytes_ / 2).ok());
   }
   free_bytes_ = room - std::min(room, reserve_bytes_);
-  admitted_bytes_ = 0;
+  admitted_bytes_ = followed_bytes_ = 0;
   return std::exchange(was_full_, is_full()) != is_full();
 }
 
@@ -167,6 +177,29 @@ Status DiskSpace::admit(const Engine& engine, const Commit& commit, GroupId grou
     return redis::try_again("the shard's leader is changing, because its disk is full");
   }
   return Status::no_space("No space left on the shard's nodes, except for deleting data");
+}
+
+bool DiskSpace::admit_entries(uint64_t bytes, GroupId group, ReplicaId follower,
+                              const Directory& directory) {
+  if (followed_bytes_ + kCopiesOfCommit * bytes > spendable_bytes_) {
+    has_refused_entries_ = true;
+    const VoterDisks others(group, *directory.topology(), follower);
+    if (others.with_room >= others.quorum) return false;
+  }
+  followed_bytes_ += kCopiesOfCommit * bytes;
+  return true;
+}
+
+// Only a snapshot that frees space may use the kept bytes, and a quarter stays for the Raft log.
+Status DiskSpace::admit_snapshot(uint64_t bytes, uint64_t replaced_bytes) {
+  const Locked lock(mutex_);
+  const uint64_t room = std::min(env_.free_bytes(folder_), UINT64_MAX / 2) + reserve_bytes_;
+  const uint64_t kept = std::min(kept_bytes_, room);
+  if (bytes > room - (bytes < replaced_bytes ? kept / 4 : kept))
+    return Status::no_space("the disk has no room for " + std::to_string(bytes) + " bytes");
+  if (bytes + reserve_bytes_ <= room) return {};
+  set_full(true);
+  return resize_reserve((room - bytes) / 2);
 }
 
 }  // namespace ashlar::cluster

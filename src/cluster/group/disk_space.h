@@ -8,10 +8,13 @@
 
 #include "base/mutex.h"
 #include "cluster/group/node_log.h"
-#include "cluster/model/topology.h"
+#include "cluster/model/directory.h"
 #include "db/engine.h"
 
 namespace ashlar::cluster {
+
+// Whether the node, which may be null, is alive and says that its disk is full.
+bool reports_full_disk(const NodeView* node);
 
 // An entry cannot be refused once it is proposed, and one that does not fit holds up all later
 // ones, deletions included.
@@ -20,8 +23,10 @@ namespace ashlar::cluster {
 //           margin for the entries in flight.
 // [SPACE-2] A reserve file holds space for votes, deletions and restarts, in case another program
 //           fills the disk. The disk counts as full until the file has its size again.
+// [SPACE-3] A follower that its quorum does not need stops taking entries while it still has room
+//           for a small snapshot. Later deletions reach it with such a snapshot.
 //
-// Threads: any. Only check(), release() and refill() use the disk.
+// Threads: any. Only check(), release(), refill() and admit_snapshot() use the disk.
 class DiskSpace {
  public:
   // `folder` is the node's data directory.
@@ -45,6 +50,12 @@ class DiskSpace {
   //   kNoSpace  the commit does not shrink the data, and the group's disks lack room.
   //   TRYAGAIN  only this node lacks room, and is about to hand the group over.
   Status admit(const Engine& engine, const Commit& commit, GroupId group, const Topology& topology);
+  // [SPACE-3] Whether a follower takes entries of this size. A refusal makes the disk count as
+  // full.
+  bool admit_entries(uint64_t bytes, GroupId group, ReplicaId follower, const Directory& directory);
+  // [SPACE-3] Gives up as much of the reserve as a snapshot needs, or returns kNoSpace.
+  // `replaced_bytes` is the size of the database that the snapshot replaces.
+  Status admit_snapshot(uint64_t bytes, uint64_t replaced_bytes);
 
  private:
   uint64_t margin_bytes() const;
@@ -62,9 +73,15 @@ class DiskSpace {
   std::atomic<uint64_t> free_bytes_{UINT64_MAX};
   std::atomic<uint64_t> admitted_bytes_{0};
   std::atomic<bool> is_full_{false};
+  // The free space and the reserve at the last check, less kept_bytes_, and what followers
+  // have taken since then.
+  std::atomic<uint64_t> spendable_bytes_{UINT64_MAX};
+  std::atomic<uint64_t> followed_bytes_{0};
+  std::atomic<bool> has_refused_entries_{false};  // since the last check
 
   Mutex mutex_;
   uint64_t reserve_bytes_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  uint64_t kept_bytes_ ASHLAR_GUARDED_BY(mutex_) = 0;  // for a snapshot
   uint64_t next_recovery_ns_ ASHLAR_GUARDED_BY(mutex_) = 0;
   bool was_full_ ASHLAR_GUARDED_BY(mutex_) = false;
 };

@@ -163,6 +163,15 @@ TEST(PeerFlow, FillsASlowLinkButNotItsBuffer) {
   EXPECT_LT(link.longest_queue_ns, 250 * kOneMsInNs);
 }
 
+TEST(PeerFlow, SendsSmallerPartsOnAVerySlowLink) {
+  const std::string value = numbered_bytes(300'000);
+  BufferedLink link(16'000, 1);
+  link.flow.publish({.data = value});
+  link.run_for(5000);
+  EXPECT_TRUE(link.arrived == std::vector{value});
+  EXPECT_LT(link.longest_queue_ns, 450 * kOneMsInNs);
+}
+
 TEST(PeerFlow, OpensItsWindowOnALongLink) {
   const std::string value = numbered_bytes(3'000'000);
   BufferedLink link(10, 20);

@@ -7,13 +7,6 @@
 namespace ashlar::cluster {
 namespace {
 
-constexpr uint64_t kMinimumWindowBytes = 2 * PeerFlow::kPartBytes;
-// A link may become slow at any moment, so the window is no larger than a fast one needs.
-constexpr uint64_t kLocalWindowBytes = uint64_t{384} << 10;
-constexpr uint64_t kRoundTripNsPerWindowByte = 20;
-constexpr uint64_t kQueueingNs = 100'000'000;
-constexpr uint64_t kMaximumRoundTripNs = 300'000'000;
-constexpr uint64_t kRoundTripStepNs = 1'000'000;
 constexpr std::size_t kMaximumPublicationBacklog = std::size_t{32} << 20;
 constexpr int kAbandonedParcelTicks = 200;
 
@@ -89,17 +82,9 @@ std::shared_ptr<void> PeerFlow::reserve_memory(const std::shared_ptr<Source>& so
   return nullptr;
 }
 
-// [FLOW-1]
 bool PeerFlow::has_room() {
-  const uint64_t under_way = sent_bytes_ - echoed_bytes_;
-  if (!is_controlled_ || under_way < kMinimumWindowBytes) return true;
-  const uint64_t now_ns = driver_.now_ns();
-  const auto recent = std::ranges::partition_point(echoes_, [&](const auto& echo) {
-    return echo.first + kQueueingNs + round_trip_ns_ < now_ns;
-  });
-  const uint64_t delivered = recent == echoes_.end() ? 0 : echoed_bytes_ - recent->second;
-  return under_way < std::min(kMinimumWindowBytes + delivered,
-                              kLocalWindowBytes + round_trip_ns_ / kRoundTripNsPerWindowByte);
+  return !is_controlled_ || window_.bytes_under_way() < FlowWindow::kMinimumBytes ||
+         window_.has_room(driver_.now_ns());
 }
 
 bool PeerFlow::send(replication::Type type, std::string_view payload) {
@@ -118,7 +103,8 @@ bool PeerFlow::send_part(Parcel* parcel) {
     append_varint(&header, parcel->body.term);
     append_prefixed(&header, parcel->head);
   }
-  const std::string_view data = parcel->body.data.substr(parcel->done_bytes, kPartBytes);
+  const std::string_view data =
+      parcel->body.data.substr(parcel->done_bytes, window_.part_bytes(driver_.now_ns()));
   if (!is_controlled_ || !driver_.send(node_, replication::Type::kPart, {header, data}))
     return false;
   parcel->done_bytes += data.size();
@@ -128,38 +114,31 @@ bool PeerFlow::send_part(Parcel* parcel) {
 
 void PeerFlow::count(std::size_t bytes) {
   if (!is_controlled_) return;
-  sent_bytes_ += bytes;
-  if (sent_bytes_ - marked_bytes_ >= kPartBytes) send_mark();
+  window_.note_sent(bytes);
+  if (window_.sent_bytes() - marked_bytes_ >= FlowWindow::kMinimumPartBytes) send_mark();
 }
 
 void PeerFlow::send_mark() {
   std::string mark;
-  append_varint(&mark, sent_bytes_);
-  append_varint(&mark, marked_bytes_ == echoed_bytes_ ? driver_.now_ns() : 0);
-  marked_bytes_ = sent_bytes_;
-  // Nothing is under way on a link that is down.
-  if (!driver_.send(node_, replication::Type::kMark, {mark})) echoed_bytes_ = sent_bytes_;
+  append_varint(&mark, window_.sent_bytes());
+  append_varint(&mark, marked_bytes_ == window_.delivered_bytes() ? driver_.now_ns() : 0);
+  marked_bytes_ = window_.sent_bytes();
+  if (!driver_.send(node_, replication::Type::kMark, {mark})) window_.note_loss();
 }
 
 void PeerFlow::take_echo(std::string_view payload) {
   ByteReader in(payload);
   const uint64_t bytes = in.varint();
   const uint64_t idle_ns = in.varint();
-  if (!in.ok() || bytes <= echoed_bytes_ || bytes > marked_bytes_) return;
+  if (!in.ok() || bytes > marked_bytes_) return;
   const uint64_t now_ns = driver_.now_ns();
-  while (!echoes_.empty() && echoes_.front().first + kQueueingNs + round_trip_ns_ < now_ns)
-    echoes_.pop_front();
-  echoes_.emplace_back(now_ns, std::exchange(echoed_bytes_, bytes));
-  // One late echo must not open the window.
-  if (idle_ns != 0) {
-    round_trip_ns_ =
-        std::min({now_ns - idle_ns, 2 * round_trip_ns_ + kRoundTripStepNs, kMaximumRoundTripNs});
-  }
+  if (window_.note_delivered(bytes, now_ns) && idle_ns != 0)
+    window_.note_round_trip(now_ns - idle_ns);
 }
 
 // A mark or its echo may have been lost. On an idle link, the mark measures the round trip.
 void PeerFlow::tick() {
-  if (is_controlled_ && echoed_bytes_ < sent_bytes_) send_mark();
+  if (is_controlled_ && window_.bytes_under_way() > 0) send_mark();
 }
 
 std::optional<Parcel> ParcelAssembler::add(std::string_view payload) {

@@ -13,9 +13,9 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "cluster/group/driver.h"
+#include "cluster/group/flow_window.h"
 #include "raft/log_entry.h"
 
 namespace ashlar::cluster {
@@ -32,15 +32,12 @@ struct Parcel {
   std::size_t done_bytes = 0;
 };
 
-// [FLOW-1] No more is under way than the link has delivered in the last 100 ms and a round trip.
-//          Heartbeats, votes and reports bypass the flow, so they wait no longer than that, however
-//          much the network buffers.
 // [FLOW-2] Sources take turns, a part at a time, so a large entry does not hold up other groups.
 //
 // Threads: the state machine's.
 class PeerFlow {
  public:
-  static constexpr std::size_t kPartBytes = std::size_t{32} << 10;
+  static constexpr std::size_t kPartBytes = FlowWindow::kMaximumPartBytes;
 
   class Source {
    public:
@@ -91,12 +88,8 @@ class PeerFlow {
   std::weak_ptr<void> reservation_;
   std::deque<std::weak_ptr<Source>> awaiting_memory_;
 
-  uint64_t sent_bytes_ = 0;
+  FlowWindow window_;
   uint64_t marked_bytes_ = 0;
-  uint64_t echoed_bytes_ = 0;
-  // The recent echoes: when each came, and echoed_bytes_ before it.
-  std::deque<std::pair<uint64_t, uint64_t>> echoes_;
-  uint64_t round_trip_ns_ = 0;  // of the idle link
 };
 
 // Joins the parts that one node sends. A parcel that lacks a part is dropped; Raft repeats it.

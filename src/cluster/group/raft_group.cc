@@ -15,6 +15,15 @@ constexpr uint64_t kDiskSharesForMembers = 8;
 // Of the written entries that stay in memory for a slow member, and for a slow applier.
 constexpr uint64_t kCachedUnsentBytes = uint64_t{256} << 10;
 constexpr uint64_t kCachedUnappliedBytes = uint64_t{1} << 20;
+// Groups offer their snapshots to a full disk at different ticks, since they share its room.
+constexpr uint64_t kTicksPerRelief = 50;
+constexpr uint64_t kReliefTicksPerGroup = 7;
+
+uint64_t bytes_of_entries(const raft::Message& message) {
+  uint64_t bytes = 0;
+  for (const raft::LogEntry& entry : message.entries) bytes += entry.data.size();
+  return bytes;
+}
 
 }  // namespace
 
@@ -62,11 +71,17 @@ void RaftGroup::tick() {
   hand_over();
   grant();
   if (is_running()) truncate_log();
+  admit_entries(refused_bytes_);
+  if ((ticks_ + kReliefTicksPerGroup * replica_->group) % kTicksPerRelief == 0)
+    relieve_full_disks();
 }
 
 void RaftGroup::step(const raft::Message& message) {
   using enum raft::MessageType;
-  if (!is_running() || (message.type == kTimeoutNow && fitness() != Fitness::kFit)) return;
+  if (!is_running() || (message.type == kTimeoutNow && fitness() >= Fitness::kUnfit)) return;
+  if (refused_bytes_ == 0 && message.term >= term_) admit_entries(bytes_of_entries(message));
+  // After each answer to a heartbeat, the leader would send the refused entries again.
+  if (refused_bytes_ != 0 && message.is_from_leader()) return;
   if (message.type == kAppendResponse && message.term == term_) {
     if (const auto stream = streams_.find(message.from); stream != streams_.end())
       stream->second->note_response(message);
@@ -112,6 +127,7 @@ void RaftGroup::end_installation(raft::Ready ready, const Status& installed) {
   if (!installed.ok() || node_ == nullptr) return stop();
   std::exchange(snapshot_done_, nullptr)(false);
   is_installing_ = false;
+  refused_bytes_ = 0;
   const ShardState state = replica_->state();
   gate_.note_overwrite(log_.first_index());
   log_.restart_after(state.applied_index, state.applied_term, parts_.log_queue.batch());
@@ -162,6 +178,8 @@ void RaftGroup::take(raft::Ready& ready) {
   }
   for (auto& change : ready.member_changes) {
     std::erase_if(streams_, [&](const auto& stream) { return !change.second.has(stream.first); });
+    is_removed_ = !change.second.has(replica_->id) && !ASHLAR_MUTANT("removed-leader-serves");
+    grant();
     applies_.note_members(change.first, std::move(change.second));
     reads_.start_over();  // the round in flight may wait for a member that is gone
   }
@@ -198,14 +216,38 @@ void RaftGroup::send(raft::OutgoingMessage& outgoing) {
     stream_to(message.to).add(message.index, outgoing.entry_count);
   } else if (is_snapshot) {
     streams_.erase(message.to);
-    if (snapshot_receivers_.insert(message.to).second)
-      parts_.driver.send_snapshot(replica_, envelope);
+    send_snapshot(message.to);
   } else {
     message.commit = std::min(message.commit, gate_.commit());  // [RAFT-7]
     std::string payload = envelope.encode();
     message.append_to(&payload);
     if (!parts_.driver.send(node_of(message.to), replication::Type::kRaft, {payload}) && is_leaders)
       unreachable_.insert(message.to);
+  }
+}
+
+void RaftGroup::send_snapshot(ReplicaId to) {
+  if (snapshot_receivers_.insert(to).second)
+    parts_.driver.send_snapshot(replica_, {replica_->group, replica_->id, to, term_});
+}
+
+// [SPACE-3]
+void RaftGroup::admit_entries(uint64_t bytes) {
+  if (bytes == 0 || replica_->group == kMetaGroup) return;
+  const GroupContext& context = parts_.context;
+  const bool fits =
+      context.space.admit_entries(bytes, replica_->group, replica_->id, context.directory);
+  refused_bytes_ = fits ? 0 : bytes;
+}
+
+// [SPACE-3] A follower takes a snapshot that Raft has not asked for, too.
+void RaftGroup::relieve_full_disks() {
+  const uint64_t expected_index = std::exchange(earlier_commit_, gate_.commit());
+  if (!leads() || parts_.context.space.is_full()) return;
+  const auto topology = parts_.context.directory.topology();
+  for (const raft::MemberProgress& member : node_->progress()) {
+    if (member.last_index < expected_index && reports_full_disk(topology->node(node_of(member.id))))
+      send_snapshot(member.id);
   }
 }
 

@@ -95,10 +95,14 @@ class RaftGroup {
   void end_installation(raft::Ready ready, const Status& installed);
   void evict_entries();
   void truncate_log();
+  void send_snapshot(ReplicaId to);
+  void admit_entries(uint64_t bytes);
+  void relieve_full_disks();
 
   Fitness fitness() const;
   void note_role(const raft::Ready& ready);
   void grant();
+  bool has_fit_rival() const;
   void tick_election();
   void restart_election_timer();
   bool has_caught_up(const raft::MemberProgress& member) const;
@@ -120,12 +124,15 @@ class RaftGroup {
   std::set<ReplicaId> snapshot_receivers_;
   bool is_installing_ = false;
   SnapshotDone snapshot_done_;
+  uint64_t refused_bytes_ = 0;   // of the entries that the disk has no room for
+  uint64_t earlier_commit_ = 0;  // at the last call of relieve_full_disks()
 
   ReplicaId leader_ = 0;
   uint64_t term_;
   uint64_t eager_term_;  // it is eager while this is its term
   uint64_t granted_term_ = 0;
   bool is_transferring_ = false;
+  bool is_removed_ = false;   // by a committed change of members
   uint64_t quiet_ticks_ = 0;  // since it has heard a leader, voted or campaigned
   uint64_t election_ticks_ = 0;
   uint64_t ticks_ = 0;

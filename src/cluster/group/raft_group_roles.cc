@@ -17,6 +17,13 @@ constexpr uint64_t kTicksPerReluctantHandover = 50;
 // A member has caught up if it lacks no more of the log than this.
 constexpr uint64_t kCaughtUpBytes = uint64_t{1} << 20;
 
+Fitness reported_fitness(const NodeView* node) {
+  if (node == nullptr || !node->is_alive) return Fitness::kDown;
+  if (node->report.problem.empty()) return Fitness::kFit;
+  return node->report.only_declines() || reports_full_disk(node) ? Fitness::kReluctant
+                                                                 : Fitness::kUnfit;
+}
+
 }  // namespace
 
 Status RaftGroup::problem() const {
@@ -74,9 +81,10 @@ void RaftGroup::note_role(const raft::Ready& ready) {
   grant();
 }
 
+// Raft 3.4 lets a removed leader go on, and confirms its reads unasked if one voter remains.
 void RaftGroup::grant() {
   const bool may_serve =
-      leads() && !is_transferring_ && parts_.node_fitness != Fitness::kDown &&
+      leads() && !is_transferring_ && !is_removed_ && parts_.node_fitness != Fitness::kDown &&
       (parts_.context.clock.is_known() || replica_->state().shape.members.voters.size() == 1);
   const uint64_t term = may_serve ? term_ : 0;
   if (term == granted_term_) return;
@@ -91,14 +99,22 @@ void RaftGroup::restart_election_timer() {
   election_ticks_ = kShortestElectionTicks + parts_.context.env.random() % kShortestElectionTicks;
 }
 
+// Whether another voter may be fit to lead.
+bool RaftGroup::has_fit_rival() const {
+  const auto topology = parts_.context.directory.topology();
+  return std::ranges::any_of(replica_->state().shape.members.voters, [&](ReplicaId voter) {
+    const NodeView* const node = topology->node(node_of(voter));
+    return voter != replica_->id && (node == nullptr || node->report.problem.empty());
+  });
+}
+
 // The timer waits for the disk, or a slow one would never let an election finish.
 void RaftGroup::tick_election() {
   if (!is_running() || leads() || gate_.has_unsynced_vote()) return;
   const Fitness own = fitness();
   const bool is_eager = term_ == eager_term_ && leader_ == 0;
-  const uint64_t due_ticks = own != Fitness::kFit ? election_ticks_ + kReluctanceTicks
-                             : is_eager           ? kEagerElectionTicks
-                                                  : election_ticks_;
+  uint64_t due_ticks = is_eager ? kEagerElectionTicks : election_ticks_;
+  if (own != Fitness::kFit) due_ticks = election_ticks_ + (has_fit_rival() ? kReluctanceTicks : 0);
   if (++quiet_ticks_ < due_ticks || own >= Fitness::kUnfit) return;
   restart_election_timer();
   carry_out(node_->campaign());
@@ -111,20 +127,26 @@ bool RaftGroup::has_pending_change() const {
   return !changes.empty() && changes.rbegin()->first > replica_->state().applied_index;
 }
 
-// Returns 0 if no other voter is well.
+// Returns 0 if no other voter is fitter.
 ReplicaId RaftGroup::choose_successor() {
   const Members members = replica_->state().shape.members;
   const auto topology = parts_.context.directory.topology();
-  const bool can_wait = fitness() == Fitness::kReluctant;
-  raft::MemberProgress best;
+  const Fitness own = fitness();
+  ReplicaId best = 0;
+  std::pair<bool, uint64_t> best_rank;
   for (const raft::MemberProgress& member : node_->progress()) {
-    const NodeView* const node = topology->node(node_of(member.id));
-    const bool is_well = node != nullptr && node->is_alive && node->report.problem.empty();
-    if (member.id == replica_->id || !members.has_voter(member.id) || !is_well) continue;
-    if (can_wait && !has_caught_up(member)) continue;
-    if (best.id == 0 || member.last_index > best.last_index) best = member;
+    if (member.id == replica_->id || !members.has_voter(member.id)) continue;
+    const Fitness other = reported_fitness(topology->node(node_of(member.id)));
+    if (other >= std::min(own, Fitness::kUnfit)) continue;
+    // The shard does not serve during a transfer, which is worth a risk only in this case.
+    const bool is_urgent = own >= Fitness::kUnfit && other == Fitness::kFit;
+    if (!is_urgent && !has_caught_up(member)) continue;
+    const std::pair rank(other == Fitness::kFit, member.last_index);
+    if (best != 0 && rank <= best_rank) continue;
+    best = member.id;
+    best_rank = rank;
   }
-  return best.id;
+  return best;
 }
 
 void RaftGroup::hand_over() {

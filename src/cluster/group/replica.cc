@@ -169,6 +169,15 @@ void Replica::set_state(ShardState state) {
   if (has_changed) hooks_.changed();
 }
 
+uint64_t Replica::stored_bytes() const {
+  const redis::Shard::Lease lease = shard->try_lease();
+  if (!lease) return 0;
+  const Statistics statistics = shard->engine().statistics();
+  uint64_t bytes = statistics.value_file_bytes + statistics.log_bytes;
+  for (const TierStatistics& tier : statistics.tiers) bytes += tier.bytes;
+  return bytes;
+}
+
 Status Replica::problem() const {
   const Locked lock(mutex_);
   return problem_;

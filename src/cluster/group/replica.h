@@ -56,6 +56,8 @@ class Replica final : public CommitRelay, public redis::Proposer {
   SlotRange slots() const { return slots_.load(); }
   // Whether a snapshot of the database at this sequence has only the shard's own keys.
   bool is_clean_at(SequenceNumber sequence) const { return sequence >= clean_from_.load(); }
+  // The size of the database on disk; 0 while it is closed.
+  uint64_t stored_bytes() const;
   // Why it cannot apply entries, or must be rebuilt; ok otherwise.
   Status problem() const;
   bool is_damaged() const { return is_damaged_; }
