@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import time
 import urllib.parse
@@ -262,6 +263,21 @@ def test_a_server_is_not_ready_while_its_disk_is_full(small_disk, start_admin): 
     subprocess.run(["mount", "-o", "remount,size=512m", small_disk], check=True)
     wait_for_readiness(port, "ready")
     assert Scrape(port)("disk_full") == 0
+
+
+def test_a_node_with_a_full_disk_is_not_ready_but_deletes(small_disk, make_cluster):
+    cluster = make_cluster("--dir", small_disk / "db", nodes=1, shards=1)
+    port, = add_admin_ports(cluster)
+    client = cluster.start().client()
+    assert client("SET", "k", "v") == "OK"
+    assert Scrape(port.wait())("cluster_disk_full") == 0
+    (small_disk / "rest").write_bytes(bytes(shutil.disk_usage(small_disk).free - (1 << 20)))
+    wait_until(lambda: Scrape(port)("cluster_disk_full") == 1)
+    wait_for_readiness(port, "the disk is full")
+    assert port.get("/healthz").status == 200 and client("DEL", "k") == 1
+    subprocess.run(["mount", "-o", "remount,size=512m", small_disk], check=True)
+    wait_for_readiness(port, "ready")
+    assert Scrape(port)("cluster_disk_full") == 0
 
 
 def test_a_server_that_has_lost_its_wal_is_not_ready(admin):  # noqa: F811
