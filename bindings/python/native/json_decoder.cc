@@ -13,7 +13,7 @@ constexpr std::size_t kMaximumQuotedKeyBytes = 200;
 constexpr Py_UCS4 kHighSurrogate = 0xd800, kLowSurrogate = 0xdc00, kSurrogateBits = 0x3ff;
 
 Ref ascii_string(std::string_view ascii) {
-  return Ref(PyUnicode_DecodeASCII(ascii.data(), std::ssize(ascii), nullptr));
+  return Ref(PyUnicode_DecodeASCII(ascii.data(), static_cast<Py_ssize_t>(ascii.size()), nullptr));
 }
 
 // Documents repeat their member names. Reusing the str saves allocating and hashing it.
