@@ -6,14 +6,20 @@ import time
 
 import pytest
 
-import ashlar
-from support import SCALE, TIMEOUT_SECONDS, python_command, run_python
+from support import MODE, SCALE, TIMEOUT_SECONDS, python_command, run_python
+from targets import Target
 
 DISCARDED = "ashlar: warning: a transaction was never committed; its writes are discarded\n"
+in_every_mode = pytest.mark.modes("guest", "server")
+
+
+def in_mode(script):
+    """Makes the script reach its first argument as the mode requires."""
+    return script if MODE == "exclusive" else script.replace(".open(sys.argv", ".connect(sys.argv")
 
 
 @pytest.mark.parametrize("durability", ["process", "disk"])
-def test_acknowledged_writes_survive_kill_9(tmp_path, durability):
+def test_acknowledged_writes_survive_kill_9(target, durability):
     script = """
         import ashlar, itertools, os, sys
         db = ashlar.open(sys.argv[1], durability=sys.argv[2], memory_budget=16 << 20)
@@ -27,16 +33,16 @@ def test_acknowledged_writes_survive_kill_9(tmp_path, durability):
             os.write(1, b"%d\\n" % number)
     """
     for _ in range(3 * SCALE):
-        with subprocess.Popen(python_command(script, tmp_path, durability),
+        with subprocess.Popen(python_command(in_mode(script), target.name, durability),
                               stdout=subprocess.PIPE) as writer:
             first = writer.stdout.readline()
             time.sleep(random.uniform(0, 0.05))
             writer.kill()
             acknowledged = int((first + writer.stdout.read()).split()[-1])
         assert writer.returncode == -signal.SIGKILL
-        with ashlar.open(tmp_path) as db:
-            assert acknowledged <= db["acknowledged"] <= db["last"] <= acknowledged + 1
-            assert [entry["n"] for entry in db.values("entry:")] == [*range(1, db["last"] + 1)]
+        with target.open() as db, db.snapshot() as view:
+            assert acknowledged <= view["acknowledged"] <= view["last"] <= acknowledged + 1
+            assert [entry["n"] for entry in view.values("entry:")] == [*range(1, view["last"] + 1)]
             assert db.verify() == []
 
 
@@ -99,7 +105,7 @@ ENDINGS = {
 import threading
 shared = db.transaction()
 calls = [lambda: db.set("busy", 1), lambda: list(db.items()), lambda: shared.count_where("", "n>0"),
-         lambda: next(shared.items()), lambda: ashlar.open(db.path, read_only=True), db.compact]
+         lambda: next(shared.items()), lambda: ashlar.open(sys.argv[1], read_only=True), db.compact]
 started = threading.Barrier(len(calls) + 1)
 def repeat(call):
     started.wait()
@@ -116,15 +122,17 @@ db.sync()
 }
 
 
+@in_every_mode
 @pytest.mark.parametrize("ending", ENDINGS)
 def test_exit_without_close(tmp_path, ending):
     script = ("import ashlar, sys\n"
               "db = ashlar.open(sys.argv[1], durability='process')\n"
               "db.update({f'k{n}': {'n': n} for n in range(3000)})\n") + ENDINGS[ending]
     for attempt in range(SCALE):
-        run_python(script, tmp_path / str(attempt),
-                   stderr=DISCARDED if "['no']" in script else "")
-        with ashlar.open(tmp_path / str(attempt)) as db:
+        (folder := tmp_path / str(attempt)).mkdir()
+        with Target(folder) as target:
+            run_python(in_mode(script), target.name, stderr=DISCARDED if "['no']" in script else "")
+            db = target.open()
             assert db.count("k") == 3000 and "no" not in db
 
 
@@ -174,8 +182,8 @@ def test_exit_while_a_daemon_thread_runs_python_code_inside_a_call(tmp_path, cal
     """, tmp_path, call)
 
 
-def test_exit_handlers_and_finalizers_can_still_write(tmp_path):
-    run_python("""
+def test_exit_handlers_and_finalizers_can_still_write(target):
+    run_python(in_mode("""
         import atexit, sys
         atexit.register(lambda: db.set("atexit", 1))
         import ashlar
@@ -186,16 +194,17 @@ def test_exit_handlers_and_finalizers_can_still_write(tmp_path):
 
         saver = Saver()
         db = saver.db = ashlar.open(sys.argv[1])
-    """, tmp_path)
-    assert ashlar.open(tmp_path).keys() == ["atexit", "finalizer"]
+    """), target.name)
+    assert target.open().keys() == ["atexit", "finalizer"]
 
 
 @pytest.fixture(scope="module")
-def slow_folder(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("slow")
-    with ashlar.open(folder, durability="process") as db:
-        db.update({f"k{number}": {"a": [0] * 50} for number in range(50_000)})
-    return folder
+def slow_target(tmp_path_factory):
+    with Target(tmp_path_factory.mktemp("slow")) as target:
+        with target.open() as db:
+            for start in range(0, 50_000, 10_000):
+                db.update({f"k{start + number}": {"a": [0] * 50} for number in range(10_000)})
+        yield target.name
 
 
 # Each document takes thousands of comparisons and none matches, so the query runs for seconds.
@@ -207,9 +216,12 @@ slow = " or ".join(f"any a ($ > {n} and $ < {n + 1})" for n in range(1, 40))
 
 
 @pytest.mark.parametrize("query", [
-    "list(db.find('k', slow, sort='a'))", "db.transaction().count_where('k', slow)",
-    "db.delete_where('k', slow)", "list(db.group('k', slow, by='a'))"])
-def test_an_exception_from_a_signal_handler_ends_a_long_query(slow_folder, query):
+    *(pytest.param(read, marks=in_every_mode) for read in (
+        "list(db.find('k', slow, sort='a'))", "db.transaction().count_where('k', slow)",
+        "list(db.group('k', slow, by='a'))")),
+    # A server finishes a write that it has received.
+    pytest.param("db.delete_where('k', slow)", marks=pytest.mark.modes("guest"))])
+def test_an_exception_from_a_signal_handler_ends_a_long_query(slow_target, query):
     script = SLOW_QUERY + f"""
 places = []
 def interrupt(_, frame):
@@ -225,17 +237,18 @@ try:
 except KeyboardInterrupt:
     print(len(db))
 """
-    assert run_python(script, slow_folder) == "50000\n"
+    assert run_python(in_mode(script), slow_target) == "50000\n"
 
 
-def test_control_c_ends_the_program_as_usual(slow_folder):
+@in_every_mode
+def test_control_c_ends_the_program_as_usual(slow_target):
     script = SLOW_QUERY + """
 signal.signal(signal.SIGINT, signal.default_int_handler)
 print(flush=True)
 while True:
     db.count_where("k", slow)
 """
-    with subprocess.Popen(python_command(script, slow_folder), stdout=subprocess.PIPE,
+    with subprocess.Popen(python_command(in_mode(script), slow_target), stdout=subprocess.PIPE,
                           stderr=subprocess.PIPE) as process:
         process.stdout.readline()
         process.send_signal(signal.SIGINT)
@@ -243,8 +256,9 @@ while True:
     assert process.returncode == -signal.SIGINT
 
 
-def test_a_signal_handler_may_close_the_database_during_a_query(slow_folder):
-    assert run_python(SLOW_QUERY + """
+@in_every_mode
+def test_a_signal_handler_may_close_the_database_during_a_query(slow_target):
+    assert run_python(in_mode(SLOW_QUERY + """
 tx = db.transaction()
 def handle(*_):
     try:
@@ -259,4 +273,4 @@ try:
     tx.count_where("k", slow)
 except ashlar.ClosedError:
     print(len(ashlar.open(sys.argv[1])))
-""", slow_folder) == "True\n50000\n"
+"""), slow_target) == "True\n50000\n"
