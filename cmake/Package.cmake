@@ -94,3 +94,9 @@ if(ASHLAR_TESTS AND ASHLAR_INSTALL AND ASHLAR_TOOLS AND ASHLAR_HAS_BRIDGE AND NO
     ${PROJECT_BINARY_DIR}/packages-test)
   set_tests_properties(packages PROPERTIES TIMEOUT 3000 LABELS long SKIP_RETURN_CODE 77)
 endif()
+if(ASHLAR_TESTS AND ASHLAR_SERVER AND TARGET ashlar_python AND TARGET ashlar_node
+    AND NOT ASHLAR_SANITIZE)
+  add_test(NAME portable COMMAND ${PROJECT_SOURCE_DIR}/tests/portable/run ${PROJECT_BINARY_DIR}
+    ${PROJECT_BINARY_DIR}/portable-test)
+  set_tests_properties(portable PROPERTIES TIMEOUT 3000 LABELS long SKIP_RETURN_CODE 77)
+endif()

@@ -69,11 +69,20 @@ function compile() {
   return path.join(BUILD, "bindings/node/ashlar.node");
 }
 
+// scripts/binding_packages puts an addon's libraries beside it.
+function copyLibraries(addon) {
+  const [from, to] = [addon, PREBUILT].map((file) => path.resolve(file, "../bundled"));
+  if (from === to) return;
+  fs.rmSync(to, { recursive: true, force: true });
+  if (fs.existsSync(from)) fs.cpSync(from, to, { recursive: true });
+}
+
 function main() {
   const loads = () => succeeds(process.execPath, ["-e", "require(process.argv[1])", PREBUILT]);
   if (process.argv.includes("--if-needed") && loads()) return;
   const addon = process.env.ASHLAR_NODE_ADDON || compile();
   fs.mkdirSync(path.dirname(PREBUILT), { recursive: true });
+  copyLibraries(addon);
   // A running process may have the old file mapped.
   fs.copyFileSync(addon, `${PREBUILT}.new`);
   fs.renameSync(`${PREBUILT}.new`, PREBUILT);

@@ -37,4 +37,5 @@ def explaining_missing_libraries() -> Iterator[None]:
             f"ashlar cannot load the system library {library[0]}. "
             f"{install_advice(LIBRARIES.values())}\n"
             "If these are installed, the wheel was built for another release of the distribution: "
-            "install ashlar from source.", name=error.name, path=error.path) from error
+            "install ashlar from source, or a wheel from scripts/binding_packages.",
+            name=error.name, path=error.path) from error

@@ -3,7 +3,8 @@
 It needs only the standard library, so pip can use it without a package index.
 
 `--config-settings prebuilt=FOLDER` packages the extension of that CMake build folder instead of
-compiling one. CMAKE_BUILD_PARALLEL_LEVEL limits the number of compiler processes.
+compiling one. `--config-settings portable=true` adds the libraries that the extension links.
+CMAKE_BUILD_PARALLEL_LEVEL limits the number of compiler processes.
 """
 import base64
 import hashlib
@@ -16,10 +17,13 @@ import subprocess
 import sys
 import sysconfig
 import tarfile
+import tempfile
 import tomllib
 import zipfile
 from pathlib import Path
 from typing import Any
+
+import ashlar_bundle
 
 ROOT = Path(__file__).resolve().parents[3]
 PACKAGE = ROOT / "bindings/python/ashlar"
@@ -46,9 +50,12 @@ def version() -> str:
     return found[1]
 
 
-def wheel_tag() -> str:
+def wheel_tag(system: str = "linux") -> str:
+    platform = re.sub("[-.]", "_", sysconfig.get_platform()).replace("linux", system)
+    if ".abi3." in EXTENSION:
+        return f"cp311-abi3-{platform}"
     python = f"cp{sys.version_info.major}{sys.version_info.minor}"
-    return f"{python}-{python}{sys.abiflags}-{re.sub('[-.]', '_', sysconfig.get_platform())}"
+    return f"{python}-{python}{sys.abiflags}-{platform}"
 
 
 def metadata() -> bytes:
@@ -63,9 +70,9 @@ def metadata() -> bytes:
     return f"{head}\n".encode() + Path(ROOT, project["readme"]).read_bytes()
 
 
-def dist_info() -> dict[str, bytes]:
+def dist_info(tag: str) -> dict[str, bytes]:
     wheel = ("Wheel-Version: 1.0\nGenerator: ashlar_build\nRoot-Is-Purelib: false\n"
-             f"Tag: {wheel_tag()}\n")
+             f"Tag: {tag}\n")
     return {"METADATA": metadata(), "WHEEL": wheel.encode(),
             "LICENSE": (ROOT / "LICENSE").read_bytes()}
 
@@ -79,7 +86,7 @@ def succeeds(*command: str, text: str = "") -> bool:
                           env=environment).returncode == 0
 
 
-def require_system_packages() -> None:
+def require_system_packages(needs_tls: bool) -> None:
     """Names all that is missing at once; CMake would stop at the first."""
     libraries = runpy.run_path(str(PACKAGE / "_libraries.py"))
     compiler = os.environ.get("CXX", "c++").split()
@@ -91,6 +98,7 @@ def require_system_packages() -> None:
         "python3-dev": Path(sysconfig.get_path("include"), "Python.h").exists(),
         "tao-pegtl-dev": succeeds(*compiler, "-E", "-xc++", "-",
                                   text="#include <tao/pegtl/version.hpp>\n"),
+        "libssl-dev": not needs_tls or succeeds("pkg-config", "--exists", "libssl >= 3"),
         **{package: succeeds("pkg-config", "--exists", module)
            for module, package in libraries["LIBRARIES"].items()},
     }
@@ -105,9 +113,9 @@ def compiler_processes() -> str:
     return os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or str(possible)
 
 
-def compile_extension() -> Path:
+def compile_extension(needs_tls: bool) -> Path:
     """Returns the build folder."""
-    require_system_packages()
+    require_system_packages(needs_tls)
     folder = ROOT / "build" / f"wheel-{wheel_tag()}"
     generator = "Ninja" if shutil.which("ninja") else "Unix Makefiles"
     # pip builds in a new folder each time; with these, ccache finds its earlier results.
@@ -121,6 +129,22 @@ def compile_extension() -> Path:
     return folder
 
 
+def is_portable(settings: Settings) -> bool:
+    value = str((settings or {}).get("portable", "false"))
+    if value not in ("true", "false"):
+        sys.exit(f"ashlar: the setting portable is '{value}'; it may be true or false")
+    return value == "true"
+
+
+def with_libraries(extension: Path) -> tuple[str, dict[str, bytes]]:
+    """Returns the tag and the native files of a portable wheel."""
+    with tempfile.TemporaryDirectory() as folder:
+        binaries = ashlar_bundle.bundle(extension, Path(folder))
+        files = {f"ashlar/{file.relative_to(folder)}": file.read_bytes()
+                 for file in sorted(Path(folder).rglob("*")) if file.is_file()}
+        return wheel_tag(ashlar_bundle.platform_of(binaries)), files
+
+
 def record_line(name: str, content: bytes) -> str:
     digest = base64.urlsafe_b64encode(hashlib.sha256(content).digest()).rstrip(b"=").decode()
     return f"{name},sha256={digest},{len(content)}\n"
@@ -130,26 +154,30 @@ def prepare_metadata_for_build_wheel(metadata_directory: str,
                                      config_settings: Settings = None) -> str:
     folder = Path(metadata_directory, f"ashlar-{version()}.dist-info")
     folder.mkdir()
-    for name, content in dist_info().items():
+    for name, content in dist_info(wheel_tag()).items():
         (folder / name).write_bytes(content)
     return folder.name
 
 
 def build_wheel(wheel_directory: str, config_settings: Settings = None,
                 metadata_directory: str | None = None) -> str:
-    build = Path((config_settings or {}).get("prebuilt") or compile_extension())
+    if portable := is_portable(config_settings):
+        ashlar_bundle.require_tools()
+    build = Path((config_settings or {}).get("prebuilt") or compile_extension(portable))
     extension = build / "bindings/python/ashlar" / EXTENSION
     if not extension.exists():
         sys.exit(f"ashlar: {extension} is missing; build the target ashlar_python for this Python")
     sources = [file for file in sorted(PACKAGE.iterdir())
                if file.suffix in (".py", ".pyi", ".typed")]
     info = f"ashlar-{version()}.dist-info"
-    files = {f"ashlar/{file.name}": file.read_bytes() for file in (*sources, extension)}
-    files.update({f"{info}/{name}": content for name, content in dist_info().items()})
+    tag, native = (with_libraries(extension) if portable
+                   else (wheel_tag(), {f"ashlar/{EXTENSION}": extension.read_bytes()}))
+    files = {f"ashlar/{file.name}": file.read_bytes() for file in sources} | native
+    files.update({f"{info}/{name}": content for name, content in dist_info(tag).items()})
     record = "".join(record_line(name, content) for name, content in files.items())
     files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
 
-    wheel = Path(wheel_directory, f"ashlar-{version()}-{wheel_tag()}.whl")
+    wheel = Path(wheel_directory, f"ashlar-{version()}-{tag}.whl")
     with zipfile.ZipFile(wheel, "w") as archive:
         for name, content in files.items():
             member = zipfile.ZipInfo(name)

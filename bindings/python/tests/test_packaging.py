@@ -1,6 +1,7 @@
 """The package as pip installs it, outside the checkout."""
 import os
 import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -45,13 +46,16 @@ def call_backend(hook, folder, **environment):
         capture_output=True, text=True, cwd=ROOT)
 
 
-@pytest.fixture(scope="module")
-def wheel(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("wheel")
+def build_wheel(folder, *options):
     run(*PIP, "wheel", "--no-index", "--no-build-isolation", "--config-settings",
-        f"prebuilt={BUILD}", ROOT, env=CLEAN, cwd=folder)
+        f"prebuilt={BUILD}", *options, ROOT, env=CLEAN, cwd=folder)
     [built] = folder.glob("*.whl")
     return built
+
+
+@pytest.fixture(scope="module")
+def wheel(tmp_path_factory):
+    return build_wheel(tmp_path_factory.mktemp("wheel"))
 
 
 def test_the_wheel_runs_the_readmes_example(wheel, tmp_path):
@@ -62,6 +66,29 @@ def test_the_wheel_runs_the_readmes_example(wheel, tmp_path):
     [extension] = tmp_path.glob("venv/**/site-packages/ashlar/_native*.so")
     assert "libashlar" not in run("ldd", extension)
     assert (extension.parent / "py.typed").exists() and (extension.parent / "_native.pyi").exists()
+
+
+@pytest.mark.long
+def test_only_a_wheel_that_carries_its_libraries_claims_manylinux(wheel, tmp_path):
+    portable = build_wheel(tmp_path, "--config-settings", "portable=true")
+    assert "-cp311-abi3-linux_" in wheel.name and "-cp311-abi3-manylinux_2_" in portable.name
+    check_example(install(portable, tmp_path), tmp_path)
+    [extension] = tmp_path.glob("venv/lib/*/site-packages/ashlar/_native.abi3.so")
+    from_system = {name for name, file in re.findall(r"(\S+)\.so\S* => (.*)", run("ldd", extension))
+                   if "/ashlar/bundled/" not in file}
+    assert from_system <= {"libc", "libm", "libstdc++", "libgcc_s", "libpthread", "libdl"}
+    for library in "isal", "lz4", "zstd", "snappy", "simdjson", "re2", "icu":
+        [licence] = extension.parent.glob(f"bundled/licenses/lib{library}*")
+        assert "Copyright" in licence.read_text("utf-8")
+
+
+@pytest.mark.parametrize("versions, platform", [
+    ("GLIBC_2.4 GLIBC_2.34 GLIBCXX_3.4.9 GLIBCXX_3.4.30", "manylinux_2_35"),
+    ("GLIBC_2.4 GLIBC_2.38", "manylinux_2_38"), ("GLIBC_ABI_DT_RELR", "manylinux_2_36"),
+    ("GLIBC_2.34 CXXABI_1.3.15", "manylinux_2_39"), ("GLIBCXX_3.4.99", "linux")])
+def test_the_platform_has_every_symbol_version(versions, platform):
+    bundler = runpy.run_path(ROOT / "bindings/python/build_backend/ashlar_bundle.py")
+    assert bundler["manylinux_for"](" Name: ".join(["", *versions.split()])) == platform
 
 
 def test_a_library_missing_at_import_gives_the_install_line(wheel, tmp_path):
@@ -91,7 +118,7 @@ def test_the_install_lines_name_every_package(page):
     installs = [set(block.split()) for block in blocks if re.search("(pip|npm) install", block)]
     assert installs
     for words in installs:
-        assert {"g++", "cmake", "ninja-build", "pkg-config", "tao-pegtl-dev",
+        assert {"g++", "cmake", "ninja-build", "pkg-config", "tao-pegtl-dev", "libssl-dev",
                 *LIBRARIES.values()} <= words
         assert ({"python3-dev", "python3-venv", "venv"} if "pip" in words
                 else {"nodejs", "npm", "libnode-dev"}) <= words
