@@ -41,10 +41,6 @@ void append_writes(const Batch& from, Batch* to) {
   });
 }
 
-Status commit_batch(const Write& write, const Batch& batch) {
-  return write.database->write(batch, {.durability = write.durability});
-}
-
 bool has_ended(const PendingRead& read) {
   return read.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
 }
@@ -52,15 +48,16 @@ bool has_ended(const PendingRead& read) {
 }  // namespace
 
 napi_value Scheduler::submit(QueueId queue, Work work) {
+  if (queue == kWriteQueue) work = guarded(std::move(work));
   return enqueue(queue, {.work = std::move(work)});
 }
 
 napi_value Scheduler::submit(Write write) {
-  return enqueue(kWriteQueue, {.write = std::move(write)});
+  return enqueue(kWriteQueue, {.write = std::move(write), .earlier_outages = outages_.count()});
 }
 
 napi_value Scheduler::submit_before_writes(QueueId queue, Work work) {
-  reads_.push_back(std::async(std::launch::deferred, std::move(work)));
+  reads_.push_back(std::async(std::launch::deferred, guarded(std::move(work))));
   return submit(queue, [read = reads_.back()]() -> Reply {
     if (!read.get()) return {};
     return [read](Js js) { return read.get()(js); };
@@ -119,7 +116,7 @@ void Scheduler::execute(napi_env /*env*/, void* job) {
   const std::shared_lock lock(own.scheduler->running_);
   if (own.scheduler->abandoned_) return;
   for (const PendingRead& read : own.earlier_reads) read.wait();
-  run(own.tasks);
+  own.scheduler->run(own.tasks);
 }
 
 void Scheduler::complete(napi_env /*env*/, napi_status /*status*/, void* job) {
@@ -198,7 +195,8 @@ void Scheduler::run(std::span<Task> tasks) {
         const Task& next = tasks[count];
         bytes += next.write.bytes;
         if (next.work || next.write.durability != first.write.durability) break;
-        if (bytes > kMaximumSharedCommitBytes) break;
+        if (bytes > kMaximumSharedCommitBytes || next.earlier_outages != first.earlier_outages)
+          break;
       }
       commit_together(tasks.first(count));
     }
@@ -206,12 +204,24 @@ void Scheduler::run(std::span<Task> tasks) {
   }
 }
 
+Work Scheduler::guarded(Work work) {
+  return [this, count = outages_.count(), work = std::move(work)] {
+    return outages_.run(count, work);
+  };
+}
+
+void Scheduler::commit(const Task& task, const Batch& batch) {
+  outages_.run(task.earlier_outages, [&] {
+    require(task.write.database->write(batch, {.durability = task.write.durability}));
+  });
+}
+
 void Scheduler::commit_together(std::span<Task> tasks) {
   if (tasks.size() > 1) {
     const Status status = status_of_call([&] {
       Batch all;
       for (const Task& task : tasks) append_writes(task.write.batch, &all);
-      require(commit_batch(tasks.front().write, all));
+      commit(tasks.front(), all);
     });
     // After an I/O error or an unknown outcome the commit may be in the WAL, and a holder that does
     // not answer would time out again. After other errors each write is tried alone, so that only
@@ -223,7 +233,7 @@ void Scheduler::commit_together(std::span<Task> tasks) {
     }
   }
   for (Task& task : tasks) {
-    task.status = status_of_call([&] { require(commit_batch(task.write, task.write.batch)); });
+    task.status = status_of_call([&] { commit(task, task.write.batch); });
   }
 }
 

@@ -1,6 +1,7 @@
 // Runs the asynchronous calls of one database on Node's thread pool.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -17,6 +18,7 @@
 
 #include "ashlar/database.h"
 #include "js.h"
+#include "outage.h"
 
 namespace ashlar::node {
 
@@ -54,6 +56,9 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
  public:
   explicit Scheduler(napi_env env) : js_{env} {}
 
+  // For a connection, before its first call. It covers the write queue and the pending reads.
+  void set_reply_timeout(std::chrono::milliseconds timeout) { outages_.set_timeout(timeout); }
+
   // These return a promise.
   napi_value submit(QueueId queue, Work work);
   napi_value submit(Write write);
@@ -75,7 +80,8 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
  private:
   struct Task {
     Work work{};
-    Write write{};  // used if there is no `work`
+    Write write{};                 // used if there is no `work`
+    unsigned earlier_outages = 0;  // when `write` was submitted
     napi_deferred deferred = nullptr;
     Reply reply{};
     Status status{};
@@ -102,10 +108,13 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   static void complete(napi_env env, napi_status status, void* job);
   void finish(Job& job);
   void settle(const Task& task) const;
-  static void run(std::span<Task> tasks);
-  static void commit_together(std::span<Task> tasks);
+  void run(std::span<Task> tasks);
+  Work guarded(Work work);
+  void commit(const Task& task, const Batch& batch);
+  void commit_together(std::span<Task> tasks);
 
   Js js_;
+  OutageGuard outages_;
   std::map<QueueId, Queue> queues_;  // only those with tasks
   std::list<Job> jobs_;
   std::deque<PendingRead> reads_;  // oldest first

@@ -6,25 +6,56 @@ const { execFileSync, spawn } = require("node:child_process");
 const { once } = require("node:events");
 const fs = require("node:fs");
 const { test } = require("node:test");
+const { setTimeout: sleep } = require("node:timers/promises");
 const { connect, open } = require("../lib");
 const { SMALL, newFolder, scriptOf, startServer } = require("./support");
 
 const skip = !fs.existsSync(process.env.ASHLAR_SERVER ?? "") && "needs ashlar-server";
 
-test("a holder serves while its event loop is blocked, and is replaced when killed", async () => {
-  const folder = newFolder();
+async function startBlockedHolder(folder) {
   const holder = spawn(process.execPath, ["-e", scriptOf(async (ashlar, location) => {
     await ashlar.connect(location);
     require("node:fs").writeSync(1, "ready");
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60000);
   }, folder)]);
   await once(holder.stdout, "data");
+  return holder;
+}
+
+test("a holder serves while its event loop is blocked, and is replaced when killed", async () => {
+  const folder = newFolder();
+  const holder = await startBlockedHolder(folder);
   const db = await connect(folder, SMALL);
   await assert.rejects(open(folder), /connect/);
   const sums = Array.from({ length: 500 }, () => db.increment("n"));
   await sums[0];
   holder.kill("SIGKILL");
   assert.deepEqual(await Promise.all(sums), sums.map((_, index) => index + 1));
+  await db.close();
+});
+
+test("the calls that wait for a stopped holder fail together", async (t) => {
+  const folder = newFolder();
+  const holder = await startBlockedHolder(folder);
+  t.after(() => holder.kill("SIGKILL"));
+  let db;
+  // A slow host may miss so short a timeout.
+  while (!db) {
+    db = await connect(folder, { ...SMALL, replyTimeout: 300 })
+      .catch((error) => assert.equal(error.cause.code, "ASHLAR_BUSY"));
+  }
+  holder.kill("SIGSTOP");
+  const threads = `/proc/${holder.pid}/task`;
+  const isStopped = (id) => fs.readFileSync(`${threads}/${id}/stat`, "utf8").includes(") T ");
+  const hasStopped = async () => fs.readdirSync(threads).every(isStopped);
+  while (!await hasStopped().catch(() => holder.exitCode !== null)) await sleep(1);
+  const calls = [() => db.get("n"), () => db.increment("n"), () => db.put("k", "v")];
+  const results = await Promise.allSettled(Array.from({ length: 90 }, (_, i) => calls[i % 3]()));
+  for (const { reason } of results) assert.equal(reason.code, "ASHLAR_BUSY");
+  assert.ok(results.filter(({ reason }) => /not sent.*no answer/.test(reason.message)).length > 80);
+  holder.kill("SIGKILL");
+  await once(holder, "exit");
+  assert.equal(await db.increment("n"), 1);
   await db.close();
 });
 
