@@ -47,7 +47,8 @@ void LogQueue::finish() {
 
 void LogQueue::tick() {
   health_.tick(driver_.now_ns());
-  if (retry_ticks_ > 0 && --retry_ticks_ == 0) write();
+  if (retry_ticks_ == 0) return;
+  if (--retry_ticks_ == 0) write();
 }
 
 std::string LogQueue::problem() const {
