@@ -134,6 +134,17 @@ def test_replies_beyond_the_client_memory_do_not_evict_the_client(node, size, ro
     assert all(client.read() == value for value in list(values.values()) * rounds)
 
 
+def test_large_replies_of_writes_do_not_evict_the_client(node):
+    client = node.connect()
+    keys = list({client("CLUSTER", "KEYSLOT", key) // 2048: key for key in KEYS}.values())
+    value, copies = os.urandom(100_000), 100
+    client.pipeline([["SET", key, value] for key in keys])
+    send_all(client, [command for key in keys for command in (
+        ["MULTI"], ["INCR", f"{{{key}}}runs"], ["MGET", *[key] * copies], ["EXEC"])])
+    for _ in keys:
+        assert [client.read() for _ in range(4)][-1] == [1, [value] * copies]
+
+
 def test_acknowledged_pipelines_survive_splits_and_a_crash(make_cluster):
     cluster = make_cluster(nodes=1, shards=2).start()
     node = cluster.nodes[0]

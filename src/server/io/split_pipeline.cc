@@ -9,6 +9,8 @@ namespace {
 
 // With this many bytes of replies that are not due yet, only the head runs.
 constexpr std::size_t kMaximumBufferedReplyBytes = std::size_t{1} << 20;
+// Each may return with a reply of a 64th of the client memory.
+constexpr std::size_t kMaximumPartsAway = 32;
 
 void copy_login(const Client& from, Client* to) {
   to->user = from.user;
@@ -80,8 +82,9 @@ bool SplitPipeline::is_ready(const Part& part) const {
   const Client& client = *part.client;
   if (part.is_away || !client.has_request() || client.is_closing) return false;
   if (needs_worker(client) && on_worker_ != nullptr) return false;
-  return &part == head() ||
-         (client.destination != Place::kScanner && buffered_bytes_ < kMaximumBufferedReplyBytes);
+  if (&part == head()) return true;
+  return client.destination != Place::kScanner && !client.needs_all_memory &&
+         buffered_bytes_ < kMaximumBufferedReplyBytes && away_count_ < kMaximumPartsAway;
 }
 
 bool SplitPipeline::has_work() const {

@@ -18,7 +18,7 @@ namespace ashlar::redis {
 // the order of the requests.
 //
 // The head is the part whose reply is due next. To bound memory, the other parts pause while many
-// replies are buffered, and only the head may read a very large value. One part at a time uses a
+// replies are buffered, and only the head may produce a large reply. One part at a time uses a
 // worker, as a connection does otherwise.
 //
 // Ownership: the connection's input buffer must not change while any part is away.

@@ -122,6 +122,8 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   // Where the next request has to go.
   std::shared_ptr<Shard> shard;
   Place destination = Place::kLoop;
+  // A part's next write was undone because its share of the memory was too small.
+  bool needs_all_memory = false;
   std::string output;
 
   uint64_t batch_number = 0;  // of the last batch that it took part in

@@ -79,11 +79,9 @@ Place next_resort(const Client& client, CommandFlags flags, Place place) {
   return place == Place::kReader ? Place::kScanner : Place::kReader;
 }
 
-// The parts of a split pipeline run at once, so their large reads must move to a worker.
+// The parts of a split pipeline run at once, so each starts with a share of the memory.
 std::size_t memory_divisor_in_batch(const Client& client) {
-  const bool may_move =
-      client.is_part && !needs_batch(client, routing_flags(client, *client.request().command));
-  return may_move ? kReaderMemoryDivisor : 1;
+  return client.is_part && !client.needs_all_memory ? kReaderMemoryDivisor : 1;
 }
 
 void enqueue(Client& client, const Command& command, Arguments arguments) {
@@ -136,6 +134,7 @@ void finish_request(Client& client, std::size_t begin) {
   if (client.suspension.has_begun) client.suspension = {};
   client.requests[client.next_request++].reply_bytes = client.output.size() - begin;
   client.destination = Place::kLoop;
+  client.needs_all_memory = false;
 }
 
 }  // namespace
@@ -346,6 +345,7 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   if (must_move || !status.ok()) client.suspension.is_over = nullptr;
   if (must_move) {
     if (before_exec) static_cast<BatchState&>(client) = std::move(*before_exec);
+    if (venue.lacked_memory && needs_batch(client, flags)) client.needs_all_memory = true;
     client.destination = venue.store.has_met_recent_expiry()
                              ? Place::kWriter
                              : next_resort(client, flags, venue.place);
