@@ -54,6 +54,21 @@ def test_independent_transactions_share_a_commit(node):
     assert {subscriber.read()[2].decode() for _ in keys} == set(keys)
 
 
+def test_a_lone_clients_pipeline_takes_few_syncs(tmp_path):
+    server = Ashlar(tmp_path, "--durability", "disk").start()
+    client = server.connect()
+
+    def count_batches():
+        before = int(client.info()["ashlar_batches"])
+        assert client.pipeline([["SET", key, bytes(17_000)] for key in range(3)]) == ["OK"] * 3
+        return int(client.info()["ashlar_batches"]) - before
+
+    try:
+        wait_until(lambda: all(count_batches() <= 2 for _ in range(5)))
+    finally:
+        assert server.stop() == 0
+
+
 @pytest.mark.parametrize("kind", ["lost update", "write skew", "phantom", "snapshot"])
 def test_only_one_of_conflicting_transactions_commits(node, kind):
     keys = [f"{{t}}{kind}{number}" for number in range(4)]

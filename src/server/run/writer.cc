@@ -67,14 +67,15 @@ void Writer::submit(std::vector<ClientPointer>* clients, bool may_sync) {
   dispatch_and_unlock(may_sync);
 }
 
-// Serving a waiter may need the disk, and cannot be moved to another thread. In a cluster, requests
-// that did not fit into the batch would wait for another Raft round.
+// Serving a waiter may need the disk, and cannot be moved to another thread. Requests that did not
+// fit into a durable batch would wait for another sync or Raft round.
 bool Writer::may_run_inline(bool may_sync) const {
   if (is_taken_ || is_scheduled_ || is_overdue_ || role_seekers_ > 0 || arrivals_.empty())
     return false;
-  const bool is_quick = shard_.proposer != nullptr
-                            ? fit_inline_batch(arrivals_)
-                            : may_sync || server_.settings.durability == Durability::kProcess;
+  const bool is_quick =
+      shard_.proposer != nullptr || (may_sync && server_.settings.durability == Durability::kDisk)
+          ? fit_inline_batch(arrivals_)
+          : server_.settings.durability == Durability::kProcess;
   return is_quick && state_.waiters.empty() && single_requests_ == 0 && state_.unsettled.ok() &&
          server_.tunables.sync_replicas == 0 && !shard_.is_closed() &&
          !shard_.engine().may_stall_writer(CommandBatch::kLoopBatchBytes);
