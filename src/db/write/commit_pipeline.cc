@@ -338,8 +338,11 @@ Status CommitPipeline::check_log_files() {
   return named;
 }
 
+// A cluster's node syncs in every Raft round, so it relies on the WAL's periodic check of its files,
+// as durable commits do. After a stat(), Linux also makes the next write update the file's inode.
 Status CommitPipeline::sync() {
-  ASHLAR_TRY(check_log_files());
+  const bool is_hosted = context_.hosting.threads != nullptr;
+  ASHLAR_TRY(is_hosted ? health_.writable() : check_log_files());
   const Placement last = newest();
   return sync_and_show(last.log_end, last.sequence);
 }
