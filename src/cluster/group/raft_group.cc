@@ -272,7 +272,11 @@ uint64_t RaftGroup::advance(uint64_t now_ns) {
   for (const ReplicaId member : std::exchange(unreachable_, {})) {
     if (is_running()) carry_out(node_->report_unreachable(member));
   }
-  applies_.advance(gate_.commit());
+  // The leader waits for a follower's log write, so that write goes before the previous entry's
+  // apply.
+  const bool writes_first = !leads() && awaits_log() && parts_.log_queue.can_start() &&
+                            gate_.commit() == applies_.applied_index() + 1;
+  if (!writes_first) applies_.advance(gate_.commit());
   evict_entries();
   const bool has_committed = std::exchange(announced_commit_, gate_.commit()) != gate_.commit();
   uint64_t deadline_ns = reads_.next_ns();

@@ -338,8 +338,9 @@ Status CommitPipeline::check_log_files() {
   return named;
 }
 
-// A cluster's node syncs in every Raft round, so it relies on the WAL's periodic check of its files,
-// as durable commits do. After a stat(), Linux also makes the next write update the file's inode.
+// A cluster's node syncs in every Raft round, so it relies on the WAL's periodic check of its
+// files, as durable commits do. After a stat(), Linux also makes the next write update the file's
+// inode.
 Status CommitPipeline::sync() {
   const bool is_hosted = context_.hosting.threads != nullptr;
   ASHLAR_TRY(is_hosted ? health_.writable() : check_log_files());
