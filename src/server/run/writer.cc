@@ -45,7 +45,8 @@ Writer::Writer(ServerState* server, Shard* shard, Executor* executor, PubSub* pu
       parking_(*parking),
       shard_(*shard),
       state_(server),
-      timer_(&server->threads.timers, [this] { wake(); }) {}
+      timer_(&server->threads.timers, [this] { wake(); }),
+      delay_timer_(&server->threads.timers, [this] { end_delay(); }) {}
 
 void Writer::stop() {
   timer_.stop();
@@ -81,7 +82,23 @@ bool Writer::may_run_inline(bool may_sync) const {
          !shard_.engine().may_stall_writer(CommandBatch::kLoopBatchBytes);
 }
 
+bool Writer::delay_batch() {
+  if (shard_.proposer == nullptr || is_taken_ || is_overdue_ ||
+      !delay_.holds(arrivals_.size(), steady_ns())) {
+    return false;
+  }
+  delay_timer_.set(Timer::Clock::time_point(std::chrono::nanoseconds(delay_.deadline_ns())));
+  return true;
+}
+
+void Writer::end_delay() {
+  mutex_.lock();
+  if (delay_batch()) return mutex_.unlock();  // the timer was set for an earlier batch
+  schedule_and_unlock();
+}
+
 void Writer::take_role() {
+  delay_.note_batch(arrivals_.size());
   is_taken_ = true;
   is_overdue_ = seeker_was_last_ = false;
   std::ranges::move(arrivals_, std::back_inserter(queue_));
@@ -96,6 +113,7 @@ void Writer::give_up_role() {
 }
 
 void Writer::dispatch_and_unlock(bool may_sync) {
+  if (delay_batch()) return mutex_.unlock();
   if (may_run_inline(may_sync)) {
     take_role();
     mutex_.unlock();
@@ -345,6 +363,11 @@ void Writer::complete_batch() {
   note_commits();
 
   std::vector<ClientPointer> clients = batch->clients();
+  if (shard_.proposer != nullptr && outcome.ok() && batch->write_count() > 0) {
+    // Before the replies, because a client that has come back would count twice.
+    const Locked lock(mutex_);
+    delay_.note_round(commit_begun_ns_, steady_ns(), clients.size() + arrivals_.size());
+  }
   if (outcome.ok()) {
     server_.counters.batches.fetch_add(1, std::memory_order_relaxed);
     server_.counters.writes.fetch_add(batch->write_count(), std::memory_order_relaxed);

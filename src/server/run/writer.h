@@ -13,6 +13,7 @@
 #include "base/mutex.h"
 #include "env/timer.h"
 #include "server/run/command_batch.h"
+#include "server/run/commit_delay.h"
 #include "server/run/parking.h"
 #include "server/run/pubsub.h"
 
@@ -70,6 +71,9 @@ class Writer {
     return !is_taken_ && has_work() && (role_seekers_ == 0 || seeker_was_last_) && !has_stopped_;
   }
   bool may_run_inline(bool may_sync) const ASHLAR_REQUIRES(mutex_);
+  // Whether the arrivals wait for more clients. If so, the timer is set to call end_delay().
+  bool delay_batch() ASHLAR_REQUIRES(mutex_);
+  void end_delay();
   void take_role() ASHLAR_REQUIRES(mutex_);
   void give_up_role() ASHLAR_REQUIRES(mutex_);
   // Starts the next turn, if there is work: inline if that is allowed, or else on the pool.
@@ -130,6 +134,7 @@ class Writer {
   bool seeker_was_last_ ASHLAR_GUARDED_BY(mutex_) = false;  // then queued work goes next
   std::vector<ClientPointer> arrivals_ ASHLAR_GUARDED_BY(mutex_);
   std::vector<Unblocking> unblockings_ ASHLAR_GUARDED_BY(mutex_);
+  CommitDelay delay_ ASHLAR_GUARDED_BY(mutex_);
   bool is_taken_ ASHLAR_GUARDED_BY(mutex_) = false;      // the role
   bool is_overdue_ ASHLAR_GUARDED_BY(mutex_) = false;    // there is timed or unfinished work
   bool is_scheduled_ ASHLAR_GUARDED_BY(mutex_) = false;  // work() is queued on the pool
@@ -137,6 +142,7 @@ class Writer {
   bool has_stopped_ ASHLAR_GUARDED_BY(mutex_) = false;
 
   Timer timer_;
+  Timer delay_timer_;
 };
 
 }  // namespace ashlar::redis
