@@ -1,7 +1,7 @@
 // The load generator of bench/cluster. It drives Ashlar and etcd alike: one request at a time on each
 // connection, with values of 100 bytes. It prints its result as JSON.
 //
-//	load SYSTEM write|read CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
+//	load SYSTEM write|scatter|read CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
 //	load SYSTEM failover PID ADDRESS=KEYPREFIX
 //	load ashlar multi|begin CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
 //	load ashlar pipeline CLIENTS SECONDS ADDRESS=FIRSTSLOT-LASTSLOT...
@@ -200,9 +200,26 @@ func prepare(db store, prefix string, reads bool) func() {
 	}
 }
 
+// Like a cluster client with keys of all shards, it has a connection to each leader.
+func prepareScattered(system string, client int, targets []string) func() {
+	byAddress := map[string]store{}
+	var writes []func()
+	for _, target := range targets {
+		address, prefix, _ := strings.Cut(target, "=")
+		if byAddress[address] == nil {
+			byAddress[address], _ = open(system, target, usualTimeout)
+		}
+		writes = append(writes, prepare(byAddress[address], fmt.Sprintf("%s%d:", prefix, client), false))
+	}
+	return func() { writes[rand.Intn(len(writes))]() }
+}
+
 func prepareClient(system, operation string, client int, targets []string) func() {
 	if operation == "pipeline" {
 		return preparePipelines(targets)
+	}
+	if operation == "scatter" {
+		return prepareScattered(system, client, targets)
 	}
 	db, prefix := open(system, targets[client%len(targets)], usualTimeout)
 	prefix = fmt.Sprintf("%s%d:", prefix, client)
