@@ -16,6 +16,8 @@ from pathlib import Path
 
 # The folder beside the module. bindings/node/build.js has the same name.
 BUNDLED = "bundled"
+# Packages whose code is in the module itself.
+COMPILED_IN = ["libxxhash-dev", "tao-pegtl-dev"]
 # Every manylinux system has these (PEP 600).
 SYSTEM_LIBRARY = re.compile(r"(lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+)|ld-linux.*)\.so")
 # By minor version of glibc: the newest symbol versions that such systems have, as in Ubuntu 22.04
@@ -65,18 +67,21 @@ def relink(binary: Path, names: dict[str, str], search_path: str) -> None:
     output_of("patchelf", "--force-rpath", "--set-rpath", search_path, binary)
 
 
-def licence_of(library: Path) -> tuple[str, str]:
-    """Returns the library's Debian package, and its copyright file with the texts that it cites."""
+def package_of(library: Path) -> str:
     owner = output_of("dpkg-query", "--search", f"*/{library.parent.name}/{library.name}")
-    package = owner.split(":")[0]
+    return owner.split(":")[0]
+
+
+def licence_of(package: str) -> str:
+    """Returns the Debian package's copyright file, with the texts that it cites."""
     file = Path("/usr/share/doc", package, "copyright")
     if not file.exists():
-        sys.exit(f"ashlar: {library} cannot be bundled without its licence, {file}")
+        sys.exit(f"ashlar: {package} cannot be bundled without its licence, {file}")
     notice = file.read_text("utf-8")
     cited = map(Path, sorted(set(re.findall(r"/usr/share/common-licenses/[\w.-]*\w", notice))))
     texts = [f"\n===== {text} =====\n\n{text.read_text('utf-8')}"
              for text in cited if text.exists()]
-    return package, "".join([notice, *texts])
+    return "".join([notice, *texts])
 
 
 def bundle(module: Path, folder: Path) -> list[Path]:
@@ -93,8 +98,8 @@ def bundle(module: Path, folder: Path) -> list[Path]:
         output_of("patchelf", "--set-soname", copy.name, copy)
         relink(copy, names, "$ORIGIN")
         binaries.append(copy)
-        package, text = licence_of(library)
-        (licences / f"{package}.txt").write_text(text, "utf-8")
+    for package in {*COMPILED_IN, *map(package_of, libraries.values())}:
+        (licences / f"{package}.txt").write_text(licence_of(package), "utf-8")
     return binaries
 
 

@@ -77,7 +77,7 @@ def test_only_a_wheel_that_carries_its_libraries_claims_manylinux(wheel, tmp_pat
     from_system = {name for name, file in re.findall(r"(\S+)\.so\S* => (.*)", run("ldd", extension))
                    if "/ashlar/bundled/" not in file}
     assert from_system <= {"libc", "libm", "libstdc++", "libgcc_s", "libpthread", "libdl"}
-    for library in "isal", "lz4", "zstd", "snappy", "simdjson", "re2", "icu":
+    for library in "isal", "lz4", "zstd", "snappy", "simdjson", "re2", "icu", "xxhash-dev":
         [licence] = extension.parent.glob(f"bundled/licenses/lib{library}*")
         assert "Copyright" in licence.read_text("utf-8")
 
