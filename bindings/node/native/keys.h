@@ -47,7 +47,8 @@ struct Bounds {
       delete_range({std::string(kStoredEmptyKey) + '\0', to});
     } else {
       delete_range(*this);
-      if (contains("")) batch->del(kStoredEmptyKey);
+      // A cluster accepts a range deletion only as a batch's sole write.
+      if (contains("") && !contains(kStoredEmptyKey)) batch->del(kStoredEmptyKey);
     }
   }
 

@@ -32,6 +32,13 @@ test("a feed gives each kind of change from its creation on", withDatabase(async
     [{ type: "clear", gte: Buffer.from("m"), lt: Buffer.from("n") }]);
 }, { valueEncoding: "json" }));
 
+test("clear() is one range deletion, as a cluster requires", async () => {
+  const db = new AshlarLevel(newFolder(), SMALL);
+  const [changes] = await Promise.all([nextChanges(db.changes()), db.clear()]);
+  assert.deepEqual([...new Set(changes.map(({ type }) => type))], ["clear"]);
+  await db.close();
+});
+
 test("a token resumes a prefix after the last commit that was taken", withDatabase(async (db) => {
   let after = db.changes().token;
   for (const key of ["user:1", "other", "user:2", "user:3"]) await db.put(key, "v");
