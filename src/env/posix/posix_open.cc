@@ -29,9 +29,9 @@ Descriptor::~Descriptor() {
 
 Result<Descriptor> open_descriptor(const std::string& path, int flags) {
   int opened = open_uninterrupted(path, flags);
-  while (opened < 0 && (errno == EMFILE || errno == ENFILE)) {
-    const int error = errno;
-    if (!DescriptorPlace::free_some()) return posix_error("open", path, error);
+  // Tries once more when nothing is left to close: another thread may just have closed the rest.
+  for (bool freed = true; freed && opened < 0 && (errno == EMFILE || errno == ENFILE);) {
+    freed = DescriptorPlace::free_some();
     opened = open_uninterrupted(path, flags);
   }
   if (opened < 0 && errno == ELOOP && (flags & O_NOFOLLOW) != 0) {
