@@ -309,7 +309,8 @@ TEST_P(SameResults, ChangeFeed) {
   const ChangeSet first = *feed.next();
   EXPECT_EQ(first.changes, (std::vector<Change>{{Change::Kind::kSet, "u:1", "1"}}));
   EXPECT_EQ(first.sequence, start.sequence() + 2);
-  EXPECT_EQ(db->changes({.after = feed.token()})->next()->changes, feed.next()->changes);
+  ChangeFeed resumed = *db->changes({.after = feed.token()});
+  EXPECT_EQ(resumed.next()->changes, feed.next()->changes);
   EXPECT_EQ(db->changes({.snapshot = &start})->next()->changes,
             (std::vector<Change>{{Change::Kind::kSet, "other", "1"}}));
   EXPECT_CODE(db->changes({.after = "nonsense"}), kInvalidArgument);
