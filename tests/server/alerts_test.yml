@@ -131,3 +131,20 @@ tests:
           - {labels: '{alertname="AshlarShardReplicaFailed", instance="bad", shard="1"}', value: 1}
           - {labels: '{alertname="AshlarFrequentElections", shard="1"}', value: 1}
           - {labels: '{alertname="AshlarShardReplicaBehind", instance="bad", shard="2"}', value: 1}
+  - name: redundancy
+    interval: 1m
+    input_series:
+      - {series: 'ashlar_cluster_shard_voters{shard="bad"}', values: 3x40}
+      - {series: 'ashlar_cluster_shard_voters{shard="good"}', values: 3x40}
+      - {series: 'ashlar_cluster_shard_voters{shard="single"}', values: 1x40}
+      - {series: 'ashlar_cluster_shard_tolerated_failures{shard="bad"}', values: 0x40}
+      - {series: 'ashlar_cluster_shard_tolerated_failures{shard="good"}', values: 1x30 0x9}
+      - {series: 'ashlar_cluster_shard_tolerated_failures{shard="single"}', values: 0x40}
+      - {series: 'ashlar_cluster_shard_survives_zone_loss{shard="bad"}', values: 0x40}
+      - {series: 'ashlar_cluster_shard_survives_zone_loss{shard="good"}', values: 1x20 0x19}
+    promql_expr_test:
+      - expr: count by (alertname, shard) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="AshlarShardWithoutRedundancy", shard="bad"}', value: 1}
+          - {labels: '{alertname="AshlarShardDependsOnOneZone", shard="bad"}', value: 1}
