@@ -9,22 +9,21 @@
 namespace ashlar::redis {
 
 // Clients that write to one shard in a loop form two groups: one is in the Raft round while the
-// other queues. Waiting for the group that was just answered halves the number of entries, whose
-// CPU cost limits a cluster of nearby nodes. If the clients do not come back, as when they spread
+// other queues. Waiting for the group that was just answered halves the number of entries, and
+// the rounds that a write waits for. If the clients do not come back, as when they spread
 // their keys over many shards, waiting backs off exponentially. A lone client never waits.
 //
 // Threads: one at a time.
 class CommitDelay {
  public:
   static constexpr uint64_t kMaximumDelayNs = 2'000'000;
-  static constexpr uint64_t kMaximumRoundNs = 10'000'000;
 
   // `clients` counts those that the round has answered and those that are queued.
   void note_round(uint64_t begun_ns, uint64_t now_ns, std::size_t clients) {
     const uint64_t round_ns = now_ns - begun_ns;
     if (skipped_rounds_ > 0) {
       --skipped_rounds_;
-    } else if (round_ns <= kMaximumRoundNs) {
+    } else {
       expected_ = clients;
       deadline_ns_ = now_ns + std::min(round_ns, kMaximumDelayNs);
     }

@@ -31,8 +31,8 @@ TEST(CommitDelay, EndsWithTheLastClientOrAtTheDeadline) {
   EXPECT_TRUE(delay.holds(7, kShortRoundNs));
   EXPECT_FALSE(delay.holds(8, kShortRoundNs));
   EXPECT_FALSE(delay.holds(7, 2 * kShortRoundNs));
-  delay.note_round(0, CommitDelay::kMaximumRoundNs, 8);
-  EXPECT_EQ(delay.deadline_ns(), CommitDelay::kMaximumRoundNs + CommitDelay::kMaximumDelayNs);
+  delay.note_round(0, 20 * kShortRoundNs, 8);
+  EXPECT_EQ(delay.deadline_ns(), 20 * kShortRoundNs + CommitDelay::kMaximumDelayNs);
 }
 
 TEST(CommitDelay, BacksOffWhileClientsDoNotReturn) {
