@@ -2,6 +2,7 @@
 // routines, which round ties away from zero.
 #include <cctype>
 #include <cstdio>
+#include <cstring>
 
 #include "commands/script/libraries.h"
 #include "commands/script/lua_support.h"
@@ -160,7 +161,8 @@ int base_tonumber(lua_State* lua) {
   char* end = nullptr;
   const double number =
       base == 10 ? std::strtod(text, &end) : static_cast<double>(std::strtoull(text, &end, base));
-  const bool has_digits = end != text;
+  // Since glibc 2.38, strtoull() in C++ accepts the prefix 0b, which Lua does not know.
+  const bool has_digits = end != text && (base != 2 || std::strpbrk(text, "bB") == nullptr);
   while (std::isspace(static_cast<unsigned char>(*end)) != 0) ++end;
   has_digits && *end == '\0' ? lua_pushnumber(lua, number) : lua_pushnil(lua);
   return 1;
