@@ -13,8 +13,9 @@ const { MODE, SMALL, newFolder, withDatabase } = require("./support");
 
 const INVALID = { code: "ASHLAR_INVALID_ARGUMENT" };
 const HOUR = 3600 * 1000;
-const ONLY_OPEN = { skip: MODE !== "exclusive" };
-const ONLY_FOLDER = { skip: MODE === "server" };
+const ONLY_OPEN = { skip: MODE !== "exclusive" && "only open() waits for the lock" };
+const ONLY_FOLDER = { skip: MODE === "server" && "needs a local folder" };
+const WITH_CLI = { skip: !process.env.ASHLAR_PROGRAM && "needs the CLI" };
 const hex = (data) => Buffer.from(data).toString("hex");
 
 // A linear congruential generator; returns integers below its argument.
@@ -80,7 +81,7 @@ test("the key that stores the empty key is refused", withDatabase(async (db) => 
   await assert.rejects(db.put("\0ashlar:empty-key", "x"), INVALID);
 }));
 
-test("the program sees the same bytes", { skip: !process.env.ASHLAR_PROGRAM }, async () => {
+test("the program sees the same bytes", WITH_CLI, async () => {
   const folder = newFolder();
   // A sanitized program has its own copy of the runtime that Node preloads.
   const options = { encoding: "utf8", env: { ...process.env, LD_PRELOAD: "" } };
