@@ -93,6 +93,8 @@ class TaggedPair(Pair):
 
         def tagged(command):
             words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
+            if words[0] == b"SREM":  # mirrors SPOP, so a member named like the key stays as it is
+                return [words[0], tag + words[1].removeprefix(tag), *words[2:]]
             keys = [b"*"] if words[0] == b"KEYS" else theirs("COMMAND", "GETKEYS", *words)
             keys = [] if isinstance(keys, Error) else keys
             return ["SELECT", 0] if words[0] == b"SELECT" else [
