@@ -79,6 +79,14 @@ def test_a_node_that_missed_a_split_helps_to_elect_the_new_shards_leader(tmp_pat
         assert "snapshot installed" in absent.log.read_text()
 
 
+def test_a_node_that_has_just_joined_does_not_deny_the_others(tmp_path):
+    with FaultyCluster(tmp_path, shards=1) as cluster:
+        newcomer = cluster.join()
+        for founder in cluster.nodes[:3]:
+            reply = newcomer.call("ASH.CLUSTER", "RESUME", cluster.address_of(founder))
+            assert reply.split()[0] in ("OK", "TRYAGAIN", "CLUSTERDOWN", "UNCERTAIN"), reply
+
+
 def kill_repeatedly(cluster, generator, rounds):
     """Each node gets a little longer, so that the kills meet ever later steps."""
     for number in range(rounds):

@@ -17,6 +17,7 @@ using redis::command_error;
 constexpr std::chrono::seconds kDrainTime{30};
 // An election, or a replica that lags for a moment, is no reason to refuse a step.
 constexpr std::chrono::seconds kSafetyWait{1};
+constexpr std::chrono::seconds kNodeTableWait{5};
 
 // By its number, its name, or the address of its client or cluster port. The newest one counts.
 Result<NodeId> node_argument(const ClusterView& view, const Topology& topology,
@@ -51,6 +52,17 @@ Result<bool> await_topology(const ClusterView& view, Call& call, std::chrono::se
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
   return true;
+}
+
+// A node that has just joined knows the others only once it has received the table of nodes.
+Result<std::shared_ptr<const Topology>> await_node_table(const ClusterView& view, Call& call) {
+  const auto lists_self = [&](const Topology& topology) {
+    const NodeView* const self = topology.node(view.self());
+    return self != nullptr && self->is_listed;
+  };
+  ASHLAR_TRY_ASSIGN(const bool is_listed, await_topology(view, call, kNodeTableWait, lists_self));
+  if (!is_listed) return command_error("TRYAGAIN this node does not know the cluster's nodes yet");
+  return view.context.directory.topology();
 }
 
 // Whether FORCE follows the command's first `count` words.
@@ -114,7 +126,7 @@ Status status(const ClusterView& view, Call& call) {
 
 Status remove(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const bool is_forced, force_argument(call, 3));
-  const auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const auto topology, await_node_table(view, call));
   ASHLAR_TRY_ASSIGN(const NodeId id, node_argument(view, *topology, call.args[2]));
   return finish(call, begin_removal(view, call, id, is_forced));
 }
@@ -122,7 +134,7 @@ Status remove(const ClusterView& view, Call& call) {
 // The new node has joined. Being the emptiest, it gets the replicas.
 Status replace(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const bool is_forced, force_argument(call, 4));
-  const auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const auto topology, await_node_table(view, call));
   ASHLAR_TRY_ASSIGN(const NodeId old, node_argument(view, *topology, call.args[2]));
   ASHLAR_TRY_ASSIGN(const NodeId successor, node_argument(view, *topology, call.args[3]));
   if (successor == old || !topology->node(successor)->is_fit()) {
@@ -135,7 +147,7 @@ Status replace(const ClusterView& view, Call& call) {
 // Returns once the node leads nothing.
 Status drain(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const bool is_forced, force_argument(call, 3));
-  const auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const auto topology, await_node_table(view, call));
   ASHLAR_TRY_ASSIGN(const NodeId id, node_argument(view, *topology, call.args[2]));
   if (!topology->node(id)->is_alive) return command_error("ERR that node is down");
   const std::string boot = std::to_string(topology->node(id)->report.boot);
@@ -154,14 +166,14 @@ Status drain(const ClusterView& view, Call& call) {
 }
 
 Status resume(const ClusterView& view, Call& call) {
-  const auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const auto topology, await_node_table(view, call));
   ASHLAR_TRY_ASSIGN(const NodeId id, node_argument(view, *topology, call.args[2]));
   return finish(call, edit_table(view, call, {"ASH.META", "DRAIN", std::to_string(id), "0"}));
 }
 
 Status split(const ClusterView& view, Call& call) {
   if (call.args.size() > 4) return redis::syntax_error();
-  const auto topology = view.context.directory.topology();
+  ASHLAR_TRY_ASSIGN(const auto topology, await_node_table(view, call));
   ASHLAR_TRY_ASSIGN(const int64_t group, redis::integer_argument(call.args[2], 1, UINT32_MAX));
   const ShardView* const shard = topology->of_group(static_cast<GroupId>(group));
   if (shard == nullptr) return command_error("ERR there is no such shard; see ASH.CLUSTER STATUS");
