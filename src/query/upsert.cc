@@ -117,12 +117,14 @@ Result<UpsertedDocument> prepare_upsert(TransactionState& transaction, std::stri
                     compose_upsert(transaction.engine().env(), prefix, filter, update, options));
   const std::string& key = document.key;
   Status found = transaction.get(StoredKey(key), nullptr, nullptr);
-  if (found.ok()) {
-    return Status(StatusCode::kDuplicate,
-                  "upsert: the key '" + printable(key) + "' exists, but does not match the filter");
-  }
+  if (found.ok()) return upsert_key_exists(key);
   if (!found.is(StatusCode::kNotFound)) return found;
   return document;
+}
+
+Status upsert_key_exists(std::string_view key) {
+  return {StatusCode::kDuplicate,
+          "upsert: the key '" + printable(key) + "' exists, but does not match the filter"};
 }
 
 }  // namespace ashlar

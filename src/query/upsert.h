@@ -29,5 +29,7 @@ Result<UpsertedDocument> compose_upsert(Env& env, std::string_view prefix, std::
 Result<UpsertedDocument> prepare_upsert(TransactionState& transaction, std::string_view prefix,
                                         std::string_view filter, const JsonUpdate& update,
                                         const QueryOptions& options);
+// The kDuplicate of prepare_upsert().
+Status upsert_key_exists(std::string_view key);
 
 }  // namespace ashlar

@@ -262,7 +262,7 @@ EntryRange Collection::items(std::string_view from, std::string_view to, bool re
 
 Status Collection::spill_if_needed(std::size_t added_bytes) {
   if (head_.members.size() + head_.items.size() + added_bytes <= kMaximumInlineBytes) return {};
-  head_.id = store_->ids().take();
+  head_.id = store_->new_collection_id(key_);
   ASHLAR_TRY(write_owner());
   for (const auto& [name, value] : range_of_pairs(std::exchange(head_.members, {}))) {
     ASHLAR_TRY(write_member(name, value));
@@ -290,6 +290,7 @@ Status Collection::destroy() {
 
 Status Collection::move_to(Key key) {
   ASHLAR_TRY(destroy());
+  if (!store_->shares_shard(key_, key)) return copy_to(key);
   key_ = key;
   if (!is_inline()) ASHLAR_TRY(write_owner());
   return save();
@@ -300,7 +301,7 @@ Status Collection::copy_to(Key key) {
   copy.head_ = head_;
   copy.expires_at_ms_ = expires_at_ms_;
   if (is_inline()) return copy.save();
-  copy.head_.id = store_->ids().take();
+  copy.head_.id = store_->new_collection_id(key);
   ASHLAR_TRY(copy.write_owner());
   for (const std::string_view prefix : {kMemberPrefix, kItemPrefix}) {
     const std::string from = collection_prefix(prefix, head_.id);

@@ -93,7 +93,7 @@ class Collection {
   // Deletes the key, in a time that does not depend on the size.
   Status destroy();
   // Moves the collection to another key, replacing what is there, in a time that does not depend on
-  // the size. Nothing else may be called afterwards.
+  // the size, unless the key is on another shard. Nothing else may be called afterwards.
   Status move_to(Key key);
   // Writes a copy with the same expiry time to another key, replacing what is there.
   Status copy_to(Key key);

@@ -21,11 +21,10 @@ Status erase_one_by_one(Store& store, const std::vector<std::string>& keys) {
 }
 
 Status flush_range(Store& store, const StoredRange& range) {
-  TransactionState& transaction = store.transaction();
   std::vector<std::string> keys;
   std::size_t bytes = 0;
-  const auto cursor = transaction.new_cursor(
-      {.from = range.from, .to = range.to, .keys_only = true, .heads = true});
+  const auto cursor =
+      store.new_cursor({.from = range.from, .to = range.to, .keys_only = true, .heads = true});
   for (; cursor->valid(); cursor->next()) {
     bytes += cursor->entry().key.size();
     if (keys.size() == kMaximumFlushedKeys || bytes > kMaximumFlushedKeyBytes) {
@@ -34,7 +33,7 @@ Status flush_range(Store& store, const StoredRange& range) {
     keys.emplace_back(cursor->entry().key);
   }
   ASHLAR_TRY(cursor->status());
-  Status erased = transaction.all_or_nothing([&] { return erase_one_by_one(store, keys); });
+  Status erased = store.all_or_nothing([&] { return erase_one_by_one(store, keys); });
   // A few documents can have more index entries than fit into a commit.
   if (erased.is(StatusCode::kTooLarge)) return store.remove_range(range.from, range.to);
   return erased;
@@ -59,6 +58,7 @@ Status flush_all_databases(Store& store) {
   for (int database = 0; database < kDatabaseCount; ++database) {
     ASHLAR_TRY(flush_database(store, database));
   }
+  if (!store.is_local()) return {};  // the shards' sweepers remove the records
   static_assert(kMemberPrefix < kItemPrefix && kItemPrefix < kOwnerPrefix);
   return flush_range(store, {std::string(kMemberPrefix), end_of_prefix(kOwnerPrefix)});
 }

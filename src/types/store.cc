@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/try.h"
 #include "txn/transaction_state.h"
+#include "types/format_record.h"
 
 namespace ashlar::redis {
 namespace {
@@ -59,7 +60,20 @@ Status wrong_type() {
 }
 
 uint64_t Store::now_ms() const {
-  return transaction_.now_ms();
+  return is_local() ? transaction_.now_ms() : backend_->now_ms();
+}
+
+Result<bool> Store::try_format(uint64_t version) {
+  if (is_local()) return try_format_version(transaction_, version);
+  return backend_->format_version() >= version;
+}
+
+Status Store::all_or_nothing(const std::function<Status()>& change) {
+  if (is_local()) return transaction_.all_or_nothing(change);
+  const std::size_t before = backend_->write_count();
+  Status status = change();
+  if (!status.ok()) backend_->truncate_writes(before);
+  return status;
 }
 
 Status Store::find(Key key, bool wants_string, Object* object) {
@@ -69,7 +83,8 @@ Status Store::find(Key key, bool wants_string, Object* object) {
   if (key.name.size() > kMaximumKeyBytes) return {};
   uint64_t expiry = 0;
   const std::string_view stored = stored_key(key, &key_buffer_);
-  Status found = transaction_.get_entry(stored, wants_string, &object->value, &expiry);
+  Status found = is_local() ? transaction_.get_entry(stored, wants_string, &object->value, &expiry)
+                            : backend_->get_entry(stored, wants_string, &object->value, &expiry);
   if (!found.ok() && !found.is(StatusCode::kNotFound)) return found;
   ASHLAR_TRY(check_reads());
   if (!found.ok() && doubted_after_ms_ < now_ms()) check_recent_expiry(stored);
@@ -100,7 +115,9 @@ Result<bool> Store::exists(Key key) {
 Status Store::put_entry(Key key, std::string_view value, uint64_t expiry) {
   if (key.name.size() > kMaximumKeyBytes) return refuse_key(key.name.size());
   ASHLAR_TRY(allowance_.spend(1 + value.size() / kBytesPerStep));
-  ASHLAR_TRY(transaction_.set_until(stored_key(key, &key_buffer_), value, expiry));
+  const std::string_view stored = stored_key(key, &key_buffer_);
+  if (!is_local()) return backend_->set(stored, value, expiry);
+  ASHLAR_TRY(transaction_.set_until(stored, value, expiry));
   return check_size();
 }
 
@@ -125,10 +142,10 @@ Status Store::erase(Key key) {
 Status Store::for_each_key(int database, std::string_view from, std::string_view to,
                            const VisitKey& visit) {
   for (StoredRange& part : stored_ranges_of(database, from, to)) {
-    MeteredCursor cursor(transaction_.new_cursor({.from = std::move(part.from),
-                                                  .to = std::move(part.to),
-                                                  .keys_only = true,
-                                                  .heads = true}),
+    MeteredCursor cursor(new_cursor({.from = std::move(part.from),
+                                     .to = std::move(part.to),
+                                     .keys_only = true,
+                                     .heads = true}),
                          0, &allowance_);
     for (; cursor.valid(); cursor.next()) {
       const std::optional<Key> key = key_of_stored(cursor.entry().key);
@@ -142,7 +159,9 @@ Status Store::for_each_key(int database, std::string_view from, std::string_view
 }
 
 Result<bool> Store::read(std::string_view stored, std::string* value) {
-  Status found = transaction_.get(stored, value, nullptr);
+  uint64_t expiry = 0;
+  Status found = is_local() ? transaction_.get(stored, value, nullptr)
+                            : backend_->get_entry(stored, value != nullptr, value, &expiry);
   if (!found.ok() && !found.is(StatusCode::kNotFound)) return found;
   ASHLAR_TRY(check_reads());
   const std::size_t bytes = found.ok() && value != nullptr ? value->size() : 0;
@@ -152,27 +171,34 @@ Result<bool> Store::read(std::string_view stored, std::string* value) {
 
 Status Store::write(std::string_view stored, std::string_view value) {
   ASHLAR_TRY(allowance_.spend(1 + value.size() / kBytesPerStep));
+  if (!is_local()) return backend_->set(stored, value, 0);
   ASHLAR_TRY(transaction_.set_until(stored, value, 0));
   return check_size();
 }
 
 Status Store::remove(std::string_view stored) {
   ASHLAR_TRY(allowance_.spend());
+  if (!is_local()) return backend_->del(stored);
   ASHLAR_TRY(transaction_.del(stored));
   return check_size();
 }
 
 Status Store::remove_range(std::string_view from, std::string_view to) {
   ASHLAR_TRY(allowance_.spend());
+  if (!is_local()) return backend_->del_range(from, to);
   ASHLAR_TRY(transaction_.del_range(from, to));
   return check_size();
 }
 
 EntryRange Store::range(std::string from, std::string to, bool reverse, std::size_t strip) {
   if (Status refusal = check_reads(); !refusal.ok()) return EntryRange(std::move(refusal));
-  auto cursor =
-      transaction_.new_cursor({.from = std::move(from), .to = std::move(to), .reverse = reverse});
+  auto cursor = new_cursor({.from = std::move(from), .to = std::move(to), .reverse = reverse});
   return EntryRange(std::make_unique<MeteredCursor>(std::move(cursor), strip, &allowance_));
+}
+
+std::unique_ptr<Cursor> Store::new_cursor(CursorBounds bounds) {
+  if (is_local()) return transaction_.new_cursor(std::move(bounds));
+  return backend_->new_cursor(std::move(bounds));
 }
 
 void Store::check_recent_expiry(std::string_view stored) {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,7 @@
 #include "types/allowance.h"
 #include "types/collection_ids.h"
 #include "types/key.h"
+#include "types/store_backend.h"
 
 namespace ashlar {
 class TransactionState;
@@ -40,12 +42,26 @@ Status wrong_type();
 class Store {
  public:
   Store(TransactionState& transaction, CollectionIds& ids) : transaction_(transaction), ids_(ids) {}
+  // Reads and writes `backend`. The transaction of `local` is only a placeholder.
+  Store(const Store& local, StoreBackend* backend)
+      : transaction_(local.transaction_), ids_(local.ids_), backend_(backend) {}
 
   // The time by which keys are expired. It does not advance during a transaction.
   uint64_t now_ms() const;
   Allowance& allowance() { return allowance_; }
+  // Whether the data is in transaction(), and not in a StoreBackend.
+  bool is_local() const { return backend_ == nullptr; }
   TransactionState& transaction() { return transaction_; }
-  CollectionIds& ids() { return ids_; }
+  uint64_t new_collection_id(Key owner) {
+    return is_local() ? ids_.take() : backend_->new_collection_id(owner);
+  }
+  bool shares_shard(Key first, Key second) const {
+    return is_local() || backend_->shares_shard(first, second);
+  }
+  // Whether records of that format version may be written; see try_format_version().
+  Result<bool> try_format(uint64_t version);
+  // Calls change(), and undoes its writes if it fails.
+  Status all_or_nothing(const std::function<Status()>& change);
 
   // A batch that began at `time_ms` may be open. It still sees the keys that have expired since,
   // and may extend their lives. From now on, a lookup that misses such a key sets
@@ -86,6 +102,8 @@ class Store {
   // The entries in [from, to), with the first `strip` bytes of each key left out. Writes are
   // allowed while it is open. Check its status() after the loop.
   EntryRange range(std::string from, std::string to, bool reverse = false, std::size_t strip = 0);
+  // As TransactionState::new_cursor(). It spends nothing from the allowance.
+  std::unique_ptr<Cursor> new_cursor(CursorBounds bounds);
 
  private:
   Status find(Key key, bool wants_string, Object* object);
@@ -96,6 +114,7 @@ class Store {
 
   TransactionState& transaction_;
   CollectionIds& ids_;
+  StoreBackend* const backend_ = nullptr;
   Allowance allowance_;
   std::string key_buffer_;
   uint64_t doubted_after_ms_ = UINT64_MAX;

@@ -4,8 +4,6 @@
 
 #include "commands/core/effects.h"
 #include "commands/core/session.h"
-#include "txn/transaction_state.h"
-#include "types/format_record.h"
 
 namespace ashlar::redis {
 namespace {
@@ -21,7 +19,7 @@ Status check_format_version(const Call& call) {
   // A coordinator has no shard whose format record it could read.
   const NestedGuard* const cluster = call.session.guard;
   if (cluster != nullptr && cluster->format_version() >= needed) return {};
-  ASHLAR_TRY_ASSIGN(const bool has_version, try_format_version(call.store.transaction(), needed));
+  ASHLAR_TRY_ASSIGN(const bool has_version, call.store.try_format(needed));
   if (has_version) return {};
   return command_error("ERR '" + std::string(call.command.name) + "' needs format version " +
                        std::to_string(needed) +
@@ -51,7 +49,7 @@ KeyFilter Call::visible_keys() const {
 Status run_atomically(Call& call, const std::function<bool()>& was_cut_short) {
   const std::size_t position = call.reply.position();
   const std::size_t messages = call.effects.messages.size();
-  Status status = call.store.transaction().all_or_nothing([&]() -> Status {
+  Status status = call.store.all_or_nothing([&]() -> Status {
     ASHLAR_TRY(run_handler(call));
     if (was_cut_short && was_cut_short()) return Status::busy("the command must run elsewhere");
     return call.reply.overflowed() ? reply_too_large() : Status();
@@ -68,6 +66,7 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   if (reply->overflowed()) return reply_too_large();
   ASHLAR_TRY(outer.allowance().spend());
   Call call{command, args, *reply, outer.store, *database, outer.session, outer.effects};
+  call.concurrency = outer.concurrency;
   call.is_in_script = outer.command.has(kScript);
   const std::size_t memory_used = outer.allowance().memory_used();
   const Status* const refusal = outer.session.write_refusal;

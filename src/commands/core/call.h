@@ -34,6 +34,13 @@ struct Wait {
   std::string memo;
 };
 
+// What runs beside a command, which decides how much memory it may take.
+enum class Concurrency : unsigned char {
+  kWriter,        // the writers of other shards
+  kSharedWorker,  // many workers; after kTooLarge the command runs again with more memory
+  kSoleWorker,    // no other worker with as much memory
+};
+
 struct Call {
   const Command& command;
   Arguments args;
@@ -50,6 +57,7 @@ struct Call {
   const KeyFilter* filter = nullptr;
   bool is_in_script = false;
   bool is_coordinator = false;  // Command::coordinator runs instead of the handler
+  Concurrency concurrency = Concurrency::kWriter;
 
   Key key(std::size_t position) const { return {database, args[position]}; }
   Allowance& allowance() const { return store.allowance(); }

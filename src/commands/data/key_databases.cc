@@ -128,7 +128,7 @@ Result<uint64_t> count_visible_keys(const Call& call) {
 
 Status randomkey(Call& call) {
   ASHLAR_TRY_ASSIGN(const std::optional<std::string> name,
-                    call.visible_keys().shows_all()
+                    call.store.is_local() && call.visible_keys().shows_all()
                         ? random_key(call.store, call.database, random_number)
                         : random_visible_key(call));
   name ? call.reply.bulk(*name) : call.reply.null();
@@ -163,7 +163,7 @@ class KeyCounters {
 Status dbsize(const Call& call, KeyCounter& counter) {
   const bool validates_reads = call.session.transaction != nullptr;
   ASHLAR_TRY_ASSIGN(const uint64_t count,
-                    call.visible_keys().shows_all()
+                    call.store.is_local() && call.visible_keys().shows_all()
                         ? counter.count(call.store, call.database, validates_reads)
                         : count_visible_keys(call));
   call.reply.integer(static_cast<int64_t>(count));

@@ -7,6 +7,7 @@
 #include "commands/data/query_commands.h"
 #include "commands/data/query_page.h"
 #include "commands/data/query_steps.h"
+#include "commands/data/store_moment.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
 #include "query/query_calls.h"
@@ -62,7 +63,7 @@ constexpr QuerySyntax kDeleteSyntax{
 using QueryHandler = Status (*)(const Call& call, Query& query);
 
 QueryMoment moment_of(const Call& call) {
-  return QueryMoment::of(call.store.transaction());
+  return query_moment_of(call.store);
 }
 
 Status reply_count(const Call& call, const Result<uint64_t>& count) {
@@ -176,8 +177,10 @@ Status finish_upsert(const Call& call, const Query& query, const JsonUpdate& upd
                      std::size_t matches) {
   UpsertedDocument document;
   if (matches == 0) {
-    ASHLAR_TRY_ASSIGN(document, prepare_upsert(call.store.transaction(), query.prefix, query.filter,
-                                               update, query.query));
+    ASHLAR_TRY_ASSIGN(document, compose_upsert(call.store.transaction().engine().env(),
+                                               query.prefix, query.filter, update, query.query));
+    ASHLAR_TRY_ASSIGN(const bool is_taken, call.store.exists({0, document.key}));
+    if (is_taken) return upsert_key_exists(document.key);
     ASHLAR_TRY(call.store.put_string({0, document.key}, document.json));
   }
   call.reply.array(2);
@@ -199,8 +202,13 @@ Status update_matches(const Call& call, Query& query) {
 }
 
 Status delete_matches(const Call& call, Query& query) {
-  return reply_count(
-      call, delete_documents(call.store.transaction(), query.prefix, query.filter, query.query));
+  if (call.store.is_local()) {
+    return reply_count(
+        call, delete_documents(call.store.transaction(), query.prefix, query.filter, query.query));
+  }
+  ASHLAR_TRY_ASSIGN(const std::vector<std::string> keys, matching_keys(call, query));
+  for (const std::string& key : keys) ASHLAR_TRY(call.store.erase({0, key}));
+  return reply_count(call, keys.size());
 }
 
 // What differs between the declarations of ASH.FIND and its relatives.

@@ -47,16 +47,18 @@ Result<std::vector<StoredRange>> remaining_ranges(int database, std::string from
 Status scan_collections(const Call& call, const RangeQuery& range,
                         const std::vector<StoredRange>& parts, const VisitString& visit) {
   TransactionState& transaction = call.store.transaction();
-  if (!transaction.engine().has_collection_format() && transaction.writes().empty()) return {};
+  if (call.store.is_local() && !transaction.engine().has_collection_format() &&
+      transaction.writes().empty())
+    return {};
   uint64_t passed = 0;
   Object object;
   for (const StoredRange& part : parts) {
     CursorBounds bounds{
         .from = part.from, .to = part.to, .reverse = range.reverse, .keys_only = true};
     // Comparing the two cursors finds the heads without a point read for each string.
-    const auto strings = transaction.new_cursor(bounds);
+    const auto strings = call.store.new_cursor(bounds);
     bounds.heads = true;
-    const auto all = transaction.new_cursor(bounds);
+    const auto all = call.store.new_cursor(bounds);
     for (; all->valid(); all->next()) {
       ASHLAR_TRY(strings->status());
       ASHLAR_TRY(call.allowance().spend());
@@ -143,11 +145,11 @@ Status scan_range(const Call& call, const RangeQuery& range, const VisitString& 
   if (range.collections_within != 0) return scan_collections(call, range, parts, visit);
   for (StoredRange& part : parts) {
     // Unlike Store::range(), this can leave large values unread.
-    const EntryRange entries(call.store.transaction().new_cursor(
-        {.from = std::move(part.from),
-         .to = std::move(part.to),
-         .reverse = range.reverse,
-         .keys_only = range.query.keys_only || range.counts_only}));
+    const EntryRange entries(
+        call.store.new_cursor({.from = std::move(part.from),
+                               .to = std::move(part.to),
+                               .reverse = range.reverse,
+                               .keys_only = range.query.keys_only || range.counts_only}));
     for (const auto& [stored, value] : entries) {
       const std::optional<Key> key = key_of_stored(stored);
       if (!key) continue;

@@ -135,7 +135,8 @@ int execute_script(lua_State* lua) {
 
 }  // namespace
 
-Interpreter::Interpreter(const ScriptLimits* limits) : limits_(*limits), vm_(prepare_state) {}
+Interpreter::Interpreter(const ScriptLimits* limits, std::size_t memory_divisor)
+    : limits_(*limits), memory_divisor_(memory_divisor), vm_(prepare_state) {}
 
 Status Interpreter::compile(const Script& script) {
   Compilation compilation{script};
@@ -156,8 +157,9 @@ bool Interpreter::kill() {
 
 Status Interpreter::run_killable(lua_CFunction body, void* context, Allowance* allowance) {
   set_running(true);
-  Status status =
-      vm_.run({limits_.time_ms, limits_.memory_bytes, &killed_, allowance}, body, context);
+  const Budget budget{limits_.time_ms, limits_.memory_bytes / memory_divisor_, &killed_, allowance,
+                      memory_divisor_ > 1};
+  Status status = vm_.run(budget, body, context);
   set_running(false);
   return status;
 }

@@ -12,11 +12,12 @@ namespace ashlar::redis::script_commands {
 
 // Compiled scripts are kept in the Lua state, and are compiled again after that was discarded.
 //
-// Threads: any may call kill(); the other calls are for the writer's thread.
+// Threads: any may call kill(); the other calls are for one thread at a time.
 class Interpreter {
  public:
-  // `limits` must outlive it.
-  explicit Interpreter(const ScriptLimits* limits);
+  // `limits` must outlive it. Scripts get that fraction of their memory limit; one that needs more
+  // than a proper fraction fails with kTooLarge.
+  explicit Interpreter(const ScriptLimits* limits, std::size_t memory_divisor = 1);
 
   // Fails with Redis's error if the script does not compile.
   Status compile(const Script& script);
@@ -32,6 +33,7 @@ class Interpreter {
   void set_running(bool is_running);
 
   const ScriptLimits& limits_;
+  const std::size_t memory_divisor_;
   Vm vm_;
   Mutex mutex_;  // orders kill() with the start and end of a run
   bool is_running_ ASHLAR_GUARDED_BY(mutex_) = false;

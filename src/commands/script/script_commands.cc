@@ -1,13 +1,11 @@
 #include "commands/script/script_commands.h"
 
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
-#include "base/mutex.h"
 #include "commands/core/call.h"
-#include "commands/script/interpreter.h"
+#include "commands/script/interpreter_pool.h"
 #include "commands/script/script_cache.h"
 
 namespace ashlar::redis::script_commands {
@@ -17,13 +15,11 @@ namespace {
 struct Scripting {
   const CommandTable& table;
   ScriptLog log;
-  Interpreter interpreter;
+  InterpreterPool interpreters;
   ScriptCache cache;
-  // The writers of a cluster's shards take turns at the interpreter.
-  Mutex turn;
 
   Scripting(const CommandTable& commands, const ScriptLimits* limits, ScriptLog script_log)
-      : table(commands), log(std::move(script_log)), interpreter(limits) {}
+      : table(commands), log(std::move(script_log)), interpreters(limits) {}
 };
 
 Result<std::size_t> key_count(const Call& call) {
@@ -47,14 +43,20 @@ Status run_script(Scripting& scripting, Call& call, const Script& script, std::s
                 .keys = call.args.subspan(3, keys),
                 .values = call.args.subspan(3 + keys),
                 .is_read_only = !may_write || script.has_no_writes_flag};
-  return scripting.interpreter.execute(&run);
+  ASHLAR_TRY_ASSIGN(const auto interpreter, scripting.interpreters.lease(call));
+  return interpreter->execute(&run);
+}
+
+Status check_compiles(Scripting& scripting, const Call& call, const Script& script) {
+  ASHLAR_TRY_ASSIGN(const auto interpreter, scripting.interpreters.lease(call));
+  return interpreter->compile(script);
 }
 
 Status eval(Scripting& scripting, Call& call) {
   ASHLAR_TRY_ASSIGN(const std::size_t keys, key_count(call));
   ASHLAR_TRY_ASSIGN(const Script script, parse_script(call.args[1]));
   if (scripting.cache.use(digest_text(script.digest)) == nullptr) {
-    ASHLAR_TRY(scripting.interpreter.compile(script));
+    ASHLAR_TRY(check_compiles(scripting, call, script));
     scripting.cache.add(script, Origin::kEval);
   }
   return run_script(scripting, call, script, keys);
@@ -69,7 +71,7 @@ Status evalsha(Scripting& scripting, Call& call) {
 
 Status script_load(Scripting& scripting, Call& call) {
   ASHLAR_TRY_ASSIGN(const Script script, parse_script(call.args[2]));
-  ASHLAR_TRY(scripting.interpreter.compile(script));
+  ASHLAR_TRY(check_compiles(scripting, call, script));
   if (!scripting.cache.add(script, Origin::kLoad)) {
     return command_error(ErrorKind::kTooLarge, "the script is larger than the script cache of " +
                                                    std::to_string(ScriptCache::kCapacityBytes) +
@@ -98,13 +100,13 @@ Status script_flush(Scripting& scripting, Call& call) {
     return command_error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   }
   scripting.cache.clear();
-  scripting.interpreter.forget_scripts();
+  scripting.interpreters.forget_scripts();
   call.reply.ok();
   return {};
 }
 
 Status script_kill(Scripting& scripting, Call& call) {
-  if (!scripting.interpreter.kill()) {
+  if (!scripting.interpreters.kill()) {
     return command_error("NOTBUSY No scripts in execution right now.");
   }
   call.reply.ok();
@@ -134,11 +136,7 @@ Status refuse_debugger(Call& /*call*/) {
 
 void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scripting) {
   const auto bound = [&scripting](Status (*handler)(Scripting&, Call&)) -> Handler {
-    return [scripting, handler](Call& call) {
-      std::unique_lock turn(scripting->turn.native(), std::defer_lock);
-      if (call.command.has(kWriterThread)) turn.lock();
-      return handler(*scripting, call);
-    };
+    return [scripting, handler](Call& call) { return handler(*scripting, call); };
   };
   constexpr CommandFlags kUsesLua = kWriterThread | kNoScript;
   table->add(

@@ -159,8 +159,9 @@ void Vm::hold(lua_State* lua, std::size_t bytes) {
 }
 
 void Vm::stop_for_memory() {
-  set_failure(Status::aborted("the script needs more than " + std::to_string(budget_.memory_bytes) +
-                              " bytes of memory and was rolled back"));
+  set_failure(Status(budget_.is_memory_share ? StatusCode::kTooLarge : StatusCode::kAborted,
+                     "the script needs more than " + std::to_string(budget_.memory_bytes) +
+                         " bytes of memory and was rolled back"));
   stop();
 }
 

@@ -18,6 +18,7 @@ struct Budget {
   // Both may be null.
   const std::atomic<bool>* killed = nullptr;
   Allowance* allowance = nullptr;  // asked only whether the command was cancelled
+  bool is_memory_share = false;    // a lack of memory is then kTooLarge, not kAborted
 };
 
 // The limits are checked at every function call, every allocation and every few instructions. A C

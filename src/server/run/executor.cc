@@ -389,6 +389,10 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
             open != nullptr && !command.has(kNoMulti) ? open->effects : venue.effects,
             open == nullptr && command.has(kBlocking) ? &client.wait : nullptr};
   call.is_coordinator = client.route.running.is_coordinator;
+  if (venue.place != Place::kWriter) {
+    call.concurrency =
+        venue.memory_divisor > 1 ? Concurrency::kSharedWorker : Concurrency::kSoleWorker;
+  }
 
   std::optional<NoWaitScope> no_wait;
   std::optional<ValueSizeLimit> value_limit;
