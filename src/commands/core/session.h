@@ -104,6 +104,7 @@ struct Session : BatchState {
   // Close the connection after the replies so far.
   bool is_closing = false;
   ReplyMode reply_mode = ReplyMode::kOn;
+  EventClasses event_classes = 0;  // of the keyspace events that the running request reports
   // Of channels, patterns and shard channels together.
   std::size_t subscription_count = 0;
   std::unique_ptr<OpenTransaction> transaction;

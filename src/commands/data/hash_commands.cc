@@ -4,6 +4,7 @@
 #include <string>
 
 #include "commands/core/call.h"
+#include "commands/core/key_events.h"
 #include "commands/data/families.h"
 #include "commands/data/member_walks.h"
 #include "resp/numbers.h"
@@ -32,6 +33,7 @@ Result<int64_t> set_fields(const Call& call) {
     added += is_new ? 1 : 0;
   }
   ASHLAR_TRY(hash.save());
+  notify(call, kHashEvent, "hset");
   return added;
 }
 
@@ -50,6 +52,7 @@ Status hsetnx(Call& call) {
   ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
   ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], nullptr));
   call.reply.integer(found ? 0 : 1);
+  if (!found) notify(call, kHashEvent, "hset");
   return found ? Status() : save_field(call, hash, call.args[3]);
 }
 
@@ -88,6 +91,7 @@ Status hincrby(Call& call) {
   if (__builtin_add_overflow(*old, increment, &sum)) {
     return command_error("ERR increment or decrement would overflow");
   }
+  notify(call, kHashEvent, "hincrby");
   call.reply.integer(sum);
   return save_field(call, hash, std::to_string(sum));
 }
@@ -104,6 +108,7 @@ Status hincrbyfloat(Call& call) {
   const long double sum = *old + *increment;
   if (!std::isfinite(sum)) return command_error("ERR increment would produce NaN or Infinity");
   text = format_long_double(sum);
+  notify(call, kHashEvent, "hincrbyfloat");
   call.reply.bulk(text);
   return save_field(call, hash, text);
 }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "commands/core/key_events.h"
 #include "commands/data/json_commands.h"
 #include "commands/data/json_document.h"
 #include "commands/data/json_output.h"
@@ -53,6 +54,7 @@ class Edit {
       ASHLAR_TRY_ASSIGN(results_[at], change(*matches[at]));
       applied_end_ = std::max(applied_end_, at + 1);
     }
+    if (changes_ > 0) notify(call_, kDocumentEvent, call_.command.name);
     return changes_ > 0 ? document.save() : Status();
   }
 

@@ -1,6 +1,7 @@
 // The JSON commands that set or remove values of any type.
 #include <utility>
 
+#include "commands/core/key_events.h"
 #include "commands/data/json_commands.h"
 #include "commands/data/json_document.h"
 #include "document/json_merge.h"
@@ -81,6 +82,7 @@ Result<bool> set_value(const Call& call, std::size_t key_at, SetMode mode, Budge
 Status set_and_reply(const Call& call, SetMode mode) {
   Budget budget(call.allowance());
   ASHLAR_TRY_ASSIGN(const bool stored, set_value(call, 1, mode, &budget));
+  if (stored) notify(call, kDocumentEvent, call.command.name);
   stored ? call.reply.ok() : call.reply.null();
   return {};
 }
@@ -102,6 +104,7 @@ Status set_many(Call& call) {
   for (std::size_t at = 1; at < call.args.size(); at += 3) {
     const MemoryScope scope(call.allowance());
     ASHLAR_TRY(set_value(call, at, SetMode::kAlways, &budget).status());
+    notify(call, kDocumentEvent, call.command.name, call.key(at));
   }
   call.reply.ok();
   return {};
@@ -132,6 +135,7 @@ Status delete_values(Call& call) {
     ASHLAR_TRY_ASSIGN(count, delete_selected(call, &document, path));
   }
   call.reply.integer(static_cast<int64_t>(count));
+  if (count > 0) notify(call, kDocumentEvent, "json.del");
   return {};
 }
 
@@ -160,6 +164,7 @@ Status clear(Call& call) {
   int64_t count = 0;
   for (JsonValue* match : outermost(document.root(), matches)) count += clear_value(match) ? 1 : 0;
   call.reply.integer(count);
+  if (count > 0) notify(call, kDocumentEvent, "json.clear");
   return count > 0 ? document.save() : Status();
 }
 

@@ -2,6 +2,7 @@
 #include "commands/data/key_commands.h"
 
 #include "commands/core/call.h"
+#include "commands/core/key_events.h"
 #include "commands/data/families.h"
 #include "types/collection.h"
 
@@ -14,6 +15,7 @@ Status del(Call& call) {
     ASHLAR_TRY_ASSIGN(const bool found, call.store.exists(call.key(i)));
     if (!found) continue;
     ASHLAR_TRY(call.store.erase(call.key(i)));
+    notify(call, kGenericEvent, "del", call.key(i));
     ++deleted;
   }
   call.reply.integer(deleted);
@@ -70,6 +72,10 @@ Status rename_key(Call& call) {
   ASHLAR_TRY_ASSIGN(const Outcome outcome,
                     transfer(call.store, {call.key(1), call.key(2), kReplaces}));
   if (outcome == Outcome::kNoSource) return command_error("ERR no such key");
+  if (outcome == Outcome::kDone && call.args[1] != call.args[2]) {
+    notify(call, kGenericEvent, "rename_from");
+    notify(call, kGenericEvent, "rename_to", call.key(2));
+  }
   kReplaces ? call.reply.ok() : call.reply.integer(outcome == Outcome::kDone);
   return {};
 }
@@ -78,6 +84,10 @@ Status move_or_copy(const Call& call, const Transfer& asked) {
   if (asked.from == asked.to)
     return command_error("ERR source and destination objects are the same");
   ASHLAR_TRY_ASSIGN(const Outcome outcome, transfer(call.store, asked));
+  if (outcome == Outcome::kDone) {
+    if (!asked.keeps_source) notify(call, kGenericEvent, "move_from");
+    notify(call, kGenericEvent, asked.keeps_source ? "copy_to" : "move_to", asked.to);
+  }
   call.reply.integer(outcome == Outcome::kDone);
   return {};
 }

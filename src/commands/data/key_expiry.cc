@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "commands/core/call.h"
+#include "commands/core/key_events.h"
 #include "commands/data/deadlines.h"
 #include "commands/data/key_commands.h"
 
@@ -56,7 +57,9 @@ Status expire(Call& call) {
   const bool applies = object.exists() && conditions.allow(at_ms, object.expires_at_ms);
   call.reply.integer(applies);
   if (!applies) return {};
-  if (std::cmp_less_equal(at_ms, call.store.now_ms())) return call.store.erase(call.key(1));
+  const bool has_passed = std::cmp_less_equal(at_ms, call.store.now_ms());
+  notify(call, kGenericEvent, has_passed ? "del" : "expire");
+  if (has_passed) return call.store.erase(call.key(1));
   object.expires_at_ms = at_ms;
   return call.store.put(call.key(1), object);
 }
@@ -66,6 +69,7 @@ Status persist(Call& call) {
   ASHLAR_TRY(call.store.load(call.key(1), &object));
   const bool expires = std::exchange(object.expires_at_ms, 0) != 0;
   call.reply.integer(expires);
+  if (expires) notify(call, kGenericEvent, "persist");
   return expires ? call.store.put(call.key(1), object) : Status();
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "commands/core/call.h"
+#include "commands/core/key_events.h"
 #include "commands/data/key_commands.h"
 #include "types/list.h"
 #include "types/sorted_set.h"
@@ -229,6 +230,8 @@ Status store_rows(const Call& call, const SortOptions& options, const std::vecto
     return list.push(List::kRight, value ? std::string_view(*value) : "");
   }));
   call.reply.integer(static_cast<int64_t>(list.size()));
+  ASHLAR_TRY(notify_replacement(call, kListEvent, "sortstore", call.key(options.destination),
+                                list.size()));
   return list.save();
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "commands/core/call.h"
+#include "commands/core/key_events.h"
 #include "commands/data/families.h"
 #include "types/list.h"
 
@@ -22,6 +23,14 @@ Result<End> end_argument(std::string_view text) {
   if (is_word(text, "left")) return kLeft;
   if (is_word(text, "right")) return kRight;
   return syntax_error();
+}
+
+std::string_view push_event(End end) {
+  return end == kLeft ? "lpush" : "rpush";
+}
+
+std::string_view pop_event(End end) {
+  return end == kLeft ? "lpop" : "rpop";
 }
 
 uint64_t magnitude(int64_t value) {
@@ -151,6 +160,7 @@ Status lset(Call& call) {
   ASHLAR_TRY_ASSIGN(const auto index, index_argument(call.args[2], list.size()));
   if (!index) return command_error("ERR index out of range");
   ASHLAR_TRY(list.set(*index, call.args[3]));
+  notify(call, kListEvent, "lset");
   call.reply.ok();
   return list.save();
 }
@@ -162,6 +172,7 @@ Status linsert(Call& call) {
   if (!list.exists()) return reply_count(call, 0);
   ASHLAR_TRY_ASSIGN(const bool found, list.insert(side, call.args[3], call.args[4]));
   call.reply.integer(found ? static_cast<int64_t>(list.size()) : -1);
+  if (found) notify(call, kListEvent, "linsert");
   return found ? list.save() : Status();
 }
 
@@ -171,7 +182,10 @@ Status lrem(Call& call) {
   const uint64_t limit = count == 0 ? UINT64_MAX : magnitude(count);
   ASHLAR_TRY_ASSIGN(const uint64_t removed,
                     list.remove(count < 0 ? kRight : kLeft, call.args[3], limit));
-  if (removed > 0) ASHLAR_TRY(list.save());
+  if (removed > 0) {
+    notify_removal(call, kListEvent, "lrem", call.key(1), list.size());
+    ASHLAR_TRY(list.save());
+  }
   return reply_count(call, removed);
 }
 
@@ -181,6 +195,7 @@ Status ltrim(Call& call) {
   ASHLAR_TRY_ASSIGN(List list, List::open(call.store, call.key(1)));
   const Span kept = span_of(start, stop, list.size());
   call.reply.ok();
+  if (list.exists()) notify_removal(call, kListEvent, "ltrim", call.key(1), kept.count);
   if (kept.count == list.size()) return {};
   ASHLAR_TRY(list.drop(kLeft, kept.offset));
   ASHLAR_TRY(list.drop(kRight, list.size() - kept.count));
@@ -194,17 +209,19 @@ Status push(Call& call) {
   ASHLAR_TRY_ASSIGN(List list, List::open(call.store, call.key(1)));
   if (!kCreates && !list.exists()) return reply_count(call, 0);
   for (const std::string_view element : call.args.subspan(2)) ASHLAR_TRY(list.push(kEnd, element));
+  notify(call, kListEvent, push_event(kEnd));
   ASHLAR_TRY(list.save());
   return reply_count(call, list.size());
 }
 
 // Replies with an array of at most `count` elements, or without a count with one element.
-Status pop_and_reply(Call& call, List& list, End end, std::optional<int64_t> count) {
+Status pop_and_reply(Call& call, Key key, List& list, End end, std::optional<int64_t> count) {
   const uint64_t taken = std::min(magnitude(count.value_or(1)), list.size());
   if (count) call.reply.array(taken);
   if (taken == 0) return {};
   ASHLAR_TRY(reply_elements(call, list, end, {0, taken}));
   ASHLAR_TRY(list.drop(end, taken));
+  notify_removal(call, kListEvent, pop_event(end), key, list.size());
   return list.save();
 }
 
@@ -216,7 +233,7 @@ Status pop(Call& call) {
     ASHLAR_TRY_ASSIGN(count, count_argument(call.args[2]));
   }
   ASHLAR_TRY_ASSIGN(List list, List::open(call.store, call.key(1)));
-  if (list.exists()) return pop_and_reply(call, list, kEnd, count);
+  if (list.exists()) return pop_and_reply(call, call.key(1), list, kEnd, count);
   count ? call.reply.null_array() : call.reply.null();
   return {};
 }
@@ -230,7 +247,7 @@ Status pop_from_first(Call& call, Arguments keys, End end, std::optional<int64_t
     if (!list.exists()) continue;
     call.reply.array(2);
     call.reply.bulk(name);
-    return pop_and_reply(call, list, end, count);
+    return pop_and_reply(call, {call.database, name}, list, end, count);
   }
   if (timeout_ms) return call.wait_for(keys, KeyType::kList, *timeout_ms);
   call.reply.null_array();
@@ -288,6 +305,8 @@ Status move_element(Call& call, End from, End to) {
   }
   ASHLAR_TRY_ASSIGN(const std::string element, source.pop(from));
   ASHLAR_TRY((other ? *other : source).push(to, element));
+  notify(call, kListEvent, push_event(to), call.key(2));
+  notify_removal(call, kListEvent, pop_event(from), call.key(1), source.size());
   call.reply.bulk(element);
   if (other) ASHLAR_TRY(other->save());
   return source.save();

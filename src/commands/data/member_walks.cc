@@ -5,6 +5,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "commands/core/key_events.h"
 #include "resp/numbers.h"
 
 namespace ashlar::redis::member_walks {
@@ -136,7 +137,10 @@ Status remove_members(Call& call, KeyType type) {
     removed += existed ? 1 : 0;
   }
   call.reply.integer(removed);
-  return removed > 0 ? collection.save() : Status();
+  if (removed == 0) return {};
+  notify_removal(call, type == KeyType::kHash ? kHashEvent : kSetEvent, call.command.name,
+                 call.key(1), collection.size());
+  return collection.save();
 }
 
 Status count_members(Call& call, KeyType type) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "commands/core/call.h"
+#include "commands/core/key_events.h"
 #include "commands/data/families.h"
 #include "commands/data/member_walks.h"
 #include "types/collection.h"
@@ -35,6 +36,7 @@ Status sadd(Call& call) {
     added += is_new ? 1 : 0;
   }
   call.reply.integer(added);
+  if (added > 0) notify(call, kSetEvent, "sadd");
   return added > 0 ? set.save() : Status();
 }
 
@@ -82,6 +84,8 @@ Status srandmember(Call& call) {
 // Removes up to `count` random members and replies with them, without a header.
 Status pop_members(const Call& call, Collection& set, int64_t count) {
   if (count == 0 || !set.exists()) return {};
+  notify_removal(call, kSetEvent, "spop", call.key(1),
+                 set.size() - member_walks::sample_size(set, count));
   if (std::cmp_greater_equal(count, set.size())) {
     ASHLAR_TRY(list_members(call, set));
     return set.destroy();
@@ -117,9 +121,12 @@ Result<bool> move_member(const Call& call, std::string_view member) {
   ASHLAR_TRY_ASSIGN(Collection destination, open_set(call, 2));
   ASHLAR_TRY_ASSIGN(const bool found, source.erase_member(member));
   if (!found) return false;
+  notify_removal(call, kSetEvent, "srem", call.key(1), source.size());
   ASHLAR_TRY(source.save());
   ASHLAR_TRY_ASSIGN(const bool is_new, destination.put_member(member, {}));
-  if (is_new) ASHLAR_TRY(destination.save());
+  if (!is_new) return true;
+  notify(call, kSetEvent, "sadd", call.key(2));
+  ASHLAR_TRY(destination.save());
   return true;
 }
 
@@ -248,6 +255,7 @@ Status store_result(Call& call) {
   };
   ASHLAR_TRY(Compute(call, call.args.subspan(2), add));
   call.reply.integer(static_cast<int64_t>(result.size()));
+  ASHLAR_TRY(notify_replacement(call, kSetEvent, call.command.name, call.key(1), result.size()));
   return result.save();
 }
 

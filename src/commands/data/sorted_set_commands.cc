@@ -91,6 +91,7 @@ Status add_members(Call& call, AddOptions options) {
   } else {
     call.reply.integer(options.counts_changes ? changed : added);
   }
+  if (changed > 0) notify(call, kSortedSetEvent, options.increments ? "zincr" : "zadd");
   return changed > 0 ? set.save() : Status();
 }
 
@@ -107,7 +108,9 @@ Status zrem(Call& call) {
   const uint64_t before = set.size();
   for (const std::string_view name : call.args.subspan(2)) ASHLAR_TRY(set.remove(name).status());
   call.reply.integer(static_cast<int64_t>(before - set.size()));
-  return set.size() != before ? set.save() : Status();
+  if (set.size() == before) return {};
+  notify_removal(call, kSortedSetEvent, call.command.name, call.key(1), set.size());
+  return set.save();
 }
 
 Status zcard(Call& call) {

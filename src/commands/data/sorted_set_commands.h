@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "commands/core/call.h"
+#include "commands/core/key_events.h"
 #include "types/sorted_set.h"
 
 namespace ashlar::redis::sorted_set_commands {
@@ -59,6 +60,8 @@ Status store_members(Call& call, const Produce& produce) {
   ASHLAR_TRY(produce(
       [&](std::string_view name, double score) { return result.add(name, score).status(); }));
   call.reply.integer(static_cast<int64_t>(result.size()));
+  ASHLAR_TRY(
+      notify_replacement(call, kSortedSetEvent, call.command.name, call.key(1), result.size()));
   return result.save();
 }
 

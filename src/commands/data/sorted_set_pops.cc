@@ -1,4 +1,5 @@
 // The sorted-set commands that remove and return the lowest or highest members.
+#include <algorithm>
 #include <optional>
 
 #include "commands/data/sorted_set_commands.h"
@@ -11,6 +12,13 @@ struct Pop {
   bool from_max = false;
   int64_t count = 1;
 };
+
+// `size` is that of the set before the pop.
+void notify_pop(const Call& call, Key key, const Pop& pop, uint64_t size) {
+  const uint64_t popped = std::min(size, static_cast<uint64_t>(pop.count));
+  if (popped == 0) return;
+  notify_removal(call, kSortedSetEvent, pop.from_max ? "zpopmax" : "zpopmin", key, size - popped);
+}
 
 Status pop_members(SortedSet& set, const Pop& pop, const SortedSet::Visit& visit) {
   if (set.size() == 0 || pop.count == 0) return {};
@@ -41,6 +49,7 @@ Result<bool> pop_from_first(Call& call, const Pop& pop, bool lists) {
     if (call.skips(key)) continue;
     ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(call.store, {call.database, key}));
     if (set.size() == 0) continue;
+    notify_pop(call, {call.database, key}, pop, set.size());
     call.reply.array(lists ? 2 : 3);
     call.reply.bulk(key);
     const auto write_member = [&](std::string_view name, double score) {
@@ -70,6 +79,7 @@ Status zpop(Call& call) {
     ASHLAR_TRY_ASSIGN(pop.count, count_argument(call.args[2]));
   }
   ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(call.store, call.key(1)));
+  notify_pop(call, call.key(1), pop, set.size());
   return pop_as_array(call, set, pop,
                       has_count ? ScoredReply::shape_of(call, true) : ScoredReply::kFlat);
 }

@@ -138,7 +138,9 @@ Status zremrange(Call& call) {
   ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(call.store, call.key(1)));
   ASHLAR_TRY_ASSIGN(const uint64_t removed, set.remove(selection));
   call.reply.integer(static_cast<int64_t>(removed));
-  return removed > 0 ? set.save() : Status();
+  if (removed == 0) return {};
+  notify_removal(call, kSortedSetEvent, call.command.name, call.key(1), set.size());
+  return set.save();
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "base/coding.h"
+#include "commands/core/key_events.h"
 #include "commands/data/string_values.h"
 
 namespace ashlar::redis::string_commands {
@@ -84,6 +85,7 @@ Status setbit(Call& call) {
   const int64_t old = bit_at(bytes, bit);
   call.reply.integer(old);
   if (old == wanted && bit / 8 < std::ssize(bytes)) return {};
+  notify(call, kStringEvent, "setbit");
   ASHLAR_TRY(grow_string(call, bit / 8 + 1, &bytes));
   if (old != wanted) bytes[bit / 8] = static_cast<char>(bytes[bit / 8] ^ mask_of(bit));
   return call.store.put_string(call.key(1), bytes, object->expires_at_ms);
@@ -181,6 +183,7 @@ Result<std::string> bitop_result(const Call& call) {
 Status bitop(Call& call) {
   ASHLAR_TRY_ASSIGN(const std::string result, bitop_result(call));
   call.reply.integer(std::ssize(result));
+  ASHLAR_TRY(notify_replacement(call, kStringEvent, "set", call.key(2), result.size()));
   if (!result.empty()) return call.store.put_string(call.key(2), result);
   ASHLAR_TRY_ASSIGN(const bool exists, call.store.exists(call.key(2)));
   return exists ? call.store.erase(call.key(2)) : Status();

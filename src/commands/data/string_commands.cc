@@ -4,6 +4,7 @@
 #include <cmath>
 #include <utility>
 
+#include "commands/core/key_events.h"
 #include "commands/data/deadlines.h"
 #include "commands/data/families.h"
 #include "commands/data/string_values.h"
@@ -131,12 +132,15 @@ Result<bool> set_value(const Call& call, std::string_view value, const SetOption
     if (options.keeps_deadline) deadline_ms = old->expires_at_ms;
   }
   ASHLAR_TRY(call.store.put_string(call.key(1), value, deadline_ms));
+  notify(call, kStringEvent, "set");
+  if (options.format) notify(call, kGenericEvent, "expire");
   return true;
 }
 
 Status set(Call& call) {
   if (call.args.size() == 3) {
     call.reply.ok();
+    notify(call, kStringEvent, "set");
     return call.store.put_string(call.key(1), call.args[2]);
   }
   ASHLAR_TRY_ASSIGN(const SetOptions options, parse_set_options(call.args.subspan(3), true));
@@ -165,6 +169,7 @@ Status getdel(Call& call) {
   const ScratchObject object;
   ASHLAR_TRY(load_string(call, 1, object.get()));
   reply_value(call, *object);
+  if (object->exists()) notify(call, kGenericEvent, "del");
   return object->exists() ? call.store.erase(call.key(1)) : Status();
 }
 
@@ -176,13 +181,18 @@ Status getex(Call& call) {
   if (!object->exists()) return {};
   if (!options.format && !(options.persists && object->expires_at_ms != 0)) return {};
   ASHLAR_TRY_ASSIGN(const uint64_t deadline_ms, deadline_in(call, options));
-  if (options.format && deadline_ms <= call.store.now_ms()) return call.store.erase(call.key(1));
+  if (options.format && deadline_ms <= call.store.now_ms()) {
+    notify(call, kGenericEvent, "del");
+    return call.store.erase(call.key(1));
+  }
+  notify(call, kGenericEvent, options.format ? "expire" : "persist");
   return call.store.put_string(call.key(1), object->value, deadline_ms);
 }
 
 Status put_pairs(const Call& call) {
   for (std::size_t i = 1; i < call.args.size(); i += 2) {
     ASHLAR_TRY(call.store.put_string(call.key(i), call.args[i + 1]));
+    notify(call, kStringEvent, "set", call.key(i));
   }
   return {};
 }
@@ -212,6 +222,7 @@ Status overwrite(const Call& call, uint64_t offset, std::string_view bytes, Obje
 }
 
 Status append(Call& call) {
+  notify(call, kStringEvent, "append");
   const ScratchObject object;
   ASHLAR_TRY(load_string(call, 1, object.get()));
   if (!object->exists() || !call.args[2].empty()) {
@@ -226,7 +237,10 @@ Status setrange(Call& call) {
   if (offset < 0) return command_error("ERR offset is out of range");
   const ScratchObject object;
   ASHLAR_TRY(load_string(call, 1, object.get()));
-  if (!call.args[3].empty()) ASHLAR_TRY(overwrite(call, offset, call.args[3], object.get()));
+  if (!call.args[3].empty()) {
+    ASHLAR_TRY(overwrite(call, offset, call.args[3], object.get()));
+    notify(call, kStringEvent, "setrange");
+  }
   reply_length(call, *object);
   return {};
 }
@@ -242,6 +256,7 @@ Status add(const Call& call, int64_t increment) {
     return command_error("ERR increment or decrement would overflow");
   }
   call.reply.integer(number);
+  notify(call, kStringEvent, "incrby");
   std::array<char, 20> digits{};
   const char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
   return call.store.put_string(call.key(1), {digits.data(), end}, object->expires_at_ms);
@@ -268,6 +283,7 @@ Status incrbyfloat(Call& call) {
   if (!std::isfinite(sum)) return command_error("ERR increment would produce NaN or Infinity");
   const std::string text = format_long_double(sum);
   call.reply.bulk(text);
+  notify(call, kStringEvent, "incrbyfloat");
   return call.store.put_string(call.key(1), text, object->expires_at_ms);
 }
 
