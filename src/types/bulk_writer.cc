@@ -8,6 +8,7 @@
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "txn/transaction_state.h"
+#include "types/group_elements.h"
 #include "types/list.h"
 #include "types/sorted_set.h"
 
@@ -60,6 +61,7 @@ struct BulkWriter::State {
     if (auto* list = std::get_if<List>(&open)) return list->push(List::kRight, first);
     if (auto* set = std::get_if<SortedSet>(&open)) return set->add(first, element.score).status();
     if (auto* stream = std::get_if<Stream>(&open)) {
+      if (element.is_group_record()) return add_group_element(*stream, element);
       const std::vector<std::string_view> fields(element.texts.begin(), element.texts.end());
       return stream->append(element.id, fields);
     }
@@ -102,6 +104,10 @@ Status BulkWriter::put_string(Key key, std::string_view value, uint64_t expires_
   ASHLAR_TRY(state_->write([&] { return state_->store->put_string(key, value, expires_at_ms); }));
   ++state_->pending_keys;
   return {};
+}
+
+Result<bool> BulkWriter::try_format(uint64_t version) {
+  return state_->store->try_format(version);
 }
 
 Status BulkWriter::erase(Key key) {

@@ -34,6 +34,9 @@ class BulkWriter {
   // Drops what is not committed.
   ~BulkWriter();
 
+  // As Store::try_format(). Ask before adding an element that needs the version.
+  Result<bool> try_format(uint64_t version);
+
   Status put_string(Key key, std::string_view value, uint64_t expires_at_ms);
   Status erase(Key key);
   // Removes the stored keys that begin with `prefix`.

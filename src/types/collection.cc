@@ -262,6 +262,10 @@ EntryRange Collection::items(std::string_view from, std::string_view to, bool re
 
 Status Collection::spill_if_needed(std::size_t added_bytes) {
   if (head_.members.size() + head_.items.size() + added_bytes <= kMaximumInlineBytes) return {};
+  return spill();
+}
+
+Status Collection::spill() {
   head_.id = store_->new_collection_id(key_);
   ASHLAR_TRY(write_owner());
   for (const auto& [name, value] : range_of_pairs(std::exchange(head_.members, {}))) {

@@ -87,6 +87,8 @@ class Collection {
   // changed or erased while it is open. Check its status() after the loop.
   EntryRange items(std::string_view from, std::string_view to, bool reverse = false);
 
+  // Moves the members and items of an inline collection out of the head.
+  Status spill();
   // Writes the head; call it once after any change, and only then. If size() is 0 it deletes the
   // key instead, unless this is a stream.
   Status save();

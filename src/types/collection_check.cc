@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "txn/transaction_state.h"
 #include "types/bulk_writer.h"
+#include "types/group_elements.h"
 #include "types/list.h"
 #include "types/server_keys.h"
 #include "types/sorted_set.h"
@@ -37,6 +38,12 @@ Status check_as(Collection collection) {
   return typed.verify();
 }
 
+Status check_stream(Collection collection) {
+  ASHLAR_TRY_ASSIGN(Stream stream, Stream::open(std::move(collection)));
+  ASHLAR_TRY(stream.verify());
+  return verify_groups(stream);
+}
+
 // kCorruption says what is wrong with the key's collection.
 Status check_key(Store& store, Key key) {
   Object object;
@@ -44,7 +51,7 @@ Status check_key(Store& store, Key key) {
   if (object.type == KeyType::kString) return {};
   ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(store, key, object));
   if (!collection.is_inline()) ASHLAR_TRY(check_owner(store, key, collection.id()));
-  if (object.type == KeyType::kStream) return check_as<Stream>(std::move(collection));
+  if (object.type == KeyType::kStream) return check_stream(std::move(collection));
   if (collection.size() == 0) return Status::corruption("its size is 0");
   if (object.type == KeyType::kList) return check_as<List>(std::move(collection));
   if (object.type == KeyType::kSortedSet) return check_as<SortedSet>(std::move(collection));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "types/group_elements.h"
 #include "types/list.h"
 #include "types/sorted_set.h"
 
@@ -50,10 +51,11 @@ Status walk_stream(Collection collection, const VisitElement& visit, History* hi
   ASHLAR_TRY_ASSIGN(Stream stream, Stream::open(std::move(collection)));
   *history = stream.history();
   stream.set_history({.last_id = kGreatestStreamId, .max_deleted_id = {}});
-  return stream.for_each([&](StreamId id, Stream::Fields fields) -> Result<bool> {
+  ASHLAR_TRY(stream.for_each([&](StreamId id, Stream::Fields fields) -> Result<bool> {
     ASHLAR_TRY(visit({.texts = {fields.begin(), fields.end()}, .id = id}));
     return true;
-  });
+  }));
+  return for_each_group_element(stream, visit);
 }
 
 Status walk(Collection collection, const VisitElement& visit, History* history) {
@@ -76,13 +78,32 @@ Status unless_corruption(Status status) {
 }  // namespace
 }  // namespace element_walks
 
+Element group_element(std::string_view group, StreamId last_id, int64_t entries_read) {
+  return {.texts = {std::string(group)},
+          .id = last_id,
+          .group = {GroupRecord::kGroup, 0, entries_read}};
+}
+
+Element consumer_element(std::string_view group, std::string_view consumer, int64_t seen_ms,
+                         int64_t active_ms) {
+  return {.texts = {std::string(group), std::string(consumer)},
+          .group = {GroupRecord::kConsumer, seen_ms, active_ms}};
+}
+
+Element pending_element(std::string_view group, std::string_view consumer, StreamId id,
+                        int64_t delivered_ms, int64_t deliveries) {
+  return {.texts = {std::string(group), std::string(consumer)},
+          .id = id,
+          .group = {GroupRecord::kPending, delivered_ms, deliveries}};
+}
+
 Result<std::optional<StreamHistory>> for_each_element(Collection collection,
                                                       const VisitElement& visit) {
   const uint64_t size = collection.size();
   uint64_t found = 0;
   std::optional<StreamHistory> history;
   const auto count_and_visit = [&](const Element& element) {
-    ++found;
+    if (!element.is_group_record()) ++found;
     return visit(element);
   };
   ASHLAR_TRY(element_walks::walk(std::move(collection), count_and_visit, &history));

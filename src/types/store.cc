@@ -68,6 +68,10 @@ Result<bool> Store::try_format(uint64_t version) {
   return backend_->format_version() >= version;
 }
 
+std::size_t Store::commit_limit() const {
+  return transaction_.commit_limit();
+}
+
 Status Store::all_or_nothing(const std::function<Status()>& change) {
   if (is_local()) return transaction_.all_or_nothing(change);
   const std::size_t before = backend_->write_count();

@@ -111,6 +111,10 @@ Status Stream::decode_metadata() {
     id->sequence = reader.varint();
   }
   history_.entries_added = reader.varint();
+  if (reader.left() > 0) {
+    group_count_ = reader.varint();
+    groups_created_ = reader.varint();
+  }
   const bool is_sound =
       reader.ok() && reader.left() == 0 && first_id_ <= history_.last_id && size() <= INT64_MAX;
   return is_sound ? Status() : stream_format::damaged();
@@ -123,6 +127,10 @@ Status Stream::save() {
     append_varint(&metadata, id.sequence);
   }
   append_varint(&metadata, history_.entries_added);
+  if (groups_created_ > 0) {
+    append_varint(&metadata, group_count_);
+    append_varint(&metadata, groups_created_);
+  }
   collection_.set_metadata(std::move(metadata));
   return collection_.save();
 }
@@ -134,6 +142,11 @@ Status Stream::walk(StreamId low, StreamId high, bool reverse, const VisitItem& 
   high = std::min(high, history_.last_id);
   if (size() == 0 || low > high) return {};
   const ItemKey from(low);
+  if (low == high) {
+    std::string value;
+    ASHLAR_TRY_ASSIGN(const bool found, collection_.get_item(from.view(), &value));
+    return found ? visit(low, value).status() : Status();
+  }
   const ItemKey to(high);
   const EntryRange items = collection_.items(from.view(), to.successor(), reverse);
   for (const auto& [key, value] : items) {
@@ -150,6 +163,11 @@ Status Stream::for_each(StreamId low, StreamId high, bool reverse, const Visit& 
     ASHLAR_TRY(stream_format::decode_fields(value, collection_.store().allowance(), &fields));
     return visit(id, fields);
   });
+}
+
+Result<bool> Stream::contains(StreamId id) {
+  if (size() == 0 || id < first_id_) return false;
+  return collection_.get_item(stream_format::ItemKey(id).view(), nullptr);
 }
 
 Result<uint64_t> Stream::count_below(StreamId id, uint64_t limit) {
@@ -235,7 +253,7 @@ Status Stream::verify() {
   using namespace stream_format;
   uint64_t count = 0;
   std::vector<std::string_view> fields;
-  const EntryRange items = collection_.items({}, {});
+  const EntryRange items = collection_.items({}, kStreamEntriesEnd);
   for (const auto& [key, value] : items) {
     ASHLAR_TRY_ASSIGN(const StreamId id, id_of(key));
     if ((count++ == 0 && id != first_id_) || id > history_.last_id) return damaged();

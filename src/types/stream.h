@@ -1,4 +1,4 @@
-// A stream without consumer groups, stored in the items of a collection.
+// A stream, stored in the items of a collection. types/stream_group.h has its consumer groups.
 //
 // An entry's item key is its id, and its value holds its fields and values in turn, each with a
 // varint length in front:
@@ -13,6 +13,8 @@
 //   +---------+----------+----------------+---------------+
 //   | last id | first id | max deleted id | entries added |
 //   +---------+----------+----------------+---------------+
+//
+// Once it has had a group, the numbers of present and of ever created groups follow.
 #pragma once
 
 #include <compare>
@@ -38,6 +40,9 @@ struct StreamId {
   friend auto operator<=>(const StreamId&, const StreamId&) = default;
 };
 inline constexpr StreamId kGreatestStreamId{UINT64_MAX, UINT64_MAX};
+// The item keys of entries are below this one, and those of consumer groups begin with it.
+inline constexpr std::string_view kStreamEntriesEnd =
+    "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01";
 
 // "MS-SEQUENCE".
 std::string to_string(StreamId id);
@@ -73,6 +78,16 @@ class Stream {
   // The caller checks that no entry's id is above history.last_id.
   void set_history(const StreamHistory& history) { history_ = history; }
 
+  uint64_t group_count() const { return group_count_; }
+  uint64_t groups_created() const { return groups_created_; }
+  // Returns the group's number, which is never used again.
+  uint64_t count_new_group() {
+    ++group_count_;
+    return ++groups_created_;
+  }
+  void count_destroyed_group() { --group_count_; }
+
+  Result<bool> contains(StreamId id);
   // Visits all entries, oldest first.
   Status for_each(const Visit& visit) { return for_each({}, kGreatestStreamId, false, visit); }
   // Visits the entries from `low` to `high`, both included.
@@ -89,7 +104,7 @@ class Stream {
 
   // Call it once after any change, and only then. An empty stream keeps its key.
   Status save();
-  // Reads all items. kCorruption unless they agree with the size and the metadata.
+  // Reads all entries. kCorruption unless they agree with the size and the metadata.
   Status verify();
 
  private:
@@ -104,6 +119,8 @@ class Stream {
   Collection collection_;
   StreamId first_id_;
   StreamHistory history_;
+  uint64_t group_count_ = 0;
+  uint64_t groups_created_ = 0;
 };
 
 }  // namespace ashlar::redis

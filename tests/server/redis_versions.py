@@ -174,11 +174,6 @@ def an_empty_string_is_no_number(ask, *command):
     return reply
 
 
-@difference("XREAD")
-def plus_reads_the_last_entry(ask, *command):
-    return ask(*(b"-" if word == b"+" else word for word in command))
-
-
 @difference("XSETID")
 def the_last_id_may_not_precede_a_deleted_one(ask, *command):
     reply = ask(*command)

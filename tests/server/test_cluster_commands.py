@@ -10,6 +10,7 @@ import test_hashes
 import test_lists
 import test_sets
 import test_sorted_sets
+import test_stream_groups
 import test_streams
 import test_strings
 from client import NULL_ARRAY, Error
@@ -122,6 +123,7 @@ COMPARISONS = {
     "lists": lambda pair: test_lists.test_random_commands(pair, ["", "x", "y" * 700], 10),
     "sorted_sets": compare_sorted_sets,
     "streams": lambda pair: test_streams.test_random_commands(pair, ["", "w" * 3000], 150),
+    "stream_groups": test_stream_groups.test_random_commands,
 }
 
 

@@ -4,7 +4,7 @@ import pytest
 from client import Error
 from redis_versions import as_version_7
 
-MISSING = {"xgroup", "xreadgroup", "xack", "xinfo|consumers", "fcall", "function|load",
+MISSING = {"fcall", "function|load",
            "script|debug", "client|pause", "latency", "latency|help", "pfadd", "lolwut"}
 FOR_PEERS = {"ash.meta", "ash.meta|join", "ash.raft|help", "ash.part|rows"}
 STANDALONE_ONLY = {"move", "replicaof", "slaveof", "failover", "ash.sync", "ash.takeover"}

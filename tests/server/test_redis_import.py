@@ -227,7 +227,7 @@ def test_a_refused_import_creates_no_database(redis_server, redis, target):
 def test_names_what_it_leaves_out(start_redis, target):
     source = start_redis("--databases", 20)
     function = "#!lua name=tools\nredis.register_function('f', function() return 1 end)"
-    fill(source.connect(), ["ACL", "SETUSER", "u", "on", ">p", "+@all", "~app:*"],
+    fill(source.connect(), ["ACL", "SETUSER", "u", "on", ">p", "+@all", "-xpending", "~app:*"],
          ["MSET", "app:1", 1, "secret:1", 1, "secret:\x1b", 1, "app:" + "k" * 65536, 1],
          ["XADD", "app:jobs", "1-0", "a", "b"], ["XGROUP", "CREATE", "app:jobs", "workers", 0],
          # Stored twice, and just too short to bypass the commit.

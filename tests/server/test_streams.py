@@ -3,7 +3,7 @@ import time
 
 import pytest
 
-from client import Error, Typed
+from client import Typed
 
 TOP = 2**64 - 1
 ODD_IDS = ["-", "+", "0", "0-0", "x", "", "1-", "-1", "1-2-3", "1-2-*", "007", "+3", "(", "(-",
@@ -15,6 +15,10 @@ def without_radix_tree(reply):
     if isinstance(reply, Typed):
         return reply[1][:1] + reply[1][3:]
     return reply[:2] + reply[6:] if isinstance(reply, list) else reply
+
+
+def known_to_redis_7(command):
+    return ["-" if (command[0], word) == ("XREAD", "+") else word for word in command]
 
 
 @pytest.mark.parametrize("values, longest", [(["", "v"], 8), (["", "v" * 40, "w" * 3000], 150)],
@@ -65,7 +69,7 @@ def test_random_commands(pair, values, longest):
                      *perhaps("FULL", *perhaps("COUNT", rng.randint(-1, 3)))],
             lambda: ["XINFO", "GROUPS", key()],
         ])()
-        pair(*command, normalize=without_radix_tree if command[1] == "STREAM" else None)
+        pair(*known_to_redis_7(command), normalize=without_radix_tree if command[1] == "STREAM" else None)
 
     pair("SET", "text", "v")
     pair.run(step)
@@ -79,7 +83,7 @@ def test_bad_arguments(pair):
 
     def step(pair):
         start = pair.random.choice(starts)
-        pair(*start, *pair.random.choices(words, k=pair.random.randint(0, 5)),
+        pair(*known_to_redis_7(start + pair.random.choices(words, k=pair.random.randint(0, 5))),
              normalize=without_radix_tree if start[0] == "XINFO" else None)
 
     pair("XADD", "a", 1, "f", "v")
@@ -134,9 +138,7 @@ def test_thousands_of_entries_are_trimmed_at_once_and_stay_so_after_a_kill(serve
     assert server.start().connect()("XRANGE", "a", "-", "+") == [[b"12000-0", [b"g", b"new"]]]
 
 
-@pytest.mark.parametrize("command", [
-    "XGROUP CREATE a g $", "XREADGROUP GROUP g c STREAMS a >", "XACK a g 1", "XPENDING a g",
-    "XCLAIM a g c 0 1", "XAUTOCLAIM a g c 0 0", "XINFO CONSUMERS a g"])
-def test_consumer_groups_are_refused(client, command):
-    reply = client(*command.split())
-    assert isinstance(reply, Error) and "consumer groups are not supported" in reply
+def test_xread_with_plus_gives_the_last_entry_that_is_left(client):
+    client.pipeline([*(["XADD", "a", n, "f", n] for n in (1, 2, 3)), ["XDEL", "a", 3]])
+    assert client("XREAD", "COUNT", 5, "STREAMS", "missing", "a", "+", "+") == [
+        [b"a", [[b"2-0", [b"f", b"2"]]]]]

@@ -34,6 +34,8 @@ class KeyWriter {
 
   virtual Status put_string(redis::Key key, std::string_view value, uint64_t expires_at_ms) = 0;
   virtual Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) = 0;
+  // Whether add() may be given group records for the open stream.
+  virtual Result<bool> accepts_groups() = 0;
   virtual Status add(const redis::Element& element) = 0;
   virtual Status finish(const std::optional<redis::StreamHistory>& history) = 0;
   virtual Status commit() = 0;

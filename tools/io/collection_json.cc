@@ -50,7 +50,31 @@ std::string bytes_json(std::string_view bytes) {
                         : fmt::format(R"({{"base64": "{}"}})", to_base64(bytes));
 }
 
+// The names of a group record's members, in the order of GroupRecord::Kind. Empty: it has none.
+struct GroupMembers {
+  std::string_view consumer, id, time, number;
+};
+constexpr GroupMembers kGroupMembers[] = {{},
+                                          {"", "last_id", "", "entries_read"},
+                                          {"consumer", "", "seen_at_ms", "active_at_ms"},
+                                          {"consumer", "pending", "delivered_at_ms", "deliveries"}};
+
+std::string group_record_json(const redis::Element& element) {
+  const redis::GroupRecord& record = element.group;
+  const GroupMembers& names = kGroupMembers[record.kind];
+  std::string text = R"({"group": )" + bytes_json(element.texts.front());
+  const auto add = [&](std::string_view name, const std::string& value) {
+    if (!name.empty()) text += fmt::format(R"(, "{}": {})", name, value);
+  };
+  add(names.consumer, bytes_json(element.texts.back()));
+  add(names.id, json_string(to_string(element.id)));
+  add(names.time, std::to_string(record.time_ms));
+  add(names.number, record.number < 0 ? "null" : std::to_string(record.number));
+  return text + "}";
+}
+
 std::string element_json(KeyType type, const redis::Element& element) {
+  if (element.is_group_record()) return group_record_json(element);
   std::string text = type == KeyType::kStream ? json_string(to_string(element.id)) : "";
   for (const std::string& bytes : element.texts) {
     text.append(text.empty() ? "" : ", ").append(bytes_json(bytes));
@@ -133,6 +157,7 @@ Result<redis::StreamId> CollectionReader::read_id(std::string_view token) const 
 Result<redis::Element> CollectionReader::read_element(redis::KeyType type,
                                                       std::string_view token) const {
   using namespace collection_json;
+  if (type == KeyType::kStream && token.starts_with('{')) return read_group_record(token);
   redis::Element element;
   const bool is_tuple = type != KeyType::kList && type != KeyType::kSet;
   auto texts = is_tuple && token.starts_with('[') ? tokens_in(token) : std::vector{token};
@@ -152,6 +177,46 @@ Result<redis::Element> CollectionReader::read_element(redis::KeyType type,
   for (const std::string_view text : texts) {
     ASHLAR_TRY_ASSIGN(element.texts.emplace_back(), read_bytes(text));
   }
+  return element;
+}
+
+Result<int64_t> CollectionReader::read_number(std::string_view token, bool may_be_null) const {
+  if (may_be_null && token == "null") return int64_t{-1};
+  ASHLAR_TRY_ASSIGN(const uint64_t number, read_count(token));
+  if (number > INT64_MAX) return error_in(token, "the number is too large");
+  return static_cast<int64_t>(number);
+}
+
+Result<redis::Element> CollectionReader::read_group_record(std::string_view object) const {
+  using namespace collection_json;
+  using enum redis::GroupRecord::Kind;
+  const std::vector<std::string_view> tokens = tokens_in(object);
+  const auto value_of = [&](std::string_view name) {
+    for (std::size_t at = 0; at < tokens.size(); at += 2) {
+      if (text_of(tokens[at]) == name) return tokens[at + 1];
+    }
+    return std::string_view();
+  };
+  // The kinds have three, four and five members.
+  redis::Element element;
+  redis::GroupRecord& record = element.group;
+  record.kind = tokens.size() <= 6 ? kGroup : (tokens.size() == 8 ? kConsumer : kPending);
+  const GroupMembers& names = kGroupMembers[record.kind];
+  for (const auto name :
+       {std::string_view("group"), names.consumer, names.id, names.time, names.number}) {
+    if (tokens.size() > 10 || (!name.empty() && value_of(name).empty())) {
+      return error_in(object, "a consumer group, a consumer or a pending entry is expected");
+    }
+  }
+  ASHLAR_TRY_ASSIGN(element.texts.emplace_back(), read_bytes(value_of("group")));
+  if (record.kind != kGroup) {
+    ASHLAR_TRY_ASSIGN(element.texts.emplace_back(), read_bytes(value_of(names.consumer)));
+    ASHLAR_TRY_ASSIGN(record.time_ms, read_number(value_of(names.time), false));
+  }
+  if (record.kind != kConsumer) {
+    ASHLAR_TRY_ASSIGN(element.id, read_id(value_of(names.id)));
+  }
+  ASHLAR_TRY_ASSIGN(record.number, read_number(value_of(names.number), record.kind != kPending));
   return element;
 }
 

@@ -33,6 +33,9 @@ class CollectionReader {
   Result<double> read_score(std::string_view token) const;
   Result<redis::StreamId> read_id(std::string_view token) const;
   Result<redis::Element> read_element(redis::KeyType type, std::string_view token) const;
+  Result<redis::Element> read_group_record(std::string_view object) const;
+  // -1 for null.
+  Result<int64_t> read_number(std::string_view token, bool may_be_null) const;
   Status read_history(CollectionPart* part) const;
 
   std::string_view line_;

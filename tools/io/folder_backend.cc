@@ -11,6 +11,7 @@
 #include "txn/transaction_state.h"
 #include "types/bulk_writer.h"
 #include "types/server_keys.h"
+#include "types/stream_group.h"
 
 namespace ashlar::tools {
 namespace {
@@ -28,6 +29,7 @@ class FolderKeyWriter final : public KeyWriter {
   Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {
     return writer_.begin(key, type, expires_at_ms);
   }
+  Result<bool> accepts_groups() override { return writer_.try_format(redis::kStreamGroupFormat); }
   Status add(const redis::Element& element) override { return writer_.add(element); }
   Status finish(const std::optional<redis::StreamHistory>& history) override {
     return writer_.finish(history).status();

@@ -17,6 +17,12 @@
 //   {"key": "x", "type": "stream", "elements": [["5-0", "field", "value"]],
 //    "last_id": "7-0", "max_deleted_id": "7-0", "entries_added": 2}
 //
+// After its entries, a stream's elements have each group, its consumers and its pending entries:
+//
+//   {"group": "g", "last_id": "5-0", "entries_read": 1}                   null if it is unknown
+//   {"group": "g", "consumer": "c", "seen_at_ms": 9, "active_at_ms": 9}   null for never
+//   {"group": "g", "consumer": "c", "pending": "5-0", "delivered_at_ms": 9, "deliveries": 1}
+//
 // A large collection takes consecutive lines. All but the last have "more": true, and all but the
 // first have "offset", the number of elements before them. A stream's history is in its last line.
 #pragma once

@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "types/server_keys.h"
+#include "types/stream_group.h"
 
 namespace ashlar::tools {
 
@@ -49,8 +50,18 @@ Status ServerKeyImporter::check(const JsonLine& line) const {
         fmt::format("the {} elements before this \"offset\" are missing", part.offset));
   }
   if (part.type != redis::KeyType::kStream) return {};
-  redis::StreamId last_id = open_ ? open_->last_id : redis::StreamId();
+  OpenCollection open = open_.value_or(OpenCollection());
+  return follow_stream(part, &open);
+}
+
+Status ServerKeyImporter::follow_stream(const CollectionPart& part, OpenCollection* open) {
+  redis::StreamId& last_id = open->last_id;
   for (const redis::Element& element : part.elements) {
+    if (element.group.kind == redis::GroupRecord::kGroup) open->group = element.texts.front();
+    if (element.is_group_record()) {
+      if (open->group == element.texts.front()) continue;
+      return Status::invalid_argument("consumers and pending entries must follow their group");
+    }
     if (element.id <= last_id) {
       return Status::invalid_argument(
           fmt::format("the id {} is not above {}", to_string(element.id), to_string(last_id)));
@@ -76,7 +87,9 @@ Status ServerKeyImporter::add(const JsonLine& line, bool has_expired) {
              .expires_at_ms = line.expires_at_ms,
              .has_expired = has_expired,
              .elements = line.part->offset + line.part->elements.size(),
-             .last_id = line.part->elements.back().id};
+             .last_id = open ? open->last_id : redis::StreamId(),
+             .group = open ? open->group : std::nullopt};
+    if (line.part->type == redis::KeyType::kStream) return follow_stream(*line.part, &*open_);
   } else if (has_expired) {
     ++expired_keys_;
   } else if (db_ == nullptr) {
@@ -104,8 +117,27 @@ Status ServerKeyImporter::write(const JsonLine& line) {
   if (!line.part) return writer_->put_string(key, line.value, expires_at_ms);
   const CollectionPart& part = *line.part;
   if (part.offset == 0) ASHLAR_TRY(writer_->begin(key, part.type, expires_at_ms));
-  for (const redis::Element& element : part.elements) ASHLAR_TRY(writer_->add(element));
+  for (const redis::Element& element : part.elements) {
+    ASHLAR_TRY(element.is_group_record() ? write_group_record(key, element)
+                                         : writer_->add(element));
+  }
   return part.has_more ? Status() : writer_->finish(part.history);
+}
+
+Status ServerKeyImporter::write_group_record(redis::Key key, const redis::Element& record) {
+  ASHLAR_TRY_ASSIGN(const bool is_accepted, writer_->accepts_groups());
+  if (!is_accepted) {
+    if (record.group.kind != redis::GroupRecord::kGroup) return {};
+    left_out_.add_other(
+        "consumer groups, which need ASH.UPGRADE RAISE and the right to ASH.XRESTORE",
+        redis::key_text(key));
+    return {};
+  }
+  const std::size_t longest = std::max(record.texts.front().size(), record.texts.back().size());
+  if (longest <= redis::kMaximumGroupNameBytes) return writer_->add(record);
+  left_out_.add_other("records of groups and consumers whose names exceed 1 KiB",
+                      redis::key_text(key));
+  return {};
 }
 
 Status ServerKeyImporter::commit(uint64_t* imported, uint64_t* expired) {

@@ -9,6 +9,7 @@
 
 #include "tools/io/backend.h"
 #include "tools/io/json_lines.h"
+#include "tools/io/left_out.h"
 
 namespace ashlar::tools {
 
@@ -40,6 +41,8 @@ class ServerKeyImporter {
   uint64_t pending_keys() const { return writer_ ? writer_->pending_keys() : checked_keys_; }
   // Commits, and adds to the counts what was stored and what had expired since the last call.
   Status commit(uint64_t* imported, uint64_t* expired);
+  // What the database could not take of the keys that were stored.
+  const LeftOut& left_out() const { return left_out_; }
 
  private:
   struct OpenCollection {
@@ -50,16 +53,21 @@ class ServerKeyImporter {
     bool has_expired = false;
     uint64_t elements = 0;
     redis::StreamId last_id{};
+    std::optional<std::string> group{};  // of the last group record
   };
 
+  // Moves past the elements of a stream. kInvalidArgument if they are out of order.
+  static Status follow_stream(const CollectionPart& part, OpenCollection* open);
   Status write_or_hold(const JsonLine& line);
   Status write(const JsonLine& line);
+  Status write_group_record(redis::Key key, const redis::Element& record);
 
   Backend* db_ = nullptr;
   std::unique_ptr<KeyWriter> writer_;  // opened by the first line that needs it
   std::optional<OpenCollection> open_;
   std::vector<JsonLine> held_;  // the lines of open_ that came before the database
   uint64_t held_bytes_ = 0;
+  LeftOut left_out_;
   uint64_t checked_keys_ = 0;
   uint64_t expired_keys_ = 0;
   uint64_t reported_keys_ = 0;  // of the writer's committed ones

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "tools/io/server_groups.h"
 #include "types/server_keys.h"
 
 namespace ashlar::tools::migrate {
@@ -238,6 +239,33 @@ Status KeyReader::read_watched(Reading& reading) {
   return {};
 }
 
+Status KeyReader::copy_groups(CopiedKey& stream, uint64_t count) {
+  constexpr std::size_t kPageRecords = 1024;
+  if (count == 0) return {};
+  const auto ask = [&](client::Words words) -> Result<Reply> {
+    ASHLAR_TRY_ASSIGN(auto replies, pipeline({read_of(stream.name, std::move(words))}));
+    return std::move(replies.front());
+  };
+  // A group without its pending entries would lose messages, so it is all or none.
+  PageQueue records;
+  std::vector<redis::Element> page;
+  const Status read = read_server_groups(ask, stream.name, [&](const redis::Element& record) {
+    page.push_back(record);
+    return page.size() < kPageRecords ? Status() : records.push(std::exchange(page, {}));
+  });
+  if (read.is(StatusCode::kUnsupported)) {
+    left_out_->add_other("consumer groups of streams", redis::key_text({database_, stream.name}),
+                         count);
+    return {};
+  }
+  ASHLAR_TRY(read);
+  while (!records.empty()) {
+    ASHLAR_TRY_ASSIGN(auto full_page, records.pop());
+    ASHLAR_TRY(stream.pages.push(std::move(full_page)));
+  }
+  return stream.pages.push(std::move(page));
+}
+
 Result<std::unique_ptr<CopiedKey>> KeyReader::finish(Reading reading) {
   if (reading.has_more) ASHLAR_TRY(read_watched(reading));
   std::unique_ptr<CopiedKey> copy = std::move(reading.copy);
@@ -253,7 +281,7 @@ Result<std::unique_ptr<CopiedKey>> KeyReader::finish(Reading reading) {
   const auto note = [&](const char* what, uint64_t count) {
     if (count > 0) left_out_->add_other(what, redis::key_text({database_, copy->name}), count);
   };
-  note("consumer groups of streams", reading.pages.consumer_groups());
+  ASHLAR_TRY(copy_groups(*copy, reading.pages.consumer_groups()));
   note("expiry times of hash fields", reading.expiring_fields);
   return copy;
 }

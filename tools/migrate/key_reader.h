@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/io/left_out.h"
 #include "tools/migrate/key_pages.h"
-#include "tools/migrate/left_out.h"
 #include "tools/migrate/page_queue.h"
 #include "tools/migrate/source_node.h"
 
@@ -80,6 +80,8 @@ class KeyReader {
                                    const Reply& expiry_time);
   Status count_expiring_fields(std::span<Reading> readings, std::span<const KeyPages::Page> pages);
   Status read_watched(Reading& reading);
+  // Appends them to the pages, or notes that the source refuses to show them.
+  Status copy_groups(CopiedKey& stream, uint64_t count);
   Result<std::unique_ptr<CopiedKey>> finish(Reading reading);
   void start_over(const Reading& reading, std::optional<uint64_t> digest = {});
   Status handle_read_error(Reading& reading, const Reply& error);

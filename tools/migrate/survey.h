@@ -7,8 +7,8 @@
 
 #include "client/connection.h"
 #include "tools/io/entry_source.h"
+#include "tools/io/left_out.h"
 #include "tools/migrate/cluster_layout.h"
-#include "tools/migrate/left_out.h"
 
 namespace ashlar::tools::migrate {
 

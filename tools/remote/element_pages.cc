@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "remote/server_errors.h"
 #include "resp/numbers.h"
+#include "tools/io/server_groups.h"
 
 namespace ashlar::tools::on_server {
 namespace {
@@ -121,6 +122,14 @@ Result<std::optional<redis::StreamHistory>> ElementPages::read(Link& link, const
       .words = {"XINFO", "STREAM", key_}, .slot = redis::hash_slot(key_), .is_repeatable = true};
   ASHLAR_TRY_ASSIGN(const Reply reply, link.call(info));
   ASHLAR_TRY_ASSIGN(const redis::StreamHistory history, history_of(reply));
+  const auto ask = [&](Words words) -> Result<Reply> {
+    const Request read{.words = std::move(words), .slot = info.slot, .is_repeatable = true};
+    ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, link.exchange({read}));
+    return std::move(replies.front());
+  };
+  if (const Reply* const groups = reply.find("groups"); groups != nullptr && groups->number > 0) {
+    ASHLAR_TRY(read_server_groups(ask, key_, visit));
+  }
   return std::optional(history);
 }
 

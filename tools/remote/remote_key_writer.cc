@@ -66,8 +66,23 @@ class RemoteKeyWriter final : public KeyWriter {
     return {};
   }
 
+  // An older release lacks the command, and a newer one may not have raised its format yet.
+  Result<bool> accepts_groups() override {
+    if (!accepts_groups_) {
+      Status probe = send(key_write({"ASH.XRESTORE", name_}));
+      if (!probe.is(StatusCode::kInvalidArgument) && !probe.is(StatusCode::kUnsupported))
+        ASHLAR_TRY(probe);
+      accepts_groups_ = probe.ok();
+    }
+    return *accepts_groups_;
+  }
+
   Status add(const redis::Element& element) override {
     if (part_bytes_ >= kWriterPartBytes) ASHLAR_TRY(write_part());
+    if (element.is_group_record()) {
+      add_group_record(element);
+      return {};
+    }
     constexpr const char* kAddCommands[] = {"", "HSET", "RPUSH", "SADD", "ZADD", "XADD"};
     if (part_.empty() || type_ == redis::KeyType::kStream) {
       part_.push_back({kAddCommands[static_cast<std::size_t>(type_)], name_});
@@ -140,6 +155,19 @@ class RemoteKeyWriter final : public KeyWriter {
     return send(atomic_write(std::move(commands)));
   }
 
+  void add_group_record(const redis::Element& element) {
+    constexpr const char* kKinds[] = {"", "GROUP", "CONSUMER", "PENDING"};
+    if (part_.empty() || part_.back().front() != "ASH.XRESTORE")
+      part_.push_back({"ASH.XRESTORE", name_});
+    const redis::GroupRecord& record = element.group;
+    for (const std::string& word :
+         {std::string(kKinds[record.kind]), element.texts.front(), element.texts.back(),
+          to_string(element.id), std::to_string(record.time_ms), std::to_string(record.number)}) {
+      part_.back().push_back(word);
+      part_bytes_ += word.size() + kWriterBytesPerText;
+    }
+  }
+
   void add_history(const redis::StreamHistory& history, std::vector<Words>* commands) const {
     // Only XADD creates a stream.
     if (size_ == 0) commands->push_back({"XADD", name_, "MAXLEN", "0", "0-1", "", ""});
@@ -156,6 +184,7 @@ class RemoteKeyWriter final : public KeyWriter {
 
   const std::shared_ptr<Link> link_;
   int database_ = 0;  // of the queue, and of the open collection
+  std::optional<bool> accepts_groups_;
 
   std::string name_;
   redis::KeyType type_ = redis::KeyType::kNone;

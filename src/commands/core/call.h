@@ -27,6 +27,8 @@ struct Wait {
   std::vector<std::string_view> keys;  // views of the arguments; empty: it does not wait
   KeyType type = KeyType::kNone;
   uint64_t timeout_ms = 0;  // 0: none
+  // The command also runs again when one of the keys is deleted or gets another type.
+  bool ends_with_key = false;
   // Set when the command runs again: the key that was written and now has the type. The handler
   // then considers no other.
   std::optional<std::string_view> ready_key;
@@ -64,7 +66,7 @@ struct Call {
   // The keys that the user may read with this command.
   KeyFilter visible_keys() const;
 
-  // For a blocking command that has found nothing; it replies and writes nothing itself. It runs
+  // For a blocking command that has found nothing; it does not reply itself. It runs
   // again whenever one of the keys is written and has this type. At the timeout the server replies
   // with a null array. Where a command cannot wait, this replies with a null array at once.
   Status wait_for(Arguments keys, KeyType type, uint64_t timeout_ms) const {

@@ -22,7 +22,9 @@ KeyPositions KeySpec::positions(Arguments arguments) const {
       return count < size - first ? between(first + 1, first + count) : KeyPositions();
     }
     case Search::kKeyword:
-      for (int64_t at = first; at < size; ++at) {
+      for (int64_t at = find_position != nullptr ? static_cast<int64_t>(find_position(arguments))
+                                                 : first;
+           at < size; ++at) {
         if (is_word(arguments[at], keyword)) return between(at + 1, at + (size - at - 1) / 2);
       }
       break;

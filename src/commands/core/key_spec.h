@@ -53,7 +53,7 @@ struct KeySpec {
   enum class Search : unsigned char { kNone, kRange, kCounted, kKeyword, kOption, kPrefix };
   // The ACL rules that apply. Only keys have a slot, because messages reach every node.
   enum class Resource : unsigned char { kNone, kKey, kChannel, kChannelPattern };
-  // Returns 0 if the option is absent.
+  // Returns 0 if the option is absent. With Search::kKeyword, where the search begins.
   using FindPosition = std::size_t (*)(Arguments arguments);
   // Returns nullopt only for arguments that the handler refuses.
   using FindPrefix = std::optional<std::string> (*)(Arguments arguments);

@@ -1,4 +1,6 @@
-// The commands on streams. Those of consumer groups only answer an error.
+// The commands that add, remove and list the entries of a stream.
+#include "commands/data/stream_commands.h"
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -7,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
-#include "base/coding.h"
 #include "commands/core/call.h"
+#include "commands/core/key_events.h"
 #include "commands/data/families.h"
 #include "types/stream.h"
 
@@ -16,58 +18,12 @@ namespace ashlar::redis {
 namespace stream_commands {
 namespace {
 
-// Approximate trimming removes whole blocks of this many entries, like Redis's default nodes.
-constexpr uint64_t kTrimBlockEntries = 100;
 constexpr uint64_t kDefaultTrimLimit = 100 * kTrimBlockEntries;
-// Of an XREAD without COUNT that had to wait.
-constexpr uint64_t kDefaultWokenCount = 1000;
-constexpr uint64_t kDefaultInfoCount = 10;
-constexpr uint64_t kAll = UINT64_MAX;
-
-Result<StreamId> id_argument(std::string_view text, uint64_t missing_sequence = 0) {
-  if (const std::optional<StreamId> id = parse_stream_id(text, missing_sequence)) return *id;
-  return command_error("ERR Invalid stream ID specified as stream command argument");
-}
 
 Result<uint64_t> unsigned_argument(std::string_view text, std::string_view error_if_negative) {
   ASHLAR_TRY_ASSIGN(const int64_t value, integer_argument(text));
   if (value < 0) return command_error(error_if_negative);
   return static_cast<uint64_t>(value);
-}
-
-Result<Stream> open_existing(Call& call, std::size_t position) {
-  ASHLAR_TRY_ASSIGN(Stream stream, Stream::open(call.store, call.key(position)));
-  if (!stream.exists()) return command_error("ERR no such key");
-  return stream;
-}
-
-struct Selection {
-  StreamId low{};
-  StreamId high = kGreatestStreamId;
-  bool reverse = false;
-  uint64_t count = kAll;  // not 0
-};
-
-// Writes the entries without an array around them, and returns their number.
-Result<uint64_t> reply_entries(Call& call, Stream& stream, const Selection& selection) {
-  uint64_t count = 0;
-  const auto visit = [&](StreamId id, Stream::Fields fields) -> Result<bool> {
-    call.reply.array(2);
-    call.reply.bulk(to_string(id));
-    call.reply.array(fields.size());
-    for (const std::string_view text : fields) call.reply.bulk(text);
-    ASHLAR_TRY(call.keep_going());
-    return ++count < selection.count;
-  };
-  ASHLAR_TRY(stream.for_each(selection.low, selection.high, selection.reverse, visit));
-  return count;
-}
-
-Result<uint64_t> reply_array(Call& call, Stream& stream, const Selection& selection) {
-  const std::size_t start = call.reply.position();
-  ASHLAR_TRY_ASSIGN(const uint64_t count, reply_entries(call, stream, selection));
-  call.reply.insert_array(start, count);
-  return count;
 }
 
 // --- Adding and trimming ---
@@ -145,9 +101,10 @@ Result<uint64_t> count_to_trim(Stream& stream, const Trimming& trimming) {
   return excess >= kTrimBlockEntries ? count : 0;
 }
 
-Result<uint64_t> trim(Stream& stream, const Trimming& trimming) {
+Result<uint64_t> trim(Call& call, Stream& stream, const Trimming& trimming) {
   ASHLAR_TRY_ASSIGN(const uint64_t count, count_to_trim(stream, trimming));
   ASHLAR_TRY(stream.drop(count));
+  if (count > 0) notify(call, kStreamEvent, "xtrim");
   return count;
 }
 
@@ -206,7 +163,8 @@ Status xadd(Call& call) {
   ASHLAR_TRY_ASSIGN(const StreamId id,
                     choose_id(addition, stream.history().last_id, call.store.now_ms()));
   ASHLAR_TRY(stream.append(id, addition.fields));
-  ASHLAR_TRY(trim(stream, addition.trimming).status());
+  notify(call, kStreamEvent, "xadd");
+  ASHLAR_TRY(trim(call, stream, addition.trimming).status());
   call.reply.bulk(to_string(id));
   return stream.save();
 }
@@ -219,7 +177,7 @@ Status xtrim(Call& call) {
   }
   ASHLAR_TRY(check_trimming(trimming, true));
   ASHLAR_TRY_ASSIGN(Stream stream, Stream::open(call.store, call.key(1)));
-  ASHLAR_TRY_ASSIGN(const uint64_t count, trim(stream, trimming));
+  ASHLAR_TRY_ASSIGN(const uint64_t count, trim(call, stream, trimming));
   call.reply.integer(static_cast<int64_t>(count));
   return count > 0 ? stream.save() : Status();
 }
@@ -233,6 +191,7 @@ Status xdel(Call& call) {
     count += found ? 1 : 0;
   }
   call.reply.integer(count);
+  if (count > 0) notify(call, kStreamEvent, "xdel");
   return count > 0 ? stream.save() : Status();
 }
 
@@ -270,6 +229,7 @@ Status xsetid(Call& call) {
   const StreamHistory old = stream.history();
   stream.set_history({id, deleted == StreamId{} ? old.max_deleted_id : deleted,
                       added.value_or(old.entries_added)});
+  notify(call, kStreamEvent, "xsetid");
   call.reply.ok();
   return stream.save();
 }
@@ -280,19 +240,6 @@ Status xlen(Call& call) {
   ASHLAR_TRY_ASSIGN(const Stream stream, Stream::open(call.store, call.key(1)));
   call.reply.integer(static_cast<int64_t>(stream.size()));
   return {};
-}
-
-// The first or last id that a bound of XRANGE includes.
-Result<StreamId> bound_argument(std::string_view text, bool is_low) {
-  if (text == "-") return StreamId{};
-  if (text == "+") return kGreatestStreamId;
-  const bool excludes = text.starts_with('(');
-  ASHLAR_TRY_ASSIGN(const StreamId id,
-                    id_argument(text.substr(excludes ? 1 : 0), is_low ? 0 : UINT64_MAX));
-  if (!excludes) return id;
-  if (const std::optional<StreamId> inner = is_low ? id.next() : id.previous()) return *inner;
-  return command_error(is_low ? "ERR invalid start ID for the interval"
-                              : "ERR invalid end ID for the interval");
 }
 
 template <bool kReverse>
@@ -312,214 +259,79 @@ Status xrange(Call& call) {
   return reply_array(call, stream, {low, high, kReverse, static_cast<uint64_t>(count)}).status();
 }
 
-struct Reading {
-  std::optional<uint64_t> timeout_ms;
-  int64_t count = 0;  // 0 or less: not given
-  Arguments keys;
-  Arguments ids;
-};
-
-Status refuse_reading_option(Arguments rest) {
-  const bool is_group = rest.size() > 2 && is_word(rest[0], "group");
-  if (!is_group && (rest.empty() || !is_word(rest[0], "noack"))) return syntax_error();
-  return command_error(std::string("ERR The ") + (is_group ? "GROUP" : "NOACK") +
-                       " option is only supported by XREADGROUP. You called XREAD instead.");
-}
-
-Result<Reading> reading_arguments(const Call& call) {
-  Arguments rest = call.args.subspan(1);
-  Reading reading;
-  for (; rest.size() >= 2; rest = rest.subspan(2)) {
-    if (is_word(rest[0], "count")) {
-      ASHLAR_TRY_ASSIGN(reading.count, integer_argument(rest[1]));
-    } else if (is_word(rest[0], "block")) {
-      if (call.is_in_script) {
-        return command_error("ERR " + std::string(call.command.name) +
-                             " command is not allowed with BLOCK option from scripts");
-      }
-      ASHLAR_TRY_ASSIGN(reading.timeout_ms, timeout_in_milliseconds(rest[1]));
-    } else {
-      break;
-    }
-  }
-  if (rest.size() < 2 || !is_word(rest[0], "streams")) return refuse_reading_option(rest);
-  if (rest.size() % 2 == 0) {
-    return command_error(
-        "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
-        "specified.");
-  }
-  reading.keys = rest.subspan(1, rest.size() / 2);
-  reading.ids = rest.last(rest.size() / 2);
-  return reading;
-}
-
-// The id after which XREAD reads the stream at `index`. `memo` has those of the first run, if this
-// is a later one, so that "$" keeps its meaning.
-Result<StreamId> start_of(const Stream& stream, std::string_view text, std::string_view memo,
-                          std::size_t index) {
-  if (!memo.empty()) {
-    ByteReader reader(memo.substr(index * sizeof(StreamId)));
-    return StreamId{reader.fixed<uint64_t>(), reader.fixed<uint64_t>()};
-  }
-  if (text == "$") return stream.history().last_id;
-  if (text != ">") return id_argument(text);
-  return command_error(
-      "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
-      "<consumer> option.");
-}
-
-// Writes nothing, and returns false, if the stream has no entry after `start`.
-Result<bool> reply_news(Call& call, std::string_view name, Stream& stream, StreamId start,
-                        uint64_t count) {
-  const std::optional<StreamId> low = start.next();
-  if (!low) return false;
-  const std::size_t position = call.reply.position();
-  if (!call.reply.is_resp3()) call.reply.array(2);
-  call.reply.bulk(name);
-  ASHLAR_TRY_ASSIGN(const uint64_t found, reply_array(call, stream, {.low = *low, .count = count}));
-  ASHLAR_TRY(call.keep_going());  // truncate() would hide an overflow
-  if (found == 0) call.reply.truncate(position);
-  return found > 0;
-}
-
-Status xread(Call& call) {
-  ASHLAR_TRY_ASSIGN(const Reading reading, reading_arguments(call));
-  const std::string_view memo = call.wait != nullptr ? std::string_view(call.wait->memo) : "";
-  const uint64_t usual = call.wait != nullptr && call.wait->ready_key ? kDefaultWokenCount : kAll;
-  const uint64_t count = reading.count > 0 ? static_cast<uint64_t>(reading.count) : usual;
-  const std::size_t position = call.reply.position();
-  std::string starts;
-  std::size_t served = 0;
-  for (std::size_t i = 0; i < reading.keys.size(); ++i) {
-    const std::string_view name = reading.keys[i];
-    if (call.skips(name)) continue;
-    ASHLAR_TRY_ASSIGN(Stream stream, Stream::open(call.store, {call.database, name}));
-    ASHLAR_TRY_ASSIGN(const StreamId start, start_of(stream, reading.ids[i], memo, i));
-    append_fixed(&starts, start.ms);
-    append_fixed(&starts, start.sequence);
-    ASHLAR_TRY_ASSIGN(const bool found, reply_news(call, name, stream, start, count));
-    served += found ? 1 : 0;
-  }
-  if (served > 0) {
-    call.reply.is_resp3() ? call.reply.insert_map(position, served)
-                          : call.reply.insert_array(position, served);
-    return {};
-  }
-  if (!reading.timeout_ms) {
-    call.reply.null_array();
-    return {};
-  }
-  if (call.wait != nullptr && memo.empty()) call.wait->memo = std::move(starts);
-  return call.wait_for(reading.keys, KeyType::kStream, *reading.timeout_ms);
-}
-
-// --- XINFO ---
-
-// The fields that both forms of XINFO STREAM begin with.
-void reply_summary(Reply& reply, const Stream& stream) {
-  const auto number = [&](std::string_view name, uint64_t value) {
-    reply.bulk(name);
-    reply.integer(static_cast<int64_t>(value));
-  };
-  const auto id = [&](std::string_view name, StreamId value) {
-    reply.bulk(name);
-    reply.bulk(to_string(value));
-  };
-  // There is no radix tree, but clients expect its two fields.
-  const uint64_t blocks = (stream.size() + kTrimBlockEntries - 1) / kTrimBlockEntries;
-  number("length", stream.size());
-  number("radix-tree-keys", blocks);
-  number("radix-tree-nodes", blocks + 1);
-  id("last-generated-id", stream.history().last_id);
-  id("max-deleted-entry-id", stream.history().max_deleted_id);
-  number("entries-added", stream.history().entries_added);
-  id("recorded-first-entry-id", stream.first_id());
-}
-
-Status reply_full_info(Call& call, Stream& stream, Arguments options) {
-  const bool has_count = options.size() == 3 && is_word(options[1], "count");
-  if (!is_word(options[0], "full") || (options.size() > 1 && !has_count)) {
-    return command_error("ERR unknown subcommand or wrong number of arguments for '" +
-                         excerpt(call.args[1]) + "'. Try XINFO HELP.");
-  }
-  uint64_t count = kDefaultInfoCount;
-  if (has_count) {
-    ASHLAR_TRY_ASSIGN(const int64_t given, integer_argument(options[2]));
-    if (given >= 0) count = given == 0 ? kAll : static_cast<uint64_t>(given);
-  }
-  call.reply.map(9);
-  reply_summary(call.reply, stream);
-  call.reply.bulk("entries");
-  ASHLAR_TRY(reply_array(call, stream, {.count = count}).status());
-  call.reply.bulk("groups");
-  call.reply.array(0);
-  return {};
-}
-
-Status xinfo_stream(Call& call) {
-  ASHLAR_TRY_ASSIGN(Stream stream, open_existing(call, 2));
-  if (call.args.size() > 3) return reply_full_info(call, stream, call.args.subspan(3));
-  call.reply.map(10);
-  reply_summary(call.reply, stream);
-  call.reply.bulk("groups");
-  call.reply.integer(0);
-  for (const bool reverse : {false, true}) {
-    call.reply.bulk(reverse ? "last-entry" : "first-entry");
-    ASHLAR_TRY_ASSIGN(const uint64_t found,
-                      reply_entries(call, stream, {.reverse = reverse, .count = 1}));
-    if (found == 0) call.reply.null();
-  }
-  return {};
-}
-
-Status xinfo_groups(Call& call) {
-  ASHLAR_TRY(open_existing(call, 2).status());
-  call.reply.array(0);
-  return {};
-}
-
-Status refuse_groups(Call& /*call*/) {
-  return command_error("ERR consumer groups are not supported; read the stream with XREAD");
-}
-
 void add_to(CommandTable* table) {
-  table->add(
-      "stream",
-      {
-          {"xadd", -5, kWrite | kNondeterministic, "@stream @fast", key_at(1, use::kUpdate), xadd,
-           "Appends an entry."},
-          {"xtrim", -4, kWrite | kNondeterministic, "@stream", key_at(1, use::kDelete), xtrim,
-           "Removes the oldest entries."},
-          {"xdel", -3, kWrite, "@stream @fast", key_at(1, use::kDelete), xdel,
-           "Removes entries by id."},
-          {"xsetid", -3, kWrite, "@stream @fast", key_at(1, use::kUpdate), xsetid,
-           "Sets the last id and the counters."},
-          {"xlen", 2, kRead, "@stream @fast", key_at(1, use::kInspect), xlen,
-           "Counts the entries."},
-          {"xrange", -4, kRead, "@stream", key_at(1, use::kRead), xrange<false>,
-           "Reads the entries between two ids."},
-          {"xrevrange", -4, kRead, "@stream", key_at(1, use::kRead), xrange<true>,
-           "XRANGE, newest entry first."},
-          {"xread", -4, kRead | kBlocking | kBlocksByOption, "@stream",
-           keys_after("streams", 1, use::kRead), xread, "Reads or waits for newer entries."},
-          {"xinfo|stream", -3, kRead, "@stream", key_at(2, use::kRead), xinfo_stream,
-           "Describes a stream."},
-          {"xinfo|groups", 3, kRead, "@stream", key_at(2, use::kRead), xinfo_groups,
-           "Answers an empty array."},
-          {"xinfo|consumers", 4, kUnsupported | kNondeterministic, "@read @stream", kNoKeys,
-           refuse_groups},
-          {"xgroup", -2, kUnsupported, "", kNoKeys, refuse_groups},
-          {"xreadgroup", -2, kUnsupported, "@write @stream @blocking", kNoKeys, refuse_groups},
-          {"xack", -2, kUnsupported, "@write @stream @fast", kNoKeys, refuse_groups},
-          {"xpending", -2, kUnsupported, "@read @stream", kNoKeys, refuse_groups},
-          {"xclaim", -2, kUnsupported, "@write @stream @fast", kNoKeys, refuse_groups},
-          {"xautoclaim", -2, kUnsupported, "@write @stream @fast", kNoKeys, refuse_groups},
-      });
-  table->reserve(
-      "xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|setid");
+  table->add("stream", {
+                           {"xadd", -5, kWrite | kNondeterministic, "@stream @fast",
+                            key_at(1, use::kUpdate), xadd, "Appends an entry."},
+                           {"xtrim", -4, kWrite | kNondeterministic, "@stream",
+                            key_at(1, use::kDelete), xtrim, "Removes the oldest entries."},
+                           {"xdel", -3, kWrite, "@stream @fast", key_at(1, use::kDelete), xdel,
+                            "Removes entries by id."},
+                           {"xsetid", -3, kWrite, "@stream @fast", key_at(1, use::kUpdate), xsetid,
+                            "Sets the last id and the counters."},
+                           {"xlen", 2, kRead, "@stream @fast", key_at(1, use::kInspect), xlen,
+                            "Counts the entries."},
+                           {"xrange", -4, kRead, "@stream", key_at(1, use::kRead), xrange<false>,
+                            "Reads the entries between two ids."},
+                           {"xrevrange", -4, kRead, "@stream", key_at(1, use::kRead), xrange<true>,
+                            "XRANGE, newest entry first."},
+                       });
+  add_read_commands(table);
+  add_info_commands(table);
+  add_group_commands(table);
+  add_pending_commands(table);
 }
 
 }  // namespace
+
+Result<StreamId> id_argument(std::string_view text, uint64_t missing_sequence) {
+  if (const std::optional<StreamId> id = parse_stream_id(text, missing_sequence)) return *id;
+  return command_error("ERR Invalid stream ID specified as stream command argument");
+}
+
+Result<StreamId> bound_argument(std::string_view text, bool is_low) {
+  if (text == "-") return StreamId{};
+  if (text == "+") return kGreatestStreamId;
+  const bool excludes = text.starts_with('(');
+  ASHLAR_TRY_ASSIGN(const StreamId id,
+                    id_argument(text.substr(excludes ? 1 : 0), is_low ? 0 : UINT64_MAX));
+  if (!excludes) return id;
+  if (const std::optional<StreamId> inner = is_low ? id.next() : id.previous()) return *inner;
+  return command_error(is_low ? "ERR invalid start ID for the interval"
+                              : "ERR invalid end ID for the interval");
+}
+
+Result<Stream> open_existing(Call& call, std::size_t position) {
+  ASHLAR_TRY_ASSIGN(Stream stream, Stream::open(call.store, call.key(position)));
+  if (!stream.exists()) return command_error("ERR no such key");
+  return stream;
+}
+
+Status reply_entry(Call& call, StreamId id, Stream::Fields fields) {
+  call.reply.array(2);
+  call.reply.bulk(to_string(id));
+  call.reply.array(fields.size());
+  for (const std::string_view text : fields) call.reply.bulk(text);
+  return call.keep_going();
+}
+
+Result<uint64_t> reply_entries(Call& call, Stream& stream, const Selection& selection) {
+  uint64_t count = 0;
+  const auto visit = [&](StreamId id, Stream::Fields fields) -> Result<bool> {
+    ASHLAR_TRY(reply_entry(call, id, fields));
+    return ++count < selection.count;
+  };
+  ASHLAR_TRY(stream.for_each(selection.low, selection.high, selection.reverse, visit));
+  return count;
+}
+
+Result<uint64_t> reply_array(Call& call, Stream& stream, const Selection& selection) {
+  const std::size_t start = call.reply.position();
+  ASHLAR_TRY_ASSIGN(const uint64_t count, reply_entries(call, stream, selection));
+  call.reply.insert_array(start, count);
+  return count;
+}
+
 }  // namespace stream_commands
 
 void add_stream_commands(CommandTable* table) {

@@ -120,8 +120,9 @@ bool CommandBatch::serve(const std::string& key) {
     venue_.store.allowance() = Allowance();
     // If the key cannot be read, the waiter runs and gets that error.
     const bool is_known = venue_.store.describe(*ready, &object).ok();
-    if (is_known && !object.exists()) return true;
-    if (client->has_hung_up || (is_known && object.type != client->wait.type)) continue;
+    if (is_known && !object.exists() && !state_.waiters.required_keys().contains(key)) return true;
+    const bool has_other_type = is_known && object.type != client->wait.type;
+    if (client->has_hung_up || (has_other_type && !client->wait.ends_with_key)) continue;
     if (has_much_data()) return false;
     if (client->batch_number != number_) join(client);
     state_.waiters.remove(*client);

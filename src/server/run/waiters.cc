@@ -14,7 +14,8 @@ void Waiters::add(const ClientPointer& client) {
   std::string buffer;
   for (const std::string_view name : client->wait.keys) {
     const std::string key(stored_key({client->database, name}, &buffer));
-    by_key_[key].emplace(client->wait_ticket, client.get());
+    const bool is_new = by_key_[key].emplace(client->wait_ticket, client.get()).second;
+    if (is_new && client->wait.ends_with_key) required_keys_.insert(key);
   }
 }
 
@@ -23,7 +24,9 @@ void Waiters::remove(Client& client) {
   for (const std::string_view name : client.wait.keys) {
     const auto line = by_key_.find(stored_key({client.database, name}, &buffer));
     if (line == by_key_.end()) continue;  // the command named the key twice
-    line->second.erase(client.wait_ticket);
+    if (line->second.erase(client.wait_ticket) > 0 && client.wait.ends_with_key) {
+      required_keys_.extract(line->first);
+    }
     if (line->second.empty()) by_key_.erase(line);
   }
   deadlines_.erase({client.wait_deadline_ns, client.id});

@@ -27,6 +27,8 @@ class Waiters {
   void remove(Client& client);
 
   bool has_key(std::string_view key) const { return by_key_.contains(key); }
+  // The keys for which a client waits with Wait::ends_with_key, once for each client.
+  const std::multiset<std::string, std::less<>>& required_keys() const { return required_keys_; }
   // Each returns null if there is none.
   ClientPointer next_for(std::string_view key, uint64_t after_ticket) const;
   ClientPointer find(uint64_t client_id) const;
@@ -38,6 +40,7 @@ class Waiters {
   std::map<uint64_t, ClientPointer> by_id_;
   std::map<std::string, std::map<uint64_t, Client*>, std::less<>> by_key_;  // then by ticket
   std::set<std::pair<uint64_t, uint64_t>> deadlines_;                       // and client ids
+  std::multiset<std::string, std::less<>> required_keys_;
   uint64_t last_ticket_ = 0;
 };
 

@@ -23,9 +23,18 @@ void WriterState::note_writes(const TransactionState& transaction, std::size_t f
 }
 
 void WriterState::note_write(EntryKind kind, std::string_view key, std::string_view value) {
-  if (kind == EntryKind::kDeleteRange) return watches.note_range_deletion(key, value);
+  const auto& required = waiters.required_keys();
+  if (kind == EntryKind::kDeleteRange) {
+    for (auto at = required.lower_bound(key);
+         at != required.end() && (value.empty() || *at < value); at = required.upper_bound(*at)) {
+      ready_keys.push_back(*at);
+    }
+    return watches.note_range_deletion(key, value);
+  }
   watches.note_write(key);
-  if (kind == EntryKind::kSet && waiters.has_key(key)) ready_keys.emplace_back(key);
+  if (kind == EntryKind::kSet ? waiters.has_key(key) : required.contains(key)) {
+    ready_keys.emplace_back(key);
+  }
 }
 
 // [SRV-3]

@@ -1,4 +1,4 @@
-#include "tools/migrate/left_out.h"
+#include "tools/io/left_out.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -8,7 +8,7 @@
 #include "tools/io/units.h"
 #include "types/server_keys.h"
 
-namespace ashlar::tools::migrate {
+namespace ashlar::tools {
 namespace {
 
 constexpr std::size_t kMostGroups = 32;
@@ -47,4 +47,4 @@ std::vector<std::string> LeftOut::lines() const {
   return lines;
 }
 
-}  // namespace ashlar::tools::migrate
+}  // namespace ashlar::tools

@@ -1,4 +1,4 @@
-// What an import from Redis could not copy, by reason.
+// What an import could not copy, by reason.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include "tools/io/repeated_keys.h"
 #include "types/key.h"
 
-namespace ashlar::tools::migrate {
+namespace ashlar::tools {
 
 // Its memory is bounded. Threads: one.
 class LeftOut {
@@ -35,4 +35,4 @@ class LeftOut {
   std::map<std::string, Group> groups_;
 };
 
-}  // namespace ashlar::tools::migrate
+}  // namespace ashlar::tools
