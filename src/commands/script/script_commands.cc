@@ -1,9 +1,11 @@
 #include "commands/script/script_commands.h"
 
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 
+#include "base/mutex.h"
 #include "commands/core/call.h"
 #include "commands/script/interpreter_pool.h"
 #include "commands/script/script_cache.h"
@@ -17,6 +19,8 @@ struct Scripting {
   ScriptLog log;
   InterpreterPool interpreters;
   ScriptCache cache;
+  // The writers of a cluster's shards take turns, so that none frees a script that another runs.
+  Mutex turn;
 
   Scripting(const CommandTable& commands, const ScriptLimits* limits, ScriptLog script_log)
       : table(commands), log(std::move(script_log)), interpreters(limits) {}
@@ -136,7 +140,11 @@ Status refuse_debugger(Call& /*call*/) {
 
 void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scripting) {
   const auto bound = [&scripting](Status (*handler)(Scripting&, Call&)) -> Handler {
-    return [scripting, handler](Call& call) { return handler(*scripting, call); };
+    return [scripting, handler](Call& call) {
+      std::unique_lock turn(scripting->turn.native(), std::defer_lock);
+      if (call.command.has(kWriterThread)) turn.lock();
+      return handler(*scripting, call);
+    };
   };
   constexpr CommandFlags kUsesLua = kWriterThread | kNoScript;
   table->add(
