@@ -69,7 +69,8 @@ def test_random_commands(pair, values, longest):
                      *perhaps("FULL", *perhaps("COUNT", rng.randint(-1, 3)))],
             lambda: ["XINFO", "GROUPS", key()],
         ])()
-        pair(*known_to_redis_7(command), normalize=without_radix_tree if command[1] == "STREAM" else None)
+        pair(*known_to_redis_7(command),
+             normalize=without_radix_tree if command[1] == "STREAM" else None)
 
     pair("SET", "text", "v")
     pair.run(step)

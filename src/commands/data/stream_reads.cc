@@ -38,11 +38,15 @@ std::size_t find_streams_keyword(Arguments arguments) {
   return at;
 }
 
-Status take_reading_option(Arguments option, bool has_group, Reading* reading) {
+Status take_reading_option(const Call& call, Arguments option, bool has_group, Reading* reading) {
   if (is_word(option[0], "count")) {
     ASHLAR_TRY_ASSIGN(const int64_t count, integer_argument(option[1]));
     reading->count = count > 0 ? static_cast<uint64_t>(count) : kAll;
   } else if (is_word(option[0], "block")) {
+    if (call.is_in_script) {
+      return command_error("ERR " + std::string(call.command.name) +
+                           " command is not allowed with BLOCK option from scripts");
+    }
     ASHLAR_TRY_ASSIGN(reading->timeout_ms, timeout_in_milliseconds(option[1]));
   } else if (option.size() == 2) {
     return syntax_error();
@@ -57,12 +61,13 @@ Status take_reading_option(Arguments option, bool has_group, Reading* reading) {
   return {};
 }
 
-Result<Reading> reading_arguments(Arguments rest, bool has_group) {
+Result<Reading> reading_arguments(const Call& call, bool has_group) {
+  Arguments rest = call.args.subspan(1);
   Reading reading;
   while (!rest.empty() && !is_word(rest[0], "streams")) {
     const std::size_t length = option_length(rest[0]);
     if (length > rest.size()) return syntax_error();
-    ASHLAR_TRY(take_reading_option(rest.first(length), has_group, &reading));
+    ASHLAR_TRY(take_reading_option(call, rest.first(length), has_group, &reading));
     rest = rest.subspan(length);
   }
   if (rest.size() < 2) return syntax_error();
@@ -133,7 +138,7 @@ bool is_woken(const Call& call) {
 }
 
 Status xread(Call& call) {
-  ASHLAR_TRY_ASSIGN(const Reading reading, reading_arguments(call.args.subspan(1), false));
+  ASHLAR_TRY_ASSIGN(const Reading reading, reading_arguments(call, false));
   const std::string_view memo = call.wait != nullptr ? std::string_view(call.wait->memo) : "";
   const uint64_t count =
       reading.count == kAll && is_woken(call) ? kDefaultWokenCount : reading.count;
@@ -225,7 +230,7 @@ Result<bool> read_as_group(Call& call, const Reading& reading, std::size_t index
 }
 
 Status xreadgroup(Call& call) {
-  ASHLAR_TRY_ASSIGN(Reading reading, reading_arguments(call.args.subspan(1), true));
+  ASHLAR_TRY_ASSIGN(Reading reading, reading_arguments(call, true));
   // A reader without COUNT must get through a backlog that one commit cannot hold.
   const std::size_t fitting = call.store.commit_limit() / reading.keys.size() /
                               (kDeliveryBytes + 2 * reading.group_and_consumer[1].size());
