@@ -2,7 +2,7 @@
 import json
 import os
 import shutil
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 
@@ -76,6 +76,28 @@ def test_a_standalone_folder_becomes_the_first_shard(make_cluster):
     cluster.start()
     assert node.cluster_info()["cluster_shards"] == "2"
     check(cluster.client(), "key", 100)
+
+
+def test_script_flush_does_not_free_a_script_that_another_shard_runs(make_cluster):
+    """The error quotes the cached script's digest, where a sanitizer finds a use after free."""
+    cluster = make_cluster(shards=4).start()
+    script = "for i = 1, 1e6 do end error('at the end')"
+
+    def run_scripts():
+        client, runs = cluster.client(), 0
+        while runs < 12:
+            digest = client("SCRIPT", "LOAD", script).decode()
+            reply = client("EVALSHA", digest, 1, f"key:{runs}")
+            if not reply.startswith(("NOSCRIPT", "UNCERTAIN")):
+                assert f"at the end script: {digest}" in reply
+                runs += 1
+
+    with ThreadPoolExecutor(1) as pool:
+        running, client = pool.submit(run_scripts), cluster.client()
+        while wait([running], timeout=0.02).not_done:
+            assert client("SCRIPT", "FLUSH") == "OK"
+        running.result()
+    assert cluster.running() == cluster.nodes
 
 
 @pytest.mark.long

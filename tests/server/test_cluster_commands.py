@@ -410,7 +410,8 @@ def test_a_deposed_leader_redirects_its_waiting_clients(cluster):
     assert client("ASH.CLUSTER", "RESUME", slot.leader.cluster_address) == "OK"
     cluster.settle()
     assert not isinstance(watching.pipeline([["MULTI"], ["DEL", slot.c], ["EXEC"]])[-1], list)
-    assert code_of(writing("ASH.COMMIT")) in ("TXCONFLICT", "MOVED")
+    leads_again = cluster.leader_of(slot.tag) is slot.leader
+    assert code_of(writing("ASH.COMMIT")) == ("TXABORTED" if leads_again else "MOVED")
     assert client("GET", slot.c) == b"new"
     _, (_, commits) = cluster.leader_of(slot.tag).connect().pipeline(
         [["ASH.SHARD", slot.shard[0]], request])
