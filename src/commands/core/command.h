@@ -55,6 +55,7 @@ enum CommandFlag : CommandFlags {
   kOwnCommit = 1ULL << 18,     // commits the open transaction, as part of the writer's batch
   kCommitsAside = 1ULL << 19,  // changes data from a worker, outside the writer
   kAfterBatch = 1ULL << 20,    // outside MULTI, waits for the commit of the client's writes
+  kOffLoop = 1ULL << 42,       // usually short, but starts on a worker instead of an event loop
 
   // Where it is allowed.
   kNoMulti = 1ULL << 21,          // is refused inside MULTI; implies kNoScript

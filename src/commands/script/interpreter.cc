@@ -24,6 +24,8 @@ void prepare_state(lua_State* lua) {
   lua_newtable(lua);
   add_redis_functions(lua);
   set_library(lua, "redis");
+  lua_getglobal(lua, "redis");
+  set_global(lua, "server");
   lua_newtable(lua);
   lua_setfield(lua, LUA_REGISTRYINDEX, kCompiledScripts);
 }

@@ -1,5 +1,7 @@
 #include "commands/script/script_cache.h"
 
+#include <utility>
+
 #include "commands/core/arguments.h"
 
 namespace ashlar::redis::script_commands {
@@ -8,6 +10,12 @@ namespace {
 std::size_t cached_bytes(const Script& script) {
   constexpr std::size_t kEntryOverheadBytes = 256;
   return script.code.size() + kEntryOverheadBytes;
+}
+
+std::shared_ptr<const Script> copy_with_code(const Script& script) {
+  const auto copy = std::make_shared<std::pair<Script, std::string>>(script, script.code);
+  copy->first.code = copy->second;
+  return {copy, &copy->first};
 }
 
 // Empty if it cannot be a digest.
@@ -29,20 +37,19 @@ bool ScriptCache::add(const Script& script, Origin origin) {
   while (queues_[0].bytes + queues_[1].bytes + bytes > kCapacityBytes) evict_one();
   // Allocates first, so that a failure leaves the cache consistent.
   std::list<Entry> added;
-  Entry& entry = added.emplace_back(Entry{script, std::string(script.code), origin});
-  entry.script.code = entry.code;
-  by_digest_.emplace(digest_text(entry.script.digest), added.begin());
+  const Entry& entry = added.emplace_back(Entry{copy_with_code(script), origin});
+  by_digest_.emplace(digest_text(entry.script->digest), added.begin());
   queue(origin).entries.splice(queue(origin).entries.end(), added);
   queue(origin).bytes += bytes;
   return true;
 }
 
-const Script* ScriptCache::use(std::string_view digest) {
+std::shared_ptr<const Script> ScriptCache::use(std::string_view digest) {
   const Locked lock(mutex_);
   const auto found = by_digest_.find(normalized_digest(digest));
   if (found == by_digest_.end()) return nullptr;
   move_to_end(found->second, found->second->origin);
-  return &found->second->script;
+  return found->second->script;
 }
 
 bool ScriptCache::contains(std::string_view digest) const {
@@ -60,14 +67,14 @@ void ScriptCache::move_to_end(Position entry, Origin origin) {
   Queue& from = queue(entry->origin);
   Queue& to = queue(origin);
   to.entries.splice(to.entries.end(), from.entries, entry);
-  from.bytes -= cached_bytes(entry->script);
-  to.bytes += cached_bytes(entry->script);
+  from.bytes -= cached_bytes(*entry->script);
+  to.bytes += cached_bytes(*entry->script);
   entry->origin = origin;
 }
 
 void ScriptCache::evict_one() {
   Queue& from = queue(queue(Origin::kEval).entries.empty() ? Origin::kLoad : Origin::kEval);
-  const Script& oldest = from.entries.front().script;
+  const Script& oldest = *from.entries.front().script;
   by_digest_.erase(digest_text(oldest.digest));
   from.bytes -= cached_bytes(oldest);
   from.entries.pop_front();

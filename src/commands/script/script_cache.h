@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <list>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -18,22 +19,21 @@ enum class Origin : unsigned char { kEval, kLoad };
 // Evicts the least recently used scripts, first those that came by EVAL. A script that comes by
 // EVAL never displaces a loaded one.
 //
-// Threads: any may call contains(); the other calls are for the writer's thread.
+// Threads: any.
 class ScriptCache {
  public:
   static constexpr std::size_t kCapacityBytes = std::size_t{16} << 20;
 
   // Copies the script. False if it does not fit.
   bool add(const Script& script, Origin origin);
-  // `digest` may be in any case. Null if there is none; valid until add() or clear().
-  const Script* use(std::string_view digest);
+  // `digest` may be in any case. Null if there is none. The script outlives its eviction.
+  std::shared_ptr<const Script> use(std::string_view digest);
   bool contains(std::string_view digest) const;
   void clear();
 
  private:
   struct Entry {
-    Script script;  // its code is a view of `code`
-    std::string code;
+    std::shared_ptr<const Script> script;  // owns its code
     Origin origin;
   };
   // The most recently used is last.

@@ -1,11 +1,9 @@
 #include "commands/script/script_commands.h"
 
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
-#include "base/mutex.h"
 #include "commands/core/call.h"
 #include "commands/script/interpreter_pool.h"
 #include "commands/script/script_cache.h"
@@ -19,8 +17,6 @@ struct Scripting {
   ScriptLog log;
   InterpreterPool interpreters;
   ScriptCache cache;
-  // The writers of a cluster's shards take turns, so that none frees a script that another runs.
-  Mutex turn;
 
   Scripting(const CommandTable& commands, const ScriptLimits* limits, ScriptLog script_log)
       : table(commands), log(std::move(script_log)), interpreters(limits) {}
@@ -68,7 +64,7 @@ Status eval(Scripting& scripting, Call& call) {
 
 Status evalsha(Scripting& scripting, Call& call) {
   ASHLAR_TRY_ASSIGN(const std::size_t keys, key_count(call));
-  const Script* script = scripting.cache.use(call.args[1]);
+  const std::shared_ptr<const Script> script = scripting.cache.use(call.args[1]);
   if (script == nullptr) return command_error("NOSCRIPT No matching script. Please use EVAL.");
   return run_script(scripting, call, *script, keys);
 }
@@ -140,22 +136,19 @@ Status refuse_debugger(Call& /*call*/) {
 
 void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scripting) {
   const auto bound = [&scripting](Status (*handler)(Scripting&, Call&)) -> Handler {
-    return [scripting, handler](Call& call) {
-      std::unique_lock turn(scripting->turn.native(), std::defer_lock);
-      if (call.command.has(kWriterThread)) turn.lock();
-      return handler(*scripting, call);
-    };
+    return [scripting, handler](Call& call) { return handler(*scripting, call); };
   };
   constexpr CommandFlags kUsesLua = kWriterThread | kNoScript;
+  constexpr CommandFlags kReadingScript = kOffLoop | kNoScript | kRead | kScript;
   table->add(
       "scripting",
       {{"eval", -3, kUsesLua | kWrite | kScript, "@scripting", keys_counted_at(2, use::kReadUpdate),
         bound(eval), "Runs a Lua script."},
        {"evalsha", -3, kUsesLua | kWrite | kScript, "@scripting",
         keys_counted_at(2, use::kReadUpdate), bound(evalsha), "Runs a cached script by its SHA-1."},
-       {"eval_ro", -3, kUsesLua | kRead | kScript, "@scripting", keys_counted_at(2, use::kRead),
-        bound(eval), "Runs a Lua script that may not write."},
-       {"evalsha_ro", -3, kUsesLua | kRead | kScript, "@scripting", keys_counted_at(2, use::kRead),
+       {"eval_ro", -3, kReadingScript, "@scripting", keys_counted_at(2, use::kRead), bound(eval),
+        "Runs a Lua script that may not write."},
+       {"evalsha_ro", -3, kReadingScript, "@scripting", keys_counted_at(2, use::kRead),
         bound(evalsha), "Runs a cached script that may not write."},
        {"script|load", 3, kUsesLua | kBroadcasts, "@scripting", kNoKeys, bound(script_load),
         "Caches a script and returns its SHA-1.",

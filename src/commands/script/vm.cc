@@ -186,7 +186,7 @@ bool Vm::must_stop() {
   } else if (stack_position() + kMaxStackBytes < stack_base_) {
     failure_ = Status::aborted("the script caused a C stack overflow and was rolled back");
   } else if (budget_.allowance != nullptr) {
-    failure_ = budget_.allowance->spend(0);
+    failure_ = budget_.allowance->spend();
   }
   return !failure_.ok();
 }

@@ -17,7 +17,7 @@ struct Budget {
   std::size_t memory_bytes = 0;
   // Both may be null.
   const std::atomic<bool>* killed = nullptr;
-  Allowance* allowance = nullptr;  // asked only whether the command was cancelled
+  Allowance* allowance = nullptr;  // each check of the limits spends a step
   bool is_memory_share = false;    // a lack of memory is then kTooLarge, not kAborted
 };
 

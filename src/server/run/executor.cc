@@ -23,12 +23,12 @@ constexpr std::size_t kPrefetchedKeys = 64;
 constexpr std::size_t kReaderMemoryDivisor = 32;
 constexpr std::size_t kScannerMemoryDivisor = 8;
 constexpr CommandFlags kDataFlags = kRead | kWrite | kWriterThread;
-constexpr CommandFlags kNotInlineFlags = kWriterThread | kSlow | kOwnCommit;
+constexpr CommandFlags kNotInlineFlags = kWriterThread | kSlow | kOffLoop | kOwnCommit;
 
 // EXEC is routed like its commands. Only the writer can check watches.
 CommandFlags routing_flags(const Client& client, const Command& command) {
   if (!client.is_in_multi() || !command.has(kRunsQueue)) return command.flags;
-  const CommandFlags queued = client.queued_flags & (kDataFlags | kSlow);
+  const CommandFlags queued = client.queued_flags & (kDataFlags | kSlow | kOffLoop);
   return command.flags | queued | (client.watches.empty() ? CommandFlags{0} : kWrite);
 }
 
@@ -61,6 +61,8 @@ std::optional<Place> relocation(const Client& client, CommandFlags flags, const 
     return unless(is_on_writer && venue.is_batch, Place::kWriter);
   }
   if ((flags & kSlow) != 0) return unless(venue.place == Place::kScanner, Place::kScanner);
+  if ((flags & kOffLoop) != 0 && (venue.place == Place::kLoop || venue.place == Place::kLoopWriter))
+    return Place::kReader;
   return unless(client.transaction == nullptr || !venue.is_batch, Place::kLoop);
 }
 
