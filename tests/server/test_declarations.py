@@ -5,7 +5,7 @@ from client import Error
 from redis_versions import as_version_7
 
 MISSING = {"fcall", "function|load",
-           "script|debug", "client|pause", "latency", "latency|help", "pfadd", "lolwut"}
+           "script|debug", "client|pause", "latency", "latency|help", "lolwut"}
 FOR_PEERS = {"ash.meta", "ash.meta|join", "ash.raft|help", "ash.part|rows"}
 STANDALONE_ONLY = {"move", "replicaof", "slaveof", "failover", "ash.sync", "ash.takeover"}
 CLUSTER_ONLY = {"cluster", "cluster|slots", "cluster|help", "readonly", "asking", "ash.shard",

@@ -96,6 +96,65 @@ def test_bitmaps_match_redis(pair):
     pair.run(bitmap_step)
 
 
+def random_field_operation(random, offsets):
+    def mostly(good, bad):
+        return good if random.random() < 0.98 else random.choice(bad)
+
+    width = random.choice([1, 2, 7, 8, 16, 33, 62, 63, 64, random.randint(1, 64)])
+    kind = mostly(random.choice("iu") + str(width), ["", "i", "i0", "I8", "i65", "u08"])
+    offset = mostly(random.choice([random.choice(offsets), f"#{random.randrange(9)}"]),
+                    [-1, "#-1", "#", "", 2**32, f"#{2**32}", "x"])
+    edge = random.choice([0, 2**(width - 1), -2**(width - 1), 2**width, random.getrandbits(width)])
+    # Redis's check of a signed field overflows for values near -2**63.
+    number = mostly(max(min(edge + random.randint(-2, 2), 2**63 - 1), -2**62), ["x", 2**63])
+    overflow = mostly(random.choice(["WRAP", "sat", "FAIL"]), ["x"])
+    return mostly(random.choice([["GET", kind, offset], ["set", kind, offset, number],
+                                 ["INCRBY", kind, offset, number], ["OVERFLOW", overflow]]),
+                  [["GET", kind], ["OVERFLOW"], ["DECRBY", kind, offset, 1]])
+
+
+def bitfield_step(pair):
+    random = pair.random
+    key = random.choice(KEYS)
+    if random.random() < 0.1:
+        disturb(pair)
+    operations = [random_field_operation(random, range(200)) for _ in range(random.randrange(5))]
+    pair(random.choice(["BITFIELD"] * 4 + ["BITFIELD_RO"]), key, *sum(operations, []))
+    pair("GET", key)
+
+
+def test_bit_fields_match_redis(pair):
+    pair.run(bitfield_step)
+    for operations in ["", "GET u8 0", "OVERFLOW SAT GET u8 0 INCRBY u8 0 1", "SET u8 0 1"]:
+        pair("COMMAND", "GETKEYSANDFLAGS", "BITFIELD", "k", *operations.split())
+
+
+def test_the_widest_field_overflows_at_both_ends(client):
+    low, high = -2**63, 2**63 - 1
+    assert client("BITFIELD", "k", "SET", "i64", 3, low, "INCRBY", "i64", 3, -1,
+                  "OVERFLOW", "SAT", "INCRBY", "i64", 3, high, "SET", "i8", 99, low,
+                  "GET", "i8", 99, "OVERFLOW", "FAIL", "INCRBY", "i64", 3, 1
+                  ) == [0, high, high, 0, -128, None]
+
+
+def test_set_ifeq_writes_only_over_that_value(client):
+    assert client("SET", "k", "new", "IFEQ", "") is None
+    client("SET", "k", "get", "EX", 1000)
+    assert client("SET", "k", "new", "IFEQ", "other") is None
+    assert client("SET", "k", "new", "IFEQ", "other", "GET") == b"get"
+    assert client("SET", "k", "new", "ifeq", "get", "KEEPTTL") == "OK"
+    assert client("TTL", "k") > 0
+    assert client("SET", "k", "last", "GET", "IFEQ", "new") == b"new"
+    assert client.pipeline([["GET", "k"], ["TTL", "k"]]) == [b"last", -1]
+    for options in ["IFEQ", "IFEQ a NX", "XX IFEQ a", "IFEQ a IFEQ a"]:
+        assert client("SET", "k", "v", *options.split()) == "ERR syntax error"
+    client("HSET", "h", "f", "v")
+    assert client("SET", "h", "v", "IFEQ", "v").startswith("WRONGTYPE")
+    client("ACL", "SETUSER", "writer", "on", "nopass", "%W~*", "+set")
+    client("AUTH", "writer", "any")
+    assert client("SET", "k", "v", "IFEQ", "last").startswith("NOPERM")
+
+
 def test_lcs_matches_redis(pair):
     random = pair.random
     options = [["LEN"], ["IDX"], ["idx"], ["WITHMATCHLEN"], ["MINMATCHLEN", 2],
@@ -164,7 +223,8 @@ def test_commands_that_change_nothing_do_not_abort_a_watcher(server, client):
     client.pipeline([
         ["SETNX", "k", 1], ["SET", "absent", 1, "XX"], ["GETEX", "k"], ["GETEX", "k", "PERSIST"],
         ["GETDEL", "absent"], ["MSETNX", "absent", 1, "k", 1], ["SETRANGE", "absent", 5, ""],
-        ["SETBIT", "k", 7, 1], ["INCR", "k"], ["BITOP", "OR", "absent", "none"]])
+        ["SETBIT", "k", 7, 1], ["INCR", "k"], ["BITOP", "OR", "absent", "none"],
+        ["BITFIELD", "k", "SET", "u8", 0, 1], ["BITFIELD", "absent", "GET", "u8", 0]])
     assert watcher.pipeline([["MULTI"], ["EXEC"]])[1] == []
     watcher("WATCH", "k")
     client("SETBIT", "k", 8, 0)

@@ -12,11 +12,6 @@ namespace {
 
 constexpr std::size_t kBitmapBytesPerStep = 256;
 
-Result<int64_t> bit_offset_argument(std::string_view text) {
-  return integer_argument(text, 0, kMaximumStringBytes * 8 - 1,
-                          "ERR bit offset is not an integer or out of range");
-}
-
 unsigned mask_of(int64_t bit) {
   return 0x80U >> (bit % 8);
 }

@@ -71,8 +71,10 @@ struct SetOptions {
   bool persists = false;
   std::optional<TimeFormat> format{};
   std::string_view time{};
+  std::optional<std::string_view> if_equal{};
 
-  bool reads() const { return if_absent || if_present || replies_old_value || keeps_deadline; }
+  bool reads_value() const { return replies_old_value || if_equal; }
+  bool reads() const { return if_absent || if_present || keeps_deadline || reads_value(); }
 };
 
 std::optional<TimeFormat> time_format_of(std::string_view option) {
@@ -95,6 +97,9 @@ Result<SetOptions> parse_set_options(Arguments words, bool is_set) {
       options.if_absent = true;
     } else if (is_set && is_word(words[i], "xx")) {
       options.if_present = true;
+    } else if (is_set && is_word(words[i], "ifeq")) {
+      if (++i == words.size() || options.if_equal) return syntax_error();
+      options.if_equal = words[i];
     } else if (is_set && is_word(words[i], "get")) {
       options.replies_old_value = true;
     } else if (is_set && is_word(words[i], "keepttl")) {
@@ -106,6 +111,7 @@ Result<SetOptions> parse_set_options(Arguments words, bool is_set) {
     }
   }
   if (options.if_absent && options.if_present) return syntax_error();
+  if (options.if_equal && (options.if_absent || options.if_present)) return syntax_error();
   if (options.format && (options.keeps_deadline || options.persists)) return syntax_error();
   return options;
 }
@@ -122,12 +128,10 @@ Result<bool> set_value(const Call& call, std::string_view value, const SetOption
   ASHLAR_TRY_ASSIGN(uint64_t deadline_ms, deadline_in(call, options));
   if (options.reads()) {
     const ScratchObject old;
-    if (options.replies_old_value) {
-      ASHLAR_TRY(load_string(call, 1, old.get()));
-      reply_value(call, *old);
-    } else {
-      ASHLAR_TRY(call.store.describe(call.key(1), old.get()));
-    }
+    ASHLAR_TRY(options.reads_value() ? load_string(call, 1, old.get())
+                                     : call.store.describe(call.key(1), old.get()));
+    if (options.replies_old_value) reply_value(call, *old);
+    if (options.if_equal && (!old->exists() || old->value != *options.if_equal)) return false;
     if (old->exists() ? options.if_absent : options.if_present) return false;
     if (options.keeps_deadline) deadline_ms = old->expires_at_ms;
   }
@@ -287,10 +291,10 @@ Status incrbyfloat(Call& call) {
   return call.store.put_string(call.key(1), text, object->expires_at_ms);
 }
 
-// SET with GET also reads. The value of another option that is spelled "get" is an error anyway.
+// SET with GET or IFEQ also reads. A time that is spelled like them is an error anyway.
 KeyFlags key_flags_of_set(Arguments args) {
   for (std::size_t i = 3; i < args.size(); ++i) {
-    if (is_word(args[i], "get")) return use::kReadUpdate;
+    if (is_word(args[i], "get") || is_word(args[i], "ifeq")) return use::kReadUpdate;
   }
   return use::kOverwrite;
 }
@@ -352,6 +356,8 @@ namespace ashlar::redis {
 void add_string_commands(CommandTable* table) {
   table->add("string", string_commands::specs());
   string_commands::add_bitmap_commands(table);
+  string_commands::add_bitfield_commands(table);
+  string_commands::add_hyperloglog_commands(table);
 }
 
 }  // namespace ashlar::redis

@@ -56,6 +56,15 @@ inline Status grow_string(const Call& call, uint64_t bytes, std::string* value) 
   return {};
 }
 
+// The position of a bit, from an offset that counts units of so many bits.
+inline Result<int64_t> bit_offset_argument(std::string_view text, int64_t unit = 1) {
+  constexpr int64_t kLastBit = kMaximumStringBytes * 8 - 1;
+  ASHLAR_TRY_ASSIGN(const int64_t offset,
+                    integer_argument(text, 0, kLastBit / unit,
+                                     "ERR bit offset is not an integer or out of range"));
+  return offset * unit;
+}
+
 // An inclusive range of positions.
 struct Positions {
   int64_t first = 0;
@@ -74,6 +83,8 @@ struct Positions {
 
 // Parts of add_string_commands().
 void add_bitmap_commands(CommandTable* table);
+void add_bitfield_commands(CommandTable* table);
+void add_hyperloglog_commands(CommandTable* table);
 Status lcs(Call& call);
 
 }  // namespace ashlar::redis::string_commands

@@ -142,6 +142,7 @@ std::vector<Parameter> inert_parameters() {
       inert("set-max-intset-entries", "", 512),
       inert("stream-node-max-entries", "", 100),
       inert("stream-node-max-bytes", "", 4096),
+      inert("hll-sparse-max-bytes", "", 3000),
       inert("maxmemory-samples", "", 5),
       inert("active-expire-effort", "", 1),
       inert("hz", "", 10),

@@ -54,12 +54,6 @@ void add_unsupported_commands(ServerState* state) {
               {{"dump", "@keyspace @read"}, {"restore migrate", "@keyspace @write @dangerous"}});
   add_missing(table, "Ashlar cannot swap databases",
               {{"swapdb", "@keyspace @write @fast @dangerous"}});
-  add_missing(table, "Ashlar has no bit fields",
-              {{"bitfield", "@write @bitmap"}, {"bitfield_ro", "@read @bitmap @fast"}});
-  add_missing(table, "Ashlar has no HyperLogLogs",
-              {{"pfadd", "@write @hyperloglog @fast"},
-               {"pfcount", "@read @hyperloglog"},
-               {"pfmerge", "@write @hyperloglog"}});
   add_missing(
       table, "Ashlar has no geospatial commands",
       {{"geoadd georadius georadiusbymember geosearchstore", "@write @geo"},
@@ -69,7 +63,7 @@ void add_unsupported_commands(ServerState* state) {
       "client|trackinginfo client|unpause config|rewrite latency|doctor latency|graph "
       "latency|histogram latency|history latency|latest latency|reset lolwut memory|doctor "
       "memory|malloc-stats memory|purge memory|stats module|load module|loadex module|unload "
-      "pfdebug pfselftest restore-asking");
+      "restore-asking");
   table.reserve(unsupported_commands::kNewerCommands);
 }
 
