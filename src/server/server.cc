@@ -20,6 +20,7 @@
 #include "server/io/client_loop.h"
 #include "server/replica/replication_commands.h"
 #include "server/run/change_commands.h"
+#include "server/run/request_hooks.h"
 #include "server/run/router.h"
 #include "server/run/sweeper.h"
 #include "server/run/transaction_commands.h"
@@ -70,6 +71,7 @@ struct Server::Parts {
   void connect_replication();
   void add_commands();
   void connect_controls();
+  void connect_hooks();
   Status listen();
   void accept(net::Accepted accepted);
   std::size_t connection_count() const;
@@ -124,6 +126,7 @@ Status Server::Parts::open_shard() {
 Status Server::Parts::open() {
   add_commands();
   ASHLAR_TRY_ASSIGN(state.users, Users::load(*state.commands, state.settings));
+  ASHLAR_TRY(state.controls.restore_role());
   ASHLAR_TRY(open_shard());
   fill_in_defaults(&state.settings);
   Shard* const shard = state.shard.get();
@@ -151,6 +154,8 @@ Status Server::Parts::open() {
         state, *executor, *parking, *readers, *scanners, coordinators.get(), pubsub, *memory}));
   }
   ASHLAR_TRY(listen());
+  connect_hooks();
+  state.controls.restore_settings();
   if (cluster != nullptr) {
     ASHLAR_TRY(cluster->start());
   } else {
@@ -191,6 +196,7 @@ void Server::Parts::add_commands() {
   });
   add_pubsub_commands(table, &pubsub);
   add_transaction_commands(&state);
+  add_hook_commands(&state, [this] { parking->poke(); });
   add_admin_commands(&state);
   if (add_further_commands) add_further_commands(&state);
 }
@@ -209,6 +215,14 @@ void Server::Parts::connect_controls() {
     for (const auto& loop : loops) loop->unsubscribe(client_id);
   };
   state.controls.request_stop = [this] { request_stop(); };
+}
+
+void Server::Parts::connect_hooks() {
+  state.hooks->update();
+  state.controls.apply_tunables = [this, apply = std::move(state.controls.apply_tunables)] {
+    apply();
+    state.hooks->update();
+  };
 }
 
 void Server::Parts::connect_replication() {

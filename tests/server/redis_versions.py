@@ -48,8 +48,8 @@ OLD_WORDING = [
     (r"Invalid log level", "Invalid debug level"),
 ]
 
-# The version; scores and numeric arguments with the fewest digits; blocking commands.
-CHANGED_IN_SCRIPTS = [b"REDIS_VERSION", b"'z', 0.1", b"'l', 0, 0.1", b"'blpop'", b"'bzpopmin'"]
+# Scores and numeric arguments with the fewest digits; blocking commands.
+CHANGED_IN_SCRIPTS = [b"'z', 0.1", b"'l', 0, 0.1", b"'blpop'", b"'bzpopmin'"]
 
 
 class Incomparable(Exception):

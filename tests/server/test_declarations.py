@@ -5,7 +5,7 @@ from client import Error
 from redis_versions import as_version_7
 
 MISSING = {"fcall", "function|load",
-           "script|debug", "client|pause", "latency", "latency|help", "lolwut"}
+           "script|debug", "memory|malloc-stats", "lolwut"}
 FOR_PEERS = {"ash.meta", "ash.meta|join", "ash.raft|help", "ash.part|rows"}
 STANDALONE_ONLY = {"move", "replicaof", "slaveof", "failover", "ash.sync", "ash.takeover"}
 CLUSTER_ONLY = {"cluster", "cluster|slots", "cluster|help", "readonly", "asking", "ash.shard",
@@ -59,7 +59,7 @@ def test_a_server_lists_only_what_works(client):
     check_listing(client, STANDALONE_ONLY, MISSING | FOR_PEERS | CLUSTER_ONLY)
     assert client("CLUSTER", "SLOTS") == "ERR This instance has cluster support disabled"
     assert client("ASH.CLUSTER", "STATUS").startswith("ERR unknown command")
-    assert client("CLIENT", "PAUSE", 1).startswith("ERR unknown subcommand")
+    assert client("MEMORY", "MALLOC-STATS").startswith("ERR unknown subcommand")
 
 
 def test_a_node_lists_only_what_works(node):

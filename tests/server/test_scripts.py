@@ -19,7 +19,7 @@ return {verbatim_string = {format = 'md', string = 'text'}}
 return {{verbatim_string = {format = 'txt'}, 7}, {map = {a = {set = {b = true}}}}}
 redis.setresp(3) return {true, false}
 return setmetatable({}, {__index = function() error('called') end})
-return {KEYS, ARGV, _G, _VERSION, redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}
+return {KEYS, ARGV, _G, _VERSION}
 return {redis.call('set', KEYS[1], ARGV[1]), redis.call('mget', KEYS[1], 'none')}
 return {redis.call('get', 'none') == false, redis.call('incrby', 'n', -2^53)}
 redis.setresp(3) return {redis.call('get', 'none') == nil}

@@ -566,7 +566,7 @@ def test_no_command_takes_a_path(start_server, users_file, tmp_path):
     admin = log_in(server, "admin")
     settings = fields_of(admin("CONFIG", "GET", "*"))
     table = command_table(admin)
-    skipped = ("quit", "reset", "multi", "ash.begin", "auth", "acl|setuser")
+    skipped = ("quit", "reset", "multi", "ash.begin", "auth", "acl|setuser", "monitor")
     for path in [outside / "file", outside / "new", "new"]:
         replies = admin.pipeline([["CONFIG", "SET", name, path] for name in settings
                                   if not name.endswith(b"auth")])

@@ -235,7 +235,7 @@ std::vector<SettingSpec> startup_specs() {
 }
 
 SettingSpec spec_of_tunable(const TunableSpec* tunable) {
-  const std::string initial = std::to_string(tunable->get(Tunables()));
+  const std::string initial = tunable->text_of(Tunables());
   return {std::string(tunable->name), std::string(tunable->unit),
           std::string(tunable->help) + " (" + initial + ")",
           [tunable](const std::string& text, Configuration& to) -> Status {

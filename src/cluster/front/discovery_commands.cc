@@ -174,6 +174,14 @@ Status myid(const ClusterView& view, Call& call) {
   return {};
 }
 
+// A master and its replicas are what Redis calls a shard.
+Status myshardid(const ClusterView& view, Call& call) {
+  const auto topology = view.context.directory.topology();
+  const NodeId followed = Roles(*topology).followed_by(view.self());
+  call.reply.bulk(view.name_of(followed != 0 ? followed : view.self()));
+  return {};
+}
+
 Status keyslot(Call& call) {
   call.reply.integer(slot_of(call.args[2]));
   return {};
@@ -300,6 +308,8 @@ void add_discovery_commands(redis::CommandTable* table) {
        {"cluster|info", 2, kPlain | redis::kNondeterministic, "", kNoKeys, with_view(run::info),
         "Tells whether all slots are served."},
        {"cluster|myid", 2, kPlain, "", kNoKeys, with_view(run::myid), "Gives this node's name."},
+       {"cluster|myshardid", 2, kPlain | redis::kNondeterministic, "", kNoKeys,
+        with_view(run::myshardid), "Gives the name of this node's master, or its own."},
        {"cluster|keyslot", 3, redis::kClusterOnly, "", kNoKeys, run::keyslot,
         "Gives the hash slot of a key."},
        {"cluster|replicas", 3, kPlain | redis::kAdmin | redis::kNondeterministic, "", kNoKeys,
@@ -315,7 +325,7 @@ void add_discovery_commands(redis::CommandTable* table) {
   table->reserve(
       "cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|count-failure-reports "
       "cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget "
-      "cluster|links cluster|meet cluster|myshardid cluster|replicate cluster|reset "
+      "cluster|links cluster|meet cluster|replicate cluster|reset "
       "cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|slaves");
   table->set_cluster_handler("role", with_view(run::role));
   table->set_cluster_handler("wait", with_view(run::wait<false>));

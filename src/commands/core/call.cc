@@ -79,6 +79,7 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   if (const NestedGuard* const guard = outer.session.guard; guard != nullptr && status.ok()) {
     status = guard->check_nested(outer.session, command, args);
   }
+  if (status.ok() && outer.session.observer != nullptr) outer.session.observer->note_nested(call);
   if (status.ok()) status = run_atomically(call);
   outer.allowance().restore_memory_used(memory_used);
   command.counters.calls.fetch_add(1, std::memory_order_relaxed);

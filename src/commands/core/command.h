@@ -69,6 +69,8 @@ enum CommandFlag : CommandFlags {
   kClusterOnly = 1ULL << 29,      // outside a cluster it gets kUnsupported, and is unknown
   kPeersOnly = 1ULL << 30,        // only the cluster's nodes may send it; implies kClusterOnly
   kUnsupported = 1ULL << 31,      // only answers an error, but ACL rules may name it
+  kIgnoresPause = 1ULL << 43,     // runs during CLIENT PAUSE ALL, as those with kNoAuth do
+  kRefusedIfStale = 1ULL << 44,   // gets MASTERDOWN like the commands that use data
 
   // Where a cluster runs it. By default that is the shard of its keys; a command with kRead or
   // kWrite but without keys needs a whole shard.

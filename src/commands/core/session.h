@@ -92,6 +92,13 @@ class AccessGuard {
   virtual KeyFilter visible_keys(const Call& call) const = 0;
 };
 
+// Is told of each command that an EXEC or a script is about to run.
+class NestedObserver {
+ public:
+  virtual ~NestedObserver() = default;
+  virtual void note_nested(const Call& call) const = 0;
+};
+
 enum class ReplyMode : unsigned char { kOn, kOff, kSkipNext, kSkipThis };
 
 // Threads: the one that runs the client's commands at the time.
@@ -110,8 +117,9 @@ struct Session : BatchState {
   std::unique_ptr<OpenTransaction> transaction;
   // The error of any command that writes, as of the running request; null if it may.
   const Status* write_refusal = nullptr;
-  const NestedGuard* guard = nullptr;   // null: none
-  const AccessGuard* access = nullptr;  // null: none
+  const NestedGuard* guard = nullptr;        // null: none
+  const AccessGuard* access = nullptr;       // null: none
+  const NestedObserver* observer = nullptr;  // of the running request; null: none
 
   bool is_in_multi() const { return queue != nullptr; }
   // The text of an error reply, without keys that its user may not read.

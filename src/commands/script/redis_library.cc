@@ -259,11 +259,11 @@ void add_redis_functions(lua_State* lua) {
                                     {"REPL_SLAVE", 2},
                                     {"REPL_REPLICA", 2},
                                     {"REPL_ALL", 3},
-                                    {"REDIS_VERSION_NUM", 0x07000f}}) {
+                                    {"REDIS_VERSION_NUM", 0x070204}}) {
     lua_pushinteger(lua, value);
     lua_setfield(lua, -2, name);
   }
-  lua_pushliteral(lua, "7.0.15");
+  lua_pushliteral(lua, "7.2.4");
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 

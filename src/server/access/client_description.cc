@@ -15,6 +15,7 @@ ClientRecord::Labels labels_of(const ClientRecord& client) {
 
 std::string flags_of(const ClientRecord& client) {
   std::string flags;
+  if (client.is_monitor) flags += 'O';
   if (type_of(client) == ClientType::kPubSub) flags += 'P';
   if (type_of(client) == ClientType::kReplica) flags += 'S';
   if (type_of(client) == ClientType::kPrimary) flags += 'M';

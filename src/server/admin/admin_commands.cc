@@ -15,6 +15,8 @@ void add_admin_commands(ServerState* state) {
   add_introspection_commands(state);
   add_config_commands(state);
   add_info_command(state, backups);
+  add_latency_commands(state);
+  add_memory_commands(state);
   add_server_commands(state, backups);
   add_unsupported_commands(state);
 }

@@ -12,7 +12,7 @@ namespace ashlar::redis {
 class Backups;
 
 // Clients choose the commands that they send by this version.
-inline constexpr std::string_view kRedisVersion = "7.0.15";
+inline constexpr std::string_view kRedisVersion = "7.2.4";
 // The one module that is listed: clients offer the JSON commands only if it is.
 inline constexpr std::string_view kJsonModuleName = "ReJSON";
 inline constexpr int kJsonModuleVersion = 20600;
@@ -47,6 +47,8 @@ void add_client_commands(ServerState* state);
 void add_introspection_commands(ServerState* state);
 void add_config_commands(ServerState* state);
 void add_info_command(ServerState* state, std::shared_ptr<const Backups> backups);
+void add_latency_commands(ServerState* state);
+void add_memory_commands(ServerState* state);
 void add_server_commands(ServerState* state, const std::shared_ptr<Backups>& backups);
 void add_unsupported_commands(ServerState* state);
 

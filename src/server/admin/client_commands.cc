@@ -231,8 +231,8 @@ Status reply(Call& call) {
   return {};
 }
 
-// The limit on client memory has no exceptions, so this changes nothing.
-Status no_evict(Call& call) {
+// The limit on client memory has no exceptions, and access times are not tracked.
+Status ignore_switch(Call& call) {
   if (!is_word(call.args[2], "on") && !is_word(call.args[2], "off")) return syntax_error();
   call.reply.ok();
   return {};
@@ -270,8 +270,10 @@ void add_client_commands(ServerState* state) {
            with_state(state, run::unblock), "Ends another connection's blocking command."},
           {"client|reply", 3, kLoopThread | kNoScript | kNeedsConnection, "@connection", kNoKeys,
            run::reply, "Turns replies on or off, or skips the next."},
-          {"client|no-evict", 3, kAdmin | kNoScript, "@connection", kNoKeys, run::no_evict,
+          {"client|no-evict", 3, kAdmin | kNoScript, "@connection", kNoKeys, run::ignore_switch,
            "Is accepted, and has no effect."},
+          {"client|no-touch", 3, kNoScript, "@connection", kNoKeys, run::ignore_switch,
+           "Is accepted; no command records access times."},
       });
 }
 

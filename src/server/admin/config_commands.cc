@@ -1,4 +1,4 @@
-// CONFIG GET, SET and RESETSTAT.
+// CONFIG GET, SET, REWRITE and RESETSTAT.
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -11,6 +11,7 @@
 #include "server/access/denial_log.h"
 #include "server/admin/admin_families.h"
 #include "server/admin/tunable_specs.h"
+#include "server/state/saved_settings.h"
 
 namespace ashlar::redis::config_commands {
 namespace {
@@ -25,8 +26,10 @@ struct Parameter {
 
 using Change = std::function<void()>;
 
+constexpr char kRoleSetting[] = "replicaof";
+
 Parameter tunable(Tunables* tunables, const TunableSpec* spec) {
-  return {spec->name, spec->alias, [=] { return std::to_string(spec->get(*tunables)); },
+  return {spec->name, spec->alias, [=] { return spec->text_of(*tunables); },
           [=](std::string_view text) -> Result<Change> {
             ASHLAR_TRY_ASSIGN(const int64_t value, spec->parse(text, Units::kRedis));
             return Change([=] { spec->set(*tunables, value); });
@@ -86,7 +89,7 @@ Parameter primary_address(const ServerState* state) {
     }
     return address;
   };
-  return {"replicaof", "slaveof", get, [get](std::string_view text) -> Result<Change> {
+  return {kRoleSetting, "slaveof", get, [get](std::string_view text) -> Result<Change> {
             if (text == get()) return Change([] {});
             return Status::invalid_argument("use the REPLICAOF command");
           }};
@@ -121,13 +124,11 @@ std::vector<Parameter> fixed_parameters(const Settings& settings) {
       fixed("maxmemory-policy", "noeviction"),
       fixed("maxmemory-clients", client_memory),
       fixed("notify-keyspace-events", ""),
-      fixed("latency-monitor-threshold", "0"),
-      fixed("latency-tracking", "no"),
+      fixed("latency-tracking", "yes"),
       fixed("cluster-enabled", settings.cluster.is_enabled() ? "yes" : "no"),
       fixed("daemonize", "no"),
       fixed("logfile", ""),
       fixed("replica-read-only", "yes"),
-      fixed("replica-serve-stale-data", "yes"),
   };
 }
 
@@ -140,6 +141,8 @@ std::vector<Parameter> inert_parameters() {
       inert("list-max-listpack-size", "list-max-ziplist-size", -2, INT32_MIN),
       inert("list-compress-depth", "", 0),
       inert("set-max-intset-entries", "", 512),
+      inert("set-max-listpack-entries", "", 128),
+      inert("set-max-listpack-value", "", 64),
       inert("stream-node-max-entries", "", 100),
       inert("stream-node-max-bytes", "", 4096),
       inert("hll-sparse-max-bytes", "", 3000),
@@ -212,13 +215,97 @@ class Configuration {
       changes.push_back(std::move(*change));
     }
     const Locked lock(mutex_);
-    for (const Change& change : changes) change();
+    for (std::size_t i = 0; i < named.size(); ++i) apply(*named[i], changes[i]);
     state_.controls.apply_tunables();
     call.reply.ok();
     return {};
   }
 
+  Status rewrite(Call& call) {
+    ASHLAR_TRY(save());
+    call.reply.ok();
+    return {};
+  }
+
+  Status restore_role() {
+    Settings& settings = state_.settings;
+    if (const auto& primary = settings.primary) {
+      configured_role_ = primary->host + " " + std::to_string(primary->port);
+    }
+    ASHLAR_TRY_ASSIGN(saved_, load_setting_changes(settings));
+    const auto role = saved_.find(kRoleSetting);
+    if (role == saved_.end() || !is_applicable_role(role->second)) return {};
+    settings.primary.reset();
+    if (const std::vector<std::string_view> words = split_words(role->second.value);
+        !words.empty()) {
+      ASHLAR_TRY_ASSIGN(settings.primary, net::Address::make(words.front(), words.back()));
+    }
+    return {};
+  }
+
+  // A change that no longer applies is removed, so that it cannot come back later.
+  void restore_settings() {
+    if (saved_.empty()) return;
+    const auto is_outdated = [this](const auto& saved) {
+      const bool applies = saved.first == kRoleSetting ? is_applicable_role(saved.second)
+                                                       : restore(saved.first, saved.second);
+      state_.log(LogLevel::kInfo,
+                 applies ? "a setting from CONFIG REWRITE applies"
+                         : "a setting from CONFIG REWRITE is outdated",
+                 {{"setting", saved.first}, {"value", saved.second.value}});
+      return !applies;
+    };
+    const Status stored = std::erase_if(saved_, is_outdated) == 0
+                              ? Status()
+                              : store_setting_changes(state_.settings, saved_);
+    if (!stored.ok()) {
+      state_.log(LogLevel::kWarning, "outdated settings were not removed",
+                 {{"error", stored.to_string()}});
+    }
+    state_.controls.apply_tunables();
+  }
+
  private:
+  void apply(const Parameter& parameter, const Change& change) ASHLAR_REQUIRES(mutex_) {
+    const auto [noted, is_first] = changes_.try_emplace(std::string(parameter.name));
+    // A reload may have set it since the last change.
+    if (is_first || noted->second.value != parameter.get()) {
+      noted->second.configured = parameter.get();
+    }
+    change();
+    noted->second.value = parameter.get();
+  }
+
+  bool is_applicable_role(const SettingChange& role) const {
+    return role.configured == configured_role_ && !state_.settings.cluster.is_enabled();
+  }
+
+  bool restore(std::string_view name, const SettingChange& saved) {
+    const Parameter* const parameter = find(name);
+    const Locked lock(mutex_);
+    if (parameter == nullptr || parameter->get() != saved.configured) return false;
+    const Result<Change> change = parameter->prepare(saved.value);
+    if (change.ok()) apply(*parameter, *change);
+    return change.ok();
+  }
+
+  Status save() {
+    const Locked file_lock(file_mutex_);
+    SettingChanges changes;
+    {
+      const Locked lock(mutex_);
+      changes = changes_;
+      if (!state_.settings.cluster.is_enabled()) {
+        changes[kRoleSetting] = {configured_role_, find(kRoleSetting)->get()};
+      }
+      std::erase_if(changes, [this](const auto& change) {
+        const auto& [configured, value] = change.second;
+        return value == configured || value != find(change.first)->get();
+      });
+    }
+    return store_setting_changes(state_.settings, changes);
+  }
+
   static Status refusal(const std::string& name, std::string_view reason) {
     return command_error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " +
                          std::string(reason));
@@ -242,7 +329,12 @@ class Configuration {
   ServerState& state_;
   std::once_flag listed_;
   std::vector<Parameter> parameters_;
-  Mutex mutex_;  // held while their values are read or changed
+  // These two are constant once the server accepts clients.
+  std::string configured_role_;
+  SettingChanges saved_;
+  Mutex file_mutex_;  // held while the file is written; taken before `mutex_`
+  Mutex mutex_;       // held while the values of parameters are read or changed
+  SettingChanges changes_ ASHLAR_GUARDED_BY(mutex_);
 };
 
 Status resetstat(ServerState& state, Call& call) {
@@ -272,6 +364,8 @@ namespace ashlar::redis {
 
 void add_config_commands(ServerState* state) {
   const auto configuration = std::make_shared<config_commands::Configuration>(state);
+  state->controls.restore_role = [=] { return configuration->restore_role(); };
+  state->controls.restore_settings = [=] { configuration->restore_settings(); };
   constexpr CommandFlags kFlags = kAdmin | kNoScript;
   state->commands->add("server",
                        {
@@ -283,6 +377,9 @@ void add_config_commands(ServerState* state) {
                             [=](Call& call) { return configuration->set(call); },
                             "Changes settings until the server stops.",
                             cluster_tips(RequestPolicy::kAllNodes, ResponsePolicy::kAllSucceeded)},
+                           {"config|rewrite", 2, kFlags | kSlow, "", kNoKeys,
+                            [=](Call& call) { return configuration->rewrite(call); },
+                            "Keeps the role and the changed settings across restarts."},
                            {"config|resetstat", 2, kFlags, "", kNoKeys,
                             with_state(state, config_commands::resetstat),
                             "Sets the server's counters in INFO to zero."},

@@ -123,6 +123,7 @@ Status reset(ServerState& state, Call& call) {
   session.discard();
   session.roll_back();
   state.controls.unsubscribe(session.id);
+  if (const auto record = state.clients.find(session.id)) record->is_monitor = false;
   session.reply_mode = ReplyMode::kOn;
   state.controls.log_out(call);
   call.database = 0;
@@ -151,7 +152,7 @@ void add_connection_commands(ServerState* state) {
   state->commands->add(
       "connection",
       {
-          {"ping", -1, kWhileSubscribed, "@fast @connection", kNoKeys, run::ping,
+          {"ping", -1, kWhileSubscribed | kRefusedIfStale, "@fast @connection", kNoKeys, run::ping,
            "Answers PONG, or the message.",
            cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded)},
           {"echo", 2, 0, "@fast @connection", kNoKeys, run::echo, "Answers the message."},

@@ -1,6 +1,10 @@
 #include "server/admin/data_summary.h"
 
+#include <sys/resource.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <fstream>
 
 #include "base/try.h"
 #include "read/entry_estimate.h"
@@ -98,6 +102,21 @@ Statistics summarize_engines(const ServerState& state) {
       add_statistics(shard->database().statistics(), &sum);
   }
   return sum;
+}
+
+MemoryUse summarize_memory(const ServerState& state, const Statistics& engines) {
+  uint64_t mapped_pages = 0;
+  uint64_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
+  rusage usage{};
+  getrusage(RUSAGE_SELF, &usage);
+  MemoryUse use;
+  use.client_bytes = state.gauges.client_memory_bytes;
+  use.used_bytes = engines.memory_used + use.client_bytes;
+  use.resident_bytes = resident_pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  use.peak_bytes =
+      std::max({static_cast<uint64_t>(usage.ru_maxrss) * 1024, use.used_bytes, use.resident_bytes});
+  return use;
 }
 
 Result<KeySummary> summarize_keys(const ServerState& state, Store& store, int database) {

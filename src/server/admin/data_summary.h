@@ -12,6 +12,16 @@ namespace ashlar::redis {
 // In a cluster, only the fields that INFO shows are filled in, from all open replicas of shards.
 Statistics summarize_engines(const ServerState& state);
 
+struct MemoryUse {
+  uint64_t client_bytes = 0;
+  uint64_t used_bytes = 0;      // by clients and engines
+  uint64_t resident_bytes = 0;  // 0 if it cannot be read
+  uint64_t peak_bytes = 0;
+};
+
+// `engines` is from summarize_engines().
+MemoryUse summarize_memory(const ServerState& state, const Statistics& engines);
+
 struct KeySummary {
   uint64_t keys = 0;
   uint64_t expiring = 0;

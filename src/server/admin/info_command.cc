@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
-#include <fstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,12 +41,18 @@ std::string random_run_id() {
   return id;
 }
 
-// 0 if it cannot be read.
-uint64_t resident_bytes() {
-  uint64_t mapped_pages = 0;
-  uint64_t resident_pages = 0;
-  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
-  return resident_pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+// Interpolates within the bucket that holds the percentile.
+double percentile_us(const LatencyHistogram& histogram, uint64_t calls, double percent) {
+  double left = static_cast<double>(calls) * percent / 100;
+  double lower_ns = 0;
+  for (std::size_t bucket = 0; bucket < LatencyHistogram::kBuckets; ++bucket) {
+    const auto count = static_cast<double>(histogram.count(bucket));
+    const auto upper_ns = static_cast<double>(LatencyHistogram::bound_ns(bucket));
+    if (count >= left) return (lower_ns + (upper_ns - lower_ns) * left / count) / 1000;
+    left -= count;
+    lower_ns = upper_ns;
+  }
+  return lower_ns / 1000;
 }
 
 rusage own_usage() {
@@ -68,11 +73,17 @@ class Report {
 
   Status send() {
     static constexpr std::pair<std::string_view, void (Report::*)()> kSections[] = {
-        {"Server", &Report::server},  {"Clients", &Report::clients},
-        {"Memory", &Report::memory},  {"Persistence", &Report::persistence},
-        {"Stats", &Report::stats},    {"Replication", &Report::replication},
-        {"CPU", &Report::cpu},        {"Modules", &Report::modules},
-        {"Ashlar", &Report::ashlar},  {"Commandstats", &Report::commandstats},
+        {"Server", &Report::server},
+        {"Clients", &Report::clients},
+        {"Memory", &Report::memory},
+        {"Persistence", &Report::persistence},
+        {"Stats", &Report::stats},
+        {"Replication", &Report::replication},
+        {"CPU", &Report::cpu},
+        {"Modules", &Report::modules},
+        {"Ashlar", &Report::ashlar},
+        {"Commandstats", &Report::commandstats},
+        {"Latencystats", &Report::latencystats},
         {"Cluster", &Report::cluster}};
     ASHLAR_TRY(call_.allowance().spend(call_.args.size()));
     for (const auto& [title, write] : kSections) {
@@ -87,7 +98,7 @@ class Report {
   // False if the section was not asked for.
   bool begin_section(std::string_view title) {
     const std::string name = to_lower(title);
-    const bool is_default = name != "commandstats";
+    const bool is_default = name != "commandstats" && name != "latencystats";
     const Arguments asked = call_.args.subspan(1);
     const auto includes = [&](std::string_view word) {
       return is_word(word, name) || is_word(word, "all") || is_word(word, "everything") ||
@@ -140,16 +151,13 @@ class Report {
   }
 
   void memory() {
-    const uint64_t of_clients = state_.gauges.client_memory_bytes;
-    const uint64_t used = engine_.memory_used + of_clients;
-    const uint64_t resident = resident_bytes();
-    const uint64_t peak = static_cast<uint64_t>(own_usage().ru_maxrss) * 1024;
-    add_bytes("used_memory", used);
-    add_bytes("used_memory_rss", resident);
-    add_bytes("used_memory_peak", std::max({peak, used, resident}));
+    const MemoryUse use = summarize_memory(state_, engine_);
+    add_bytes("used_memory", use.used_bytes);
+    add_bytes("used_memory_rss", use.resident_bytes);
+    add_bytes("used_memory_peak", use.peak_bytes);
     add_bytes("maxmemory", 0);
     add("maxmemory_policy", "noeviction");
-    add("mem_clients_normal", of_clients);
+    add("mem_clients_normal", use.client_bytes);
     add("mem_allocator", "libc");
     add_zeros({"lazyfree_pending_objects"});
   }
@@ -270,6 +278,20 @@ class Report {
               ",usec_per_call=" + with_decimals(mean_us, 2) +
               ",rejected_calls=" + std::to_string(counters.rejected) +
               ",failed_calls=" + std::to_string(counters.failed));
+    });
+  }
+
+  void latencystats() {
+    for_each_command(*state_.commands, [&](const Command& command) {
+      const LatencyHistogram& histogram = command.counters.latencies;
+      uint64_t calls = 0;
+      for (std::size_t i = 0; i < LatencyHistogram::kBuckets; ++i) calls += histogram.count(i);
+      if (calls == 0) return;
+      const auto text = [&](double percent) {
+        return with_decimals(percentile_us(histogram, calls, percent), 3);
+      };
+      add("latency_percentiles_usec_" + std::string(command.name),
+          "p50=" + text(50) + ",p99=" + text(99) + ",p99.9=" + text(99.9));
     });
   }
 

@@ -49,6 +49,19 @@ Result<int64_t> parse_setting(std::string_view text, Units units, int64_t minimu
   return *value;
 }
 
+Result<int64_t> TunableSpec::parse(std::string_view text, Units size_units) const {
+  if (unit != "yes|no") {
+    return parse_setting(text, unit == "SIZE" ? size_units : Units::kNone, minimum, maximum);
+  }
+  if (is_word(text, "yes") || is_word(text, "no")) return int64_t{is_word(text, "yes") ? 1 : 0};
+  return Status::invalid_argument("argument must be 'yes' or 'no'");
+}
+
+std::string TunableSpec::text_of(const Tunables& tunables) const {
+  if (unit != "yes|no") return std::to_string(get(tunables));
+  return get(tunables) != 0 ? "yes" : "no";
+}
+
 // The `get` and `set` of one member of Tunables.
 #define ASHLAR_TUNABLE(member)                                                           \
   [](const Tunables& tunables) { return static_cast<int64_t>(tunables.member.load()); }, \
@@ -75,6 +88,12 @@ std::span<const TunableSpec> tunable_specs() {
        ASHLAR_TUNABLE(slow_log_threshold_us), "record commands that take so long; -1: none"},
       {"slowlog-max-len", "", "COUNT", 0, INT32_MAX, ASHLAR_TUNABLE(slow_log_length),
        "entries that the slow log keeps"},
+      {"latency-monitor-threshold", "", "MS", 0, INT32_MAX, ASHLAR_TUNABLE(latency_threshold_ms),
+       "LATENCY records events that take so long; 0: none"},
+      {"replica-priority", "slave-priority", "NUMBER", 0, INT32_MAX,
+       ASHLAR_TUNABLE(replica_priority), "Sentinel promotes the replica with the lowest; 0: never"},
+      {"replica-serve-stale-data", "slave-serve-stale-data", "yes|no", 0, 1,
+       ASHLAR_TUNABLE(serves_stale_data), "answer reads while the link to the primary is down"},
       {"repl-backlog-size", "", "SIZE", 0, int64_t{1} << 50, ASHLAR_TUNABLE(backlog_bytes),
        "old WAL to keep on disk for replicas and change feeds"},
       {"repl-timeout", "", "SECONDS", 1, INT32_MAX, ASHLAR_TUNABLE(link_timeout_s),

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "ashlar/result.h"
@@ -23,7 +24,7 @@ Result<int64_t> parse_setting(std::string_view text, Units units, int64_t minimu
 struct TunableSpec {
   std::string_view name;
   std::string_view alias;  // an older name in Redis, which only CONFIG knows; may be empty
-  std::string_view unit;   // "SIZE" for bytes; otherwise only a word for the help
+  std::string_view unit;   // "SIZE": bytes; "yes|no": 1 or 0; otherwise a word for the help
   int64_t minimum;
   int64_t maximum;
   int64_t (*get)(const Tunables& tunables);
@@ -31,9 +32,8 @@ struct TunableSpec {
   std::string_view help;
 
   // `size_units` apply only to a size.
-  Result<int64_t> parse(std::string_view text, Units size_units) const {
-    return parse_setting(text, unit == "SIZE" ? size_units : Units::kNone, minimum, maximum);
-  }
+  Result<int64_t> parse(std::string_view text, Units size_units) const;
+  std::string text_of(const Tunables& tunables) const;
 };
 
 std::span<const TunableSpec> tunable_specs();

@@ -46,8 +46,8 @@ void add_unsupported_commands(ServerState* state) {
   CommandTable& table = *state->commands;
   add_missing(table, "Ashlar replicates only to Ashlar, by a protocol of its own",
               {{"sync psync replconf", "@admin @dangerous"}});
-  add_missing(table, "Ashlar has only INFO and SLOWLOG for diagnosis",
-              {{"debug monitor", "@admin @dangerous"}, {"latency", ""}});
+  add_missing(table, "Ashlar has INFO, SLOWLOG, LATENCY and MONITOR for diagnosis",
+              {{"debug", "@admin @dangerous"}});
   add_missing(table, "Ashlar compacts its files by itself; see ASH.COMPACT",
               {{"bgrewriteaof", "@admin @dangerous"}});
   add_missing(table, "Ashlar does not read or write the RDB format",
@@ -59,10 +59,8 @@ void add_unsupported_commands(ServerState* state) {
       {{"geoadd georadius georadiusbymember geosearchstore", "@write @geo"},
        {"geodist geohash geopos georadius_ro georadiusbymember_ro geosearch", "@read @geo"}});
   table.reserve(
-      "client|caching client|getredir client|no-touch client|pause client|tracking "
-      "client|trackinginfo client|unpause config|rewrite latency|doctor latency|graph "
-      "latency|histogram latency|history latency|latest latency|reset lolwut memory|doctor "
-      "memory|malloc-stats memory|purge memory|stats module|load module|loadex module|unload "
+      "client|caching client|getredir client|tracking client|trackinginfo lolwut "
+      "memory|malloc-stats module|load module|loadex module|unload "
       "restore-asking");
   table.reserve(unsupported_commands::kNewerCommands);
 }

@@ -83,7 +83,12 @@ void Connection::receive(Notice& notice) {
     if (client_->has_hung_up) note_hang_up();
   } else if (!is_closed_ && !is_lingering_) {
     // It may have unsubscribed since the message was sent.
-    if (!client_->subscriptions[notice.delivery->kind].contains(notice.delivery->topic)) return;
+    const bool is_for_monitor = notice.kind == Notice::Kind::kMonitorLines;
+    if (is_for_monitor
+            ? !client_->record->is_monitor
+            : !client_->subscriptions[notice.delivery->kind].contains(notice.delivery->topic)) {
+      return;
+    }
     // Replies come first: the one to SUBSCRIBE may be among them.
     if (!is_away_) output_.add(&client_->output);
     if (output_.bytes() > kSubscriberOutputBytes) {
@@ -92,6 +97,7 @@ void Connection::receive(Notice& notice) {
                           {{"address", client_->record->address}});
       return abort();
     }
+    if (is_for_monitor) return output_.add(&notice.replies);
     output_.add(client_->protocol, std::move(notice.delivery));
   }
 }
@@ -145,7 +151,7 @@ void Connection::serve() {
   if (!is_away_) return;
   // A few replies can go with those of the writer's batch, which saves a system call.
   const bool sends_later = client.destination == Place::kLoopWriter &&
-                           client.subscription_count == 0 &&
+                           client.subscription_count == 0 && !client.record->is_monitor &&
                            client.output.size() < Executor::kOutputPerTurn;
   if (!sends_later) output_.add(&client.output);
   context_.dispatch(client_);
@@ -292,7 +298,8 @@ void Connection::tick(uint64_t now_ns) {
   const uint64_t active_ns = client.record->active_ns.load(std::memory_order_relaxed);
   const uint64_t idle_s = now_ns > active_ns ? (now_ns - active_ns) / kSecondNs : 0;
   const uint64_t timeout_s = context_.server.tunables.idle_timeout_s;
-  if (timeout_s != 0 && idle_s > timeout_s && client.subscription_count == 0) return abort();
+  const bool only_listens = client.subscription_count > 0 || client.record->is_monitor;
+  if (timeout_s != 0 && idle_s > timeout_s && !only_listens) return abort();
   if (idle_s == 0 || split_ != nullptr || client.has_request() || client.record->memory_bytes == 0)
     return;
   input_.release();
@@ -327,6 +334,7 @@ void Connection::abort() {
 
 void Connection::end() {
   context_.pubsub.unsubscribe_all(*client_);
+  client_->record->is_monitor = false;
   client_->discard();
   client_->roll_back();
   context_.forget(client_->id);

@@ -79,6 +79,7 @@ void PrimaryLink::set_phase(Phase phase) {
   const Locked lock(mutex_);
   if (status_.phase == Phase::kStreaming) status_.down_since_ns = steady_ns();
   status_.phase = phase;
+  parts_.server.gauges.is_link_up = false;
 }
 
 void PrimaryLink::log(LogLevel level, std::string_view event, LogField field) const {
@@ -339,6 +340,7 @@ void PrimaryLink::note_heartbeat(const replication::Heartbeat& heartbeat) {
     const Locked lock(mutex_);
     if (comes_up) {
       status_.phase = Phase::kStreaming;
+      parts_.server.gauges.is_link_up = true;
       status_.error.clear();
     }
     status_.primary_last = heartbeat.last;

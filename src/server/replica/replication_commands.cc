@@ -16,6 +16,10 @@ namespace {
 constexpr std::size_t kLongestReplicaId = 64;
 
 Status replicaof(Replication* replication, Call& call) {
+  // A change of the role waits for the writer's batch.
+  if (call.concurrency == Concurrency::kWriter) {
+    return Status::unsupported("the role cannot change in a transaction that writes or watches");
+  }
   if (is_word(call.args[1], "no") && is_word(call.args[2], "one")) {
     ASHLAR_TRY(replication->promote());
     call.reply.ok();
@@ -214,12 +218,13 @@ void add_replication_commands(ServerState* state, const std::unique_ptr<Replicat
   const auto bound = [replication](Status (*handler)(Replication*, Call&)) -> Handler {
     return [replication, handler](Call& call) { return handler(replication->get(), call); };
   };
-  constexpr CommandFlags kChange =
-      kAdmin | kSlow | kNoMulti | kNoScript | kNoTransaction | kStandaloneOnly;
+  // Sentinel sends REPLICAOF inside MULTI.
+  constexpr CommandFlags kFollow = kAdmin | kSlow | kNoScript | kNoTransaction | kStandaloneOnly;
+  constexpr CommandFlags kChange = kFollow | kNoMulti;
   state->commands->add(
-      "server", {{"replicaof", 3, kChange, "", all_keys(use::kReadUpdate), bound(run::replicaof),
+      "server", {{"replicaof", 3, kFollow, "", all_keys(use::kReadUpdate), bound(run::replicaof),
                   "Makes this server a replica, or with NO ONE a primary."},
-                 {"slaveof", 3, kChange, "", all_keys(use::kReadUpdate), bound(run::replicaof),
+                 {"slaveof", 3, kFollow, "", all_keys(use::kReadUpdate), bound(run::replicaof),
                   "The old name of REPLICAOF."},
                  {"failover", -1, kChange, "", all_keys(use::kReadUpdate), bound(run::failover),
                   "Swaps roles with a replica, without losing a write."},
@@ -233,11 +238,11 @@ void add_replication_commands(ServerState* state, const std::unique_ptr<Replicat
                   cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kMinimum)},
                  {"ash.sync", -2,
                   kAdmin | kLoopThread | kNoMulti | kNoScript | kNoTransaction | kNeedsConnection |
-                      kStandaloneOnly,
+                      kStandaloneOnly | kIgnoresPause,
                   "@ashlar", all_keys(use::kRead) + kAllChannels, bound(run::sync),
                   "Internal: a replica asks for the stream of commits."},
-                 {"ash.takeover", 3, kChange, "@ashlar", all_keys(use::kRead), bound(run::takeover),
-                  "Internal: a primary hands its role over."}});
+                 {"ash.takeover", 3, kChange | kIgnoresPause, "@ashlar", all_keys(use::kRead),
+                  bound(run::takeover), "Internal: a primary hands its role over."}});
   constexpr CommandFlags kUpgrade = kAdmin | kNoMulti | kNoTransaction;
   state->commands->add(
       "server", {{"ash.upgrade|status", 2, kUpgrade, "@ashlar", kNoKeys, bound(run::upgrade_status),

@@ -82,7 +82,10 @@ InfoFields describe_replication(const ServerState& state, const Replication& rep
   const Engine& engine = state.shard->engine();
   const std::optional<LinkStatus> link = replication.link_status();
   InfoFields fields{{"role", link ? "slave" : "master"}};
-  if (link) replication_info::describe_link(*link, engine, &fields);
+  if (link) {
+    replication_info::describe_link(*link, engine, &fields);
+    fields.emplace_back("slave_priority", std::to_string(state.tunables.replica_priority));
+  }
   const std::vector<ReplicaStatus> replicas = replication.replicas().list();
   const SequenceNumber last = engine.last_visible();
   fields.emplace_back("connected_slaves", std::to_string(replicas.size()));

@@ -125,6 +125,7 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   // A part's next write was undone because its share of the memory was too small.
   bool needs_all_memory = false;
   std::string output;
+  std::string monitor_lines;  // of the commands inside the running request
 
   uint64_t batch_number = 0;  // of the last batch that it took part in
   // ASH.COMMIT leaves its transaction here for the batch, which gives it back if it is undone.

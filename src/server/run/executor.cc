@@ -158,6 +158,7 @@ Venue::Venue(Shard& of, Place at, bool may_write)
 Executor::Executor(ServerState* state, PubSub* pubsub)
     : state_(*state),
       pubsub_(*pubsub),
+      hooks_(*state->hooks),
       gatekeeper_(state, pubsub),
       command_bytes_(state->settings.client_memory.value_or(0) / 2) {}
 
@@ -299,6 +300,11 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
   }
   gatekeeper_.refresh(client);
   Status refusal = admit(client, command, arguments);
+  if (hooks_.is_active() && refusal.ok()) [[unlikely]] {
+    const Result<bool> goes_on = hooks_.before(client, venue.shard);
+    if (goes_on.ok() && !*goes_on) return Step::kMoved;
+    refusal = goes_on.status();
+  }
   if (state_.router != nullptr && refusal.ok()) {
     const Result<bool> runs_here = state_.router->route(client, venue);
     if (runs_here.ok() && !*runs_here) return Step::kMoved;
@@ -368,7 +374,9 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
     if (!status.ok()) reply->truncate(reply_begin);
   }
   if (!status.ok()) reply_error(client, status, reply);
+  const uint64_t begun_ns = venue.now_ns;
   account(client, venue, command, status);
+  if (client.observer != nullptr) hooks_.after(client, venue.now_ns - begun_ns);
   return Step::kDone;
 }
 
@@ -445,6 +453,7 @@ void Executor::answer(Client& client, const Status& status) {
   Reply reply(&client.output, client.protocol);
   const Command& command = *client.request().command;
   command.counters.calls.fetch_add(1, std::memory_order_relaxed);
+  if (client.observer != nullptr) hooks_.after(client, 0);
   if (command.has(kRunsQueue)) client.discard();
   if (command.has(kOwnCommit)) client.roll_back();
   status.ok() ? reply.null_array() : reply_error(client, status, &reply);

@@ -9,6 +9,7 @@
 #include "server/run/client.h"
 #include "server/run/gatekeeper.h"
 #include "server/run/pubsub.h"
+#include "server/run/request_hooks.h"
 #include "server/state/server_state.h"
 #include "txn/transaction_state.h"
 
@@ -76,6 +77,7 @@ class Executor {
 
   ServerState& state_;
   PubSub& pubsub_;
+  RequestHooks& hooks_;
   Gatekeeper gatekeeper_;
   // For the reply of one command, and for its other memory.
   const std::size_t command_bytes_;

@@ -27,6 +27,7 @@ struct Notice {
     kReturned,  // the event loop holds the client again
     kWaiting,   // the writer keeps the client; `replies` are those so far
     kMessage,
+    kMonitorLines,  // in `replies`
   };
 
   uint64_t client_id = 0;

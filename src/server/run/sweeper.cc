@@ -5,6 +5,7 @@
 
 #include "api/database_internals.h"
 #include "replication/clock_rewind.h"
+#include "server/run/request_hooks.h"
 #include "types/sweep.h"
 
 namespace ashlar::redis {
@@ -43,7 +44,7 @@ bool Sweeper::is_due() const {
 std::chrono::nanoseconds Sweeper::step() {
   std::optional<Walk> walk = std::exchange(current_, std::nullopt);
   const Shard::Lease lease = shard_.try_lease();
-  if (!lease || !may_commit()) return kSweepInterval;
+  if (!lease || !may_commit() || server_.hooks->is_paused()) return kSweepInterval;
   if (shard_.engine().has_history()) correct_expiry_clock(server_, shard_);
   if (!walk || walk->opening != shard_.openings) {
     if (!is_due()) return kSweepInterval;

@@ -356,6 +356,7 @@ void Writer::complete_batch() {
     const uint64_t duration_ns = steady_ns() - commit_begun_ns_;
     server_.counters.commit_ns.fetch_add(duration_ns, std::memory_order_relaxed);
     server_.counters.commit_latencies.add(duration_ns);
+    server_.latency_log.add("commit", duration_ns, server_.tunables.latency_threshold_ms);
   }
   batch->complete_commit(outcome);
   shard_.batch_begun_ms = UINT64_MAX;

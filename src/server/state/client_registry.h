@@ -47,6 +47,7 @@ struct ClientRecord {
   std::atomic<bool> is_in_transaction{false};
   std::atomic<bool> is_blocked{false};
   std::atomic<bool> is_on_worker{false};
+  std::atomic<bool> is_monitor{false};
   std::atomic<const void*> shard{nullptr};  // that its transaction or its worker uses
   std::atomic<std::size_t> channels{0};
   std::atomic<std::size_t> patterns{0};

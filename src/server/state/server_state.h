@@ -14,6 +14,7 @@
 #include "commands/core/command_table.h"
 #include "env/shared_threads.h"
 #include "server/state/client_registry.h"
+#include "server/state/latency_log.h"
 #include "server/state/log.h"
 #include "server/state/settings.h"
 #include "server/state/shard.h"
@@ -21,6 +22,7 @@
 
 namespace ashlar::redis {
 
+class RequestHooks;
 class Router;
 class Users;
 
@@ -55,6 +57,7 @@ struct ServerGauges {
   std::atomic<uint64_t> patterns{0};
   std::atomic<uint64_t> shard_channels{0};
   std::atomic<bool> is_stopping{false};
+  std::atomic<bool> is_link_up{false};  // to a primary
 };
 
 // The names and values of a section of INFO.
@@ -75,6 +78,10 @@ struct ServerControls {
   std::function<void(const Call& call)> log_out;
   // After a change of the users: closes the connections that it no longer permits.
   std::function<void(const Call& call)> enforce_rules;
+  // Apply what CONFIG REWRITE has saved: the role before the database is opened, and the other
+  // settings once the server listens. Both wait for the disk.
+  std::function<Status()> restore_role;
+  std::function<void()> restore_settings;
   // Makes Server::wait() return.
   std::function<void()> request_stop;
   // Those with clients' data. In a cluster that leaves out ServerState::shard.
@@ -107,6 +114,8 @@ struct ServerState {
   Router* router = nullptr;                  // of a cluster
   ClientRegistry clients;
   SlowLog slow_log;
+  LatencyLog latency_log;
+  std::shared_ptr<RequestHooks> hooks;
   ServerCounters counters;
   ServerGauges gauges;
   ServerControls controls;

@@ -95,6 +95,7 @@ struct Tunables {
   // Negative: the slow log is off.
   std::atomic<int64_t> slow_log_threshold_us{10000};
   std::atomic<uint64_t> slow_log_length{128};
+  std::atomic<uint64_t> latency_threshold_ms{0};  // 0: the latency log is off
   ScriptLimits scripts;
   // See Options::log_retention.
   std::atomic<uint64_t> backlog_bytes{uint64_t{1} << 30};
@@ -103,6 +104,10 @@ struct Tunables {
   // A write is acknowledged only once so many replicas have it on disk.
   std::atomic<uint64_t> sync_replicas{0};
   std::atomic<uint64_t> sync_timeout_ms{10000};
+  // Sentinel promotes the replica with the lowest, but never one with 0.
+  std::atomic<uint64_t> replica_priority{100};
+  // Whether a replica answers reads while its link is down.
+  std::atomic<uint64_t> serves_stale_data{1};
   // Of each shard. A replica that is further behind needs a snapshot.
   std::atomic<uint64_t> raft_log_bytes{uint64_t{32} << 20};
   // The replicas of a node that is down for so long are rebuilt on other nodes. 0: never.
