@@ -752,6 +752,10 @@ def live_entries(folder, heads):
             require(max(manifest.format_versions, default=0) >= 5, manifest.path, 0,
                     "a receipt needs format version 5")
             continue
+        if key.startswith(b"\xff\xff\x1e"):
+            require(max(manifest.format_versions, default=0) >= 5, manifest.path, 0,
+                    "function libraries need format version 5")
+            continue
         is_of_server = b"\xff\xff\x02" <= key < b"\xff\xff\x06"
         if entry.is_head or is_of_server:
             require(3 in manifest.format_versions, manifest.path, 0, "format version 3 is missing")

@@ -340,6 +340,7 @@ void add_cluster_commands(redis::CommandTable* table) {
   add_wide_changes(table);
   add_wide_index_commands(table);
   add_wide_key_commands(table);
+  add_wide_functions(table);
   add_wide_maintenance(table);
   add_part_commands(table);
   add_upgrade_commands(table);

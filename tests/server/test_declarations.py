@@ -4,8 +4,7 @@ import pytest
 from client import Error
 from redis_versions import as_version_7
 
-MISSING = {"fcall", "function|load",
-           "script|debug", "memory|malloc-stats", "lolwut"}
+MISSING = {"script|debug", "memory|malloc-stats", "lolwut"}
 FOR_PEERS = {"ash.meta", "ash.meta|join", "ash.raft|help", "ash.part|rows"}
 STANDALONE_ONLY = {"move", "replicaof", "slaveof", "failover", "ash.sync", "ash.takeover"}
 CLUSTER_ONLY = {"cluster", "cluster|slots", "cluster|help", "readonly", "asking", "ash.shard",
@@ -98,4 +97,4 @@ def test_a_deletion_needs_the_categories_of_the_command_that_it_can_replace(requ
 def test_every_write_to_unnamed_keys_is_accounted_for(client):
     writes = {name for name, entry in entries_of(client).items()
               if "write" in entry[2] and not entry[8] and "@keyspace" not in entry[6]}
-    assert writes == {"ash.update"}  # which deletes no key
+    assert {name for name in writes if not name.startswith("function|")} == {"ash.update"}  # no DEL

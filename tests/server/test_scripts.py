@@ -262,11 +262,6 @@ def test_random_patterns_match_as_in_redis(pair):
         pair("EVALSHA", digest, 0, subject, pattern, choose.randint(-10, 10))
 
 
-def test_functions_are_refused(client):
-    assert_error(client("FUNCTION", "LOAD", "#!lua name=a\n"), "not supported")
-    assert_error(client("FCALL", "f", 0), "not supported")
-
-
 def test_nothing_outside_the_sandbox_is_reachable(client):
     for name in ("ffi jit package require module io debug dofile loadfile print newproxy setfenv "
                  "getfenv").split():

@@ -7,6 +7,7 @@
 #include "api/database_internals.h"
 #include "cluster/control/redundancy.h"
 #include "cluster/group/host.h"
+#include "commands/script/function_catalogue.h"
 #include "db/log/log_backlog.h"
 #include "version/file_names.h"
 
@@ -41,7 +42,15 @@ Result<bool> has_keys(const Database& database, int number) {
   return false;
 }
 
-// Returns whether the database has a key or an index.
+Result<bool> has_functions(const Database& database) {
+  const std::string key(redis::script_commands::kFunctionStampKey);
+  const auto cursor = DatabaseInternals::engine(database).new_cursor(
+      {.from = key, .to = key + '\0', .keys_only = true}, nullptr);
+  ASHLAR_TRY(cursor->status());
+  return cursor->valid();
+}
+
+// Returns whether the database has a key, an index or functions.
 Result<bool> check_standalone(const GroupContext& context, const std::string& folder) {
   Options options = context.options_for({});
   options.create_if_missing = false;
@@ -61,7 +70,8 @@ Result<bool> check_standalone(const GroupContext& context, const std::string& fo
     }
   }
   ASHLAR_TRY_ASSIGN(const bool is_used, has_keys(*database, 0));
-  if (!is_used && indexes.empty()) return false;
+  ASHLAR_TRY_ASSIGN(const bool has_libraries, has_functions(*database));
+  if (!is_used && !has_libraries && indexes.empty()) return false;
   ASHLAR_TRY(require_format_of(context, *database));
   return true;
 }

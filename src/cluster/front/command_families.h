@@ -31,6 +31,8 @@ void add_wide_changes(redis::CommandTable* table);
 void add_wide_index_commands(redis::CommandTable* table);
 // DBSIZE, SCAN, FLUSHALL and the like.
 void add_wide_key_commands(redis::CommandTable* table);
+// FUNCTION.
+void add_wide_functions(redis::CommandTable* table);
 // ASH.VERIFY, ASH.COMPACT and ASH.CLUSTER BACKUP.
 void add_wide_maintenance(redis::CommandTable* table);
 // ASH.PART: what these ask of one shard.

@@ -3,13 +3,14 @@
 #include <string>
 
 #include "commands/script/conversion.h"
+#include "commands/script/library_loader.h"
 #include "commands/script/lua_support.h"
 #include "commands/script/sandbox.h"
 
 namespace ashlar::redis::script_commands {
 namespace {
 
-// In the registry: a table from digests to functions.
+// In the registry: a table from digests to functions, and from the ids of libraries to callbacks.
 constexpr const char* kCompiledScripts = "scripts";
 constexpr const char* kChunkName = "@user_script";
 constexpr std::size_t kMaxSourceNameBytes = 128;
@@ -26,6 +27,7 @@ void prepare_state(lua_State* lua) {
   set_library(lua, "redis");
   lua_getglobal(lua, "redis");
   set_global(lua, "server");
+  prepare_library_loader(lua);
   lua_newtable(lua);
   lua_setfield(lua, LUA_REGISTRYINDEX, kCompiledScripts);
 }
@@ -57,14 +59,38 @@ int compile_script(lua_State* lua) {
   return 0;
 }
 
-void set_array(lua_State* lua, const char* name, Arguments elements) {
+int list_library_functions(lua_State* lua) {
+  if (!load_library(lua)) ScriptRun::of(lua).load_error = command_error(to_text(lua, -1));
+  return 0;
+}
+
+// Pushes the function of a library, or pushes an error's text and returns false.
+bool push_callback(lua_State* lua, const ScriptRun& run) {
+  const int top = lua_gettop(lua);
+  const std::string_view id(reinterpret_cast<const char*>(&run.library->id), sizeof(uint64_t));
+  lua_getfield(lua, LUA_REGISTRYINDEX, kCompiledScripts);
+  push_text(lua, id);
+  lua_rawget(lua, -2);
+  if (lua_isnil(lua, -1)) {
+    if (!load_library(lua)) return false;
+    push_text(lua, id);
+    lua_pushvalue(lua, -2);
+    lua_rawset(lua, top + 1);
+  }
+  push_text(lua, run.function);
+  lua_rawget(lua, -2);
+  lua_replace(lua, top + 1);
+  lua_settop(lua, top + 1);
+  return true;
+}
+
+void push_array(lua_State* lua, Arguments elements) {
   lua_createtable(lua, static_cast<int>(elements.size()), 0);
   int index = 0;
   for (const std::string_view element : elements) {
     push_text(lua, element);
     lua_rawseti(lua, -2, ++index);
   }
-  set_global(lua, name);
 }
 
 // The message handler. Notes the innermost line of Lua, and returns the text of the error reply.
@@ -93,10 +119,11 @@ int describe_error(lua_State* lua) {
 
 // Does not call Lua.
 void write_script_error(const ScriptRun& run, std::string_view message) {
-  std::string place = " script: " + std::string(digest_text(run.script.digest));
+  std::string place = " script: ";
+  place += run.library != nullptr ? run.function : digest_text(run.script.digest);
   if (run.error_line > 0) {
     place += ", on " + run.error_source + ":" + std::to_string(run.error_line);
-  } else if (run.script.code.find('\n') == std::string_view::npos) {
+  } else if (run.library == nullptr && run.script.code.find('\n') == std::string_view::npos) {
     // A tail call such as `return redis.call(...)` leaves no frame of the script.
     place.append(", on ").append(kChunkName).append(":1");
   }
@@ -112,14 +139,19 @@ int execute_script(lua_State* lua) {
   Vm& vm = Vm::of(lua);
   ScriptRun& run = ScriptRun::of(lua);
   lua_pushcfunction(lua, describe_error);
-  if (!push_function(lua, run.script)) {
-    vm.set_failure(compile_error(to_text(lua, -1)));
+  const bool is_function = run.library != nullptr;
+  if (!(is_function ? push_callback(lua, run) : push_function(lua, run.script))) {
+    vm.set_failure(is_function ? command_error(to_text(lua, -1)) : compile_error(to_text(lua, -1)));
     vm.stop();
   }
   reset_sandbox(lua);
-  set_array(lua, "KEYS", run.keys);
-  set_array(lua, "ARGV", run.values);
-  const int result = lua_pcall(lua, 0, 1, 1);
+  push_array(lua, run.keys);
+  push_array(lua, run.values);
+  if (!is_function) {
+    set_global(lua, "ARGV");
+    set_global(lua, "KEYS");
+  }
+  const int result = lua_pcall(lua, is_function ? 2 : 0, 1, 1);
   if (result == LUA_ERRMEM) vm.stop_for_memory();
   if (result == 0) {
     write_value(lua, run.protocol, &run.call.reply);
@@ -129,7 +161,7 @@ int execute_script(lua_State* lua) {
     run.call.command.counters.failed.fetch_add(1, std::memory_order_relaxed);
   }
   for (const char* name : {"KEYS", "ARGV"}) {
-    lua_pushboolean(lua, 0);
+    lua_pushnil(lua);
     set_global(lua, name);
   }
   return 0;
@@ -144,6 +176,11 @@ Status Interpreter::compile(const Script& script) {
   Compilation compilation{script};
   ASHLAR_TRY(run_killable(compile_script, &compilation, nullptr));
   return std::move(compilation.status);
+}
+
+Status Interpreter::list_functions(ScriptRun* run) {
+  ASHLAR_TRY(run_killable(list_library_functions, run, &run->call.allowance()));
+  return std::move(run->load_error);
 }
 
 Status Interpreter::execute(ScriptRun* run) {

@@ -21,6 +21,8 @@ class Interpreter {
 
   // Fails with Redis's error if the script does not compile.
   Status compile(const Script& script);
+  // Runs the code of run->library, and fills run->registered. Fails with Redis's error.
+  Status list_functions(ScriptRun* run);
   // Writes the script's result or its error as the reply. Fails if the script was stopped: its
   // writes must then be undone.
   Status execute(ScriptRun* run);

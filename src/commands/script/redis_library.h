@@ -8,6 +8,7 @@
 
 #include "commands/core/call.h"
 #include "commands/core/command_table.h"
+#include "commands/script/function_catalogue.h"
 #include "commands/script/script.h"
 #include "commands/script/script_commands.h"
 
@@ -22,6 +23,11 @@ struct ScriptRun {
   Arguments keys{};
   Arguments values{};
   bool is_read_only = false;
+  // Set if `script` is the code of a library. It either runs a function, or lists its functions.
+  const Library* library = nullptr;
+  std::string_view function{};
+  std::vector<Function>* registered = nullptr;
+  Status load_error{};
 
   int database = call.database;
   Protocol protocol = Protocol::kResp2;

@@ -35,6 +35,13 @@ int refuse_unknown_global(lua_State* lua) {
               lua_isstring(lua, 2) != 0 ? lua_tostring(lua, 2) : "?");
 }
 
+// In the table on top of the stack.
+void refuse_missing_members(lua_State* lua) {
+  lua_newtable(lua);
+  set_functions(lua, {{"__index", refuse_unknown_global}});
+  lua_setmetatable(lua, -2);
+}
+
 // Replaces the table on top of the stack by a view of it.
 void make_view(lua_State* lua) {
   const int real = lua_gettop(lua);
@@ -282,9 +289,7 @@ void open_base(lua_State* lua) {
                       {"rawget", base_rawget},
                       {"rawset", base_rawset},
                       {"setmetatable", base_setmetatable}});
-  lua_newtable(lua);
-  set_functions(lua, {{"__index", refuse_unknown_global}});
-  lua_setmetatable(lua, -2);
+  refuse_missing_members(lua);
   lua_setfield(lua, LUA_REGISTRYINDEX, kGlobals);
 }
 
@@ -402,6 +407,22 @@ void set_global(lua_State* lua, const char* name) {
 void set_library(lua_State* lua, const char* name) {
   make_view(lua);
   set_global(lua, name);
+}
+
+void make_strict_view(lua_State* lua) {
+  refuse_missing_members(lua);
+  make_view(lua);
+}
+
+void show_globals(lua_State* lua) {
+  if (lua_isnil(lua, -1)) {
+    lua_pop(lua, 1);
+    lua_getfield(lua, LUA_REGISTRYINDEX, kGlobals);
+  }
+  lua_getmetatable(lua, LUA_GLOBALSINDEX);
+  lua_insert(lua, -2);
+  lua_setfield(lua, -2, "__index");
+  lua_pop(lua, 1);
 }
 
 bool compile(lua_State* lua, std::string_view source, const char* chunk_name) {

@@ -15,6 +15,12 @@ void reset_sandbox(lua_State* lua);
 void set_global(lua_State* lua, const char* name);
 void set_library(lua_State* lua, const char* name);
 
+// Replaces the table on top of the stack by a read-only view, in which reading a missing member is
+// an error. A state keeps its views for good.
+void make_strict_view(lua_State* lua);
+// Pops such a view, whose members are then the only globals that code can read. Nil undoes this.
+void show_globals(lua_State* lua);
+
 // Pushes the function, or pushes a message and returns false. Bytecode is refused.
 bool compile(lua_State* lua, std::string_view source, const char* chunk_name);
 

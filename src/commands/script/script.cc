@@ -11,10 +11,6 @@
 namespace ashlar::redis::script_commands {
 namespace {
 
-// Only the first has an effect on a single server without eviction.
-constexpr std::array<std::string_view, 5> kShebangFlags = {"no-writes", "allow-oom", "allow-stale",
-                                                           "no-cluster", "allow-cross-slot-keys"};
-
 // Removes the text up to the first of the separators, and that separator.
 std::string_view take_until(std::string_view* text, std::string_view separators) {
   const std::string_view taken = text->substr(0, text->find_first_of(separators));
@@ -25,10 +21,10 @@ std::string_view take_until(std::string_view* text, std::string_view separators)
 Status parse_shebang_flags(std::string_view flags, Script* script) {
   while (!flags.empty()) {
     const std::string_view flag = take_until(&flags, ",");
-    if (std::ranges::find(kShebangFlags, flag) == kShebangFlags.end()) {
+    if (std::ranges::find(kScriptFlags, flag) == kScriptFlags.end()) {
       return command_error("ERR Unexpected flag in script shebang: " + excerpt(flag));
     }
-    if (flag == kShebangFlags[0]) script->has_no_writes_flag = true;
+    if (flag == kScriptFlags[0]) script->has_no_writes_flag = true;
   }
   return {};
 }

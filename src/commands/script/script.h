@@ -18,6 +18,10 @@ inline std::string_view digest_text(const Digest& digest) {
   return {digest.data(), digest.size()};
 }
 
+// The flags of shebangs and functions. A function has them as bits, in this order.
+inline constexpr std::array<std::string_view, 5> kScriptFlags = {
+    "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};
+
 struct Script {
   Digest digest{};
   // Without the shebang, but with its line end. A view of the text that was parsed.

@@ -1,4 +1,4 @@
-// EVAL, EVALSHA and SCRIPT.
+// The commands of Lua scripts and functions.
 #pragma once
 
 #include <atomic>
