@@ -54,6 +54,7 @@ Reading read_all(std::string_view file, const tools::SourceOptions& options, boo
   Reading reading;
   const auto source = tools::open_source(std::move(raw), options, [](const std::string&) {});
   reading.has_failed = !source.ok();
+  if (source.ok() && (*source)->left_out() != nullptr) return reading;  // see rdb_fuzz.cc
   bool is_first = true;
   for (tools::SourceEntry read; !reading.has_failed && reading.results.size() < kMostResults;) {
     const Result<bool> found = (*source)->next(&read);

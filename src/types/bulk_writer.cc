@@ -1,18 +1,20 @@
 #include "types/bulk_writer.h"
 
-#include <algorithm>
 #include <utility>
-#include <variant>
-#include <vector>
 
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "txn/transaction_state.h"
-#include "types/group_elements.h"
-#include "types/list.h"
-#include "types/sorted_set.h"
+#include "types/collection_builder.h"
 
 namespace ashlar::redis {
+namespace {
+
+Status none_is_open() {
+  return Status::invalid_argument("the collection was abandoned after an error");
+}
+
+}  // namespace
 
 struct BulkWriter::State {
   // A commit ends at this share of the limit, which leaves space for the next element.
@@ -45,36 +47,8 @@ struct BulkWriter::State {
     Status status;
     if (own && own->held_bytes() > own->commit_limit() / kShareOfCommitLimit) status = commit();
     if (status.ok()) status = store->transaction().all_or_nothing(change);
-    if (!status.ok()) open = std::monostate();
+    if (!status.ok()) open.reset();
     return status;
-  }
-
-  template <typename Type>
-  Status open_as(Collection collection) {
-    ASHLAR_TRY_ASSIGN(Type typed, Type::open(std::move(collection)));
-    open.emplace<Type>(std::move(typed));
-    return {};
-  }
-
-  Status add(const Element& element) {
-    const std::string& first = element.texts.front();
-    if (auto* list = std::get_if<List>(&open)) return list->push(List::kRight, first);
-    if (auto* set = std::get_if<SortedSet>(&open)) return set->add(first, element.score).status();
-    if (auto* stream = std::get_if<Stream>(&open)) {
-      if (element.is_group_record()) return add_group_element(*stream, element);
-      const std::vector<std::string_view> fields(element.texts.begin(), element.texts.end());
-      return stream->append(element.id, fields);
-    }
-    const std::string_view value = element.texts.size() > 1 ? element.texts[1] : std::string_view();
-    return std::get<Collection>(open).put_member(first, value).status();
-  }
-
-  template <typename Type>
-  Status save_if(uint64_t* size) {
-    Type* const typed = std::get_if<Type>(&open);
-    if (typed == nullptr) return {};
-    *size = typed->size();
-    return typed->save();
   }
 
   Engine& engine;
@@ -85,7 +59,7 @@ struct BulkWriter::State {
   std::optional<Store> store_slot;
   Store* store = nullptr;
   std::string name;  // of the open collection
-  std::variant<std::monostate, Collection, List, SortedSet, Stream> open;
+  std::optional<CollectionBuilder> open;
   uint64_t committed_keys = 0;
   uint64_t pending_keys = 0;
 };
@@ -120,45 +94,33 @@ Status BulkWriter::remove_prefix(std::string_view prefix) {
 
 Status BulkWriter::begin(Key key, KeyType type, uint64_t expires_at_ms) {
   State& state = *state_;
-  state.open = std::monostate();
+  state.open.reset();
   state.name = key.name;
-  ASHLAR_TRY_ASSIGN(Collection collection,
-                    Collection::replace(*state.store, {key.database, state.name}, type));
-  collection.set_expires_at_ms(expires_at_ms);
-  if (type == KeyType::kList) return state.open_as<List>(std::move(collection));
-  if (type == KeyType::kSortedSet) return state.open_as<SortedSet>(std::move(collection));
-  if (type == KeyType::kStream) return state.open_as<Stream>(std::move(collection));
-  state.open.emplace<Collection>(std::move(collection));
+  ASHLAR_TRY_ASSIGN(state.open, CollectionBuilder::begin(*state.store, {key.database, state.name},
+                                                         type, expires_at_ms));
   return {};
 }
 
 Status BulkWriter::add(const Element& element) {
-  return state_->write([&] { return state_->add(element); });
+  return state_->write([&] { return state_->open ? state_->open->add(element) : none_is_open(); });
 }
 
 Result<uint64_t> BulkWriter::finish(const std::optional<StreamHistory>& history) {
   State& state = *state_;
-  if (auto* stream = std::get_if<Stream>(&state.open); stream != nullptr && history) {
-    stream->set_history({std::max(history->last_id, stream->history().last_id),
-                         history->max_deleted_id,
-                         std::max(history->entries_added, stream->size())});
-  }
   uint64_t size = 0;
-  const auto save = [&]() -> Status {
-    ASHLAR_TRY(state.save_if<Collection>(&size));
-    ASHLAR_TRY(state.save_if<List>(&size));
-    ASHLAR_TRY(state.save_if<SortedSet>(&size));
-    return state.save_if<Stream>(&size);
-  };
-  ASHLAR_TRY(state.write(save));
-  state.open = std::monostate();
+  ASHLAR_TRY(state.write([&]() -> Status {
+    if (!state.open) return none_is_open();
+    ASHLAR_TRY_ASSIGN(size, state.open->finish(history));
+    return {};
+  }));
+  state.open.reset();
   ++state.pending_keys;
   return size;
 }
 
 Status BulkWriter::commit() {
   Status status = state_->commit();
-  if (!status.ok()) state_->open = std::monostate();
+  if (!status.ok()) state_->open.reset();
   return status;
 }
 

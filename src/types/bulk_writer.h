@@ -44,9 +44,8 @@ class BulkWriter {
 
   // Opens a collection that will replace the key, and abandons one that is open.
   Status begin(Key key, KeyType type, uint64_t expires_at_ms);
-  // To the open collection. The element has the texts that its type needs.
+  // These two are as in CollectionBuilder, for the open collection.
   Status add(const Element& element);
-  // Saves it and returns its size. A stream takes over `history`, as far as its entries allow.
   Result<uint64_t> finish(const std::optional<StreamHistory>& history);
 
   Status commit();

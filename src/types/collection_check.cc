@@ -7,6 +7,7 @@
 #include "txn/transaction_state.h"
 #include "types/bulk_writer.h"
 #include "types/group_elements.h"
+#include "types/hash.h"
 #include "types/list.h"
 #include "types/server_keys.h"
 #include "types/sorted_set.h"
@@ -53,6 +54,7 @@ Status check_key(Store& store, Key key) {
   if (!collection.is_inline()) ASHLAR_TRY(check_owner(store, key, collection.id()));
   if (object.type == KeyType::kStream) return check_stream(std::move(collection));
   if (collection.size() == 0) return Status::corruption("its size is 0");
+  if (object.type == KeyType::kHash) return check_as<Hash>(std::move(collection));
   if (object.type == KeyType::kList) return check_as<List>(std::move(collection));
   if (object.type == KeyType::kSortedSet) return check_as<SortedSet>(std::move(collection));
   return for_each_element(std::move(collection), [](const Element&) { return Status(); }).status();

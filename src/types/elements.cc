@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "types/group_elements.h"
+#include "types/hash.h"
 #include "types/list.h"
 #include "types/sorted_set.h"
 
@@ -17,13 +18,24 @@ Status walk_members(Collection& collection, const VisitElement& visit) {
   const EntryRange members = collection.members();
   for (const auto& [name, value] : members) {
     Element element{{std::string(name)}};
-    if (collection.type() == KeyType::kHash) element.texts.emplace_back(value);
     if (collection.type() == KeyType::kSortedSet) {
       ASHLAR_TRY_ASSIGN(element.score, SortedSet::decode_score(value));
     }
     ASHLAR_TRY(visit(element));
   }
   return members.status();
+}
+
+// Also visits the expired ones.
+Status walk_fields(Collection collection, const VisitElement& visit) {
+  ASHLAR_TRY_ASSIGN(Hash hash, Hash::open(std::move(collection)));
+  Element field{.texts = std::vector<std::string>(2)};
+  return hash.for_each_stored([&](std::string_view name, std::string_view value, uint64_t at_ms) {
+    field.texts[0] = name;
+    field.texts[1] = value;
+    field.expires_at_ms = at_ms;
+    return visit(field);
+  });
 }
 
 Status walk_list(Collection collection, const VisitElement& visit) {
@@ -60,6 +72,8 @@ Status walk_stream(Collection collection, const VisitElement& visit, History* hi
 
 Status walk(Collection collection, const VisitElement& visit, History* history) {
   switch (collection.type()) {
+    case KeyType::kHash:
+      return walk_fields(std::move(collection), visit);
     case KeyType::kList:
       return walk_list(std::move(collection), visit);
     case KeyType::kSortedSet:
@@ -100,11 +114,14 @@ Element pending_element(std::string_view group, std::string_view consumer, Strea
 Result<std::optional<StreamHistory>> for_each_element(Collection collection,
                                                       const VisitElement& visit) {
   const uint64_t size = collection.size();
+  Store& store = collection.store();
   uint64_t found = 0;
   std::optional<StreamHistory> history;
   const auto count_and_visit = [&](const Element& element) {
     if (!element.is_group_record()) ++found;
-    return visit(element);
+    if (element.expires_at_ms == 0 || element.expires_at_ms > store.now_ms()) return visit(element);
+    store.note_expiry(element.expires_at_ms);
+    return Status();
   };
   ASHLAR_TRY(element_walks::walk(std::move(collection), count_and_visit, &history));
   if (found == size) return history;
@@ -122,6 +139,10 @@ Result<std::optional<StreamHistory>> salvage_elements(Collection collection,
   }
   // The head may be outdated, so its size and a sorted set's bounds must not limit the walk.
   collection.set_size(INT64_MAX);
+  // It may also be older than the deadlines of a hash's fields.
+  if (collection.type() == KeyType::kHash) {
+    collection.set_metadata(DeadlineSummary{.count = 1}.encode());
+  }
   if (collection.type() == KeyType::kSortedSet) {
     collection.set_metadata({});
     ASHLAR_TRY(unless_corruption(walk_scores(collection, visit)));

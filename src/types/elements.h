@@ -33,6 +33,7 @@ struct Element {
   double score = 0;  // in a sorted set
   StreamId id{};     // in a stream
   GroupRecord group{};
+  uint64_t expires_at_ms = 0;  // of a hash's field; 0: never
 };
 
 Element group_element(std::string_view group, StreamId last_id, int64_t entries_read);
@@ -45,7 +46,7 @@ using VisitElement = std::function<Status(const Element& element)>;
 
 // Visits the elements in the type's order, if it has one. Returns the history of a stream.
 // kCorruption if their number is not the collection's size. Group records follow a stream's
-// entries.
+// entries. A hash's expired fields are left out.
 Result<std::optional<StreamHistory>> for_each_element(Collection collection,
                                                       const VisitElement& visit);
 

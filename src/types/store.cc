@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/head_mark.h"
@@ -9,6 +10,7 @@
 #include "base/try.h"
 #include "txn/transaction_state.h"
 #include "types/format_record.h"
+#include "types/hash.h"
 
 namespace ashlar::redis {
 namespace {
@@ -97,6 +99,9 @@ Status Store::find(Key key, bool wants_string, Object* object) {
     object->expires_at_ms = deadline_of(expiry);
     if (marks_head(expiry)) {
       ASHLAR_TRY_ASSIGN(object->type, type_of_head(object->value));
+      if (expiry != kHeadMark) {
+        object->expires_at_ms = own_expiry_of(object->value, object->expires_at_ms);
+      }
     }
   }
   return allowance_.spend(kStepsPerLookup + object->value.size() / kBytesPerStep);
@@ -130,7 +135,8 @@ Status Store::put_string(Key key, std::string_view value, uint64_t expires_at_ms
 }
 
 Status Store::put_head(Key key, std::string_view head, uint64_t expires_at_ms) {
-  return put_entry(key, head, head_expiry(expires_at_ms));
+  const std::optional<std::string> folded = fold_field_deadlines(head, &expires_at_ms);
+  return put_entry(key, folded ? *folded : head, head_expiry(expires_at_ms));
 }
 
 Status Store::put(Key key, const Object& object) {

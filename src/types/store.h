@@ -70,6 +70,8 @@ class Store {
   // has_met_recent_expiry(): only the writer can tell whether the key is gone.
   void doubt_expiries_after(uint64_t time_ms) { doubted_after_ms_ = time_ms; }
   bool has_met_recent_expiry() const { return has_met_recent_expiry_; }
+  // The same for a part of a value that the caller has found expired.
+  void note_expiry(uint64_t at_ms) { has_met_recent_expiry_ |= at_ms > doubted_after_ms_; }
 
   // --- Keys ---
   // The type is kNone for an absent key. Reuses the capacity of object->value.

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "types/hash.h"
 #include "types/head.h"
 
 namespace ashlar::redis {
@@ -12,6 +14,7 @@ namespace {
 
 // More records than this are removed by a range tombstone.
 constexpr std::size_t kMaximumPointDeletions = 1024;
+constexpr std::size_t kSweptFieldBytes = std::size_t{256} << 10;
 
 Result<Key> owner_key(std::string_view record) {
   if (record.empty() || static_cast<unsigned char>(record[0]) >= kDatabaseCount) {
@@ -27,6 +30,15 @@ Result<bool> owns(Store& store, Key key, uint64_t id, Object* object) {
   Head head;
   ASHLAR_TRY(decode_head(object->value, &head));
   return head.id == id;
+}
+
+// A lower bound; UINT64_MAX if there is none.
+Result<uint64_t> first_field_deadline(const Object& object) {
+  if (object.type != KeyType::kHash) return uint64_t{UINT64_MAX};
+  Head head;
+  ASHLAR_TRY(decode_head(object.value, &head));
+  ASHLAR_TRY_ASSIGN(const DeadlineSummary summary, DeadlineSummary::decode(head.metadata));
+  return summary.count > 0 ? summary.first_ms : UINT64_MAX;
 }
 
 Status remove_prefix(Store& store, const std::string& prefix) {
@@ -59,7 +71,12 @@ Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t c
     ASHLAR_TRY_ASSIGN(const bool is_owned, owns(store, key, id, &object));
     if (!is_owned) {
       survey.orphans.push_back(id);
-    } else if (object.expires_at_ms != 0) {
+      continue;
+    }
+    ASHLAR_TRY_ASSIGN(const uint64_t field_ms, first_field_deadline(object));
+    if (field_ms <= store.now_ms()) survey.due_hashes.push_back(id);
+    survey.first_expiry_ms = std::min(survey.first_expiry_ms, field_ms);
+    if (object.expires_at_ms != 0) {
       survey.first_expiry_ms = std::min(survey.first_expiry_ms, object.expires_at_ms);
     }
   }
@@ -81,6 +98,21 @@ Result<bool> remove_orphan(Store& store, uint64_t id) {
   ASHLAR_TRY(remove_prefix(store, collection_prefix(kItemPrefix, id)));
   ASHLAR_TRY(store.remove(stored));
   return true;
+}
+
+Result<bool> remove_expired_fields(Store& store, uint64_t id) {
+  std::string record;
+  ASHLAR_TRY_ASSIGN(const bool found, store.read(collection_prefix(kOwnerPrefix, id), &record));
+  if (!found) return false;
+  ASHLAR_TRY_ASSIGN(const Key key, owner_key(record));
+  Object object;
+  ASHLAR_TRY_ASSIGN(const bool is_owned, owns(store, key, id, &object));
+  if (!is_owned) return false;
+  ASHLAR_TRY_ASSIGN(Hash hash, Hash::open(store, key));
+  if (!hash.may_have_expired()) return false;
+  ASHLAR_TRY(hash.reclaim(kSweptFieldBytes).status());
+  ASHLAR_TRY(hash.save());
+  return hash.size() > 0 && hash.may_have_expired();
 }
 
 }  // namespace ashlar::redis

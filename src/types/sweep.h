@@ -15,8 +15,9 @@ namespace ashlar::redis {
 
 struct OwnerSurvey {
   std::vector<uint64_t> orphans;          // ids whose head is gone or has another id
+  std::vector<uint64_t> due_hashes;       // ids of hashes that may have expired fields
   uint64_t next_id = 0;                   // where to go on; 0 at the end
-  uint64_t first_expiry_ms = UINT64_MAX;  // of the other collections
+  uint64_t first_expiry_ms = UINT64_MAX;  // of the other collections, and of their fields
 };
 
 // Looks at up to `count` owner records, from `first_id` on.
@@ -28,5 +29,8 @@ Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t c
 // [SWEEP-1] The key of an absent head gets a tombstone. An older transaction may still see the head
 //           as unexpired; it then conflicts instead of reviving a collection without members.
 Result<bool> remove_orphan(Store& store, uint64_t id);
+
+// Removes some expired fields of the hash with this id. Returns whether more may remain.
+Result<bool> remove_expired_fields(Store& store, uint64_t id);
 
 }  // namespace ashlar::redis

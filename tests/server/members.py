@@ -9,7 +9,7 @@ HUGE_NAMES = [b"h" * 140_000 + end for end in (b"a", b"b")]
 ODD_NAMES = [b"", b"\x00", b"\xff\xff", b"a\r\nb", b"-0", b"007", b"+1", b"9223372036854775808"]
 BAD_INTEGERS = ["", "x", "1.5", " 1", "01", "9223372036854775808", "-9223372036854775808"]
 BAD_SCANS = [["x"], ["18446744073709551616"], [0, "COUNT"], [0, "COUNT", 0], [0, "COUNT", "x"],
-             [0, "MATCH"], [0, "TYPE", "set"], [0, "NOVALUES"]]
+             [0, "MATCH"], [0, "TYPE", "set"], [0, "NOSCORES"]]
 
 
 def elements(reply):

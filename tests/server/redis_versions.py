@@ -119,11 +119,6 @@ def ranks_take_the_option_withscore(ask, *command):
     return ask(*command, *[b"surplus"] * (len(command) == 4))
 
 
-@difference("SCAN HSCAN SSCAN ZSCAN")
-def scans_know_the_option_novalues(ask, *command):
-    return ask(*(b"unknown" if word == b"NOVALUES" else word for word in command))
-
-
 @difference("INFO")
 def the_key_space_counts_expiring_fields(ask, *command):
     return without_text(rb",subexpiry=0", ask(*command))

@@ -55,13 +55,13 @@ def test_a_saved_file_gives_the_same_rights(start_server, tmp_path, request, pro
 
 def test_newer_rules_load_unless_they_cannot_be_enforced(start_server, tmp_path):
     path = tmp_path / "users.acl"
-    newer = "+hexpire +commandlog|get +client|capa +ft.search +@array -@bloom"
+    newer = "+vadd +commandlog|get +client|capa +ft.search +@array -@bloom"
     path.write_text(f"{DEFAULT}user a on ~* alldbs -@all {newer} (~a alldbs -@all +get)\n")
     client = start_server("--users-file", path).connect()
     users = client("ACL", "LIST")
     assert newer.encode() in users[0]
     assert [client("ACL", "DRYRUN", "a", "GET", key) == "OK" for key in "ab"] == [True, False]
-    for command in ["HEXPIRE", "k"], ["COMMANDLOG", "GET"]:
+    for command in ["VADD", "k"], ["COMMANDLOG", "GET"]:
         assert client(*command).startswith("ERR unknown command")
     for rule in "db=0,1", "resetdbs", "alldbs (resetchannels db=2 -@all +set)":
         path.write_text(f"{DEFAULT}user a on ~* {rule} +@all\n")

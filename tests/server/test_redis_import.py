@@ -264,18 +264,19 @@ def test_json_module_types_field_expiry_and_repeated_keys(redis, scripted, targe
     fill(redis, ["MSET", "json", '{"a":[1,2.50]}', "bloom", ""], ["HSET", "h", "a", 1, "b", 2])
     answers = {(b"TYPE", b"json"): Status("ReJSON-RL"), (b"TYPE", b"bloom"): Status("MBbloom--"),
                (b"GET", b"json"): Error("WRONGTYPE"), (b"JSON.GET", b"json"): b'{"a":[1,2.50]}',
-               (b"HPTTL", b"h"): [-1, 5000], (b"FT._LIST",): [Status("products")],
+               (b"HPTTL", b"h"): [-1, 500_000], (b"FT._LIST",): [Status("products")],
                (b"INFO", b"keyspace"): b"# Keyspace\r\ndb0:keys=3,expires=0,subexpiry=1\r\n",
                (b"SCAN", b"0"): [b"1", []], (b"SCAN", b"1"): [b"2", [b"json", b"bloom", b"h"]],
                (b"SCAN", b"2"): [b"0", [b"json", b"bloom"]]}
     source = scripted(lambda words, real: answers.get(tuple(words[:2])) or real(*words))
     messages = target.run(url_of(source), code=1)
-    for pattern in [r"type MBbloom--: 1 .*'bloom'", r"hash fields: 1 .*'h'",
-                    r"indexes: 1 .*products"]:
+    for pattern in [r"type MBbloom--: 1 .*'bloom'", r"indexes: 1 .*products"]:
         assert re.search(pattern, messages), messages
     assert target.report["imported"] == 2 and "replaced" not in messages
     client = target.serve().connect()
     assert client("JSON.GET", "json", "$.a[0]") == b"[1]" and client("HLEN", "h") == 2
+    lifetimes = client("HPTTL", "h", "FIELDS", 2, "a", "b")
+    assert lifetimes[0] == -1 and 0 < lifetimes[1] <= 500_000
 
 
 @pytest.mark.parametrize("skew_ms", [-10**7, 10**7, None], ids=["behind", "ahead", "redis6"])

@@ -97,7 +97,7 @@ def test_replies_are_those_of_redis(pair):
     pair("ACL", "GENPASS", normalize=len)
     pair("ACL", "GENPASS", 5, normalize=len)
     pair("ACL", "CAT", normalize=lambda names: names[:21])
-    pair("ACL", "CAT", "hash", normalize=unordered)
+    pair("ACL", "CAT", "list", normalize=unordered)
     pair("ACL", "LOG", 100, normalize=lambda entries: sorted({  # reason, context and object
         repr(entry[2:8] if isinstance(entry, list) else entry[1][1:4]) for entry in entries}))
 

@@ -43,6 +43,8 @@ Status export_collection(const ServerKey& collection, JsonLine line, OutputFile&
     return {};
   };
   ASHLAR_TRY_ASSIGN(part.history, collection.for_each_element(add));
+  // All fields of a hash may have expired.
+  if (part.elements.empty() && part.type != redis::KeyType::kStream) return {};
   part.has_more = false;
   return write_line(line, output);
 }

@@ -137,6 +137,16 @@ Status refuse_copy_onto_itself(const Session& session,
       "export to a file, and import that");
 }
 
+ImportReport report_with_left_out(const Importer& importer, const EntrySource& source,
+                                  const OnNote& note) {
+  ImportReport report = importer.report();
+  if (const LeftOut* const left_out = source.left_out()) {
+    for (const std::string& line : left_out->lines()) note(line);
+    report.bad += left_out->key_count();
+  }
+  return report;
+}
+
 Outcome import_redis(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(ImportOptions options, read_import_options(session, arguments));
   options.skip_bad = false;  // the source itself reports the keys that it leaves out
@@ -153,11 +163,9 @@ Outcome import_redis(Session& session, const Arguments& arguments) {
   const Status status = importer.run([](const ImportReport& /*report*/) {});
   const milliseconds elapsed = bar->elapsed();
   bar.reset();
-  for (const std::string& line : source->left_out().lines()) note(line);
-  ImportReport report = importer.report();
+  ImportReport report = report_with_left_out(importer, *source, note);
   // SCAN may return a key more than once.
   report.imported -= std::min(report.imported, std::exchange(report.replaced, 0));
-  report.bad = source->left_out().key_count();
   report_import(session.out(), report, options, false, elapsed);
   ASHLAR_TRY(status);
   return report.bad == 0;
@@ -180,9 +188,10 @@ Outcome import(Session& session, const Arguments& arguments) {
   });
   const milliseconds elapsed = bar->elapsed();
   bar.reset();
-  report_import(session.out(), importer.report(), options, source->makes_keys(), elapsed);
+  const ImportReport report = report_with_left_out(importer, *source, note);
+  report_import(session.out(), report, options, source->makes_keys(), elapsed);
   ASHLAR_TRY(status);
-  return importer.report().bad == 0;
+  return report.bad == 0;
 }
 
 Result<uint64_t> export_entries(Backend& db, std::string_view prefix,
@@ -281,7 +290,7 @@ std::vector<Command> transfer_commands() {
       {.name = "import",
        .group = kGroup,
        .synopsis = "FILE|URL",
-       .summary = "Store a JSON, JSON Lines or CSV file (- is standard input), or copy a Redis.",
+       .summary = "Store a JSON, CSV or RDB file (- is standard input), or copy a Redis.",
        .details =
            "  import people.csv --key email --prefix user:\n"
            "The format is recognised by content: JSON Lines, a JSON array, indented JSON,\n"
@@ -294,7 +303,9 @@ std::vector<Command> transfer_commands() {
            "  import redis://127.0.0.1:6379\n"
            "copies a running Redis or Valkey (also rediss:// and unix:///PATH), with expiry "
            "times,\n"
-           "and names what it leaves out. The exit code is 1 if that includes whole keys.",
+           "and names what it leaves out. The exit code is 1 if that includes whole keys.\n"
+           "  import dump.rdb\n"
+           "does the same for a dump file, which is checked before any key is stored.",
        .minimum_words = 1,
        .maximum_words = 1,
        .options = import_options(),

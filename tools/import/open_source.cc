@@ -12,6 +12,7 @@
 #include "tools/import/json_layout.h"
 #include "tools/import/json_objects.h"
 #include "tools/import/json_source.h"
+#include "tools/import/rdb_source.h"
 #include "tools/io/json_text.h"
 
 namespace ashlar::tools {
@@ -27,17 +28,12 @@ struct ForeignFormat {
   std::size_t offset = 0;
 };
 
-constexpr std::string_view kRedisDumpAdvice =
-    "a Redis dump (RDB), which import does not read; load it into redis-server, and copy its keys "
-    "to ashlar-server with a Redis client";
 constexpr std::string_view kRedisCommandsAdvice =
     "Redis commands (AOF or RESP); start ashlar-server on the database, and send them with "
     "redis-cli --pipe";
 constexpr std::string_view kMarkupAdvice = "XML or HTML; convert it to JSON or CSV";
 
 constexpr auto kForeignFormats = std::to_array<ForeignFormat>({
-    {"REDIS0", kRedisDumpAdvice},
-    {"VALKEY0", kRedisDumpAdvice},
     {"PK\x03\x04",
      "a zip archive or a workbook (xlsx, ods); save the sheet as CSV, or unpack the "
      "archive with: unzip -p FILE | ashlar DB import -"},
@@ -158,6 +154,12 @@ Status complete_options(TextInput& input, const OnNote& on_note, SourceOptions* 
 Result<std::unique_ptr<EntrySource>> open_source(RawInput raw, SourceOptions options,
                                                  OnNote on_note) {
   ASHLAR_TRY_ASSIGN(auto input, TextInput::open(std::move(raw), options.encoding));
+  if (options.format == SourceFormat::kGuess &&
+      !after_white_space(input->buffer().view()).starts_with('{')) {
+    ASHLAR_TRY(input->buffer().fill(kRdbHeaderBytes));
+    if (starts_like_rdb(input->buffer().view()))
+      return open_rdb_source(std::move(input), options, on_note);
+  }
   ASHLAR_TRY(complete_options(*input, on_note, &options));
   if (options.format == SourceFormat::kTable) {
     return open_csv_source(std::move(input), std::move(options), std::move(on_note));

@@ -2,6 +2,7 @@
 //
 //   bytes -> gunzip -> transcode -> TextInput -+-> JsonObjects -> json_source -+-> Importer
 //                                              +-> DataRows    -> csv_source  -+
+//                                              +----------------> rdb_source  -+
 #pragma once
 
 #include <memory>

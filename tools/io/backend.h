@@ -36,6 +36,8 @@ class KeyWriter {
   virtual Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) = 0;
   // Whether add() may be given group records for the open stream.
   virtual Result<bool> accepts_groups() = 0;
+  // Whether add() may be given expiry times for the fields of the open hash.
+  virtual Result<bool> accepts_field_deadlines() = 0;
   virtual Status add(const redis::Element& element) = 0;
   virtual Status finish(const std::optional<redis::StreamHistory>& history) = 0;
   virtual Status commit() = 0;

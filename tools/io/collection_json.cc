@@ -84,6 +84,7 @@ std::string element_json(KeyType type, const redis::Element& element) {
     const std::string score = fmt::format("{}", element.score);
     text += ", " + (std::isinf(element.score) ? json_string(score) : score);
   }
+  if (element.expires_at_ms != 0) text += fmt::format(", {}", element.expires_at_ms);
   return "[" + text + "]";
 }
 
@@ -170,6 +171,10 @@ Result<redis::Element> CollectionReader::read_element(redis::KeyType type,
   } else if (type == KeyType::kSortedSet) {
     if (texts.size() != 2) return error_in(token, "[member, score] is expected");
     ASHLAR_TRY_ASSIGN(element.score, read_score(texts.back()));
+    texts.pop_back();
+  } else if (type == KeyType::kHash && texts.size() == 3 && !texts.back().starts_with('"')) {
+    ASHLAR_TRY_ASSIGN(const uint64_t at_ms, read_count(texts.back()));
+    element.expires_at_ms = std::max<uint64_t>(at_ms, 1);
     texts.pop_back();
   } else if (type == KeyType::kHash && texts.size() != 2) {
     return error_in(token, "[field, value] is expected");

@@ -7,6 +7,7 @@
 
 #include "ashlar/result.h"
 #include "tools/io/json_lines.h"
+#include "tools/io/left_out.h"
 
 namespace ashlar::tools {
 
@@ -31,9 +32,13 @@ class EntrySource {
   virtual Result<bool> next(SourceEntry* read) = 0;
   // Whether keys are made from documents, as opposed to the lines of an export, which state them.
   virtual bool makes_keys() const = 0;
+  // Whether no key comes twice, so that the keys may be stored in any order.
+  virtual bool has_distinct_keys() const { return false; }
   // For a source without lines: takes over the report of a key that the database refuses, and drops
   // the key's remaining parts. False leaves it to the importer.
   virtual bool leave_out(redis::Key /*key*/, const Status& /*problem*/) { return false; }
+  // What such a source has left out so far; null for any other.
+  virtual const LeftOut* left_out() const { return nullptr; }
 };
 
 }  // namespace ashlar::tools

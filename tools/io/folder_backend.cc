@@ -10,6 +10,7 @@
 #include "connect/on_demand_service.h"
 #include "txn/transaction_state.h"
 #include "types/bulk_writer.h"
+#include "types/hash.h"
 #include "types/server_keys.h"
 #include "types/stream_group.h"
 
@@ -30,6 +31,9 @@ class FolderKeyWriter final : public KeyWriter {
     return writer_.begin(key, type, expires_at_ms);
   }
   Result<bool> accepts_groups() override { return writer_.try_format(redis::kStreamGroupFormat); }
+  Result<bool> accepts_field_deadlines() override {
+    return writer_.try_format(redis::kFieldDeadlineFormat);
+  }
   Status add(const redis::Element& element) override { return writer_.add(element); }
   Status finish(const std::optional<redis::StreamHistory>& history) override {
     return writer_.finish(history).status();

@@ -153,7 +153,7 @@ Status Importer::add_server_key(const JsonLine& entry) {
     ASHLAR_TRY(refuse(line_, problem));
     return server_keys_.is_unfinished() ? abandon_collection() : Status();
   }
-  if (!batch_.empty()) ASHLAR_TRY(write_batch());
+  if (!batch_.empty() && !source_.has_distinct_keys()) ASHLAR_TRY(write_batch());
   server_key_line_ = line_;
   const bool has_expired = entry.expires_at_ms && *entry.expires_at_ms <= now_ms();
   if (!has_expired && !server_keys_.can_hold(entry)) ASHLAR_TRY(open_database());
@@ -203,9 +203,8 @@ Status Importer::add(const JsonLine& entry) {
   ASHLAR_TRY(open_database());
   if (!entry.is_document) warn_if_unqueryable(entry);
   const uint64_t bytes = entry.key.size() + entry.value.size();
-  if (batch_bytes_ + bytes > most_batch_bytes_ || server_keys_.pending_keys() > 0) {
-    ASHLAR_TRY(write_batch());
-  }
+  const bool must_follow = server_keys_.pending_keys() > 0 && !source_.has_distinct_keys();
+  if (batch_bytes_ + bytes > most_batch_bytes_ || must_follow) ASHLAR_TRY(write_batch());
   add_entry(entry.key, entry.value, entry.expires_at_ms, &batch_);
   batch_lines_.push_back(line_);
   added_bytes_ += bytes;

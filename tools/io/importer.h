@@ -81,7 +81,8 @@ class Importer {
   Status add_server_key(const JsonLine& entry);
   // Refuses the unfinished collection, at the last of its lines.
   Status abandon_collection();
-  // At most one of batch_ and server_keys_ has entries, so that lines take effect in their order.
+  // Where keys may repeat, at most one of batch_ and server_keys_ has entries, so that lines take
+  // effect in their order.
   Status write_batch();
   // `lines` has the number of each entry's line. In two parts if it is refused as a whole, and so
   // on to the entry that is at fault: what the engine and indexes add or find is not known before.

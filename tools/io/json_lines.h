@@ -12,7 +12,7 @@
 //   {"db": 3, "key": "k", "value": 1}
 //   {"db": 0, "key": "", "value": 1}                               the empty key needs "db"
 //   {"key": "l", "type": "list", "elements": ["a", {"base64": "/w=="}]}         also "set"
-//   {"key": "h", "type": "hash", "elements": [["field", "value"]]}
+//   {"key": "h", "type": "hash", "elements": [["field", "value"], ["f", "v", EXPIRES_AT_MS]]}
 //   {"key": "z", "type": "zset", "elements": [["a", 1.5], ["b", "inf"]]}
 //   {"key": "x", "type": "stream", "elements": [["5-0", "field", "value"]],
 //    "last_id": "7-0", "max_deleted_id": "7-0", "entries_added": 2}

@@ -22,6 +22,12 @@ void LeftOut::add_key(const std::string& what, redis::Key key) {
   add_other(what, redis::key_text(key));
 }
 
+void LeftOut::add_refused_key(redis::Key key, const Status& problem) {
+  add_key(problem.is(StatusCode::kDuplicate) ? "keys that a unique index refuses"
+                                             : "keys too large for an index or for a commit",
+          key);
+}
+
 void LeftOut::add_database(const std::string& what, int database, uint64_t keys) {
   key_count_ += keys;
   add_other(what, "database " + std::to_string(database), keys);

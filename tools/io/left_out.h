@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "ashlar/status.h"
 #include "tools/io/repeated_keys.h"
 #include "types/key.h"
 
@@ -16,6 +17,8 @@ class LeftOut {
  public:
   // `what` is a plural noun phrase: "keys that the user may not read". A repeat is not counted.
   void add_key(const std::string& what, redis::Key key);
+  // For a key that the database refuses with kDuplicate or kTooLarge.
+  void add_refused_key(redis::Key key, const Status& problem);
   void add_database(const std::string& what, int database, uint64_t keys);
   // Something other than a whole key, such as a consumer group.
   void add_other(const std::string& what, const std::string& example, uint64_t count = 1);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <chrono>
 #include <utility>
 
 #include "base/try.h"
@@ -118,8 +119,12 @@ Status ServerKeyImporter::write(const JsonLine& line) {
   const CollectionPart& part = *line.part;
   if (part.offset == 0) ASHLAR_TRY(writer_->begin(key, part.type, expires_at_ms));
   for (const redis::Element& element : part.elements) {
-    ASHLAR_TRY(element.is_group_record() ? write_group_record(key, element)
-                                         : writer_->add(element));
+    if (element.is_group_record()) {
+      ASHLAR_TRY(write_group_record(key, element));
+    } else {
+      ASHLAR_TRY(element.expires_at_ms != 0 ? write_expiring_field(key, element)
+                                            : writer_->add(element));
+    }
   }
   return part.has_more ? Status() : writer_->finish(part.history);
 }
@@ -138,6 +143,17 @@ Status ServerKeyImporter::write_group_record(redis::Key key, const redis::Elemen
   left_out_.add_other("records of groups and consumers whose names exceed 1 KiB",
                       redis::key_text(key));
   return {};
+}
+
+Status ServerKeyImporter::write_expiring_field(redis::Key key, const redis::Element& field) {
+  const std::chrono::duration<double, std::milli> deadline(field.expires_at_ms);
+  if (deadline <= std::chrono::system_clock::now().time_since_epoch()) return {};
+  ASHLAR_TRY_ASSIGN(const bool is_accepted, writer_->accepts_field_deadlines());
+  if (is_accepted) return writer_->add(field);
+  left_out_.add_other(
+      "expiry times of hash fields, which need ASH.UPGRADE RAISE and the right to HPEXPIREAT",
+      redis::key_text(key));
+  return writer_->add({field.texts});
 }
 
 Status ServerKeyImporter::commit(uint64_t* imported, uint64_t* expired) {

@@ -61,6 +61,7 @@ class ServerKeyImporter {
   Status write_or_hold(const JsonLine& line);
   Status write(const JsonLine& line);
   Status write_group_record(redis::Key key, const redis::Element& record);
+  Status write_expiring_field(redis::Key key, const redis::Element& field);
 
   Backend* db_ = nullptr;
   std::unique_ptr<KeyWriter> writer_;  // opened by the first line that needs it

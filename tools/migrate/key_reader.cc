@@ -56,8 +56,7 @@ KeyReader::KeyReader(SourceNode* node, OnStep on_step, LeftOut* left_out)
     : node_(*node),
       database_(node->space().url.database),
       on_step_(std::move(on_step)),
-      left_out_(left_out),
-      asks_field_expiry_(node->space().may_have_field_expiry) {}
+      left_out_(left_out) {}
 
 Result<std::unique_ptr<CopiedKey>> KeyReader::next() {
   while (true) {
@@ -162,7 +161,7 @@ Status KeyReader::read_pages(std::span<Reading> readings) {
     ASHLAR_TRY_ASSIGN(pages.emplace_back(), take_page(readings[i], own, expiry_time));
   }
   if (client::is_error(replies.front())) asks_expiry_time_ = false;
-  ASHLAR_TRY(count_expiring_fields(readings, pages));
+  ASHLAR_TRY(read_field_deadlines(readings, pages));
   for (std::size_t i = 0; i < readings.size(); ++i) {
     if (!readings[i].copy) continue;
     readings[i].copy->value = std::move(pages[i].value);
@@ -203,27 +202,60 @@ Result<KeyPages::Page> KeyReader::take_page(Reading& reading, std::span<Reply> r
   return page;
 }
 
-Status KeyReader::count_expiring_fields(std::span<Reading> readings,
-                                        std::span<const KeyPages::Page> pages) {
+Status KeyReader::read_field_deadlines(std::span<Reading> readings,
+                                       std::span<KeyPages::Page> pages) {
   std::vector<client::Request> commands;
-  std::vector<Reading*> asked;
+  std::vector<std::size_t> asked;
   for (std::size_t i = 0; asks_field_expiry_ && i < readings.size(); ++i) {
     const std::vector<redis::Element>& fields = pages[i].elements;
-    if (readings[i].pages.type() != redis::KeyType::kHash || fields.empty()) continue;
+    if (readings[i].pages.type() != redis::KeyType::kHash || fields.empty() || !readings[i].copy)
+      continue;
     const std::string& name = readings[i].pages.name();
-    commands.push_back(read_of(name, {"HPTTL", name, "FIELDS", std::to_string(fields.size())}));
-    for (const redis::Element& field : fields) commands.back().words.push_back(field.texts.front());
-    asked.push_back(&readings[i]);
+    for (const char* const command : {"HPEXPIRETIME", "HPTTL"}) {
+      commands.push_back(read_of(name, {command, name, "FIELDS", std::to_string(fields.size())}));
+      for (const redis::Element& field : fields) commands.back().words.push_back(field.texts[0]);
+    }
+    asked.push_back(i);
   }
   if (asked.empty()) return {};
   ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, pipeline(commands));
   for (std::size_t i = 0; i < asked.size(); ++i) {
-    if (client::error_kind(replies[i]) == ErrorKind::kUnknownCommand) asks_field_expiry_ = false;
-    for (const Reply& left_ms : replies[i].items) {
-      if (left_ms.number >= 0) ++asked[i]->expiring_fields;
-    }
+    take_field_deadlines(readings[asked[i]], pages[asked[i]].elements, replies[2 * i],
+                         replies[2 * i + 1]);
   }
   return {};
+}
+
+void KeyReader::take_field_deadlines(Reading& reading, std::span<redis::Element> fields,
+                                     const Reply& times, const Reply& lifetimes) {
+  if (lifetimes.items.size() != fields.size()) {
+    if (client::error_kind(lifetimes) == ErrorKind::kUnknownCommand) {
+      asks_field_expiry_ = false;
+    } else {
+      left_out_->add_other("expiry times of the fields of hashes, if they have any",
+                           redis::key_text({database_, reading.pages.name()}));
+    }
+    return;
+  }
+  bool has_deadline = false;
+  bool has_lost_field = false;
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const int64_t left_ms = lifetimes.items[i].number;
+    const int64_t time_ms = i < times.items.size() ? times.items[i].number : 0;
+    if (left_ms >= 0) {
+      fields[i].expires_at_ms = local_expiry(left_ms, time_ms, sent_at_ms_, answered_at_ms_);
+      has_deadline = true;
+    } else if (left_ms == kNoSuchKey) {
+      fields[i].expires_at_ms = 1;  // it must not come back without a deadline
+      has_lost_field = true;
+    }
+  }
+  // Such a field was more probably deleted, perhaps together with other changes.
+  if (has_lost_field && !has_deadline && reading.attempts.count + 1 < kMostAttempts) {
+    reading.copy.reset();
+    reading.has_more = false;
+    start_over(reading);
+  }
 }
 
 // The first page was read without a watch, so it is read again.
@@ -278,11 +310,7 @@ Result<std::unique_ptr<CopiedKey>> KeyReader::finish(Reading reading) {
     start_over(reading);
     return std::unique_ptr<CopiedKey>();
   }
-  const auto note = [&](const char* what, uint64_t count) {
-    if (count > 0) left_out_->add_other(what, redis::key_text({database_, copy->name}), count);
-  };
   ASHLAR_TRY(copy_groups(*copy, reading.pages.consumer_groups()));
-  note("expiry times of hash fields", reading.expiring_fields);
   return copy;
 }
 

@@ -65,7 +65,6 @@ class KeyReader {
     uint64_t estimated_bytes = 0;
     std::unique_ptr<CopiedKey> copy{};  // null before the first page, and once it is given up
     bool has_more = true;
-    uint64_t expiring_fields = 0;
   };
 
   Result<std::vector<Reply>> pipeline(const std::vector<client::Request>& requests);
@@ -78,7 +77,10 @@ class KeyReader {
   // The last reply is PTTL's. Gives up the reading if the key has changed or is refused.
   Result<KeyPages::Page> take_page(Reading& reading, std::span<Reply> replies,
                                    const Reply& expiry_time);
-  Status count_expiring_fields(std::span<Reading> readings, std::span<const KeyPages::Page> pages);
+  Status read_field_deadlines(std::span<Reading> readings, std::span<KeyPages::Page> pages);
+  // The replies are those of HPEXPIRETIME and HPTTL.
+  void take_field_deadlines(Reading& reading, std::span<redis::Element> fields, const Reply& times,
+                            const Reply& lifetimes);
   Status read_watched(Reading& reading);
   // Appends them to the pages, or notes that the source refuses to show them.
   Status copy_groups(CopiedKey& stream, uint64_t count);
@@ -95,7 +97,7 @@ class KeyReader {
   // These commands are not sent again once the server has refused them.
   bool asks_memory_ = true;
   bool asks_expiry_time_ = true;
-  bool asks_field_expiry_;
+  bool asks_field_expiry_ = true;
   // When the last pipeline was sent and answered.
   int64_t sent_at_ms_ = 0;
   int64_t answered_at_ms_ = 0;

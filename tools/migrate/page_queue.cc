@@ -22,6 +22,7 @@ Status PageQueue::push(std::vector<redis::Element> page) {
     append_fixed(&bytes, element.group.kind);
     append_varint(&bytes, static_cast<uint64_t>(element.group.time_ms));
     append_varint(&bytes, static_cast<uint64_t>(element.group.number));
+    append_varint(&bytes, element.expires_at_ms);
     append_varint(&bytes, element.texts.size());
     for (const std::string& text : element.texts) append_prefixed(&bytes, text);
   }
@@ -45,6 +46,7 @@ Result<std::vector<redis::Element>> PageQueue::pop() {
     element.id.sequence = reader.varint();
     element.group = {static_cast<redis::GroupRecord::Kind>(reader.fixed<uint8_t>()),
                      static_cast<int64_t>(reader.varint()), static_cast<int64_t>(reader.varint())};
+    element.expires_at_ms = reader.varint();
     for (uint64_t texts = reader.varint(); texts > 0 && reader.ok(); --texts) {
       element.texts.emplace_back(reader.prefixed());
     }

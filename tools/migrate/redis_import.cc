@@ -82,10 +82,7 @@ Status RedisSource::take_entry(JsonLine* entry) {
 }
 
 bool RedisSource::leave_out(redis::Key key, const Status& problem) {
-  left_out_.add_key(problem.is(StatusCode::kDuplicate)
-                        ? "keys that a unique index refuses"
-                        : "keys too large for an index or for a commit",
-                    key);
+  left_out_.add_refused_key(key, problem);
   if (copy_ && key == redis::Key{database_, copy_->name}) copy_.reset();
   return true;
 }

@@ -41,7 +41,7 @@ class RedisSource final : public EntrySource {
   bool makes_keys() const override { return false; }
   bool leave_out(redis::Key key, const Status& problem) override;
 
-  const LeftOut& left_out() const { return left_out_; }
+  const LeftOut* left_out() const override { return &left_out_; }
 
  private:
   // Into copy_, which is null at the end.

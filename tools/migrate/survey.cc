@@ -197,7 +197,7 @@ Result<Survey> survey_ashlar_cluster(client::Connection& connection, const clien
   ASHLAR_TRY_ASSIGN(const ClusterLayout layout, read_slot_owners(connection, url));
   ASHLAR_TRY_ASSIGN(const Survey leaders,
                     survey_servers(layout.masters, options, on_note, left_out));
-  KeySpace whole{.url = url, .may_have_field_expiry = false, .lists_foreign_keys = true};
+  KeySpace whole{.url = url, .lists_foreign_keys = true};
   for (const KeySpace& space : leaders.key_spaces) whole.keys += space.keys;
   ASHLAR_TRY_ASSIGN(const Reply tried, connection.call({"SCAN", "0", "COUNT", "1", "ALLSHARDS"}));
   whole.scans_all_shards = client::error_kind(tried) != client::ErrorKind::kInvalidArgument;

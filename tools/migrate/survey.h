@@ -16,7 +16,6 @@ namespace ashlar::tools::migrate {
 struct KeySpace {
   client::Url url;  // with the database
   uint64_t keys = 0;
-  bool may_have_field_expiry = true;
   SlotSet skipped_slots{};  // whose keys another KeySpace covers
   // Whether its SCAN rightly lists keys of slots that the server does not own.
   bool lists_foreign_keys = false;

@@ -29,6 +29,15 @@ Result<redis::StreamHistory> history_of(const Reply& info) {
   return redis::StreamHistory{*last, *deleted, static_cast<uint64_t>(added->number)};
 }
 
+// An older release has no deadlines, and a user of that time may lack the right to ask for them.
+Status check_deadlines(Link& link, const Reply& reply) {
+  using enum client::ErrorKind;
+  const client::ErrorKind kind = client::error_kind(reply);
+  return kind == kUnknownCommand || kind == kNoPermission || kind == kWrongType
+             ? Status()
+             : link.status_of(reply);
+}
+
 }  // namespace
 
 Request ElementPages::size_request() const {
@@ -68,6 +77,16 @@ bool ElementPages::is_gone(const Reply& first) const {
   return first.items.size() == 2 && first.items[0].text == "0" && first.items[1].items.empty();
 }
 
+std::optional<Request> ElementPages::deadlines_request(const Reply& page) const {
+  if (type_ != KeyType::kHash || page.items.size() != 2 || page.items[1].items.size() < 2) {
+    return std::nullopt;
+  }
+  const std::vector<Reply>& texts = page.items[1].items;
+  Words words = {"HPEXPIRETIME", key_, "FIELDS", std::to_string(texts.size() / 2)};
+  for (std::size_t at = 0; at + 1 < texts.size(); at += 2) words.push_back(texts[at].text);
+  return key_read(std::move(words));
+}
+
 Result<redis::Element> ElementPages::take_element(std::span<const Reply> parts) {
   redis::Element element;
   if (type_ == KeyType::kStream) {
@@ -91,13 +110,19 @@ Result<redis::Element> ElementPages::take_element(std::span<const Reply> parts) 
   return element;
 }
 
-Result<bool> ElementPages::take(const Reply& page, const redis::VisitElement& visit) {
+Result<bool> ElementPages::take(const Reply& page, const Reply& deadlines,
+                                const redis::VisitElement& visit) {
   if (is_scanned() && page.items.size() != 2) return remote::unexpected_reply();
   const std::span<const Reply> parts = is_scanned() ? page.items[1].items : page.items;
   const std::size_t width = type_ == KeyType::kHash || type_ == KeyType::kSortedSet ? 2 : 1;
   const bool is_full = parts.size() == width * page_elements();
   for (std::size_t at = 0; at + width <= parts.size(); at += width) {
-    ASHLAR_TRY_ASSIGN(const redis::Element element, take_element(parts.subspan(at, width)));
+    ASHLAR_TRY_ASSIGN(redis::Element element, take_element(parts.subspan(at, width)));
+    if (at / width < deadlines.items.size()) {
+      // A field that is gone by now may have had a deadline, and must not come back without it.
+      const int64_t at_ms = deadlines.items[at / width].number;
+      element.expires_at_ms = at_ms == -1 ? 0 : static_cast<uint64_t>(std::max<int64_t>(at_ms, 1));
+    }
     ASHLAR_TRY(visit(element));
   }
   if (!is_scanned()) return is_full && position_ != to_string(redis::kGreatestStreamId);
@@ -106,8 +131,10 @@ Result<bool> ElementPages::take(const Reply& page, const redis::VisitElement& vi
 }
 
 Result<std::optional<redis::StreamHistory>> ElementPages::read(Link& link, const Reply& first,
+                                                               const Reply& first_deadlines,
                                                                const redis::VisitElement& visit) {
-  ASHLAR_TRY_ASSIGN(bool has_more, take(first, visit));
+  ASHLAR_TRY(check_deadlines(link, first_deadlines));
+  ASHLAR_TRY_ASSIGN(bool has_more, take(first, first_deadlines, visit));
   while (has_more) {
     const Result<Reply> page = link.call(request());
     if (remote::may_be_too_large(page.status()) && page_elements() > kLaterPageElements) {
@@ -115,7 +142,12 @@ Result<std::optional<redis::StreamHistory>> ElementPages::read(Link& link, const
       continue;
     }
     ASHLAR_TRY(page.status());
-    ASHLAR_TRY_ASSIGN(has_more, take(*page, visit));
+    std::vector<Reply> deadlines(1);
+    if (std::optional<Request> asked = deadlines_request(*page)) {
+      ASHLAR_TRY_ASSIGN(deadlines, link.exchange({std::move(*asked)}));
+    }
+    ASHLAR_TRY(check_deadlines(link, deadlines.front()));
+    ASHLAR_TRY_ASSIGN(has_more, take(*page, deadlines.front(), visit));
   }
   if (type_ != KeyType::kStream) return std::optional<redis::StreamHistory>();
   const Request info{

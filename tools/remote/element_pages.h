@@ -19,8 +19,11 @@ class ElementPages {
   Request first_request() const { return request(); }
   // Whether the reply to first_request() shows that the key was deleted meanwhile.
   bool is_gone(const Reply& first) const;
+  // For a page of a hash, what asks for the expiry times of its fields.
+  std::optional<Request> deadlines_request(const Reply& page) const;
   // Visits the elements of that reply and of the later pages, as redis::for_each_element().
   Result<std::optional<redis::StreamHistory>> read(Link& link, const Reply& first,
+                                                   const Reply& first_deadlines,
                                                    const redis::VisitElement& visit);
 
  private:
@@ -30,7 +33,7 @@ class ElementPages {
   uint64_t page_elements() const;
   Request request() const;
   // Returns whether another page follows.
-  Result<bool> take(const Reply& page, const redis::VisitElement& visit);
+  Result<bool> take(const Reply& page, const Reply& deadlines, const redis::VisitElement& visit);
   Result<redis::Element> take_element(std::span<const Reply> parts);
 
   std::string key_;

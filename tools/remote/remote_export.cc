@@ -21,6 +21,7 @@ struct ListedKey {
   std::string name;
   std::string value;
   redis::KeyType type = redis::KeyType::kString;
+  Reply deadlines{};  // of the fields in a hash's first page
 };
 
 // The strings and collections of a range, in the order of their names.
@@ -90,9 +91,30 @@ Result<bool> visit_listed(Link& link, int database, ListedKey& listed,
   if (detail == Backend::Detail::kElements && pages.is_gone(replies[1])) return true;
   key.size = static_cast<uint64_t>(replies[1].number);
   key.for_each_element = [&](const redis::VisitElement& each) {
-    return pages.read(link, replies[1], each);
+    return pages.read(link, replies[1], listed.deadlines, each);
   };
   return visit(key);
+}
+
+// `replies` are those of visit_chunk().
+Status read_deadlines(Link& link, std::span<ListedKey> chunk, std::span<const Reply> replies) {
+  std::vector<Request> requests;
+  std::vector<ListedKey*> asked;
+  for (ListedKey& key : chunk) {
+    const std::size_t count = key.type == redis::KeyType::kString ? 1 : 2;
+    if (auto request = ElementPages(key.name, key.type).deadlines_request(replies[count - 1])) {
+      requests.push_back(std::move(*request));
+      asked.push_back(&key);
+    }
+    replies = replies.subspan(count);
+  }
+  if (asked.empty()) return {};
+  ASHLAR_TRY_ASSIGN(std::vector<Reply> deadlines, link.exchange(std::move(requests)));
+  if (client::error_kind(deadlines.front()) == client::ErrorKind::kNoPermission) {
+    link.note("note: the user may not run HPEXPIRETIME, so hash fields lose their expiry times");
+  }
+  for (std::size_t i = 0; i < asked.size(); ++i) asked[i]->deadlines = std::move(deadlines[i]);
+  return {};
 }
 
 // Returns whether to go on.
@@ -107,6 +129,7 @@ Result<bool> visit_chunk(Link& link, int database, std::vector<ListedKey> chunk,
                                                         : pages.first_request());
   }
   ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link.exchange(std::move(requests)));
+  ASHLAR_TRY(read_deadlines(link, chunk, replies));
   std::span<const Reply> left = replies;
   for (ListedKey& key : chunk) {
     const std::size_t count = key.type == redis::KeyType::kString ? 1 : 2;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <random>
 #include <set>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "base/try.h"
 #include "resp/numbers.h"
 #include "tools/remote/remote_backend.h"
+#include "types/hash.h"
 
 namespace ashlar::tools::on_server {
 namespace {
@@ -16,6 +18,7 @@ namespace {
 // Of what one MULTI writes, and of the keys that are sent in one pipeline.
 constexpr std::size_t kWriterPartBytes = std::size_t{256} << 10;
 constexpr std::size_t kWriterBytesPerText = 48;
+constexpr std::size_t kWriterBytesPerDeadline = 4 * kWriterBytesPerText;
 constexpr std::size_t kScratchStemBytes = 1024;
 // After which a collection that was never finished disappears.
 constexpr char kScratchLifeMs[] = "86400000";
@@ -66,15 +69,12 @@ class RemoteKeyWriter final : public KeyWriter {
     return {};
   }
 
-  // An older release lacks the command, and a newer one may not have raised its format yet.
   Result<bool> accepts_groups() override {
-    if (!accepts_groups_) {
-      Status probe = send(key_write({"ASH.XRESTORE", name_}));
-      if (!probe.is(StatusCode::kInvalidArgument) && !probe.is(StatusCode::kUnsupported))
-        ASHLAR_TRY(probe);
-      accepts_groups_ = probe.ok();
-    }
-    return *accepts_groups_;
+    return accepts_groups_ ? *accepts_groups_ : probe({"ASH.XRESTORE", name_}, &accepts_groups_);
+  }
+  Result<bool> accepts_field_deadlines() override {
+    if (accepts_deadlines_) return *accepts_deadlines_;
+    return probe({"HPEXPIREAT", scratch_name(name_), "1", "FIELDS", "1", ""}, &accepts_deadlines_);
   }
 
   Status add(const redis::Element& element) override {
@@ -94,16 +94,23 @@ class RemoteKeyWriter final : public KeyWriter {
       words.push_back(text);
       part_bytes_ += text.size() + kWriterBytesPerText;
     }
+    if (element.expires_at_ms != 0) {
+      const uint64_t at_ms = std::min(element.expires_at_ms, redis::kLatestFieldDeadline);
+      deadlines_.push_back(
+          {"HPEXPIREAT", name_, std::to_string(at_ms), "FIELDS", "1", element.texts.front()});
+      part_bytes_ += element.texts.front().size() + kWriterBytesPerDeadline;
+    }
     ++size_;
     return {};
   }
 
   Status finish(const std::optional<redis::StreamHistory>& history) override {
     if (!scratch_.empty()) ASHLAR_TRY(write_part());
-    std::vector<Words> commands = std::exchange(part_, {});
+    std::vector<Words> commands = take_part();
     commands.insert(commands.begin(),
                     scratch_.empty() ? Words{"DEL", name_} : Words{"RENAME", scratch_, name_});
     if (!scratch_.empty()) commands.push_back({"PERSIST", name_});
+    if (std::exchange(has_anchor_, false)) commands.push_back({"HDEL", name_, scratch_});
     if (type_ == redis::KeyType::kStream)
       add_history(history.value_or(redis::StreamHistory()), &commands);
     if (expires_at_ms_ != 0)
@@ -139,6 +146,19 @@ class RemoteKeyWriter final : public KeyWriter {
     return link_->in_database(database_, [&] { return link_->call(std::move(request)).status(); });
   }
 
+  // An older release lacks the command, and a newer one may not have raised its format yet.
+  Result<bool> probe(Words words, std::optional<bool>* is_accepted) {
+    Status sent = send(key_write(std::move(words)));
+    if (!sent.is(StatusCode::kInvalidArgument) && !sent.is(StatusCode::kUnsupported))
+      ASHLAR_TRY(sent);
+    return is_accepted->emplace(sent.ok());
+  }
+
+  std::vector<Words> take_part() {
+    std::ranges::move(std::exchange(deadlines_, {}), std::back_inserter(part_));
+    return std::exchange(part_, {});
+  }
+
   Status enqueue(std::vector<Words> commands) {
     queue_.push_back(atomic_write(std::move(commands)));
     queued_names_.insert(name_);
@@ -148,7 +168,9 @@ class RemoteKeyWriter final : public KeyWriter {
 
   Status write_part() {
     if (scratch_.empty()) scratch_ = scratch_name(name_);
-    std::vector<Words> commands = std::exchange(part_, {});
+    has_anchor_ = has_anchor_ || !deadlines_.empty();
+    std::vector<Words> commands = take_part();
+    if (has_anchor_) commands.insert(commands.begin(), {"HSET", scratch_, scratch_, ""});
     part_bytes_ = 0;
     for (Words& words : commands) words[1] = scratch_;
     commands.push_back({"PEXPIRE", scratch_, kScratchLifeMs});
@@ -178,6 +200,8 @@ class RemoteKeyWriter final : public KeyWriter {
 
   void abandon() {
     part_.clear();
+    deadlines_.clear();
+    has_anchor_ = false;
     part_bytes_ = 0;
     if (!scratch_.empty()) (void)send(key_write({"DEL", std::exchange(scratch_, {})}));
   }
@@ -185,14 +209,18 @@ class RemoteKeyWriter final : public KeyWriter {
   const std::shared_ptr<Link> link_;
   int database_ = 0;  // of the queue, and of the open collection
   std::optional<bool> accepts_groups_;
+  std::optional<bool> accepts_deadlines_;
 
   std::string name_;
   redis::KeyType type_ = redis::KeyType::kNone;
   uint64_t expires_at_ms_ = 0;
   uint64_t size_ = 0;
   redis::StreamId last_id_;
-  std::string scratch_;      // holds the parts that are written; empty if there are none
-  std::vector<Words> part_;  // adds the other elements
+  std::string scratch_;           // holds the parts that are written; empty if there are none
+  std::vector<Words> part_;       // adds the other elements
+  std::vector<Words> deadlines_;  // of the fields in part_
+  // The scratch hash has a field of its own name, so that it cannot vanish with the other fields.
+  bool has_anchor_ = false;
   std::size_t part_bytes_ = 0;
 
   std::vector<Request> queue_;  // one for each finished key

@@ -1,4 +1,6 @@
-// The hash commands. A field is a member of the collection.
+// The hash commands, except those of hash_deadlines.cc.
+#include "commands/data/hash_commands.h"
+
 #include <cmath>
 #include <optional>
 #include <string>
@@ -8,25 +10,27 @@
 #include "commands/data/families.h"
 #include "commands/data/member_walks.h"
 #include "resp/numbers.h"
-#include "types/collection.h"
 
 namespace ashlar::redis::hash_commands {
 namespace {
 
-Result<Collection> open_hash(const Call& call) {
-  return Collection::open(call.store, call.key(1), KeyType::kHash);
+// Of the expired fields that a write removes, so that they cannot pile up under a steady load.
+constexpr std::size_t kReclaimedBytes = 8192;
+
+Result<Hash> open_hash(const Call& call) {
+  return Hash::open(call.store, call.key(1));
 }
 
-// Sets the field that the second argument names.
-Status save_field(const Call& call, Collection& hash, std::string_view value) {
-  ASHLAR_TRY(hash.put_member(call.args[2], value).status());
+// Sets the field that the second argument names. It keeps its deadline.
+Status save_field(const Call& call, Hash& hash, std::string_view value) {
+  ASHLAR_TRY(hash.put_member(call.args[2], value, true).status());
   return hash.save();
 }
 
 // Returns the number of new fields.
 Result<int64_t> set_fields(const Call& call) {
   if (call.args.size() % 2 != 0) return arity_error(call.command.name);
-  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(Hash hash, open_for_writing(call));
   int64_t added = 0;
   for (std::size_t at = 2; at < call.args.size(); at += 2) {
     ASHLAR_TRY_ASSIGN(const bool is_new, hash.put_member(call.args[at], call.args[at + 1]));
@@ -49,7 +53,7 @@ Status hmset(Call& call) {
 }
 
 Status hsetnx(Call& call) {
-  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(Hash hash, open_for_writing(call));
   ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], nullptr));
   call.reply.integer(found ? 0 : 1);
   if (!found) notify(call, kHashEvent, "hset");
@@ -57,7 +61,7 @@ Status hsetnx(Call& call) {
 }
 
 Status hget(Call& call) {
-  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(Hash hash, open_hash(call));
   std::string value;
   for (const std::string_view field : call.args.subspan(2)) {
     ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(field, &value));
@@ -72,8 +76,33 @@ Status hmget(Call& call) {
   return hget(call);
 }
 
+Status hdel(Call& call) {
+  ASHLAR_TRY_ASSIGN(Hash hash, open_for_writing(call));
+  int64_t removed = 0;
+  for (const std::string_view field : call.args.subspan(2)) {
+    ASHLAR_TRY_ASSIGN(const bool existed, hash.erase_member(field));
+    removed += existed ? 1 : 0;
+  }
+  call.reply.integer(removed);
+  return removed == 0 ? Status() : save_removal(call, hash, "hdel");
+}
+
+Status hexists(Call& call) {
+  ASHLAR_TRY_ASSIGN(Hash hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], nullptr));
+  call.reply.integer(found ? 1 : 0);
+  return {};
+}
+
+Status hlen(Call& call) {
+  ASHLAR_TRY_ASSIGN(Hash hash, open_hash(call));
+  ASHLAR_TRY(hash.count_expired());
+  call.reply.integer(static_cast<int64_t>(hash.size()));
+  return {};
+}
+
 Status hstrlen(Call& call) {
-  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(Hash hash, open_hash(call));
   std::string value;
   ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], &value));
   call.reply.integer(found ? static_cast<int64_t>(value.size()) : 0);
@@ -82,7 +111,7 @@ Status hstrlen(Call& call) {
 
 Status hincrby(Call& call) {
   ASHLAR_TRY_ASSIGN(const int64_t increment, integer_argument(call.args[3]));
-  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(Hash hash, open_for_writing(call));
   std::string text;
   ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], &text));
   const std::optional<int64_t> old = found ? parse_integer(text) : 0;
@@ -100,7 +129,7 @@ Status hincrbyfloat(Call& call) {
   const std::optional<long double> increment = parse_long_double(call.args[3]);
   if (!increment) return command_error("ERR value is not a valid float");
   if (!std::isfinite(*increment)) return command_error("ERR value is NaN or Infinity");
-  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(Hash hash, open_for_writing(call));
   std::string text;
   ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(call.args[2], &text));
   const std::optional<long double> old = found ? parse_long_double(text) : 0.0L;
@@ -114,7 +143,8 @@ Status hincrbyfloat(Call& call) {
 }
 
 Status list_hash(Call& call, bool with_fields, bool with_values) {
-  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(Hash hash, open_hash(call));
+  ASHLAR_TRY(hash.count_expired());
   const bool is_map = with_fields && with_values;
   is_map ? call.reply.map(hash.size()) : call.reply.array(hash.size());
   return member_walks::visit_all(call, hash, [&](std::string_view field, std::string_view value) {
@@ -125,8 +155,9 @@ Status list_hash(Call& call, bool with_fields, bool with_values) {
 }
 
 Status hrandfield(Call& call) {
-  if (call.args.size() == 2) return member_walks::pick_member(call, KeyType::kHash);
-  ASHLAR_TRY_ASSIGN(const int64_t count, member_walks::sample_count_argument(call.args[2]));
+  const bool has_count = call.args.size() > 2;
+  ASHLAR_TRY_ASSIGN(const int64_t count,
+                    has_count ? member_walks::sample_count_argument(call.args[2]) : int64_t{1});
   const bool with_values = call.args.size() > 3;
   if (with_values && (call.args.size() > 4 || !is_word(call.args[3], "withvalues"))) {
     return syntax_error();
@@ -134,7 +165,9 @@ Status hrandfield(Call& call) {
   if (with_values && (count < -INT64_MAX / 2 || count > INT64_MAX / 2)) {
     return command_error("ERR value is out of range");
   }
-  ASHLAR_TRY_ASSIGN(Collection hash, open_hash(call));
+  ASHLAR_TRY_ASSIGN(Hash hash, open_hash(call));
+  ASHLAR_TRY(hash.count_expired());
+  if (!has_count) return member_walks::reply_random_member(call, hash);
   const bool nests_pairs = with_values && call.reply.is_resp3();
   const uint64_t size = member_walks::sample_size(hash, count);
   call.reply.array(with_values && !nests_pairs ? 2 * size : size);
@@ -157,8 +190,8 @@ Status hvals(Call& call) {
   return list_hash(call, false, true);
 }
 
-Handler on_hash(Status (*handler)(Call&, KeyType)) {
-  return [handler](Call& call) { return handler(call, KeyType::kHash); };
+Status hscan(Call& call) {
+  return member_walks::scan_page(call, KeyType::kHash);
 }
 
 std::vector<CommandSpec> specs() {
@@ -168,8 +201,7 @@ std::vector<CommandSpec> specs() {
       {"hmset", -4, kWrite, "@hash @fast", key_at(1, use::kUpdate), hmset, "Sets fields."},
       {"hsetnx", 4, kWrite, "@hash @fast", key_at(1, use::kInsert), hsetnx,
        "Sets a field unless it exists."},
-      {"hdel", -3, kWrite, "@hash @fast", key_at(1, use::kDelete),
-       on_hash(member_walks::remove_members), "Removes fields."},
+      {"hdel", -3, kWrite, "@hash @fast", key_at(1, use::kDelete), hdel, "Removes fields."},
       {"hincrby", 4, kWrite, "@hash @fast", key_at(1, use::kReadUpdate), hincrby,
        "Adds an integer to a field."},
       {"hincrbyfloat", 4, kWrite, "@hash @fast", key_at(1, use::kReadUpdate), hincrbyfloat,
@@ -178,28 +210,43 @@ std::vector<CommandSpec> specs() {
       {"hmget", -3, kRead, "@hash @fast", key_at(1, use::kRead), hmget, "Reads several fields."},
       {"hstrlen", 3, kRead, "@hash @fast", key_at(1, use::kInspect), hstrlen,
        "Counts the bytes of a field's value."},
-      {"hexists", 3, kRead, "@hash @fast", key_at(1, use::kInspect),
-       on_hash(member_walks::test_member), "Tests for a field."},
-      {"hlen", 2, kRead, "@hash @fast", key_at(1, use::kInspect),
-       on_hash(member_walks::count_members), "Counts the fields."},
+      {"hexists", 3, kRead, "@hash @fast", key_at(1, use::kInspect), hexists, "Tests for a field."},
+      {"hlen", 2, kRead, "@hash @fast", key_at(1, use::kInspect), hlen, "Counts the fields."},
       {"hgetall", 2, kRead | kUnordered, "@hash", key_at(1, use::kRead), hgetall,
        "Lists the fields with their values."},
       {"hkeys", 2, kRead | kUnordered, "@hash", key_at(1, use::kRead), hkeys, "Lists the fields."},
       {"hvals", 2, kRead | kUnordered, "@hash", key_at(1, use::kRead), hvals, "Lists the values."},
       {"hrandfield", -2, kRead | kNondeterministic, "@hash", key_at(1, use::kRead), hrandfield,
        "Picks fields at random."},
-      {"hscan", -3, kRead | kNondeterministic, "@hash", key_at(1, use::kRead),
-       on_hash(member_walks::scan_page), "Lists fields and values page by page."},
+      {"hscan", -3, kRead | kNondeterministic, "@hash", key_at(1, use::kRead), hscan,
+       "Lists fields and values page by page."},
   };
 }
 
 }  // namespace
+
+Result<Hash> open_for_writing(const Call& call) {
+  Result<Hash> hash = open_hash(call);
+  if (!hash.ok() || !hash->may_have_expired()) return hash;
+  ASHLAR_TRY_ASSIGN(const uint64_t removed, hash->reclaim(kReclaimedBytes));
+  if (removed == 0) return hash;
+  ASHLAR_TRY(save_removal(call, *hash, "hexpired"));
+  return open_hash(call);
+}
+
+Status save_removal(const Call& call, Hash& hash, std::string_view event) {
+  ASHLAR_TRY(hash.save());
+  notify_removal(call, kHashEvent, event, call.key(1), hash.size());
+  return {};
+}
+
 }  // namespace ashlar::redis::hash_commands
 
 namespace ashlar::redis {
 
 void add_hash_commands(CommandTable* table) {
   table->add("hash", hash_commands::specs());
+  hash_commands::add_deadline_commands(table);
 }
 
 }  // namespace ashlar::redis

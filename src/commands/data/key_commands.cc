@@ -160,6 +160,7 @@ void add_key_commands(CommandTable* table) {
   key_commands::add_expiry_commands(table);
   key_commands::add_database_commands(table);
   key_commands::add_object_commands(table);
+  key_commands::add_dump_commands(table);
   key_commands::add_sort_commands(table);
 }
 

@@ -10,6 +10,7 @@
 #include "commands/core/call.h"
 #include "commands/core/key_events.h"
 #include "commands/data/key_commands.h"
+#include "types/hash.h"
 #include "types/list.h"
 #include "types/sorted_set.h"
 
@@ -97,7 +98,8 @@ Result<std::optional<std::string>> look_up(const Call& call, std::string_view pa
   ASHLAR_TRY(call.store.load(key, &object));
   if (object.type != (has_field ? KeyType::kHash : KeyType::kString)) return Value();
   if (!has_field) return Value(std::move(object.value));
-  ASHLAR_TRY_ASSIGN(Collection hash, Collection::open(call.store, key, object));
+  ASHLAR_TRY_ASSIGN(Collection fields, Collection::open(call.store, key, object));
+  ASHLAR_TRY_ASSIGN(Hash hash, Hash::open(std::move(fields)));
   std::string value;
   ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(pattern.substr(arrow + 2), &value));
   return found ? Value(std::move(value)) : Value();

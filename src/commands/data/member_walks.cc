@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <string>
+#include <type_traits>
 #include <unordered_set>
 #include <utility>
 
 #include "commands/core/key_events.h"
 #include "resp/numbers.h"
+#include "types/hash.h"
 
 namespace ashlar::redis::member_walks {
 namespace {
@@ -24,8 +26,9 @@ Status refuse_count() {
   return Status::too_large("the reply would be larger than its limit; use a smaller count");
 }
 
-Status visit_with_repeats(const Call& call, Collection& collection, uint64_t count,
-                          bool needs_values, const Visit& visit) {
+template <typename Members>
+Status visit_with_repeats(const Call& call, Members& collection, uint64_t count, bool needs_values,
+                          const Visit& visit) {
   if (count > call.reply.remaining() / kSmallestElementBytes) return refuse_count();
   if (count < collection.size()) {
     for (; count > 0; --count) {
@@ -48,8 +51,8 @@ Status visit_with_repeats(const Call& call, Collection& collection, uint64_t cou
 }
 
 // `count` is at most the size.
-Status visit_distinct(const Call& call, Collection& collection, uint64_t count,
-                      const Visit& visit) {
+template <typename Members>
+Status visit_distinct(const Call& call, Members& collection, uint64_t count, const Visit& visit) {
   std::unordered_set<std::string> drawn;
   const Visit visit_if_new = [&](std::string_view name, std::string_view value) -> Status {
     if (!drawn.emplace(name).second) return {};
@@ -74,13 +77,42 @@ Status visit_distinct(const Call& call, Collection& collection, uint64_t count,
   });
 }
 
+template <typename Members>
+Status reply_page(Call& call, Members& collection, Arguments options, bool with_values) {
+  constexpr bool kIsSet = std::is_same_v<Members, Collection>;
+  std::string page;
+  Reply elements(&page, call.reply.protocol(), call.reply.remaining());
+  MemberList set_members(&elements);
+  std::size_t texts = 0;
+  uint64_t next = 0;
+  if (collection.exists()) {
+    ASHLAR_TRY_ASSIGN(const ScanArguments scan, scan_arguments(options, false));
+    const Visit visit = [&](std::string_view name, std::string_view value) -> Status {
+      ASHLAR_TRY_ASSIGN(const bool matches, scan.matches(name, call.allowance()));
+      if (!matches) return {};
+      kIsSet ? set_members.add(name) : elements.bulk(name);
+      if (with_values) elements.bulk(value);
+      texts += with_values ? 2 : 1;
+      return elements.overflowed() ? refuse_count() : call.keep_going();
+    };
+    ASHLAR_TRY_ASSIGN(next, collection.scan_members(scan.cursor, scan.count, visit));
+  }
+  call.reply.array(2);
+  call.reply.bulk(std::to_string(next));
+  call.reply.array(kIsSet ? set_members.finish() : texts);
+  if (elements.overflowed()) return refuse_count();
+  call.reply.raw(page);
+  return {};
+}
+
 }  // namespace
 
 Status charge_string(const Call& call, std::size_t bytes) {
   return call.allowance().charge(bytes + kStringOverheadBytes);
 }
 
-Status visit_all(const Call& call, Collection& collection, const Visit& visit) {
+template <typename Members>
+Status visit_all(const Call& call, Members& collection, const Visit& visit) {
   uint64_t found = 0;
   const EntryRange members = collection.members();
   for (const auto& [name, value] : members) {
@@ -98,13 +130,15 @@ Result<int64_t> sample_count_argument(std::string_view text) {
   return integer_argument(text, -INT64_MAX, INT64_MAX);
 }
 
-uint64_t sample_size(const Collection& collection, int64_t count) {
+template <typename Members>
+uint64_t sample_size(const Members& collection, int64_t count) {
   if (collection.size() == 0) return 0;
   if (count < 0) return static_cast<uint64_t>(-count);
   return std::min(static_cast<uint64_t>(count), collection.size());
 }
 
-Status visit_sample(const Call& call, Collection& collection, int64_t count, bool needs_values,
+template <typename Members>
+Status visit_sample(const Call& call, Members& collection, int64_t count, bool needs_values,
                     const Visit& visit) {
   const uint64_t size = sample_size(collection, count);
   if (size == 0) return {};
@@ -138,8 +172,7 @@ Status remove_members(Call& call, KeyType type) {
   }
   call.reply.integer(removed);
   if (removed == 0) return {};
-  notify_removal(call, type == KeyType::kHash ? kHashEvent : kSetEvent, call.command.name,
-                 call.key(1), collection.size());
+  notify_removal(call, kSetEvent, call.command.name, call.key(1), collection.size());
   return collection.save();
 }
 
@@ -156,8 +189,8 @@ Status test_member(Call& call, KeyType type) {
   return {};
 }
 
-Status pick_member(Call& call, KeyType type) {
-  ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(call.store, call.key(1), type));
+template <typename Members>
+Status reply_random_member(const Call& call, Members& collection) {
   if (collection.size() == 0) {
     call.reply.null();
     return {};
@@ -168,37 +201,31 @@ Status pick_member(Call& call, KeyType type) {
   });
 }
 
+Status pick_member(Call& call, KeyType type) {
+  ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(call.store, call.key(1), type));
+  return reply_random_member(call, collection);
+}
+
 Status scan_page(Call& call, KeyType type) {
   // Redis checks the cursor first, and the options only if the key exists.
   ASHLAR_TRY(cursor_argument(call.args[2]).status());
   ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(call.store, call.key(1), type));
-  std::string page;
-  Reply elements(&page, call.reply.protocol(), call.reply.remaining());
-  MemberList set_members(&elements);
-  std::size_t fields = 0;
-  uint64_t next = 0;
-  if (collection.exists()) {
-    ASHLAR_TRY_ASSIGN(const ScanArguments scan, scan_arguments(call.args.subspan(2), false));
-    const Visit visit = [&](std::string_view name, std::string_view value) -> Status {
-      ASHLAR_TRY_ASSIGN(const bool matches, scan.matches(name, call.allowance()));
-      if (!matches) return {};
-      if (type == KeyType::kSet) {
-        set_members.add(name);
-      } else {
-        elements.bulk(name);
-        elements.bulk(value);
-        ++fields;
-      }
-      return elements.overflowed() ? refuse_count() : call.keep_going();
-    };
-    ASHLAR_TRY_ASSIGN(next, collection.scan_members(scan.cursor, scan.count, visit));
+  if (type != KeyType::kHash) return reply_page(call, collection, call.args.subspan(2), false);
+  ASHLAR_TRY_ASSIGN(Hash hash, Hash::open(std::move(collection)));
+  std::vector<std::string_view> options;
+  for (const std::string_view word : call.args.subspan(2)) {
+    // The cursor is followed by pairs of an option and its value.
+    if (options.size() % 2 == 0 || !is_word(word, "novalues")) options.push_back(word);
   }
-  call.reply.array(2);
-  call.reply.bulk(std::to_string(next));
-  call.reply.array(type == KeyType::kSet ? set_members.finish() : 2 * fields);
-  if (elements.overflowed()) return refuse_count();
-  call.reply.raw(page);
-  return {};
+  return reply_page(call, hash, options, options.size() == call.args.size() - 2);
 }
+
+template Status visit_all(const Call&, Collection&, const Visit&);
+template Status visit_all(const Call&, Hash&, const Visit&);
+template uint64_t sample_size(const Collection&, int64_t);
+template uint64_t sample_size(const Hash&, int64_t);
+template Status visit_sample(const Call&, Collection&, int64_t, bool, const Visit&);
+template Status visit_sample(const Call&, Hash&, int64_t, bool, const Visit&);
+template Status reply_random_member(const Call&, Hash&);
 
 }  // namespace ashlar::redis::member_walks

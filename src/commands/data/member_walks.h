@@ -19,14 +19,18 @@ using Visit = Collection::VisitMember;
 // Charges the allowance for holding one string of this length in a container.
 Status charge_string(const Call& call, std::size_t bytes);
 
-Status visit_all(const Call& call, Collection& collection, const Visit& visit);
+// `Members` is Collection, or Hash after count_expired().
+template <typename Members>
+Status visit_all(const Call& call, Members& collection, const Visit& visit);
 
 // The count of HRANDFIELD and SRANDMEMBER. A negative one allows repeats.
 Result<int64_t> sample_count_argument(std::string_view text);
 // How many members visit_sample() visits.
-uint64_t sample_size(const Collection& collection, int64_t count);
+template <typename Members>
+uint64_t sample_size(const Members& collection, int64_t count);
 // `visit` must not change the collection. Unless `needs_values`, it may be given empty values.
-Status visit_sample(const Call& call, Collection& collection, int64_t count, bool needs_values,
+template <typename Members>
+Status visit_sample(const Call& call, Members& collection, int64_t count, bool needs_values,
                     const Visit& visit);
 
 // Replies with members. Up to kMaximumSorted of them come in ascending order if all are integers,
@@ -46,14 +50,18 @@ class MemberList {
   std::size_t count_ = 0;
 };
 
+// Replies with one random member, or null.
+template <typename Members>
+Status reply_random_member(const Call& call, Members& collection);
+
 // --- Handlers ---
-// HDEL and SREM.
+// SREM.
 Status remove_members(Call& call, KeyType type);
-// HLEN and SCARD.
+// SCARD and ZCARD.
 Status count_members(Call& call, KeyType type);
-// HEXISTS and SISMEMBER.
+// SISMEMBER.
 Status test_member(Call& call, KeyType type);
-// HRANDFIELD and SRANDMEMBER without a count.
+// SRANDMEMBER and ZRANDMEMBER without a count.
 Status pick_member(Call& call, KeyType type);
 // HSCAN and SSCAN.
 Status scan_page(Call& call, KeyType type);

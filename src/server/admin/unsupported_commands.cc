@@ -30,11 +30,9 @@ constexpr std::string_view kNewerCommands =
     "armset arnext arop arring arscan arseek arset client|capa client|import-source clusterscan "
     "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots "
     "cluster|migration cluster|slot-stats cluster|syncslots commandlog|get commandlog|len "
-    "commandlog|reset delex delifeq digest hexpire hexpireat hexpiretime hgetdel hgetex "
-    "hotkeys|get hotkeys|reset hotkeys|start hotkeys|stop hpersist hpexpire hpexpireat "
-    "hpexpiretime hpttl hsetex httl increx msetex script|show trimslots vadd vcard vdim vemb "
-    "vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex "
-    "xidmprecord xnack";
+    "commandlog|reset delex delifeq digest hotkeys|get hotkeys|reset hotkeys|start hotkeys|stop "
+    "increx msetex script|show trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks "
+    "vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex xidmprecord xnack";
 
 }  // namespace
 }  // namespace ashlar::redis::unsupported_commands
@@ -50,8 +48,8 @@ void add_unsupported_commands(ServerState* state) {
               {{"debug", "@admin @dangerous"}});
   add_missing(table, "Ashlar compacts its files by itself; see ASH.COMPACT",
               {{"bgrewriteaof", "@admin @dangerous"}});
-  add_missing(table, "Ashlar does not read or write the RDB format",
-              {{"dump", "@keyspace @read"}, {"restore migrate", "@keyspace @write @dangerous"}});
+  add_missing(table, "Ashlar does not connect to other servers for a client; use DUMP and RESTORE",
+              {{"migrate", "@keyspace @write @dangerous"}});
   add_missing(table, "Ashlar cannot swap databases",
               {{"swapdb", "@keyspace @write @fast @dangerous"}});
   add_missing(

@@ -83,7 +83,31 @@ Result<bool> Sweeper::advance(Walk* walk) {
   if (!removed.ok()) walk->sequence = UINT64_MAX;
   walk->first_expiry_ms = std::min(walk->first_expiry_ms, survey.first_expiry_ms);
   walk->next_id = survey.next_id;
-  return !survey.orphans.empty();
+  for (const uint64_t id : survey.due_hashes) {
+    Result<bool> has_more = sweep_fields(id, false);
+    if (has_more.status().is(StatusCode::kConflict)) has_more = sweep_fields(id, true);
+    // On a full disk the walk must still reach the orphans.
+    const bool is_postponed =
+        has_more.status().is(StatusCode::kConflict) || has_more.status().is(StatusCode::kNoSpace);
+    if (!has_more.ok() && !is_postponed) return has_more;
+    if (has_more.value_or(false)) {
+      walk->next_id = id;
+      break;
+    }
+  }
+  return !survey.orphans.empty() || !survey.due_hashes.empty();
+}
+
+Result<bool> Sweeper::sweep_fields(uint64_t id, bool excludes_batches) {
+  IndexCatalogue& indexes = DatabaseInternals::indexes(shard_.database());
+  std::unique_lock turn(indexes.commit_turn(), std::defer_lock);
+  if (excludes_batches) turn.lock();
+  TransactionState transaction(shard_.engine(), {.durability = Durability::kProcess}, &indexes);
+  Store store(transaction, shard_.ids);
+  ASHLAR_TRY_ASSIGN(const bool has_more, remove_expired_fields(store, id));
+  if (!excludes_batches) turn.lock();
+  ASHLAR_TRY(transaction.commit());
+  return has_more;
 }
 
 Status Sweeper::remove(std::span<const uint64_t> orphans, bool excludes_batches) {

@@ -1,4 +1,5 @@
-// Frees the space of large collections that were deleted, replaced or expired.
+// Frees the space of large collections that were deleted, replaced or expired, and of the
+// expired fields of large hashes.
 #pragma once
 
 #include <chrono>
@@ -37,10 +38,12 @@ class Sweeper {
     return !shard_.is_following && !shard_.is_paused && !shard_.is_standby;
   }
   bool is_due() const;
-  // Surveys the next owner records. Returns whether it found orphans.
+  // Surveys the next owner records. Returns whether it found work.
   Result<bool> advance(Walk* walk);
   // `excludes_batches`: the writer waits while it reads, so that a busy key cannot starve it.
   Status remove(std::span<const uint64_t> orphans, bool excludes_batches);
+  // One commit of remove_expired_fields(), with its result.
+  Result<bool> sweep_fields(uint64_t id, bool excludes_batches);
 
   ServerState& server_;
   Shard& shard_;
