@@ -55,6 +55,11 @@ void check_payload(Engine& engine, std::string_view body, unsigned version) {
   append_fixed(&payload, static_cast<uint16_t>(version));
   append_fixed(&payload, rdb::extend_checksum(0, payload));
   ASHLAR_CHECK(rdb::payload_version(payload) == version);
+  if (const auto codes = rdb::read_libraries(payload, std::size_t{1} << 20); codes.ok()) {
+    redis::Allowance unlimited;
+    const auto again = rdb::dump_libraries({codes->begin(), codes->end()}, &unlimited);
+    ASHLAR_CHECK(rdb::read_libraries(again.value(), std::size_t{1} << 20).value() == *codes);
+  }
   if (!rdb::restore_payload(store, {0, "a"}, payload, version, 0).ok()) return;
   store.allowance() = redis::Allowance();
   const std::string first = dumped(store, {0, "a"});

@@ -22,9 +22,14 @@ constexpr std::size_t kNodeBytes = 4096;
 
 class PayloadWriter {
  public:
+  PayloadWriter(Allowance* allowance, unsigned version)
+      : allowance_(*allowance), version_(version) {}
   PayloadWriter(Allowance* allowance, Type type, unsigned version)
-      : allowance_(*allowance), bytes_(1, static_cast<char>(type)), version_(version) {}
+      : PayloadWriter(allowance, version) {
+    opcode(static_cast<unsigned char>(type));
+  }
 
+  void opcode(unsigned char byte) { bytes_.push_back(static_cast<char>(byte)); }
   void little_endian(uint64_t number) { append_fixed(&bytes_, number); }
   void length(uint64_t number) {
     if (number < 0x40) {
@@ -221,6 +226,16 @@ Result<std::string> dump_payload(Store& store, Key key, const Object& object) {
   ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(store, key, object));
   if (object.type == KeyType::kStream) return dump_stream(std::move(collection));
   return dump_elements(collection);
+}
+
+Result<std::string> dump_libraries(const std::vector<std::string_view>& codes,
+                                   Allowance* allowance) {
+  PayloadWriter out(allowance, kRedis70Version);
+  for (const std::string_view code : codes) {
+    out.opcode(kLibraryOpcode);
+    ASHLAR_TRY(out.string(code));
+  }
+  return out.finish();
 }
 
 }  // namespace ashlar::redis::rdb

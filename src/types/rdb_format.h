@@ -35,6 +35,9 @@ enum class Type : unsigned char {
   kArray = 28,
 };
 
+// The byte before the code of a function library.
+inline constexpr unsigned char kLibraryOpcode = 245;
+
 inline constexpr unsigned kRedis5Version = 9;
 inline constexpr unsigned kRedis70Version = 10;
 inline constexpr unsigned kRedis74Version = 12;

@@ -2,10 +2,12 @@
 // bytes), and a checksum of all that (8).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "ashlar/result.h"
 #include "types/store.h"
@@ -24,5 +26,13 @@ std::optional<unsigned> payload_version(std::string_view payload);
 //   kUnsupported      Ashlar lacks its type, or the database the format version for its content.
 Status restore_payload(Store& store, Key key, std::string_view payload, unsigned version,
                        uint64_t expires_at_ms);
+
+// The payload of FUNCTION DUMP has an opcode and the code of each library in place of a value.
+Result<std::string> dump_libraries(const std::vector<std::string_view>& codes,
+                                   Allowance* allowance);
+// For a payload that has a payload_version(). kInvalidArgument if it is malformed, and kTooLarge if
+// the libraries take more than `maximum_bytes`.
+Result<std::vector<std::string>> read_libraries(std::string_view payload,
+                                                std::size_t maximum_bytes);
 
 }  // namespace ashlar::redis::rdb

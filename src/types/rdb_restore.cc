@@ -66,4 +66,21 @@ Status restore_payload(Store& store, Key key, std::string_view payload, unsigned
   return input.is_at_end() ? Status() : Status::invalid_argument("bytes follow the value");
 }
 
+Result<std::vector<std::string>> read_libraries(std::string_view payload,
+                                                std::size_t maximum_bytes) {
+  payload.remove_suffix(kTrailerBytes);
+  Input input(payload, maximum_bytes);
+  std::vector<std::string> codes;
+  for (std::size_t bytes = 0; input.ok() && !input.is_at_end();) {
+    if (input.byte() != kLibraryOpcode) input.fail("given type is not a function");
+    bytes += sizeof(std::string) + codes.emplace_back(input.string()).size();
+    if (bytes > maximum_bytes) {
+      input.fail(Status::too_large("the libraries have more than " + std::to_string(maximum_bytes) +
+                                   " bytes together"));
+    }
+  }
+  ASHLAR_TRY(input.status());
+  return codes;
+}
+
 }  // namespace ashlar::redis::rdb

@@ -173,3 +173,14 @@ def test_the_version_is_that_of_redis_7_2(client):
         client.info("server")["redis_version"].encode(), 0x070204]
     assert client("CLIENT", "NO-TOUCH", "on") == "OK"
     assert client("CLIENT", "NO-TOUCH", "maybe") == "ERR syntax error"
+
+
+def test_acl_log_has_the_fields_of_redis_7_2(client):
+    for user in ("default", "nobody", "default"):
+        client("ACL", "SETUSER", "default", "resetpass", ">right")
+        assert client("AUTH", user, "wrong").startswith("WRONGPASS")
+        time.sleep(0.002)
+    newest, other = [dict(zip(entry[::2], entry[1::2])) for entry in client("ACL", "LOG")]
+    assert (newest[b"count"], newest[b"entry-id"], other[b"entry-id"]) == (2, 0, 1)
+    created, updated = newest[b"timestamp-created"], newest[b"timestamp-last-updated"]
+    assert created < other[b"timestamp-created"] < updated <= time.time() * 1000

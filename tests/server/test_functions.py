@@ -67,7 +67,8 @@ def test_commands_answer_as_in_redis(pair):
             FUNCTION LIST; FUNCTION LIST WITHCODE LIBRARYNAME S*; FUNCTION LIST LIBRARYNAME
             FUNCTION LIST WITHCODE WITHCODE; FUNCTION STATS; FUNCTION KILL; FLUSHALL; SCRIPT FLUSH
             FCALL add 1 n 1; FUNCTION DELETE Shop; FUNCTION DELETE shop; FCALL add 1 n 1
-            FUNCTION FLUSH NOW; FUNCTION FLUSH a b; FUNCTION FLUSH ASYNC; FUNCTION LIST""".strip().replace(
+            FUNCTION FLUSH NOW; FUNCTION FLUSH a b
+            FUNCTION FLUSH ASYNC; FUNCTION LIST""".strip().replace(
                 "\n", ";").split(";"):
         pair(*command.split(), normalize=in_order)
 
@@ -91,6 +92,22 @@ def test_random_changes_and_calls(pair):
                       ["FUNCTION", "DELETE", name], ["FCALL", function, 0], ["FCALL", function, 0],
                       ["FUNCTION", "LIST", "WITHCODE"]]), normalize=in_order)
     pair.run(step, 500)
+
+
+def test_payloads_pass_between_ashlar_and_redis(pair):
+    pair("FUNCTION", "LOAD", LIBRARY)
+    pair("FUNCTION", "LOAD", returning("long", 1) + "\n--" + "compressible " * 9000)
+    for payload in [each("FUNCTION", "DUMP") for each in (pair.ours, pair.theirs)]:
+        for command in [["DELETE", "long"], ["RESTORE", payload], ["RESTORE", payload, "REPLACE"],
+                        ["FLUSH"], ["LOAD", returning("other", 1, "add")], ["RESTORE", payload],
+                        ["RESTORE", payload, "FLUSH"], ["RESTORE", payload, "MERGE"],
+                        ["RESTORE", payload, "FLUSH", "x"], ["RESTORE", payload[1:]],
+                        ["RESTORE", ""]]:
+            pair("FUNCTION", *command)
+            pair("FUNCTION", "LIST", "WITHCODE", normalize=in_order)
+        assert pair("FCALL", "long", 0) == 1
+    pair("SET", "k", "v")
+    pair("FUNCTION", "RESTORE", pair.ours("DUMP", "k"))
 
 
 def test_a_library_that_was_undone_cannot_be_called(start_server):
@@ -178,6 +195,11 @@ def test_every_shard_of_a_cluster_has_every_change(make_cluster):
     large = returning("f", 3) + "\n--" + "x" * (3 << 20)
     wait_until(lambda: nodes[1].call("FUNCTION", "LOAD", "REPLACE", large) == b"f")
     assert results_of("f") == {3} and len(nodes[2].call("FUNCTION", "LIST")) == 12
+    payload = nodes[1].call("FUNCTION", "DUMP")
+    assert nodes[2].call("FUNCTION", "FLUSH") == "OK"
+    assert results_of("f") == {"ERR Function not found"}
+    assert [node.call("FUNCTION", "RESTORE", payload) for node in nodes[1:]] == ["OK"] * 2
+    assert results_of("f") == {3}
 
 
 def test_a_cluster_adopts_the_libraries_of_a_server(make_cluster, start_server):

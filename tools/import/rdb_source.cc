@@ -32,7 +32,7 @@ constexpr std::size_t kTransferMarkBytes = 40;
 enum Opcode : unsigned char {
   kFirstOpcode = 240,
   kSlotSizes = 244,
-  kFunctionLibrary = 245,
+  kFunctionLibrary = redis::rdb::kLibraryOpcode,
   kModuleData = 247,
   kIdleTime = 248,
   kFrequency = 249,

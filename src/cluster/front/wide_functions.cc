@@ -96,10 +96,12 @@ void add_wide_functions(redis::CommandTable* table) {
                             Status (*wrapper)(const redis::Handler&, redis::Call&)) {
     table->set_cluster_handler(name, std::bind_front(wrapper, table->find(name)->handler));
   };
-  for (const std::string_view name : {"function|load", "function|delete", "function|flush"}) {
+  for (const std::string_view name :
+       {"function|load", "function|delete", "function|flush", "function|restore"}) {
     table->set_coordinator(name, with_view(run::change));
     wrap(name, run::change_one_shard);
   }
+  table->set_coordinator("function|dump", with_view(run::forward));
   table->set_coordinator("function|list", with_view(run::forward));
   wrap("function|stats", run::read_own_shard);
   constexpr redis::CommandFlags kPart =

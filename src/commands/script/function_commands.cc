@@ -10,11 +10,13 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/mutex.h"
 #include "commands/core/session.h"
 #include "commands/script/function_catalogue.h"
 #include "commands/script/scripting.h"
+#include "types/rdb_payload.h"
 
 namespace ashlar::redis::script_commands {
 namespace {
@@ -156,6 +158,46 @@ Status function_flush(Functions& functions, Call& call) {
   return catalogue->libraries().empty() ? Status() : store_libraries(call.store, *catalogue, {});
 }
 
+Status function_dump(Functions& functions, Call& call) {
+  ASHLAR_TRY_ASSIGN(const auto catalogue, functions.catalogues.read(call.store));
+  std::vector<std::string_view> codes;
+  for (const auto& [name, library] : catalogue->libraries()) {
+    ASHLAR_TRY(call.allowance().spend(1 + library.code.size() / 64));
+    codes.emplace_back(library.code);
+  }
+  ASHLAR_TRY_ASSIGN(const std::string payload, rdb::dump_libraries(codes, &call.allowance()));
+  call.reply.bulk(payload);
+  return {};
+}
+
+Status function_restore(Functions& functions, Call& call) {
+  if (call.args.size() > 4) return refuse_further_arguments(call);
+  const std::string policy = call.args.size() == 4 ? to_lower(call.args[3]) : "append";
+  if (policy != "append" && policy != "replace" && policy != "flush") {
+    return command_error(
+        "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+  }
+  if (!rdb::payload_version(call.args[2])) {
+    return command_error("ERR DUMP payload version or checksum are wrong");
+  }
+  ASHLAR_TRY_ASSIGN(const std::vector<std::string> codes,
+                    rdb::read_libraries(call.args[2], kMaximumCatalogueBytes));
+  ASHLAR_TRY_ASSIGN(const auto catalogue, functions.catalogues.read(call.store));
+  Libraries libraries = policy == "flush" ? Libraries() : catalogue->libraries();
+  for (const std::string& code : codes) {
+    ASHLAR_TRY_ASSIGN(Library library, parse_library(code));
+    Library& place = libraries[library.name];
+    if (place.code == code && functions.is_in_cluster()) continue;
+    if (!place.code.empty() && policy != "replace") {
+      return command_error("ERR Library " + library.name + " already exists");
+    }
+    ASHLAR_TRY(complete_library(*functions.scripting, call, &library));
+    place = std::move(library);
+  }
+  call.reply.ok();
+  return store_libraries(call.store, *catalogue, std::move(libraries));
+}
+
 void reply_library(const Library& library, bool with_code, Reply& reply) {
   reply.map(with_code ? 4 : 3);
   reply.bulk("library_name");
@@ -268,6 +310,10 @@ void add_functions(CommandTable* table, const std::shared_ptr<Scripting>& script
                "Deletes a library.", kEverywhere},
               {"function|flush", -2, kChange, "@scripting", kNoKeys, bound(function_flush),
                "Deletes all libraries.", kEverywhere},
+              {"function|restore", -3, kChange, "@scripting", kNoKeys, bound(function_restore),
+               "Stores the libraries from FUNCTION DUMP.", kEverywhere, kFunctionFormat},
+              {"function|dump", 2, kListing, "@scripting", kNoKeys, bound(function_dump),
+               "Serializes all libraries in Redis's format."},
               {"function|list", -2, kListing | kUnordered, "@scripting", kNoKeys,
                bound(function_list), "Describes the libraries."},
               {"function|stats", 2, kNoScript | kNondeterministic, "@scripting", kNoKeys,
@@ -276,7 +322,6 @@ void add_functions(CommandTable* table, const std::shared_ptr<Scripting>& script
               {"function|kill", 2, kNoScript, "@scripting", kNoKeys, bound(function_kill),
                "Stops the running function and undoes its writes.",
                cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kOneSucceeded)}});
-  table->reserve("function|dump function|restore");
 }
 
 }  // namespace ashlar::redis::script_commands

@@ -1,6 +1,7 @@
 #include "server/access/denial_log.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace ashlar::redis {
@@ -14,6 +15,10 @@ void DenialLog::add(Entry entry) {
            other.object == entry.object && other.user == entry.user &&
            entry.time_ns <= other.time_ns + kRepetitionNs;
   });
+  entry.updated_ms =
+      std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+  entry.created_ms = earlier != entries_.end() ? earlier->created_ms : entry.updated_ms;
+  entry.id = earlier != entries_.end() ? earlier->id : next_id_++;
   if (earlier != entries_.end()) {
     entry.count += earlier->count;
     entries_.erase(earlier);

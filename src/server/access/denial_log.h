@@ -25,6 +25,10 @@ class DenialLog {
     std::string client;  // its line of CLIENT LIST
     uint64_t time_ns = 0;
     uint64_t count = 1;
+    // These are set by add(). The times count from the Unix epoch.
+    int64_t id = 0;
+    int64_t created_ms = 0;
+    int64_t updated_ms = 0;
   };
 
   // A repetition of a recent entry replaces it, and adds to its count.
@@ -41,6 +45,7 @@ class DenialLog {
   std::atomic<uint64_t> denied_commands_{0};
   mutable Mutex mutex_;
   std::deque<Entry> entries_ ASHLAR_GUARDED_BY(mutex_);
+  int64_t next_id_ ASHLAR_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace ashlar::redis

@@ -175,7 +175,7 @@ Status dryrun(ServerState& state, Call& call) {
 
 void reply_denial(Reply& reply, const DenialLog::Entry& entry) {
   const uint64_t age_ms = (steady_ns() - entry.time_ns) / 1'000'000;
-  reply.map(7);
+  reply.map(10);
   reply.bulk("count");
   reply.integer(static_cast<int64_t>(entry.count));
   reply_field(reply, "reason", entry.reason);
@@ -185,6 +185,12 @@ void reply_denial(Reply& reply, const DenialLog::Entry& entry) {
   reply.bulk("age-seconds");
   reply.real(static_cast<double>(age_ms) / 1000);
   reply_field(reply, "client-info", entry.client);
+  reply.bulk("entry-id");
+  reply.integer(entry.id);
+  reply.bulk("timestamp-created");
+  reply.integer(entry.created_ms);
+  reply.bulk("timestamp-last-updated");
+  reply.integer(entry.updated_ms);
 }
 
 Status log(ServerState& state, Call& call) {
