@@ -148,16 +148,22 @@ Status Collection::write_member(std::string_view name, std::string_view value) {
 
 Result<bool> Collection::put_member(std::string_view name, std::string_view value,
                                     std::string* old_value) {
-  ASHLAR_TRY_ASSIGN(const bool found, get_member(name, old_value));
-  if (found && head_.type == KeyType::kSet) return false;  // it has no value that could change
-  if (found && old_value != nullptr && *old_value == value) return false;
   if (is_inline()) {
+    ASHLAR_TRY(store_->allowance().spend());
     const PairPlace place = find_pair(head_.members, name, false);
     const std::size_t bytes = name.size() + value.size() + 2;
     if (bytes > place.bytes) ASHLAR_TRY(spill_if_needed(bytes - place.bytes));
-    if (is_inline()) put_pair(&head_.members, place, name, value);
+    if (is_inline()) {
+      if (old_value != nullptr) old_value->assign(place.value);
+      put_pair(&head_.members, place, name, value);
+      if (!place.is_found()) ++head_.size;
+      return !place.is_found();
+    }
   }
-  if (!is_inline()) ASHLAR_TRY(write_member(name, value));
+  ASHLAR_TRY_ASSIGN(const bool found, get_member(name, old_value));
+  if (found && head_.type == KeyType::kSet) return false;  // it has no value that could change
+  if (found && old_value != nullptr && *old_value == value) return false;
+  ASHLAR_TRY(write_member(name, value));
   if (!found) ++head_.size;
   return !found;
 }

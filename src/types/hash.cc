@@ -18,6 +18,8 @@ constexpr char kByDeadline = 1;
 constexpr std::size_t kMaximumPlainFieldBytes = 1024;
 // Of the section and the deadline.
 constexpr std::size_t kOrderPrefixBytes = 1 + sizeof(uint64_t);
+// Larger values are in value files, where reading the old one may cost more than a write.
+constexpr std::size_t kComparedValueBytes = 512;
 constexpr std::size_t kRecordsPerField = 3;
 constexpr std::size_t kTombstoneBytes = 32;  // without the name
 // After so many draws of expired fields, a random one is found by counting.
@@ -197,7 +199,11 @@ Result<bool> Hash::get_member(std::string_view name, std::string* value) {
 }
 
 Result<bool> Hash::put_member(std::string_view name, std::string_view value, bool keeps_deadline) {
-  ASHLAR_TRY_ASSIGN(const bool is_new, collection_.put_member(name, value));
+  // Given the old value, the collection does not write an equal one again.
+  const bool compares =
+      !collection_.is_inline() && value.size() <= hash_format::kComparedValueBytes;
+  ASHLAR_TRY_ASSIGN(const bool is_new,
+                    collection_.put_member(name, value, compares ? &old_value_ : nullptr));
   if (is_new || deadlines_.count == 0 || (keeps_deadline && !may_have_expired())) return is_new;
   ASHLAR_TRY_ASSIGN(const uint64_t old_ms, deadline(name));
   const bool had_expired = has_passed(old_ms);

@@ -106,6 +106,7 @@ class Hash {
   DeadlineSummary deadlines_;
   uint64_t now_ms_ = 0;  // not read for a hash without deadlines
   uint64_t expired_count_ = 0;
+  std::string old_value_;
 };
 
 }  // namespace ashlar::redis

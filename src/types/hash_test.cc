@@ -122,6 +122,15 @@ TEST_P(HashTest, AReaderBesideAnOlderBatchDoubtsAnExpiry) {
   EXPECT_TRUE(!later.get_member("0", nullptr).value() && store_->has_met_recent_expiry());
 }
 
+TEST_P(HashTest, AnEqualValueOfALargeHashIsNotWrittenAgain) {
+  pass_time();
+  Hash hash = Hash::open(*store_, kKey).value();
+  ASSERT_TRUE(hash.put_member("f", "value").ok() && hash.collection().spill().ok());
+  const std::size_t before = transaction_->held_bytes();
+  EXPECT_FALSE(hash.put_member("f", "value").value());
+  EXPECT_EQ(transaction_->held_bytes(), before);
+}
+
 INSTANTIATE_TEST_SUITE_P(Names, HashTest, testing::Values(3, 40));
 
 }  // namespace

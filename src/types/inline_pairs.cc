@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <memory>
-#include <vector>
+#include <utility>
 
 #include "base/coding.h"
 
@@ -11,29 +11,18 @@ namespace {
 
 class PairCursor final : public Cursor {
  public:
-  PairCursor(std::string_view pairs, std::string_view from, std::string_view to, bool reverse)
-      : bytes_(pairs) {
-    for (ByteReader in(bytes_); in.ok() && in.left() > 0;) {
-      const std::string_view key = in.prefixed();
-      const std::string_view value = in.prefixed();
-      if (key >= from && (to.empty() || key < to)) left_.push_back({key, value});
-    }
-    if (!reverse) std::reverse(left_.begin(), left_.end());
-    take();
-  }
+  explicit PairCursor(std::string pairs) : bytes_(std::move(pairs)), rest_(bytes_) { take(); }
   void next() override { take(); }
   const Status& status() const override { return ok_; }
 
  private:
   void take() {
-    valid_ = !left_.empty();
-    if (!valid_) return;
-    entry_ = left_.back();
-    left_.pop_back();
+    entry_ = {rest_.prefixed(), rest_.prefixed()};
+    valid_ = rest_.ok();
   }
 
   const std::string bytes_;
-  std::vector<Entry> left_;  // the next one last
+  ByteReader rest_;
   const Status ok_;
 };
 
@@ -52,15 +41,27 @@ PairPlace find_pair(std::string_view pairs, std::string_view key, bool is_sorted
 
 void put_pair(std::string* pairs, const PairPlace& place, std::string_view key,
               std::string_view value) {
-  std::string pair;
-  append_prefixed(&pair, key);
-  append_prefixed(&pair, value);
-  pairs->replace(place.offset, place.bytes, pair);
+  pairs->replace(place.offset, place.bytes,
+                 varint_bytes(key.size()) + key.size() + varint_bytes(value.size()) + value.size(),
+                 0);
+  char* at = pairs->data() + place.offset;
+  for (const std::string_view part : {key, value}) {
+    at = std::ranges::copy(part, store_varint(at, part.size())).out;
+  }
 }
 
 EntryRange range_of_pairs(std::string_view pairs, std::string_view from, std::string_view to,
                           bool reverse) {
-  return EntryRange(std::make_unique<PairCursor>(pairs, from, to, reverse));
+  const bool is_whole = from.empty() && to.empty() && !reverse;
+  std::string chosen(is_whole ? pairs : std::string_view());
+  for (ByteReader in(pairs); !is_whole && in.ok() && in.left() > 0;) {
+    const char* const begin = in.at();
+    const std::string_view key = in.prefixed();
+    in.prefixed();
+    if (key < from || (!to.empty() && key >= to)) continue;
+    chosen.insert(reverse ? 0 : chosen.size(), std::string_view(begin, in.at()));
+  }
+  return EntryRange(std::make_unique<PairCursor>(std::move(chosen)));
 }
 
 }  // namespace ashlar::redis

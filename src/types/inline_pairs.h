@@ -20,6 +20,7 @@ struct PairPlace {
 
 // An absent key belongs at its place in the order if `is_sorted`, and otherwise at the end.
 PairPlace find_pair(std::string_view pairs, std::string_view key, bool is_sorted);
+// `key` and `value` must not be views of *pairs.
 void put_pair(std::string* pairs, const PairPlace& place, std::string_view key,
               std::string_view value);
 
