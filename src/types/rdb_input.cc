@@ -110,6 +110,7 @@ bool Input::allows(uint64_t string_bytes) {
 
 std::string Input::bytes(uint64_t count) {
   std::string text;
+  if (!next_chunk_ && count > unread_.size()) fail("the data ends too early");
   while (text.size() < count && allows(count)) text.append(take(count - text.size()));
   if (!ok()) text.clear();
   return text;

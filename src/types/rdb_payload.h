@@ -18,7 +18,7 @@ namespace ashlar::redis::rdb {
 // payload is charged to the allowance.
 Result<std::string> dump_payload(Store& store, Key key, const Object& object);
 
-// Nullopt if the version is unknown or the checksum is wrong.
+// Nullopt if the version is unknown or the checksum is wrong. As in Redis 8.8, 0 is no checksum.
 std::optional<unsigned> payload_version(std::string_view payload);
 
 // Replaces the key with a payload of that version. After an error the caller undoes the writes.

@@ -48,7 +48,8 @@ std::optional<unsigned> payload_version(std::string_view payload) {
   const unsigned version = trailer.fixed<uint16_t>();
   if (version > kRedis88Version && version != kValkey9Version) return std::nullopt;
   payload.remove_suffix(sizeof(uint64_t));
-  if (trailer.fixed<uint64_t>() != extend_checksum(0, payload)) return std::nullopt;
+  const auto stored = trailer.fixed<uint64_t>();
+  if (stored != 0 && stored != extend_checksum(0, payload)) return std::nullopt;
   return version;
 }
 

@@ -136,6 +136,8 @@ def test_a_damaged_payload_is_refused_or_gives_a_sound_key(server, client):
             outcomes.add(reply[:19])
             assert not isinstance(reply, Error) or client("EXISTS", key) == 0
     assert {"OK", "ERR Bad data format"} <= outcomes
+    assert client("RESTORE", "k", 0, payload(b"\x00\x81" + b"\xff" * 8)) == "ERR Bad data format"
+    assert client("RESTORE", "unchecked", 0, payload(b"\x00\x01v")[:-8] + bytes(8)) == "OK"
     assert "type 99 of RDB version 10" in client("RESTORE", "k", 0, payload(b"\x63\x01v"))
     expect_sound(server)
 
