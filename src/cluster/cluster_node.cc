@@ -180,6 +180,7 @@ void ClusterNode::connect_controls() {
   controls.format_version = [this] { return directory_->format_version(); };
   controls.describe_replication = [this] { return describe_role(*view_); };
   context_->parts.pubsub.set_forwarder([this](const redis::Message& message) {
+    if (message.event_class != 0) return;  // as in Redis, keyspace events stay on their node
     if (view_->self() == 0 || message.channel.size() + message.payload.size() > kMaximumCommitBytes)
       return;
     const std::string payload =

@@ -13,6 +13,8 @@
 namespace ashlar::replication {
 
 inline constexpr std::size_t kLargestPayloadBytes = kMaximumCommitBytes + 64;
+// A replica that supports this format version understands keyspace events.
+inline constexpr uint64_t kKeyspaceEventFormat = 5;
 
 // The primary's state after the commits that it has sent.
 struct Heartbeat {
@@ -21,7 +23,8 @@ struct Heartbeat {
 
   SequenceNumber last = 0;
   uint64_t now_ms = 0;
-  bool wants_sync = false;  // a client waits for Ack::durable
+  bool wants_sync = false;     // a client waits for Ack::durable
+  bool offers_events = false;  // the primary accepts Ack::event_classes
 };
 
 struct Ack {
@@ -30,6 +33,7 @@ struct Ack {
 
   SequenceNumber applied = 0;
   SequenceNumber durable = 0;
+  uint32_t event_classes = 0;  // of the keyspace events that the replica wants
 };
 
 // A published message. The views point into the payload.
@@ -40,6 +44,9 @@ struct Publication {
   std::string_view channel;
   std::string_view text;
   bool is_sharded = false;
+  // Not 0 for a keyspace event. Then `channel` is the event's name and `text` the key's.
+  uint32_t event_class = 0;
+  uint8_t database = 0;
 };
 
 }  // namespace ashlar::replication

@@ -23,6 +23,7 @@
 #include "server/run/request_hooks.h"
 #include "server/run/router.h"
 #include "server/run/sweeper.h"
+#include "server/run/tracking.h"
 #include "server/run/transaction_commands.h"
 #include "server/state/folder_claim.h"
 #include "server/state/url_file.h"
@@ -80,7 +81,7 @@ struct Server::Parts {
 
   FolderClaim claim;
   ServerState state;
-  PubSub pubsub{&state.gauges};
+  PubSub pubsub{&state};
   std::unique_ptr<ClientMemory> memory;
   std::unique_ptr<Parking> parking;
   std::unique_ptr<Executor> executor;
@@ -148,6 +149,7 @@ Status Server::Parts::open() {
                      }});
   } else {
     connect_replication();
+    shard->writer->state().keys.open();
   }
   for (unsigned i = 0; i < state.settings.threads; ++i) {
     loops.push_back(std::make_unique<ClientLoop>(ClientLoop::Parts{
@@ -197,6 +199,7 @@ void Server::Parts::add_commands() {
   add_pubsub_commands(table, &pubsub);
   add_transaction_commands(&state);
   add_hook_commands(&state, [this] { parking->poke(); });
+  add_tracking_commands(&state);
   add_admin_commands(&state);
   if (add_further_commands) add_further_commands(&state);
 }
@@ -222,6 +225,7 @@ void Server::Parts::connect_hooks() {
   state.controls.apply_tunables = [this, apply = std::move(state.controls.apply_tunables)] {
     apply();
     state.hooks->update();
+    update_key_observers(state);
   };
 }
 
@@ -231,6 +235,7 @@ void Server::Parts::connect_replication() {
   state.controls.apply_tunables = [this] {
     state.shard->engine().set_log_retention(state.tunables.backlog_bytes);
     replication->replicas().wake();
+    replication->ask_for_events();
   };
   state.controls.describe_replication = [this] {
     return describe_replication(state, *replication);

@@ -94,7 +94,12 @@ Status Store::find(Key key, bool wants_string, Object* object) {
   if (!found.ok() && !found.is(StatusCode::kNotFound)) return found;
   ASHLAR_TRY(check_reads());
   if (!found.ok() && doubted_after_ms_ < now_ms()) check_recent_expiry(stored);
-  if (found.ok()) {
+  if (!found.ok()) {
+    ++lookups_.misses;
+    if (absent_ != nullptr && !absent_->of_writes) [[unlikely]]
+      absent_->keys.push_back({key.database, std::string(key.name)});
+  } else {
+    ++lookups_.hits;
     object->type = KeyType::kString;
     object->expires_at_ms = deadline_of(expiry);
     if (marks_head(expiry)) {
@@ -121,8 +126,16 @@ Result<bool> Store::exists(Key key) {
   return object.exists();
 }
 
+Status Store::record_if_absent(Key key) {
+  ASHLAR_TRY_ASSIGN(const bool is_present, exists(key));
+  if (!is_present) absent_->keys.push_back({key.database, std::string(key.name)});
+  return {};
+}
+
 Status Store::put_entry(Key key, std::string_view value, uint64_t expiry) {
   if (key.name.size() > kMaximumKeyBytes) return refuse_key(key.name.size());
+  if (absent_ != nullptr) [[unlikely]]
+    ASHLAR_TRY(record_if_absent(key));
   ASHLAR_TRY(allowance_.spend(1 + value.size() / kBytesPerStep));
   const std::string_view stored = stored_key(key, &key_buffer_);
   if (!is_local()) return backend_->set(stored, value, expiry);

@@ -7,12 +7,14 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "ashlar/range.h"
 #include "ashlar/result.h"
 #include "types/allowance.h"
 #include "types/collection_ids.h"
 #include "types/key.h"
+#include "types/lookups.h"
 #include "types/store_backend.h"
 
 namespace ashlar {
@@ -73,6 +75,11 @@ class Store {
   // The same for a part of a value that the caller has found expired.
   void note_expiry(uint64_t at_ms) { has_met_recent_expiry_ |= at_ms > doubted_after_ms_; }
 
+  // Those of load(), describe() and exists() since the last call.
+  Lookups take_lookups() { return std::exchange(lookups_, {}); }
+  // Null ends the recording. To record writes, it looks up each key that is written.
+  void record_absent_keys(AbsentKeys* absent) { absent_ = absent; }
+
   // --- Keys ---
   // The type is kNone for an absent key. Reuses the capacity of object->value.
   Status load(Key key, Object* object);
@@ -112,6 +119,7 @@ class Store {
  private:
   Status find(Key key, bool wants_string, Object* object);
   Status put_entry(Key key, std::string_view value, uint64_t expiry);
+  Status record_if_absent(Key key);
   Status check_size();
   Status check_reads() const;
   void check_recent_expiry(std::string_view stored);
@@ -123,6 +131,8 @@ class Store {
   std::string key_buffer_;
   uint64_t doubted_after_ms_ = UINT64_MAX;
   bool has_met_recent_expiry_ = false;
+  Lookups lookups_;
+  AbsentKeys* absent_ = nullptr;
 };
 
 }  // namespace ashlar::redis

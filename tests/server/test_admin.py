@@ -211,7 +211,7 @@ def test_config_set_changes_all_or_nothing(client):
 
 
 @pytest.mark.parametrize("name, value", [
-    ("maxmemory", "1gb"), ("maxmemory-policy", "allkeys-lru"), ("notify-keyspace-events", "KEA"),
+    ("maxmemory", "1gb"), ("maxmemory-policy", "allkeys-lru"),
     ("appendfsync", "always"), ("save", "60 1"), ("dir", "elsewhere"), ("requirepass", "x")])
 def test_config_set_refuses_what_would_have_no_effect(client, name, value):
     assert isinstance(client("CONFIG", "SET", name, value), Error)

@@ -3,12 +3,13 @@ import contextlib
 import datetime
 import subprocess
 import sys
+import urllib.request
 
 import pytest
 import redis
 
 from programs import CLIENTS, bare_environment, run_program
-from servers import wait_until
+from servers import free_port, wait_until
 
 pytestmark = pytest.mark.long
 
@@ -53,6 +54,45 @@ def test_redlock(run_node):
 
 def test_connect_redis(run_node):
     run_node("use_connect_redis.js")
+
+
+def test_client_side_caching_in_node_redis(run_node):
+    run_node("use_client_side_cache.js")
+
+
+def exported_metrics(server):
+    """Scrapes a redis_exporter of the server once."""
+    port = free_port()
+    exporter = subprocess.Popen(["prometheus-redis-exporter", "-redis.addr", url_of(server),
+                                 "-web.listen-address", f"127.0.0.1:{port}"],
+                                env=bare_environment())
+
+    def scrape():
+        with contextlib.suppress(OSError):
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            return opener.open(f"http://127.0.0.1:{port}/metrics").read().decode()
+
+    try:
+        lines = wait_until(scrape).splitlines()
+    finally:
+        exporter.terminate()
+        exporter.wait()
+    return dict(line.rsplit(" ", 1) for line in lines if line.startswith("redis_"))
+
+
+def test_redis_exporter(server, redis_server):
+    for each in server, redis_server:
+        client = each.connect()
+        client.pipeline([["SET", "a", 1], ["SET", "b", 1, "PX", 50], ["GET", "a"], ["GET", "c"],
+                         ["LPOP", "a"]])
+        wait_until(lambda: client.info("stats")["expired_keys"] == "1")
+    ours, theirs = exported_metrics(server), exported_metrics(redis_server)
+    for name in ["up", "keyspace_hits_total", "keyspace_misses_total", "expired_keys_total",
+                 'db_keys{db="db0"}', 'errors_total{err="WRONGTYPE"}', 'commands_total{cmd="get"}']:
+        assert ours["redis_" + name] == theirs["redis_" + name] != "0", name
+    names, wanted = ({name.split("{")[0] for name in metrics} for metrics in (ours, theirs))
+    print(len(names & wanted), "of", len(wanted), "metrics; missing:", sorted(wanted - names))
+    assert len(names & wanted) >= 0.75 * len(wanted)
 
 
 def test_rq(server):

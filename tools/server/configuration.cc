@@ -237,7 +237,7 @@ std::vector<SettingSpec> startup_specs() {
 SettingSpec spec_of_tunable(const TunableSpec* tunable) {
   const std::string initial = tunable->text_of(Tunables());
   return {std::string(tunable->name), std::string(tunable->unit),
-          std::string(tunable->help) + " (" + initial + ")",
+          std::string(tunable->help) + " (" + (initial.empty() ? "none" : initial) + ")",
           [tunable](const std::string& text, Configuration& to) -> Status {
             ASHLAR_TRY_ASSIGN(const int64_t value, tunable->parse(text, Units::kBinary));
             to.tunables.emplace_back(tunable, value);

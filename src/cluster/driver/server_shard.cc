@@ -1,5 +1,6 @@
 #include "cluster/driver/server_shard.h"
 
+#include <atomic>
 #include <utility>
 
 #include "server/run/sweeper.h"
@@ -14,10 +15,15 @@ class ServerShard final : public ShardService {
       : server_(parts.server), parking_(parts.parking), shard_(*shard) {
     shard_.writer =
         std::make_shared<redis::Writer>(&server_, shard, &parts.executor, &parts.pubsub, &parking_);
+    keys().set_owner_check(
+        [slots = slots_](std::string_view name) { return slots->load().contains(slot_of(name)); });
   }
 
   void open(std::unique_ptr<Database> database) override {
-    shard_.writer->run_exclusively([&] { shard_.open(std::move(database)); });
+    shard_.writer->run_exclusively([&] {
+      shard_.open(std::move(database));
+      keys().open();
+    });
     sweeper_ = std::make_unique<redis::Sweeper>(&server_, &shard_);
   }
 
@@ -30,16 +36,25 @@ class ServerShard final : public ShardService {
     redirect_clients();
     shard_.writer->stop();
     redis::close_shard(server_, shard_, [](auto /*waited*/) { return true; });
+    keys().invalidate_all();
     wake_clients();
   }
 
   void redirect_clients() override { shard_.writer->redirect_clients(); }
   void wake_clients() override { parking_.poke(); }
+  void note_applied(const Commit& commit, uint64_t time_ms, SlotRange slots) override {
+    slots_->store(slots, std::memory_order_relaxed);
+    if (!slots.empty()) keys().note_copy(commit, time_ms);  // the meta group has no clients' keys
+  }
 
  private:
+  redis::KeyObserver& keys() { return shard_.writer->state().keys; }
+
   redis::ServerState& server_;
   redis::Parking& parking_;
   redis::Shard& shard_;
+  // As of the last applied entry. A replica applies one before it leads.
+  const std::shared_ptr<std::atomic<SlotRange>> slots_ = std::make_shared<std::atomic<SlotRange>>();
   std::unique_ptr<redis::Sweeper> sweeper_;
 };
 

@@ -183,6 +183,7 @@ Status Applier::write(const EntryData& data, ShardState* state) {
   }
   ASHLAR_TRY(copy.write());
   if (data.kind == Proposed::kCommit) replica_.clock.applied(engine, *state);
+  replica_.service->note_applied(copy.commit(), state->time_ms, state->shape.slots);
   replica_.shard->last_commit = engine.last_visible();
   // The writer does this for its own commits.
   if (!replica_.leadership.serves()) replica_.service->wake_clients();

@@ -1,8 +1,11 @@
 // How a replica reaches the part of the server that runs clients' commands on its shard.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
+#include "cluster/model/slots.h"
+#include "db/write/commit.h"
 #include "server/run/database_swap.h"
 
 namespace ashlar::cluster {
@@ -24,6 +27,8 @@ class ShardService {
   virtual void redirect_clients() = 0;
   // Parked clients look at the shard again. Does not wait.
   virtual void wake_clients() = 0;
+  // A commit of the time `time_ms` has become visible, after which the shard has these slots.
+  virtual void note_applied(const Commit& /*commit*/, uint64_t /*time_ms*/, SlotRange /*slots*/) {}
 };
 
 }  // namespace ashlar::cluster

@@ -1,6 +1,10 @@
 #include "commands/core/call.h"
 
+#include <algorithm>
+#include <iterator>
 #include <new>
+#include <utility>
+#include <vector>
 
 #include "commands/core/effects.h"
 #include "commands/core/session.h"
@@ -35,6 +39,54 @@ Status run_handler(Call& call) {
   }
 }
 
+// EXEC and scripts leave that to their nested commands.
+bool only_reads_keys(const Command& command) {
+  return (command.flags & (kRead | kWrite | kScript)) == kRead &&
+         command.keys[0].resource == KeySpec::Resource::kKey;
+}
+
+// Each "new" goes before the command's first event for its key, or before the "rename_from" or
+// "move_from" that belongs to that event.
+void insert_new_key_events(const AbsentKeys& created, std::size_t first, Effects* effects) {
+  std::vector<Message>& messages = effects->messages;
+  const auto begin = messages.begin() + static_cast<std::ptrdiff_t>(first);
+  std::vector<Message> own(std::make_move_iterator(begin), std::make_move_iterator(messages.end()));
+  messages.resize(first);
+  auto next = own.begin();
+  for (const auto& [database, name] : created.keys) {
+    auto at = next;
+    while (at != own.end() && (at->payload != name || at->database != database)) ++at;
+    if (at == own.end()) at = next;
+    if (at != next && std::prev(at)->channel.ends_with("_from")) --at;
+    std::move(std::exchange(next, at), at, std::back_inserter(messages));
+    effects->add_event(kNewKeyEvent, "new", {database, name});
+  }
+  std::move(next, own.end(), std::back_inserter(messages));
+}
+
+// With tracking, and with the events that no handler reports: "new" and "keymiss".
+[[gnu::noinline]] Status run_observed(Call& call) {
+  if (call.command.has(kScript | kRunsQueue)) return run_handler(call);
+  const bool reads = only_reads_keys(call.command);
+  AbsentKeys absent;
+  absent.of_writes = !reads;
+  if ((call.session.event_classes & (reads ? kKeyMissEvent : kNewKeyEvent)) != 0) {
+    call.store.record_absent_keys(&absent);
+  }
+  const std::size_t first = call.effects.messages.size();
+  Status status = run_handler(call);
+  call.store.record_absent_keys(nullptr);
+  if (reads) {
+    for (const auto& [database, name] : absent.keys) {
+      call.effects.add_event(kKeyMissEvent, "keymiss", {database, name});
+    }
+    if (call.session.tracker != nullptr) call.session.tracker->note_read(call);
+  } else if (!absent.keys.empty()) {
+    insert_new_key_events(absent, first, &call.effects);
+  }
+  return status;
+}
+
 }  // namespace
 
 Status Call::keep_going() const {
@@ -49,12 +101,19 @@ KeyFilter Call::visible_keys() const {
 Status run_atomically(Call& call, const std::function<bool()>& was_cut_short) {
   const std::size_t position = call.reply.position();
   const std::size_t messages = call.effects.messages.size();
+  Session& session = call.session;
+  const Lookups earlier_lookups = session.lookups;
   Status status = call.store.all_or_nothing([&]() -> Status {
-    ASHLAR_TRY(run_handler(call));
+    const bool is_observed =
+        session.tracker != nullptr || (session.event_classes & (kNewKeyEvent | kKeyMissEvent)) != 0;
+    ASHLAR_TRY(is_observed ? run_observed(call) : run_handler(call));
     if (was_cut_short && was_cut_short()) return Status::busy("the command must run elsewhere");
     return call.reply.overflowed() ? reply_too_large() : Status();
   });
+  const Lookups lookups = call.store.take_lookups();
+  if (only_reads_keys(call.command)) session.lookups.add(lookups);
   if (!status.ok()) {
+    session.lookups = earlier_lookups;
     call.reply.truncate(position);
     call.effects.truncate(messages);
   }

@@ -83,6 +83,8 @@ enum CommandFlag : CommandFlags {
   kBroadcasts = 1ULL << 36,  // to every node
   // It leaves out the keys of other slots, so it need not wait for their deletion after a split.
   kFiltersSlots = 1ULL << 37,
+
+  kKeepsCachingChoice = 1ULL << 46,  // a CLIENT CACHING before it applies to the next command
 };
 
 // Where a cluster client should send a command, and how it should merge the replies: Redis's tips

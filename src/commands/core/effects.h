@@ -26,6 +26,9 @@ enum EventClass : EventClasses {
   kDocumentEvent = 1U << 9,  // Redis's class of modules
   kNewKeyEvent = 1U << 10,
   kKeyMissEvent = 1U << 11,
+  // Not classes, but the channels on which the setting has them published.
+  kKeyspaceChannel = 1U << 12,
+  kKeyeventChannel = 1U << 13,
 };
 
 struct Message {
@@ -54,6 +57,8 @@ struct Effects {
 
   std::vector<Message> messages;
   std::size_t bytes = 0;  // of the messages
+  bool has_flush =
+      false;  // tracking clients must drop all keys; an undone command may leave it set
 };
 
 }  // namespace ashlar::redis

@@ -33,6 +33,7 @@ std::string Session::error_text(const Status& status) const {
 void Session::discard() {
   BatchState fresh;
   fresh.database = database;
+  fresh.has_caching_choice = has_caching_choice;
   static_cast<BatchState&>(*this) = std::move(fresh);
 }
 

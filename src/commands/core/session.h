@@ -16,6 +16,7 @@
 #include "commands/core/key_filter.h"
 #include "commands/core/watch_table.h"
 #include "resp/reply.h"
+#include "types/lookups.h"
 
 namespace ashlar {
 class TransactionState;
@@ -39,6 +40,7 @@ struct BatchState {
   std::size_t queued_bytes = 0;
   CommandFlags queued_flags = 0;  // of all queued commands
   bool queue_has_error = false;
+  bool has_caching_choice = false;  // CLIENT CACHING applies to the next command or MULTI
   std::vector<Watch> watches;
   int slot = -1;  // in a cluster: of the watched and queued keys
 };
@@ -99,6 +101,13 @@ class NestedObserver {
   virtual void note_nested(const Call& call) const = 0;
 };
 
+// Is told of each command that has only read keys, also inside EXEC and scripts.
+class ReadTracker {
+ public:
+  virtual ~ReadTracker() = default;
+  virtual void note_read(const Call& call) = 0;
+};
+
 enum class ReplyMode : unsigned char { kOn, kOff, kSkipNext, kSkipThis };
 
 // Threads: the one that runs the client's commands at the time.
@@ -112,6 +121,8 @@ struct Session : BatchState {
   bool is_closing = false;
   ReplyMode reply_mode = ReplyMode::kOn;
   EventClasses event_classes = 0;  // of the keyspace events that the running request reports
+  Lookups lookups;                 // of its reading commands, not yet in the server's counters
+  ReadTracker* tracker = nullptr;  // after CLIENT TRACKING ON
   // Of channels, patterns and shard channels together.
   std::size_t subscription_count = 0;
   std::unique_ptr<OpenTransaction> transaction;

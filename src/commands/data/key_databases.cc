@@ -179,6 +179,7 @@ Status flush(Call& call) {
     return syntax_error();
   }
   call.reply.ok();
+  call.effects.has_flush = true;
   return kAll ? flush_all_databases(call.store) : flush_database(call.store, call.database);
 }
 

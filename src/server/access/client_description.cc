@@ -21,6 +21,9 @@ std::string flags_of(const ClientRecord& client) {
   if (type_of(client) == ClientType::kPrimary) flags += 'M';
   if (client.queued_commands >= 0) flags += 'x';
   if (client.is_blocked) flags += 'b';
+  if (client.tracking != 0) flags += 't';
+  if ((client.tracking & kHasBrokenRedirect) != 0) flags += 'R';
+  if ((client.tracking & kTracksPrefixes) != 0) flags += 'B';
   if (client.is_unix) flags += 'U';
   return flags.empty() ? "N" : flags;
 }
@@ -76,7 +79,7 @@ std::string describe_client(const ClientRecord& client, const Session* own,
   text("events", !is_caller && client.output_bytes > 0 ? "rw" : "r");
   text("cmd", command != nullptr ? command->name : "NULL");
   text("user", user_name_of(client));
-  number("redir", -1);
+  number("redir", client.shown_redirect_id());
   number("resp", is_caller ? static_cast<int>(own->protocol) : client.protocol.load());
   text("lib-name", labels.library_name);
   text("lib-ver", labels.library_version);

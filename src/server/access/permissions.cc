@@ -96,6 +96,12 @@ std::optional<Denial> check_selector(const Selector& selector, const Command& co
   return std::nullopt;
 }
 
+void add_readable_patterns(const Selector& selector, std::vector<std::string>* patterns) {
+  for (const KeyPattern& key : selector.keys) {
+    if ((key.access & kReadAccess) != 0) patterns->push_back(key.pattern);
+  }
+}
+
 }  // namespace
 
 std::optional<Denial> find_denial(const User& user, const Command& command, Arguments arguments) {
@@ -115,11 +121,14 @@ std::optional<Denial> find_denial(const User& user, const Command& command, Argu
 KeyFilter readable_keys(const User& user, const Command& command, Arguments arguments) {
   std::vector<std::string> patterns;
   for (const Selector& selector : user.selectors) {
-    if (!permits_command(selector, command, arguments)) continue;
-    for (const KeyPattern& key : selector.keys) {
-      if ((key.access & kReadAccess) != 0) patterns.push_back(key.pattern);
-    }
+    if (permits_command(selector, command, arguments)) add_readable_patterns(selector, &patterns);
   }
+  return KeyFilter(std::move(patterns));
+}
+
+KeyFilter readable_keys(const User& user) {
+  std::vector<std::string> patterns;
+  for (const Selector& selector : user.selectors) add_readable_patterns(selector, &patterns);
   return KeyFilter(std::move(patterns));
 }
 

@@ -25,6 +25,8 @@ std::optional<Denial> find_denial(const User& user, const Command& command, Argu
 
 // The keys that the user may read with this command.
 KeyFilter readable_keys(const User& user, const Command& command, Arguments arguments);
+// The keys that the user may read with any command.
+KeyFilter readable_keys(const User& user);
 // By the rules outside parentheses.
 bool may_read_all_keys(const User& user);
 // A subscription to a pattern needs a rule with the same text.

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "commands/core/session.h"
 #include "server/access/denial_log.h"
 #include "server/admin/admin_families.h"
 #include "server/admin/tunable_specs.h"
@@ -123,7 +124,6 @@ std::vector<Parameter> fixed_parameters(const Settings& settings) {
       fixed("maxmemory", "0"),
       fixed("maxmemory-policy", "noeviction"),
       fixed("maxmemory-clients", client_memory),
-      fixed("notify-keyspace-events", ""),
       fixed("latency-tracking", "yes"),
       fixed("cluster-enabled", settings.cluster.is_enabled() ? "yes" : "no"),
       fixed("daemonize", "no"),
@@ -347,6 +347,9 @@ Status resetstat(ServerState& state, Call& call) {
         &totals.refused_resumptions, &totals.commit_ns}) {
     *counter = 0;
   }
+  totals.keyspace_hits = totals.keyspace_misses = totals.expired_keys = 0;
+  call.session.lookups = {};
+  totals.errors.clear();
   totals.commit_latencies.clear();
   for_each_command(*state.commands, [](const Command& command) {
     CommandCounters& own = command.counters;

@@ -7,6 +7,7 @@
 #include "commands/core/session.h"
 #include "server/access/users.h"
 #include "server/admin/admin_families.h"
+#include "server/run/tracking.h"
 
 namespace ashlar::redis::connection_commands {
 namespace {
@@ -124,6 +125,7 @@ Status reset(ServerState& state, Call& call) {
   session.roll_back();
   state.controls.unsubscribe(session.id);
   if (const auto record = state.clients.find(session.id)) record->is_monitor = false;
+  state.tracking->disable(client_of(call));
   session.reply_mode = ReplyMode::kOn;
   state.controls.log_out(call);
   call.database = 0;

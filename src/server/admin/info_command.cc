@@ -14,6 +14,7 @@
 #include "server/admin/admin_families.h"
 #include "server/admin/backups.h"
 #include "server/admin/data_summary.h"
+#include "server/run/tracking.h"
 #include "server/state/wal_retention.h"
 
 namespace ashlar::redis::info_command {
@@ -83,6 +84,7 @@ class Report {
         {"Modules", &Report::modules},
         {"Ashlar", &Report::ashlar},
         {"Commandstats", &Report::commandstats},
+        {"Errorstats", &Report::errorstats},
         {"Latencystats", &Report::latencystats},
         {"Cluster", &Report::cluster}};
     ASHLAR_TRY(call_.allowance().spend(call_.args.size()));
@@ -147,7 +149,8 @@ class Report {
     add("connected_clients", state_.clients.size());
     add("maxclients", state_.tunables.max_clients);
     add("blocked_clients", state_.gauges.blocked_clients + state_.gauges.parked_clients);
-    add_zeros({"tracking_clients", "cluster_connections"});
+    add("tracking_clients", state_.tracking->totals().clients);
+    add_zeros({"cluster_connections"});
   }
 
   void memory() {
@@ -155,11 +158,21 @@ class Report {
     add_bytes("used_memory", use.used_bytes);
     add_bytes("used_memory_rss", use.resident_bytes);
     add_bytes("used_memory_peak", use.peak_bytes);
+    add("used_memory_overhead", use.used_bytes - engine_.memory_used);
+    add("used_memory_dataset", engine_.memory_used);
+    add_bytes("total_system_memory", static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) *
+                                         static_cast<uint64_t>(sysconf(_SC_PAGESIZE)));
+    add("mem_fragmentation_ratio",
+        with_decimals(static_cast<double>(use.resident_bytes) /
+                          std::max(static_cast<double>(use.used_bytes), 1.0),
+                      2));
+    add("mem_fragmentation_bytes",
+        std::to_string(static_cast<int64_t>(use.resident_bytes - use.used_bytes)));
     add_bytes("maxmemory", 0);
     add("maxmemory_policy", "noeviction");
     add("mem_clients_normal", use.client_bytes);
     add("mem_allocator", "libc");
-    add_zeros({"lazyfree_pending_objects"});
+    add_zeros({"lazyfree_pending_objects", "active_defrag_running", "mem_not_counted_for_evict"});
   }
 
   void persistence() {
@@ -176,6 +189,10 @@ class Report {
     add("rdb_saves", backup.completed);
     add("aof_enabled", 1);
     add_zeros({"aof_rewrite_in_progress", "aof_rewrite_scheduled"});
+    add_zeros({"rdb_last_cow_size", "aof_last_cow_size", "module_fork_in_progress",
+               "module_fork_last_cow_size"});
+    add("aof_last_rewrite_time_sec", "-1");
+    add("aof_current_rewrite_time_sec", "-1");
     add("aof_last_bgrewrite_status", "ok");
     add("aof_last_write_status", engine_.writable ? "ok" : "err");
   }
@@ -198,7 +215,16 @@ class Report {
     add("sync_partial_ok", counters.resumptions);
     add("sync_partial_err", counters.refused_resumptions);
     add("total_error_replies", counters.error_replies);
-    add_zeros({"evicted_keys", "total_forks"});
+    add("expired_keys", counters.expired_keys);
+    add("keyspace_hits", counters.keyspace_hits + call_.session.lookups.hits);
+    add("keyspace_misses", counters.keyspace_misses + call_.session.lookups.misses);
+    const Tracking::Totals tracked = state_.tracking->totals();
+    add("tracking_total_keys", tracked.keys);
+    add("tracking_total_items", tracked.items);
+    add("tracking_total_prefixes", tracked.prefixes);
+    add_zeros({"evicted_keys", "total_forks", "latest_fork_usec", "migrate_cached_sockets",
+               "slave_expires_tracked_keys", "active_defrag_hits", "active_defrag_misses",
+               "active_defrag_key_hits", "active_defrag_key_misses"});
   }
 
   void replication() {
@@ -213,6 +239,7 @@ class Report {
     const rusage usage = own_usage();
     add("used_cpu_sys", seconds(usage.ru_stime));
     add("used_cpu_user", seconds(usage.ru_utime));
+    add_zeros({"used_cpu_sys_children", "used_cpu_user_children"});
   }
 
   void modules() {
@@ -279,6 +306,12 @@ class Report {
               ",rejected_calls=" + std::to_string(counters.rejected) +
               ",failed_calls=" + std::to_string(counters.failed));
     });
+  }
+
+  void errorstats() {
+    for (const auto& [code, count] : state_.counters.errors.counts()) {
+      add("errorstat_" + code, "count=" + std::to_string(count));
+    }
   }
 
   void latencystats() {

@@ -7,6 +7,7 @@
 
 #include "commands/core/arguments.h"
 #include "resp/numbers.h"
+#include "server/state/event_setting.h"
 
 namespace ashlar::redis {
 namespace {
@@ -50,6 +51,7 @@ Result<int64_t> parse_setting(std::string_view text, Units units, int64_t minimu
 }
 
 Result<int64_t> TunableSpec::parse(std::string_view text, Units size_units) const {
+  if (from_text != nullptr) return from_text(text);
   if (unit != "yes|no") {
     return parse_setting(text, unit == "SIZE" ? size_units : Units::kNone, minimum, maximum);
   }
@@ -58,6 +60,7 @@ Result<int64_t> TunableSpec::parse(std::string_view text, Units size_units) cons
 }
 
 std::string TunableSpec::text_of(const Tunables& tunables) const {
+  if (to_text != nullptr) return to_text(get(tunables));
   if (unit != "yes|no") return std::to_string(get(tunables));
   return get(tunables) != 0 ? "yes" : "no";
 }
@@ -94,6 +97,10 @@ std::span<const TunableSpec> tunable_specs() {
        ASHLAR_TUNABLE(replica_priority), "Sentinel promotes the replica with the lowest; 0: never"},
       {"replica-serve-stale-data", "slave-serve-stale-data", "yes|no", 0, 1,
        ASHLAR_TUNABLE(serves_stale_data), "answer reads while the link to the primary is down"},
+      {"notify-keyspace-events", "", "CLASSES", 0, 0, ASHLAR_TUNABLE(keyspace_events),
+       "keyspace events to publish, in Redis's letters", parse_event_setting, format_event_setting},
+      {"tracking-table-max-keys", "", "COUNT", 0, INT64_MAX, ASHLAR_TUNABLE(tracked_keys),
+       "keys that CLIENT TRACKING remembers; 0: as many as fit"},
       {"repl-backlog-size", "", "SIZE", 0, int64_t{1} << 50, ASHLAR_TUNABLE(backlog_bytes),
        "old WAL to keep on disk for replicas and change feeds"},
       {"repl-timeout", "", "SECONDS", 1, INT32_MAX, ASHLAR_TUNABLE(link_timeout_s),

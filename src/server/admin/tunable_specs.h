@@ -30,6 +30,9 @@ struct TunableSpec {
   int64_t (*get)(const Tunables& tunables);
   void (*set)(Tunables& tunables, int64_t value);
   std::string_view help;
+  // For a value that is not written as a number.
+  Result<int64_t> (*from_text)(std::string_view text) = nullptr;
+  std::string (*to_text)(int64_t value) = nullptr;
 
   // `size_units` apply only to a size.
   Result<int64_t> parse(std::string_view text, Units size_units) const;

@@ -57,8 +57,7 @@ void add_unsupported_commands(ServerState* state) {
       {{"geoadd georadius georadiusbymember geosearchstore", "@write @geo"},
        {"geodist geohash geopos georadius_ro georadiusbymember_ro geosearch", "@read @geo"}});
   table.reserve(
-      "client|caching client|getredir client|tracking client|trackinginfo lolwut "
-      "memory|malloc-stats module|load module|loadex module|unload "
+      "lolwut memory|malloc-stats module|load module|loadex module|unload "
       "restore-asking");
   table.reserve(unsupported_commands::kNewerCommands);
 }

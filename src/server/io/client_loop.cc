@@ -69,6 +69,7 @@ void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, bool is_peer)
   record->descriptor = accepted.descriptor;
   record->is_unix = accepted.is_unix;
   record->active_ns = record->connected_ns = steady_ns();
+  record->home = &mailbox_;
   record->kill = [this, client_id] {
     events_.post([this, client_id] {
       if (const auto connection = find(client_id)) connection->abort();

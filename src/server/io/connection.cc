@@ -8,6 +8,7 @@
 
 #include "server/io/pipeline_plan.h"
 #include "server/run/router.h"
+#include "server/run/tracking.h"
 
 namespace ashlar::redis {
 namespace {
@@ -76,12 +77,22 @@ void Connection::receive(Notice& notice) {
   } else if (notice.kind == Notice::Kind::kReturned) {
     if (is_waiting_) client_->record->active_ns.store(steady_ns(), std::memory_order_relaxed);
     is_away_ = is_waiting_ = false;
+    release_pushes();
     if (is_closed_) end();
   } else if (notice.kind == Notice::Kind::kWaiting) {
     is_waiting_ = true;
     output_.add(&notice.replies);
+    release_pushes();
     if (client_->has_hung_up) note_hang_up();
-  } else if (!is_closed_ && !is_lingering_) {
+  } else if (notice.kind == Notice::Kind::kServing) {
+    holds_pushes_ = true;
+  } else if (is_closed_ || is_lingering_) {
+    return;
+  } else if (notice.kind == Notice::Kind::kPush || notice.kind == Notice::Kind::kRedirected) {
+    if (!has_room_for_message()) return;
+    held_pushes_ += tracking_frame(notice, *client_);
+    if (!holds_pushes_) release_pushes();
+  } else {
     // It may have unsubscribed since the message was sent.
     const bool is_for_monitor = notice.kind == Notice::Kind::kMonitorLines;
     if (is_for_monitor
@@ -91,14 +102,35 @@ void Connection::receive(Notice& notice) {
     }
     // Replies come first: the one to SUBSCRIBE may be among them.
     if (!is_away_) output_.add(&client_->output);
-    if (output_.bytes() > kSubscriberOutputBytes) {
-      ++context_.server.counters.evicted_clients;
-      context_.server.log(LogLevel::kWarning, "client closed: it does not read its messages",
-                          {{"address", client_->record->address}});
-      return abort();
-    }
+    if (!has_room_for_message()) return;
     if (is_for_monitor) return output_.add(&notice.replies);
     output_.add(client_->protocol, std::move(notice.delivery));
+  }
+}
+
+bool Connection::has_room_for_message() {
+  if (output_.bytes() + held_pushes_.size() <= kSubscriberOutputBytes) return true;
+  ++context_.server.counters.evicted_clients;
+  context_.server.log(LogLevel::kWarning, "client closed: it does not read its messages",
+                      {{"address", client_->record->address}});
+  abort();
+  return false;
+}
+
+void Connection::release_pushes() {
+  holds_pushes_ = false;
+  if (held_pushes_.empty() || is_closed_) return;
+  if (!is_away_) output_.add(&client_->output);
+  output_.add(&held_pushes_);
+}
+
+// Once for a turn, so that commands share no counter.
+void Connection::count_lookups() {
+  const Lookups lookups = std::exchange(client_->lookups, {});
+  ServerCounters& counters = context_.server.counters;
+  if (lookups.hits != 0) counters.keyspace_hits.fetch_add(lookups.hits, std::memory_order_relaxed);
+  if (lookups.misses != 0) {
+    counters.keyspace_misses.fetch_add(lookups.misses, std::memory_order_relaxed);
   }
 }
 
@@ -148,7 +180,9 @@ void Connection::serve() {
     is_away_ = client.destination != Place::kLoop;
   }
   describe_session();
+  count_lookups();
   if (!is_away_) return;
+  holds_pushes_ = client.destination != Place::kParked;
   // A few replies can go with those of the writer's batch, which saves a system call.
   const bool sends_later = client.destination == Place::kLoopWriter &&
                            client.subscription_count == 0 && !client.record->is_monitor &&
@@ -182,6 +216,7 @@ void Connection::serve_split() {
   if (!split_->is_finished()) return;
   split_->finish();
   split_.reset();
+  count_lookups();
 }
 
 bool Connection::take_requests() {
@@ -250,6 +285,8 @@ void Connection::note_hang_up() {
 // Closing a socket with unread input resets it, and the client might lose the last replies.
 void Connection::linger() {
   if (std::exchange(is_lingering_, true)) return;
+  context_.server.clients.remove(client_->id);  // no invalidation may be redirected to it
+  context_.server.tracking->disable(*client_);
   socket_.end_output();
   context_.loop.post_after(kLingerTime, [self = shared_from_this()] { self->abort(); });
 }
@@ -335,6 +372,7 @@ void Connection::abort() {
 void Connection::end() {
   context_.pubsub.unsubscribe_all(*client_);
   client_->record->is_monitor = false;
+  context_.server.tracking->disable(*client_);
   client_->discard();
   client_->roll_back();
   context_.forget(client_->id);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "net/socket.h"
 #include "net/tls.h"
@@ -62,6 +63,10 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   void on_writable() override;
   void on_failure() override { abort(); }
 
+  // False if it has closed the connection instead.
+  bool has_room_for_message();
+  void release_pushes();
+  void count_lookups();
   void serve();
   bool try_split();
   void serve_split();
@@ -86,6 +91,9 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   net::Socket socket_;
   RequestBuffer input_;
   OutputQueue output_;
+  // [TRACK-2] Invalidations wait here while another thread may add replies.
+  std::string held_pushes_;
+  bool holds_pushes_ = false;
   // In a cluster. The client stays on the loop, and its later requests wait.
   std::unique_ptr<SplitPipeline> split_;
   std::size_t planned_requests_ = 0;  // those before it need not be considered for a split again

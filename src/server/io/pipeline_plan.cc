@@ -47,8 +47,9 @@ class UnitLocator {
 // Whether each request gets exactly one reply, and is routed by its own keys alone.
 bool has_plain_session(const Client& client) {
   return client.transaction == nullptr && client.reply_mode == ReplyMode::kOn &&
-         client.subscription_count == 0 && !client.route.group && !client.route.is_peer &&
-         !client.suspension.has_begun && (client.is_in_multi() || client.watches.empty());
+         client.subscription_count == 0 && client.tracker == nullptr && !client.route.group &&
+         !client.route.is_peer && !client.suspension.has_begun &&
+         (client.is_in_multi() || client.watches.empty());
 }
 
 }  // namespace

@@ -157,6 +157,7 @@ void SplitPipeline::finish() {
   for (const Part& part : parts_) {
     const Client& from = *part.client;
     if (from.users_version > client_.users_version) copy_login(from, &client_);
+    client_.lookups.add(from.lookups);
     client_.is_closing = client_.is_closing || from.is_closing;
     for (const uint32_t group : from.route.confirmed) {
       if (std::ranges::count(confirmed, group) == 0) confirmed.push_back(group);

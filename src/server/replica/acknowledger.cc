@@ -34,6 +34,15 @@ void Acknowledger::acknowledge(SequenceNumber applied, bool wants_sync) {
   changed_.notify_one();
 }
 
+void Acknowledger::ask_for_events(uint32_t classes) {
+  {
+    const Locked lock(mutex_);
+    if (std::exchange(event_classes_, classes) == classes) return;
+    is_due_ = true;
+  }
+  changed_.notify_one();
+}
+
 Status Acknowledger::failure() {
   const Locked lock(mutex_);
   return failure_;
@@ -57,6 +66,7 @@ void Acknowledger::work() {
     const bool has_data = applied_.has_value();
     const bool has_advanced = applied_.value_or(0) != ack.applied;
     ack.applied = applied_.value_or(0);
+    ack.event_classes = event_classes_;
     const auto now = std::chrono::steady_clock::now();
     const bool syncs = (std::exchange(wants_sync_, false) || now - synced_at >= kInterval) &&
                        ack.durable < ack.applied;

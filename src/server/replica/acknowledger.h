@@ -2,6 +2,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <cstdint>
 #include <optional>
 #include <thread>
 
@@ -24,6 +25,8 @@ class Acknowledger {
 
   // Until the first call it sends only keep-alives. The database is not replaced after it.
   void acknowledge(SequenceNumber applied, bool wants_sync);
+  // Tells the primary which keyspace events to send. It must have offered them.
+  void ask_for_events(uint32_t classes);
   // Why it has shut the stream down, if a sync has failed.
   Status failure();
 
@@ -35,6 +38,7 @@ class Acknowledger {
   Mutex mutex_;
   std::condition_variable changed_;
   std::optional<SequenceNumber> applied_ ASHLAR_GUARDED_BY(mutex_);
+  uint32_t event_classes_ ASHLAR_GUARDED_BY(mutex_) = 0;
   bool is_due_ ASHLAR_GUARDED_BY(mutex_) = false;
   bool wants_sync_ ASHLAR_GUARDED_BY(mutex_) = false;
   bool is_stopping_ ASHLAR_GUARDED_BY(mutex_) = false;

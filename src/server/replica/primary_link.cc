@@ -75,6 +75,16 @@ Status PrimaryLink::failure() const {
   return failure_;
 }
 
+void PrimaryLink::ask_for_events() {
+  const Locked lock(mutex_);
+  if (event_acks_ != nullptr) event_acks_->ask_for_events(parts_.server.tunables.reported_events());
+}
+
+void PrimaryLink::set_event_acks(Acknowledger* acks) {
+  const Locked lock(mutex_);
+  event_acks_ = acks;
+}
+
 void PrimaryLink::set_phase(Phase phase) {
   const Locked lock(mutex_);
   if (status_.phase == Phase::kStreaming) status_.down_since_ns = steady_ns();
@@ -199,6 +209,7 @@ Status PrimaryLink::attempt() {
       },
       replication::kLargestPayloadBytes);
   Acknowledger acks(&shard_, stream.get());
+  const std::shared_ptr<void> withdrawal(nullptr, [this](void*) { set_event_acks(nullptr); });
   Status ended = follow(&channel, &acks);
   // The primary's WAL no longer has the next commit, or one of its values.
   if (ended.is(StatusCode::kNotFound)) wants_copy_ = true;
@@ -227,14 +238,17 @@ Status PrimaryLink::follow(replication::ChannelReader* channel, Acknowledger* ac
       ASHLAR_TRY(apply(packet.payload, channel));
     } else if (packet.type == Type::kHeartbeat) {
       ASHLAR_TRY_ASSIGN(const auto heartbeat, replication::Heartbeat::decode(packet.payload));
+      set_event_acks(heartbeat.offers_events ? acks : nullptr);
+      ask_for_events();
       acks->acknowledge(shard_.engine().last_visible(), heartbeat.wants_sync);
       ASHLAR_TRY(check_time(heartbeat.now_ms));
       note_heartbeat(heartbeat);
     } else if (packet.type == Type::kPublish) {
       ASHLAR_TRY_ASSIGN(const auto published, replication::Publication::decode(packet.payload));
       Effects effects;
-      effects.messages.push_back(
-          {std::string(published.channel), std::string(published.text), published.is_sharded});
+      effects.messages.push_back({std::string(published.channel), std::string(published.text),
+                                  published.is_sharded, 0, published.event_class,
+                                  published.database});
       parts_.pubsub.deliver(&effects);
     } else {
       return replication::malformed("order of messages");
@@ -299,6 +313,7 @@ Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* 
   shard_.writer->run_exclusively([&] {
     written = copy.write();
     WriterState& state = shard_.writer->state();
+    if (written.ok()) state.keys.note_copy(copy.commit(), copy.timestamp_us() / 1000);
     if (state.watches.empty() && state.waiters.empty()) return;
     if (ASHLAR_MUTANT("replica-ignores-watches")) return;
     for (const Commit::Item& item : copy.commit().items()) {

@@ -52,6 +52,8 @@ class PrimaryLink {
   void stop();
 
   LinkStatus status() const;
+  // Tells the primary which keyspace events this server and its replicas publish.
+  void ask_for_events();
   // A change wakes the replica set's waiters. After kRefused the link does nothing more.
   Takeover takeover() const { return takeover_; }
   // Not ok if the shard could not be opened again after a copy; the server is stopping then.
@@ -69,6 +71,7 @@ class PrimaryLink {
   Status apply(std::string_view payload, replication::ChannelReader* channel);
   Status check_time(uint64_t primary_ms);
   void note_heartbeat(const replication::Heartbeat& heartbeat);
+  void set_event_acks(Acknowledger* acks);
   void set_phase(LinkStatus::Phase phase);
   void log(LogLevel level, std::string_view event, LogField field) const;
   net::Stream::Timeout timeout() const;
@@ -93,6 +96,7 @@ class PrimaryLink {
   mutable Mutex mutex_;
   std::condition_variable stop_requested_;
   std::shared_ptr<net::Stream> stream_ ASHLAR_GUARDED_BY(mutex_);
+  Acknowledger* event_acks_ ASHLAR_GUARDED_BY(mutex_) = nullptr;  // while events are offered
   LinkStatus status_ ASHLAR_GUARDED_BY(mutex_);
   Status failure_ ASHLAR_GUARDED_BY(mutex_);
 

@@ -221,7 +221,7 @@ Status ReplicaSession::send_round(CommitReader* commits) {
 Status ReplicaSession::send_heartbeat(SequenceNumber sent) {
   const SequenceNumber wanted = std::min(hooks_.wanted_durable(), sent);
   const replication::Heartbeat heartbeat{engine_.last_visible(), engine_.now_ms(),
-                                         !has_reached(wanted, true)};
+                                         !has_reached(wanted, true), understands_events()};
   return channel_.send(Type::kHeartbeat, {heartbeat.encode()});
 }
 

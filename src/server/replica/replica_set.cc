@@ -4,6 +4,8 @@
 #include <system_error>
 #include <utility>
 
+#include "server/run/key_observer.h"
+
 namespace ashlar::redis {
 namespace {
 
@@ -123,22 +125,34 @@ bool ReplicaSet::wait_for(std::chrono::milliseconds timeout,
 }
 
 void ReplicaSet::wake() {
+  EventClasses added_events = 0;
   {
     const Locked lock(wait_mutex_);
     server_.gauges.streaming_replicas = count(0, false);
+    EventClasses events = 0;
+    for_each_live([&](const auto& session) { events |= session.status().ack.event_classes; });
+    events &= ~kKeyMissEvent;  // each server reports its own
+    if (events != server_.tunables.replica_events) {
+      added_events = events & ~server_.tunables.replica_events.exchange(events);
+    }
   }
+  if (added_events != 0) update_key_observers(server_);
   changed_.notify_all();
   parking_.poke();
 }
 
 void ReplicaSet::forward(const Message& message) {
-  if (server_.gauges.streaming_replicas == 0 ||
+  if (server_.gauges.streaming_replicas == 0 || message.event_class == kKeyMissEvent ||
       message.channel.size() + message.payload.size() > kMaximumCommitBytes) {
     return;
   }
   const auto publication = std::make_shared<const std::string>(
-      replication::Publication{message.channel, message.payload, message.is_sharded}.encode());
-  for_each_live([&](ReplicaSession& session) { session.forward(publication); });
+      replication::Publication{message.channel, message.payload, message.is_sharded,
+                               message.event_class, static_cast<uint8_t>(message.database)}
+          .encode());
+  for_each_live([&](ReplicaSession& session) {
+    if (message.event_class == 0 || session.understands_events()) session.forward(publication);
+  });
 }
 
 }  // namespace ashlar::redis

@@ -67,6 +67,10 @@ std::optional<LinkStatus> Replication::link_status() const {
   return open == nullptr ? std::nullopt : std::optional(open->status());
 }
 
+void Replication::ask_for_events() const {
+  if (const auto open = link()) open->ask_for_events();
+}
+
 Status Replication::failure() const {
   const auto open = link();
   return open == nullptr ? Status() : open->failure();

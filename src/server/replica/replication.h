@@ -44,6 +44,8 @@ class Replication {
   const ReplicaSet& replicas() const { return replicas_; }
   // Nullopt on a primary.
   std::optional<LinkStatus> link_status() const;
+  // After a change of notify-keyspace-events.
+  void ask_for_events() const;
   FailoverPhase failover_phase() const { return failover_phase_; }
   // A hash of the host's name and the folder, a dash, a number that is random for each process, a
   // plus sign, and kNewestFormat.

@@ -38,6 +38,13 @@ Status propose_writes(TransactionState& transaction, Proposer* proposer,
   }
 }
 
+// [TRACK-2]
+void tell_tracker(const Client& client, Notice::Kind kind) {
+  if (client.tracker == nullptr) return;
+  client.home->put({client.id, kind});
+  client.home->ring();
+}
+
 }  // namespace
 
 CommandBatch::CommandBatch(Executor* executor, Shard* shard, WriterState* state, Place place,
@@ -71,6 +78,7 @@ void CommandBatch::join(const ClientPointer& client) {
   joined.wait_ticket = client->wait_ticket;
   joined.wait_deadline_ns = client->wait_deadline_ns;
   joined.was_waiting = client->is_waiting;
+  if (client->is_waiting) tell_tracker(*client, Notice::Kind::kServing);
 }
 
 Executor::Step CommandBatch::step(Client& client) {
@@ -88,6 +96,8 @@ Executor::Step CommandBatch::step(Client& client) {
   if (client.committing != nullptr)
     transactions_.emplace_back(&client, std::move(client.committing));
   state_.note_writes(venue_.transaction, write_count_);
+  if (client.tracker != nullptr) [[unlikely]]
+    state_.keys.note_writer(client, write_count_, venue_.transaction.writes().size());
   write_count_ = venue_.transaction.writes().size();
   return result;
 }
@@ -144,6 +154,7 @@ bool CommandBatch::is_slow_to_propose() const {
 }
 
 void CommandBatch::begin_commit(const Proposer::Done& done) {
+  state_.keys.begin_commit(venue_.transaction);
   Proposer* const proposer = venue_.shard.proposer;
   if (proposer == nullptr) return done(state_.commit(venue_.transaction));
   // Without a commit, nothing else shows that what it has read is current.
@@ -158,6 +169,7 @@ void CommandBatch::complete_commit(const Status& outcome) {
   for (const Participant& participant : participants_) {
     participant.client->written_sequence = sequence;
   }
+  state_.keys.end_commit(venue_.transaction, venue_.effects, outcome.ok() || is_uncertain(outcome));
   if (outcome.ok()) return;
   venue_.effects = {};
   is_uncertain(outcome) ? replace_data_replies(outcome) : roll_back();
@@ -179,6 +191,7 @@ void CommandBatch::roll_back() {
     client.wait_ticket = participant.wait_ticket;
     client.wait_deadline_ns = participant.wait_deadline_ns;
     if (participant.was_waiting) state_.waiters.add(participant.client);
+    if (participant.was_waiting) tell_tracker(client, Notice::Kind::kWaiting);
   }
 }
 

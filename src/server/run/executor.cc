@@ -128,6 +128,8 @@ void finish_request(Client& client, std::size_t begin) {
     if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
     if (client.reply_mode == ReplyMode::kSkipNext) client.reply_mode = ReplyMode::kSkipThis;
   }
+  if (client.has_caching_choice && !client.is_in_multi()) [[unlikely]]
+    client.has_caching_choice = command != nullptr && command->has(kKeepsCachingChoice);
   client.record->last_command.store(command, std::memory_order_relaxed);
   if (command != nullptr && command->has(kBlocking)) {
     client.wait = {};
@@ -283,7 +285,9 @@ Status Executor::admit(const Client& client, const Command* command, Arguments a
 
 void Executor::reply_error(const Client& client, const Status& status, Reply* reply) {
   state_.counters.error_replies.fetch_add(1, std::memory_order_relaxed);
-  reply->error(client.error_text(status));
+  const std::string text = client.error_text(status);
+  state_.counters.errors.add(text);
+  reply->error(text);
 }
 
 Executor::Step Executor::step(Client& client, Venue& venue) {
@@ -293,6 +297,7 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
   if (venue.is_batch) venue.memory_divisor = memory_divisor_in_batch(client);
   Reply reply(&client.output, client.protocol, command_bytes_ / venue.memory_divisor);
   client.write_refusal = write_refusal(venue.shard);
+  client.event_classes = state_.tunables.reported_events();
   // Of an earlier attempt, which may have been undone before the client was parked.
   if (client.suspension.is_over) {
     client.suspension.is_over = nullptr;

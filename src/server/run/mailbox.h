@@ -26,8 +26,11 @@ struct Notice {
   enum class Kind : unsigned char {
     kReturned,  // the event loop holds the client again
     kWaiting,   // the writer keeps the client; `replies` are those so far
+    kServing,   // a batch serves the waiting client, so more replies may come
     kMessage,
     kMonitorLines,  // in `replies`
+    kPush,          // of tracking; `replies` is the RESP3 frame
+    kRedirected,    // another client's invalidation; `replies` has its keys in RESP3
   };
 
   uint64_t client_id = 0;

@@ -138,6 +138,33 @@ Result<std::vector<std::string>> PubSub::names(SubscriptionKind kind,
   return found;
 }
 
+void PubSub::send(const Message& message, std::set<Mailbox*>* homes) const {
+  const auto put = [&](SubscriptionKind kind, const std::string& topic,
+                       const Subscribers& subscribers) {
+    const auto delivery = std::make_shared<const Delivery>(
+        Delivery{kind, topic, message_frame(message, kind, topic), subscribers.size()});
+    for (const auto& [id, home] : subscribers) {
+      home->put({id, Notice::Kind::kMessage, {}, delivery});
+      homes->insert(home);
+    }
+  };
+  // PUBLISH has matched within half of this. Only patterns added since can exceed it.
+  static_cast<void>(for_each_topic(message, 2 * kMatchingSteps, put));
+}
+
+void PubSub::send_event(const Message& event, std::set<Mailbox*>* homes) const {
+  const EventClasses setting = tunables_.keyspace_events.load(std::memory_order_relaxed);
+  if ((setting & event.event_class) == 0) return;
+  if (topics_[kChannel].empty() && topics_[kPattern].empty()) return;
+  const std::string database = "@" + std::to_string(event.database) + "__:";
+  if ((setting & kKeyspaceChannel) != 0) {
+    send({"__keyspace" + database + event.payload, event.channel}, homes);
+  }
+  if ((setting & kKeyeventChannel) != 0) {
+    send({"__keyevent" + database + event.channel, event.payload}, homes);
+  }
+}
+
 void PubSub::deliver(Effects* effects, bool forwards) {
   if (effects->messages.empty()) return;
   std::set<Mailbox*> homes;
@@ -145,17 +172,7 @@ void PubSub::deliver(Effects* effects, bool forwards) {
     // Held for all of them, so that every subscriber sees messages in the same order.
     const Locked lock(mutex_);
     for (const Message& message : effects->messages) {
-      const auto send = [&](SubscriptionKind kind, const std::string& topic,
-                            const Subscribers& subscribers) {
-        const auto delivery = std::make_shared<const Delivery>(
-            Delivery{kind, topic, message_frame(message, kind, topic), subscribers.size()});
-        for (const auto& [id, home] : subscribers) {
-          home->put({id, Notice::Kind::kMessage, {}, delivery});
-          homes.insert(home);
-        }
-      };
-      // PUBLISH has matched within half of this. Only patterns added since can exceed it.
-      static_cast<void>(for_each_topic(message, 2 * kMatchingSteps, send));
+      message.event_class != 0 ? send_event(message, &homes) : send(message, &homes);
       if (forwards && forward_) forward_(message);
     }
   }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,7 +23,7 @@ namespace ashlar::redis {
 // Threads: any. A client's subscriptions change only on its event loop.
 class PubSub {
  public:
-  explicit PubSub(ServerGauges* gauges) : gauges_(*gauges) {}
+  explicit PubSub(ServerState* state) : gauges_(state->gauges), tunables_(state->tunables) {}
 
   void subscribe(Client& client, SubscriptionKind kind, std::string_view name);
   void unsubscribe(Client& client, SubscriptionKind kind, std::string_view name);
@@ -54,9 +55,13 @@ class PubSub {
   Status for_each_topic(const Message& message, uint64_t steps, const Visit& visit) const
       ASHLAR_REQUIRES(mutex_);
   void deliver(Effects* effects, bool forwards);
+  // Both add the mailboxes that have to be rung.
+  void send(const Message& message, std::set<Mailbox*>* homes) const ASHLAR_REQUIRES(mutex_);
+  void send_event(const Message& event, std::set<Mailbox*>* homes) const ASHLAR_REQUIRES(mutex_);
   void publish_counts(Client& client) ASHLAR_REQUIRES(mutex_);
 
   ServerGauges& gauges_;
+  const Tunables& tunables_;
   std::function<void(const Message&)> forward_;
   mutable Mutex mutex_;
   std::array<Topics, kSubscriptionKinds> topics_ ASHLAR_GUARDED_BY(mutex_);

@@ -44,12 +44,13 @@ Writer::Writer(ServerState* server, Shard* shard, Executor* executor, PubSub* pu
       pubsub_(*pubsub),
       parking_(*parking),
       shard_(*shard),
-      state_(server),
+      state_(server, shard, pubsub),
       timer_(&server->threads.timers, [this] { wake(); }),
       delay_timer_(&server->threads.timers, [this] { end_delay(); }) {}
 
 void Writer::stop() {
   timer_.stop();
+  state_.keys.stop();
   UniqueLock lock(mutex_);
   is_stopping_ = true;
   while (is_taken_ || is_scheduled_ || (has_work() && !has_stopped_))
@@ -179,6 +180,8 @@ void Writer::end_waits(CommandFlags flags, const Status& error) {
 
 void Writer::note_new_database() {
   state_.watches.violate_all();
+  state_.keys.open();
+  state_.keys.invalidate_all();
   state_.unsettled = {};
   for (std::string& key : state_.waiters.keys()) state_.ready_keys.push_back(std::move(key));
 }

@@ -8,6 +8,7 @@
 #include "ashlar/status.h"
 #include "base/entry.h"
 #include "commands/core/watch_table.h"
+#include "server/run/key_observer.h"
 #include "server/run/waiters.h"
 #include "server/state/server_state.h"
 
@@ -18,7 +19,8 @@ Status confirm_with_replicas(const ServerState& server, uint64_t sequence);
 
 // Threads: the writer.
 struct WriterState {
-  explicit WriterState(const ServerState* of) : server(*of) {}
+  WriterState(ServerState* of, Shard* shard, PubSub* pubsub)
+      : server(*of), keys(of, shard, pubsub) {}
 
   // Tells watchers and waiters of a transaction's writes, from its `first` on.
   void note_writes(const TransactionState& transaction, std::size_t first);
@@ -36,6 +38,7 @@ struct WriterState {
   uint64_t batch_count = 0;
   WatchTable watches;
   Waiters waiters;
+  KeyObserver keys;
   // Written since their waiters were last served.
   std::deque<std::string> ready_keys;
   // Not ok while such a commit is pending; every commit is then refused with it.

@@ -16,6 +16,18 @@ namespace ashlar::redis {
 
 struct Command;
 struct User;
+class Mailbox;
+
+// The options and state of CLIENT TRACKING; 0 while it is off.
+using TrackingModes = unsigned;
+enum TrackingMode : TrackingModes {
+  kIsTracking = 1U << 0,
+  kTracksPrefixes = 1U << 1,  // BCAST
+  kTracksOptIn = 1U << 2,
+  kTracksOptOut = 1U << 3,
+  kSkipsOwnWrites = 1U << 4,  // NOLOOP
+  kHasBrokenRedirect = 1U << 5,
+};
 
 // Threads: any. The plain fields do not change after the client is registered.
 struct ClientRecord {
@@ -28,6 +40,11 @@ struct ClientRecord {
   // The links of replication are listed too.
   enum class Kind : unsigned char { kClient, kReplica, kPrimary };
 
+  // As Redis shows it: -1 without tracking.
+  int64_t shown_redirect_id() const {
+    return tracking == 0 ? -1 : static_cast<int64_t>(redirect_id);
+  }
+
   uint64_t id = 0;
   Kind kind = Kind::kClient;
   std::string address;  // "host:port", or "path:0" for a Unix socket
@@ -37,6 +54,7 @@ struct ClientRecord {
   uint64_t connected_ns = 0;  // see steady_ns()
   // Closes the connection soon, without sending what is still pending.
   std::function<void()> kill;
+  Mailbox* home = nullptr;  // of its event loop; null for a link of replication
 
   // Copies of the session's state, as of the end of its last command.
   std::atomic<uint64_t> active_ns{0};
@@ -48,6 +66,8 @@ struct ClientRecord {
   std::atomic<bool> is_blocked{false};
   std::atomic<bool> is_on_worker{false};
   std::atomic<bool> is_monitor{false};
+  std::atomic<TrackingModes> tracking{0};
+  std::atomic<uint64_t> redirect_id{0};
   std::atomic<const void*> shard{nullptr};  // that its transaction or its worker uses
   std::atomic<std::size_t> channels{0};
   std::atomic<std::size_t> patterns{0};

@@ -14,6 +14,7 @@
 #include "commands/core/command_table.h"
 #include "env/shared_threads.h"
 #include "server/state/client_registry.h"
+#include "server/state/error_counts.h"
 #include "server/state/latency_log.h"
 #include "server/state/log.h"
 #include "server/state/settings.h"
@@ -24,6 +25,7 @@ namespace ashlar::redis {
 
 class RequestHooks;
 class Router;
+class Tracking;
 class Users;
 
 // Totals since the start, or since CONFIG RESETSTAT. Those of each command are in its Command.
@@ -35,6 +37,10 @@ struct ServerCounters {
   std::atomic<uint64_t> error_replies{0};
   std::atomic<uint64_t> input_bytes{0};
   std::atomic<uint64_t> output_bytes{0};
+  std::atomic<uint64_t> keyspace_hits{0};
+  std::atomic<uint64_t> keyspace_misses{0};
+  std::atomic<uint64_t> expired_keys{0};
+  ErrorCounts errors;
   std::atomic<uint64_t> batches{0};  // commits of the writer
   std::atomic<uint64_t> writes{0};   // keys written or deleted by them
   std::atomic<uint64_t> commit_ns{0};
@@ -105,6 +111,7 @@ struct ServerState {
   Log log;
   std::unique_ptr<net::TlsContext> tls;  // null: no TLS
   std::shared_ptr<Users> users;
+  std::shared_ptr<Tracking> tracking;
   uint64_t started_ns = 0;  // see steady_ns()
   SharedThreads threads;
   // Declared before `commands`, whose handlers may own threads that use it.

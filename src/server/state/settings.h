@@ -10,6 +10,7 @@
 
 #include "ashlar/options.h"
 #include "base/mutex.h"
+#include "commands/core/effects.h"
 #include "commands/script/script_commands.h"
 #include "net/stream.h"
 #include "net/tls.h"
@@ -85,6 +86,13 @@ struct Settings {
 //
 // Threads: any.
 struct Tunables {
+  // The classes of keyspace events that this server or its replicas publish.
+  EventClasses reported_events() const {
+    const EventClasses own = keyspace_events.load(std::memory_order_relaxed);
+    const bool has_channel = (own & (kKeyspaceChannel | kKeyeventChannel)) != 0;
+    return (has_channel ? own : 0) | replica_events.load(std::memory_order_relaxed);
+  }
+
   std::atomic<uint64_t> max_clients{20000};
   // Closes a client that has been idle so long, unless it is blocked or subscribed. 0: never.
   std::atomic<uint64_t> idle_timeout_s{0};
@@ -96,6 +104,10 @@ struct Tunables {
   std::atomic<int64_t> slow_log_threshold_us{10000};
   std::atomic<uint64_t> slow_log_length{128};
   std::atomic<uint64_t> latency_threshold_ms{0};  // 0: the latency log is off
+  // notify-keyspace-events, and what the replicas have asked for because of theirs.
+  std::atomic<EventClasses> keyspace_events{0};
+  std::atomic<EventClasses> replica_events{0};
+  std::atomic<uint64_t> tracked_keys{1'000'000};  // 0: only memory limits them
   ScriptLimits scripts;
   // See Options::log_retention.
   std::atomic<uint64_t> backlog_bytes{uint64_t{1} << 30};
