@@ -1,12 +1,38 @@
 // The head of a collection from any bytes: refused, or decoded so that it can be encoded again, and
-// so that each of its members and items can be found. A sorted set's spans cover each item added.
+// so that each of its members and items can be found. A sorted set's spans cover each item added,
+// and inline items serve as the nodes of its rank index.
 #include <string>
 
 #include "base/check.h"
+#include "env/sim/sim_env.h"
 #include "fuzz.h"
+#include "txn/transaction_state.h"
 #include "types/head.h"
 #include "types/inline_pairs.h"
 #include "types/live_spans.h"
+#include "types/sorted_set.h"
+
+namespace ashlar::redis {
+namespace {
+
+// Any of these calls may find corruption. None may crash or hang.
+void use_sorted_set(const Head& head) {
+  static SimEnv env(1);
+  static const auto engine = Engine::open("/db", {.env = &env}).value();
+  TransactionState transaction(*engine, {});
+  CollectionIds ids(1);
+  Store store(transaction, ids);
+  const Object object{head.type, 0, encode_head(head)};
+  Result<SortedSet> set = SortedSet::open(Collection::open(store, {0, "z"}, object).value());
+  if (!set.ok()) return;
+  static_cast<void>(set->verify().ok());
+  const auto ignore = [](std::string_view, double) { return Status(); };
+  static_cast<void>(set->rank("a", 1).ok() && set->for_each({RankRange{70, 71}}, ignore).ok() &&
+                    set->add("a", 1).ok() && set->remove("a").ok() && set->save().ok());
+}
+
+}  // namespace
+}  // namespace ashlar::redis
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar::redis;
@@ -20,6 +46,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       ASHLAR_CHECK(find_pair(*pairs, pair.key, false).is_found());
     }
   }
+  if (head.type == KeyType::kSortedSet && head.id == 0) use_sorted_set(head);
   if (auto spans = LiveSpans::decode(head.metadata); spans.ok()) {
     for (const ashlar::Entry& item : range_of_pairs(head.items)) {
       if (item.key.empty()) continue;

@@ -16,6 +16,7 @@
 #include "base/try.h"
 #include "types/inline_pairs.h"
 #include "types/sha256.h"
+#include "types/staging.h"
 
 namespace ashlar::redis {
 namespace {
@@ -104,7 +105,25 @@ Result<Collection> Collection::open(Store& store, Key key, const Object& object)
 Result<Collection> Collection::replace(Store& store, Key key, KeyType type) {
   Collection collection(store, key, type);
   ASHLAR_TRY_ASSIGN(collection.key_is_occupied_, store.exists(key));
+  collection.is_replacement_ = true;
   return collection;
+}
+
+Collection Collection::successor() const {
+  Collection next(*store_, key_, head_.type);
+  next.expires_at_ms_ = expires_at_ms_;
+  next.key_is_occupied_ = key_is_occupied_;
+  next.is_replacement_ = true;
+  return next;
+}
+
+Store& Collection::records() const {
+  return staging_ == nullptr ? *store_ : staging_->store();
+}
+
+Status Collection::write_record(std::string_view stored, std::string_view value) {
+  if (staging_ != nullptr) ASHLAR_TRY(staging_->make_room());
+  return records().write(stored, value);
 }
 
 std::string_view Collection::member_key(std::string_view name) {
@@ -130,7 +149,7 @@ Result<bool> Collection::get_member(std::string_view name, std::string* value) {
     if (value != nullptr) value->assign(place.value);
     return place.is_found();
   }
-  ASHLAR_TRY_ASSIGN(const bool found, store_->read(member_key(name), value));
+  ASHLAR_TRY_ASSIGN(const bool found, records().read(member_key(name), value));
   if (found && value != nullptr && is_long_name(name)) {
     const std::size_t name_bytes = varint_bytes(name.size()) + name.size();
     if (value->size() < name_bytes) return malformed_member();
@@ -140,10 +159,10 @@ Result<bool> Collection::get_member(std::string_view name, std::string* value) {
 }
 
 Status Collection::write_member(std::string_view name, std::string_view value) {
-  if (!is_long_name(name)) return store_->write(member_key(name), value);
+  if (!is_long_name(name)) return write_record(member_key(name), value);
   std::string both;
   append_prefixed(&both, name);
-  return store_->write(member_key(name), both.append(value));
+  return write_record(member_key(name), both.append(value));
 }
 
 Result<bool> Collection::put_member(std::string_view name, std::string_view value,
@@ -170,15 +189,25 @@ Result<bool> Collection::put_member(std::string_view name, std::string_view valu
 
 Result<bool> Collection::erase_member(std::string_view name, std::string* old_value) {
   ASHLAR_TRY_ASSIGN(const bool found, get_member(name, old_value));
-  if (!found) return false;
+  if (found) ASHLAR_TRY(erase_present_member(name));
+  return found;
+}
+
+Status Collection::put_absent_member(std::string_view name, std::string_view value) {
+  if (is_inline()) return put_member(name, value).status();
+  ++head_.size;
+  return write_member(name, value);
+}
+
+Status Collection::erase_present_member(std::string_view name) {
   if (is_inline()) {
     const PairPlace place = find_pair(head_.members, name, false);
     head_.members.erase(place.offset, place.bytes);
   } else {
-    ASHLAR_TRY(store_->remove(member_key(name)));
+    ASHLAR_TRY(records().remove(member_key(name)));
   }
   if (head_.size > 0) --head_.size;
-  return true;
+  return {};
 }
 
 EntryRange Collection::stored_members(uint64_t from_hash) {
@@ -186,7 +215,7 @@ EntryRange Collection::stored_members(uint64_t from_hash) {
   std::string to = end_of_prefix(from);
   append_big_endian(&from, from_hash, kNameHashBytes);
   return EntryRange(std::make_unique<MemberCursor>(
-      store_->range(std::move(from), std::move(to), false, kCollectionPrefixBytes)));
+      records().range(std::move(from), std::move(to), false, kCollectionPrefixBytes)));
 }
 
 EntryRange Collection::members() {
@@ -211,6 +240,19 @@ Result<uint64_t> Collection::scan_members(uint64_t cursor, uint64_t count,
   return uint64_t{0};
 }
 
+Status Collection::visit_part(uint64_t part, uint64_t parts, const VisitMember& visit) {
+  const uint64_t width = (UINT64_MAX >> kNameHashShift) / parts + 1;
+  const EntryRange range = is_inline() ? members() : stored_members(part * width);
+  for (const auto& [name, value] : range) {
+    if (parts == 1 || name_hash(name) / width == part) {
+      ASHLAR_TRY(visit(name, value));
+    } else if (!is_inline()) {
+      break;
+    }
+  }
+  return range.status();
+}
+
 Status Collection::random_member(uint64_t random, const VisitMember& visit) {
   const bool counts = is_inline() || size() <= kFewMembers;
   uint64_t skip = random % (counts ? std::max<uint64_t>(size(), 1) : kRandomSkip);
@@ -226,7 +268,7 @@ Status Collection::random_member(uint64_t random, const VisitMember& visit) {
 }
 
 Result<bool> Collection::get_item(std::string_view key, std::string* value) {
-  if (!is_inline()) return store_->read(item_key(key), value);
+  if (!is_inline()) return records().read(item_key(key), value);
   const PairPlace place = find_pair(head_.items, key, true);
   if (value != nullptr) value->assign(place.value);
   return place.is_found();
@@ -240,11 +282,11 @@ Status Collection::put_item(std::string_view key, std::string_view value) {
     if (bytes > place.bytes) ASHLAR_TRY(spill_if_needed(bytes - place.bytes));
     if (is_inline()) put_pair(&head_.items, place, key, value);
   }
-  return is_inline() ? store_->allowance().spend() : store_->write(item_key(key), value);
+  return is_inline() ? store_->allowance().spend() : write_record(item_key(key), value);
 }
 
 Status Collection::erase_item(std::string_view key) {
-  if (!is_inline()) return store_->remove(item_key(key));
+  if (!is_inline()) return records().remove(item_key(key));
   const PairPlace place = find_pair(head_.items, key, true);
   head_.items.erase(place.offset, place.bytes);
   return {};
@@ -256,14 +298,14 @@ Status Collection::erase_items(std::string_view from, std::string_view to) {
     return {};
   }
   const std::string end = to.empty() ? end_of_prefix(item_key({})) : std::string(item_key(to));
-  return store_->remove_range(item_key(from), end);
+  return records().remove_range(item_key(from), end);
 }
 
 EntryRange Collection::items(std::string_view from, std::string_view to, bool reverse) {
   if (is_inline()) return range_of_pairs(head_.items, from, to, reverse);
   std::string end = to.empty() ? end_of_prefix(item_key({})) : std::string(item_key(to));
-  return store_->range(std::string(item_key(from)), std::move(end), reverse,
-                       kCollectionPrefixBytes);
+  return records().range(std::string(item_key(from)), std::move(end), reverse,
+                         kCollectionPrefixBytes);
 }
 
 Status Collection::spill_if_needed(std::size_t added_bytes) {
@@ -271,24 +313,31 @@ Status Collection::spill_if_needed(std::size_t added_bytes) {
   return spill();
 }
 
-Status Collection::spill() {
+Status Collection::take_id() {
   head_.id = store_->new_collection_id(key_);
-  ASHLAR_TRY(write_owner());
+  if (is_replacement_) staging_ = Staging::begin(*store_);
+  return write_owner();
+}
+
+Status Collection::spill() {
+  ASHLAR_TRY(take_id());
   for (const auto& [name, value] : range_of_pairs(std::exchange(head_.members, {}))) {
     ASHLAR_TRY(write_member(name, value));
   }
   for (const auto& [key, value] : range_of_pairs(std::exchange(head_.items, {}))) {
-    ASHLAR_TRY(store_->write(item_key(key), value));
+    ASHLAR_TRY(write_record(item_key(key), value));
   }
   return {};
 }
 
 Status Collection::write_owner() {
   std::string owner(1, static_cast<char>(key_.database));
-  return store_->write(collection_prefix(kOwnerPrefix, head_.id), owner.append(key_.name));
+  return write_record(collection_prefix(kOwnerPrefix, head_.id), owner.append(key_.name));
 }
 
 Status Collection::save() {
+  if (staging_ != nullptr) ASHLAR_TRY(std::exchange(staging_, nullptr)->finish());
+  is_replacement_ = false;
   if (size() == 0 && head_.type != KeyType::kStream) return destroy();
   key_is_occupied_ = true;
   return store_->put_head(key_, encode_head(head_), expires_at_ms_);
@@ -311,14 +360,14 @@ Status Collection::copy_to(Key key) {
   copy.head_ = head_;
   copy.expires_at_ms_ = expires_at_ms_;
   if (is_inline()) return copy.save();
-  copy.head_.id = store_->new_collection_id(key);
-  ASHLAR_TRY(copy.write_owner());
+  copy.is_replacement_ = true;
+  ASHLAR_TRY(copy.take_id());
   for (const std::string_view prefix : {kMemberPrefix, kItemPrefix}) {
     const std::string from = collection_prefix(prefix, head_.id);
     const std::string to = collection_prefix(prefix, copy.head_.id);
     const EntryRange range = store_->range(from, end_of_prefix(from), false, from.size());
     for (const auto& [rest, value] : range) {
-      ASHLAR_TRY(store_->write(key_buffer_.assign(to).append(rest), value));
+      ASHLAR_TRY(copy.write_record(key_buffer_.assign(to).append(rest), value));
     }
     ASHLAR_TRY(range.status());
   }

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +15,8 @@
 #include "types/store.h"
 
 namespace ashlar::redis {
+
+class Staging;
 
 // A collection has two maps, of which a type uses one or both:
 //
@@ -38,8 +41,11 @@ class Collection {
   static Result<Collection> open(Store& store, Key key, KeyType type);
   // The same for what Store::load() or describe() gave, which is a collection.
   static Result<Collection> open(Store& store, Key key, const Object& object);
-  // A new empty one without an expiry time. Saving it replaces whatever the key holds.
+  // A new empty one without an expiry time. Saving it replaces whatever the key holds. Until then
+  // it may grow beyond one commit, if the store allows staging.
   static Result<Collection> replace(Store& store, Key key, KeyType type);
+  // The same for this one's key, type and expiry time.
+  Collection successor() const;
 
   // Whether the key held this collection when it was opened.
   bool exists() const { return exists_; }
@@ -47,6 +53,7 @@ class Collection {
   uint64_t id() const { return head_.id; }
   bool is_inline() const { return head_.id == 0; }
   Store& store() const { return *store_; }
+  Key key() const { return key_; }
 
   // The number of elements. put_member() and erase_member() maintain it; a type that has only
   // items sets it itself.
@@ -65,6 +72,9 @@ class Collection {
                           std::string* old_value = nullptr);
   // False if there was none.
   Result<bool> erase_member(std::string_view name, std::string* old_value = nullptr);
+  // These two do not read first: the caller knows that the member is absent, or present.
+  Status put_absent_member(std::string_view name, std::string_view value);
+  Status erase_present_member(std::string_view name);
   // Names and values. Members that were already shown may be changed or erased while it is open.
   EntryRange members();
 
@@ -72,6 +82,9 @@ class Collection {
   // Visits about `count` members from `cursor` on, 0 being the start. Returns the next cursor, or 0
   // at the end. Cursors are below 2^53, and stay valid across writes and restarts.
   Result<uint64_t> scan_members(uint64_t cursor, uint64_t count, const VisitMember& visit);
+  // Visits the members in one of `parts` disjoint parts of about equal size. A name is in the same
+  // part in every collection.
+  Status visit_part(uint64_t part, uint64_t parts, const VisitMember& visit);
   // Visits one member of a collection that has any, chosen by `random`: uniformly in a small
   // collection, and nearly so in a large one, at a cost that does not grow with its size.
   Status random_member(uint64_t random, const VisitMember& visit);
@@ -104,6 +117,10 @@ class Collection {
   Collection(Store& store, Key key, KeyType type);
 
   Status spill_if_needed(std::size_t added_bytes);
+  // Takes a new id, and writes its owner record.
+  Status take_id();
+  Store& records() const;
+  Status write_record(std::string_view stored, std::string_view value);
   Status write_owner();
   Status write_member(std::string_view name, std::string_view value);
   EntryRange stored_members(uint64_t from_hash);
@@ -116,6 +133,8 @@ class Collection {
   uint64_t expires_at_ms_ = 0;
   bool exists_ = false;
   bool key_is_occupied_ = false;
+  bool is_replacement_ = false;
+  std::shared_ptr<Staging> staging_;  // of a replacement, until it is saved
   std::string key_buffer_;
 };
 

@@ -126,7 +126,6 @@ bool LiveSpans::is_within(std::string_view from, std::string_view to) const {
 
 void LiveSpans::note_put(std::string_view key) {
   if (covers(key)) return;
-  is_changed_ = true;
   const std::string_view bound = span_bound_of(key);
   const std::size_t index = first_reaching(bound);
   const uint64_t gap = gap_below(index);
@@ -150,6 +149,16 @@ void LiveSpans::note_erase(std::string_view key) {
   ++span.erased;
   span.first_is_stale |= span.first == bound;
   span.last_is_stale |= span.last == bound;
+}
+
+void LiveSpans::note_end(std::string_view key, bool is_last) {
+  const std::string_view bound = span_bound_of(key);
+  const std::size_t index = first_reaching(bound);
+  if (index == spans_.size()) return;
+  Span& span = spans_[index];
+  if (!std::exchange(is_last ? span.last_is_stale : span.first_is_stale, false)) return;
+  (is_last ? span.last : span.first) = bound;
+  gap_below(is_last ? index + 1 : index) += std::exchange(span.erased, 0);
 }
 
 bool LiveSpans::is_too_large() const {
@@ -176,12 +185,11 @@ void LiveSpans::close_least_useful_gap() {
 }
 
 // False if the span has no item left.
-Result<bool> LiveSpans::shrink(Collection& collection, std::size_t index) {
+Result<bool> LiveSpans::shrink_span(Collection& collection, std::size_t index) {
   Span& span = spans_[index];
   const uint64_t erased = std::exchange(span.erased, 0);
   for (const bool at_last : {false, true}) {
     if (!std::exchange(at_last ? span.last_is_stale : span.first_is_stale, false)) continue;
-    is_changed_ = true;
     const EntryRange live = collection.items(span.first, end_of_span_bound(span.last), at_last);
     ASHLAR_TRY(live.status());
     if (live.begin() == live.end()) {
@@ -194,7 +202,7 @@ Result<bool> LiveSpans::shrink(Collection& collection, std::size_t index) {
   return true;
 }
 
-Status LiveSpans::save(Collection& collection) {
+Status LiveSpans::shrink(Collection& collection) {
   if (!is_known() && !collection.is_inline()) {
     spans_.push_back({.first = std::string(1, '\0'),
                       .last = std::string(kSpanBoundBytes, '\xff'),
@@ -202,12 +210,10 @@ Status LiveSpans::save(Collection& collection) {
                       .last_is_stale = true});
   }
   for (std::size_t index = spans_.size(); index-- > 0;) {
-    ASHLAR_TRY_ASSIGN(const bool has_items, shrink(collection, index));
+    ASHLAR_TRY_ASSIGN(const bool has_items, shrink_span(collection, index));
     if (!has_items) spans_.erase(spans_.begin() + static_cast<std::ptrdiff_t>(index));
   }
-  if (!std::exchange(is_changed_, false)) return {};
   while (is_too_large()) close_least_useful_gap();
-  collection.set_metadata(encode());
   return {};
 }
 

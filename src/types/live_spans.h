@@ -34,8 +34,11 @@ class LiveSpans {
   // To be called for every item that is put or erased. Keys are not empty.
   void note_put(std::string_view key);
   void note_erase(std::string_view key);
-  // Shrinks the spans to the live items, and stores them as the collection's metadata.
-  Status save(Collection& collection);
+  // After erasures at one end: this is now the first or last item. It saves shrink() a seek.
+  void note_end(std::string_view key, bool is_last);
+  // Shrinks the spans to the live items.
+  Status shrink(Collection& collection);
+  std::string encode() const;
 
   bool is_known() const { return !spans_.empty(); }
   // If is_known(): no item's key begins with less, or with more.
@@ -63,14 +66,12 @@ class LiveSpans {
 
   std::size_t first_reaching(std::string_view bound) const;
   uint64_t& gap_below(std::size_t index);
-  Result<bool> shrink(Collection& collection, std::size_t index);
+  Result<bool> shrink_span(Collection& collection, std::size_t index);
   bool is_too_large() const;
   void close_least_useful_gap();
-  std::string encode() const;
 
   std::vector<Span> spans_;
   uint64_t gap_above_ = 0;
-  bool is_changed_ = false;
 };
 
 }  // namespace ashlar::redis

@@ -9,6 +9,8 @@
 #include "base/coding.h"
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "txn/transaction_state.h"
+#include "types/rank_requests.h"
 #include "types/sha256.h"
 
 namespace ashlar::redis {
@@ -20,6 +22,14 @@ constexpr uint64_t kScoreSignBit = uint64_t{1} << 63;
 constexpr std::size_t kStemBytes = 1024;
 // Names with one score and stem are sorted in memory, at most this many bytes in one pass.
 constexpr std::size_t kStemSortBytes = std::size_t{4} << 20;
+// Walking past fewer members than this costs less than a search in the rank index.
+constexpr uint64_t kShortWalk = 64;
+// A walk past so many asks for a rank index.
+constexpr uint64_t kLongWalk = 512;
+// After removals of this size, the rest of a range is measured before it is removed.
+constexpr std::size_t kUnmeasuredRemovalBytes = std::size_t{256} << 10;
+// Copying a member costs about as much as removing this many.
+constexpr uint64_t kRemovalsPerCopy = 2;
 
 Status damaged_sorted_set(std::string_view what) {
   return Status::corruption("a sorted set is damaged: " + std::string(what));
@@ -54,6 +64,12 @@ std::string stem_end(std::string_view key) {
 
 std::string_view name_of_item(const Entry& item) {
   return has_stem(item.key) ? item.value : item.key.substr(kScoreBytes);
+}
+
+// What the two tombstones of a member take in a transaction, at most.
+std::size_t removal_bytes(std::string_view name) {
+  constexpr std::size_t kBytesBesideName = 120;
+  return 2 * (kBytesBesideName + std::min(name.size(), kStemBytes + 32));
 }
 
 // Whether the name is on the inner side of a lower or an upper bound.
@@ -129,6 +145,10 @@ class SortedSet::Walk {
   uint64_t limit = 0;
   // Set if the keys alone do not decide which members are selected.
   std::optional<NameRange> names;
+  // Unless null, it may get the key of the item after the last one visited.
+  std::string* following = nullptr;
+
+  bool begins_at_end() const { return offset == 0 && !names && (reverse ? to : from).empty(); }
 
   Status run(SortedSet& set, const Visit& visit) {
     if (limit == 0) return {};
@@ -141,7 +161,8 @@ class SortedSet::Walk {
         continue;
       }
       ASHLAR_TRY(offer(key.substr(kScoreBytes), score, visit));
-      if (limit > 0) ++item;
+      if (limit > 0 || following != nullptr) ++item;
+      if (limit == 0 && following != nullptr && item != items.end()) *following = (*item).key;
     }
     return items.status();
   }
@@ -184,19 +205,28 @@ class SortedSet::Walk {
   bool has_begun_ = false;
 };
 
+// The members of a removal that are not yet erased.
+struct SortedSet::Remainder {
+  std::string first_name;
+  uint64_t count = 0;
+  std::size_t bytes = 0;  // of their tombstones
+};
+
 Result<SortedSet> SortedSet::open(Store& store, Key key) {
   ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(store, key, KeyType::kSortedSet));
   return open(std::move(collection));
 }
 
 Result<SortedSet> SortedSet::open(Collection collection) {
-  ASHLAR_TRY_ASSIGN(LiveSpans spans, LiveSpans::decode(collection.metadata()));
-  return SortedSet(std::move(collection), std::move(spans));
+  std::string_view metadata = collection.metadata();
+  ASHLAR_TRY_ASSIGN(RankIndex ranks, RankIndex::decode(&metadata));
+  ASHLAR_TRY_ASSIGN(LiveSpans spans, LiveSpans::decode(metadata));
+  return SortedSet(std::move(collection), std::move(spans), std::move(ranks));
 }
 
 Result<SortedSet> SortedSet::replace(Store& store, Key key) {
   ASHLAR_TRY_ASSIGN(Collection collection, Collection::replace(store, key, KeyType::kSortedSet));
-  return SortedSet(std::move(collection), LiveSpans());
+  return SortedSet(std::move(collection), LiveSpans(), RankIndex());
 }
 
 Result<double> SortedSet::decode_score(std::string_view value) {
@@ -227,16 +257,27 @@ Result<std::optional<double>> SortedSet::add(std::string_view name, double score
     if (replaced == score) return old_score;
     ASHLAR_TRY(erase_item(name, replaced));
   }
+  ASHLAR_TRY(put_item(name, score));
+  return old_score;
+}
+
+Status SortedSet::add_absent(std::string_view name, double score) {
+  ASHLAR_TRY(collection_.put_absent_member(name, encode_score(score)));
+  return put_item(name, score);
+}
+
+Status SortedSet::put_item(std::string_view name, double score) {
   const std::string key = scored_item_key(name, score);
   ASHLAR_TRY(collection_.put_item(key, has_stem(key) ? name : std::string_view()));
   spans_.note_put(key);
-  return old_score;
+  return ranks_.note_put(indexed(), key);
 }
 
 Status SortedSet::erase_item(std::string_view name, double score) {
   const std::string key = scored_item_key(name, score);
   spans_.note_erase(key);
-  return collection_.erase_item(key);
+  ASHLAR_TRY(collection_.erase_item(key));
+  return ranks_.note_erase(indexed(), key);
 }
 
 Result<bool> SortedSet::remove(std::string_view name) {
@@ -258,17 +299,65 @@ Result<uint64_t> SortedSet::remove(const MemberSelection& selection, const Visit
     collection_.set_size(0);
     return before;
   }
-  const auto erase = [&](std::string_view name, double score) -> Status {
-    if (visit) ASHLAR_TRY(visit(name, score));
-    ASHLAR_TRY_ASSIGN(const bool found, collection_.erase_member(name));
-    return found ? erase_item(name, score) : damaged_sorted_set("an item has no member");
-  };
-  ASHLAR_TRY(walk.run(*this, erase));
+  Store& store = collection_.store();
+  ASHLAR_TRY_ASSIGN(
+      const Remainder rest,
+      erase_some(walk, visit, store.may_stage() ? kUnmeasuredRemovalBytes : SIZE_MAX));
+  if (rest.count == 0) return before - size();
+  const std::size_t commit_bytes = store.transaction().held_bytes() + rest.bytes;
+  if (commit_bytes > store.commit_limit() ||
+      rest.count > kRemovalsPerCopy * (size() - rest.count)) {
+    ASHLAR_TRY(copy_without(rest, walk.reverse));
+  } else {
+    walk.limit = rest.count;
+    ASHLAR_TRY(erase_some(walk, nullptr, SIZE_MAX).status());
+  }
   return before - size();
 }
 
+// Visits all members of the walk, and erases them until their tombstones exceed the budget.
+Result<SortedSet::Remainder> SortedSet::erase_some(Walk walk, const Visit& visit,
+                                                   std::size_t budget_bytes) {
+  Remainder rest;
+  std::size_t erased_bytes = 0;
+  std::string following;
+  if (spans_.is_known() && walk.begins_at_end()) walk.following = &following;
+  ASHLAR_TRY(walk.run(*this, [&](std::string_view name, double score) -> Status {
+    if (visit) ASHLAR_TRY(visit(name, score));
+    if (erased_bytes > budget_bytes) {
+      if (rest.count++ == 0) rest.first_name = name;
+      rest.bytes += removal_bytes(name);
+      return {};
+    }
+    erased_bytes += removal_bytes(name);
+    ASHLAR_TRY(collection_.erase_present_member(name));
+    return erase_item(name, score);
+  }));
+  if (rest.count == 0 && !following.empty()) spans_.note_end(following, walk.reverse);
+  return rest;
+}
+
+// The old collection is left to the sweeper.
+Status SortedSet::copy_without(const Remainder& remainder, bool reverse) {
+  SortedSet copy(collection_.successor(), LiveSpans(), RankIndex());
+  uint64_t skipped = 0;
+  ASHLAR_TRY(for_each({RankRange{}, reverse}, [&](std::string_view name, double score) {
+    const bool is_removed = skipped == 0 ? name == remainder.first_name : skipped < remainder.count;
+    skipped += is_removed ? 1 : 0;
+    return is_removed ? Status() : copy.add_absent(name, score);
+  }));
+  if (copy.size() + remainder.count != size()) {
+    return damaged_sorted_set("its items do not match its size");
+  }
+  *this = std::move(copy);
+  return {};
+}
+
 Status SortedSet::save() {
-  if (size() > 0) ASHLAR_TRY(spans_.save(collection_));
+  if (size() == 0) return collection_.save();
+  ASHLAR_TRY(ranks_.save(collection_));
+  ASHLAR_TRY(spans_.shrink(collection_));
+  collection_.set_metadata(ranks_.encode() + spans_.encode());
   return collection_.save();
 }
 
@@ -276,9 +365,29 @@ EntryRange SortedSet::items(std::string_view from, std::string_view to, bool rev
   return spans_.items(collection_, from, to, reverse);
 }
 
-// Counts the items inside and outside the range in step, until either kind runs out.
+bool SortedSet::can_extend_ranks() const {
+  return size() >= kLongWalk && !ranks_.is_complete();
+}
+
+void SortedSet::note_walk(uint64_t steps) {
+  RankRequests* const requests = collection_.store().rank_requests();
+  if (steps >= kLongWalk && requests != nullptr && can_extend_ranks()) {
+    requests->add(collection_.key());
+  }
+}
+
 Result<uint64_t> SortedSet::count_items(std::string_view from, std::string_view to) {
   if (spans_.is_within(from, to)) return size();
+  if (!ranks_.is_complete()) return count_by_walking(from, to);
+  if (!to.empty() && from >= to) return uint64_t{0};
+  ASHLAR_TRY_ASSIGN(const uint64_t begin, ranks_.position_of(indexed(), from));
+  ASHLAR_TRY_ASSIGN(const uint64_t end, to.empty() ? size() : ranks_.position_of(indexed(), to));
+  if (begin > end || end > size()) return damaged_sorted_set("its rank index has wrong counts");
+  return end - begin;
+}
+
+// Counts the items inside and outside the range in step, until either kind runs out.
+Result<uint64_t> SortedSet::count_by_walking(std::string_view from, std::string_view to) {
   const EntryRange inside = items(from, to);
   uint64_t counted = 0;
   for (const bool is_above : {false, true}) {
@@ -293,6 +402,7 @@ Result<uint64_t> SortedSet::count_items(std::string_view from, std::string_view 
   }
   ASHLAR_TRY(inside.status());
   if (counted > size()) return damaged_sorted_set("it has more items than its size");
+  note_walk(counted);
   return inside.begin() == inside.end() ? counted : size() - counted;
 }
 
@@ -300,47 +410,63 @@ Result<SortedSet::Walk> SortedSet::plan(const MemberSelection& selection) {
   Walk walk;
   walk.reverse = selection.reverse;
   if (const auto* ranks = std::get_if<RankRange>(&selection.range)) {
-    ASHLAR_TRY(plan_ranks(*ranks, &walk));
-    return walk;
+    const auto count = static_cast<int64_t>(std::min<uint64_t>(size(), INT64_MAX));
+    const int64_t start =
+        ranks->start < 0 ? std::max<int64_t>(ranks->start + count, 0) : ranks->start;
+    const int64_t stop = ranks->stop < 0 ? ranks->stop + count : std::min(ranks->stop, count - 1);
+    if (start > stop) return walk;
+    walk.offset = static_cast<uint64_t>(start);
+    walk.limit = static_cast<uint64_t>(stop - start) + 1;
+  } else if (selection.offset < size()) {
+    walk.offset = selection.offset;
+    walk.limit = selection.limit;
+    if (const auto* scores = std::get_if<ScoreRange>(&selection.range)) {
+      walk.from = encode_score(scores->min.score, scores->min.is_exclusive);
+      walk.to = encode_score(scores->max.score, !scores->max.is_exclusive);
+    } else {
+      ASHLAR_TRY(plan_names(std::get<NameRange>(selection.range), &walk));
+    }
   }
-  if (selection.offset >= size()) return walk;
-  walk.offset = selection.offset;
-  walk.limit = selection.limit;
-  if (const auto* scores = std::get_if<ScoreRange>(&selection.range)) {
-    walk.from = encode_score(scores->min.score, scores->min.is_exclusive);
-    walk.to = encode_score(scores->max.score, !scores->max.is_exclusive);
-  } else {
-    ASHLAR_TRY(plan_names(std::get<NameRange>(selection.range), &walk));
-  }
+  if (walk.limit > 0 && walk.offset >= kShortWalk && !walk.names) ASHLAR_TRY(skip_offset(&walk));
   return walk;
 }
 
-Status SortedSet::plan_ranks(const RankRange& ranks, Walk* walk) {
-  const auto count = static_cast<int64_t>(std::min<uint64_t>(size(), INT64_MAX));
-  const int64_t start = ranks.start < 0 ? std::max<int64_t>(ranks.start + count, 0) : ranks.start;
-  const int64_t stop = ranks.stop < 0 ? ranks.stop + count : std::min(ranks.stop, count - 1);
-  if (start > stop) return {};
-  walk->offset = static_cast<uint64_t>(start);
-  walk->limit = static_cast<uint64_t>(stop - start) + 1;
-  if (start <= count / 2) return {};
-
-  // Find the first item from the other end, and begin there.
-  const EntryRange back = items({}, {}, !walk->reverse);
-  for (int64_t rank = count - 1; rank > start && back.begin() != back.end(); --rank) ++back.begin();
+// Of the item that has this rank in the direction. Without an index it walks from the other end.
+Result<std::string> SortedSet::item_key_at(uint64_t rank, bool reverse) {
+  uint64_t behind = size() - 1 - rank;
+  if (ranks_.is_complete() && behind >= kShortWalk) {
+    return ranks_.key_at(indexed(), reverse ? behind : rank);
+  }
+  note_walk(behind);
+  const EntryRange back = items({}, {}, !reverse);
+  for (; behind > 0 && back.begin() != back.end(); --behind) ++back.begin();
   ASHLAR_TRY(back.status());
   if (back.begin() == back.end()) return damaged_sorted_set("it has fewer items than its size");
-  const std::string_view key = (*back.begin()).key;
-  if (walk->reverse) {
-    walk->to = stem_end(key);
-  } else {
-    walk->from = stem_begin(key);
+  return std::string((*back.begin()).key);
+}
+
+// Moves the walk's start past its offset, where that is quicker than walking.
+Status SortedSet::skip_offset(Walk* walk) {
+  std::string& start = walk->reverse ? walk->to : walk->from;
+  if (!ranks_.is_complete() && (!start.empty() || walk->offset <= size() / 2)) {
+    note_walk(walk->offset);
+    return {};
   }
-  uint64_t skipped = walk->offset;
-  if (has_stem(key)) {
-    ASHLAR_TRY_ASSIGN(const uint64_t remaining, count_items(walk->from, walk->to));
-    skipped = size() - remaining;
+  const auto count_before_start = [&]() -> Result<uint64_t> {
+    if (start.empty()) return uint64_t{0};
+    return walk->reverse ? count_items(start, {}) : count_items({}, start);
+  };
+  ASHLAR_TRY_ASSIGN(const uint64_t before, count_before_start());
+  const uint64_t rank = before + std::exchange(walk->offset, 0);
+  if (rank >= size()) {
+    walk->limit = 0;
+    return {};
   }
-  walk->offset -= skipped;
+  ASHLAR_TRY_ASSIGN(const std::string key, item_key_at(rank, walk->reverse));
+  start = walk->reverse ? stem_end(key) : std::string(stem_begin(key));
+  if (!has_stem(key)) return {};
+  ASHLAR_TRY_ASSIGN(const uint64_t before_stem, count_before_start());
+  walk->offset = rank - before_stem;
   return {};
 }
 
@@ -379,22 +505,20 @@ Result<uint64_t> SortedSet::count(const MemberSelection& selection) {
   return count;
 }
 
-Result<std::optional<uint64_t>> SortedSet::rank(std::string_view name) {
-  ASHLAR_TRY_ASSIGN(const std::optional<double> found, score(name));
-  if (!found) return std::optional<uint64_t>();
-  const std::string stem = encode_score(*found).append(name.substr(0, kStemBytes));
+Result<uint64_t> SortedSet::rank(std::string_view name, double score) {
+  const std::string stem = encode_score(score).append(name.substr(0, kStemBytes));
   ASHLAR_TRY_ASSIGN(uint64_t rank, count_items({}, stem));
   if (has_stem(stem)) {
     const EntryRange alike = items(stem, stem_end(stem));
     for (const Entry& item : alike) rank += item.value < name ? 1 : 0;
     ASHLAR_TRY(alike.status());
   }
-  return std::optional(rank);
+  return rank;
 }
 
 Status SortedSet::verify() {
   uint64_t item_count = 0;
-  const EntryRange all_items = collection_.items({}, {});
+  const EntryRange all_items = collection_.items({}, RankIndex::kNodePrefix);
   for (const Entry& item : all_items) {
     ASHLAR_TRY_ASSIGN(const double ordered_by, decode_score(item.key.substr(0, kScoreBytes)));
     const std::string_view name = name_of_item(item);
@@ -411,7 +535,7 @@ Status SortedSet::verify() {
   const EntryRange members = collection_.members();
   const auto member_count = static_cast<uint64_t>(std::ranges::distance(members));
   ASHLAR_TRY(members.status());
-  if (item_count == size() && member_count == size()) return {};
+  if (item_count == size() && member_count == size()) return ranks_.verify(indexed());
   return damaged_sorted_set("its size is " + std::to_string(size()) + ", but it has " +
                             std::to_string(member_count) + " members and " +
                             std::to_string(item_count) + " items");

@@ -3,7 +3,8 @@
 //   members   name -> score
 //   items     | score | name |                        -> nothing   for a name below 1,024 bytes
 //             | score | 1,024 bytes of it | SHA-256 | -> name      for a longer one
-//   metadata  see types/live_spans.h
+//             and the nodes of types/rank_index.h
+//   metadata  see types/rank_index.h and types/live_spans.h
 //
 // A score is the 8 bytes of a double, big-endian, with the sign bit inverted if it is positive and
 // all bits inverted if it is negative, so that bytes sort as numbers. -0 is stored as 0.
@@ -24,6 +25,7 @@
 #include "ashlar/result.h"
 #include "types/collection.h"
 #include "types/live_spans.h"
+#include "types/rank_index.h"
 
 namespace ashlar::redis {
 
@@ -87,40 +89,58 @@ class SortedSet {
   Result<std::optional<double>> score(std::string_view name);
   // Adds the member or changes its score. Returns the score that it had.
   Result<std::optional<double>> add(std::string_view name, double score);
+  // The caller knows that there is no such member.
+  Status add_absent(std::string_view name, double score);
   // False if there was none.
   Result<bool> remove(std::string_view name);
   // Returns how many were removed. `visit`, if given, sees each of them. If that empties the set,
-  // only save() may follow.
+  // only save() may follow. If the removals would not fit into the commit and the store allows
+  // staging, the other members are copied to a new collection instead.
   Result<uint64_t> remove(const MemberSelection& selection, const Visit& visit = nullptr);
   Status save();
 
   // In ascending order.
   Status for_each(const Visit& visit) { return for_each({}, visit); }
-  // Reaching a rank takes as many steps as it is away from the nearer end.
+  // Without a rank index, these three walk to their position from the nearer end. A long walk asks
+  // the store for an index.
   Status for_each(const MemberSelection& selection, const Visit& visit);
   // Of a selection without offset and limit.
   Result<uint64_t> count(const MemberSelection& selection);
-  // The number of members before this one, in as many steps as it is away from the nearer end.
-  Result<std::optional<uint64_t>> rank(std::string_view name);
+  // The number of members before this one, which has this score.
+  Result<uint64_t> rank(std::string_view name, double score);
 
-  // Reads the whole set. kCorruption unless the members, the items, the size and the bounds agree.
+  // Whether the set is large enough for a rank index, and lacks a complete one.
+  bool can_extend_ranks() const;
+  // Builds a little more of the index. The store must have RankIndex::kFormatVersion.
+  Status extend_ranks() { return ranks_.extend(indexed()); }
+
+  // Reads the whole set. kCorruption unless the members, items, size, bounds and rank index agree.
   Status verify();
 
  private:
   class Walk;
+  struct Remainder;
 
-  SortedSet(Collection&& collection, LiveSpans&& spans)
-      : collection_(std::move(collection)), spans_(std::move(spans)) {}
+  SortedSet(Collection&& collection, LiveSpans&& spans, RankIndex&& ranks)
+      : collection_(std::move(collection)), spans_(std::move(spans)), ranks_(std::move(ranks)) {}
 
+  RankIndex::Items indexed() { return {collection_, spans_}; }
+  Status put_item(std::string_view name, double score);
   Status erase_item(std::string_view name, double score);
+  Result<Remainder> erase_some(Walk walk, const Visit& visit, std::size_t budget_bytes);
+  Status copy_without(const Remainder& remainder, bool reverse);
   EntryRange items(std::string_view from, std::string_view to, bool reverse = false);
+  void note_walk(uint64_t steps);
   Result<uint64_t> count_items(std::string_view from, std::string_view to);
+  Result<uint64_t> count_by_walking(std::string_view from, std::string_view to);
+  Result<std::string> item_key_at(uint64_t rank, bool reverse);
   Result<Walk> plan(const MemberSelection& selection);
-  Status plan_ranks(const RankRange& ranks, Walk* walk);
   Status plan_names(const NameRange& names, Walk* walk);
+  Status skip_offset(Walk* walk);
 
   Collection collection_;
   LiveSpans spans_;
+  RankIndex ranks_;
 };
 
 }  // namespace ashlar::redis

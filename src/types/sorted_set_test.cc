@@ -44,7 +44,7 @@ class SortedSetTest : public testing::Test {
 
   SimEnv env_{1};
   std::unique_ptr<Engine> engine_ =
-      Engine::open("/db", {.memory_budget = std::size_t{64} << 20, .env = &env_}).value();
+      Engine::open("/db", {.memory_budget = std::size_t{512} << 20, .env = &env_}).value();
   CollectionIds ids_{1};
   TransactionState transaction_{*engine_, TransactionOptions{}};
   Store store_{transaction_, ids_};
@@ -70,7 +70,7 @@ TEST_F(SortedSetTest, ScansSkipPoppedItemsAroundLaterAdds) {
     EXPECT_TRUE(open().verify().ok());
     pop(21);
   }
-  EXPECT_EQ(open().rank("200").value(), 0U);
+  EXPECT_EQ(open().rank("200", 200).value(), 0U);
 }
 
 TEST_F(SortedSetTest, VerifyFindsEachKindOfDisagreement) {
@@ -97,6 +97,41 @@ TEST_F(SortedSetTest, VerifyFindsEachKindOfDisagreement) {
       ASSERT_TRUE(damage(collection) && collection.save().ok());
       EXPECT_TRUE(open().verify().is(StatusCode::kCorruption)) << &damage - damages;
     }
+  }
+}
+
+TEST_F(SortedSetTest, RanksStayExactWhileTheIndexGrowsAndShrinks) {
+  constexpr int kMembers = 100'000;  // for three levels of nodes
+  fill(1000);
+  SortedSet set = open();
+  ASSERT_TRUE(set.extend_ranks().ok());
+  for (int i = 1000; i < kMembers; ++i) ASSERT_TRUE(set.add(std::to_string(i), i).ok());
+  while (set.can_extend_ranks()) ASSERT_TRUE(set.extend_ranks().ok());
+  ASSERT_EQ(set.remove({RankRange{100, 60'099}}).value(), 60'000U);
+  ASSERT_TRUE(set.save().ok());
+  add("back", 30'000);
+  EXPECT_TRUE(open().verify().ok());
+  store_.allowance() = Allowance(500);
+  EXPECT_EQ(open().rank("back", 30'000).value(), 100U);
+  EXPECT_EQ(open().rank("80000", 80'000).value(), 20'001U);
+}
+
+TEST_F(SortedSetTest, VerifyFindsADamagedRankIndex) {
+  using std::string_view_literals::operator""sv;
+  const std::pair<std::string_view, std::string_view> damages[] = {
+      {"\xff\xff\0"sv, ""},
+      {"\xff\xff\0"sv, "\0\1\0"sv},                // too few items
+      {"\xff\xff\0"sv, "\0\xd8\4\7"sv},            // a missing child
+      {"\xff\xff\0"sv, "\0\1\0\1\xc0\xd7\4\0"sv},  // the right sum of wrong counts
+      {"\xff\xff\7"sv, "\0\1\0"sv},                // no parent
+  };
+  for (const auto& [key, value] : damages) {
+    fill(600);
+    SortedSet set = open();
+    while (set.can_extend_ranks()) ASSERT_TRUE(set.extend_ranks().ok());
+    ASSERT_TRUE(set.save().ok() && open().verify().ok());
+    ASSERT_TRUE(set.collection().put_item(key, value).ok());
+    EXPECT_TRUE(open().verify().is(StatusCode::kCorruption));
   }
 }
 

@@ -23,6 +23,8 @@ class TransactionState;
 
 namespace ashlar::redis {
 
+class RankRequests;
+
 // What is stored under a key.
 struct Object {
   KeyType type = KeyType::kNone;
@@ -66,6 +68,14 @@ class Store {
   std::size_t commit_limit() const;
   // Calls change(), and undoes its writes if it fails.
   Status all_or_nothing(const std::function<Status()>& change);
+
+  // Where to ask for a rank index. Null: none is built.
+  RankRequests* rank_requests() const { return rank_requests_; }
+  void set_rank_requests(RankRequests* requests) { rank_requests_ = requests; }
+  // Whether new collections may exceed one commit (types/staging.h). Only for the writer's batch,
+  // on a thread that may block.
+  bool may_stage() const { return may_stage_; }
+  void allow_staging() { may_stage_ = true; }
 
   // A batch that began at `time_ms` may be open. It still sees the keys that have expired since,
   // and may extend their lives. From now on, a lookup that misses such a key sets
@@ -127,6 +137,8 @@ class Store {
   TransactionState& transaction_;
   CollectionIds& ids_;
   StoreBackend* const backend_ = nullptr;
+  RankRequests* rank_requests_ = nullptr;
+  bool may_stage_ = false;
   Allowance allowance_;
   std::string key_buffer_;
   uint64_t doubted_after_ms_ = UINT64_MAX;

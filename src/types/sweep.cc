@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "types/hash.h"
 #include "types/head.h"
+#include "types/rank_index.h"
 
 namespace ashlar::redis {
 namespace {
@@ -15,6 +16,8 @@ namespace {
 // More records than this are removed by a range tombstone.
 constexpr std::size_t kMaximumPointDeletions = 1024;
 constexpr std::size_t kSweptFieldBytes = std::size_t{256} << 10;
+// The members of a set that is worth a rank index before any command has asked for one.
+constexpr uint64_t kLargeSortedSet = 2048;
 
 Result<Key> owner_key(std::string_view record) {
   if (record.empty() || static_cast<unsigned char>(record[0]) >= kDatabaseCount) {
@@ -39,6 +42,14 @@ Result<uint64_t> first_field_deadline(const Object& object) {
   ASHLAR_TRY(decode_head(object.value, &head));
   ASHLAR_TRY_ASSIGN(const DeadlineSummary summary, DeadlineSummary::decode(head.metadata));
   return summary.count > 0 ? summary.first_ms : UINT64_MAX;
+}
+
+bool lacks_rank_index(const Object& object) {
+  Head head;
+  if (object.type != KeyType::kSortedSet || !decode_head(object.value, &head).ok()) return false;
+  std::string_view metadata = head.metadata;
+  const Result<RankIndex> index = RankIndex::decode(&metadata);
+  return head.size >= kLargeSortedSet && index.ok() && !index->is_complete();
 }
 
 Status remove_prefix(Store& store, const std::string& prefix) {
@@ -69,6 +80,7 @@ Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t c
     }
     ASHLAR_TRY_ASSIGN(const Key key, owner_key(record));
     ASHLAR_TRY_ASSIGN(const bool is_owned, owns(store, key, id, &object));
+    if (is_owned && lacks_rank_index(object)) survey.unranked.emplace_back(key.database, key.name);
     if (!is_owned) {
       survey.orphans.push_back(id);
       continue;

@@ -6,6 +6,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "ashlar/result.h"
@@ -18,6 +20,8 @@ struct OwnerSurvey {
   std::vector<uint64_t> due_hashes;       // ids of hashes that may have expired fields
   uint64_t next_id = 0;                   // where to go on; 0 at the end
   uint64_t first_expiry_ms = UINT64_MAX;  // of the other collections, and of their fields
+  // The database and name of each large sorted set that lacks a complete rank index.
+  std::vector<std::pair<int, std::string>> unranked;
 };
 
 // Looks at up to `count` owner records, from `first_id` on.

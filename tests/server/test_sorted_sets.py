@@ -130,6 +130,8 @@ class Commands:
         bad_word = self.pick(comparable_numbers(BAD_WORDS))
         replacement = self.pick([[], [bad_word], [self.pick(["string", "set"])]])
         arguments[at:at + self.pick([0, 1, 1])] = replacement
+        if name in ("ZRANK", "ZREVRANK") and len(arguments) == 3:
+            arguments.append("surplus")  # Redis 7.0 lacks the option WITHSCORE
         return [name, *arguments]
 
 

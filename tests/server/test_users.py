@@ -114,6 +114,7 @@ SAMPLES = {command[0].lower(): command for command in commands_of("""
     EVAL s 2 a b; EVALSHA s 2 a b; EVAL_RO s 2 a b; EVALSHA_RO s 2 a b; FCALL s 2 a b
     FCALL_RO s 2 a b; LMPOP 2 a b LEFT; BLMPOP 0 2 a b LEFT; ZMPOP 2 a b MIN; BZMPOP 0 2 a b MIN
     XREADGROUP GROUP g c STREAMS a b 0 0
+    GEORADIUS a 0 0 1 m STORE b; GEORADIUSBYMEMBER a m 1 m STOREDIST b; ZRANK a m; ZREVRANK a m
     SINTERCARD 2 a b; ZINTERCARD 2 a b; ZINTER 2 a b; ZUNION 2 a b; ZDIFF 2 a b; SORT a STORE b
     ZINTERSTORE a 2 b c; ZUNIONSTORE a 2 b c; ZDIFFSTORE a 2 b c; XREAD STREAMS a b 0 0""")}
 

@@ -53,13 +53,14 @@ Status visit_with_repeats(const Call& call, Members& collection, uint64_t count,
 // `count` is at most the size.
 template <typename Members>
 Status visit_distinct(const Call& call, Members& collection, uint64_t count, const Visit& visit) {
+  if (count == 1) return collection.random_member(random_number(), visit);
   std::unordered_set<std::string> drawn;
   const Visit visit_if_new = [&](std::string_view name, std::string_view value) -> Status {
     if (!drawn.emplace(name).second) return {};
     ASHLAR_TRY(charge_string(call, name.size()));
     return visit(name, value);
   };
-  if (count == 1 || count <= collection.size() / kScannedPerDraw) {
+  if (count <= collection.size() / kScannedPerDraw) {
     for (uint64_t draws = count * kDrawsPerMember; draws > 0 && drawn.size() < count; --draws) {
       ASHLAR_TRY(collection.random_member(random_number(), visit_if_new));
       ASHLAR_TRY(call.keep_going());

@@ -97,7 +97,7 @@ Status pop_members(const Call& call, Collection& set, int64_t count) {
     return charge_string(call, member.size());
   };
   ASHLAR_TRY(member_walks::visit_sample(call, set, count, false, choose));
-  for (const std::string& member : chosen) ASHLAR_TRY(set.erase_member(member).status());
+  for (const std::string& member : chosen) ASHLAR_TRY(set.erase_present_member(member));
   return set.save();
 }
 

@@ -16,6 +16,10 @@ enum class Operation : unsigned char { kUnion, kIntersection, kDifference };
 enum class Output : unsigned char { kList, kStore, kCount };
 enum class Aggregate : unsigned char { kSum, kMin, kMax };
 
+// A union is computed in parts of about so many members, or fewer if memory is short.
+constexpr uint64_t kMembersPerUnionPart = 8192;
+constexpr std::size_t kMemoryPerUnionMember = 4096;
+
 // A sorted set, or a set whose members count as having the score 1.
 struct Operand {
   Collection members;
@@ -111,10 +115,13 @@ double aggregate_scores(Aggregate aggregate, double so_far, double next) {
   return aggregate == Aggregate::kMin ? std::min(so_far, next) : std::max(so_far, next);
 }
 
-Status visit_union(Call& call, Formula& formula, const SortedSet::Visit& visit) {
+Status visit_union_part(Call& call, Formula& formula, uint64_t part, uint64_t parts,
+                        const SortedSet::Visit& visit) {
   std::unordered_map<std::string, double> scores;
+  const std::size_t memory_used = call.allowance().memory_used();
   for (Operand& operand : formula.operands) {
     const auto merge = [&](std::string_view name, std::string_view value) -> Status {
+      ASHLAR_TRY(call.keep_going());
       ASHLAR_TRY_ASSIGN(const double score, operand.score_of(value));
       const double weighted = zero_if_nan(score * operand.weight);
       const auto [entry, is_new] = scores.try_emplace(std::string(name), weighted);
@@ -122,11 +129,27 @@ Status visit_union(Call& call, Formula& formula, const SortedSet::Visit& visit) 
       entry->second = aggregate_scores(formula.aggregate, entry->second, weighted);
       return {};
     };
-    ASHLAR_TRY(member_walks::visit_all(call, operand.members, merge));
+    ASHLAR_TRY(operand.members.visit_part(part, parts, merge));
   }
+  call.allowance().restore_memory_used(memory_used);
   while (!scores.empty()) {
     const auto entry = scores.extract(scores.begin());
     ASHLAR_TRY(visit(entry.key(), entry.mapped()));
+  }
+  return {};
+}
+
+Status visit_union(Call& call, Formula& formula, const SortedSet::Visit& visit) {
+  // Each part reads inline operands whole, so these do not add parts.
+  uint64_t members = 0;
+  for (const Operand& operand : formula.operands) {
+    members += operand.members.is_inline() ? 0 : operand.members.size();
+  }
+  const uint64_t parts =
+      1 + members / std::clamp<uint64_t>(call.allowance().memory_limit() / kMemoryPerUnionMember, 1,
+                                         kMembersPerUnionPart);
+  for (uint64_t part = 0; part < parts; ++part) {
+    ASHLAR_TRY(visit_union_part(call, formula, part, parts, visit));
   }
   return {};
 }
@@ -181,8 +204,9 @@ Status list_formula(Call& call) {
 template <Operation kOperation>
 Status store_formula(Call& call) {
   ASHLAR_TRY_ASSIGN(Formula formula, parse_formula(call, kOperation, Output::kStore));
-  return store_members(
-      call, [&](const SortedSet::Visit& add) { return visit_result(call, formula, add); });
+  return store_members(call, call.key(1), call.command.name, [&](const SortedSet::Visit& add) {
+    return visit_result(call, formula, add);
+  });
 }
 
 Status zintercard(Call& call) {

@@ -71,8 +71,8 @@ void reply_score(Reply& reply, std::optional<double> score) {
   score ? reply.real(*score) : reply.null();
 }
 
-Status add_members(Call& call, AddOptions options) {
-  ASHLAR_TRY_ASSIGN(const Arguments pairs, parse_add_options(call.args.subspan(2), &options));
+Status add_with_options(Call& call, Arguments arguments, AddOptions options) {
+  ASHLAR_TRY_ASSIGN(const Arguments pairs, parse_add_options(arguments, &options));
   ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(call.store, call.key(1)));
   int64_t added = 0;
   int64_t changed = 0;
@@ -96,11 +96,11 @@ Status add_members(Call& call, AddOptions options) {
 }
 
 Status zadd(Call& call) {
-  return add_members(call, {});
+  return add_members(call, call.args.subspan(2));
 }
 
 Status zincrby(Call& call) {
-  return add_members(call, {.increments = true});
+  return add_with_options(call, call.args.subspan(2), {.increments = true});
 }
 
 Status zrem(Call& call) {
@@ -133,13 +133,19 @@ Status zmscore(Call& call) {
 
 template <bool kReverse>
 Status zrank(Call& call) {
+  if (call.args.size() > 4) return arity_error(call.command.name);
+  const bool with_score = call.args.size() == 4;
+  if (with_score && !is_word(call.args[3], "withscore")) return syntax_error();
   ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(call.store, call.key(1)));
-  ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> rank, set.rank(call.args[2]));
-  if (rank) {
-    call.reply.integer(static_cast<int64_t>(kReverse ? set.size() - 1 - *rank : *rank));
-  } else {
-    call.reply.null();
+  ASHLAR_TRY_ASSIGN(const std::optional<double> score, set.score(call.args[2]));
+  if (!score) {
+    with_score ? call.reply.null_array() : call.reply.null();
+    return {};
   }
+  ASHLAR_TRY_ASSIGN(const uint64_t rank, set.rank(call.args[2], *score));
+  if (with_score) call.reply.array(2);
+  call.reply.integer(static_cast<int64_t>(kReverse ? set.size() - 1 - rank : rank));
+  if (with_score) call.reply.real(*score);
   return {};
 }
 
@@ -221,9 +227,9 @@ std::vector<CommandSpec> member_specs() {
        "Reads a member's score."},
       {"zmscore", -3, kRead, "@sortedset @fast", key_at(1, use::kRead), zmscore,
        "Reads the scores of several members."},
-      {"zrank", 3, kRead, "@sortedset @fast", key_at(1, use::kRead), zrank<false>,
+      {"zrank", -3, kRead, "@sortedset @fast", key_at(1, use::kRead), zrank<false>,
        "Counts the members before a member."},
-      {"zrevrank", 3, kRead, "@sortedset @fast", key_at(1, use::kRead), zrank<true>,
+      {"zrevrank", -3, kRead, "@sortedset @fast", key_at(1, use::kRead), zrank<true>,
        "Counts the members after a member."},
       {"zrandmember", -2, kRead | kNondeterministic, "@sortedset", key_at(1, use::kRead),
        zrandmember, "Picks members at random."},
@@ -233,6 +239,11 @@ std::vector<CommandSpec> member_specs() {
 }
 
 }  // namespace
+
+Status add_members(Call& call, Arguments arguments) {
+  return add_with_options(call, arguments, {});
+}
+
 }  // namespace ashlar::redis::sorted_set_commands
 
 namespace ashlar::redis {

@@ -52,16 +52,18 @@ class ScoredReply {
   std::size_t members_ = 0;
 };
 
-// Replaces the key in the first argument with the members that produce(visit) visits, and replies
-// with their number. Sets that were opened before stay readable, also one at that key.
+// ZADD with these options and pairs of a score and a name.
+Status add_members(Call& call, Arguments arguments);
+
+// Replaces the key with the members that produce(visit) visits, each once, and replies with their
+// number. Sets that were opened before stay readable, also one at that key.
 template <typename Produce>
-Status store_members(Call& call, const Produce& produce) {
-  ASHLAR_TRY_ASSIGN(SortedSet result, SortedSet::replace(call.store, call.key(1)));
-  ASHLAR_TRY(produce(
-      [&](std::string_view name, double score) { return result.add(name, score).status(); }));
-  call.reply.integer(static_cast<int64_t>(result.size()));
+Status store_members(Call& call, Key key, std::string_view event, const Produce& produce) {
+  ASHLAR_TRY_ASSIGN(SortedSet result, SortedSet::replace(call.store, key));
   ASHLAR_TRY(
-      notify_replacement(call, kSortedSetEvent, call.command.name, call.key(1), result.size()));
+      produce([&](std::string_view name, double score) { return result.add_absent(name, score); }));
+  call.reply.integer(static_cast<int64_t>(result.size()));
+  ASHLAR_TRY(notify_replacement(call, kSortedSetEvent, event, key, result.size()));
   return result.save();
 }
 

@@ -119,7 +119,7 @@ Status zrangestore(Call& call) {
   RangeOptions options{.stores = true};
   ASHLAR_TRY_ASSIGN(const MemberSelection selection, parse_range(call.args.subspan(3), &options));
   ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(call.store, call.key(2)));
-  return store_members(call,
+  return store_members(call, call.key(1), call.command.name,
                        [&](const SortedSet::Visit& add) { return set.for_each(selection, add); });
 }
 

@@ -343,8 +343,8 @@ Status resetstat(ServerState& state, Call& call) {
        {&totals.connections, &totals.rejected_connections, &totals.evicted_clients,
         &totals.protocol_errors, &totals.error_replies, &totals.input_bytes, &totals.output_bytes,
         &totals.batches, &totals.writes, &totals.worker_commands, &totals.transaction_conflicts,
-        &totals.swept_collections, &totals.full_copies, &totals.resumptions,
-        &totals.refused_resumptions, &totals.commit_ns}) {
+        &totals.swept_collections, &totals.rank_indexes_built, &totals.full_copies,
+        &totals.resumptions, &totals.refused_resumptions, &totals.commit_ns}) {
     *counter = 0;
   }
   totals.keyspace_hits = totals.keyspace_misses = totals.expired_keys = 0;

@@ -287,6 +287,7 @@ class Report {
         {"worker_commands", counters.worker_commands},
         {"transaction_conflicts", counters.transaction_conflicts},
         {"swept_collections", counters.swept_collections},
+        {"rank_indexes_built", counters.rank_indexes_built},
         {"protocol_errors", counters.protocol_errors},
     };
     for (const auto& [name, value] : fields) add("ashlar_" + std::string(name), value);

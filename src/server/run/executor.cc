@@ -155,7 +155,10 @@ Venue::Venue(Shard& of, Place at, bool may_write)
                   &DatabaseInternals::indexes(of.database())),
       store(transaction, of.ids),
       begun_ns(steady_ns()),
-      now_ns(begun_ns) {}
+      now_ns(begun_ns) {
+  store.set_rank_requests(&of.rank_requests);
+  if (is_batch && place == Place::kWriter) store.allow_staging();
+}
 
 Executor::Executor(ServerState* state, PubSub* pubsub)
     : state_(*state),
@@ -393,6 +396,7 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
   OpenTransaction* const open = client.transaction.get();
   std::optional<Store> own_store;
   if (open != nullptr && command.has(kDataFlags)) own_store.emplace(*open->state, venue.shard.ids);
+  if (own_store) own_store->set_rank_requests(&venue.shard.rank_requests);
   Store& store = own_store ? *own_store : venue.store;
   // A write that the writer has taken is finished even if its client is gone.
   store.allowance() =

@@ -28,7 +28,10 @@ void correct_expiry_clock(const ServerState& server, const Shard& shard) {
 }
 
 Sweeper::Sweeper(ServerState* server, Shard* shard)
-    : server_(*server), shard_(*shard), queue_(&server->threads.foreground) {
+    : server_(*server),
+      shard_(*shard),
+      rank_builder_(server, shard),
+      queue_(&server->threads.foreground) {
   schedule(kSweepInterval);
 }
 
@@ -75,6 +78,10 @@ Result<bool> Sweeper::advance(Walk* walk) {
     TransactionState snapshot(shard_.engine(), {.read_only = true});
     Store store(snapshot, shard_.ids);
     ASHLAR_TRY_ASSIGN(survey, survey_owners(store, walk->next_id, kOwnersPerSurvey));
+  }
+  // A replica cannot ask for a rank index, so a replicated database has one for each large set.
+  if (shard_.engine().has_history()) {
+    for (const auto& [database, name] : survey.unranked) shard_.rank_requests.add({database, name});
   }
   Status removed = remove(survey.orphans, false);
   if (removed.is(StatusCode::kConflict)) removed = remove(survey.orphans, true);

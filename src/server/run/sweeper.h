@@ -8,6 +8,7 @@
 #include <span>
 
 #include "env/serial_queue.h"
+#include "server/run/rank_builder.h"
 #include "server/state/server_state.h"
 
 namespace ashlar::redis {
@@ -18,7 +19,7 @@ void correct_expiry_clock(const ServerState& server, const Shard& shard);
 
 // Walks the owner records (types/sweep.h) whenever data has changed or expired since the last walk.
 // While it finds nothing, it uses about 2 % of a core. A replica gets its primary's removals
-// instead.
+// instead. It owns the shard's RankBuilder.
 class Sweeper {
  public:
   Sweeper(ServerState* server, Shard* shard);
@@ -34,9 +35,7 @@ class Sweeper {
   void schedule(std::chrono::nanoseconds delay);
   // Returns the pause before the next step.
   std::chrono::nanoseconds step();
-  bool may_commit() const {
-    return !shard_.is_following && !shard_.is_paused && !shard_.is_standby;
-  }
+  bool may_commit() const { return shard_.may_commit(); }
   bool is_due() const;
   // Surveys the next owner records. Returns whether it found work.
   Result<bool> advance(Walk* walk);
@@ -50,6 +49,7 @@ class Sweeper {
   Walk completed_;
   std::optional<Walk> current_;
   StatusCode logged_ = StatusCode::kOk;
+  RankBuilder rank_builder_;
   SerialQueue queue_;
 };
 

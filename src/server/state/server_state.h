@@ -48,6 +48,7 @@ struct ServerCounters {
   std::atomic<uint64_t> worker_commands{0};
   std::atomic<uint64_t> transaction_conflicts{0};
   std::atomic<uint64_t> swept_collections{0};
+  std::atomic<uint64_t> rank_indexes_built{0};
   std::atomic<uint64_t> full_copies{0};  // that replicas began
   std::atomic<uint64_t> resumptions{0};
   std::atomic<uint64_t> refused_resumptions{0};

@@ -11,6 +11,7 @@
 #include "ashlar/database.h"
 #include "server/state/proposer.h"
 #include "types/collection_ids.h"
+#include "types/rank_requests.h"
 
 namespace ashlar::redis {
 
@@ -63,7 +64,11 @@ class Shard {
   Database& database() const { return *database_; }
   Engine& engine() const;
 
+  // Whether background work may write.
+  bool may_commit() const { return !is_following && !is_paused && !is_standby; }
+
   CollectionIds ids{1};
+  RankRequests rank_requests;
   // These three are constant once clients are served.
   std::shared_ptr<Writer> writer;
   Proposer* proposer = nullptr;  // in a cluster; valid until the writer has stopped
