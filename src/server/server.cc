@@ -181,6 +181,7 @@ void Server::Parts::add_commands() {
   add_list_commands(table);
   add_set_commands(table);
   add_sorted_set_commands(table);
+  add_geo_commands(table);
   add_stream_commands(table);
   add_json_commands(table);
   add_query_commands(

@@ -300,7 +300,7 @@ def test_shutdown_answers_what_came_before_it_and_nothing_else(server, client):
     assert server.start().connect()("GET", "k") == b"v"
 
 
-@pytest.mark.parametrize("name", ["DEBUG", "PSYNC", "GEOADD"])
+@pytest.mark.parametrize("name", ["DEBUG", "PSYNC"])
 def test_a_missing_command_says_so(client, name):
     assert client(name, "a").startswith(f"ERR unknown command '{name}', Ashlar ")
     assert client("COMMAND", "INFO", name) == [None]

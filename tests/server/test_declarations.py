@@ -30,6 +30,9 @@ def test_tips_and_key_specifications_are_those_of_redis(client, redis_server):
     assert ours["del"][7] == [b"request_policy:multi_shard", b"response_policy:agg_sum"]
     for name in ("sort", "sort_ro"):
         del theirs[name][8][1]  # for the patterns of BY and GET, which are no keys
+    for name in ("georadius", "georadiusbymember"):  # one search finds STORE or STOREDIST
+        assert ours[name][8][1] == ours["sort"][8][1]
+        del ours[name][8][1], theirs[name][8][1:]
     for name in shared:
         without_notes = [spec[-6:] for spec in theirs[name][8]]
         assert ours[name][8] == without_notes, name

@@ -16,6 +16,7 @@ void add_hash_commands(CommandTable* table);
 void add_list_commands(CommandTable* table);
 void add_set_commands(CommandTable* table);
 void add_sorted_set_commands(CommandTable* table);
+void add_geo_commands(CommandTable* table);
 void add_stream_commands(CommandTable* table);
 void add_json_commands(CommandTable* table);
 // ASH.RANGE, ASH.FIND, ASH.INDEX and their relatives. The database must outlive the table.

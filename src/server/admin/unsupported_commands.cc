@@ -52,10 +52,6 @@ void add_unsupported_commands(ServerState* state) {
               {{"migrate", "@keyspace @write @dangerous"}});
   add_missing(table, "Ashlar cannot swap databases",
               {{"swapdb", "@keyspace @write @fast @dangerous"}});
-  add_missing(
-      table, "Ashlar has no geospatial commands",
-      {{"geoadd georadius georadiusbymember geosearchstore", "@write @geo"},
-       {"geodist geohash geopos georadius_ro georadiusbymember_ro geosearch", "@read @geo"}});
   table.reserve(
       "lolwut memory|malloc-stats module|load module|loadex module|unload "
       "restore-asking");
