@@ -191,6 +191,8 @@ def test_every_shard_of_a_cluster_has_every_change(make_cluster):
     assert results_of("g0") == {"ERR Function not found"}
     wait_until(lambda: ask(nodes[1], "FUNCTION", "STATS")[3][1][:2] == [b"libraries_count", 12])
     assert isinstance(nodes[0].connect().pipeline([["MULTI"], ["FUNCTION", "FLUSH"]])[1], Error)
+    on_one_shard = [["ASH.SHARD", 1], ["FUNCTION", "FLUSH"]]
+    assert any("whole cluster" in node.connect().pipeline(on_one_shard)[1] for node in nodes)
     nodes[0].kill()
     large = returning("f", 3) + "\n--" + "x" * (3 << 20)
     wait_until(lambda: nodes[1].call("FUNCTION", "LOAD", "REPLACE", large) == b"f")

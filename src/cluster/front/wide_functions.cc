@@ -54,7 +54,9 @@ Status change(const ClusterView& view, Call& call) {
 }
 
 Status change_one_shard(const redis::Handler& handler, Call& call) {
-  if (redis::client_of(call).route.is_peer) return handler(call);
+  const redis::Client& client = redis::client_of(call);
+  const bool is_nested = client.request().command != &call.command;
+  if (client.route.is_peer && client.route.group && !is_nested) return handler(call);
   return redis::command_error(
       "ERR functions are the whole cluster's; change them outside MULTI and ASH.SHARD");
 }

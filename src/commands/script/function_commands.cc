@@ -295,7 +295,7 @@ void add_functions(CommandTable* table, const std::shared_ptr<Scripting>& script
   const auto bound = [&functions](Status (*handler)(Functions&, Call&)) -> Handler {
     return [functions, handler](Call& call) { return handler(*functions, call); };
   };
-  constexpr CommandFlags kChange = kUsesLua | kWrite | kNoTransaction | kFansOut | kFiltersSlots;
+  constexpr CommandFlags kChange = kUsesLua | kWrite | kNoTransaction | kBroadcasts | kFiltersSlots;
   constexpr CommandFlags kListing = kNoScript | kWholeShard | kFansOut;
   constexpr ClusterPolicy kEverywhere =
       cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded);
