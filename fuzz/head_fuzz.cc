@@ -1,9 +1,11 @@
 // The head of a collection from any bytes: refused, or decoded so that it can be encoded again, and
 // so that each of its members and items can be found. A sorted set's spans cover each item added,
-// and inline items serve as the nodes of its rank index.
+// and inline items serve as the nodes of its rank index. The same bytes are also read as the head,
+// a key and an undo record of a chunked string.
 #include <string>
 
 #include "base/check.h"
+#include "base/chunked_string.h"
 #include "env/sim/sim_env.h"
 #include "fuzz.h"
 #include "txn/transaction_state.h"
@@ -36,8 +38,18 @@ void use_sorted_set(const Head& head) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ashlar::redis;
+  const std::string_view input = ashlar::fuzz_input(data, size);
+  if (const auto chunked = ashlar::ChunkedHead::decode(input); chunked.ok()) {
+    ASHLAR_CHECK(ashlar::ChunkedHead::decode(chunked->encode())->length == chunked->length);
+  }
+  const auto record = ashlar::ChunkRecord::of_key(input);
+  ASHLAR_CHECK(record.kind == ashlar::ChunkRecord::Kind::kNone || record.key() == input);
+  std::string edited = "a string";
+  if (ashlar::apply_undo(input, &edited).ok())
+    ASHLAR_CHECK(ashlar::apply_undo(input, &edited).ok());
+  ASHLAR_CHECK(edited == "a string");
   Head head;
-  if (!decode_head(ashlar::fuzz_input(data, size), &head).ok()) return 0;
+  if (!decode_head(input, &head).ok()) return 0;
   Head again;
   ASHLAR_CHECK(decode_head(encode_head(head), &again).ok());
   ASHLAR_CHECK(encode_head(again) == encode_head(head));

@@ -22,6 +22,7 @@ CONTENT = PAGE - 4
 SET, DELETE, DELETE_RANGE = 1, 2, 3
 MASK64 = (1 << 64) - 1
 HEAD_MARK = 3 << 62
+CHUNK = 1024
 
 
 class Damage(Exception):
@@ -740,6 +741,25 @@ def live_entries(folder, heads):
     for sequence, operations in read_log(folder, manifest.log_start):
         state.replay(sequence, operations)
     now_ms = int(time.time() * 1000)
+
+    def value_of(entry):
+        if not entry.is_pointer:
+            return entry.value
+        number = struct.unpack_from("<Q", entry.value)[0]
+        if number not in value_files:  # written since the manifest's last record
+            value_files[number] = open_values(os.path.join(folder, f"{number:06d}.values"))
+        return value_files[number].value(entry.value, entry.key)
+
+    def chunked_string(head):
+        require(max(manifest.format_versions) >= 5, manifest.path, 0,
+                "a chunked string needs format version 5")
+        fields = Fields(head, at=1)
+        length, collection = fields.varint(), fields.varint()
+        chunks = (state.entries.get(b"\xff\xff\x03" + struct.pack(">QI", collection, number))
+                  for number in range(-(-length // CHUNK)))
+        return b"".join((value_of(chunk) if chunk and chunk.kind != DELETE else b"")
+                        .ljust(CHUNK, b"\0") for chunk in chunks)[:length]
+
     for key in sorted(state.entries):
         entry = state.entries[key]
         if entry.kind == DELETE or (entry.deadline and entry.deadline <= now_ms):
@@ -748,9 +768,9 @@ def live_entries(folder, heads):
             require(entry.value[0] <= max(manifest.format_versions, default=0), manifest.path, 0,
                     "the version of the format record is missing")
             continue
-        if key.startswith(b"\xff\xff\x0c"):
+        if key.startswith((b"\xff\xff\x0c", b"\xff\xff\x1f")):
             require(max(manifest.format_versions, default=0) >= 5, manifest.path, 0,
-                    "a receipt needs format version 5")
+                    "a receipt or the marker of chunked strings needs format version 5")
             continue
         if key.startswith(b"\xff\xff\x1e"):
             require(max(manifest.format_versions, default=0) >= 5, manifest.path, 0,
@@ -759,15 +779,10 @@ def live_entries(folder, heads):
         is_of_server = b"\xff\xff\x02" <= key < b"\xff\xff\x06"
         if entry.is_head or is_of_server:
             require(3 in manifest.format_versions, manifest.path, 0, "format version 3 is missing")
-        if entry.is_head != heads or is_of_server:
+        is_chunked = entry.is_head and not entry.is_pointer and entry.value[:1] == b"\x06"
+        if (entry.is_head and not is_chunked) != heads or is_of_server:
             continue
-        value = entry.value
-        if entry.is_pointer:
-            number = struct.unpack_from("<Q", value)[0]
-            if number not in value_files:  # written since the manifest's last record
-                value_files[number] = open_values(os.path.join(folder, f"{number:06d}.values"))
-            value = value_files[number].value(value, key)
-        yield key, value
+        yield key, chunked_string(entry.value) if is_chunked else value_of(entry)
 
 
 def main():

@@ -36,6 +36,7 @@ ChangeReader::ChangeReader(const Engine& engine, SequenceNumber after, ChangeSco
     : engine_(engine),
       scope_(std::move(scope)),
       commits_(engine, after),
+      strings_(engine),
       position_(engine.history().position_of(after)) {
   if (!engine.read_only()) return;
   watch_.emplace(engine.env(), engine.path());
@@ -66,8 +67,10 @@ Result<std::optional<ChangeSet>> ChangeReader::read() {
   set.sequence = frame->sequence;
   ASHLAR_TRY(for_each_operation(frame->operations, [&](const Operation& operation) {
     set.timestamp_us = operation.timestamp_us;
+    strings_.follow(operation);
     return add(operation, &set.changes);
   }));
+  ASHLAR_TRY(fill_chunked_strings(&set));
   ASHLAR_TRY_ASSIGN(const History history, watch_ ? watch_->current() : engine_.history());
   // A replica may have replaced the folder's files under a read-only database.
   if (watch_ && position_.epoch != history.origin &&
@@ -79,12 +82,29 @@ Result<std::optional<ChangeSet>> ChangeReader::read() {
   return std::optional(std::move(set));
 }
 
+// A small commit can change many large strings.
+Status ChangeReader::fill_chunked_strings(ChangeSet* set) {
+  uint64_t bytes = 0;
+  for (const auto& [index, operation] : std::exchange(chunked_heads_, {})) {
+    if (bytes > engine_.memory_budget().total()) {
+      return Status::too_large(
+          "the strings of one commit exceed the memory setting; "
+          "use a longer prefix, or start again from a snapshot");
+    }
+    ASHLAR_TRY_ASSIGN(const ChunkedHead head, ChunkedHead::decode(operation.value));
+    ASHLAR_TRY_ASSIGN(set->changes[index].value,
+                      strings_.value_at(set->sequence, operation.key, head));
+    bytes += head.length;
+  }
+  return {};
+}
+
 std::string ChangeReader::name_of(std::string_view stored) const {
   if (!is_system_key(stored)) return std::string(user_key(stored));
   return std::string(stored.substr(std::min(scope_.system_prefix_bytes, stored.size())));
 }
 
-Status ChangeReader::add(const Operation& operation, std::vector<Change>* changes) const {
+Status ChangeReader::add(const Operation& operation, std::vector<Change>* changes) {
   if (operation.kind == EntryKind::kDeleteRange) {
     add_range_deletion(operation, changes);
     return {};
@@ -100,6 +120,9 @@ Status ChangeReader::add(const Operation& operation, std::vector<Change>* change
   change.expires_at_ms = deadline_of(operation.expires_at_ms);
   if (operation.kind == EntryKind::kDelete) {
     change.kind = Change::Kind::kDelete;
+  } else if (!operation.value_is_pointer &&
+             is_chunked_head(operation.value, operation.expires_at_ms)) {
+    chunked_heads_.emplace_back(changes->size() - 1, operation);
   } else if (marks_head(operation.expires_at_ms)) {
     change.kind = Change::Kind::kCollection;
   } else if (operation.value_is_pointer) {

@@ -6,11 +6,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ashlar/changes.h"
 #include "base/key_space.h"
 #include "feed/commit_reader.h"
+#include "feed/string_history.h"
 #include "version/history_watch.h"
 
 namespace ashlar {
@@ -44,13 +46,17 @@ class ChangeReader {
 
  private:
   Result<std::optional<ChangeSet>> read();
-  Status add(const Operation& operation, std::vector<Change>* changes) const;
+  Status add(const Operation& operation, std::vector<Change>* changes);
+  Status fill_chunked_strings(ChangeSet* set);
   void add_range_deletion(const Operation& operation, std::vector<Change>* changes) const;
   std::string name_of(std::string_view stored) const;
 
   const Engine& engine_;
   const ChangeScope scope_;
   CommitReader commits_;
+  StringHistory strings_;
+  // The commit's heads of chunked strings, each with the index of its change.
+  std::vector<std::pair<std::size_t, Operation>> chunked_heads_;
   std::optional<HistoryWatch> watch_;  // of a read-only database
   Position position_;
   Status failure_;

@@ -4,12 +4,14 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/chunked_string.h"
 #include "base/key_prefix.h"
 #include "base/range_tombstones.h"
 #include "base/try.h"
 #include "index/index_upkeep.h"
 #include "index/unique_entries.h"
 #include "txn/change_limit.h"
+#include "txn/written_string.h"
 
 namespace ashlar {
 namespace {
@@ -101,7 +103,12 @@ bool IndexSet::covers_some_of(std::string_view from, std::string_view to) const 
 
 Status IndexSet::before_set(TransactionState* transaction, std::string_view key,
                             std::string_view value, uint64_t expires_at_ms) const {
-  const StoredValue after{value, expires_at_ms};
+  StoredValue after{value, expires_at_ms};
+  std::string whole;
+  if (is_chunked_head(value, expires_at_ms)) {
+    ASHLAR_TRY(read_written_string(*transaction, value, &whole));
+    after = {whole, deadline_of(expires_at_ms)};
+  }
   return replace(transaction, key, &after);
 }
 
@@ -115,6 +122,9 @@ Status IndexSet::replace(TransactionState* transaction, std::string_view key,
   StoredValue before;
   const Status found = transaction->get_entry(key, true, &text, &before.expires_at_ms);
   if (!found.ok() && !found.is(StatusCode::kNotFound)) return found;
+  if (is_chunked_head(text, before.expires_at_ms)) {
+    ASHLAR_TRY(transaction->get(key, &text, &before.expires_at_ms));
+  }
   before.text = text;
   EntryChanges changes;
   ASHLAR_TRY(upkeep_.collect(key, found.ok() ? &before : nullptr, after, &changes));

@@ -4,6 +4,7 @@
 
 #include "base/epoch.h"
 #include "base/try.h"
+#include "index/replaced_value.h"
 #include "index/unchanged_gate.h"
 
 namespace ashlar {
@@ -19,8 +20,7 @@ Status IndexedBatch::add(std::string_view key, const StoredValue* after) {
   if (set_.covers(key)) {
     const EpochGuard guard;
     FoundEntry found;
-    found.wants_head = true;
-    const Status status = engine_.find(key, &snapshot_, &found);
+    const Status status = find_replaced(engine_, key, snapshot_, &found);
     if (!status.ok() && !status.is(StatusCode::kNotFound)) return status;
     const StoredValue before{found.value, found.expires_at_ms};
     ASHLAR_TRY(set_.upkeep().collect(key, status.ok() ? &before : nullptr, after, &changes_));

@@ -10,6 +10,7 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "db/begun_commit.h"
+#include "index/replaced_value.h"
 #include "txn/read_set.h"
 
 namespace ashlar {
@@ -90,10 +91,9 @@ class IndexedWrite {
     found.wants_value = false;
     found.wants_head = true;
     Status status = engine_.find(key_, nullptr, &found);
-    if (status.ok() && found.is_large) {
+    if (status.ok() && (found.is_large || is_chunked_head(found.value, found.expires_at_ms))) {
       snapshot_.emplace(engine_.take_snapshot());
-      found.wants_value = true;
-      status = engine_.find(key_, &*snapshot_, &found);
+      status = find_replaced(engine_, key_, *snapshot_, &found);
     }
     if (!status.ok() && !status.is(StatusCode::kNotFound)) return status;
     if (snapshot_) {

@@ -12,6 +12,7 @@
 #include "base/printable.h"
 #include "base/try.h"
 #include "read/value_reader.h"
+#include "read/whole_string.h"
 #include "version/key_search.h"
 
 namespace ashlar {
@@ -67,7 +68,16 @@ Result<bool> get_from_memtables_or_tables(const ReadView& view, std::string_view
                                     SequenceNumber visible, const EntryView& entry,
                                     FoundEntry* found) {
   ASHLAR_TRY(bring_unexpired(view, key, visible, entry, found->wants_head, found));
-  return found->wants_value && !found->wants_head ? refuse_head(key) : Status();
+  if (found->wants_head) return {};
+  if (found->is_large || !is_chunked_head(found->value, found->expires_at_ms)) {
+    return found->wants_value ? refuse_head(key) : Status();
+  }
+  found->expires_at_ms = deadline_of(found->expires_at_ms);
+  found->is_large = true;
+  if (!found->wants_value) return {};
+  ASHLAR_TRY(read_whole_string(view, visible, found->value, &found->buffer));
+  found->value = found->buffer;
+  return {};
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "base/key_prefix.h"
 #include "base/limits.h"
+#include "read/whole_string.h"
 
 namespace ashlar {
 namespace {
@@ -15,6 +16,15 @@ namespace {
 constexpr int kStepsBeforeSeek = 8;
 // The same backward, where it takes two seeks.
 constexpr int kStepsBeforeSeekBackward = 32;
+
+// Turns *entry, the head of a chunked string, into its value in *buffer, unless that is null.
+[[gnu::noinline]] Status show_whole_string(const ReadView& view, SequenceNumber visible,
+                                           Entry* entry, uint64_t* expiry, std::string* buffer) {
+  *expiry = deadline_of(*expiry);
+  if (buffer != nullptr) ASHLAR_TRY(read_whole_string(view, visible, entry->value, buffer));
+  entry->value = buffer != nullptr ? *buffer : std::string_view();
+  return {};
+}
 
 }  // namespace
 
@@ -364,6 +374,13 @@ void UserCursor::find_forward() {
       step();
     } else if (is_live(*current_)) {
       if (!skips_head(current_->expires_at_ms)) return show();
+      if (!current_->value_is_pointer &&
+          is_chunked_head(current_->value, current_->expires_at_ms)) {
+        show();
+        Status shown = show_whole_string(view_, visible_, &entry_, &expires_at_ms_,
+                                         keys_only_ ? nullptr : &value_buffer_);
+        return shown.ok() ? void() : finish(std::move(shown));
+      }
       skip_key();
     } else {
       pass_dead_key();
@@ -428,9 +445,14 @@ void UserCursor::find_backward() {
       pass_dead_key_backward();
       continue;
     }
-    if (skips_head(expires_at_ms_)) continue;
-    dead_in_a_row_ = 0;
     entry_.value = value_buffer_;
+    if (skips_head(expires_at_ms_)) {
+      if (backward_is_pointer_ || !is_chunked_head(value_buffer_, expires_at_ms_)) continue;
+      Status shown = show_whole_string(view_, visible_, &entry_, &expires_at_ms_,
+                                       keys_only_ ? nullptr : &value_buffer_);
+      if (!shown.ok()) return finish(std::move(shown));
+    }
+    dead_in_a_row_ = 0;
     if (backward_is_pointer_) {
       Status pointed = values_.find(key_, value_buffer_, &entry_.value);
       if (!pointed.ok()) return finish(std::move(pointed));

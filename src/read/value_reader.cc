@@ -41,6 +41,19 @@ Result<std::string_view> view_pointed_value(const Version& version, std::string_
   return std::string_view(*buffer);
 }
 
+Result<bool> read_pointed_part(const Version& version, std::string_view key,
+                               const ValuePointer& pointer, uint64_t offset, std::span<char> part) {
+  const auto found = version.value_files.find(pointer.file_number);
+  if (found == version.value_files.end()) return false;
+  const ValueFile& file = *found->second->reader;
+  if (file.resident() || file.summary().kind == ValueFileKind::kSegment) return false;
+  if (pointer.length >= kHugeValueBytes && !file.knows_blocks(pointer)) {
+    ASHLAR_TRY(ValueSizeLimit::check(pointer.length));
+  }
+  ASHLAR_TRY(file.read_part(pointer, key, offset, part));
+  return true;
+}
+
 bool prefetch_pointed_value(const Version& version, std::string_view encoded_pointer) {
   ValuePointer pointer;
   const Result<const ValueFile*> file = file_of(version, encoded_pointer, &pointer);

@@ -1,6 +1,8 @@
 // Following a pointer to a large value.
 #pragma once
 
+#include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -23,5 +25,11 @@ bool prefetch_pointed_value(const Version& version, std::string_view encoded_poi
 Status decode_pointer(std::string_view encoded, ValuePointer* pointer);
 // kCorruption, which says that the file is not there.
 Status missing_value_file(const ValuePointer& pointer);
+
+// Copies the bytes from `offset` on into `part`, without reading all of the value each time. False
+// if view_pointed_value() must be used instead: the file is resident, a segment, or not in
+// `version`.
+Result<bool> read_pointed_part(const Version& version, std::string_view key,
+                               const ValuePointer& pointer, uint64_t offset, std::span<char> part);
 
 }  // namespace ashlar

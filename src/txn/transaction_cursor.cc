@@ -5,6 +5,7 @@
 
 #include "base/head_mark.h"
 #include "base/range_tombstones.h"
+#include "read/whole_string.h"
 
 namespace ashlar {
 
@@ -80,13 +81,39 @@ inline bool TransactionCursor::show() {
     own_expiry_ = own_->expires_at_ms;
     if (own_->kind != EntryKind::kSet || has_expired(own_expiry_, now_ms_)) return false;
     if (marks_head(own_expiry_) && !bounds_.heads) {
+      const bool is_string = is_chunked_head(own_->value, own_expiry_);
+      if (is_string) show_own_string();
       has_skipped_head_ = true;
-      return false;
+      return is_string;
     }
     entry_ = {last_, own_value_.assign(own_->value)};
   }
   valid_ = true;
   return true;
+}
+
+void TransactionCursor::show_own_string() {
+  own_expiry_ = deadline_of(own_expiry_);
+  own_value_.clear();
+  if (!bounds_.keys_only) failure_ = read_own_string();
+  entry_ = {last_, own_value_};
+  valid_ = failure_.ok();
+}
+
+Status TransactionCursor::read_own_string() {
+  ASHLAR_TRY_ASSIGN(const ChunkedHead head, ChunkedHead::decode(own_->value));
+  CursorBounds all{.from = chunk_key(head.id, 0), .to = chunk_key(head.id, head.chunk_end())};
+  std::unique_ptr<UserCursor> base = open_base_(all);
+  if (base == nullptr) return Status::aborted("the transaction has ended, or is too old");
+  TransactionCursor chunks(std::move(base), open_base_, &writes_, nullptr, nullptr, std::move(all),
+                           now_ms_);
+  const auto read_chunk = [&](std::string_view key) -> Result<std::string_view> {
+    while (chunks.valid() && chunks.entry().key < key) chunks.next();
+    ASHLAR_TRY(chunks.status());
+    if (!chunks.valid() || chunks.entry().key != key) return Status::no_such_key();
+    return chunks.entry().value;
+  };
+  return assemble_string(head, read_chunk, &own_value_);
 }
 
 void TransactionCursor::find() {

@@ -30,7 +30,7 @@ class TransactionCursor : public Cursor {
                     uint64_t now_ms);
 
   void next() override;
-  const Status& status() const override { return base_->status(); }
+  const Status& status() const override { return failure_.ok() ? base_->status() : failure_; }
 
   // The expiry field of the current entry, with the mark of a head.
   uint64_t expiry() const { return own_ != nullptr ? own_expiry_ : base_->expires_at_ms(); }
@@ -47,6 +47,9 @@ class TransactionCursor : public Cursor {
   inline bool step();
   // Shows the key that it has moved to; false if the transaction doesn't see it.
   inline bool show();
+  // Shows the chunked string whose head the transaction has written. An error ends the range.
+  void show_own_string();
+  Status read_own_string();
   // Remembers what was passed, and goes on behind what is known to be empty; false if that was the
   // rest of the range.
   bool pass_empty();
@@ -76,6 +79,7 @@ class TransactionCursor : public Cursor {
   std::string own_value_;
   uint64_t own_expiry_ = 0;
   bool has_skipped_head_ = false;  // see UserCursor::has_skipped_head()
+  Status failure_;
 };
 
 }  // namespace ashlar

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/chunked_string.h"
 #include "base/hash.h"
 #include "base/head_mark.h"
 #include "base/mutants.h"
@@ -12,6 +13,7 @@
 #include "db/begun_commit.h"
 #include "txn/transaction_cursor.h"
 #include "txn/user_key_cursor.h"
+#include "txn/written_string.h"
 
 namespace ashlar {
 namespace {
@@ -26,6 +28,14 @@ class FailedCursor : public Cursor {
  private:
   const Status status_;
 };
+
+// What a reader of plain values gets for a head that its transaction has written.
+[[gnu::cold]] Status read_written_head(TransactionState& transaction, const WriteSet::Write& head,
+                                       std::string* value, uint64_t* expires_at_ms) {
+  if (!is_chunked_head(head.value, head.expires_at_ms)) return refuse_head(head.key);
+  if (expires_at_ms != nullptr) *expires_at_ms = deadline_of(head.expires_at_ms);
+  return read_written_string(transaction, head.value, value);
+}
 
 }  // namespace
 
@@ -167,7 +177,7 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
   if (const WriteSet::Write* own = nullptr; has_written(key, &own)) {
     if (own == nullptr) return Status::no_such_key();
     if (marks_head(own->expires_at_ms) && plain != nullptr && head == nullptr)
-      return refuse_head(key);
+      return read_written_head(*this, *own, plain, expiry);
     hand_out(own->value, own->expires_at_ms);
     return {};
   }
@@ -204,7 +214,14 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
     ASHLAR_TRY(check_stored_key(keys[i]));
     const WriteSet::Write* own = nullptr;
     if (has_written(keys[i], &own)) {
-      if (own != nullptr && marks_head(own->expires_at_ms)) return refuse_head(keys[i]);
+      if (own != nullptr && marks_head(own->expires_at_ms)) {
+        std::string whole;
+        uint64_t deadline_ms = 0;
+        ASHLAR_TRY(read_written_head(*this, *own, &whole, &deadline_ms));
+        const std::string_view value = whole;
+        visit(i, &value, deadline_ms);
+        continue;
+      }
       const std::string_view value = own == nullptr ? std::string_view() : own->value;
       own == nullptr ? visit(i, nullptr, 0) : visit(i, &value, own->expires_at_ms);
     } else {

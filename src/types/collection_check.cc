@@ -11,6 +11,7 @@
 #include "types/list.h"
 #include "types/server_keys.h"
 #include "types/sorted_set.h"
+#include "types/string_chunks.h"
 
 namespace ashlar::redis {
 namespace collection_check {
@@ -49,7 +50,11 @@ Status check_stream(Collection collection) {
 Status check_key(Store& store, Key key) {
   Object object;
   ASHLAR_TRY(store.describe(key, &object));
-  if (object.type == KeyType::kString) return {};
+  if (object.is_chunked) {
+    ASHLAR_TRY_ASSIGN(const ChunkedHead head, ChunkedHead::decode(object.value));
+    ASHLAR_TRY(check_owner(store, key, head.id));
+    return verify_chunks(store, head);
+  }
   ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(store, key, object));
   if (!collection.is_inline()) ASHLAR_TRY(check_owner(store, key, collection.id()));
   if (object.type == KeyType::kStream) return check_stream(std::move(collection));
@@ -60,19 +65,33 @@ Status check_key(Store& store, Key key) {
   return for_each_element(std::move(collection), [](const Element&) { return Status(); }).status();
 }
 
+Status for_each_head(Store& store, const std::function<Status(Key key)>& visit) {
+  for (int database = 0; database < kDatabaseCount; ++database) {
+    for (const StoredRange& range : stored_ranges_of(database, {}, {})) {
+      const auto cursor =
+          store.new_cursor({.from = range.from, .to = range.to, .keys_only = true, .heads = true});
+      for (; cursor->valid(); cursor->next()) {
+        if (!marks_head(TransactionState::expiry_at(*cursor))) continue;
+        if (const auto key = key_of_stored(cursor->entry().key)) ASHLAR_TRY(visit(*key));
+      }
+      ASHLAR_TRY(cursor->status());
+    }
+  }
+  return {};
+}
+
 // Appends what handle(key, fault) says about each collection that is not sound.
 using HandleFault = std::function<Result<std::string>(Key key, const Status& fault)>;
 Status for_each_fault(Store& store, const std::function<bool()>& go_on, const HandleFault& handle,
                       std::vector<std::string>* lines) {
   uint64_t faults = 0;
-  ASHLAR_TRY(for_each_server_key(store, {}, {}, [&](Key key) -> Result<bool> {
+  ASHLAR_TRY(for_each_head(store, [&](Key key) -> Status {
     if (!go_on()) return Status::aborted("the check of the collections was stopped");
     Status checked = check_key(store, key);
-    if (checked.ok()) return true;
     if (!checked.is(StatusCode::kCorruption)) return checked;
     ASHLAR_TRY_ASSIGN(const std::string text, handle(key, checked));
     if (++faults <= kMaximumCollectionsListed) lines->push_back(key_text(key) + ": " + text);
-    return true;
+    return {};
   }));
   if (faults > kMaximumCollectionsListed) {
     lines->push_back(std::to_string(faults - kMaximumCollectionsListed) +
@@ -81,9 +100,20 @@ Status for_each_fault(Store& store, const std::function<bool()>& go_on, const Ha
   return {};
 }
 
-Result<std::string> rebuild(Store& store, Key key, BulkWriter& writer) {
+Result<std::string> rebuild_string(Store& store, Key key, Object object, const Status& fault,
+                                   BulkWriter& writer) {
+  ASHLAR_TRY(expand_chunked_head(store, &object.value));
+  ASHLAR_TRY(writer.put_string(key, object.value, object.expires_at_ms));
+  return std::string(fault.message()) + "; the string was rewritten, with zeros for lost bytes";
+}
+
+Result<std::string> rebuild(Store& store, Key key, const Status& fault, BulkWriter& writer) {
   Object object;
   Status described = store.describe(key, &object);
+  if (described.ok() && object.is_chunked) {
+    described = ChunkedHead::decode(object.value).status();
+    if (described.ok()) return rebuild_string(store, key, std::move(object), fault, writer);
+  }
   Result<Collection> old = described.ok() ? Collection::open(store, key, object)
                                           : Result<Collection>(std::move(described));
   if (old.status().is(StatusCode::kCorruption)) {
@@ -136,7 +166,9 @@ Status mend_collections(Engine& engine, const WriteCompanionSource& indexes,
   if (!engine.has_collection_format()) return {};
   View view(engine);
   ASHLAR_TRY_ASSIGN(BulkWriter writer, BulkWriter::open(engine, indexes));
-  const auto mend = [&](Key key, const Status&) { return rebuild(view.store, key, writer); };
+  const auto mend = [&](Key key, const Status& fault) {
+    return rebuild(view.store, key, fault, writer);
+  };
   ASHLAR_TRY(for_each_fault(view.store, [] { return true; }, mend, notes));
   // A head without an owner record has been rebuilt under another id by now.
   ASHLAR_TRY(remove_ownerless(view.store, kMemberPrefix, writer));

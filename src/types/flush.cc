@@ -7,6 +7,7 @@
 #include "base/key_prefix.h"
 #include "base/try.h"
 #include "txn/transaction_state.h"
+#include "types/string_chunks.h"
 
 namespace ashlar::redis {
 namespace {
@@ -59,6 +60,8 @@ Status flush_all_databases(Store& store) {
     ASHLAR_TRY(flush_database(store, database));
   }
   if (!store.is_local()) return {};  // the shards' sweepers remove the records
+  ASHLAR_TRY_ASSIGN(const bool needs_sweeper, feeds_may_need_chunks(store));
+  if (needs_sweeper) return {};
   static_assert(kMemberPrefix < kItemPrefix && kItemPrefix < kOwnerPrefix);
   return flush_range(store, {std::string(kMemberPrefix), end_of_prefix(kOwnerPrefix)});
 }

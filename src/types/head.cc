@@ -1,5 +1,6 @@
 #include "types/head.h"
 
+#include "base/chunked_string.h"
 #include "base/coding.h"
 
 namespace ashlar::redis {
@@ -36,7 +37,8 @@ Status decode_head(std::string_view bytes, Head* head) {
   head->metadata = in.prefixed();
   head->members = head->id == 0 ? in.prefixed() : std::string_view();
   head->items = head->id == 0 ? in.bytes(in.left()) : std::string_view();
-  const bool has_type = head->type >= KeyType::kHash && head->type <= KeyType::kStream;
+  const bool has_type = (head->type >= KeyType::kHash && head->type <= KeyType::kStream) ||
+                        bytes.starts_with(kChunkedStringType);
   if (in.ok() && in.left() == 0 && has_type && is_sequence_of_pairs(head->members) &&
       is_sequence_of_pairs(head->items)) {
     return {};

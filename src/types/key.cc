@@ -25,12 +25,12 @@ std::string_view to_string(KeyType type) {
       return "zset";
     case KeyType::kStream:
       return "stream";
-    case KeyType::kString:
-      return "string";
     case KeyType::kNone:
+      return "none";
+    case KeyType::kString:
       break;
   }
-  return "none";
+  return "string";  // also for the type in the head of a chunked one
 }
 
 std::string_view stored_key(Key key, std::string* buffer) {

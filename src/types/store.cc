@@ -11,6 +11,7 @@
 #include "txn/transaction_state.h"
 #include "types/format_record.h"
 #include "types/hash.h"
+#include "types/string_chunks.h"
 
 namespace ashlar::redis {
 namespace {
@@ -52,6 +53,7 @@ class MeteredCursor final : public Cursor {
 Result<KeyType> type_of_head(std::string_view head) {
   const auto type = static_cast<KeyType>(head.empty() ? 0 : static_cast<unsigned char>(head[0]));
   if (type >= KeyType::kHash && type <= KeyType::kStream) return type;
+  if (head.starts_with(kChunkedStringType)) return KeyType::kString;
   return Status::corruption("the head of a collection has an unknown type");
 }
 
@@ -85,6 +87,7 @@ Status Store::all_or_nothing(const std::function<Status()>& change) {
 Status Store::find(Key key, bool wants_string, Object* object) {
   object->type = KeyType::kNone;
   object->expires_at_ms = 0;
+  object->is_chunked = false;
   object->value.clear();
   if (key.name.size() > kMaximumKeyBytes) return {};
   uint64_t expiry = 0;
@@ -107,12 +110,21 @@ Status Store::find(Key key, bool wants_string, Object* object) {
       if (expiry != kHeadMark) {
         object->expires_at_ms = own_expiry_of(object->value, object->expires_at_ms);
       }
+      object->is_chunked = object->type == KeyType::kString;
     }
   }
   return allowance_.spend(kStepsPerLookup + object->value.size() / kBytesPerStep);
 }
 
 Status Store::load(Key key, Object* object) {
+  ASHLAR_TRY(find(key, true, object));
+  if (!object->is_chunked) [[likely]]
+    return {};
+  object->is_chunked = false;
+  return expand_chunked_head(*this, &object->value);
+}
+
+Status Store::load_entry(Key key, Object* object) {
   return find(key, true, object);
 }
 
@@ -153,8 +165,9 @@ Status Store::put_head(Key key, std::string_view head, uint64_t expires_at_ms) {
 }
 
 Status Store::put(Key key, const Object& object) {
-  return object.type == KeyType::kString ? put_string(key, object.value, object.expires_at_ms)
-                                         : put_head(key, object.value, object.expires_at_ms);
+  const bool is_plain = object.type == KeyType::kString && !object.is_chunked;
+  return is_plain ? put_string(key, object.value, object.expires_at_ms)
+                  : put_head(key, object.value, object.expires_at_ms);
 }
 
 Status Store::erase(Key key) {
@@ -192,10 +205,10 @@ Result<bool> Store::read(std::string_view stored, std::string* value) {
   return found.ok();
 }
 
-Status Store::write(std::string_view stored, std::string_view value) {
+Status Store::write(std::string_view stored, std::string_view value, uint64_t expires_at_ms) {
   ASHLAR_TRY(allowance_.spend(1 + value.size() / kBytesPerStep));
-  if (!is_local()) return backend_->set(stored, value, 0);
-  ASHLAR_TRY(transaction_.set_until(stored, value, 0));
+  if (!is_local()) return backend_->set(stored, value, expires_at_ms);
+  ASHLAR_TRY(transaction_.set_until(stored, value, expires_at_ms));
   return check_size();
 }
 

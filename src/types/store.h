@@ -30,6 +30,7 @@ struct Object {
   KeyType type = KeyType::kNone;
   uint64_t expires_at_ms = 0;  // 0: never
   std::string value;           // a string's bytes, or a collection's head
+  bool is_chunked = false;     // it is a string, but `value` is its head (base/chunked_string.h)
 
   bool exists() const { return type != KeyType::kNone; }
 };
@@ -93,7 +94,9 @@ class Store {
   // --- Keys ---
   // The type is kNone for an absent key. Reuses the capacity of object->value.
   Status load(Key key, Object* object);
-  // The same, but a string's value is not read: object->value is then unspecified.
+  // The same, but a chunked string gives its head.
+  Status load_entry(Key key, Object* object);
+  // As load_entry(), but a plain value is not read: object->value is then unspecified.
   Status describe(Key key, Object* object);
   Result<bool> exists(Key key);
 
@@ -101,7 +104,7 @@ class Store {
   Status put_string(Key key, std::string_view value, uint64_t expires_at_ms = 0);
   // Writes a head. Only for the key that owns the collection; see types/collection.h.
   Status put_head(Key key, std::string_view head, uint64_t expires_at_ms);
-  // Writes back what load() gave for this key, for example with another expiry time.
+  // Writes back what load_entry() gave for this key, for example with another expiry time.
   Status put(Key key, const Object& object);
   // Writes a tombstone without reading, which also aborts a WATCH: check first that the key exists.
   // The members of a large collection are left to the sweeper.
@@ -117,7 +120,7 @@ class Store {
   // False if there is none. `value` may be null.
   Result<bool> read(std::string_view stored, std::string* value);
   //   kTooLarge  the transaction's writes no longer fit into one commit.
-  Status write(std::string_view stored, std::string_view value);
+  Status write(std::string_view stored, std::string_view value, uint64_t expires_at_ms = 0);
   Status remove(std::string_view stored);
   Status remove_range(std::string_view from, std::string_view to);
   // The entries in [from, to), with the first `strip` bytes of each key left out. Writes are

@@ -9,6 +9,7 @@
 #include "types/hash.h"
 #include "types/head.h"
 #include "types/rank_index.h"
+#include "types/string_chunks.h"
 
 namespace ashlar::redis {
 namespace {
@@ -29,7 +30,7 @@ Result<Key> owner_key(std::string_view record) {
 // *object gets what the key holds.
 Result<bool> owns(Store& store, Key key, uint64_t id, Object* object) {
   ASHLAR_TRY(store.describe(key, object));
-  if (!object->exists() || object->type == KeyType::kString) return false;
+  if (!object->exists() || (object->type == KeyType::kString && !object->is_chunked)) return false;
   Head head;
   ASHLAR_TRY(decode_head(object->value, &head));
   return head.id == id;
@@ -106,6 +107,8 @@ Result<bool> remove_orphan(Store& store, uint64_t id) {
   ASHLAR_TRY_ASSIGN(const bool is_owned, owns(store, key, id, &object));
   if (is_owned) return false;
   if (!object.exists()) ASHLAR_TRY(store.erase(key));  // [SWEEP-1]
+  ASHLAR_TRY_ASSIGN(const bool has_more_chunks, retire_chunks(store, id));
+  if (has_more_chunks) return false;
   ASHLAR_TRY(remove_prefix(store, collection_prefix(kMemberPrefix, id)));
   ASHLAR_TRY(remove_prefix(store, collection_prefix(kItemPrefix, id)));
   ASHLAR_TRY(store.remove(stored));

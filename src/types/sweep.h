@@ -27,8 +27,9 @@ struct OwnerSurvey {
 // Looks at up to `count` owner records, from `first_id` on.
 Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t count);
 
-// Removes all records of the collection if it is an orphan, and tells whether it was. Writes only
-// deletions. The transaction must be serializable.
+// Removes all records of the collection if it is an orphan, and tells whether it was. The
+// transaction must be serializable. If it writes and returns false, it has removed a part of a
+// chunked string, and must be called again.
 //
 // [SWEEP-1] The key of an absent head gets a tombstone. An older transaction may still see the head
 //           as unexpired; it then conflicts instead of reviving a collection without members.

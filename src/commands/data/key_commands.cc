@@ -49,14 +49,14 @@ enum class Outcome { kDone, kNoSource, kTargetExists };
 
 Result<Outcome> transfer(Store& store, const Transfer& asked) {
   Object object;
-  ASHLAR_TRY(store.load(asked.from, &object));
+  ASHLAR_TRY(store.load_entry(asked.from, &object));
   if (!object.exists()) return Outcome::kNoSource;
   if (!asked.replaces) {
     ASHLAR_TRY_ASSIGN(const bool occupied, store.exists(asked.to));
     if (occupied) return Outcome::kTargetExists;
   }
   if (asked.from == asked.to) return Outcome::kDone;
-  if (object.type == KeyType::kString) {
+  if (object.type == KeyType::kString && !object.is_chunked) {
     // The source goes first, so that a unique index never sees the document twice.
     if (!asked.keeps_source) ASHLAR_TRY(store.erase(asked.from));
     ASHLAR_TRY(store.put(asked.to, object));

@@ -53,7 +53,7 @@ Status expire(Call& call) {
   ASHLAR_TRY_ASSIGN(const ExpireConditions conditions, parse_conditions(call.args.subspan(3)));
   ASHLAR_TRY_ASSIGN(const int64_t at_ms, deadline_argument(call, call.args[2], kFormat, INT64_MIN));
   Object object;
-  ASHLAR_TRY(call.store.load(call.key(1), &object));
+  ASHLAR_TRY(call.store.load_entry(call.key(1), &object));
   const bool applies = object.exists() && conditions.allow(at_ms, object.expires_at_ms);
   call.reply.integer(applies);
   if (!applies) return {};
@@ -66,7 +66,7 @@ Status expire(Call& call) {
 
 Status persist(Call& call) {
   Object object;
-  ASHLAR_TRY(call.store.load(call.key(1), &object));
+  ASHLAR_TRY(call.store.load_entry(call.key(1), &object));
   const bool expires = std::exchange(object.expires_at_ms, 0) != 0;
   call.reply.integer(expires);
   if (expires) notify(call, kGenericEvent, "persist");

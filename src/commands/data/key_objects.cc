@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/chunked_string.h"
 #include "commands/core/call.h"
 #include "commands/data/key_commands.h"
 #include "resp/numbers.h"
@@ -22,7 +23,7 @@ constexpr int64_t kMaximumSamples = 1000;
 Result<std::string_view> encoding_of(const Call& call, const Object& object) {
   using Name = std::string_view;
   if (object.type == KeyType::kString) {
-    if (object.value.size() > kLongestEmbeddedString) return Name("raw");
+    if (object.is_chunked || object.value.size() > kLongestEmbeddedString) return Name("raw");
     return Name(parse_integer(object.value) ? "int" : "embstr");
   }
   if (object.type == KeyType::kList) return Name("quicklist");
@@ -42,7 +43,7 @@ Result<std::string_view> encoding_of(const Call& call, const Object& object) {
 
 Status object_encoding(Call& call) {
   Object object;
-  ASHLAR_TRY(call.store.load(call.key(2), &object));
+  ASHLAR_TRY(call.store.load_entry(call.key(2), &object));
   if (!object.exists()) {
     call.reply.null();
     return {};
@@ -107,6 +108,10 @@ Status sample_elements(Collection collection, KeyType type, SizeSample* sample) 
 
 // Of the elements that are stored outside the head.
 Result<uint64_t> estimate_element_bytes(const Call& call, const Object& object, uint64_t samples) {
+  if (object.is_chunked) {
+    ASHLAR_TRY_ASSIGN(const ChunkedHead head, ChunkedHead::decode(object.value));
+    return head.chunks * (kChunkBytes + kElementOverheadBytes);
+  }
   if (object.type == KeyType::kString) return uint64_t{0};
   ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(call.store, call.key(2), object));
   if (collection.is_inline()) return uint64_t{0};
@@ -125,7 +130,7 @@ Status memory_usage(Call& call) {
   }
   if (samples == 0 || samples > kMaximumSamples) samples = kMaximumSamples;
   Object object;
-  ASHLAR_TRY(call.store.load(call.key(2), &object));
+  ASHLAR_TRY(call.store.load_entry(call.key(2), &object));
   if (!object.exists()) {
     call.reply.null();
     return {};

@@ -103,21 +103,20 @@ std::optional<int64_t> next_field_value(const FieldOperation& operation, int64_t
 }
 
 // Replies with its result. True if the string has changed.
-bool apply_to_field(const FieldOperation& operation, Reply& reply, std::string* string) {
+Result<bool> apply_to_field(const FieldOperation& operation, Reply& reply, StringValue& string) {
   const BitField& field = operation.field;
+  std::string bytes(field.end_byte() - field.first_byte(), '\0');
+  ASHLAR_TRY(string.read(field.first_byte(), bytes));
   WideInteger window = 0;
-  for (uint64_t at = field.first_byte(); at < field.end_byte(); ++at) {
-    window = window << 8 | (at < string->size() ? static_cast<unsigned char>((*string)[at]) : 0);
-  }
+  for (const char byte : bytes) window = window << 8 | static_cast<unsigned char>(byte);
   const int64_t old = field.wrap(window >> field.padding());
   const std::optional<int64_t> next =
       operation.kind == FieldOperation::Kind::kGet ? old : next_field_value(operation, old);
   next ? reply.integer(operation.kind == FieldOperation::Kind::kSet ? old : *next) : reply.null();
   if (!next || *next == old) return false;
   window ^= ((old ^ *next) & field.mask()) << field.padding();
-  for (uint64_t at = field.end_byte(); at > field.first_byte(); window >>= 8) {
-    (*string)[--at] = static_cast<char>(window);
-  }
+  for (std::size_t at = bytes.size(); at > 0; window >>= 8) bytes[--at] = static_cast<char>(window);
+  ASHLAR_TRY(string.write(field.first_byte(), bytes));
   return true;
 }
 
@@ -131,19 +130,18 @@ Status bitfield(Call& call) {
   if (written_end > 0 && !call.command.has(kWrite)) {
     return command_error("ERR BITFIELD_RO only supports the GET subcommand");
   }
-  ASHLAR_TRY(call.allowance().spend(operations.size()));
-  const ScratchObject object;
-  ASHLAR_TRY(load_string(call, 1, object.get()));
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
   // The string grows even for an operation that fails.
-  bool has_changed = written_end > object->value.size();
-  ASHLAR_TRY(grow_string(call, written_end, &object->value));
+  bool has_changed = written_end > string.size();
+  if (has_changed) ASHLAR_TRY(write_string(string, written_end, ""));
   call.reply.array(operations.size());
   for (const FieldOperation& operation : operations) {
-    if (apply_to_field(operation, call.reply, &object->value)) has_changed = true;
+    ASHLAR_TRY_ASSIGN(const bool is_changed, apply_to_field(operation, call.reply, string));
+    has_changed = has_changed || is_changed;
   }
   if (!has_changed) return {};
   notify(call, kStringEvent, "setbit");
-  return call.store.put_string(call.key(1), object->value, object->expires_at_ms);
+  return string.save();
 }
 
 KeyFlags key_flags_of_bitfield(Arguments args) {

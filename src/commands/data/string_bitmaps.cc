@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <bit>
 #include <functional>
+#include <utility>
 
 #include "base/coding.h"
 #include "commands/core/key_events.h"
@@ -11,6 +12,7 @@ namespace ashlar::redis::string_commands {
 namespace {
 
 constexpr std::size_t kBitmapBytesPerStep = 256;
+constexpr int64_t kMaximumBlockBytes = 256 << 10;
 
 unsigned mask_of(int64_t bit) {
   return 0x80U >> (bit % 8);
@@ -53,20 +55,36 @@ Result<int64_t> unit_argument(const Call& call, std::size_t position) {
   return syntax_error();
 }
 
-// The bits of `bytes` that a range of such units covers. Spends the work of reading them.
-Result<Positions> bits_of(const Call& call, std::string_view bytes, Positions asked, int64_t unit) {
-  const Positions range = asked.within(std::ssize(bytes) * 8 / unit);
-  if (range.empty()) return range;
-  const Positions bits{range.first * unit, (range.last + 1) * unit - 1};
-  ASHLAR_TRY(call.allowance().spend((bits.last - bits.first) / 8 / kBitmapBytesPerStep));
-  return bits;
+// The bits of the string that a range of such units covers.
+Positions bits_of(const StringValue& string, Positions asked, int64_t unit) {
+  const Positions range = asked.within(static_cast<int64_t>(string.size()) * 8 / unit);
+  return range.empty() ? range : Positions{range.first * unit, (range.last + 1) * unit - 1};
+}
+
+// Reads `bits` in blocks of growing size. Calls visit(bytes, its bits among them, the position of
+// its bit 0) for each, until that returns false.
+template <typename Visit>
+Status for_each_block(const Call& call, StringValue& string, Positions bits, const Visit& visit) {
+  std::string block;
+  for (int64_t bytes = kChunkBytes; !bits.empty();
+       bytes = std::min(2 * bytes, kMaximumBlockBytes)) {
+    const int64_t origin = bits.first / 8 * 8;
+    const Positions inside{bits.first - origin, std::min(bits.last - origin, bytes * 8 - 1)};
+    block.resize(inside.last / 8 + 1);
+    ASHLAR_TRY(call.allowance().spend(block.size() / kBitmapBytesPerStep));
+    ASHLAR_TRY(string.read(origin / 8, block));
+    if (!visit(block, inside, origin)) break;
+    bits.first = origin + inside.last + 1;
+  }
+  return {};
 }
 
 Status getbit(Call& call) {
   ASHLAR_TRY_ASSIGN(const int64_t bit, bit_offset_argument(call.args[2]));
-  const ScratchObject object;
-  ASHLAR_TRY(load_string(call, 1, object.get()));
-  call.reply.integer(bit_at(object->value, bit));
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
+  char byte = 0;
+  ASHLAR_TRY(string.read(bit / 8, {&byte, 1}));
+  call.reply.integer(bit_at({&byte, 1}, bit % 8));
   return {};
 }
 
@@ -74,19 +92,19 @@ Status setbit(Call& call) {
   ASHLAR_TRY_ASSIGN(const int64_t bit, bit_offset_argument(call.args[2]));
   constexpr std::string_view kError = "ERR bit is not an integer or out of range";
   ASHLAR_TRY_ASSIGN(const int64_t wanted, integer_argument(call.args[3], 0, 1, kError));
-  const ScratchObject object;
-  ASHLAR_TRY(load_string(call, 1, object.get()));
-  std::string& bytes = object->value;
-  const int64_t old = bit_at(bytes, bit);
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
+  char byte = 0;
+  ASHLAR_TRY(string.read(bit / 8, {&byte, 1}));
+  const int64_t old = bit_at({&byte, 1}, bit % 8);
   call.reply.integer(old);
-  if (old == wanted && bit / 8 < std::ssize(bytes)) return {};
+  if (old == wanted && std::cmp_less(bit / 8, string.size())) return {};
   notify(call, kStringEvent, "setbit");
-  ASHLAR_TRY(grow_string(call, bit / 8 + 1, &bytes));
-  if (old != wanted) bytes[bit / 8] = static_cast<char>(bytes[bit / 8] ^ mask_of(bit));
-  return call.store.put_string(call.key(1), bytes, object->expires_at_ms);
+  if (old != wanted) byte = static_cast<char>(byte ^ mask_of(bit));
+  ASHLAR_TRY(string.write(bit / 8, {&byte, 1}));
+  return string.save();
 }
 
-Result<int64_t> count_asked_bits(const Call& call, std::string_view bytes) {
+Result<int64_t> count_asked_bits(const Call& call, StringValue& string) {
   if (call.args.size() == 3 || call.args.size() > 5) return syntax_error();
   Positions asked;
   if (call.args.size() > 2) {
@@ -95,22 +113,26 @@ Result<int64_t> count_asked_bits(const Call& call, std::string_view bytes) {
   }
   if (asked.is_backward_from_end()) return 0;
   ASHLAR_TRY_ASSIGN(const int64_t unit, unit_argument(call, 4));
-  ASHLAR_TRY_ASSIGN(const Positions bits, bits_of(call, bytes, asked, unit));
-  return count_bits(bytes, bits);
+  int64_t count = 0;
+  const auto add = [&](std::string_view block, Positions inside, int64_t /*origin*/) {
+    count += count_bits(block, inside);
+    return true;
+  };
+  ASHLAR_TRY(for_each_block(call, string, bits_of(string, asked, unit), add));
+  return count;
 }
 
 Status bitcount(Call& call) {
-  const ScratchObject object;
-  ASHLAR_TRY(load_string(call, 1, object.get()));
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
   int64_t count = 0;
-  if (object->exists()) {
-    ASHLAR_TRY_ASSIGN(count, count_asked_bits(call, object->value));
+  if (string.exists()) {
+    ASHLAR_TRY_ASSIGN(count, count_asked_bits(call, string));
   }
   call.reply.integer(count);
   return {};
 }
 
-Result<int64_t> find_asked_bit(const Call& call, std::string_view bytes, bool wanted) {
+Result<int64_t> find_asked_bit(const Call& call, StringValue& string, bool wanted) {
   if (call.args.size() > 6) return syntax_error();
   Positions asked;
   if (call.args.size() > 3) {
@@ -121,8 +143,13 @@ Result<int64_t> find_asked_bit(const Call& call, std::string_view bytes, bool wa
   if (has_end) {
     ASHLAR_TRY_ASSIGN(asked.last, integer_argument(call.args[4]));
   }
-  ASHLAR_TRY_ASSIGN(const Positions bits, bits_of(call, bytes, asked, unit));
-  const int64_t found = find_bit(bytes, bits, wanted);
+  const Positions bits = bits_of(string, asked, unit);
+  int64_t found = -1;
+  const auto search = [&](std::string_view block, Positions inside, int64_t origin) {
+    if (const int64_t bit = find_bit(block, inside, wanted); bit >= 0) found = origin + bit;
+    return found < 0;
+  };
+  ASHLAR_TRY(for_each_block(call, string, bits, search));
   // Without an end, the string counts as followed by zeros.
   return found < 0 && !wanted && !has_end && !bits.empty() ? bits.last + 1 : found;
 }
@@ -130,11 +157,10 @@ Result<int64_t> find_asked_bit(const Call& call, std::string_view bytes, bool wa
 Status bitpos(Call& call) {
   ASHLAR_TRY_ASSIGN(const int64_t wanted, integer_argument(call.args[2]));
   if (wanted != 0 && wanted != 1) return command_error("ERR The bit argument must be 1 or 0.");
-  const ScratchObject object;
-  ASHLAR_TRY(load_string(call, 1, object.get()));
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
   int64_t found = wanted == 1 ? -1 : 0;
-  if (object->exists()) {
-    ASHLAR_TRY_ASSIGN(found, find_asked_bit(call, object->value, wanted == 1));
+  if (string.exists()) {
+    ASHLAR_TRY_ASSIGN(found, find_asked_bit(call, string, wanted == 1));
   }
   call.reply.integer(found);
   return {};

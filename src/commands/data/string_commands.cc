@@ -17,8 +17,8 @@ void reply_value(const Call& call, const Object& object) {
   object.type == KeyType::kString ? call.reply.bulk(object.value) : call.reply.null();
 }
 
-void reply_length(const Call& call, const Object& object) {
-  call.reply.integer(static_cast<int64_t>(object.value.size()));
+void reply_length(const Call& call, const StringValue& string) {
+  call.reply.integer(static_cast<int64_t>(string.size()));
 }
 
 // --- Reading ---
@@ -42,9 +42,8 @@ Status mget(Call& call) {
 }
 
 Status length(Call& call) {
-  const ScratchObject object;
-  ASHLAR_TRY(load_string(call, 1, object.get()));
-  reply_length(call, *object);
+  ASHLAR_TRY_ASSIGN(const StringValue string, StringValue::open(call.store, call.key(1)));
+  reply_length(call, string);
   return {};
 }
 
@@ -52,12 +51,16 @@ Status getrange(Call& call) {
   Positions asked;
   ASHLAR_TRY_ASSIGN(asked.first, integer_argument(call.args[2]));
   ASHLAR_TRY_ASSIGN(asked.last, integer_argument(call.args[3]));
-  const ScratchObject object;
-  ASHLAR_TRY(load_string(call, 1, object.get()));
-  const std::string_view value = object->value;
-  const Positions range = asked.within(std::ssize(value));
-  const bool is_empty = asked.is_backward_from_end() || range.empty();
-  call.reply.bulk(is_empty ? "" : value.substr(range.first, range.last - range.first + 1));
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
+  const Positions range = asked.within(static_cast<int64_t>(string.size()));
+  std::string part;
+  if (!asked.is_backward_from_end() && !range.empty()) {
+    const int64_t bytes = range.last - range.first + 1;
+    ASHLAR_TRY(call.allowance().charge(bytes));
+    part.resize(bytes);
+    ASHLAR_TRY(string.read(range.first, part));
+  }
+  call.reply.bulk(part);
   return {};
 }
 
@@ -219,33 +222,27 @@ Status msetnx(Call& call) {
 
 // --- Changing a value. The expiry time is kept. ---
 
-Status overwrite(const Call& call, uint64_t offset, std::string_view bytes, Object* object) {
-  ASHLAR_TRY(grow_string(call, offset + bytes.size(), &object->value));
-  object->value.replace(offset, bytes.size(), bytes);
-  return call.store.put_string(call.key(1), object->value, object->expires_at_ms);
-}
-
 Status append(Call& call) {
   notify(call, kStringEvent, "append");
-  const ScratchObject object;
-  ASHLAR_TRY(load_string(call, 1, object.get()));
-  if (!object->exists() || !call.args[2].empty()) {
-    ASHLAR_TRY(overwrite(call, object->value.size(), call.args[2], object.get()));
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
+  if (!string.exists() || !call.args[2].empty()) {
+    ASHLAR_TRY(write_string(string, string.size(), call.args[2]));
+    ASHLAR_TRY(string.save());
   }
-  reply_length(call, *object);
+  reply_length(call, string);
   return {};
 }
 
 Status setrange(Call& call) {
   ASHLAR_TRY_ASSIGN(const int64_t offset, integer_argument(call.args[2]));
   if (offset < 0) return command_error("ERR offset is out of range");
-  const ScratchObject object;
-  ASHLAR_TRY(load_string(call, 1, object.get()));
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
   if (!call.args[3].empty()) {
-    ASHLAR_TRY(overwrite(call, offset, call.args[3], object.get()));
+    ASHLAR_TRY(write_string(string, offset, call.args[3]));
+    ASHLAR_TRY(string.save());
     notify(call, kStringEvent, "setrange");
   }
-  reply_length(call, *object);
+  reply_length(call, string);
   return {};
 }
 

@@ -1,4 +1,4 @@
-// Loading and growing string values, for the string and bitmap commands.
+// Loading and changing string values, for the string and bitmap commands.
 #pragma once
 
 #include <algorithm>
@@ -8,10 +8,11 @@
 
 #include "commands/core/call.h"
 #include "commands/core/command_table.h"
+#include "types/string_value.h"
 
 namespace ashlar::redis::string_commands {
 
-inline constexpr uint64_t kMaximumStringBytes = uint64_t{512} << 20;
+inline constexpr uint64_t kMaximumStringBytes = kMaximumChunkedBytes;
 
 // Lends the thread's Object, so that reading a small value allocates nothing. A thread must not
 // have two at a time.
@@ -45,15 +46,12 @@ inline Status load_string(const Call& call, std::size_t position, Object* object
   return object->exists() && object->type != KeyType::kString ? wrong_type() : Status();
 }
 
-// Pads the value with zero bytes to at least `bytes`.
-inline Status grow_string(const Call& call, uint64_t bytes, std::string* value) {
-  if (bytes > kMaximumStringBytes) {
+// StringValue::write() with Redis's limit.
+inline Status write_string(StringValue& string, uint64_t offset, std::string_view bytes) {
+  if (offset + bytes.size() > kMaximumStringBytes) {
     return command_error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
   }
-  if (bytes <= value->size()) return {};
-  ASHLAR_TRY(call.allowance().charge(bytes));
-  value->resize(bytes);
-  return {};
+  return string.write(offset, bytes);
 }
 
 // The position of a bit, from an offset that counts units of so many bits.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/chunked_string.h"
 #include "base/head_mark.h"
 #include "base/key_space.h"
 
@@ -10,6 +11,7 @@ namespace {
 
 bool set_shrinks_data(const Operation& set, bool deletes_elements, const LatestState& latest) {
   if (set.expires_at_ms == 0 || set.value_is_pointer) return false;
+  if (ChunkRecord::of_key(set.key).kind == ChunkRecord::Kind::kRemoval) return true;
   FoundEntry old;
   old.wants_head = true;
   if (!latest.find(set.key, &old).ok()) return false;

@@ -127,9 +127,10 @@ Status Sweeper::remove(std::span<const uint64_t> orphans, bool excludes_batches)
     Store store(transaction, shard_.ids);
     uint64_t removed = 0;
     while (!orphans.empty() && transaction.held_bytes() < kSweptBytesPerCommit) {
+      const uint64_t changes = transaction.changes();
       ASHLAR_TRY_ASSIGN(const bool was_orphan, remove_orphan(store, orphans.front()));
       if (was_orphan) ++removed;
-      orphans = orphans.subspan(1);
+      if (was_orphan || transaction.changes() == changes) orphans = orphans.subspan(1);
     }
     if (!excludes_batches) turn.lock();
     ASHLAR_TRY(transaction.commit());

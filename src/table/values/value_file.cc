@@ -24,6 +24,7 @@ namespace {
 constexpr std::size_t kCheckedBytes = std::size_t{512} << 10;
 // Records that are walked are read in pieces of this size, unless one is longer.
 constexpr std::size_t kReadAheadBytes = std::size_t{64} << 10;
+constexpr std::size_t kValueBlockBytes = std::size_t{16} << 10;
 
 const char* find_mismatch(const ValueFileHeader& header, const ValueFileSummary& summary) {
   if (header.file_number != summary.file_number) return "is another value file, by its number";
@@ -234,6 +235,45 @@ Status ValueFile::read(const ValuePointer& pointer, std::string_view key,
   const auto front = static_cast<std::size_t>(found.data() - value->data());
   value->resize(front + found.size());
   value->erase(0, front);
+  return {};
+}
+
+const std::vector<uint32_t>* ValueFile::blocks_of(const ValuePointer& pointer) const {
+  const Locked lock(blocks_mutex_);
+  const auto found = blocks_.find(pointer.offset);
+  return found == blocks_.end() ? nullptr : &found->second;
+}
+
+Status ValueFile::read_part(const ValuePointer& pointer, std::string_view key, uint64_t offset,
+                            std::span<char> part) const {
+  ASHLAR_CHECK(!is_segment());
+  const uint64_t end = std::min<uint64_t>(offset + part.size(), pointer.length);
+  if (offset >= end) return {};
+  std::string bytes;
+  const std::vector<uint32_t>* const checksums = blocks_of(pointer);
+  if (checksums == nullptr) {
+    ASHLAR_TRY(read(pointer, key, &bytes));
+    bytes.copy(part.data(), part.size(), offset);
+    std::vector<uint32_t> found;
+    for (std::size_t at = 0; at < bytes.size(); at += kValueBlockBytes) {
+      found.push_back(crc32c(std::string_view(bytes).substr(at, kValueBlockBytes)));
+    }
+    const Locked lock(blocks_mutex_);
+    blocks_.try_emplace(pointer.offset, std::move(found));
+    return {};
+  }
+  ASHLAR_TRY(check_place(pointer, key));
+  const uint64_t value_at = pointer.offset + kValueRecordHeaderBytes + key.size();
+  for (uint64_t at = offset; at < end;) {
+    const uint64_t block = at / kValueBlockBytes;
+    const uint64_t begin = block * kValueBlockBytes;
+    bytes.resize(std::min<uint64_t>(kValueBlockBytes, pointer.length - begin));
+    ASHLAR_TRY(stored_->read(value_at + begin, bytes.data(), bytes.size()));
+    if (block >= checksums->size() || crc32c(bytes) != (*checksums)[block]) {
+      return damaged(path(), value_at + begin, "a part of a value has changed since it was read");
+    }
+    at += bytes.copy(&part[at - offset], end - at, at - begin);
+  }
   return {};
 }
 

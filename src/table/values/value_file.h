@@ -3,13 +3,17 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "ashlar/result.h"
 #include "base/huge_buffer.h"
+#include "base/mutex.h"
 #include "base/value_pointer.h"
 #include "env/env.h"
 #include "table/cache/value_cache.h"
@@ -95,8 +99,15 @@ class ValueFile {
   // Replaces *value by what `pointer`, which was stored for `key`, points to. kCorruption with file
   // and offset; errors of File::read.
   Status read(const ValuePointer& pointer, std::string_view key, std::string* value) const;
-  // The same for whoever asks for many, in the order of their keys: in `windows`, which are his, or
-  // in *copy, until the next call.
+  // Copies the value's bytes from `offset` on into `part`, as far as it has any. Not of a segment.
+  // The first call reads all of it, and remembers a checksum for each block of 16 KiB; later calls
+  // read only their blocks.
+  Status read_part(const ValuePointer& pointer, std::string_view key, uint64_t offset,
+                   std::span<char> part) const;
+  // Whether read_part() would do that for this value.
+  bool knows_blocks(const ValuePointer& pointer) const { return blocks_of(pointer) != nullptr; }
+  // As read(), for whoever asks for many, in the order of their keys: in `windows`, which are his,
+  // or in *copy, until the next call.
   Result<std::string_view> read_in_order(const ValuePointer& pointer, std::string_view key,
                                          ValueWindows* windows, std::string* copy) const;
   // The same without a copy: valid under the caller's EpochGuard.
@@ -162,6 +173,8 @@ class ValueFile {
   // Fills *record from the cache or the file, and returns the value in it.
   Result<std::string_view> read_record(const ValuePointer& pointer, std::string_view key,
                                        std::string* record) const;
+  // Null if they are not known yet. Valid as long as the file.
+  const std::vector<uint32_t>* blocks_of(const ValuePointer& pointer) const;
   Status check_file_checksum() const;
   Status check_records() const;
 
@@ -170,6 +183,9 @@ class ValueFile {
   MemoryBudget* const budget_;
   ValueCache* const cache_;
   FileImage image_;
+  mutable Mutex blocks_mutex_;
+  // By the record's offset: the checksums of its value's blocks.
+  mutable std::map<uint64_t, std::vector<uint32_t>> blocks_ ASHLAR_GUARDED_BY(blocks_mutex_);
 };
 
 }  // namespace ashlar

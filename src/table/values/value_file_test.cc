@@ -236,6 +236,19 @@ TEST_F(ValueFileTest, AValueNeedsNoMoreOfItsFileThanItsStoredPart) {
   }
 }
 
+TEST_F(ValueFileTest, APartIsCheckedByItsOwnBlocks) {
+  std::vector<TestValue> values{{"key", std::string(100'000, 'a') + "end", {}}};
+  const ValuePointer& pointer = values[0].pointer;
+  const auto file = open(build(&values));
+  std::string part = "......";
+  ASSERT_TRUE(file->read_part(pointer, "key", 0, part).ok());
+  EXPECT_EQ(part, "aaaaaa");
+  ASSERT_TRUE(env.flip_bit(path, (pointer.offset + 1000) * 8).ok());
+  ASSERT_TRUE(file->read_part(pointer, "key", 99'999, part).ok());
+  EXPECT_EQ(part, "aendaa");
+  EXPECT_TRUE(file->read_part(pointer, "key", 0, part).is(StatusCode::kCorruption));
+}
+
 TEST_F(ValueFileTest, PointersThatAreNotItsOwnAreCorruption) {
   std::vector<TestValue> values = random_values(10, 3000);
   const auto file = open(build(&values));
