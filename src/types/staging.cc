@@ -43,7 +43,7 @@ void Staging::start() {
       batch.engine(),
       TransactionOptions{.isolation = Isolation::kSnapshot, .durability = Durability::kProcess},
       batch.source());
-  store_.emplace(*transaction_, unused_ids_);
+  store_ = &store_slot_.emplace(*transaction_, unused_ids_);
 }
 
 Status Staging::commit() {

@@ -38,7 +38,8 @@ class Staging {
   Store& outer_;
   std::shared_ptr<TransactionState> transaction_;  // shared, because a cursor may outlive it
   CollectionIds unused_ids_{0};
-  std::optional<Store> store_;
+  std::optional<Store> store_slot_;  // replaced in place, because cursors point to it
+  Store* store_ = nullptr;
   bool has_committed_ = false;
 };
 
