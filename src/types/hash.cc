@@ -334,6 +334,11 @@ Status Hash::save() {
     deadlines_.has_last = true;
   }
   if (all_expire && has_passed(deadlines_.last_ms)) collection_.set_size(0);
+  if (deadlines_.count > 0 && collection_.is_inline() && collection_.size() > 0) {  // [FIELD-3]
+    const bool expire_together =
+        all_expire && deadlines_between(0, deadlines_.last_ms - 1).to_vector().empty();
+    if (!expire_together) ASHLAR_TRY(collection_.spill());
+  }
   collection_.set_metadata(deadlines_.encode());
   return collection_.save();
 }

@@ -4,6 +4,7 @@
 // [FIELD-1] An expired field stays stored until reclaim() removes it, and no reader sees it.
 // [FIELD-2] If all fields have deadlines, the head expires with the last of them, so the key
 //           disappears without a write. The metadata then keeps the key's own expiry time.
+// [FIELD-3] A hash that can outlive one of its fields is not inline, so that the sweeper finds it.
 #pragma once
 
 #include <cstddef>

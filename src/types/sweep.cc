@@ -115,19 +115,20 @@ Result<bool> remove_orphan(Store& store, uint64_t id) {
   return true;
 }
 
-Result<bool> remove_expired_fields(Store& store, uint64_t id) {
+Result<SweptFields> remove_expired_fields(Store& store, uint64_t id) {
   std::string record;
   ASHLAR_TRY_ASSIGN(const bool found, store.read(collection_prefix(kOwnerPrefix, id), &record));
-  if (!found) return false;
+  if (!found) return SweptFields();
   ASHLAR_TRY_ASSIGN(const Key key, owner_key(record));
   Object object;
   ASHLAR_TRY_ASSIGN(const bool is_owned, owns(store, key, id, &object));
-  if (!is_owned) return false;
+  if (!is_owned) return SweptFields();
   ASHLAR_TRY_ASSIGN(Hash hash, Hash::open(store, key));
-  if (!hash.may_have_expired()) return false;
-  ASHLAR_TRY(hash.reclaim(kSweptFieldBytes).status());
+  if (!hash.may_have_expired()) return SweptFields();
+  ASHLAR_TRY_ASSIGN(const uint64_t count, hash.reclaim(kSweptFieldBytes));
   ASHLAR_TRY(hash.save());
-  return hash.size() > 0 && hash.may_have_expired();
+  return SweptFields{key.database, std::string(key.name), count,
+                     hash.size() > 0 && hash.may_have_expired()};
 }
 
 }  // namespace ashlar::redis

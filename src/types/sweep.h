@@ -35,7 +35,14 @@ Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t c
 //           as unexpired; it then conflicts instead of reviving a collection without members.
 Result<bool> remove_orphan(Store& store, uint64_t id);
 
-// Removes some expired fields of the hash with this id. Returns whether more may remain.
-Result<bool> remove_expired_fields(Store& store, uint64_t id);
+struct SweptFields {
+  int database = 0;
+  std::string name{};  // of the key
+  uint64_t count = 0;
+  bool has_more = false;
+};
+
+// Removes some expired fields of the hash with this id.
+Result<SweptFields> remove_expired_fields(Store& store, uint64_t id);
 
 }  // namespace ashlar::redis

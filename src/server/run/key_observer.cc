@@ -88,6 +88,15 @@ void KeyObserver::note_copy(const Commit& commit, uint64_t time_ms) {
   if (has_trackers) invalidate(writes);
 }
 
+void KeyObserver::note_expired_fields(Key key) {
+  const std::vector<Tracking::Change> changes = {{key.name}};
+  tracking_.note_changes(changes, {.deadline_ms = shard_.engine().now_ms()}, &stamps_);
+  if ((server_.tunables.reported_events() & kHashEvent) == 0) return;
+  Effects effects;
+  effects.add_event(kHashEvent, "hexpired", key);
+  pubsub_.deliver(&effects);
+}
+
 // [TRACK-1] A client that begins to track meanwhile is seen here, or sees the stamp.
 bool KeyObserver::is_tracked() {
   if (tracking_.has_clients()) return true;

@@ -43,6 +43,8 @@ class KeyObserver {
   void end_commit(const TransactionState& batch, const Effects& effects, bool may_be_visible);
   // On the thread that has applied the commit, which was made at `time_ms`.
   void note_copy(const Commit& commit, uint64_t time_ms);
+  // On the sweeper's thread, after it has removed expired fields of the hash.
+  void note_expired_fields(Key key);
 
  private:
   struct OwnWrites {

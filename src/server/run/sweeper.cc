@@ -6,6 +6,7 @@
 #include "api/database_internals.h"
 #include "replication/clock_rewind.h"
 #include "server/run/request_hooks.h"
+#include "server/run/writer.h"
 #include "types/sweep.h"
 
 namespace ashlar::redis {
@@ -111,10 +112,12 @@ Result<bool> Sweeper::sweep_fields(uint64_t id, bool excludes_batches) {
   if (excludes_batches) turn.lock();
   TransactionState transaction(shard_.engine(), {.durability = Durability::kProcess}, &indexes);
   Store store(transaction, shard_.ids);
-  ASHLAR_TRY_ASSIGN(const bool has_more, remove_expired_fields(store, id));
+  ASHLAR_TRY_ASSIGN(const SweptFields swept, remove_expired_fields(store, id));
   if (!excludes_batches) turn.lock();
   ASHLAR_TRY(transaction.commit());
-  return has_more;
+  if (swept.count > 0)
+    shard_.writer->state().keys.note_expired_fields({swept.database, swept.name});
+  return swept.has_more;
 }
 
 Status Sweeper::remove(std::span<const uint64_t> orphans, bool excludes_batches) {

@@ -1,5 +1,5 @@
 // Frees the space of large collections that were deleted, replaced or expired, and of the
-// expired fields of large hashes.
+// expired fields of hashes.
 #pragma once
 
 #include <chrono>
@@ -41,7 +41,7 @@ class Sweeper {
   Result<bool> advance(Walk* walk);
   // `excludes_batches`: the writer waits while it reads, so that a busy key cannot starve it.
   Status remove(std::span<const uint64_t> orphans, bool excludes_batches);
-  // One commit of remove_expired_fields(), with its result.
+  // One commit of remove_expired_fields(). Returns whether more may remain.
   Result<bool> sweep_fields(uint64_t id, bool excludes_batches);
 
   ServerState& server_;
