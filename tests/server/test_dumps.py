@@ -101,6 +101,25 @@ def test_payloads_keep_deadlines_and_need_their_format(client, start_server, sta
     assert old.connect()("DBSIZE") == 0
 
 
+def test_values_beyond_one_commit_and_chunked_strings_pass(start_server):
+    server = start_server("--memory", "64M", "--client-memory", "256M")
+    client = server.connect()
+    send(client, ["SETRANGE", "chunks", 200_000, "far"], ["SETRANGE", "chunks", 5, "near"],
+         *stream_with_groups("stream"))
+    for n in range(100, 1100):
+        send(client, ["XADD", "stream", n, "f", "v" * 10_000],
+             ["HSETEX", "hash", "PXAT", LATER_MS + n, "FIELDS", 1, n, "v" * 10_000])
+    expected = content(client, True)
+    for key in ["chunks", "stream", "hash"]:
+        data = client("DUMP", key)
+        spoiled = data[:-10] + b"x" + data[-10:-8] + bytes(8)
+        assert client("RESTORE", key, 0, spoiled, "REPLACE") == "ERR Bad data format"
+        send(client, ["RESTORE", "new", 0, data], ["COPY", "new", key, "REPLACE"], ["DEL", "new"])
+    server.kill()
+    assert content(server.start().connect(), True) == expected
+    expect_sound(server)
+
+
 def test_redis_can_migrate_keys_to_the_server(server, client, redis_server):
     redis = redis_server.connect()
     send(redis, ["SADD", "a", 1], ["SET", "b", 2, "EX", 1000],

@@ -8,7 +8,8 @@ import subprocess
 
 import pytest
 
-from replicas import ask, copies, expect_equal, point, wait_for_error
+import stored_structures
+from replicas import ask, copies, expect_equal, expect_sound, point, wait_for_error
 from servers import wait_until
 from upgrades import (BASELINE, NEWEST, check_filled, cluster_on_stored_ports, expect_refusal,
                       format_of, unpack, upgrade_status)
@@ -76,6 +77,13 @@ def test_a_stored_cluster_starts_and_is_raised_once_all_nodes_are_up(tmp_path, v
         for node in cluster.nodes:
             assert ask(node, "ASH.VERIFY")[-2:] == [b"problems", []]
             wait_until(lambda: manifests_name_newest(node))
+
+
+def test_the_stored_structures_of_version_5_are_read_and_sound(tmp_path, start_server):
+    unpack(stored_structures.NAME, tmp_path)
+    server = start_server()
+    stored_structures.check_structures(server.connect())
+    expect_sound(server)
 
 
 def test_a_new_cluster_and_a_node_that_joins_have_the_newest_version(make_cluster):
