@@ -1,11 +1,15 @@
 // What nodes send each other and store, from any bytes. What decodes is encoded to bytes that
 // decode to the same, and the topology and the planner cope with any report that decodes.
+#include <functional>
+#include <optional>
 #include <string>
 
 #include "base/check.h"
+#include "cluster/commit/operations.h"
 #include "cluster/control/greeting.h"
 #include "cluster/control/plan.h"
 #include "cluster/front/index_records.h"
+#include "cluster/gateway/forwarding.h"
 #include "cluster/group/entry.h"
 #include "cluster/group/peer_flow.h"
 #include "cluster/link/envelope.h"
@@ -84,6 +88,40 @@ void check_versions(std::string_view bytes) {
                check_compatible(*versions, own, true).ok());
 }
 
+template <typename Struct>
+void check_fields(std::string_view bytes) {
+  const std::optional<Struct> decoded = cluster::decode_fields<Struct>(bytes);
+  if (!decoded) return;
+  const std::string encoded = cluster::encode_fields(*decoded);
+  const std::optional<Struct> again = cluster::decode_fields<Struct>(encoded);
+  ASHLAR_CHECK(again && cluster::encode_fields(*again) == encoded);
+}
+
+template <typename Message>
+void check_call(std::string_view bytes) {
+  const std::optional<Message> message = Message::decode(bytes);
+  if (!message) return;
+  const std::optional<Message> again = Message::decode(message->encode());
+  ASHLAR_CHECK(again && again->encode() == message->encode());
+}
+
+void check_transactions(std::string_view bytes) {
+  check_call<cluster::Request>(bytes);
+  check_call<cluster::Response>(bytes);
+  check_fields<cluster::PrepareRecord>(bytes);
+  check_fields<cluster::Receipt>(bytes);
+  check_fields<cluster::ForwardedRequest>(bytes);
+  check_fields<cluster::ForwardedReply>(bytes);
+  std::string operations;
+  const Status read = cluster::for_each_write(bytes, [&](const WriteSet::Write& write) {
+    cluster::append_operation(&operations, write);
+    ASHLAR_CHECK(cluster::with_mapped_id(write.value, std::identity()).size() <=
+                 write.value.size());
+    return Status();
+  });
+  ASHLAR_CHECK(!read.ok() || operations.size() <= bytes.size());
+}
+
 void check(std::string_view bytes) {
   check_round_trip<cluster::Hello>(bytes);
   check_round_trip<cluster::NodeReport>(bytes);
@@ -96,6 +134,7 @@ void check(std::string_view bytes) {
   check_raft_message(bytes);
   check_parts(bytes);
   check_versions(bytes);
+  check_transactions(bytes);
 }
 
 }  // namespace

@@ -5,48 +5,150 @@
 #include <iostream>
 
 #include "base/mutants.h"
+#include "cluster/commit/commit_checks.h"
+#include "cluster/commit/span.h"
 #include "cluster_sim/process.h"
 #include "cluster_sim/simulation.h"
+#include "cluster_sim/transactions.h"
+#include "cluster_sim/workload.h"
 
 namespace ashlar::cluster_simulation_test {
 
 using cluster_sim::Focus;
+using cluster_sim::kSecond;
 using cluster_sim::Outcome;
 using cluster_sim::simulate;
+using cluster_sim::simulate_transactions;
 
 std::string_view planted_bug;
 
-std::string replay_command(uint64_t seed) {
-  return seed_text(seed) + " tools/cluster_simulation_test --gtest_filter='*Replay*'";
-}
+using Simulate = Outcome (*)(uint64_t seed, Focus focus, bool prints_trace);
 
-TEST(ClusterSimulation, EverySeedKeepsTheGuaranteesAndRepeats) {
+// Each of the `events` must have happened in some run.
+void run_seeds(Simulate run, uint64_t default_count, const char* replay,
+               std::initializer_list<const char*> events) {
   constexpr int kMaximumFailures = 10;
   const uint64_t first = environment_number("ASHLAR_SEED", 1);
-  const uint64_t count = environment_number("ASHLAR_SEEDS", 100);
+  const uint64_t count = environment_number("ASHLAR_SEEDS", default_count);
   const uint64_t stride = environment_number("ASHLAR_STRIDE", 1);
   std::map<std::string, uint64_t> totals;
   int failures = 0;
   for (uint64_t seed = first; seed < first + count && failures < kMaximumFailures; ++seed) {
-    Outcome outcome = simulate(seed);
+    Outcome outcome = run(seed, Focus::kNone, false);
     for (const auto& [event, times] : outcome.counts) totals[event] += times;
-    if (outcome.failure.empty() && seed % stride == 0 && simulate(seed).trace != outcome.trace)
+    if (outcome.failure.empty() && seed % stride == 0 &&
+        run(seed, Focus::kNone, false).trace != outcome.trace)
       outcome.failure = "a second run has another trace";
     if (outcome.failure.empty()) continue;
     ++failures;
-    ADD_FAILURE() << outcome.failure << "\nreplay: " << replay_command(seed);
+    ADD_FAILURE() << outcome.failure << "\nreplay: " << seed_text(seed)
+                  << " tools/cluster_simulation_test --gtest_filter=" << replay;
   }
   for (const auto& [event, times] : totals) std::cout << times << "\t" << event << "\n";
   if (count < 50) return;
-  for (const char* event : {"write", "read", "uncertain", "power cut", "partition", "shard split",
-                            "snapshot installed", "replica removed", "node retired"}) {
+  for (const char* event : events)
     EXPECT_GT(totals[event], 0U) << "no run has had the event: " << event;
+}
+
+TEST(ClusterSimulation, EverySeedKeepsTheGuaranteesAndRepeats) {
+  run_seeds(simulate, 100, "ClusterSimulation.Replay",
+            {"write", "read", "uncertain", "power cut", "partition", "shard split",
+             "snapshot installed", "replica removed", "node retired"});
+}
+
+TEST(TransactionSimulation, EverySeedIsStrictlySerializableAndRepeats) {
+  run_seeds(simulate_transactions, 50, "TransactionSimulation.Replay",
+            {"write", "read", "transaction", "query", "refused transaction",
+             "uncertain transaction", "power cut", "partition", "shard split"});
+}
+
+TEST(TransactionSimulation, Replay) {
+  const uint64_t seed = environment_number("ASHLAR_SEED", 0);
+  const Outcome outcome = simulate_transactions(seed, Focus::kNone, seed != 0);
+  EXPECT_TRUE(outcome.failure.empty()) << outcome.failure;
+}
+
+// [2PC-6] No call times out here, so a deadlock would last for seconds.
+TEST(TransactionSimulation, OpposedTransactionsFinishWithoutTimeouts) {
+  const auto script = [](cluster_sim::Cluster& nodes) {
+    nodes.call_timeout = 60 * kSecond;
+    nodes.world.run_for(2 * kSecond);
+    cluster_sim::Workload workload(&nodes, true);
+    for (int sent = 0; sent < 40; ++sent) workload.send_span();
+    nodes.world.run_for(kSecond);
+    workload.stop();
+    nodes.world.run_for(20 * kSecond);
+    for (cluster_sim::Process* process : nodes.processes()) {
+      if (process->coordinator().counters.lock_timeouts > 0)
+        nodes.world.fail("a wait for a lock has timed out");
+    }
+    if (workload.longest_span() > 10 * kSecond) nodes.world.fail("a transaction has not ended");
+  };
+  const auto count_failures = [&](std::string_view bug) {
+    planted_bug = bug;
+    int failures = 0;
+    for (uint64_t seed = 1; seed <= 6; ++seed)
+      failures += cluster_sim::run_script(seed, 3, script, false, 3).failure.empty() ? 0 : 1;
+    return failures;
+  };
+  EXPECT_GT(count_failures("waits-out-of-order"), 0);
+  EXPECT_EQ(count_failures({}), 0);
+}
+
+// Each seed kills a node for good at another moment of one transaction.
+TEST(TransactionSimulation, TheDeathOfAnyNodeFreesTheLocksWithinFiveSeconds) {
+  const uint64_t seeds = environment_number("ASHLAR_SEEDS", 60);
+  for (uint64_t seed = 1; seed <= std::min<uint64_t>(seeds, 1000); ++seed) {
+    const auto script = [seed](cluster_sim::Cluster& nodes) {
+      cluster_sim::World& world = nodes.world;
+      world.run_for(2 * kSecond);
+      uint64_t last_value = 0;
+      ObservedTransaction observed;
+      cluster_sim::Process& coordinator = *nodes.process(1);
+      coordinator.after(0, [&] {
+        cluster_sim::run_transaction(coordinator, world, &last_value, &observed,
+                                     [](cluster::Outcome) {});
+      });
+      const uint64_t calls = nodes.last_call + 1 + seed / 3 % 10;
+      world.run_until(kSecond, [&] { return nodes.last_call >= calls; });
+      world.run_for(world.random.below(3 * cluster_sim::kMillisecond));
+      cluster_sim::Machine& victim = nodes.machines.at(1 + seed % 3);
+      victim.is_retired = true;
+      nodes.kill(victim);
+      world.run_for(5 * kSecond);
+      if (cluster_sim::has_transaction_records(nodes)) world.fail("records or locks remain");
+    };
+    EXPECT_EQ(cluster_sim::run_script(seed, 3, script, false, 3).failure, "") << seed;
   }
+}
+
+// The sweeper deletes the head of an expired collection, which a transaction may still have seen.
+TEST(TransactionSimulation, BackgroundWorkGivesWayToLocks) {
+  const auto script = [](cluster_sim::Cluster& nodes) {
+    nodes.world.run_for(2 * kSecond);
+    cluster_sim::Process& leader = *nodes.leaders(1).at(0);
+    cluster::Span span(&leader.coordinator(), cluster::LockMode::kExclusive);
+    cluster::ByShard<cluster::Request> locks;
+    locks[0].locks.add(cluster::slot_of("head"));
+    leader.after(0, [&] { span.lock(locks, false, [](const cluster::Responses&) {}); });
+    nodes.world.run_for(kSecond);
+    const auto replica = leader.led_replica(1);
+    const auto sweep = [&](std::string_view key) {
+      Commit commit;
+      commit.del(key);
+      return cluster::check_unlocked(replica->shard->engine(), commit, replica->participant.locks);
+    };
+    nodes.world.expect(sweep("another head"), "sweeping an unlocked key");
+    if (sweep("head").ok()) nodes.world.fail("a locked key is swept");
+  };
+  planted_bug = "sweep-ignores-locks";
+  EXPECT_NE(cluster_sim::run_script(1, 3, script, false, 1).failure, "");
+  planted_bug = {};
+  EXPECT_EQ(cluster_sim::run_script(1, 3, script, false, 1).failure, "");
 }
 
 // Node 1 proposes to remove node 2 and crashes. Node 2 may then win, and commit its own removal.
 void remove_one_of_two_voters(cluster_sim::Cluster& nodes) {
-  using cluster_sim::kSecond;
   nodes.world.run_for(kSecond);
   nodes.cuts.insert({2, 1});
   nodes.process(1)->host().post(1, 1, [](cluster::RaftGroup* group) {
@@ -119,25 +221,43 @@ TEST(ClusterSimulation, Replay) {
 // Among all kinds of faults, these bugs can take over a hundred seeds.
 Focus focus_for(std::string_view bug) {
   if (bug == "node-uses-own-clock" || bug == "rewind-revives-keys") return Focus::kClocks;
-  if (bug == "read-without-read-index") return Focus::kPartitions;
+  if (bug == "read-without-read-index" || bug == "answer-without-quorum" ||
+      bug == "read-shard-not-confirmed")
+    return Focus::kPartitions;
   return bug == "ack-before-sync" ? Focus::kPowerCuts : Focus::kNone;
 }
 
-class PlantedBug : public testing::TestWithParam<const char*> {};
-
-TEST_P(PlantedBug, IsFound) {
+void find_planted_bug(Simulate run, std::string_view bug) {
   constexpr uint64_t kMaximumSeeds = 3000;
-  const Focus focus = focus_for(GetParam());
+  const Focus focus = focus_for(bug);
   for (uint64_t seed = 1; seed <= kMaximumSeeds; ++seed) {
-    planted_bug = GetParam();
-    const std::string failure = simulate(seed, focus).failure;
+    planted_bug = bug;
+    const std::string failure = run(seed, focus, false).failure;
     planted_bug = {};
     if (failure.empty()) continue;
-    std::cout << "seed " << seed << " " << failure.substr(0, failure.find('\n')) << "\n";
-    EXPECT_EQ(simulate(seed, focus).failure, "") << "the seed also fails without the bug";
+    std::cout << "seed " << seed << " " << failure.substr(0, failure.find('\n')).substr(0, 100)
+              << "\n";
+    EXPECT_EQ(run(seed, focus, false).failure, "") << "the seed also fails without the bug";
     return;
   }
   FAIL() << "no seed fails";
+}
+
+std::string name_of_test(const testing::TestParamInfo<const char*>& tested) {
+  std::string name = tested.param;
+  std::ranges::replace(name, '-', '_');
+  return name;
+}
+
+class PlantedBug : public testing::TestWithParam<const char*> {};
+class PlantedBugOfTransactions : public PlantedBug {};
+
+TEST_P(PlantedBug, IsFound) {
+  find_planted_bug(simulate, GetParam());
+}
+
+TEST_P(PlantedBugOfTransactions, IsFound) {
+  find_planted_bug(simulate_transactions, GetParam());
 }
 
 INSTANTIATE_TEST_SUITE_P(ClusterSimulation, PlantedBug,
@@ -145,11 +265,14 @@ INSTANTIATE_TEST_SUITE_P(ClusterSimulation, PlantedBug,
                                          "reply-before-majority", "applied-index-apart",
                                          "unknown-fate-denied", "node-uses-own-clock",
                                          "rewind-revives-keys", "ack-before-sync"),
-                         [](const auto& tested) {
-                           std::string name = tested.param;
-                           std::ranges::replace(name, '-', '_');
-                           return name;
-                         });
+                         name_of_test);
+INSTANTIATE_TEST_SUITE_P(TransactionSimulation, PlantedBugOfTransactions,
+                         testing::Values("abort-keeps-branch", "answer-without-quorum",
+                                         "decision-deleted-early", "locks-not-rebuilt",
+                                         "read-shard-not-confirmed", "read-passes-lock",
+                                         "read-keeps-old-snapshot", "cut-skips-wait",
+                                         "cut-skips-pause", "apply-can-be-refused"),
+                         name_of_test);
 
 }  // namespace ashlar::cluster_simulation_test
 

@@ -63,7 +63,7 @@ endif()
 # AddressSanitizer, and the group handoffs under ThreadSanitizer.
 foreach(group ci handoffs)
   ashlar_sanitize(${group} server_crash server-blocking server-connections server-pubsub
-    server-transactions server-replication server-cluster server-tls server-reload)
+    server-transactions server-replication server-cluster server-gateway server-tls server-reload)
 endforeach()
 if(ASHLAR_SANITIZE STREQUAL "address")
   ashlar_sanitize(ci server-scripts server-admin_port)

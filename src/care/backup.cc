@@ -55,8 +55,9 @@ bool is_stored_name(std::string_view name) {
 // One backup being taken.
 class BackupRun {
  public:
-  BackupRun(const Engine& engine, const std::string& folder)
+  BackupRun(const Engine& engine, const std::string& folder, std::function<void()> on_moment)
       : engine_(engine),
+        on_moment_(std::move(on_moment)),
         env_(engine.env()),
         folder_(folder),
         shared_(join_path(folder, kSharedFolderName)) {}
@@ -70,6 +71,7 @@ class BackupRun {
     const uint64_t number = last_number_ + 1;
     ASHLAR_TRY_ASSIGN(const auto own, NewFolder::create(env_, backup_path(folder_, number), true));
     CheckpointInfo info;
+    info.on_moment = on_moment_;
     ASHLAR_TRY(engine_.write_checkpoint(
         own->path(), [&](const CheckpointFile& file) { return share(file, info.database_id); },
         &info));
@@ -190,6 +192,7 @@ class BackupRun {
   }
 
   const Engine& engine_;
+  const std::function<void()> on_moment_;
   Env& env_;
   const std::string folder_;
   const std::string shared_;
@@ -232,8 +235,9 @@ Status verify_one(Env& env, const std::string& folder, uint64_t number, const Ba
 
 }  // namespace
 
-Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder) {
-  return BackupRun(engine, folder).run();
+Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
+                                std::function<void()> on_moment) {
+  return BackupRun(engine, folder, std::move(on_moment)).run();
 }
 
 Result<std::vector<BackupInfo>> list_backups(std::string_view folder, Env* env,

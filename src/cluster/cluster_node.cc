@@ -14,7 +14,9 @@
 #include "cluster/driver/server_shard.h"
 #include "cluster/front/command_families.h"
 #include "cluster/front/index_keeper.h"
-#include "cluster/front/slot_router.h"
+#include "cluster/gateway/gateway_commands.h"
+#include "cluster/gateway/gateway_router.h"
+#include "cluster/gateway/unique_values.h"
 #include "cluster/group/steward.h"
 #include "cluster/link/peer_listener.h"
 #include "cluster/peer_service.h"
@@ -51,6 +53,7 @@ class ClusterNode final : public redis::Clustering {
   void attach(const redis::ServerParts& parts) override;
   Status start() override;
   void resign() override;
+  void stop_calls() override;
   Status stop() override;
 
  private:
@@ -72,11 +75,13 @@ class ClusterNode final : public redis::Clustering {
   std::unique_ptr<Directory> directory_;
   std::unique_ptr<ClusterClock> clock_;
   std::unique_ptr<DiskSpace> space_;
+  CallService calls_;
+  std::unique_ptr<Coordinator> coordinator_;
   std::unique_ptr<NodeContext> context_;
   std::unique_ptr<Dialer> dialer_;
   std::unique_ptr<ShardClient> client_;
   std::unique_ptr<ClusterView> view_;
-  std::unique_ptr<SlotRouter> router_;
+  std::unique_ptr<GatewayRouter> router_;
   std::unique_ptr<Steward> steward_;
   std::unique_ptr<RaftLoop> loop_;
   std::unique_ptr<Formation> formation_;
@@ -140,9 +145,10 @@ void ClusterNode::attach(const redis::ServerParts& parts) {
   const MemoryShares memory(server.settings.memory.value_or(0));
   const EngineHosting hosting{
       .threads = &server.threads, .has_external_log = true, .volume_share = kVolumeShareOfDatabase};
-  context_.reset(new NodeContext{
-      {server, *env_, identity_, *directory_, *log_store_, memory, *clock_, *space_, hosting},
-      parts});
+  coordinator_ = std::make_unique<Coordinator>(&calls_, directory_.get());
+  context_.reset(new NodeContext{{server, *env_, identity_, *directory_, *log_store_, memory,
+                                  *clock_, *space_, *coordinator_, hosting},
+                                 parts});
   steward_ = std::make_unique<Steward>(*context_);
   dialer_ = std::make_unique<Dialer>(
       server.settings.cluster.secret, server.tls.get(), &identity_, directory_.get(),
@@ -150,7 +156,8 @@ void ClusterNode::attach(const redis::ServerParts& parts) {
   loop_ = std::make_unique<RaftLoop>(*context_, bridge_, dialer_.get());
   client_ = std::make_unique<ShardClient>(dialer_.get(), directory_.get());
   view_ = std::make_unique<ClusterView>(*context_, *client_);
-  router_ = std::make_unique<SlotRouter>(view_.get());
+  calls_.open(view_.get(), dialer_.get());
+  router_ = std::make_unique<GatewayRouter>(view_.get(), &calls_);
   server.router = router_.get();
   server.shard->is_standby = true;
   connect_controls();
@@ -204,7 +211,7 @@ Status ClusterNode::start() {
   }
   formation_ =
       std::make_unique<Formation>(context_.get(), dialer_.get(), identity_, std::move(seeds));
-  service_ = std::make_unique<PeerService>(view_.get(), formation_.get(), loop_.get());
+  service_ = std::make_unique<PeerService>(view_.get(), formation_.get(), loop_.get(), &calls_);
   listener_ = std::make_unique<PeerListener>(settings.cluster.secret, context_->server.tls.get(),
                                              context_->server.log,
                                              std::bind_front(&PeerService::serve, service_.get()));
@@ -249,13 +256,18 @@ Status ClusterNode::run_as(Identity identity) {
   host_ = std::make_unique<Host>(
       *context_, bridge_, loop_.get(),
       Host::Hooks{[this](const Envelope& envelope) { steward_->want_replica(envelope); },
-                  [this] { steward_->wake(); }, [this] { steward_->tick(); },
+                  [this] { steward_->wake(); },
+                  [this] {
+                    steward_->tick();
+                    coordinator_->tick();
+                  },
                   std::bind_front(serve_shard, context_->parts)});
   ASHLAR_TRY(loop_->start(host_.get()));
   ASHLAR_TRY(host_->open_all(eager));
   view_->host = host_.get();
   steward_->start(host_.get());
-  index_keeper_ = std::make_unique<IndexKeeper>(view_.get());
+  index_keeper_ =
+      std::make_unique<IndexKeeper>(view_.get(), std::bind_front(find_duplicate, view_.get()));
   finder_ = std::make_unique<NodeFinder>(context_.get(), dialer_.get());
   auto balancer = std::make_unique<Balancer>(context_.get(), client_.get(), &view_->readiness);
   const Locked lock(balancer_mutex_);
@@ -305,6 +317,12 @@ void ClusterNode::resign() {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
 }
 
+void ClusterNode::stop_calls() {
+  if (router_ == nullptr) return;
+  calls_.stop();
+  router_->stop();
+}
+
 Status ClusterNode::stop() {
   is_stopping_ = true;
   if (!dialer_ || dialer_->is_stopped()) return {};
@@ -345,6 +363,8 @@ void add_cluster_commands(redis::CommandTable* table) {
   add_wide_maintenance(table);
   add_part_commands(table);
   add_upgrade_commands(table);
+  add_cut_backup(table);
+  add_gateway_commands(table);
   for (const redis::Command& command : table->all()) {
     ASHLAR_CHECK(!command.has(redis::kFansOut | redis::kBroadcasts) ||
                  command.coordinator != nullptr);

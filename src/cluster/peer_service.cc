@@ -37,11 +37,12 @@ Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& f
   ASHLAR_TRY(admit_member(hello));
   if (hello.purpose == Purpose::kSnapshot) return take_snapshot(peer, hello);
   ASHLAR_TRY(peer.out.send(Type::kAnswer));
-  if (hello.purpose == Purpose::kClient) {
+  if (hello.purpose == Purpose::kClient || hello.purpose == Purpose::kCalls) {
     net::Accepted connection = from;
     ASHLAR_TRY_ASSIGN(connection.descriptor, peer.stream->duplicate());
     connection.session = peer.stream->session();
-    context.parts.adopt_peer(std::move(connection));
+    hello.purpose == Purpose::kCalls ? calls_.adopt(std::move(connection))
+                                     : context.parts.adopt_peer(std::move(connection));
     return {};
   }
   loop_.adopt(hello.from, peer.shared_from_this(),

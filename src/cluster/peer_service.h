@@ -4,14 +4,16 @@
 #include "cluster/control/formation.h"
 #include "cluster/driver/raft_loop.h"
 #include "cluster/front/cluster_view.h"
+#include "cluster/gateway/call_service.h"
 
 namespace ashlar::cluster {
 
 // Threads: any, one for each connection.
 class PeerService {
  public:
-  PeerService(const ClusterView* view, const Formation* formation, RaftLoop* loop)
-      : view_(*view), formation_(*formation), loop_(*loop) {}
+  PeerService(const ClusterView* view, const Formation* formation, RaftLoop* loop,
+              CallService* calls)
+      : view_(*view), formation_(*formation), loop_(*loop), calls_(*calls) {}
 
   // See PeerListener::Serve.
   Status serve(Peer& peer, const Hello& hello, const net::Accepted& from);
@@ -28,6 +30,7 @@ class PeerService {
   const ClusterView& view_;
   const Formation& formation_;
   RaftLoop& loop_;
+  CallService& calls_;
 };
 
 }  // namespace ashlar::cluster

@@ -3,12 +3,20 @@
 
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "net/listener.h"
 #include "server/run/parking.h"
 #include "server/run/router.h"
 
 namespace ashlar::redis {
+
+// One of the server's event loops.
+struct LoopAccess {
+  net::EventLoop& events;
+  // Sends a client that the loop holds to its destination. On the loop only.
+  std::function<void(const ClientPointer&)> dispatch;
+};
 
 struct ServerParts {
   ServerState& server;
@@ -17,6 +25,7 @@ struct ServerParts {
   Parking& parking;
   // Serves a connection from another node, which needs no password.
   std::function<void(net::Accepted)> adopt_peer;
+  std::vector<LoopAccess> loops;
 };
 
 // The server calls these in this order, each at most once.
@@ -33,6 +42,8 @@ class Clustering {
   virtual Status start() = 0;
   // Hands its shards' leadership over, while clients are still served.
   virtual void resign() = 0;
+  // After the event loops have stopped: ends whatever waits for them.
+  virtual void stop_calls() = 0;
   // After the event loops and the workers have stopped.
   virtual Status stop() = 0;
 };

@@ -70,11 +70,12 @@ struct Server::Parts {
   Status open();
   Status open_shard();
   void connect_replication();
+  void attach_cluster();
   void add_commands();
   void connect_controls();
   void connect_hooks();
   Status listen();
-  void accept(net::Accepted accepted);
+  void accept(net::Accepted accepted, ClientLoop::Origin origin = ClientLoop::Origin::kClient);
   std::size_t connection_count() const;
   void request_stop();
   Status stop();
@@ -143,17 +144,18 @@ Status Server::Parts::open() {
   if (cluster != nullptr) {
     coordinators = std::make_unique<Workers>(&state.threads.timers, executor.get(),
                                              Place::kCoordinator, kCoordinatorThreads);
-    cluster->attach({state, *executor, pubsub, *parking, [this](net::Accepted accepted) {
-                       const uint64_t id = state.clients.new_id();
-                       loops[id % loops.size()]->adopt(std::move(accepted), id, true);
-                     }});
+  }
+  for (unsigned i = 0; i < state.settings.threads; ++i) {
+    loops.push_back(std::make_unique<ClientLoop>(
+        ClientLoop::Parts{state, *executor, *parking, *readers, *scanners, coordinators.get(),
+                          pubsub, *memory},
+        i));
+  }
+  if (cluster != nullptr) {
+    attach_cluster();
   } else {
     connect_replication();
     shard->writer->state().keys.open();
-  }
-  for (unsigned i = 0; i < state.settings.threads; ++i) {
-    loops.push_back(std::make_unique<ClientLoop>(ClientLoop::Parts{
-        state, *executor, *parking, *readers, *scanners, coordinators.get(), pubsub, *memory}));
   }
   ASHLAR_TRY(listen());
   connect_hooks();
@@ -168,6 +170,18 @@ Status Server::Parts::open() {
   for (const auto& loop : loops) loop->start();
   is_serving = true;
   return {};
+}
+
+void Server::Parts::attach_cluster() {
+  const auto adopt_peer = [this](net::Accepted accepted) {
+    const uint64_t id = state.clients.new_id();
+    loops[id % loops.size()]->adopt(std::move(accepted), id, ClientLoop::Origin::kPeer);
+  };
+  std::vector<LoopAccess> access;
+  access.reserve(loops.size());
+  for (const auto& loop : loops)
+    access.push_back({loop->events(), std::bind_front(&ClientLoop::dispatch, loop.get())});
+  cluster->attach({state, *executor, pubsub, *parking, adopt_peer, std::move(access)});
 }
 
 void Server::Parts::add_commands() {
@@ -192,11 +206,12 @@ void Server::Parts::add_commands() {
       });
   add_change_commands(&state);
   add_replication_commands(&state, &replication);
-  add_script_commands(table, &state.tunables.scripts, [this](int level, std::string_view message) {
-    constexpr LogLevel kLevels[] = {LogLevel::kDebug, LogLevel::kDebug, LogLevel::kInfo,
-                                    LogLevel::kWarning};
-    state.log(kLevels[std::clamp(level, 0, 3)], "script", {{"message", std::string(message)}});
-  });
+  state.scripts = add_script_commands(
+      table, &state.tunables.scripts, [this](int level, std::string_view message) {
+        constexpr LogLevel kLevels[] = {LogLevel::kDebug, LogLevel::kDebug, LogLevel::kInfo,
+                                        LogLevel::kWarning};
+        state.log(kLevels[std::clamp(level, 0, 3)], "script", {{"message", std::string(message)}});
+      });
   add_pubsub_commands(table, &pubsub);
   add_transaction_commands(&state);
   add_hook_commands(&state, [this] { parking->poke(); });
@@ -214,6 +229,7 @@ void Server::Parts::connect_controls() {
   };
   state.controls.end_wait = [this](uint64_t client_id, bool with_error) {
     for (const auto& shard : state.controls.shards()) shard->writer->unblock(client_id, with_error);
+    if (state.router != nullptr) state.router->end_wait(client_id, with_error);
   };
   state.controls.unsubscribe = [this](uint64_t client_id) {
     for (const auto& loop : loops) loop->unsubscribe(client_id);
@@ -268,6 +284,15 @@ Status Server::Parts::listen() {
   for (const auto& listener : listeners) {
     listener->start([this](net::Accepted accepted) { accept(std::move(accepted)); });
   }
+  for (const std::string& host : settings.bind) {
+    if (settings.cluster.gateway_port == 0) break;
+    ASHLAR_TRY_ASSIGN(auto listener,
+                      net::Listener::on_tcp(events, host, settings.cluster.gateway_port));
+    listener->start([this](net::Accepted accepted) {
+      accept(std::move(accepted), ClientLoop::Origin::kGatewayClient);
+    });
+    listeners.push_back(std::move(listener));
+  }
   if (auto listener = claim.listen(state, events)) {
     listener->start([this](net::Accepted accepted) {
       accepted.local_address = kFolderAddress;
@@ -284,14 +309,14 @@ std::size_t Server::Parts::connection_count() const {
   return count;
 }
 
-void Server::Parts::accept(net::Accepted accepted) {
+void Server::Parts::accept(net::Accepted accepted, ClientLoop::Origin origin) {
   if (connection_count() >= std::min(state.tunables.max_clients.load(), client_descriptors)) {
     ++state.counters.rejected_connections;
     return loops.front()->refuser().refuse(accepted, "-ERR max number of clients reached\r\n");
   }
   ++state.counters.connections;
   const uint64_t id = state.clients.new_id();
-  loops[id % loops.size()]->adopt(std::move(accepted), id);
+  loops[id % loops.size()]->adopt(std::move(accepted), id, origin);
 }
 
 void Server::Parts::request_stop() {
@@ -315,6 +340,7 @@ Status Server::Parts::stop() {
     }
   }
   for (const auto& loop : loops) loop->join();
+  if (cluster != nullptr) cluster->stop_calls();
   if (replication != nullptr) replication->stop();
   sweeper.reset();
   coordinators.reset();

@@ -54,7 +54,15 @@ TransactionState::~TransactionState() {
 void TransactionState::end() {
   if (!snapshot_) return;
   snapshot_.reset();
-  engine_.release(&hold_);
+  if (has_own_hold_) engine_.release(&hold_);
+}
+
+void TransactionState::read_like(const TransactionState& other) {
+  end();
+  has_own_hold_ = false;
+  hold_.sequence = other.hold_.sequence;
+  hold_.clock_ms = other.hold_.clock_ms;
+  snapshot_.emplace(hold_.sequence, nullptr);
 }
 
 uint64_t TransactionState::lifetime_ns() const {

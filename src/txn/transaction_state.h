@@ -47,6 +47,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
 
   // Makes a read-only transaction read at an older snapshot, which must outlive it.
   void read_at(const Snapshot& snapshot) { snapshot_.emplace(snapshot.sequence(), nullptr); }
+  // Makes it read at the snapshot and the time of `other`, which must stay open meanwhile.
+  void read_like(const TransactionState& other);
 
   // Keys are stored keys (base/key_space.h).
   Status set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl);
@@ -95,6 +97,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
     contested_.emplace(key, first_owner);
   }
   bool was_contested(std::string_view key) const { return contested_.contains(key); }
+  // kDuplicate if a contested key still has several owners.
+  Status settle_contested();
   // How many writes it has made or taken back.
   uint64_t changes() const { return writes_.changes(); }
   // What the keys written by now take in the commit, and how much it may take.
@@ -152,8 +156,6 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::unique_ptr<Cursor> new_stored_cursor(std::unique_ptr<UserCursor> base, CursorBounds bounds);
   // open_base() without the limit of `bounds`.
   std::unique_ptr<UserCursor> open_whole_base(const CursorBounds& bounds) const;
-  // kDuplicate if a contested key still has several owners.
-  Status settle_contested();
   // Reads the snapshot; null if the transaction is too old.
   std::unique_ptr<UserCursor> open_base(const CursorBoundsView& bounds) const;
   bool records_reads() const;
@@ -180,6 +182,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   int open_changes_ = 0;                                       // nested calls of all_or_nothing()
   bool was_logged_ = false;
   bool validates_expiry_ = false;
+  bool has_own_hold_ = true;
 };
 
 }  // namespace ashlar

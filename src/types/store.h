@@ -47,7 +47,7 @@ Status wrong_type();
 class Store {
  public:
   Store(TransactionState& transaction, CollectionIds& ids) : transaction_(transaction), ids_(ids) {}
-  // Reads and writes `backend`. The transaction of `local` is only a placeholder.
+  // Reads and writes `backend`. The transaction of `local` then holds no data.
   Store(const Store& local, StoreBackend* backend)
       : transaction_(local.transaction_), ids_(local.ids_), backend_(backend) {}
 

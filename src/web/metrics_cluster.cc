@@ -74,6 +74,35 @@ Status check_replicas(const cluster::ClusterView& view) {
   return {};
 }
 
+void add_transactions(const cluster::ClusterView& view, MetricSet* metrics) {
+  const cluster::TransactionCounters& counters = view.context.coordinator.counters;
+  metrics->counter("cluster_forwarded_requests_total", counters.forwarded,
+                   "Requests that this gateway has sent to one shard.");
+  metrics->counter("cluster_transaction_commits_total", counters.commits,
+                   "Transactions across shards that this node has committed.");
+  metrics->counter(
+      "cluster_transaction_conflicts_total", counters.conflicts,
+      "Transactions of gateways that failed because a watched or read key had changed.");
+  metrics->counter("cluster_transaction_restarts_total", counters.restarts,
+                   "Attempts that were repeated because of a lock or a change of leader.");
+  metrics->counter("cluster_cuts_total", counters.cuts,
+                   "Snapshots of all shards that this node has taken.");
+  metrics->counter("cluster_lock_waits_total", counters.lock_waits,
+                   "Transactions that have waited for locks on this node's shards.");
+  metrics->counter("cluster_lock_wait_seconds_total",
+                   static_cast<double>(counters.lock_wait_ns) / 1e9, "How long they have waited.");
+  metrics->counter("cluster_lock_timeouts_total", counters.lock_timeouts,
+                   "Those waits that were given up after 5 seconds.");
+  const uint64_t now_ns = view.context.env.monotonic_ns();
+  uint64_t oldest_ns = now_ns;
+  for (const auto& replica : view.replicas()) {
+    if (const uint64_t since_ns = replica->participant.oldest_prepared_ns(); since_ns != 0)
+      oldest_ns = std::min(oldest_ns, since_ns);
+  }
+  metrics->gauge("cluster_oldest_prepared_seconds", static_cast<double>(now_ns - oldest_ns) / 1e9,
+                 "For how long a transaction has been prepared on one of this node's shards.");
+}
+
 }  // namespace
 }  // namespace ashlar::web::cluster_metrics
 
@@ -91,6 +120,7 @@ void add_cluster_metrics(const redis::ServerState& server, MetricSet* metrics) {
   metrics->gauge("cluster_disk_full", view.context.space.is_full(),
                  "Whether this node keeps its remaining disk space for deletions.");
   cluster_metrics::add_totals(*topology, metrics);
+  cluster_metrics::add_transactions(view, metrics);
   const auto add_shard = [&](const cluster::ShardView& shard) {
     metrics->set_shard(shard_label(shard.group));
     cluster_metrics::add_shard(*topology, shard, metrics);

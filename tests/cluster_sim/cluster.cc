@@ -11,13 +11,14 @@ net::Address address_of(NodeId id) {
   return {"node" + std::to_string(id), 1};
 }
 
-Cluster::Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes)
+Cluster::Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes, int shards)
     : world(simulated),
       bridge(library),
       raft_log_bytes(world.pick(std::array<uint64_t, 3>{4 << 10, 16 << 10, 1 << 20})),
       latency_(world.pick(std::array{200 * kMicrosecond, 2 * kMillisecond, 20 * kMillisecond})) {
   cluster::Founding founding;
   founding.shards = world.random.one_in(4) ? 2 : 1;
+  if (shards != 0) founding.shards = shards;
   if (nodes == 5) founding.replicas = 5;
   for (NodeId id = 1; id <= nodes; ++id) founding.founders.push_back({address_of(id), id, {}});
   for (NodeId id = 1; id <= nodes; ++id) add_machine(id, founding);

@@ -41,8 +41,8 @@ class Cluster {
  public:
   using Delivery = std::function<void(Process&)>;
 
-  // Draws the number of shards, and the settings, and starts the founders.
-  Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes);
+  // Draws the settings, and the number of shards unless that is given, and starts the founders.
+  Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes, int shards = 0);
   ~Cluster();
 
   // Adds the machine of a node that the table of nodes has got.
@@ -69,6 +69,10 @@ class Cluster {
   std::set<std::pair<NodeId, NodeId>> cuts;
   // Until then packets are lost, duplicated and reordered.
   uint64_t lossy_until = 0;
+  // Of the calls of transactions across shards.
+  uint64_t call_timeout = 1500 * kMillisecond;
+  bool delays_calls = false;
+  uint64_t last_call = 0;
   // Is called whenever a process has applied entries.
   std::function<void(Process&)> on_applied = [](Process& /*process*/) {};
 

@@ -34,6 +34,13 @@ class SimService final : public cluster::ShardService {
   }
   void redirect_clients() override {}
   void wake_clients() override {}
+  void wake_writer() override {
+    process_.post([&process = process_, shard = &shard_] {
+      for (const auto& replica : process.host().all()) {
+        if (replica->shard.get() == shard) process.wake_writer(replica->group);
+      }
+    });
+  }
 
  private:
   Process& process_;
@@ -76,6 +83,7 @@ Process::~Process() {
   if (host_ != nullptr) host_->machine().stop();
   posted_.clear();
   events_.clear();
+  calls_.clear();
   if (host_ != nullptr) static_cast<void>(host_->close_all().ok());
 }
 
@@ -107,8 +115,8 @@ Status Process::start() {
   ASHLAR_TRY(opened);
   const EngineHosting hosting{.has_external_log = true, .volume_share = kVolumeShare};
   context_.reset(new cluster::GroupContext{server_, env, machine_.identity, directory_, *log_store_,
-                                           cluster::MemoryShares(0), *clock_, *space_, hosting,
-                                           std::chrono::milliseconds(0)});
+                                           cluster::MemoryShares(0), *clock_, *space_, coordinator_,
+                                           hosting, std::chrono::milliseconds(0)});
   steward_ = std::make_unique<cluster::Steward>(*context_);
   std::vector<GroupId> eager;
   if (!std::exchange(machine_.identity.is_set_up, true)) {
@@ -192,6 +200,10 @@ void Process::advance() {
 
 void Process::tick() {
   host_->machine().tick();
+  coordinator_.tick();
+  for (const auto& replica : host_->all()) {
+    if (replica->participant.has_work()) wake_writer(replica->group);
+  }
   if (world_.now() >= machine_.disk_hangs_until) machine_.env->run_background();
   after(cluster::kTickNs + world_.random.below(kMillisecond), [this] { tick(); });
 }
@@ -263,14 +275,90 @@ void Process::transact(GroupId group,
   const std::shared_ptr<Replica> replica = led_replica(group);
   const std::shared_ptr<void> turn = replica == nullptr ? nullptr : replica->take_turn();
   if (turn == nullptr) return done(cluster::not_leader());
+  run_batch(replica, turn, body, done);
+}
+
+void Process::run_batch(const std::shared_ptr<Replica>& replica, const std::shared_ptr<void>& turn,
+                        const std::function<Status(Replica&, TransactionState&)>& body,
+                        const Replica::Done& done) {
   TransactionState transaction(replica->shard->engine(), {.isolation = Isolation::kSnapshot},
                                &DatabaseInternals::indexes(replica->shard->database()));
-  SimRelay relay(replica.get(), [this, turn, done](const Status& outcome) {
-    if (!has_stopped_) done(outcome);
+  redis::BatchPartner* const partner = replica->shard->partner;
+  redis::BatchPartner::Share share;
+  if (partner != nullptr && partner->has_work())
+    share = partner->begin_batch(transaction, watches_);
+  const Status own = share.excludes_commands
+                         ? cluster::not_leader()
+                         : transaction.all_or_nothing([&] { return body(*replica, transaction); });
+  const bool has_writes = !transaction.writes().empty();
+  const auto end = [this, turn, done, own, partner, has_writes](const Status& outcome) {
+    if (has_stopped_) return;
+    if (partner != nullptr) partner->end_batch(outcome, has_writes);
+    done(own.ok() ? outcome : own);
+  };
+  if (!has_writes) return share.needs_confirmation ? replica->confirm(end) : end({});
+  SimRelay relay(replica.get(), end);
+  if (const Status proposed = transaction.commit_to(&relay); !proposed.ok()) end(proposed);
+}
+
+void Process::wake_writer(GroupId group) {
+  if (!woken_writers_.insert(group).second) return;
+  after(200 * kMicrosecond, [this, group] {
+    woken_writers_.erase(group);
+    const std::shared_ptr<Replica> replica = host_->find(group);
+    if (replica == nullptr || group == cluster::kMetaGroup || !replica->participant.has_work() ||
+        replica->shard->is_closed()) {
+      return;
+    }
+    const std::shared_ptr<void> turn = replica->take_turn();
+    if (turn == nullptr) return after(2 * kMillisecond, [this, group] { wake_writer(group); });
+    run_batch(
+        replica, turn, [](Replica&, TransactionState&) { return Status(); }, [](const Status&) {});
   });
-  Status proposed = body(*replica, transaction);
-  if (proposed.ok()) proposed = transaction.commit_to(&relay);
-  if (!proposed.ok()) done(proposed);
+}
+
+void Process::call(NodeId node, const cluster::Request& request, cluster::Respond respond) {
+  if (has_stopped_) return;
+  const uint64_t number = ++cluster_.last_call;
+  calls_[number] = std::move(respond);
+  const std::string payload = request.encode();
+  world_.hash(payload);
+  const bool is_sent = cluster_.send(id(), node, [from = id(), number, payload](Process& peer) {
+    peer.serve_call(from, number, payload);
+  });
+  after(is_sent ? cluster_.call_timeout : kMillisecond, [this, number, is_sent] {
+    end_call(number, {is_sent ? cluster::Outcome::kUnknown : cluster::Outcome::kLost});
+  });
+}
+
+void Process::serve_call(NodeId from, uint64_t number, const std::string& payload) {
+  const std::optional<cluster::Request> request = cluster::Request::decode(payload);
+  if (!request) return world_.fail("a malformed request");
+  if (!served_calls_.insert(number).second) return;
+  const auto respond = [this, from, number](const cluster::Response& response) {
+    if (has_stopped_) return;
+    cluster_.send(id(), from, [number, bytes = response.encode()](Process& caller) {
+      caller.end_call(number, cluster::Response::decode(bytes).value_or(
+                                  cluster::Response{cluster::Outcome::kFailed}));
+    });
+  };
+  const std::shared_ptr<Replica> replica = host_->find(request->group);
+  if (replica == nullptr) return respond({cluster::Outcome::kLost});
+  if (request->verb >= cluster::Verb::kGet) return respond(replica->participant.read(*request));
+  // The network is too even for a step of the protocol to be overtaken by a whole recovery.
+  const uint64_t delay =
+      cluster_.delays_calls && world_.random.one_in(12)
+          ? world_.random.below(world_.random.one_in(4) ? 2 * kSecond : 100 * kMillisecond)
+          : 0;
+  after(delay, [this, request = *request, respond] {
+    const std::shared_ptr<Replica> current = host_->find(request.group);
+    current == nullptr ? respond({cluster::Outcome::kLost})
+                       : current->participant.receive(request, respond);
+  });
+}
+
+void Process::end_call(uint64_t number, const cluster::Response& response) {
+  if (const auto ended = calls_.extract(number)) ended.mapped()(response);
 }
 
 void Process::confirm(GroupId group, const Replica::Done& done) {

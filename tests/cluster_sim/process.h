@@ -14,7 +14,9 @@ namespace ashlar::cluster_sim {
 
 // Ownership: its machine's. Destroying it is a crash: its jobs and events are dropped.
 // Threads:   the world's.
-class Process final : public cluster::GroupDriver, public std::enable_shared_from_this<Process> {
+class Process final : public cluster::GroupDriver,
+                      public cluster::Messenger,
+                      public std::enable_shared_from_this<Process> {
  public:
   Process(Cluster* cluster, Machine* machine);
   ~Process() override;
@@ -22,8 +24,10 @@ class Process final : public cluster::GroupDriver, public std::enable_shared_fro
 
   NodeId id() const { return machine_.id(); }
   Machine& machine() const { return machine_; }
+  const Cluster& nodes() const { return cluster_; }
   cluster::Host& host() const { return *host_; }
   const cluster::GroupContext& context() const { return *context_; }
+  cluster::Coordinator& coordinator() { return coordinator_; }
   std::shared_ptr<const cluster::Topology> topology() const { return directory_.topology(); }
   // Null unless the replica here serves.
   std::shared_ptr<Replica> led_replica(GroupId group) const;
@@ -35,6 +39,8 @@ class Process final : public cluster::GroupDriver, public std::enable_shared_fro
   // Runs the posted events and the replies, as other threads do while a job waits for them.
   void run_posted();
 
+  // Starts a batch for the group's participant, as soon as the commit turn is free.
+  void wake_writer(GroupId group);
   // Does what the server's writer does with a batch. `done` is not called after a crash.
   void transact(GroupId group, const std::function<Status(Replica&, TransactionState&)>& body,
                 const Replica::Done& done);
@@ -48,6 +54,7 @@ class Process final : public cluster::GroupDriver, public std::enable_shared_fro
   bool post(std::function<void()> event) override;
   void send_snapshot(std::shared_ptr<Replica> replica, const cluster::Envelope& envelope) override;
   void deliver_publication(std::string_view /*payload*/) override {}
+  void call(NodeId node, const cluster::Request& request, cluster::Respond respond) override;
 
  private:
   Status open_log();
@@ -58,6 +65,11 @@ class Process final : public cluster::GroupDriver, public std::enable_shared_fro
   void tick();
   void receive(NodeId from, const replication::Packet& packet);
   void work_on(cluster::Job* job);
+  void run_batch(const std::shared_ptr<Replica>& replica, const std::shared_ptr<void>& turn,
+                 const std::function<Status(Replica&, TransactionState&)>& body,
+                 const Replica::Done& done);
+  void serve_call(NodeId from, uint64_t number, const std::string& payload);
+  void end_call(uint64_t number, const cluster::Response& response);
 
   Cluster& cluster_;
   World& world_;
@@ -67,6 +79,8 @@ class Process final : public cluster::GroupDriver, public std::enable_shared_fro
   std::unique_ptr<Database> log_database_;
   std::unique_ptr<raft::LogStore> log_store_;
   cluster::Directory directory_;
+  cluster::Coordinator coordinator_{this, &directory_};
+  redis::WatchTable watches_;
   std::unique_ptr<cluster::ClusterClock> clock_;
   std::unique_ptr<cluster::DiskSpace> space_;
   std::unique_ptr<cluster::GroupContext> context_;
@@ -77,6 +91,9 @@ class Process final : public cluster::GroupDriver, public std::enable_shared_fro
   uint64_t last_event_ = 0;
   std::deque<World::Event> posted_;
   std::set<NodeId> greeted_;
+  std::map<uint64_t, cluster::Respond> calls_;
+  std::set<uint64_t> served_calls_;  // a connection delivers nothing twice
+  std::set<GroupId> woken_writers_;
   uint64_t deadline_ns_ = UINT64_MAX;
   bool has_stopped_ = false;
 };

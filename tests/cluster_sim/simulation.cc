@@ -1,6 +1,7 @@
 #include "cluster_sim/simulation.h"
 
 #include "cluster_sim/replica_checks.h"
+#include "cluster_sim/transactions.h"
 #include "cluster_sim/workload.h"
 
 namespace ashlar::cluster_sim {
@@ -14,14 +15,19 @@ constexpr uint64_t kClockRecoveryTime = 7 * kSecond;
 
 class Simulation {
  public:
-  Simulation(Cluster& cluster, Focus focus)
-      : world_(cluster.world), cluster_(cluster), faults_(&cluster_, &control_, focus) {}
+  Simulation(Cluster& cluster, Focus focus, bool spans)
+      : world_(cluster.world),
+        cluster_(cluster),
+        workload_(&cluster_, spans),
+        faults_(&cluster_, &control_, focus) {}
 
   void run() {
     inject_faults();
     await_rest();
     if (!faults_.has_kept_time()) check_that_expiry_resumes();
     expect_progress();
+    if (!world_.run_until(kRecoveryTimeout, [this] { return !has_transaction_records(cluster_); }))
+      world_.fail("a transaction's records or locks remain");
     await_rest();
     if (world_.has_failed()) return;
     workload_.check_history();
@@ -38,6 +44,7 @@ class Simulation {
           world_.random.below(world_.random.one_in(3) ? 100 * kMillisecond : 2 * kSecond));
     }
     faults_.heal();
+    cluster_.delays_calls = false;
     workload_.stop();
   }
 
@@ -63,18 +70,19 @@ class Simulation {
   Cluster& cluster_;
   ReplicaChecks checks_{&cluster_};
   Control control_{&cluster_};
-  Workload workload_{&cluster_};
+  Workload workload_;
   Faults faults_;
 };
 
 }  // namespace
 
-Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool prints_trace) {
+Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool prints_trace,
+                   int shards) {
   static const Result<raft::BridgeLibrary> bridge = raft::BridgeLibrary::load();
   World world(seed, prints_trace);
   if (world.expect(bridge.status(), "loading the Raft library")) {
     bridge->run_on_go_thread([&] {
-      Cluster cluster(world, *bridge, nodes);
+      Cluster cluster(world, *bridge, nodes, shards);
       script(cluster);
     });
   }
@@ -83,8 +91,17 @@ Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool print
 
 Outcome simulate(uint64_t seed, Focus focus, bool prints_trace) {
   constexpr NodeId kFounders[] = {3, 3, 3, 5, 3, 2, 3, 4, 3, 1, 3};
-  const auto script = [focus](Cluster& cluster) { Simulation(cluster, focus).run(); };
+  const auto script = [focus](Cluster& cluster) { Simulation(cluster, focus, false).run(); };
   return run_script(seed, kFounders[seed % std::size(kFounders)], script, prints_trace);
+}
+
+Outcome simulate_transactions(uint64_t seed, Focus focus, bool prints_trace) {
+  const auto script = [focus](Cluster& cluster) {
+    cluster.delays_calls = cluster.world.random.one_in(2);
+    Simulation(cluster, focus, true).run();
+  };
+  return run_script(seed, seed % 7 == 0 ? 5 : 3, script, prints_trace,
+                    2 + static_cast<int>(seed % 2));
 }
 
 }  // namespace ashlar::cluster_sim

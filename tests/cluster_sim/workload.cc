@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "cluster_sim/transactions.h"
 #include "commands/core/errors.h"
 
 namespace ashlar::cluster_sim {
@@ -10,15 +11,10 @@ namespace {
 
 using Kind = ObservedOperation::Kind;
 
-constexpr uint32_t kLists = 6;
 // A node that is paused just after its start takes its time from reports that have waited.
 constexpr uint64_t kExpirySlack = 5 * kSecond;
 // Larger than a part of an entry.
 constexpr std::size_t kLargeValueBytes = 70'000;
-
-std::string list_key(uint32_t list) {
-  return "{list" + std::to_string(list) + "}";
-}
 
 bool has_list(const Replica& replica, uint32_t list) {
   return replica.owns(cluster::slot_of(list_key(list)));
@@ -26,7 +22,8 @@ bool has_list(const Replica& replica, uint32_t list) {
 
 }  // namespace
 
-Workload::Workload(Cluster* cluster) : cluster_(*cluster), world_(cluster->world) {
+Workload::Workload(Cluster* cluster, bool spans)
+    : cluster_(*cluster), world_(cluster->world), spans_(spans) {
   send_next();
 }
 
@@ -34,9 +31,56 @@ Workload::Workload(Cluster* cluster) : cluster_(*cluster), world_(cluster->world
 void Workload::send_next() {
   if (is_stopped_) return;
   const auto list = static_cast<uint32_t>(world_.random.below(kLists));
-  send(list, !world_.random.one_in(3));
+  if (spans_ && world_.random.one_in(2)) {
+    send_span();
+  } else {
+    send(list, !world_.random.one_in(spans_ ? 2 : 3));
+  }
   const uint64_t longest = world_.random.one_in(2) ? 150 * kMillisecond : 5 * kMillisecond;
   world_.after(world_.random.below(longest), [this] { send_next(); });
+}
+
+void Workload::send_span() {
+  const std::vector<Process*> running = cluster_.processes();
+  if (running.empty()) return;
+  Process* const process = world_.pick(running);
+  const bool is_query = world_.random.one_in(4);
+  Request& request = requests_.emplace_back(
+      Request{.writes = !is_query && !world_.random.one_in(5), .spans = true});
+  request.observed.begin_ns = world_.now();
+  const auto done = [this, node = process->id(), &request](cluster::Outcome outcome) {
+    request.observed.end_ns = world_.now() + kMicrosecond;
+    if (outcome != cluster::Outcome::kUnknown)
+      request.fate = outcome == cluster::Outcome::kOk ? Fate::kDone : Fate::kRefused;
+    if (outcome == cluster::Outcome::kUnknown) world_.note(node, "uncertain transaction");
+  };
+  process->after(kMicrosecond, [this, process, &request, is_query, done] {
+    is_query ? run_query(*process, world_, &request.observed, done)
+             : run_transaction(*process, world_, request.writes ? &last_value_ : nullptr,
+                               &request.observed, done);
+  });
+}
+
+uint64_t Workload::longest_span() const {
+  uint64_t longest = 0;
+  for (const Request& request : requests_) {
+    const uint64_t end = request.observed.end_ns == 0 ? world_.now() : request.observed.end_ns;
+    if (request.spans) longest = std::max(longest, end - request.observed.begin_ns);
+  }
+  return longest;
+}
+
+// [LOCK-1]
+Status Workload::check_locks(const Replica& replica, const Request& request,
+                             SequenceNumber snapshot) const {
+  cluster::LockSet slots{request.writes ? cluster::LockMode::kExclusive
+                                        : cluster::LockMode::kShared};
+  for (const ObservedOperation& operation : request.observed.operations)
+    slots.add(cluster::slot_of(list_key(operation.key)));
+  const bool is_free =
+      !spans_ || replica.participant.locks.check(slots, snapshot, request.writes) ==
+                     cluster::LockTable::Verdict::kFree;
+  return is_free ? Status() : redis::try_again("a slot is locked");
 }
 
 Workload::Request& Workload::send(uint32_t list, bool writes) {
@@ -59,26 +103,36 @@ Workload::Request& Workload::send(uint32_t list, bool writes) {
 void Workload::serve(Process& process, GroupId group, Request& request) {
   if (!request.writes) {
     return process.confirm(group, [this, &process, group, &request](const Status& confirmed) {
-      answer(process.id(), request, confirmed.ok() ? read(process, group, request) : confirmed);
+      confirmed.ok() ? read(process, group, request) : answer(process.id(), request, confirmed);
     });
   }
   process.transact(
       group,
       [&](Replica& replica, TransactionState& transaction) {
-        return execute(replica, transaction, request);
+        ASHLAR_TRY(execute(replica, transaction, request));
+        return check_locks(replica, request, transaction.sequence());
       },
       [this, node = process.id(), &request](const Status& outcome) {
         answer(node, request, outcome);
       });
 }
 
-Status Workload::read(Process& process, GroupId group, Request& request) {
+// A server's thread takes one snapshot for several requests, so it may look at the locks much
+// later.
+void Workload::read(Process& process, GroupId group, Request& request) {
   const std::shared_ptr<Replica> replica = process.led_replica(group);
-  if (replica == nullptr) return cluster::not_leader();
+  if (replica == nullptr) return answer(process.id(), request, cluster::not_leader());
   TransactionState transaction(replica->shard->engine(), {.read_only = true});
-  ASHLAR_TRY(execute(*replica, transaction, request));
-  check_leases(transaction, request);
-  return {};
+  const Status executed = execute(*replica, transaction, request);
+  if (executed.ok()) check_leases(transaction, request);
+  if (!executed.ok() || !spans_) return answer(process.id(), request, executed);
+  process.after(
+      world_.random.below(world_.random.one_in(2) ? kMicrosecond : 100 * kMillisecond),
+      [this, &process, group, &request, snapshot = transaction.sequence()] {
+        const std::shared_ptr<Replica> leader = process.led_replica(group);
+        answer(process.id(), request,
+               leader == nullptr ? cluster::not_leader() : check_locks(*leader, request, snapshot));
+      });
 }
 
 Status Workload::execute(const Replica& replica, TransactionState& transaction, Request& request) {
@@ -121,8 +175,9 @@ Status Workload::take_lease(TransactionState& transaction, Request& request) {
 void Workload::check_leases(TransactionState& transaction, const Request& reader) {
   for (const Request& writer : requests_) {
     const ObservedTransaction& write = writer.observed;
-    if (!writer.writes || writer.list != reader.list || writer.fate != Fate::kDone ||
-        write.begin_ns < trusted_from_ || write.end_ns >= reader.observed.begin_ns) {
+    if (!writer.writes || writer.spans || writer.list != reader.list ||
+        writer.fate != Fate::kDone || write.begin_ns < trusted_from_ ||
+        write.end_ns >= reader.observed.begin_ns) {
       continue;
     }
     if (transaction.get(writer.lease_key, nullptr, nullptr).ok()) {

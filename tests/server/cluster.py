@@ -15,6 +15,7 @@ class Node(Ashlar):
     def __init__(self, folder):
         super().__init__(folder)
         self.cluster_port = free_port()
+        self.gateway_port = free_port()
         self.password = None
 
     @property
@@ -29,6 +30,11 @@ class Node(Ashlar):
             return client(*arguments)
         finally:
             client.close()
+
+    def gateway(self, protocol=2, timeout=60):
+        """A client of the gateway port."""
+        self.clients.append(Client(self.gateway_port, protocol, timeout))
+        return self.clients[-1]
 
     def set_flag(self, name, value):
         """For the next start."""
@@ -56,7 +62,7 @@ def text_of(reply):
 class Cluster:
     """`flags` go to every node. Call start() once the founders' folders are as wanted."""
 
-    def __init__(self, folder, *flags, nodes=3, shards=None, cluster_ports=()):
+    def __init__(self, folder, *flags, nodes=3, shards=None, cluster_ports=(), gateway=False):
         if not pathlib.Path(os.environ["ASHLAR_SERVER"]).with_name("libashlar_raft.so").exists():
             pytest.skip("the server was built without Go: scripts/dependencies cluster")
         self.folder = folder
@@ -64,6 +70,7 @@ class Cluster:
         folder.mkdir(parents=True, exist_ok=True)
         self.secret.write_text("a secret for tests\n")
         self.flags = flags
+        self.has_gateway = gateway
         self.nodes = [Node(folder / f"node{number}") for number in range(1, nodes + 1)]
         for node, port in zip(self.nodes, cluster_ports):
             node.cluster_port = port
@@ -74,6 +81,7 @@ class Cluster:
 
     def _configure(self, node, *flags):
         flags = ("--cluster-port", node.cluster_port, "--cluster-secret-file", self.secret,
+                 *(["--gateway-port", node.gateway_port] if self.has_gateway else []),
                  *flags, *self.flags)
         node.flags = [str(flag) for flag in flags]
 

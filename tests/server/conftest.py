@@ -61,7 +61,7 @@ def pair(request, server, redis_server):
 
 @pytest.fixture
 def make_cluster(tmp_path):
-    """make_cluster(FLAG…, nodes=3, shards=None) gives a Cluster that is not yet started."""
+    """make_cluster(FLAG…, nodes=3, shards=None, gateway=False) gives a Cluster to be started."""
     made = []
 
     def make(*flags, **options):

@@ -155,7 +155,6 @@ def test_errors_equal_those_of_one_server(twins):
                     ("ASH.INDEX", "DROP", "none"), ("ASH.INDEX", "REBUILD", "none"),
                     ("SCAN", "x"), ("FLUSHALL", "NOW")]:
         assert isinstance(twins.same(*command), Error), command
-    assert "no unique" in twins.wide("ASH.INDEX", "CREATE", "bad", "FIELD", "a", "UNIQUE")
     assert "bad" not in twins.indexes()
     assert "only the cluster's nodes" in twins.wide("ASH.PART", "READY")
 

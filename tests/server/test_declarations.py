@@ -6,7 +6,7 @@ from redis_versions import as_version_7
 
 MISSING = {"script|debug", "memory|malloc-stats", "lolwut"}
 FOR_PEERS = {"ash.meta", "ash.meta|join", "ash.raft|help", "ash.part|rows"}
-STANDALONE_ONLY = {"move", "replicaof", "slaveof", "failover", "ash.sync", "ash.takeover"}
+STANDALONE_ONLY = {"replicaof", "slaveof", "failover", "ash.sync", "ash.takeover"}
 CLUSTER_ONLY = {"cluster", "cluster|slots", "cluster|help", "readonly", "asking", "ash.shard",
                 "ash.cluster", "ash.cluster|status"}
 

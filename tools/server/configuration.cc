@@ -79,6 +79,24 @@ std::vector<SettingSpec> cluster_specs() {
                            parse_setting(text, Units::kNone, 1, UINT16_MAX));
          return {};
        }},
+      {"gateway-port", "PORT", "where clients without cluster mode reach the whole cluster (none)",
+       [](Text text, Configuration& to) -> Status {
+         ASHLAR_TRY_ASSIGN(to.settings.cluster.gateway_port,
+                           parse_setting(text, Units::kNone, 0, UINT16_MAX));
+         return {};
+       }},
+      {"gateway-announce-port", "PORT",
+       "the port that Sentinel clients are sent to (--gateway-port)",
+       [](Text text, Configuration& to) -> Status {
+         ASHLAR_TRY_ASSIGN(to.settings.cluster.announced_gateway_port,
+                           parse_setting(text, Units::kNone, 1, UINT16_MAX));
+         return {};
+       }},
+      {"gateway-name", "NAME", "the master's name for clients in Sentinel mode (mymaster)",
+       [](Text text, Configuration& to) {
+         to.settings.cluster.gateway_name = text;
+         return Status();
+       }},
       {"replicas", "COUNT", "copies of each shard: 3 or 5, the same on all nodes (3)",
        [](Text text, Configuration& to) {
          return choose(text, {{"3", 3}, {"5", 5}}, &to.settings.cluster.replicas);

@@ -19,6 +19,17 @@ void declare_setting(CLI::App& app, const SettingSpec& spec, SettingValues* valu
   if (spec.is_list) option->join(',');
 }
 
+void declare_restore(CLI::App& app, Flags* flags) {
+  CLI::App* const command = app.add_subcommand(
+      "restore", "restore an ASH.CLUSTER BACKUP into the new --dir of a cluster's founder");
+  command->fallthrough();
+  command->add_option("--from", flags->restored_folders, "the nodes' backup folders")
+      ->type_name("FOLDER")
+      ->required();
+  command->add_option("--backup", flags->restored_cut, "the backup to take (the newest)")
+      ->type_name("ID");
+}
+
 void declare_recovery(CLI::App& app, Flags* flags) {
   CLI::App* const command = app.add_subcommand(
       "recover", "after a lost quorum, make the stopped node in --dir a new cluster");
@@ -46,11 +57,13 @@ Result<Flags> parse_flags(int argc, char** argv) {
   app.add_flag("--check-config", flags.only_checks, "check the settings and exit");
   for (const SettingSpec& spec : setting_specs()) declare_setting(app, spec, &flags.values);
   declare_recovery(app, &flags);
+  declare_restore(app, &flags);
   app.get_formatter()->column_width(34);
   app.footer(
       "A setting such as --client-memory can also be given as ASHLAR_CLIENT_MEMORY, or as\n"
       "client-memory in the file. A flag overrides a variable, which overrides the file.\n"
-      "recover also takes --from, --accept-lost-slots and --dry-run; see recover --help.");
+      "recover also takes --from, --accept-lost-slots and --dry-run; see recover --help.\n"
+      "restore also takes --from and --backup; see restore --help.");
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {

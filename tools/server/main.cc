@@ -183,6 +183,11 @@ int run(int argc, char** argv) {
     std::puts("the configuration is valid");
     return 0;
   }
+  if (!flags->restored_folders.empty()) {
+    const Status restored =
+        run_restore(configuration->settings, flags->restored_folders, flags->restored_cut);
+    return restored.ok() ? 0 : refuse(restored);
+  }
   if (flags->recovers) {
     const Status recovered = run_recovery(configuration->settings, flags->recovery);
     return recovered.ok() ? 0 : refuse(recovered);

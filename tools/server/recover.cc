@@ -5,6 +5,7 @@
 
 #include <cstdio>
 
+#include "cluster/gateway/cut_backup.h"
 #include "env/posix/posix_env.h"
 #include "tools/server/setting_values.h"
 
@@ -18,6 +19,16 @@ constexpr char kStepsAfterRecovery[] =
     "The old content is in the subfolder before-recovery.N, which you can delete.\n";
 
 }  // namespace
+
+Status run_restore(const Settings& settings, std::vector<std::string> folders, uint64_t cut) {
+  for (std::string& folder : folders) ASHLAR_TRY(take_folder(std::string(folder), &folder));
+  ASHLAR_TRY_ASSIGN(const std::string report,
+                    cluster::restore_cut(*real_env(), folders, settings.dir, cut));
+  std::fputs(report.c_str(), stdout);
+  std::fputs("Found a new cluster with this folder and empty ones on the other founders.\n",
+             stdout);
+  return {};
+}
 
 Status run_recovery(const Settings& settings, cluster::RecoveryRequest request) {
   struct stat folder{};

@@ -53,7 +53,9 @@ class Formation {
 };
 
 inline NodeProfile profile_of(const redis::ClusterSettings& settings) {
-  return {settings.zone, settings.announced, settings.replicas};
+  const bool announces = settings.gateway_port != 0 && settings.announced_gateway_port != 0;
+  return {settings.zone, settings.announced, settings.replicas,
+          announces ? settings.announced_gateway_port : settings.gateway_port};
 }
 
 // The answer for Purpose::kJoin, from a node of the cluster. `seen_as` is the caller's host.

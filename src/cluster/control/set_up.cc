@@ -56,20 +56,10 @@ Result<bool> check_standalone(const GroupContext& context, const std::string& fo
   options.create_if_missing = false;
   ASHLAR_TRY_ASSIGN(const auto database, DatabaseInternals::open_follower(folder, options));
   ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, database->indexes());
-  for (const IndexInfo& index : indexes) {
-    if (index.options.unique) {
-      return Status::invalid_argument("a cluster has no unique indexes; drop '" + index.name +
-                                      "' first");
-    }
+  bool is_used = false;
+  for (int number = 0; number < redis::kDatabaseCount && !is_used; ++number) {
+    ASHLAR_TRY_ASSIGN(is_used, has_keys(*database, number));
   }
-  for (int number = 1; number < redis::kDatabaseCount; ++number) {
-    ASHLAR_TRY_ASSIGN(const bool is_used, has_keys(*database, number));
-    if (is_used) {
-      return Status::invalid_argument("a cluster has only database 0, and database " +
-                                      std::to_string(number) + " has keys");
-    }
-  }
-  ASHLAR_TRY_ASSIGN(const bool is_used, has_keys(*database, 0));
   ASHLAR_TRY_ASSIGN(const bool has_libraries, has_functions(*database));
   if (!is_used && !has_libraries && indexes.empty()) return false;
   ASHLAR_TRY(require_format_of(context, *database));

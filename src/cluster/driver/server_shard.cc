@@ -46,6 +46,7 @@ class ServerShard final : public ShardService {
     slots_->store(slots, std::memory_order_relaxed);
     if (!slots.empty()) keys().note_copy(commit, time_ms);  // the meta group has no clients' keys
   }
+  void wake_writer() override { shard_.writer->wake(); }
 
  private:
   redis::KeyObserver& keys() { return shard_.writer->state().keys; }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/control/readiness.h"
+#include "cluster/front/waiting.h"
 #include "cluster/group/host.h"
 #include "cluster/link/shard_client.h"
 
@@ -33,6 +34,7 @@ struct ClusterView {
   // Set once, after the identity.
   std::atomic<Host*> host{nullptr};
   Readiness readiness{};
+  mutable Cuts cuts{&context.coordinator};
 };
 
 }  // namespace ashlar::cluster

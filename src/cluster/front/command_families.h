@@ -1,6 +1,7 @@
 // The commands that only a clustered server has, and the coordinators of those that span shards.
 #pragma once
 
+#include "cluster/commit/records.h"
 #include "cluster/front/cluster_view.h"
 #include "cluster/front/slot_router.h"
 #include "server/replica/upgrade.h"
@@ -27,16 +28,35 @@ redis::UpgradeMembers upgrade_members(const ClusterView& view);
 void add_wide_queries(redis::CommandTable* table);
 // ASH.UPDATE and ASH.DELETE.
 void add_wide_changes(redis::CommandTable* table);
+// The keys that an ASH.UPDATE or ASH.DELETE has to change.
+Result<std::vector<std::string>> choose_matches(const ClusterView& view, const redis::Call& call);
 // ASH.INDEX.
 void add_wide_index_commands(redis::CommandTable* table);
 // DBSIZE, SCAN, FLUSHALL and the like.
 void add_wide_key_commands(redis::CommandTable* table);
 // FUNCTION.
 void add_wide_functions(redis::CommandTable* table);
-// ASH.VERIFY, ASH.COMPACT and ASH.CLUSTER BACKUP.
+// ASH.VERIFY and ASH.COMPACT.
 void add_wide_maintenance(redis::CommandTable* table);
+// ASH.CLUSTER BACKUP before format version 5, when there are no cuts, and one part of its reply.
+Status back_up_each_shard(const ClusterView& view, redis::Call& call);
+void reply_shard_backup(redis::Reply& reply, GroupId group, const SlotRange& slots,
+                        std::string_view node, std::string_view folder, int64_t number);
 // ASH.PART: what these ask of one shard.
 void add_part_commands(redis::CommandTable* table);
+
+// For a split or a new index, which a prepared transaction must not meet [2PC-3]. Null before there
+// are such transactions.
+inline Result<std::unique_ptr<Span>> close_shard_to_branches(const ClusterView& view,
+                                                             const SlotRange& slots) {
+  if (view.context.directory.format_version() < kTransactionFormat) return std::unique_ptr<Span>();
+  const uint64_t end_ns = redis::steady_ns() + Participant::kBranchLeaseNs;
+  auto barrier =
+      raise_barrier(view.context.coordinator,
+                    Patience([end_ns] { return redis::steady_ns() > end_ns; }), slots.first);
+  if (!barrier.ok()) return redis::try_again("the shard's transactions have not ended");
+  return barrier;
+}
 
 // The text of ASH.CLUSTER STATUS.
 std::string describe_status(const ClusterView& view);

@@ -200,12 +200,20 @@ Status set_read_mode(Call& call) {
 
 Status choose_shard(Call& call) {
   redis::Route& route = redis::client_of(call).route;
-  if (call.args.size() != 2 && call.args.size() != 4) return redis::syntax_error();
+  // A peer may add a database and a snapshot.
+  const bool has_moment = route.is_peer && call.args.size() == 6;
+  if (call.args.size() != 2 && call.args.size() != 4 && !has_moment) return redis::syntax_error();
   route.forget_shard();
+  if (route.is_peer) call.database = 0;
+  if (has_moment) {
+    ASHLAR_TRY_ASSIGN(call.database,
+                      redis::integer_argument(call.args[4], 0, redis::kDatabaseCount - 1));
+    ASHLAR_TRY_ASSIGN(route.snapshot, redis::integer_argument(call.args[5]));
+  }
   if (redis::is_word(call.args[1], "none")) return answer_ok(call);
   ASHLAR_TRY_ASSIGN(const int64_t group,
                     redis::integer_argument(call.args[1], route.is_peer ? 0 : 1, UINT32_MAX));
-  if (call.args.size() == 4) {
+  if (call.args.size() >= 4) {
     ASHLAR_TRY_ASSIGN(const int64_t first,
                       redis::integer_argument(call.args[2], 0, kSlotCount - 1));
     ASHLAR_TRY_ASSIGN(const int64_t last,
@@ -222,7 +230,8 @@ Status role(const ClusterView& view, Call& call) {
   const auto topology = view.context.directory.topology();
   const Roles roles(*topology);
   Reply& reply = call.reply;
-  if (const NodeId followed = roles.followed_by(view.self()); followed != 0) {
+  const bool is_gateway = redis::client_of(call).route.is_gateway;
+  if (const NodeId followed = roles.followed_by(view.self()); followed != 0 && !is_gateway) {
     const net::Address address = topology->node(followed)->announced_address();
     reply.array(5);
     reply.bulk("slave");
@@ -230,7 +239,8 @@ Status role(const ClusterView& view, Call& call) {
     reply_pair(reply, "connected", uint64_t{0});
     return {};
   }
-  const std::vector<NodeId> listed = live_replicas(*topology, roles, view.self());
+  const std::vector<NodeId> listed =
+      is_gateway ? std::vector<NodeId>() : live_replicas(*topology, roles, view.self());
   reply.array(3);
   reply_pair(reply, "master", uint64_t{0});
   reply.array(listed.size());
@@ -295,7 +305,8 @@ redis::InfoFields describe_role(const ClusterView& view) {
 void add_discovery_commands(redis::CommandTable* table) {
   namespace run = discovery_commands;
   using redis::kNoKeys;
-  constexpr redis::CommandFlags kPlain = redis::kClusterOnly | redis::kNoScript;
+  constexpr redis::CommandFlags kPlain =
+      redis::kClusterOnly | redis::kNoScript | redis::kNotOnGateway;
   constexpr redis::CommandFlags kMode = kPlain | redis::kLoopThread | redis::kNoTransaction;
   table->add(
       "cluster",
@@ -310,7 +321,7 @@ void add_discovery_commands(redis::CommandTable* table) {
        {"cluster|myid", 2, kPlain, "", kNoKeys, with_view(run::myid), "Gives this node's name."},
        {"cluster|myshardid", 2, kPlain | redis::kNondeterministic, "", kNoKeys,
         with_view(run::myshardid), "Gives the name of this node's master, or its own."},
-       {"cluster|keyslot", 3, redis::kClusterOnly, "", kNoKeys, run::keyslot,
+       {"cluster|keyslot", 3, redis::kClusterOnly | redis::kNotOnGateway, "", kNoKeys, run::keyslot,
         "Gives the hash slot of a key."},
        {"cluster|replicas", 3, kPlain | redis::kAdmin | redis::kNondeterministic, "", kNoKeys,
         with_view(run::replicas), "Lists the replicas of a master."},

@@ -26,6 +26,11 @@ std::size_t memory_of(const redis::ReplyValue& value) {
   return bytes;
 }
 
+// Null unless the call reads at one.
+const Cut* cut_of(const redis::Call& call) {
+  return static_cast<const Cut*>(redis::client_of(call).route.cut);
+}
+
 bool has_changed(const FanOut::Answer& answer) {
   return answer.reply.kind != redis::ReplyValue::Kind::kInteger || answer.reply.number != 0;
 }
@@ -42,11 +47,18 @@ void FanOut::ask(Part& part, const Words& command, bool is_repeatable,
                  std::size_t most_bytes) const {
   // Each thread has a copy of the allowance, from which it learns of a cancellation.
   const auto keep_going = [allowance = call_.allowance()]() mutable { return allowance.spend(0); };
-  Result<redis::ReplyValue> reply = view_.client.call(part.answer.group, command,
-                                                      {.slots = part.shard_slots,
-                                                       .is_repeatable = is_repeatable,
-                                                       .most_reply_bytes = most_bytes,
-                                                       .keep_going = keep_going});
+  CallOptions options{.slots = part.shard_slots,
+                      .is_repeatable = is_repeatable,
+                      .most_reply_bytes = most_bytes,
+                      .keep_going = keep_going,
+                      .database = call_.database};
+  if (const Cut* const cut = cut_of(call_)) {
+    const Coordinator::Lease& snapshot = *cut->snapshots.at(part.shard_slots.first);
+    options.node = snapshot.target.node;
+    options.snapshot = snapshot.token;
+    options.patience = {};
+  }
+  Result<redis::ReplyValue> reply = view_.client.call(part.answer.group, command, options);
   // A cancellation ends the wait, but not the shard's write.
   const bool may_go_on = !is_repeatable && reply.status().is(StatusCode::kAborted);
   part.outcome = may_go_on ? redis::uncertain_error(reply.status().message()) : reply.status();
@@ -92,8 +104,9 @@ void FanOut::run(std::vector<Part>& parts, const WordsOfShard& command, bool is_
 Status FanOut::send(Ranges ranges, const WordsOfShard& command, bool is_repeatable,
                     std::vector<Answer>* answers) const {
   std::optional<std::chrono::steady_clock::time_point> deadline;
+  const Cut* const cut = cut_of(call_);
   while (true) {
-    const auto topology = view_.context.directory.topology();
+    const auto topology = cut != nullptr ? cut->topology : view_.context.directory.topology();
     std::vector<Part> parts;
     for (SlotRange rest : std::exchange(ranges, {})) {
       while (const ShardView* const shard =
@@ -119,6 +132,7 @@ Status FanOut::send(Ranges ranges, const WordsOfShard& command, bool is_repeatab
       }
     }
     if (!failure.ok() || ranges.empty()) return failure;
+    if (cut != nullptr) return delay;
     if (!deadline) deadline = std::chrono::steady_clock::now() + kSplitPatience;
     if (std::chrono::steady_clock::now() > *deadline) return delay;
     ASHLAR_TRY(call_.allowance().spend(0));
@@ -164,6 +178,7 @@ std::size_t FanOut::count_shards(const SlotRange& range) const {
 }
 
 Result<FanOut::Ranges> FanOut::own_slots() const {
+  if (redis::client_of(call_).route.is_gateway) return Ranges{SlotRange::all()};
   while (true) {
     const auto topology = view_.context.directory.topology();
     const uint64_t now_ns = redis::steady_ns();

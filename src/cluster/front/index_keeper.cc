@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
+
+#include "document/utf8.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -14,13 +17,16 @@ constexpr std::chrono::milliseconds kKeeperIdlePause{30'000};
 
 bool is_same_definition(const IndexOptions& a, const IndexOptions& b) {
   return a.prefix == b.prefix && a.fields == b.fields && a.sparse == b.sparse &&
-         a.where == b.where && a.collation == b.collation;
+         a.unique == b.unique && a.where == b.where && a.collation == b.collation;
 }
 
 }  // namespace
 
-IndexKeeper::IndexKeeper(const ClusterView* view)
-    : view_(*view), records_(&view->client, call_options({})), thread_([this] { work(); }) {}
+IndexKeeper::IndexKeeper(const ClusterView* view, FindDuplicate find_duplicate)
+    : view_(*view),
+      find_duplicate_(std::move(find_duplicate)),
+      records_(&view->client, call_options({})),
+      thread_([this] { work(); }) {}
 
 IndexKeeper::~IndexKeeper() {
   {
@@ -92,10 +98,46 @@ Result<bool> IndexKeeper::pass() {
   ASHLAR_TRY(failure);
   if (!is_aligned) return false;
   for (auto& [name, record] : records) {
-    if (!std::exchange(record.is_done, true))
-      ASHLAR_TRY(records_.replace(record.stamp, record).status());
+    if (record.is_done) continue;
+    record.is_done = true;
+    if (record.options.unique && record.action != IndexRecord::Action::kDrop &&
+        record.failure.empty()) {
+      ASHLAR_TRY_ASSIGN(const bool is_built, judge_unique(*topology, &record));
+      record.is_done = is_built && record.failure.empty();
+      is_aligned = is_aligned && record.is_done;
+      if (!is_built) continue;
+    }
+    ASHLAR_TRY(records_.replace(record.stamp, record).status());
   }
-  rebuilt_.clear();
+  if (is_aligned) rebuilt_.clear();
+  return is_aligned;
+}
+
+// Writes are checked against all shards from when each has the index, but only a complete index
+// shows every duplicate. So the check of the documents follows the builds.
+Result<bool> IndexKeeper::judge_unique(const Topology& topology, IndexRecord* record) {
+  Status verdict;
+  for (const ShardView& shard : topology.shards) {
+    const CallOptions options = call_options(shard.shape.slots);
+    ASHLAR_TRY_ASSIGN(const redis::ReplyValue list,
+                      view_.client.call(shard.group, {"ASH.INDEX", "LIST"}, options));
+    ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, parse_index_list(list));
+    const auto index = std::ranges::find(indexes, record->name, &IndexInfo::name);
+    if (index == indexes.end() || index->state == IndexState::kBuilding) return false;
+    if (index->state != IndexState::kFailed) continue;
+    // Only the leader that ran the build knows the kind of the error.
+    const redis::ErrorKind kind = redis::kind_of(
+        view_.client.call(shard.group, {"ASH.PART", "FAILURE", record->name}, options).status());
+    const bool is_known = redis::is_generic(kind) || kind == redis::ErrorKind::kDuplicate;
+    verdict =
+        redis::command_error(is_known ? kind : redis::ErrorKind::kInvalidArgument, index->message);
+    break;
+  }
+  if (verdict.ok()) {
+    verdict = find_duplicate_(record->name, [this] { return is_stopping_.load(); });
+    if (!verdict.is(StatusCode::kDuplicate)) ASHLAR_TRY(verdict);
+  }
+  if (!verdict.ok()) record->failure = utf8_or_printable(redis::error_text(verdict));
   return true;
 }
 
@@ -132,7 +174,7 @@ Result<bool> IndexKeeper::align_index(const ShardView& shard, const IndexRecord&
   const auto run = [&](const Words& command) {
     return view_.client.call(shard.group, command, call_options(shard.shape.slots)).status();
   };
-  const bool is_wanted = record.action != IndexRecord::Action::kDrop;
+  const bool is_wanted = record.action != IndexRecord::Action::kDrop && record.failure.empty();
   if (index != nullptr && (!is_wanted || !is_same_definition(index->options, record.options))) {
     ASHLAR_TRY(run({"ASH.INDEX", "DROP", record.name}));
   } else if (index == nullptr && is_wanted) {

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <functional>
 #include <set>
 #include <thread>
 #include <utility>
@@ -21,7 +22,11 @@ namespace ashlar::cluster {
 // Threads: any.
 class IndexKeeper {
  public:
-  explicit IndexKeeper(const ClusterView* view);
+  // Returns kDuplicate if documents of different shards have one value in the named index.
+  using FindDuplicate =
+      std::function<Status(const std::string& index, const std::function<bool()>& is_stopping)>;
+
+  IndexKeeper(const ClusterView* view, FindDuplicate find_duplicate);
   ~IndexKeeper();
 
  private:
@@ -35,9 +40,12 @@ class IndexKeeper {
   Result<bool> align_shard(const ShardView& shard, const Records& records);
   Result<bool> align_index(const ShardView& shard, const IndexRecord& record,
                            const IndexInfo* index);
+  // False while it is built. Otherwise it may set the record's failure.
+  Result<bool> judge_unique(const Topology& topology, IndexRecord* record);
   CallOptions call_options(const SlotRange& slots) const;
 
   const ClusterView& view_;
+  const FindDuplicate find_duplicate_;
   const IndexRecords records_;
   // The stamps of unfinished rebuilds, and the shards that have begun them.
   std::set<std::pair<uint64_t, GroupId>> rebuilt_;

@@ -33,6 +33,7 @@ Result<IndexInfo> parse_index(const redis::ReplyValue& map) {
     index.options.fields.emplace_back(field.items[0].text).descending =
         field.items[1].text == "desc";
   }
+  index.options.unique = item("unique").number != 0;
   index.options.sparse = item("sparse").number != 0;
   index.options.where = item("where").text;
   index.options.collation = item("collation").text;
@@ -57,14 +58,20 @@ Result<IndexRecord> IndexRecord::decode(std::string_view bytes) {
   if (!in.ok() || action > static_cast<uint8_t>(Action::kDrop))
     return Status::corruption("a malformed record of an index");
   ASHLAR_TRY_ASSIGN(IndexDefinition definition, IndexDefinition::parse(0, in.bytes(in.left())));
-  return IndexRecord{stamp, static_cast<Action>(action), is_done, std::move(definition.name),
-                     std::move(definition.options)};
+  return IndexRecord{stamp,
+                     static_cast<Action>(action),
+                     is_done,
+                     std::move(definition.name),
+                     std::move(definition.options),
+                     std::move(definition.message)};
 }
 
 std::string IndexRecord::encode() const {
   IndexDefinition definition;
   definition.name = name;
   definition.options = options;
+  definition.message = failure;
+  if (!failure.empty()) definition.state = IndexState::kFailed;
   std::string bytes;
   append_fixed<uint64_t>(&bytes, stamp);
   bytes.push_back(static_cast<char>(action));
@@ -146,6 +153,7 @@ Words create_command(const IndexRecord& record) {
   for (const IndexField& field : options.fields) {
     words.insert(words.end(), {"FIELD", field.path, field.descending ? "DESC" : "ASC"});
   }
+  if (options.unique) words.emplace_back("UNIQUE");
   if (options.sparse) words.emplace_back("SPARSE");
   return words;
 }

@@ -5,6 +5,7 @@
 //   stamp (8) | action (1) | is_done (1) | IndexDefinition::to_text()
 //
 // The record of a dropped index stays, so that a late copy of the index is not adopted.
+// The definition of a unique index that has failed has the error as its message.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +34,7 @@ struct IndexRecord {
   bool is_done = false;  // every shard has taken the action
   std::string name;
   IndexOptions options;
+  std::string failure{};  // of a unique index, as an error reply; the shards then drop it
 };
 
 // Reads and writes are linearizable.

@@ -160,6 +160,7 @@ Status split(const ClusterView& view, Call& call) {
   std::string body;
   append_varint(&body, static_cast<uint64_t>(child));
   append_varint(&body, static_cast<uint64_t>(first_slot));
+  ASHLAR_TRY_ASSIGN(const auto barrier, close_shard_to_branches(view, replica->slots()));
   Status status = redis::try_again("the shard has changed");
   // Between two batches, so that none has checked its keys against the old slots.
   replica->shard->writer->run_exclusively([&] {

@@ -3,7 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "base/mutants.h"
+#include "cluster/commit/branch_reads.h"
+#include "cluster/front/lock_checks.h"
+#include "index/index_catalogue.h"
 #include "server/run/mailbox.h"
 #include "server/run/transaction_commands.h"
 
@@ -41,6 +45,8 @@ Status check_policy(const Client& client, const Command& command, redis::Argumen
   if (command.has(redis::kPeersOnly) && !client.route.is_peer) {
     return command_error("ERR only the cluster's nodes may send that");
   }
+  if (command.has(redis::kGatewayOnly))
+    return redis::unknown_command(arguments[0], "; it is for the gateway port");
   if (command.cluster.check != nullptr) ASHLAR_TRY(command.cluster.check(arguments));
   if (!command.has(redis::kStandaloneOnly)) return {};
   return redis::not_in_cluster("'" + std::string(command.name) + "'");
@@ -52,18 +58,17 @@ bool uses_whole_shard(const Command& command) {
          !command.has(redis::kScript);
 }
 
-Status refuse_several_shards(const Command& command) {
-  return command_error(
-      redis::ErrorKind::kCrossShard,
-      "'" + std::string(command.name) +
-          "' would cover several shards here; send it by itself, or choose a shard with ASH.SHARD");
-}
-
 // A read that no node would run in this transaction leaves nothing of it undone.
 bool prevents_commit(const Command& command, const Status& refusal) {
   const bool only_reads = command.has(redis::kRead) && !command.has(kWriteFlags);
   const redis::ErrorKind kind = redis::kind_of(refusal);
   return !only_reads || (kind != redis::ErrorKind::kCrossSlot && !redis::is_generic(kind));
+}
+
+bool enforces_uniqueness(const redis::Shard& shard) {
+  const bool has_indexes = shard.engine().write_rules() % 2 != 0;  // [ENG-4]
+  return has_indexes &&
+         has_unique_index(*DatabaseInternals::indexes(shard.database()).shared_set());
 }
 
 // False if the client has to move for that.
@@ -80,9 +85,11 @@ Status route_nested(Client& client, const Command& command, redis::Arguments arg
   if (running.is_meta) return {};
   ASHLAR_TRY(check_policy(client, command, arguments));
   ASHLAR_TRY_ASSIGN(const int slot, slot_of_keys(command, arguments));
-  if (slot < 0)
-    return !uses_whole_shard(command) || running.has_all ? Status()
-                                                         : refuse_several_shards(command);
+  if (slot < 0 && !uses_whole_shard(command)) return {};
+  if (slot < 0) {
+    if (!running.has_all) return refuse_several_shards(command);
+    return check_nested_locks(client, {.covers_shard = true});
+  }
   if (running.slot >= 0 && slot != running.slot) {
     return command_error("CROSSSLOT a script may use only keys of one slot");
   }
@@ -95,12 +102,19 @@ Status route_nested(Client& client, const Command& command, redis::Arguments arg
     }
     return command_error("ERR Script attempted to access a non local key in a cluster node");
   }
-  running.slot = slot;
   if (client.transaction != nullptr) client.transaction->slot = slot;
-  return {};
+  if (std::exchange(running.slot, slot) == slot) return {};
+  return check_nested_locks(client, {.ids = {static_cast<LockId>(slot)}});
 }
 
 }  // namespace
+
+Status refuse_several_shards(const Command& command) {
+  return command_error(
+      redis::ErrorKind::kCrossShard,
+      "'" + std::string(command.name) +
+          "' would cover several shards here; send it by itself, or choose a shard with ASH.SHARD");
+}
 
 bool SlotRouter::run_on_node(Client& client, const redis::Venue& venue) const {
   return stay_or_move(client, venue, view_.context.server.shard);
@@ -217,6 +231,7 @@ Result<bool> SlotRouter::route_without_keys(Client& client, redis::Venue& venue,
 }
 
 Result<bool> SlotRouter::route_to(Client& client, redis::Venue& venue, const Need& need) {
+  if (client.route.snapshot != 0 && need.group) return run_at_snapshot(client, venue, *need.group);
   const auto topology = view_.context.directory.topology();
   const ShardView* const shard =
       need.group ? topology->of_group(*need.group) : topology->of_slot(need.slot);
@@ -256,9 +271,24 @@ Result<bool> SlotRouter::redirect(Client& client, const Topology& topology, cons
   return false;
 }
 
+// A cut's snapshot needs neither the leadership nor a look at the locks.
+Result<bool> SlotRouter::run_at_snapshot(Client& client, redis::Venue& venue, GroupId group) const {
+  const std::shared_ptr<Replica> replica = view_.find(group);
+  const auto pinned =
+      replica == nullptr ? nullptr : replica->participant.snapshots.find(client.route.snapshot);
+  if (pinned == nullptr || replica->shard->is_closed() || venue.is_batch) return snapshot_is_lost();
+  if (!replica->is_clean_at(pinned->state.sequence()))
+    return redis::try_again("the shard was split, and still has keys of its other half");
+  if (!stay_or_move(client, venue, replica->shard)) return false;
+  venue.transaction.read_like(pinned->state);
+  venue.snapshot = pinned;
+  client.route.running = {-1, client.route.first_slot, client.route.last_slot, true};
+  return true;
+}
+
 // [RAFT-5]
 Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need& need,
-                                const Replica& replica, bool is_stale) {
+                                Replica& replica, bool is_stale) {
   const Command& command = *client.request().command;
   if (client.is_in_multi() && !command.has(redis::kNotQueued)) return true;  // it is only queued
   redis::OpenTransaction* const open = client.transaction.get();
@@ -280,6 +310,18 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
     client.route.confirming = replica.group;
     client.destination = redis::Place::kConfirming;
     return false;
+  }
+  // An open transaction passes the locks when it takes its snapshot, and when it commits.
+  const bool commits = open != nullptr && command.has(redis::kOwnCommit);
+  const bool writes = open == nullptr ? (need.flags & redis::kWrite) != 0 : commits;
+  const bool meets_locks =
+      replica.group != kMetaGroup && !is_stale && !command.has(redis::kFiltersSlots);
+  if (meets_locks && (open == nullptr || begins || commits)) {
+    const bool may_scan = open != nullptr && (need.slot < 0 || client.route.group ||
+                                              replica.slots() == SlotRange::all());
+    if (!pass_locks(client, venue, replica.participant.locks,
+                    {need.slot, need.reads_all || may_scan, writes}))
+      return false;
   }
   if (begins) {
     ASHLAR_TRY(redis::restart_transaction(view_.context.server, client));
@@ -303,6 +345,13 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
     const int slot = need.reads_all ? -1 : need.slot;
     client.route.running = {slot, slots.first, slots.last,
                             is_clean && (client.route.group || slots == SlotRange::all())};
+    redis::Route::Running& running = client.route.running;
+    if (meets_locks && open == nullptr) running.locks = &replica.participant.locks;
+    running.sequence = venue.transaction.sequence();
+    running.writes = writes;
+    running.is_in_batch = venue.is_batch;
+    running.is_wrapped = running.checks_unique_values =
+        writes && venue.is_batch && slots != SlotRange::all() && enforces_uniqueness(venue.shard);
   }
   // An open transaction was confirmed before it took its snapshot.
   venue.needs_confirmation =

@@ -12,7 +12,7 @@ namespace ashlar::cluster {
 //          that it still leads. A batch that writes proves that by its commit.
 //
 // Threads: any, each with a client that it holds.
-class SlotRouter final : public redis::Router {
+class SlotRouter : public redis::Router {
  public:
   explicit SlotRouter(const ClusterView* view) : view_(*view) {}
 
@@ -27,7 +27,7 @@ class SlotRouter final : public redis::Router {
   Status check_nested(redis::Session& session, const redis::Command& command,
                       redis::Arguments arguments) const override;
 
- private:
+ protected:
   // What a request needs.
   struct Need {
     int slot = -1;
@@ -36,16 +36,21 @@ class SlotRouter final : public redis::Router {
     redis::CommandFlags flags = 0;
   };
 
+  Result<bool> run_on(redis::Client& client, redis::Venue& venue, const Need& need,
+                      Replica& replica, bool is_stale);
+  bool run_on_node(redis::Client& client, const redis::Venue& venue) const;
+
+ private:
+  Result<bool> run_at_snapshot(redis::Client& client, redis::Venue& venue, GroupId group) const;
   Result<bool> route_request(redis::Client& client, redis::Venue& venue);
   Result<bool> route_without_keys(redis::Client& client, redis::Venue& venue, Need need);
   Result<bool> route_to(redis::Client& client, redis::Venue& venue, const Need& need);
   Result<bool> redirect(redis::Client& client, const Topology& topology, const ShardView* shard,
                         int slot) const;
-  Result<bool> run_on(redis::Client& client, redis::Venue& venue, const Need& need,
-                      const Replica& replica, bool is_stale);
-  bool run_on_node(redis::Client& client, const redis::Venue& venue) const;
 
   const ClusterView& view_;
 };
+
+Status refuse_several_shards(const redis::Command& command);
 
 }  // namespace ashlar::cluster

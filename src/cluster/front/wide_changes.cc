@@ -158,6 +158,16 @@ Status erase_range(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
+Result<std::vector<std::string>> choose_matches(const ClusterView& view, const redis::Call& call) {
+  ASHLAR_TRY_ASSIGN(const auto query, redis::query_commands::parse_query(call.args));
+  ASHLAR_TRY_ASSIGN(const auto by_slot, wide_changes::choose_keys(view, call, query));
+  std::vector<std::string> keys;
+  for (const auto& [slot, own] : by_slot) {
+    for (ByteReader in(own); in.left() > 0;) keys.emplace_back(in.prefixed());
+  }
+  return keys;
+}
+
 void add_wide_changes(redis::CommandTable* table) {
   namespace run = wide_changes;
   table->set_coordinator("ash.update", with_view(run::update));

@@ -10,6 +10,7 @@
 #include "cluster/front/index_records.h"
 #include "commands/data/query_steps.h"
 #include "index/index.h"
+#include "server/run/client.h"
 
 namespace ashlar::cluster::wide_index_commands {
 namespace {
@@ -53,8 +54,27 @@ Result<std::vector<IndexInfo>> list_indexes(const FanOut& fan_out) {
   return indexes;
 }
 
+// The shards do not keep a unique index that has failed; only its record does.
 Status list(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, list_indexes(FanOut(&view, &call)));
+  const FanOut fan_out(&view, &call);
+  ASHLAR_TRY_ASSIGN(std::vector<IndexInfo> indexes, list_indexes(fan_out));
+  CallOptions options = fan_out.repeatable_options();
+  options.patience = {};
+  const auto records = IndexRecords(&view.client, options).all();
+  for (const auto& [name, record] :
+       records.ok() ? *records : std::map<std::string, IndexRecord>()) {
+    if (record.action == Action::kDrop || !record.options.unique) continue;
+    auto listed = std::ranges::find(indexes, name, &IndexInfo::name);
+    if (listed == indexes.end() && !record.failure.empty()) listed = indexes.emplace(listed);
+    if (listed == indexes.end()) continue;
+    if (!record.is_done && listed->state == IndexState::kReady)
+      listed->state = IndexState::kBuilding;
+    if (record.failure.empty()) continue;
+    listed->name = name;
+    listed->options = record.options;
+    listed->state = IndexState::kFailed;
+    listed->message = redis::read_error(record.failure).message;
+  }
   steps::reply_indexes(call, indexes);
   return {};
 }
@@ -93,6 +113,10 @@ class IndexChange {
       ASHLAR_TRY(call_.allowance().spend(0));
       ASHLAR_TRY_ASSIGN(is_stored, store());
     }
+    // The record of a unique index is done only when the index is built and checked.
+    if (record_.options.unique && record_.action != Action::kDrop)
+      return awaits_build ? await(&IndexChange::is_done, true)
+                          : await(&IndexChange::is_listed, false);
     ASHLAR_TRY(await(&IndexChange::is_done, false));
     return awaits_build ? await(&IndexChange::is_built, true) : Status();
   }
@@ -125,7 +149,16 @@ class IndexChange {
   // Also if a later change has taken its place.
   Result<bool> is_done() {
     ASHLAR_TRY_ASSIGN(const std::optional<IndexRecord> stored, records_.find(record_.name));
-    return !stored || stored->stamp != record_.stamp || stored->is_done;
+    if (!stored || stored->stamp != record_.stamp) return true;
+    if (stored->is_done && !stored->failure.empty())
+      return redis::error_status(redis::read_error(stored->failure));
+    return stored->is_done;
+  }
+
+  Result<bool> is_listed() {
+    ASHLAR_TRY_ASSIGN(const std::vector<IndexInfo> indexes, list_indexes(fan_out_));
+    if (std::ranges::count(indexes, record_.name, &IndexInfo::name) > 0) return true;
+    return is_done().value_or(true);
   }
 
   // The error always begins with ERR. Only the leader that ran the build knows a finer kind.
@@ -151,7 +184,8 @@ class IndexChange {
          std::chrono::steady_clock::now() < deadline;) {
       const Result<bool> is_over = (this->*check)();
       if (!call_.allowance().spend(0).ok()) break;
-      if (is_over.ok() ? *is_over : redis::is_generic(redis::kind_of(is_over.status())))
+      const redis::ErrorKind kind = redis::kind_of(is_over.status());
+      if (is_over.ok() ? *is_over : redis::is_generic(kind) || kind == redis::ErrorKind::kDuplicate)
         return is_over.status();
       if (is_over.ok() && is_endless) deadline = std::chrono::steady_clock::now() + kPatience;
       std::this_thread::sleep_for(kPoll);
@@ -166,6 +200,15 @@ class IndexChange {
   const IndexRecords records_;
   IndexRecord record_;
 };
+
+Status create_on_shard(const redis::Handler& handler, Call& call) {
+  const redis::Route& route = redis::client_of(call).route;
+  if (route.running.is_meta) return handler(call);
+  ASHLAR_TRY_ASSIGN(
+      const auto barrier,
+      close_shard_to_branches(view_of(call), {route.running.first_slot, route.running.last_slot}));
+  return handler(call);
+}
 
 template <Action kAction>
 Status change(const ClusterView& view, Call& call) {
@@ -184,6 +227,9 @@ namespace ashlar::cluster {
 void add_wide_index_commands(redis::CommandTable* table) {
   namespace run = wide_index_commands;
   using redis::kNoKeys;
+  table->set_cluster_handler(
+      "ash.index|create",
+      std::bind_front(run::create_on_shard, table->find("ash.index|create")->handler));
   table->set_coordinator("ash.index|create", with_view(run::change<run::Action::kCreate>));
   table->set_coordinator("ash.index|rebuild", with_view(run::change<run::Action::kRebuild>));
   table->set_coordinator("ash.index|drop", with_view(run::change<run::Action::kDrop>));

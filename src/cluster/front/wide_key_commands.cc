@@ -205,11 +205,12 @@ void add_wide_key_commands(redis::CommandTable* table) {
   table->set_coordinator("dbsize", with_view(run::dbsize));
   table->set_coordinator("flushdb", with_view(run::flush));
   table->set_coordinator("flushall", with_view(run::flush));
-  table->add("cluster", {{"cluster|countkeysinslot", 3, kCoordinatorFlags, "",
-                          redis::all_keys(redis::use::kRead), with_view(run::keys_in_slot),
-                          "Counts the keys of a slot by scanning its shard."},
-                         {"cluster|getkeysinslot", 4, kCoordinatorFlags | redis::kNondeterministic,
+  table->add("cluster", {{"cluster|countkeysinslot", 3, kCoordinatorFlags | redis::kNotOnGateway,
                           "", redis::all_keys(redis::use::kRead), with_view(run::keys_in_slot),
+                          "Counts the keys of a slot by scanning its shard."},
+                         {"cluster|getkeysinslot", 4,
+                          kCoordinatorFlags | redis::kNondeterministic | redis::kNotOnGateway, "",
+                          redis::all_keys(redis::use::kRead), with_view(run::keys_in_slot),
                           "Lists keys of a slot by scanning its shard."}});
 }
 

@@ -58,29 +58,6 @@ Status compact(const ClusterView& view, Call& call) {
   return {};
 }
 
-Status backup(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(const auto answers,
-                    FanOut(&view, &call).read({SlotRange::all()}, {"ASH.PART", "BACKUP"}));
-  redis::Reply& reply = call.reply;
-  reply.array(answers.size());
-  for (const FanOut::Answer& answer : answers) {
-    const std::vector<redis::ReplyValue>& items = answer.reply.items;
-    if (items.size() != 3) return unexpected_reply();
-    reply.map(5);
-    reply.bulk("shard");
-    reply.integer(answer.group);
-    reply.bulk("slots");
-    reply.bulk(answer.slots.to_string());
-    reply.bulk("node");
-    reply.bulk(items[0].text);
-    reply.bulk("folder");
-    reply.bulk(items[1].text);
-    reply.bulk("number");
-    reply.integer(items[2].number);
-  }
-  return {};
-}
-
 }  // namespace
 }  // namespace ashlar::cluster::wide_maintenance
 
@@ -88,13 +65,36 @@ namespace ashlar::cluster {
 
 void add_wide_maintenance(redis::CommandTable* table) {
   namespace run = wide_maintenance;
-  using redis::kNoKeys;
-  constexpr redis::CommandFlags kFlags = kCoordinatorFlags | redis::kAdmin;
   table->set_coordinator("ash.verify", with_view(run::verify));
   table->set_coordinator("ash.compact", with_view(run::compact));
-  table->add("cluster",
-             {{"ash.cluster|backup", 2, kFlags, "@ashlar", kNoKeys, with_view(run::backup),
-               "Has each shard's leader add a backup, and tells where they are."}});
+}
+
+void reply_shard_backup(redis::Reply& reply, GroupId group, const SlotRange& slots,
+                        std::string_view node, std::string_view folder, int64_t number) {
+  reply.map(5);
+  reply.bulk("shard");
+  reply.integer(group);
+  reply.bulk("slots");
+  reply.bulk(slots.to_string());
+  reply.bulk("node");
+  reply.bulk(node);
+  reply.bulk("folder");
+  reply.bulk(folder);
+  reply.bulk("number");
+  reply.integer(number);
+}
+
+Status back_up_each_shard(const ClusterView& view, redis::Call& call) {
+  ASHLAR_TRY_ASSIGN(const auto answers,
+                    FanOut(&view, &call).read({SlotRange::all()}, {"ASH.PART", "BACKUP"}));
+  call.reply.array(answers.size());
+  for (const FanOut::Answer& answer : answers) {
+    const std::vector<redis::ReplyValue>& items = answer.reply.items;
+    if (items.size() != 3) return unexpected_reply();
+    reply_shard_backup(call.reply, answer.group, answer.slots, items[0].text, items[1].text,
+                       items[2].number);
+  }
+  return {};
 }
 
 }  // namespace ashlar::cluster

@@ -193,6 +193,7 @@ Status Applier::write(const EntryData& data, ShardState* state) {
 // Leadership is suspended.
 Status Applier::reopen(const SlotRange& slots, bool swaps_in_snapshot) {
   has_long_work_ = true;
+  replica_.participant.snapshots.release_expired(UINT64_MAX);
   ASHLAR_TRY(replica_.service->swap({.options = replica_.options_for(slots),
                                      .is_cancelled = [this] { return is_cancelled_.load(); },
                                      .only_reopens = !swaps_in_snapshot}));

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 
+#include "cluster/commit/coordinator.h"
 #include "cluster/group/cluster_clock.h"
 #include "cluster/group/disk_space.h"
 #include "cluster/model/directory.h"
@@ -51,6 +52,7 @@ struct GroupContext {
   MemoryShares memory;
   ClusterClock& clock;
   DiskSpace& space;
+  Coordinator& coordinator;
   EngineHosting hosting{};  // of the replicas' databases
   // How long a job waits for a commit turn before it ends, to be repeated.
   std::chrono::milliseconds turn_timeout{500};

@@ -25,20 +25,25 @@ class PurgeRelay final : public CommitRelay {
   const Replica::Done done_;
 };
 
-// Returns the first key that it has not looked at, or an empty one at the end.
-Result<std::string> erase_foreign_keys(const Replica& replica, const std::string& first_key,
+// Returns the first key that it has not looked at, after the byte of its database, or nothing at
+// the end.
+Result<std::string> erase_foreign_keys(const Replica& replica, std::string_view first_key,
                                        TransactionState* transaction) {
   redis::Store store(*transaction, replica.shard->ids);
   std::string next_key;
   int keys = 0;
-  ASHLAR_TRY(store.for_each_key(0, first_key, {}, [&](std::string_view name) -> Result<bool> {
+  int database = first_key.empty() ? 0 : static_cast<unsigned char>(first_key.front());
+  const auto visit = [&](std::string_view name) -> Result<bool> {
     if (++keys > kKeysPerPurge || transaction->held_bytes() > kBytesPerPurge) {
-      next_key = name;
+      next_key.assign(1, static_cast<char>(database)).append(name);
       return false;
     }
-    if (!replica.owns(slot_of(name))) ASHLAR_TRY(store.erase({0, name}));
+    if (!replica.owns(slot_of(name))) ASHLAR_TRY(store.erase({database, name}));
     return true;
-  }));
+  };
+  std::string_view from = first_key.substr(first_key.empty() ? 0 : 1);
+  for (; database < redis::kDatabaseCount && next_key.empty(); ++database)
+    ASHLAR_TRY(store.for_each_key(database, std::exchange(from, {}), {}, visit));
   return next_key;
 }
 

@@ -7,6 +7,7 @@
 #include "api/database_internals.h"
 #include "base/hash.h"
 #include "base/status_subcode.h"
+#include "cluster/commit/commit_checks.h"
 #include "db/write/commit_size.h"
 #include "resp/error.h"
 
@@ -76,6 +77,8 @@ Replica::Replica(const GroupContext& context, GroupId group_id, ReplicaId replic
     : group(group_id),
       id(replica_id),
       service(hooks.make_service(shard.get())),
+      participant(context.env, shard.get(), &context.coordinator,
+                  {[this] { return slots(); }, [this] { service->wake_writer(); }}),
       leadership({[this](bool serves) { note_serving(serves); }, hooks.has_proposal, hooks.defer}),
       clock(context.clock),
       context_(context),
@@ -83,6 +86,7 @@ Replica::Replica(const GroupContext& context, GroupId group_id, ReplicaId replic
       last_nonce_(context.env.random() | 1) {
   shard->is_standby = true;
   shard->proposer = this;
+  if (group != kMetaGroup) shard->partner = &participant;
   shard->note_error = [this](const Status& error) { note_error(error); };
 }
 
@@ -144,6 +148,7 @@ Status Replica::load_state() {
 Status Replica::close() {
   if (shard->is_retired.exchange(true)) return {};
   leadership.suspend(Status::aborted("the node stopped serving the shard"));
+  participant.close();
   service->close();
   return Database::close(shard->take_database());
 }
@@ -210,6 +215,7 @@ void Replica::mark_damaged(const Status& reason) {
 
 void Replica::note_serving(bool serves) {
   shard->is_standby = !serves;
+  if (group != kMetaGroup) participant.note_serving(serves);
   if (!serves) service->redirect_clients();
   hooks_.changed();
   service->wake_clients();
@@ -225,6 +231,7 @@ void Replica::note_error(const Status& error) {
 }
 
 void Replica::tick_clock() {
+  participant.tick();
   if (const redis::Shard::Lease lease = shard->try_lease())
     clock.tick(shard->engine(), leadership.is_granted());
 }
@@ -255,6 +262,8 @@ void Replica::confirm(Done done) {
 Status Replica::propose(Proposed kind, std::string_view body, Done done) {
   if (kind == Proposed::kSplit && context_.space.is_full())
     return Status::no_space("the leader's disk has no space for a split");
+  if (kind == Proposed::kSplit && participant.locks.has_committing())
+    return redis::try_again("the shard has a prepared transaction");  // [2PC-3]
   raft::LogEntry entry{.term = leadership.serving_term()};
   EntryData{kind, last_nonce_ += 2, body}.store_in(&entry);
   return leadership.propose(std::move(entry), std::move(done));
@@ -282,7 +291,8 @@ Status Replica::validate(CommitGate* gate, Commit* commit) const {
         bytes_in_commit(item.operation.key, item.operation.value, item.operation.expires_at_ms);
   }
   const std::size_t limit = commit_limit(engine.memory_budget().total());
-  if (memory_bytes > limit) {
+  // [2PC-3] The leader that prepared it may have had more memory.
+  if (memory_bytes > limit && !ends_prepared_branch(*commit)) {
     return Status::too_large("the commit takes " + std::to_string(memory_bytes) +
                              " bytes of memory; this shard's limit is " + std::to_string(limit));
   }
@@ -300,13 +310,18 @@ Status Replica::propose(CommitGate* gate, Commit* commit, Done done) {
     return {};
   }
   const Engine& engine = shard->engine();
-  if (group != kMetaGroup)
-    ASHLAR_TRY(context_.space.admit(engine, *commit, group, *context_.directory.topology()));
+  if (group != kMetaGroup) {
+    Status admitted = context_.space.admit(engine, *commit, group, *context_.directory.topology());
+    if (!admitted.ok() && !needs_no_space(engine, *commit)) return admitted;
+  }
   store_commit(*commit, last_nonce_ += 2, ShardClock::stamp_us(engine), &entry);
   return leadership.propose(std::move(entry), std::move(done));
 }
 
+// Background work commits here, and gives way to the locks of transactions.
 Status Replica::commit(CommitGate* gate, Commit* commit) {
+  if (group != kMetaGroup && leadership.serves())
+    ASHLAR_TRY(check_unlocked(shard->engine(), *commit, participant.locks));
   return await_proposal([&](Done done) { return propose(gate, commit, std::move(done)); });
 }
 

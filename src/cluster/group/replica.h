@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/queue_mutex.h"
+#include "cluster/commit/participant.h"
 #include "cluster/group/leadership.h"
 #include "cluster/group/node_context.h"
 #include "cluster/group/shard_clock.h"
@@ -90,6 +91,7 @@ class Replica final : public CommitRelay, public redis::Proposer {
   const ReplicaId id;
   const std::shared_ptr<redis::Shard> shard = std::make_shared<redis::Shard>();
   const std::unique_ptr<ShardService> service;
+  Participant participant;
   Leadership leadership;
   ShardClock clock;
   RaftProgress raft_progress;

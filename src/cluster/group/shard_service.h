@@ -29,6 +29,8 @@ class ShardService {
   virtual void wake_clients() = 0;
   // A commit of the time `time_ms` has become visible, after which the shard has these slots.
   virtual void note_applied(const Commit& /*commit*/, uint64_t /*time_ms*/, SlotRange /*slots*/) {}
+  // Starts a batch for the shard's BatchPartner. Does not wait.
+  virtual void wake_writer() = 0;
 };
 
 }  // namespace ashlar::cluster

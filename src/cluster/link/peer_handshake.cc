@@ -79,7 +79,7 @@ Result<Hello> Hello::decode(std::string_view bytes) {
     hello.meta_index = in.varint();
   }
   if (in.left() > 0) hello.profile = NodeProfile::read(&in);
-  if (!in.ok() || purpose > static_cast<uint64_t>(Purpose::kClient) ||
+  if (!in.ok() || purpose > static_cast<uint64_t>(Purpose::kCalls) ||
       (from | to) > raft::kLargestNodeId) {
     return replication::malformed("greeting");
   }

@@ -28,6 +28,7 @@ enum class Purpose : unsigned char {
   kRaft,      // the caller's Raft messages, reports and published messages follow
   kSnapshot,  // a checkpoint follows
   kClient,    // commands of the Redis protocol follow
+  kCalls,     // the frames of call_hub.h follow; from format version 5 on
 };
 
 struct Hello {

@@ -177,7 +177,12 @@ Result<redis::ReplyValue> ShardClient::call(GroupId group, const Words& command,
     choice.insert(choice.end(),
                   {std::to_string(options.slots.first), std::to_string(options.slots.last)});
   }
+  if (options.database != 0 || options.snapshot != 0) {
+    choice.insert(choice.end(), {std::to_string(options.database),
+                                 std::to_string(static_cast<int64_t>(options.snapshot))});
+  }
   const auto find_leader = [&]() -> Result<NodeId> {
+    if (options.node != 0) return options.node;
     const auto topology = directory_.topology();
     const ShardView* const shard = topology->of_group(group);
     if (shard != nullptr && !options.slots.empty() && shard->shape.slots != options.slots) {

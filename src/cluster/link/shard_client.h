@@ -25,6 +25,10 @@ struct CallOptions {
   std::size_t most_reply_bytes = std::size_t{64} << 20;
   // Is asked a few times a second while the call waits; an error ends the call.
   std::function<Status()> keep_going{};
+  int database = 0;
+  // If set, the call reads at that snapshot of the shard, on that node instead of the leader.
+  NodeId node = 0;
+  uint64_t snapshot = 0;
 };
 
 // It speaks RESP3 over cluster connections, which it keeps for later calls. An error reply becomes

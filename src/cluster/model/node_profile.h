@@ -16,8 +16,9 @@ struct NodeProfile {
   friend bool operator==(const NodeProfile&, const NodeProfile&) = default;
 
   std::string zone{};
-  net::Address announced{};  // for clients; its host may be empty and its port 0
-  std::size_t replicas = 0;  // 0: the node asks for no particular number
+  net::Address announced{};   // for clients; its host may be empty and its port 0
+  std::size_t replicas = 0;   // 0: the node asks for no particular number
+  uint16_t gateway_port = 0;  // as announced; 0: it has no gateway
 };
 
 // kInvalidArgument says what a name may consist of.

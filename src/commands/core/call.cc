@@ -33,7 +33,7 @@ Status check_format_version(const Call& call) {
 Status run_handler(Call& call) {
   try {
     if (call.command.format_version != 0) ASHLAR_TRY(check_format_version(call));
-    return call.is_coordinator ? call.command.coordinator(call) : call.command.handler(call);
+    return call.replacement != nullptr ? (*call.replacement)(call) : call.command.handler(call);
   } catch (const std::bad_alloc&) {
     return Status::out_of_memory("the server ran out of memory");
   }

@@ -58,7 +58,7 @@ struct Call {
   // From the cluster's node that coordinates the command; it replaces the session's.
   const KeyFilter* filter = nullptr;
   bool is_in_script = false;
-  bool is_coordinator = false;  // Command::coordinator runs instead of the handler
+  const Handler* replacement = nullptr;  // runs instead of the command's handler
   Concurrency concurrency = Concurrency::kWriter;
 
   Key key(std::size_t position) const { return {database, args[position]}; }

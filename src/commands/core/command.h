@@ -83,6 +83,9 @@ enum CommandFlag : CommandFlags {
   kBroadcasts = 1ULL << 36,  // to every node
   // It leaves out the keys of other slots, so it need not wait for their deletion after a split.
   kFiltersSlots = 1ULL << 37,
+  kNotOnGateway = 1ULL << 38,  // is for cluster clients: a gateway answers as a single server does
+  kGatewayOnly = 1ULL << 39,   // implies kClusterOnly
+  kBegins = 1ULL << 40,        // opens a transaction, for which a gateway needs all shards
 
   kKeepsCachingChoice = 1ULL << 46,  // a CLIENT CACHING before it applies to the next command
 };
@@ -148,7 +151,7 @@ inline constexpr std::size_t kMaximumCommands = 1024;  // with subcommands and r
 struct Command : CommandSpec {
   bool has(CommandFlags any_of) const { return (flags & any_of) != 0; }
   // Whether clients can use it on this server. COMMAND, HELP and ACL CAT leave the others out.
-  bool is_listed() const { return !has(kUnsupported | kPeersOnly); }
+  bool is_listed() const { return !has(kUnsupported | kPeersOnly | kGatewayOnly); }
   bool accepts_count(std::size_t arguments) const;
   // The positions of the keys among `arguments`.
   std::vector<std::size_t> key_positions(Arguments arguments) const;
@@ -163,6 +166,7 @@ struct Command : CommandSpec {
   bool is_subcommand = false;
   std::vector<const Command*> subcommands;
   Handler coordinator;  // see kFansOut
+  Handler gateway;      // replaces the handler on a gateway, on a thread that may wait
   mutable CommandCounters counters;
 };
 

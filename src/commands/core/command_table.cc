@@ -19,7 +19,7 @@ std::string_view subcommand_name(const Command& command) {
 CommandFlags with_implied_flags(CommandFlags flags, bool is_cluster) {
   if ((flags & (kLoopThread | kOwnCommit)) != 0) flags |= kNoMulti;
   if ((flags & kNoMulti) != 0) flags |= kNoScript;
-  if ((flags & kPeersOnly) != 0) flags |= kClusterOnly;
+  if ((flags & (kPeersOnly | kGatewayOnly)) != 0) flags |= kClusterOnly;
   if ((flags & (is_cluster ? kStandaloneOnly : kClusterOnly)) != 0) flags |= kUnsupported;
   return flags;
 }
@@ -54,7 +54,7 @@ Status reply_help(const Command* container, Call& call) {
 // A container and its HELP work once one of its subcommands does.
 void enable_container(const Command& first, Command* container, Command* help) {
   help->arity = 2;
-  help->flags = first.flags & kPeersOnly;
+  help->flags = first.flags & (kPeersOnly | kGatewayOnly);
   // As in Redis, HELP has the categories that name the subject, such as @stream.
   help->categories |=
       parse_categories(first.acl_categories) & ~parse_categories("@write @fast @dangerous");

@@ -5,6 +5,7 @@
 #include <deque>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "commands/core/command.h"
@@ -32,9 +33,12 @@ class CommandTable {
   // Declares names, separated by spaces, that ACL rules accept but that are unknown as commands.
   void reserve(std::string_view names);
 
-  // These three give a declared command the code of a higher layer.
+  // These give a declared command the code of a higher layer.
   // For a command with kFansOut or kBroadcasts.
   void set_coordinator(std::string_view name, Handler coordinator);
+  void set_gateway_handler(std::string_view name, Handler handler) {
+    declared(name).gateway = std::move(handler);
+  }
   // Replaces the handler if the table is a cluster's.
   void set_cluster_handler(std::string_view name, Handler handler);
   // Makes a command with kUnsupported answer this error, whatever its arguments are.

@@ -8,7 +8,8 @@
 namespace ashlar::redis {
 
 Status OpenTransaction::check_age() {
-  if (state != nullptr && state->usable().ok()) return {};
+  if (spread != nullptr ? !spread->is_too_old() : state != nullptr && state->usable().ok())
+    return {};
   state.reset();  // before its lease
   *this = {};
   return command_error(ErrorKind::kTransactionExpired,
@@ -18,7 +19,7 @@ Status OpenTransaction::check_age() {
 
 std::size_t OpenTransaction::memory_bytes() const {
   return (state == nullptr ? 0 : state->held_bytes() + state->read_bytes()) + effects.bytes +
-         savepoint_bytes;
+         (spread == nullptr ? 0 : spread->memory_bytes()) + savepoint_bytes;
 }
 
 std::string Session::error_text(const Status& status) const {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/result.h"
 #include "ashlar/status.h"
 #include "commands/core/command.h"
 #include "commands/core/effects.h"
@@ -45,6 +46,20 @@ struct BatchState {
   int slot = -1;  // in a cluster: of the watched and queued keys
 };
 
+// The reads and writes of an ASH.BEGIN on a cluster's gateway, which may cover several shards.
+class SpreadTransaction {
+ public:
+  virtual ~SpreadTransaction() = default;
+  virtual bool is_too_old() const = 0;
+  virtual bool has_writes() const = 0;
+  virtual std::size_t memory_bytes() const = 0;
+  virtual uint64_t sequence() const = 0;
+  virtual void savepoint(std::string_view name) = 0;
+  virtual void rollback_to(std::string_view name) = 0;
+  // Waits for the shards.
+  virtual Status commit() = 0;
+};
+
 // Between ASH.BEGIN and its end.
 struct OpenTransaction {
   // TXABORTED once it is too old, in which case its snapshot and writes are released.
@@ -54,6 +69,7 @@ struct OpenTransaction {
   std::shared_ptr<const void> lease;        // keeps the database open for `state`
   std::shared_ptr<TransactionState> state;  // null once it was rolled back for its age
   const void* shard = nullptr;
+  std::unique_ptr<SpreadTransaction> spread;  // on a gateway, instead of those three
   bool is_serializable = true;
   bool is_read_only = false;
   bool has_immediate_uniqueness = false;
@@ -80,6 +96,9 @@ class NestedGuard {
   virtual uint64_t format_version() const = 0;
   virtual Status check_nested(Session& session, const Command& command,
                               std::span<const std::string_view> arguments) const = 0;
+  // For an ASH.UPDATE or ASH.DELETE whose Store has a backend: the keys that it has to change,
+  // found with the shards' indexes. Nullopt if the command has to scan.
+  virtual Result<std::optional<std::vector<std::string>>> find_matches(const Call& call) const = 0;
 };
 
 // Applies the rules of a session's user where a handler has to ask for them.

@@ -143,8 +143,8 @@ std::vector<CommandSpec> specs() {
       {"renamenx", 3, kWrite, "@keyspace @fast",
        key_at(1, use::kReadDelete) + key_at(2, use::kCreate), rename_key<false>,
        "Renames a key if the target is absent."},
-      {"move", 3, kWrite | kStandaloneOnly, "@keyspace @fast", key_at(1, use::kReadUpdate),
-       move_key, "Moves a key to another database.", cluster_check(refuse_move_in_cluster)},
+      {"move", 3, kWrite, "@keyspace @fast", key_at(1, use::kReadUpdate), move_key,
+       "Moves a key to another database.", cluster_check(refuse_move_in_cluster)},
       {"copy", -3, kWrite, "@keyspace", key_at(1, use::kRead) + key_at(2, use::kOverwrite),
        copy_key, "Copies a key.", cluster_check(check_copy_in_cluster)},
   };

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "commands/core/session.h"
 #include "commands/data/query_commands.h"
 #include "commands/data/query_page.h"
 #include "commands/data/query_steps.h"
@@ -160,6 +161,10 @@ Status distinct_page(const Call& call, Query& query) {
 
 // All of them before the first write, which could otherwise move a document ahead of the search.
 Result<std::vector<std::string>> matching_keys(const Call& call, Query& query) {
+  if (!call.store.is_local()) {
+    ASHLAR_TRY_ASSIGN(auto chosen, call.session.guard->find_matches(call));
+    if (chosen) return std::move(*chosen);
+  }
   query.query.keys_only = true;
   const DocumentRange found =
       find_documents(moment_of(call), query.prefix, query.filter, query.query);

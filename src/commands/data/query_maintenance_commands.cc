@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "base/format_version.h"
 #include "commands/core/call.h"
 #include "commands/core/session.h"
 #include "commands/data/query_clauses.h"
@@ -138,8 +139,11 @@ Result<Clauses> index_clauses(const Call& call) {
   if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
   ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(call.args.subspan(3), syntax));
   if (creates && clauses.index.fields.empty()) return usage_error(syntax, "FIELD is missing");
-  if (clauses.index.unique && call.session.guard != nullptr) {
-    return command_error("ERR a cluster has no unique indexes: no commit spans shards");
+  const NestedGuard* const cluster = call.session.guard;
+  if (clauses.index.unique && cluster != nullptr && cluster->format_version() <= kBaselineFormat) {
+    return command_error(
+        "ERR a cluster has no unique indexes before format version 5; upgrade all servers, then "
+        "run ASH.UPGRADE RAISE");
   }
   return clauses;
 }

@@ -8,21 +8,27 @@
 namespace ashlar::redis {
 namespace {
 
-// The store's placeholder transaction supplies the engine in whose folder large results are sorted.
+// The store's local transaction holds no data, but supplies the engine in whose folder large
+// results are sorted.
 class BackendMoment final : public ReadMoment {
  public:
   explicit BackendMoment(Store* store) : store_(*store) {}
 
   Status get(std::string_view key, std::string* value) override {
-    ASHLAR_TRY_ASSIGN(const bool found, store_.read(key, value));
-    return found ? Status() : Status::no_such_key();
+    const std::optional<Key> named = key_of_stored(key);
+    Object object;
+    if (named) ASHLAR_TRY(store_.load(*named, &object));
+    if (object.type != KeyType::kString) return Status::no_such_key();
+    if (value != nullptr) *value = std::move(object.value);
+    return {};
   }
   Status get_many(std::span<const std::string_view> keys, const VisitValue& visit) override {
     std::string value;
     for (std::size_t i = 0; i < keys.size(); ++i) {
-      ASHLAR_TRY_ASSIGN(const bool found, store_.read(keys[i], &value));
+      const Status found = get(keys[i], &value);
+      if (!found.is(StatusCode::kNotFound)) ASHLAR_TRY(found);
       const std::string_view view = value;
-      visit(i, found ? &view : nullptr, 0);
+      visit(i, found.ok() ? &view : nullptr, 0);
     }
     return {};
   }

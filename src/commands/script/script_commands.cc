@@ -141,11 +141,14 @@ Status kill_scripts(Scripting& scripting, Call& call) {
 
 namespace ashlar::redis {
 
-void add_script_commands(CommandTable* table, const ScriptLimits* limits, ScriptLog log) {
+std::shared_ptr<script_commands::ScriptCache> add_script_commands(CommandTable* table,
+                                                                  const ScriptLimits* limits,
+                                                                  ScriptLog log) {
   const auto scripting =
       std::make_shared<script_commands::Scripting>(*table, limits, std::move(log));
   script_commands::add_scripts(table, scripting);
   script_commands::add_functions(table, scripting);
+  return {scripting, &scripting->cache};
 }
 
 }  // namespace ashlar::redis

@@ -5,9 +5,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string_view>
 
 #include "commands/core/command_table.h"
+#include "commands/script/script_cache.h"
 
 namespace ashlar::redis {
 
@@ -21,6 +23,9 @@ struct ScriptLimits {
 using ScriptLog = std::function<void(int level, std::string_view message)>;
 
 // The handlers own the interpreter. Scripts call the commands of `table`. `limits` must outlive it.
-void add_script_commands(CommandTable* table, const ScriptLimits* limits, ScriptLog log);
+// Returns the cache of EVALSHA.
+std::shared_ptr<script_commands::ScriptCache> add_script_commands(CommandTable* table,
+                                                                  const ScriptLimits* limits,
+                                                                  ScriptLog log);
 
 }  // namespace ashlar::redis

@@ -139,6 +139,7 @@ Status copy_database(const CheckpointSource& source, const std::string& folder,
   ASHLAR_CHECK(frozen.state.log_start && frozen.state.next_file_number &&
                frozen.state.last_sequence);
   end = std::max(end, frozen.state.log_synced.value_or(0));  // [PURGE-2]
+  if (info->on_moment) info->on_moment();
   const uint64_t log_start = *frozen.state.log_start;
   const SequenceNumber last_in_tables = *frozen.state.last_sequence;
   uint64_t next_number = *frozen.state.next_file_number;

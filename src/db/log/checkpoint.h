@@ -28,6 +28,8 @@ struct CheckpointInfo {
   uint64_t log_position = 0;  // where the original's log goes on
   uint64_t taken_us = 0;      // no commit in it is younger
   uint64_t database_id = 0;   // the original's
+  // The caller may set it. It is called once no later commit can become part of the checkpoint.
+  std::function<void()> on_moment;
 };
 
 // How much of the WAL a checkpoint gets.

@@ -7,6 +7,7 @@
 
 #include "base/background_thread.h"
 #include "base/try.h"
+#include "care/backup.h"
 #include "commands/core/errors.h"
 #include "db/engine.h"
 
@@ -14,14 +15,15 @@ namespace ashlar::redis {
 namespace {
 
 Result<BackupInfo> take_backup(const ServerState& state, const Shard& shard,
-                               const std::string& folder) {
+                               const std::string& folder, const std::function<void()>& on_moment) {
   try {
     if (const std::string& root = state.settings.backup_dir; folder != root) {
       Env& env = shard.engine().env();
       ASHLAR_TRY(env.create_folder(root));
       ASHLAR_TRY(env.sync_folder(std::string(parent_folder(root))));
     }
-    return shard.database().backup(folder);
+    return on_moment ? write_backup(shard.engine(), folder, on_moment)
+                     : shard.database().backup(folder);
   } catch (const std::bad_alloc&) {
     return Status::out_of_memory("no memory");
   }
@@ -54,10 +56,11 @@ std::string backup_folder_of(const ServerState& state, const Shard& shard) {
   return join_path(state.settings.backup_dir, path.substr(path.rfind('/') + 1));
 }
 
-Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard) {
+Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard,
+                                 const std::function<void()>& on_moment) {
   if (state.settings.backup_dir.empty()) return command_error("ERR no backup folder is set");
   const std::string folder = backup_folder_of(state, shard);
-  Result<BackupInfo> backup = take_backup(state, shard, folder);
+  Result<BackupInfo> backup = take_backup(state, shard, folder, on_moment);
   if (!backup.ok()) {
     const std::string error = backup.status().to_string();
     state.log(LogLevel::kError, "backup failed", {{"folder", folder}, {"error", error}});

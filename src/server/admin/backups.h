@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -14,8 +15,10 @@ namespace ashlar::redis {
 
 // The backup folder; in a cluster, the shard's folder in it. The caller has a lease.
 std::string backup_folder_of(const ServerState& state, const Shard& shard);
-// Adds a backup to that folder, and logs the outcome. Errors are those of commands.
-Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard);
+// Adds a backup to that folder, and logs the outcome. Errors are those of commands. With
+// `on_moment`, which is CheckpointInfo's, it does not flush first.
+Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard,
+                                 const std::function<void()>& on_moment = {});
 
 // A cluster's node backs up the shards that it leads.
 //

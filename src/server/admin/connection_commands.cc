@@ -7,6 +7,7 @@
 #include "commands/core/session.h"
 #include "server/access/users.h"
 #include "server/admin/admin_families.h"
+#include "server/run/client.h"
 #include "server/run/tracking.h"
 
 namespace ashlar::redis::connection_commands {
@@ -78,8 +79,9 @@ void reply_greeting(const ServerState& state, Call& call) {
   reply.integer(static_cast<int>(reply.protocol()));
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(call.session.id));
-  const char* const role = is_replica(state) ? "replica" : "master";
-  const char* const mode = state.router != nullptr ? "cluster" : "standalone";
+  const bool is_gateway = client_of(call).route.is_gateway;
+  const char* const role = !is_gateway && is_replica(state) ? "replica" : "master";
+  const char* const mode = state.router != nullptr && !is_gateway ? "cluster" : "standalone";
   for (const std::string_view text : {"mode", mode, "role", role, "modules"}) {
     reply.bulk(text);
   }

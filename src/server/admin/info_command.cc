@@ -14,6 +14,7 @@
 #include "server/admin/admin_families.h"
 #include "server/admin/backups.h"
 #include "server/admin/data_summary.h"
+#include "server/run/client.h"
 #include "server/run/tracking.h"
 #include "server/state/wal_retention.h"
 
@@ -133,7 +134,7 @@ class Report {
     add("ashlar_version", ASHLAR_VERSION);
     add("format_version", state_.controls.format_version());
     add("newest_format_version", kNewestFormat);
-    add("redis_mode", state_.router != nullptr ? "cluster" : "standalone");
+    add("redis_mode", shows_cluster() ? "cluster" : "standalone");
     add("os", "Linux");
     add("arch_bits", 8 * sizeof(void*));
     add("multiplexing_api", "epoll");
@@ -228,7 +229,10 @@ class Report {
   }
 
   void replication() {
-    for (const auto& [name, value] : state_.controls.describe_replication()) add(name, value);
+    const InfoFields fields = is_gateway()
+                                  ? InfoFields{{"role", "master"}, {"connected_slaves", "0"}}
+                                  : state_.controls.describe_replication();
+    for (const auto& [name, value] : fields) add(name, value);
   }
 
   void cpu() {
@@ -248,7 +252,14 @@ class Report {
                       ",api=1,filters=0,usedby=[],using=[],options=[]");
   }
 
-  void cluster() { add("cluster_enabled", state_.router != nullptr ? "1" : "0"); }
+  // A gateway looks like a single server.
+  bool is_gateway() const { return client_of(call_).route.is_gateway; }
+  bool shows_cluster() const { return state_.router != nullptr && !is_gateway(); }
+
+  void cluster() {
+    add("cluster_enabled", shows_cluster() ? "1" : "0");
+    if (is_gateway()) add("ashlar_gateway", "1");
+  }
 
   void ashlar() {
     const Settings& settings = state_.settings;

@@ -17,8 +17,9 @@ thread_local const ClientLoop* current_loop = nullptr;
 
 }  // namespace
 
-ClientLoop::ClientLoop(const Parts& parts)
+ClientLoop::ClientLoop(const Parts& parts, std::size_t number)
     : parts_(parts),
+      number_(number),
       mailbox_([this] { events_.post([this] { read_mail(); }); }),
       context_{parts.server,
                events_,
@@ -61,7 +62,8 @@ std::vector<std::shared_ptr<Connection>> ClientLoop::all() const {
   return connections;
 }
 
-void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, bool is_peer) {
+void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, Origin origin) {
+  const bool is_peer = origin == Origin::kPeer;
   auto record = std::make_shared<ClientRecord>();
   record->id = client_id;
   record->address = std::move(accepted.address);
@@ -79,6 +81,7 @@ void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, bool is_peer)
   client->id = client_id;
   client->is_authenticated = is_peer || parts_.server.users->is_open();
   client->route.is_peer = is_peer;
+  client->route.is_gateway = origin == Origin::kGatewayClient;
   if (is_peer) client->protocol = Protocol::kResp3;
   client->guard = parts_.server.router;
   client->record = std::move(record);
@@ -111,6 +114,7 @@ void ClientLoop::dispatch(const ClientPointer& client) {
   if (client->destination == Place::kParked) return parts_.parking.park(client);
   if (client->destination == Place::kCoordinator) return parts_.coordinators->submit(client);
   if (client->destination == Place::kConfirming) return parts_.server.router->confirm(client);
+  if (client->destination == Place::kGateway) return parts_.server.router->serve(client, number_);
   if (writes_.empty()) events_.post([this] { submit_writes(); });
   writes_.push_back(client);
 }

@@ -30,7 +30,9 @@ class ClientLoop {
     ClientMemory& memory;
   };
 
-  explicit ClientLoop(const Parts& parts);
+  enum class Origin : unsigned char { kClient, kGatewayClient, kPeer };
+
+  ClientLoop(const Parts& parts, std::size_t number);
   // No other thread may hold one of its clients any more.
   ~ClientLoop();
 
@@ -38,7 +40,9 @@ class ClientLoop {
   void start();
 
   // The connection counts at once, and is served soon.
-  void adopt(net::Accepted accepted, uint64_t client_id, bool is_peer = false);
+  void adopt(net::Accepted accepted, uint64_t client_id, Origin origin);
+  // Sends a client that this loop holds to its destination. On this loop only.
+  void dispatch(const ClientPointer& client);
   Refuser& refuser() { return refuser_; }
   // Ends the subscriptions of a client, if the caller is this loop and the client is its.
   void unsubscribe(uint64_t client_id);
@@ -52,12 +56,12 @@ class ClientLoop {
  private:
   std::shared_ptr<Connection> find(uint64_t client_id) const;
   std::vector<std::shared_ptr<Connection>> all() const;
-  void dispatch(const ClientPointer& client);
   void submit_writes();
   void read_mail();
   void tick();
 
   const Parts parts_;
+  const std::size_t number_;
   net::EventLoop events_;
   Refuser refuser_{&events_, parts_.server.tls.get()};
   Mailbox mailbox_;

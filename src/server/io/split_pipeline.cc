@@ -31,6 +31,7 @@ ClientPointer new_part_of(const Client& client) {
   part->protocol = client.protocol;
   part->database = client.database;
   part->route = client.route;
+  part->route.found.reset();
   part->shard = client.shard;
   copy_login(client, part.get());
   return part;
@@ -64,6 +65,7 @@ SplitPipeline::SplitPipeline(Client* client, std::span<const uint32_t> shards) :
   request_bytes_ += client_.queued_bytes;
   std::swap<BatchState>(client_, *parts_.front().client);
   client_.destination = Place::kLoop;
+  client_.route.found.reset();
   note_hang_up();
 }
 

@@ -38,6 +38,7 @@ enum class Place : unsigned char {
   kCoordinator,  // a worker that may wait for other nodes
   kConfirming,   // nowhere, until its shard's leadership is confirmed
   kParked,       // nowhere, until its Suspension ends
+  kGateway,      // with the Router, which runs it on other nodes or across shards
 };
 
 struct Request {
@@ -74,24 +75,52 @@ struct Route {
     bool has_all = false;  // commands without keys
     bool is_meta = false;
     bool is_coordinator = false;  // the request runs Command::coordinator
+    bool is_wrapped = false;      // it runs through Router::run()
+    bool checks_unique_values = false;
+    bool spans_shards = false;    // it runs on the gateway
+    void* backend = nullptr;      // of its Store there
+    bool is_interrupted = false;  // it has to be undone, and routed again
+    // For checking the slots of the commands inside against the locks of the shard.
+    const void* locks = nullptr;
+    uint64_t sequence = 0;
+    bool writes = false;
+    bool is_in_batch = false;
   };
+  // What the router has found out about a request, until that is answered.
+  struct Findings {
+    std::vector<int> slots;  // that it uses
+    bool uses_whole_shard = false;
+    bool spans_shards = false;
+    std::shared_ptr<void> turn;  // its place in the line for locked slots
+  };
+
+  Findings& findings() {
+    return found != nullptr ? *found : *(found = std::make_shared<Findings>());
+  }
 
   // Ends ASH.SHARD.
   void forget_shard() {
     group.reset();
     first_slot = last_slot = -1;
+    snapshot = 0;
   }
 
-  bool is_peer = false;      // another node
-  bool reads_stale = false;  // READONLY
+  bool is_peer = false;             // another node
+  bool reads_stale = false;         // READONLY
+  bool is_gateway = false;          // a client of the gateway port
+  bool is_forwarded = false;        // it stands for a client of a gateway, for one request
+  std::size_t single_requests = 0;  // of a gateway's pipeline: so many are not run together
   // ASH.SHARD: the group for commands without keys, and the slots that it must have, or -1.
   std::optional<uint32_t> group;
   int first_slot = -1;
   int last_slot = -1;
+  uint64_t snapshot = 0;      // ASH.SHARD of a peer: the shard's snapshot to read at
+  const void* cut = nullptr;  // at which the running request reads all shards
   // The groups whose leadership was confirmed after the present requests had arrived.
   std::vector<uint32_t> confirmed;
   uint32_t confirming = 0;
   Running running;
+  std::shared_ptr<Findings> found;
 };
 
 enum SubscriptionKind : unsigned char { kChannel, kPattern, kShardChannel, kSubscriptionKinds };

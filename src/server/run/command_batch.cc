@@ -102,6 +102,18 @@ Executor::Step CommandBatch::step(Client& client) {
   return result;
 }
 
+bool CommandBatch::run_partner() {
+  const BatchPartner::Share share =
+      venue_.shard.partner->begin_batch(venue_.transaction, state_.watches);
+  venue_.needs_confirmation = share.needs_confirmation;
+  state_.note_writes(venue_.transaction, 0);
+  write_count_ = venue_.transaction.writes().size();
+  // A failure may be the partner's, and must not be taken for that of a single command.
+  if (write_count_ > 0) ++request_count_;
+  venue_.now_ns = steady_ns();
+  return !share.excludes_commands && !has_much_data();
+}
+
 void CommandBatch::run(const ClientPointer& client) {
   join(client);
   do {
@@ -137,7 +149,9 @@ bool CommandBatch::serve(const std::string& key) {
     if (client->batch_number != number_) join(client);
     state_.waiters.remove(*client);
     client->wait.ready_key = *std::ranges::find(client->wait.keys, ready->name);
-    if (step(*client) == Executor::Step::kWaits) state_.waiters.add(client);
+    const Executor::Step result = step(*client);
+    if (result == Executor::Step::kWaits) state_.waiters.add(client);
+    if (result == Executor::Step::kMoved) client->wait.ready_key.reset();
   }
   return true;
 }

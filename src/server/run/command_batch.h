@@ -26,6 +26,8 @@ class CommandBatch {
                std::size_t most_requests);
 
   bool is_full() const;
+  // Lets the shard's BatchPartner go first. False if no command may follow.
+  bool run_partner();
   // Runs the client's requests until one must move or waits, or the batch is full. After each, the
   // clients that wait for what it has written are served.
   void run(const ClientPointer& client);

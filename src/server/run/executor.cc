@@ -102,10 +102,14 @@ void park(Client& client, std::function<bool()> is_over) {
   client.destination = Place::kParked;
 }
 
-// The router has found a key of another shard inside the command.
+// The router has found a key of another shard, or a locked one, inside the command.
 bool has_strayed(const Route::Running& running) {
-  return running.slot >= 0 &&
-         (running.slot < running.first_slot || running.slot > running.last_slot);
+  return running.is_interrupted || (running.slot >= 0 && (running.slot < running.first_slot ||
+                                                          running.slot > running.last_slot));
+}
+
+void end_turn(const Client& client) {
+  if (client.route.found != nullptr) client.route.found->turn.reset();
 }
 
 bool is_refused_write(const Client& client, const Command& command) {
@@ -136,6 +140,7 @@ void finish_request(Client& client, std::size_t begin) {
     client.wait_ticket = 0;
   }
   if (client.suspension.has_begun) client.suspension = {};
+  if (client.route.found != nullptr) client.route.found.reset();
   client.requests[client.next_request++].reply_bytes = client.output.size() - begin;
   client.destination = Place::kLoop;
   client.needs_all_memory = false;
@@ -266,7 +271,7 @@ Status Executor::admit(const Client& client, const Command* command, Arguments a
   if (!client.is_authenticated && !command->has(kNoAuth)) {
     return command_error("NOAUTH Authentication required.");
   }
-  if (client.is_restricted && !command->has(kNoAuth)) {
+  if (client.is_restricted && !command->has(kNoAuth) && !client.route.is_forwarded) {
     ASHLAR_TRY(gatekeeper_.check(client, *command, arguments));
   }
   if (client.subscription_count > 0 && client.protocol == Protocol::kResp2 &&
@@ -355,6 +360,7 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   }
   std::optional<BatchState> before_exec;
   if (client.is_in_multi()) before_exec = client;
+  if (is_for_long_commands(venue.place)) end_turn(client);
   bool must_move = false;
   const std::size_t reply_begin = reply->position();
   Status status = attempt(client, venue, flags, reply, &must_move);
@@ -365,9 +371,11 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
     client.destination = venue.store.has_met_recent_expiry()
                              ? Place::kWriter
                              : next_resort(client, flags, venue.place);
+    if (client.route.running.is_interrupted) client.destination = Place::kLoop;
     return Step::kMoved;
   }
   if (status.ok() && !client.wait.keys.empty()) {
+    end_turn(client);
     if (venue.place == Place::kWriter) return Step::kWaits;
     client.destination = Place::kWriter;
     return Step::kMoved;
@@ -383,7 +391,7 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   }
   if (!status.ok()) reply_error(client, status, reply);
   const uint64_t begun_ns = venue.now_ns;
-  account(client, venue, command, status);
+  account(client, venue, status);
   if (client.observer != nullptr) hooks_.after(client, venue.now_ns - begun_ns);
   return Step::kDone;
 }
@@ -407,7 +415,7 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
             // A command that ends the transaction must not refer to it.
             open != nullptr && !command.has(kNoMulti) ? open->effects : venue.effects,
             open == nullptr && command.has(kBlocking) ? &client.wait : nullptr};
-  call.is_coordinator = client.route.running.is_coordinator;
+  if (client.route.running.is_coordinator) call.replacement = &command.coordinator;
   if (venue.place != Place::kWriter) {
     call.concurrency =
         venue.memory_divisor > 1 ? Concurrency::kSharedWorker : Concurrency::kSoleWorker;
@@ -428,33 +436,53 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
            (no_wait && no_wait->was_refused()) || met_large_value() ||
            has_strayed(client.route.running);
   };
-  Status status = run_atomically(call, was_cut_short);
+  Status status = client.route.running.is_wrapped ? state_.router->run(call, was_cut_short)
+                                                  : run_atomically(call, was_cut_short);
   venue.lacked_memory =
       venue.memory_divisor > 1 && (kind_of(status) == ErrorKind::kTooLarge || met_large_value());
   *must_move = was_cut_short() || venue.lacked_memory;
   return status;
 }
 
-void Executor::account(const Client& client, Venue& venue, const Command& command,
-                       const Status& status) {
+void Executor::account(const Client& client, Venue& venue, const Status& status) {
   const uint64_t begun_ns = std::exchange(venue.now_ns, steady_ns());
-  const uint64_t duration_ns = venue.now_ns - begun_ns;
-  command.counters.calls.fetch_add(1, std::memory_order_relaxed);
-  command.counters.nanoseconds.fetch_add(duration_ns, std::memory_order_relaxed);
-  command.counters.latencies.add(duration_ns);
-  if (!status.ok()) {
-    command.counters.failed.fetch_add(1, std::memory_order_relaxed);
-    if (venue.shard.note_error) venue.shard.note_error(status);
-  }
+  account(client, status, venue.now_ns - begun_ns);
+  if (!status.ok() && venue.shard.note_error) venue.shard.note_error(status);
   if (venue.place == Place::kReader || venue.place == Place::kScanner) {
     state_.counters.worker_commands.fetch_add(1, std::memory_order_relaxed);
   }
+}
+
+void Executor::account(const Client& client, const Status& status, uint64_t duration_ns) {
+  const Command& command = *client.request().command;
+  command.counters.calls.fetch_add(1, std::memory_order_relaxed);
+  command.counters.nanoseconds.fetch_add(duration_ns, std::memory_order_relaxed);
+  command.counters.latencies.add(duration_ns);
+  if (!status.ok()) command.counters.failed.fetch_add(1, std::memory_order_relaxed);
   const int64_t threshold_us =
       state_.tunables.slow_log_threshold_us.load(std::memory_order_relaxed);
   if (threshold_us >= 0 && std::cmp_greater_equal(duration_ns / 1000, threshold_us)) {
     state_.slow_log.add(command, client.arguments_of(client.request()), duration_ns / 1000,
                         *client.record, state_.tunables.slow_log_length);
   }
+}
+
+// A refusal is logged, so the permissions are only asked about.
+bool Executor::admits(const Client& client, const Request& request) const {
+  const Command* const command = request.command;
+  return command != nullptr && !hooks_.is_active() &&
+         command->accepts_count(request.argument_count) &&
+         (!client.is_restricted ||
+          gatekeeper_.permits(client, *command, client.arguments_of(request)));
+}
+
+void Executor::finish(Client& client, std::size_t count, std::string replies) {
+  std::size_t begin = client.output.size();
+  if (replies.starts_with('-'))
+    state_.counters.error_replies.fetch_add(1, std::memory_order_relaxed);
+  begin == 0 ? client.output.swap(replies) : static_cast<void>(client.output.append(replies));
+  if (client.observer != nullptr) hooks_.after(client, 0);
+  for (; count > 0; --count, begin = client.output.size()) finish_request(client, begin);
 }
 
 void Executor::answer(Client& client, const Status& status) {

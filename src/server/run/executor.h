@@ -23,6 +23,7 @@ struct Venue {
   Shard& shard;
   const Place place;
   const bool is_batch;
+  std::shared_ptr<const void> snapshot;  // keeps an older one at which `transaction` reads
   TransactionState transaction;
   Store store;
   Effects effects;
@@ -60,6 +61,16 @@ class Executor {
   // it.
   void answer(Client& client, const Status& status);
 
+  // --- For a Router that runs requests by itself ---
+  // Whether a later request of the client would pass the checks that step() makes.
+  bool admits(const Client& client, const Request& request) const;
+  // Ends the next `count` requests with these replies.
+  void finish(Client& client, std::size_t count, std::string replies);
+  // Counts the next request, which has taken that long.
+  void account(const Client& client, const Status& status, uint64_t duration_ns);
+  std::size_t command_bytes() const { return command_bytes_; }
+  const AccessGuard& access_guard() const { return gatekeeper_; }
+
   // Appends the keys that the client's next requests will read, up to `most` in all.
   static void collect_keys(const Client& client, std::size_t most,
                            std::vector<std::string_view>* keys);
@@ -72,7 +83,7 @@ class Executor {
   Step step_on_scanner(Client& client, Venue& venue);
   Step execute(Client& client, Venue& venue, const Command& command, Reply* reply);
   Status attempt(Client& client, Venue& venue, CommandFlags flags, Reply* reply, bool* must_move);
-  void account(const Client& client, Venue& venue, const Command& command, const Status& status);
+  void account(const Client& client, Venue& venue, const Status& status);
   void reply_error(const Client& client, const Status& status, Reply* reply);
 
   ServerState& state_;

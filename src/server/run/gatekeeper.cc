@@ -128,7 +128,7 @@ void Gatekeeper::assign(Client& client, UserPointer user) const {
 
 void Gatekeeper::look_up_user(Client& client) const {
   client.users_version = users_.version();
-  if (client.route.is_peer) return;
+  if (client.route.is_peer || client.route.is_forwarded) return;
   if (client.user == nullptr) {
     if (client.record->local_address == kFolderAddress && !client.is_closing)
       return assign(client, folder_user_);

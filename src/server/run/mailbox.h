@@ -38,6 +38,9 @@ struct Notice {
   std::string replies{};
   std::shared_ptr<const Delivery> delivery{};
   const Client* part = nullptr;  // of a split pipeline, which returns in place of the client
+  // Of kWaiting, from the client's Wait.
+  uint64_t timeout_ms = 0;
+  std::string memo{};
 };
 
 inline Notice return_notice(const Client& client) {

@@ -90,7 +90,7 @@ void RequestHooks::park_until_unpaused(Client& client) const {
 }
 
 Result<bool> RequestHooks::before(Client& client, const Shard& shard) {
-  if (client.route.is_peer) return true;
+  if (client.route.is_peer || client.route.is_forwarded) return true;
   const Command& command = *client.request().command;
   const CommandFlags queued = command.has(kRunsQueue) ? client.queued_flags : 0;
   const CommandFlags flags = command.flags | (queued & ~CommandFlags{kIgnoresPause});

@@ -36,6 +36,14 @@ class Router : public NestedGuard {
   virtual Result<bool> route(Client& client, Venue& venue) = 0;
   // Takes a client whose destination is kConfirming. It comes back through its mailbox.
   virtual void confirm(ClientPointer client) = 0;
+  // The same for kGateway, on the client's event loop, which has that number.
+  virtual void serve(ClientPointer client, std::size_t loop) = 0;
+  // Takes the place of run_atomically() if Route::Running::is_wrapped.
+  virtual Status run(Call& call, const std::function<bool()>& was_cut_short) = 0;
+  // As ServerControls::end_wait, for a client of the gateway.
+  virtual void end_wait(uint64_t client_id, bool with_error) = 0;
+  // For the ASH.BEGIN of such a client. Waits for the shards.
+  virtual Result<std::unique_ptr<SpreadTransaction>> begin(const OpenTransaction& options) = 0;
   // Where other nodes reach the client port of the node that MOVED names by this address. Nullopt
   // if no node announces it.
   virtual std::optional<net::Address> internal_address(const net::Address& announced) const = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "server/run/router.h"
 #include "server/run/writer.h"
 
 namespace ashlar::redis::transaction_commands {
@@ -118,8 +119,13 @@ Status begin(const ServerState* state, Call& call) {
           "ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT] [READONLY] [IMMEDIATE] [SEQUENCE]");
     }
   }
-  open_state(*state, client_of(call), open.get());
-  const auto sequence = static_cast<int64_t>(open->state->sequence());
+  if (client_of(call).route.is_gateway) {
+    ASHLAR_TRY_ASSIGN(open->spread, state->router->begin(*open));
+  } else {
+    open_state(*state, client_of(call), open.get());
+  }
+  const auto sequence = static_cast<int64_t>(open->spread != nullptr ? open->spread->sequence()
+                                                                     : open->state->sequence());
   call.session.transaction = std::move(open);
   replies_sequence ? call.reply.integer(sequence) : call.reply.ok();
   return {};
@@ -135,17 +141,18 @@ Status commit(ServerState* state, Call& call) {
   std::unique_ptr<OpenTransaction>& open = client_of(call).committing;
   open = std::move(call.session.transaction);
   ASHLAR_TRY(open->check_age());
-  TransactionState& transaction = *open->state;
-  if (open->has_outdated_permissions &&
-      (!transaction.writes().empty() || !open->effects.messages.empty())) {
+  const bool has_writes =
+      open->spread != nullptr ? open->spread->has_writes() : !open->state->writes().empty();
+  if (open->has_outdated_permissions && (has_writes || !open->effects.messages.empty())) {
     return command_error(
         "NOPERM the transaction was rolled back, because the user's rules changed while it was "
         "open");
   }
   const Status* const refusal = call.session.write_refusal;
-  if (refusal != nullptr && !transaction.writes().empty()) return *refusal;
+  if (refusal != nullptr && has_writes) return *refusal;
   ASHLAR_TRY(check_complete(*open));
-  Status status = transaction.join(&call.store.transaction());
+  Status status = open->spread != nullptr ? open->spread->commit()
+                                          : open->state->join(&call.store.transaction());
   if (status.is(StatusCode::kConflict)) ++state->counters.transaction_conflicts;
   if (status.is(StatusCode::kAborted)) return open->check_age();
   if (!status.ok()) return status;
@@ -161,7 +168,11 @@ Status savepoint(Call& call) {
   ASHLAR_TRY(require_transaction(call));
   OpenTransaction& open = *call.session.transaction;
   ASHLAR_TRY(open.check_age());
-  ASHLAR_TRY(open.state->savepoint(call.args[1]));
+  if (open.spread == nullptr) {
+    ASHLAR_TRY(open.state->savepoint(call.args[1]));
+  } else {
+    open.spread->savepoint(call.args[1]);
+  }
   open.savepoints.emplace_back(call.args[1], open.effects.messages.size());
   open.savepoint_bytes += kBytesPerSavepoint + 2 * call.args[1].size();
   call.reply.ok();
@@ -175,7 +186,11 @@ Status roll_back_to(OpenTransaction& open, std::string_view name) {
   if (found == open.savepoints.rend()) {
     return command_error(ErrorKind::kNotFound, "no savepoint '" + excerpt(name) + "'");
   }
-  ASHLAR_TRY(open.state->rollback_to(name));
+  if (open.spread == nullptr) {
+    ASHLAR_TRY(open.state->rollback_to(name));
+  } else {
+    open.spread->rollback_to(name);
+  }
   open.effects.truncate(found->second);
   open.savepoints.erase(found.base(), open.savepoints.end());
   return {};
@@ -210,7 +225,7 @@ void add(ServerState* state) {
         key_range(1, -1, use::kInspect), watch, "Makes EXEC fail if one of the keys changes."},
        {"unwatch", 1, kNoScript, "@fast @transaction", kNoKeys, unwatch,
         "Forgets the watched keys."},
-       {"ash.begin", -1, kInteractive | kNoTransaction | kLoopThread | kOnNode,
+       {"ash.begin", -1, kInteractive | kNoTransaction | kLoopThread | kOnNode | kBegins,
         "@fast @transaction", kNoKeys, std::bind_front(begin, state),
         "Starts a serializable transaction."},
        {"ash.commit", 1, kOwnCommit, "@transaction", kNoKeys, std::bind_front(commit, state),

@@ -19,7 +19,8 @@ namespace ashlar::redis {
 class Waiters {
  public:
   bool empty() const { return by_id_.empty(); }
-  std::size_t size() const { return by_id_.size(); }
+  // Without the forwarded ones, which their gateways count.
+  std::size_t own_count() const { return by_id_.size() - forwarded_count_; }
 
   // For the keys in client.wait. A client that has a ticket keeps its place and its deadline.
   void add(const ClientPointer& client);
@@ -42,6 +43,7 @@ class Waiters {
   std::set<std::pair<uint64_t, uint64_t>> deadlines_;                       // and client ids
   std::multiset<std::string, std::less<>> required_keys_;
   uint64_t last_ticket_ = 0;
+  std::size_t forwarded_count_ = 0;
 };
 
 }  // namespace ashlar::redis

@@ -15,6 +15,14 @@ constexpr std::size_t kKeysPrefetchedPerBatch = 512;
 // How often keys that no client watches any more are forgotten.
 constexpr uint64_t kPruneIntervalNs = 1'000'000'000;
 
+Notice waiting_notice(Client& client) {
+  return {.client_id = client.id,
+          .kind = Notice::Kind::kWaiting,
+          .replies = std::exchange(client.output, {}),
+          .timeout_ms = client.wait.timeout_ms,
+          .memo = client.wait.memo};
+}
+
 QueueMutex& commit_turn_of(const Shard& shard) {
   return DatabaseInternals::indexes(shard.database()).commit_turn();
 }
@@ -108,7 +116,7 @@ void Writer::take_role() {
 
 void Writer::give_up_role() {
   set_timer();
-  is_overdue_ = is_overdue_ || !queue_.empty() || !state_.ready_keys.empty();
+  is_overdue_ = is_overdue_ || !queue_.empty() || !state_.ready_keys.empty() || has_partner_work();
   is_taken_ = false;
   role_is_free_.notify_all();
 }
@@ -220,7 +228,7 @@ Writer::Role Writer::run_turn() {
     for (; !queue_.empty() && Executor::runs_alone(*queue_.front()); queue_.pop_front()) {
       run_alone(queue_.front());
     }
-    if (queue_.empty()) return Role::kKept;
+    if (queue_.empty() && !has_partner_work()) return Role::kKept;
   }
   return run_batch(Place::kWriter);
 }
@@ -327,6 +335,10 @@ void Writer::fill_batch(Place place) {
       std::make_unique<CommandBatch>(&executor_, &shard_, &state_, place, is_single ? 1 : SIZE_MAX);
   // Waiters that an earlier batch had no room for get a batch of their own, before any request.
   batch_only_serves_ = !state_.ready_keys.empty();
+  if (place == Place::kWriter && !is_single && !batch_only_serves_ && has_partner_work() &&
+      !batch_->run_partner()) {
+    return;
+  }
   batch_->serve_waiters();
   while (!batch_only_serves_ && !queue_.empty()) {
     const Client& next = *queue_.front();
@@ -362,6 +374,7 @@ void Writer::complete_batch() {
     server_.latency_log.add("commit", duration_ns, server_.tunables.latency_threshold_ms);
   }
   batch->complete_commit(outcome);
+  if (shard_.partner != nullptr) shard_.partner->end_batch(outcome, batch->write_count() > 0);
   shard_.batch_begun_ms = UINT64_MAX;
   commit_turn_of(shard_).unlock();
   note_commits();
@@ -426,13 +439,11 @@ void Writer::hand_back(const std::vector<ClientPointer>& clients) {
     client->record->is_blocked.store(client->is_waiting, std::memory_order_relaxed);
     if (client->is_waiting) client->record->last_command = client->request().command;
   }
-  if (const std::size_t waiters = state_.waiters.size(); waiters != counted_waiters_) {
+  if (const std::size_t waiters = state_.waiters.own_count(); waiters != counted_waiters_) {
     server_.gauges.blocked_clients += waiters - std::exchange(counted_waiters_, waiters);
   }
   for (const ClientPointer& client : clients) {
-    client->home->put(client->is_waiting ? Notice{client->id, Notice::Kind::kWaiting,
-                                                  std::exchange(client->output, {})}
-                                         : return_notice(*client));
+    client->home->put(client->is_waiting ? waiting_notice(*client) : return_notice(*client));
   }
   const Mailbox* rung = nullptr;
   for (const ClientPointer& client : clients) {

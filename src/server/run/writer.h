@@ -43,6 +43,8 @@ class Writer {
   void submit(std::vector<ClientPointer>* clients, bool may_sync);
   // Ends a client's wait, if it waits: as its timeout does, or with an error.
   void unblock(uint64_t client_id, bool with_error);
+  // Starts a turn soon. Does not wait.
+  void wake();
 
   // Runs the task on the calling thread with the role, between two batches.
   void run_exclusively(const std::function<void()>& task);
@@ -79,7 +81,6 @@ class Writer {
   // Starts the next turn, if there is work: inline if that is allowed, or else on the pool.
   void dispatch_and_unlock(bool may_sync) ASHLAR_RELEASE(mutex_);
   void schedule_and_unlock() ASHLAR_RELEASE(mutex_);
-  void wake();
   void work();
 
   // With the role.
@@ -93,6 +94,9 @@ class Writer {
   void run_alone(const ClientPointer& client);
   Role run_batch(Place place);
   void fill_batch(Place place);
+  bool has_partner_work() const {
+    return shard_.partner != nullptr && shard_.partner->has_work() && !shard_.is_closed();
+  }
   void prefetch();
   Role commit_batch();
   void complete_batch();

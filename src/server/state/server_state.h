@@ -27,6 +27,9 @@ class RequestHooks;
 class Router;
 class Tracking;
 class Users;
+namespace script_commands {
+class ScriptCache;
+}
 
 // Totals since the start, or since CONFIG RESETSTAT. Those of each command are in its Command.
 struct ServerCounters {
@@ -118,6 +121,7 @@ struct ServerState {
   // Declared before `commands`, whose handlers may own threads that use it.
   std::shared_ptr<Shard> shard = std::make_shared<Shard>();
   std::unique_ptr<CommandTable> commands;
+  std::shared_ptr<script_commands::ScriptCache> scripts;
   const Command* replica_command = nullptr;  // what the user of a replica must be permitted
   Router* router = nullptr;                  // of a cluster
   ClientRegistry clients;

@@ -34,6 +34,9 @@ struct ClusterSettings {
   // Where clients are redirected to. An empty host means that of the cluster address, and a port of
   // 0 the bound one.
   net::Address announced{};
+  uint16_t gateway_port = 0;              // 0: none
+  uint16_t announced_gateway_port = 0;    // to clients in Sentinel mode; 0: `gateway_port`
+  std::string gateway_name = "mymaster";  // in SENTINEL MASTERS
 };
 
 struct AdminSettings {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "ashlar/database.h"
+#include "server/state/batch_partner.h"
 #include "server/state/proposer.h"
 #include "types/collection_ids.h"
 #include "types/rank_requests.h"
@@ -69,9 +70,10 @@ class Shard {
 
   CollectionIds ids{1};
   RankRequests rank_requests;
-  // These three are constant once clients are served.
+  // These four are constant once clients are served.
   std::shared_ptr<Writer> writer;
-  Proposer* proposer = nullptr;  // in a cluster; valid until the writer has stopped
+  Proposer* proposer = nullptr;     // in a cluster; valid until the writer has stopped
+  BatchPartner* partner = nullptr;  // the same
   // In a cluster: is told why a command has failed, which may be a damaged file.
   std::function<void(const Status&)> note_error;
   std::atomic<uint64_t> openings{0};

@@ -1,0 +1,188 @@
+#include "cluster/commit/branch_reads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+#include "base/try.h"
+#include "cluster/commit/operations.h"
+#include "db/begun_commit.h"
+#include "index/index_set.h"
+#include "txn/transaction_state.h"
+#include "types/key.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr std::size_t kMaximumScannedBytes = std::size_t{256} << 10;
+constexpr std::size_t kBytesPerRow = 64;
+
+class ReadCheck final : public CommitGate {
+ public:
+  ReadCheck(const Request& request, SequenceNumber since) : request_(request), since_(since) {}
+
+  Status pass(const LatestState& latest, Commit* /*commit*/) override {
+    for (const std::string& key : request_.keys)
+      ASHLAR_TRY(check_unchanged(latest, key, hash_key(key), since_));
+    for (const auto& [from, to] : request_.ranges)
+      ASHLAR_TRY(check_range_unchanged(latest, from, to, since_));
+    return {};
+  }
+
+ private:
+  const Request& request_;
+  const SequenceNumber since_;
+};
+
+bool is_enforced(const ListedIndex& listed) {
+  return listed.kept_up() && listed.index->options().unique;
+}
+
+bool is_foreign(const Request& request, std::string_view key) {
+  const std::optional<redis::Key> named = redis::key_of_stored(key);
+  return named && !request.slots.contains(slot_of(named->name));
+}
+
+// Calls add(cursor) for each entry, until the response is full.
+Status scan_range(const Request& request, CursorBounds bounds, TransactionState& transaction,
+                  Response* response, const std::function<Status(const Cursor&)>& add) {
+  std::size_t bytes = 0;
+  const auto cursor = transaction.new_cursor(std::move(bounds));
+  for (; cursor->valid(); cursor->next()) {
+    const std::size_t rows = response->rows.size();
+    ASHLAR_TRY(add(*cursor));
+    if (response->rows.size() == rows) continue;
+    bytes += kBytesPerRow + cursor->entry().key.size() + cursor->entry().value.size();
+    response->has_more = rows + 1 >= request.limit || bytes >= kMaximumScannedBytes;
+    if (response->has_more) break;
+  }
+  return cursor->status();
+}
+
+Status scan_keys(const Request& request, TransactionState& transaction, Response* response) {
+  CursorBounds bounds{.from = request.ranges[0].from,
+                      .to = request.ranges[0].to,
+                      .reverse = request.reverse,
+                      .keys_only = request.keys_only,
+                      .heads = request.heads};
+  return scan_range(request, std::move(bounds), transaction, response, [&](const Cursor& cursor) {
+    const auto& [key, value] = cursor.entry();
+    if (!is_foreign(request, key)) {
+      response->rows.push_back(
+          {std::string(key), std::string(value), TransactionState::expiry_at(cursor)});
+    }
+    return Status();
+  });
+}
+
+// A row's key is the values of a unique entry, and its value the document's key.
+Status scan_index(const Request& request, const ListedIndex* listed, TransactionState& transaction,
+                  Response* response) {
+  if (listed == nullptr || listed->state != IndexState::kReady)
+    return Status::not_found("a shard lacks the index");
+  const Index& index = *listed->index;
+  CursorBounds bounds{.from = index.entries_begin() + request.ranges[0].from,
+                      .to = index.entries_end()};
+  return scan_range(
+      request, std::move(bounds), transaction, response, [&](const Cursor& cursor) -> Status {
+        const auto& [key, value] = cursor.entry();
+        ASHLAR_TRY_ASSIGN(const IndexEntry entry, split_entry(key, value));
+        if (kEntriesBeginBytes + entry.values.size() == key.size() &&
+            !is_foreign(request, entry.key)) {
+          response->rows.push_back({std::string(entry.values), std::string(entry.key)});
+        }
+        return {};
+      });
+}
+
+Status find_claims(const Request& request, const IndexSet& indexes, TransactionState& transaction,
+                   Response* response) {
+  return for_each_write(request.operations, [&](const WriteSet::Write& write) -> Status {
+    if (write.kind != EntryKind::kSet || !indexes.covers(write.key)) return {};
+    const StoredValue document{write.value, write.expires_at_ms};
+    EntryChanges changes;
+    ASHLAR_TRY(indexes.upkeep().collect(write.key, nullptr, &document, &changes));
+    for (const EntryChange& change : changes.changes()) {
+      if (!change.exclusive) continue;
+      ASHLAR_TRY_ASSIGN(const StoredRow old, read_row(transaction, change.key, true));
+      response->rows.push_back(
+          {.key = std::string(write.key),
+           .value = std::string(change.key.substr(kEntriesBeginBytes)),
+           .exists = !old.exists || old.value != change.value,
+           .index = change.index->name(),
+           .label = change.index->describe_values(change.key.substr(kEntriesBeginBytes))});
+    }
+    return {};
+  });
+}
+
+Status find_owners(const Request& request, const IndexSet& indexes, TransactionState& transaction,
+                   Response* response) {
+  for (std::size_t at = 0; at + 1 < request.keys.size(); at += 2) {
+    const ListedIndex* const listed = indexes.find(request.keys[at]);
+    if (listed == nullptr || !is_enforced(*listed)) continue;
+    const std::string key = listed->index->entries_begin() + request.keys[at + 1];
+    ASHLAR_TRY_ASSIGN(const StoredRow row, read_row(transaction, key, true));
+    if (!row.exists) continue;
+    ASHLAR_TRY_ASSIGN(const IndexEntry entry, split_entry(key, row.value));
+    response->rows.push_back({.key = std::string(entry.key),
+                              .value = request.keys[at + 1],
+                              .exists = !is_foreign(request, entry.key),
+                              .index = request.keys[at]});
+  }
+  return {};
+}
+
+}  // namespace
+
+LockId slot_of_stored(std::string_view key) {
+  return static_cast<LockId>(slot_of(redis::key_of_stored(key).value_or(redis::Key()).name));
+}
+
+Result<StoredRow> read_row(TransactionState& transaction, std::string_view key, bool wants_plain) {
+  StoredRow row{std::string(key)};
+  const Status found = key.size() > kMaximumStoredKeyBytes
+                           ? Status::no_such_key()
+                           : transaction.get_entry(key, wants_plain, &row.value, &row.expiry);
+  if (!found.is(StatusCode::kNotFound)) ASHLAR_TRY(found);
+  row.exists = found.ok();
+  return row;
+}
+
+bool has_unique_index(const IndexSet& indexes) {
+  return std::ranges::any_of(indexes.indexes(), is_enforced);
+}
+
+Result<Response> serve_read(const Request& request, TransactionState& transaction,
+                            const IndexSet& indexes) {
+  Response response;
+  if (request.verb == Verb::kGet) {
+    std::size_t bytes = 0;
+    for (const std::string& key : request.keys) {
+      if (bytes > kMaximumScannedBytes) break;
+      ASHLAR_TRY_ASSIGN(response.rows.emplace_back(),
+                        read_row(transaction, key, !request.keys_only));
+      bytes += response.rows.back().value.size();
+    }
+  } else if (request.verb == Verb::kClaims) {
+    ASHLAR_TRY(find_claims(request, indexes, transaction, &response));
+  } else if (request.verb == Verb::kProbe) {
+    ASHLAR_TRY(find_owners(request, indexes, transaction, &response));
+  } else if (request.verb != Verb::kScan || request.ranges.empty()) {
+    return Status::invalid_argument("a malformed read");
+  } else if (request.keys.empty()) {
+    ASHLAR_TRY(scan_keys(request, transaction, &response));
+  } else {
+    ASHLAR_TRY(scan_index(request, indexes.find(request.keys[0]), transaction, &response));
+  }
+  return response;
+}
+
+// An empty commit passes its gate and writes nothing.
+Status check_reads(const Request& request, Engine& engine, SequenceNumber since) {
+  ReadCheck check(request, since);
+  BegunCommit empty(engine, engine.write_rules());
+  return engine.write_directly(&check, &*empty);
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,31 @@
+// How a shard answers the reads of transactions across shards.
+#pragma once
+
+#include <string_view>
+
+#include "cluster/commit/messages.h"
+#include "server/state/shard.h"
+
+namespace ashlar {
+class IndexSet;
+class TransactionState;
+}  // namespace ashlar
+
+namespace ashlar::cluster {
+
+// The slot of a stored key that is not a system key of another kind.
+LockId slot_of_stored(std::string_view key);
+// A head is always read, and a plain value only if `wants_plain`.
+Result<StoredRow> read_row(TransactionState& transaction, std::string_view key, bool wants_plain);
+bool has_unique_index(const IndexSet& indexes);
+
+// Answers kGet, kScan, kClaims or kProbe. It leaves out the keys of slots other than the request's,
+// but kProbe returns such a document as a row that does not exist. kClaims marks the values that a
+// document has already in the same way.
+Result<Response> serve_read(const Request& request, TransactionState& transaction,
+                            const IndexSet& indexes);
+// kConflict if one of the request's keys or ranges has changed since that commit, which a snapshot
+// must hold.
+Status check_reads(const Request& request, Engine& engine, SequenceNumber since);
+
+}  // namespace ashlar::cluster

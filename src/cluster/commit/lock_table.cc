@@ -1,0 +1,178 @@
+#include "cluster/commit/lock_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+#include "base/mutants.h"
+#include "cluster/model/slots.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr uint64_t kUniqueValueLocks = uint64_t{1} << 30;
+// A command that has not used its turn by then no longer holds up branches.
+constexpr uint64_t kTurnLifetimeNs = 100'000'000;
+
+bool holds_up_command(const LockSet& branch, const LockSet& command) {
+  const bool conflicts = branch.mode == LockMode::kExclusive ||
+                         (branch.mode == LockMode::kShared && command.mode == LockMode::kExclusive);
+  return conflicts && branch.overlaps(command);
+}
+
+}  // namespace
+
+LockId lock_of_unique_value(std::string_view values) {
+  return static_cast<LockId>(kSlotCount + hash_key(values) % kUniqueValueLocks);
+}
+
+void LockSet::add(LockId id) {
+  const auto at = std::ranges::lower_bound(ids, id);
+  if (at == ids.end() || *at != id) ids.insert(at, id);
+}
+
+bool LockSet::contains(LockId id) const {
+  return covers_shard || std::ranges::binary_search(ids, id);
+}
+
+bool LockSet::overlaps(const LockSet& other) const {
+  if (covers_shard || other.covers_shard) return true;
+  const auto [fewer, more] =
+      ids.size() < other.ids.size() ? std::pair(this, &other) : std::pair(&other, this);
+  return std::ranges::any_of(fewer->ids, std::bind_front(&LockSet::contains, more));
+}
+
+bool LockTable::blocks(const LockSet& locks, bool is_in_batch) const {
+  return !is_open_ || std::ranges::any_of(holders_, [&](const auto& holder) {
+    return !(is_in_batch && holder.second.phase == Phase::kEnding) &&
+           holds_up_command(holder.second.locks, locks);
+  });
+}
+
+// [LOCK-1]
+LockTable::Verdict LockTable::check(const LockSet& locks, SequenceNumber snapshot,
+                                    bool is_in_batch) const {
+  const Locked lock(mutex_);
+  const bool passes = locks.mode == LockMode::kShared && ASHLAR_MUTANT("read-passes-lock");
+  if (!passes && blocks(locks, is_in_batch)) return Verdict::kLocked;
+  if (ASHLAR_MUTANT("read-keeps-old-snapshot")) return Verdict::kFree;
+  bool is_old = locks.covers_shard && snapshot < last_release_;
+  for (const LockId id : locks.ids) is_old = is_old || snapshot < releases_[id % kStripes];
+  return is_old ? Verdict::kOldSnapshot : Verdict::kFree;
+}
+
+std::shared_ptr<LockTable::Turn> LockTable::line_up(const LockSet& locks,
+                                                    std::shared_ptr<Turn> turn) {
+  const Locked lock(mutex_);
+  if (std::ranges::none_of(turns_, [&](const auto& each) { return each.first == turn; })) {
+    const auto kept = std::make_shared<Turn>();
+    kept->arrival = next_arrival();
+    // The earlier turn ends after the lock is released.
+    std::shared_ptr<Turn> given(kept.get(), [kept, ended = turn_ended_](Turn*) { ended(); });
+    turns_.emplace_back(kept, given);
+    given->locks = locks;
+    given->free_since_ns = blocks(locks, false) ? 0 : 1;
+    return given;
+  }
+  turn->locks = locks;
+  turn->free_since_ns = blocks(locks, false) ? 0 : 1;
+  return turn;
+}
+
+bool LockTable::is_locked(const LockSet& locks) const {
+  const Locked lock(mutex_);
+  return blocks(locks, true);
+}
+
+bool LockTable::is_named(const LockSet& locks) const {
+  const Locked lock(mutex_);
+  return !is_open_ || std::ranges::any_of(holders_, [&](const auto& holder) {
+    return LockSet{.ids = holder.second.locks.ids}.overlaps(locks);
+  });
+}
+
+bool LockTable::holds(Token branch) const {
+  const Locked lock(mutex_);
+  return is_open_ && holders_.contains(branch);
+}
+
+bool LockTable::has_committing() const {
+  const Locked lock(mutex_);
+  return !is_open_ || std::ranges::any_of(holders_, [](const auto& holder) {
+    return holder.second.phase != Phase::kOpen && holder.second.locks.mode == LockMode::kExclusive;
+  });
+}
+
+LockTable::Obstacle LockTable::find_obstacle(Token branch, const LockSet& locks, uint64_t arrival,
+                                             uint64_t now_ns) const {
+  const Locked lock(mutex_);
+  Obstacle found = Obstacle::kNone;
+  for (const auto& [token, holder] : holders_) {
+    const bool conflicts =
+        locks.mode == LockMode::kExclusive || holder.locks.mode == LockMode::kExclusive;
+    if (token == branch || !conflicts || !holder.locks.overlaps(locks)) continue;
+    if (holder.phase == Phase::kOpen) return Obstacle::kLasting;
+    found = Obstacle::kPassing;
+  }
+  for (const auto& [turn, given] : turns_) {
+    if (given.expired() || !holds_up_command(locks, turn->locks)) continue;
+    if (const uint64_t free_ns = turn->free_since_ns; free_ns != 0) {
+      if (now_ns < free_ns + kTurnLifetimeNs) found = Obstacle::kPassing;
+    } else if (branch == 0 && turn->arrival < arrival) {
+      return Obstacle::kLasting;
+    }
+  }
+  return found;
+}
+
+void LockTable::hold(Token branch, const LockSet& locks, Phase phase) {
+  const Locked lock(mutex_);
+  holders_[branch] = {locks, phase};
+  count_obstacles();
+}
+
+void LockTable::set_phase(Token branch, Phase phase) {
+  const Locked lock(mutex_);
+  if (const auto found = holders_.find(branch); found != holders_.end())
+    found->second.phase = phase;
+}
+
+void LockTable::release(Token branch, SequenceNumber written) {
+  const Locked lock(mutex_);
+  const auto holder = holders_.extract(branch);
+  if (holder && written != 0) {
+    if (holder.mapped().locks.covers_shard) releases_.fill(written);
+    for (const LockId id : holder.mapped().locks.ids) releases_[id % kStripes] = written;
+    last_release_ = written;
+  }
+  count_obstacles();
+}
+
+void LockTable::call_turns(uint64_t now_ns) {
+  const Locked lock(mutex_);
+  std::erase_if(turns_, [](const auto& each) { return each.second.expired(); });
+  for (const auto& [turn, given] : turns_) {
+    if (turn->free_since_ns == 0 && !blocks(turn->locks, false)) turn->free_since_ns = now_ns;
+  }
+}
+
+// [LOCK-2] The waiting commands have to be routed again.
+uint64_t LockTable::suspend() {
+  const Locked lock(mutex_);
+  is_open_ = false;
+  holders_.clear();
+  count_obstacles();
+  for (const auto& [turn, given] : std::exchange(turns_, {})) turn->free_since_ns = 1;
+  return ++suspensions_;
+}
+
+void LockTable::open(uint64_t suspension, SequenceNumber sequence) {
+  const Locked lock(mutex_);
+  if (suspension != suspensions_) return;
+  releases_.fill(sequence);
+  last_release_ = sequence;
+  is_open_ = true;
+  count_obstacles();
+}
+
+}  // namespace ashlar::cluster

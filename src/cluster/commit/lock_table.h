@@ -1,0 +1,125 @@
+// The slots of one shard that transactions across shards have locked.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "base/entry.h"
+#include "base/mutex.h"
+
+namespace ashlar::cluster {
+
+// Names a branch, a watch or a snapshot. The shard's leader draws it at random; 0 is none.
+using Token = uint64_t;
+// A hash slot, or above those a value of a unique index.
+using LockId = uint32_t;
+
+LockId lock_of_unique_value(std::string_view values);
+
+enum class LockMode : unsigned char {
+  kShared,
+  kExclusive,
+  kBarrier,  // shared, but it does not hold up the shard's own commands
+};
+
+struct LockSet {
+  void add(LockId id);
+  bool contains(LockId id) const;
+  bool overlaps(const LockSet& other) const;
+
+  LockMode mode = LockMode::kShared;
+  bool covers_shard = false;
+  std::vector<LockId> ids{};  // ascending
+};
+
+// Commands of one shard take no lock. They check their slots, in kShared mode if they only read.
+//
+// [LOCK-1] A write runs only while no branch holds one of its slots. A read runs only while none
+//          holds one exclusively, and at a snapshot that has the writes of the last one that did.
+// [LOCK-2] No command runs between a change of leader and the loading of the prepare records.
+//
+// Threads: any.
+class LockTable {
+ public:
+  enum class Phase : unsigned char {
+    kOpen,        // its transaction may wait for other locks
+    kCommitting,  // its transaction waits for no lock any more
+    kEnding,      // the open batch ends it, so that batch's commands may follow it
+  };
+  enum class Verdict : unsigned char { kFree, kLocked, kOldSnapshot };
+  enum class Obstacle : unsigned char { kNone, kPassing, kLasting };
+  // A command's place in line. Later branches wait for it, until it is destroyed.
+  struct Turn {
+    LockSet locks;
+    uint64_t arrival = 0;
+    std::atomic<uint64_t> free_since_ns{0};  // 0 while its slots are locked
+  };
+
+  // `turn_ended` must not wait.
+  explicit LockTable(std::function<void()> turn_ended) : turn_ended_(std::move(turn_ended)) {}
+
+  // --- Commands ---
+  // True only if every check() at that snapshot would give kFree.
+  bool is_unused(SequenceNumber snapshot) const {
+    return obstacles_.load() == 0 && snapshot >= last_release_.load();
+  }
+  Verdict check(const LockSet& locks, SequenceNumber snapshot, bool is_in_batch) const;
+  // After kLocked. `turn` is the command's earlier one, or null.
+  std::shared_ptr<Turn> line_up(const LockSet& locks, std::shared_ptr<Turn> turn);
+  // For the holder of the commit turn: whether a branch holds one of them, or may do so.
+  bool is_locked(const LockSet& locks) const;
+  // The same, but a lock of the whole shard does not count.
+  bool is_named(const LockSet& locks) const;
+  bool holds(Token branch) const;
+  bool has_committing() const;
+
+  // --- The participant ---
+  uint64_t next_arrival() { return ++arrivals_; }
+  // What keeps `branch`, or a new one if that is 0, from these locks.
+  Obstacle find_obstacle(Token branch, const LockSet& locks, uint64_t arrival,
+                         uint64_t now_ns) const;
+  void hold(Token branch, const LockSet& locks, Phase phase);
+  void set_phase(Token branch, Phase phase);
+  // `written` is the commit with its writes, or 0.
+  void release(Token branch, SequenceNumber written);
+  // Marks the turns whose slots are free.
+  void call_turns(uint64_t now_ns);
+  // Drops all locks, and refuses all commands until open() is given the returned number.
+  uint64_t suspend();
+  uint64_t suspensions() const { return suspensions_; }
+  void open(uint64_t suspension, SequenceNumber sequence);
+
+ private:
+  static constexpr std::size_t kStripes = 256;
+  struct Holder {
+    LockSet locks;
+    Phase phase = Phase::kOpen;
+  };
+
+  bool blocks(const LockSet& locks, bool is_in_batch) const ASHLAR_REQUIRES(mutex_);
+  void count_obstacles() ASHLAR_REQUIRES(mutex_) {
+    obstacles_ = holders_.size() + (is_open_ ? 0 : 1);
+  }
+
+  const std::function<void()> turn_ended_;
+  std::atomic<std::size_t> obstacles_{1};
+  std::atomic<SequenceNumber> last_release_{0};
+  std::atomic<uint64_t> arrivals_{0};
+  std::atomic<uint64_t> suspensions_{0};
+
+  mutable Mutex mutex_;
+  bool is_open_ ASHLAR_GUARDED_BY(mutex_) = false;
+  std::map<Token, Holder> holders_ ASHLAR_GUARDED_BY(mutex_);
+  // Each with the pointer that its command holds, which expires when the turn ends.
+  std::vector<std::pair<std::shared_ptr<Turn>, std::weak_ptr<Turn>>> turns_
+      ASHLAR_GUARDED_BY(mutex_);
+  std::array<SequenceNumber, kStripes> releases_ ASHLAR_GUARDED_BY(mutex_){};  // by id
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,76 @@
+// The snapshots of one replica that belong to cuts.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+
+#include "base/mutex.h"
+#include "cluster/commit/lock_table.h"
+#include "server/state/shard.h"
+#include "txn/transaction_state.h"
+
+namespace ashlar::cluster {
+
+struct PinnedSnapshot {
+  explicit PinnedSnapshot(redis::Shard& shard)
+      : lease(shard.share()), state(shard.engine(), {.read_only = true}) {}
+
+  redis::Shard::Lease lease;
+  TransactionState state;  // only for TransactionState::read_like()
+};
+
+// A snapshot outlives the replica's leadership, but not the closing of its database.
+//
+// Threads: any.
+class PinnedSnapshots {
+ public:
+  // For a watch or a snapshot that its coordinator no longer renews.
+  static constexpr uint64_t kLeaseNs = 20'000'000'000;
+
+  void add(Token token, std::shared_ptr<const PinnedSnapshot> snapshot, uint64_t now_ns) {
+    const Locked lock(mutex_);
+    if (!is_closed_) pins_[token] = {std::move(snapshot), now_ns + kLeaseNs};
+  }
+  // Null if there is none.
+  std::shared_ptr<const PinnedSnapshot> find(Token token) const {
+    const Locked lock(mutex_);
+    const auto found = pins_.find(token);
+    return found == pins_.end() ? nullptr : found->second.snapshot;
+  }
+  void renew(std::span<const Token> tokens, uint64_t now_ns) {
+    const Locked lock(mutex_);
+    for (const Token token : tokens) {
+      if (const auto found = pins_.find(token); found != pins_.end())
+        found->second.expires_ns = now_ns + kLeaseNs;
+    }
+  }
+  void release(std::span<const Token> tokens) {
+    const Locked lock(mutex_);
+    for (const Token token : tokens) pins_.erase(token);
+  }
+  // UINT64_MAX releases all.
+  void release_expired(uint64_t now_ns) {
+    const Locked lock(mutex_);
+    std::erase_if(pins_, [&](const auto& pin) { return pin.second.expires_ns <= now_ns; });
+  }
+  // Releases all, and takes no more.
+  void close() {
+    const Locked lock(mutex_);
+    is_closed_ = true;
+    pins_.clear();
+  }
+
+ private:
+  struct Pin {
+    std::shared_ptr<const PinnedSnapshot> snapshot;
+    uint64_t expires_ns = 0;
+  };
+
+  mutable Mutex mutex_;
+  std::map<Token, Pin> pins_ ASHLAR_GUARDED_BY(mutex_);
+  bool is_closed_ ASHLAR_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace ashlar::cluster

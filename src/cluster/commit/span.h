@@ -1,0 +1,90 @@
+// One attempt at a transaction across shards, as its coordinator drives it.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/commit/coordinator.h"
+
+namespace ashlar::cluster {
+
+// By the shard's first slot.
+template <typename Value>
+using ByShard = std::map<int, Value>;
+
+struct Responses {
+  bool ok() const { return worst.outcome == Outcome::kOk; }
+
+  Response worst;  // without rows
+  ByShard<Response> of_shard;
+};
+using TakeResponses = std::function<void(Responses)>;
+
+// Sends the requests at once, and calls `done` when all are answered.
+void call_shards(const Coordinator& coordinator, std::vector<std::pair<Target, Request>> requests,
+                 TakeResponses done);
+
+// A snapshot of all shards at one moment. It has no part of any transaction without the rest.
+struct Cut {
+  std::shared_ptr<const Topology> topology;
+  ByShard<std::shared_ptr<Coordinator::Lease>> snapshots;
+  uint64_t now_ms = UINT64_MAX;  // the earliest of the shards'
+  uint64_t sequence = 0;         // the sum of theirs
+  bool has_unique_indexes = false;
+};
+
+// It keeps to the topology that it began with. Destroying it aborts the transaction, unless that
+// has committed.
+//
+// [2PC-6] It waits for the locks of a shard only if all that it holds are on lower shards, so there
+//         is no deadlock. After kBusy the caller begins again with a new span, and `in_order`.
+//
+// Ownership: it must live until `done` is called.
+// Threads:   one call at a time. `done` is called on any thread, maybe before the call returns.
+class Span {
+ public:
+  Span(Coordinator* coordinator, LockMode mode);
+
+  const std::shared_ptr<const Topology>& topology() const { return topology_; }
+  // The name of the slot's shard. The topology must be complete.
+  int shard_of(int slot) const { return topology_->of_slot(slot)->shape.slots.first; }
+  ByShard<Request> locks_of_all_shards() const;
+  // Null if it has no branch there.
+  const LockSet* locks_on(int shard) const;
+  bool has_unique_indexes() const { return has_unique_indexes_; }
+
+  // The requests need only their locks, and what is to be read or checked under them.
+  void lock(ByShard<Request> requests, bool in_order, TakeResponses done);
+  // On shards where it has branches.
+  void call(ByShard<Request> requests, TakeResponses done) const;
+  // It must hold all shards. A barrier pauses them until the commit, or for `limit_ms` unless that
+  // is 0. The cut is valid once the commit has succeeded.
+  void pin(uint64_t limit_ms, Cut* cut, TakeResponses done);
+  // `home` is one of the shards in `operations`, unless there are none. The outcome is kUnknown
+  // only if the transaction may have committed.
+  void commit(ByShard<std::string> operations, int home, TakeResponses done);
+  // Unlocks, and calls `woken` for each shard when one of its keys is written or it gives up.
+  void await(const ByShard<std::vector<std::string>>& keys, bool ends_with_key,
+             const std::function<void()>& woken);
+
+ private:
+  struct Part {
+    std::unique_ptr<Coordinator::Lease> branch;
+    LockSet locks;
+  };
+
+  void lock_some(ByShard<Request> requests, TakeResponses done);
+  void lock_in_order(ByShard<Request> requests, Responses earlier, TakeResponses done);
+  void decide(Request request, int home, TakeResponses done);
+
+  Coordinator& coordinator_;
+  const LockMode mode_;
+  const std::shared_ptr<const Topology> topology_;
+  ByShard<Part> parts_;
+  bool has_unique_indexes_ = false;
+};
+
+}  // namespace ashlar::cluster

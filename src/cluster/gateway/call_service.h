@@ -1,0 +1,44 @@
+// Carries the calls of transactions between nodes, and hands those that arrive to the participants.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "cluster/commit/messages.h"
+#include "cluster/front/cluster_view.h"
+#include "cluster/gateway/cut_backup.h"
+#include "cluster/gateway/forward_server.h"
+#include "cluster/link/call_hub.h"
+
+namespace ashlar::cluster {
+
+// Threads: any.
+class CallService final : public Messenger {
+ public:
+  // Before any other call.
+  void open(const ClusterView* view, Dialer* dialer);
+  // After the event loops have stopped.
+  void stop();
+
+  void call(NodeId node, const Request& request, Respond respond) override;
+  // Takes over a connection for Purpose::kCalls.
+  void adopt(net::Accepted connection);
+  CallHub& hub(std::size_t loop) const { return *loops_[loop].hub; }
+
+ private:
+  struct Loop {
+    std::unique_ptr<CallHub> hub;
+    std::unique_ptr<ForwardServer> forwarded;
+  };
+
+  void serve(CallHub& hub, const CallHub::Caller& from, std::string_view payload);
+
+  const ClusterView* view_ = nullptr;
+  std::vector<Loop> loops_;
+  std::atomic<std::size_t> adopted_{0};
+  std::unique_ptr<ShardBackups> backups_;
+  std::unique_ptr<WorkerPool> pool_;  // dials, and reads what needs the disk
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,52 @@
+// ASH.CLUSTER BACKUP at a cut, and the marks by which a restore finds the shards' backups of one
+// cut.
+//
+// While all shards are paused, kBeginBackup has each leader fix the moment of a backup. Once the
+// cut is confirmed, kFinishBackup waits for the copying and writes the file cuts/CUT.shard-N in the
+// leader's backup folder: "first slot, last slot, backup number", separated by spaces.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/front/cluster_view.h"
+#include "commands/core/command_table.h"
+#include "env/worker_pool.h"
+
+namespace ashlar::cluster {
+
+// The leaders' side.
+//
+// Threads: any.
+class ShardBackups {
+ public:
+  explicit ShardBackups(const ClusterView* view);
+
+  // Does not wait. An answer to kFinishBackup has_more while the backup runs.
+  void serve(const std::shared_ptr<Replica>& replica, const Request& request,
+             const Respond& respond);
+
+ private:
+  struct Running;
+
+  void run(const Replica& replica, Running* backup, const Respond& respond);
+  Response finish(const Replica& replica, const Request& request);
+
+  const ClusterView& view_;
+  Mutex mutex_;
+  std::map<GroupId, std::shared_ptr<Running>> newest_ ASHLAR_GUARDED_BY(mutex_);
+  WorkerPool pool_;
+};
+
+void add_cut_backup(redis::CommandTable* table);
+
+// Restores the newest cut of which `backup_folders` have all shards into the new `folder`, from
+// which a cluster can then be founded. A `cut` other than 0 names the one to take. Returns a
+// report.
+Result<std::string> restore_cut(Env& env, const std::vector<std::string>& backup_folders,
+                                const std::string& folder, uint64_t cut);
+
+}  // namespace ashlar::cluster

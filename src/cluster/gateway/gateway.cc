@@ -1,0 +1,340 @@
+#include "cluster/gateway/gateway.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "cluster/commit/branch_reads.h"
+#include "commands/script/script_cache.h"
+
+namespace ashlar::cluster {
+namespace {
+
+namespace scripts = redis::script_commands;
+
+constexpr std::size_t kGatewayThreads = 64;
+constexpr std::chrono::milliseconds kForwardPause{20};
+// A script may answer with that word itself.
+constexpr int kUncertainRepliesRepeated = 5;
+
+std::string describe_rules(const redis::User& user) {
+  std::string text = user.name + " " + user.selectors.front().describe();
+  for (const redis::Selector& selector : std::span(user.selectors).subspan(1))
+    text.append(" (").append(selector.describe()).append(")");
+  return text;
+}
+
+}  // namespace
+
+// One unit of one client, from its first attempt to its reply.
+//
+// Threads: the client's event loop, except for run_here().
+class Gateway::Errand : public std::enable_shared_from_this<Errand> {
+ public:
+  Errand(Gateway* gateway, redis::ClientPointer client, std::size_t loop)
+      : gateway_(*gateway),
+        server_(gateway->view_.context.server),
+        executor_(gateway->view_.context.parts.executor),
+        client_(std::move(client)),
+        loop_(loop),
+        hub_(gateway->calls_.hub(loop)),
+        unit_(Unit::plan(*client_, executor_, *topology())),
+        is_taken_(gateway->runner_.takes(*client_)) {
+    if (unit_.writes() && !is_taken_) id_ = gateway_.lanes_.take();
+    deadline_ns_ = redis::steady_ns() + Patience::kLimitNs;
+  }
+
+  void attempt();
+  void end_wait(bool with_error);
+
+ private:
+  std::shared_ptr<const Topology> topology() const {
+    return gateway_.view_.context.directory.topology();
+  }
+  void after(std::chrono::milliseconds delay, std::function<void()> task) const {
+    gateway_.view_.context.parts.loops[loop_].events.post_after(delay, std::move(task));
+  }
+  void forward(const ShardView& shard);
+  void add_scripts(ForwardedRequest* request,
+                   std::vector<std::shared_ptr<const scripts::Script>>* kept) const;
+  void take_answer(CallHub::Event event, std::string_view payload);
+  void learn(const ForwardedReply& refusal);
+  void retry();
+  void run_here();
+  void sleep(SpanWork work);
+  void note_wait(uint64_t timeout_ms, bool needs_timer);
+  void finish_wait();
+  void fail(const Status& error);
+  void finish(std::string reply);
+
+  Gateway& gateway_;
+  redis::ServerState& server_;
+  redis::Executor& executor_;
+  const redis::ClientPointer client_;
+  const std::size_t loop_;
+  CallHub& hub_;
+  Unit unit_;
+  const bool is_taken_;  // by the runner
+  WriteId id_;
+  uint64_t deadline_ns_ = 0;
+  uint64_t call_ = 0;  // that is forwarded
+  int uncertain_replies_ = 0;
+  bool sends_scripts_ = false;
+  bool is_uncertain_ = false;
+
+  // Of a blocking command.
+  bool is_waiting_ = false;
+  bool has_waited_ = false;  // in the present attempt
+  bool has_timer_ = false;
+  uint64_t sleeps_ = 0;
+  uint64_t wait_ends_ns_ = 0;  // 0: never
+  std::optional<bool> ends_with_error_;
+  std::unique_ptr<Span> sleeping_;
+};
+
+void Gateway::Errand::attempt() {
+  const auto known = topology();
+  if (known->format_version < kTransactionFormat) {
+    const NodeView* const self = known->node(gateway_.view_.self());
+    if (self == nullptr || !self->is_listed) return retry();  // the version is not known yet
+    return fail(redis::command_error(
+        "ERR the gateway needs format version 5; upgrade all servers, then run ASH.UPGRADE RAISE"));
+  }
+  const ShardView* const shard = is_taken_ ? nullptr : unit_.only_shard(*known);
+  if (shard != nullptr) return shard->leader == 0 ? retry() : forward(*shard);
+  if (!known->is_complete() && !is_taken_) return retry();
+  if (!hub_.is_stopped()) gateway_.pool_->submit([self = shared_from_this()] { self->run_here(); });
+}
+
+// The gateway keeps the scripts of its clients, and gives a leader those that it lacks.
+void Gateway::Errand::add_scripts(ForwardedRequest* request,
+                                  std::vector<std::shared_ptr<const scripts::Script>>* kept) const {
+  request->has_all_scripts = sends_scripts_;
+  unit_.for_each_command(*client_, [&](const redis::Command& command, redis::Arguments arguments) {
+    if (!command.has(redis::kScript)) return;
+    if (&command == gateway_.eval_ || &command == gateway_.eval_ro_) {
+      if (const auto script = scripts::parse_script(arguments[1]); script.ok())
+        server_.scripts->add(*script, scripts::Origin::kEval);
+    } else if (const auto script = server_.scripts->use(arguments[1])) {
+      kept->push_back(script);
+      request->scripts.push_back({scripts::digest_text(script->digest),
+                                  sends_scripts_ ? script->code : std::string_view(),
+                                  script->has_shebang, script->has_no_writes_flag});
+    }
+  });
+}
+
+void Gateway::Errand::forward(const ShardView& shard) {
+  const redis::Client& client = *client_;
+  const std::string user = client.is_restricted ? describe_rules(*client.user) : std::string();
+  ForwardedRequest request;
+  request.group = shard.group;
+  request.protocol = client.protocol;
+  request.database = client.database;
+  request.user = user;
+  request.id = id_;
+  request.slots.assign(unit_.slots.ids.begin(), unit_.slots.ids.end());
+  request.scans_shard = unit_.scans_shard;
+  request.scans_cluster = unit_.slots.covers_shard;
+  request.memo = client.wait.memo;
+  request.is_queue = unit_.kind != Unit::Kind::kCommand;
+  for (const redis::Watch& watch : client.watches) {
+    if (unit_.kind == Unit::Kind::kExec)
+      request.watches.push_back(static_cast<const RemoteWatch&>(*watch.key).lease->token);
+  }
+  unit_.for_each_command(client, [&](const redis::Command&, redis::Arguments arguments) {
+    request.commands.emplace_back(arguments.begin(), arguments.end());
+  });
+  std::vector<std::shared_ptr<const scripts::Script>> kept;
+  if ((unit_.flags & redis::kScript) != 0) add_scripts(&request, &kept);
+  gateway_.view_.context.coordinator.counters.forwarded.fetch_add(1, std::memory_order_relaxed);
+  call_ = hub_.call(shard.leader, CallHub::Frame::kForward, encode_fields(request), 0,
+                    std::bind_front(&Errand::take_answer, shared_from_this()));
+}
+
+void Gateway::Errand::take_answer(CallHub::Event event, std::string_view payload) {
+  using Kind = ForwardedReply::Kind;
+  const std::optional<ForwardedReply> reply = decode_fields<ForwardedReply>(payload);
+  if (event == CallHub::Event::kProgress) {
+    if (!reply) return;
+    client_->wait.memo = reply->text;
+    // The leader's own timeout ends the first wait.
+    note_wait(reply->timeout_ms, is_waiting_);
+    if (ends_with_error_) end_wait(*ends_with_error_);
+    return;
+  }
+  call_ = 0;
+  if (is_waiting_ && std::exchange(has_waited_, false))
+    deadline_ns_ = redis::steady_ns() + Patience::kLimitNs;
+  const bool is_in_doubt =
+      reply && reply->kind == Kind::kDone && reply->text.starts_with('-') &&
+      redis::read_error(reply->text.substr(1)).kind == redis::ErrorKind::kUncertain;
+  if (event == CallHub::Event::kNotSent) return retry();
+  if (!reply || (is_in_doubt && ++uncertain_replies_ <= kUncertainRepliesRepeated)) {
+    if (unit_.writes()) ++id_.attempt;
+    return retry();
+  }
+  if (reply->kind == Kind::kNoScript) {
+    sends_scripts_ = true;
+    return attempt();
+  }
+  if (reply->kind != Kind::kDone) return learn(*reply);
+  client_->database = reply->database;
+  is_uncertain_ = is_in_doubt;
+  finish(std::string(reply->text));
+}
+
+void Gateway::Errand::learn(const ForwardedReply& refusal) {
+  for (const int slot : refusal.slots) {
+    if (SlotRange::all().contains(slot)) unit_.slots.add(static_cast<LockId>(slot));
+  }
+  unit_.slots.covers_shard = unit_.slots.covers_shard || refusal.uses_whole_shard;
+  unit_.spans_shards = refusal.spans_shards;
+  const auto known = topology();
+  unit_.only_shard(*known) == nullptr && known->is_complete() ? attempt() : retry();
+}
+
+void Gateway::Errand::retry() {
+  if (hub_.is_stopped()) return;
+  if (redis::steady_ns() < deadline_ns_ && !client_->is_cancelled)
+    return after(kForwardPause, [self = shared_from_this()] { self->attempt(); });
+  fail(id_.attempt == 0 ? Patience::failure(Outcome::kLost)
+                        : redis::uncertain_error("the shard has stayed without a leader"));
+}
+
+void Gateway::Errand::run_here() {
+  const uint64_t begun_ns = redis::steady_ns();
+  const auto ending = std::make_shared<UnitRunner::Ending>();
+  try {
+    *ending = gateway_.runner_.run(*client_, unit_, &id_);
+  } catch (const std::bad_alloc&) {
+    ending->status = redis::uncertain_error("the server ran out of memory");
+  }
+  const bool waits = !ending->work.awaited.empty();
+  if (!waits && unit_.kind != Unit::Kind::kRun)
+    executor_.account(*client_, ending->status, redis::steady_ns() - begun_ns);
+  hub_.post([self = shared_from_this(), ending, waits] {
+    if (self->hub_.is_stopped()) return;
+    if (waits) return self->sleep(std::move(ending->work));
+    ending->status.ok() ? self->finish(std::move(ending->work.reply)) : self->fail(ending->status);
+  });
+}
+
+void Gateway::Errand::sleep(SpanWork work) {
+  note_wait(client_->wait.timeout_ms, true);
+  if (ends_with_error_) return finish_wait();
+  sleeping_ = std::move(work.span);
+  ByShard<std::vector<std::string>> keys;
+  for (std::string& key : work.awaited)
+    keys[sleeping_->shard_of(static_cast<int>(slot_of_stored(key)))].push_back(std::move(key));
+  const auto wake = [watched = weak_from_this(), sleep = ++sleeps_] {
+    const std::shared_ptr<Errand> self = watched.lock();
+    if (self == nullptr || self->sleeps_ != sleep || self->sleeping_ == nullptr) return;
+    self->sleeping_.reset();
+    self->attempt();
+  };
+  sleeping_->await(keys, client_->wait.ends_with_key, [&hub = hub_, wake] { hub.post(wake); });
+}
+
+void Gateway::Errand::note_wait(uint64_t timeout_ms, bool needs_timer) {
+  const uint64_t now_ns = redis::steady_ns();
+  has_waited_ = true;
+  if (!std::exchange(is_waiting_, true)) {
+    if (timeout_ms != 0)
+      wait_ends_ns_ = now_ns + std::min<uint64_t>(timeout_ms, UINT64_MAX >> 22) * 1'000'000;
+    gateway_.waiting_[loop_][client_->id] = shared_from_this();
+    ++server_.gauges.blocked_clients;
+    client_->record->is_blocked = true;
+    client_->record->last_command = client_->request().command;
+    client_->home->put({client_->id, redis::Notice::Kind::kWaiting});
+    client_->home->ring();
+  }
+  if (!needs_timer || wait_ends_ns_ == 0 || std::exchange(has_timer_, true)) return;
+  const std::chrono::nanoseconds left(wait_ends_ns_ - std::min(wait_ends_ns_, now_ns));
+  after(std::chrono::ceil<std::chrono::milliseconds>(left), [watched = weak_from_this()] {
+    if (const auto self = watched.lock(); self != nullptr && self->is_waiting_)
+      self->end_wait(false);
+  });
+}
+
+void Gateway::Errand::end_wait(bool with_error) {
+  ends_with_error_ = with_error;
+  if (call_ != 0) hub_.cancel(call_, with_error ? "error" : "");
+  if (std::exchange(sleeping_, nullptr) != nullptr) finish_wait();
+}
+
+void Gateway::Errand::finish_wait() {
+  if (ends_with_error_.value_or(false))
+    return fail(redis::command_error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+  std::string reply;
+  redis::Reply(&reply, client_->protocol).null_array();
+  finish(std::move(reply));
+}
+
+// A run that has failed for another reason is repeated one command at a time.
+void Gateway::Errand::fail(const Status& error) {
+  is_uncertain_ = redis::is_uncertain(error);
+  std::string reply;
+  redis::Reply(&reply, client_->protocol).error(client_->error_text(error));
+  if (unit_.kind == Unit::Kind::kRun &&
+      (is_uncertain_ || redis::is_retryable(redis::kind_of(error)))) {
+    unit_.kind = Unit::Kind::kCommand;
+    for (std::size_t more = unit_.requests, bytes = reply.size(); more > 1; --more)
+      reply.append(reply, 0, bytes);
+  }
+  finish(std::move(reply));
+}
+
+void Gateway::Errand::finish(std::string reply) {
+  redis::Client& client = *client_;
+  const std::shared_ptr<Errand> self = shared_from_this();
+  if (unit_.kind == Unit::Kind::kRun && is_uncertain_)
+    return fail(redis::uncertain_error("the outcome of these commands is not known"));
+  if (id_.lane != 0 && !is_uncertain_) gateway_.lanes_.give_back(id_);
+  if (std::exchange(is_waiting_, false)) {
+    gateway_.waiting_[loop_].erase(client.id);
+    --server_.gauges.blocked_clients;
+    client.record->is_blocked = false;
+    client.is_closing = client.is_closing || client.has_hung_up;
+  }
+  if (unit_.kind == Unit::Kind::kExec) client.discard();
+  if (unit_.kind != Unit::Kind::kRun) {
+    executor_.finish(client, unit_.requests, std::move(reply));
+  } else if (reply.starts_with('*')) {
+    executor_.finish(client, unit_.requests, reply.substr(reply.find('\n') + 1));
+  } else {
+    client.route.single_requests = unit_.requests;
+    client.destination = redis::Place::kLoop;
+  }
+  client.home->put(redis::return_notice(client));
+  client.home->ring();
+}
+
+Gateway::Gateway(const ClusterView* view, CallService* calls)
+    : view_(*view),
+      calls_(*calls),
+      runner_(view, &lanes_, [calls] { return calls->hub(0).is_stopped(); }),
+      waiting_(view->context.parts.loops.size()),
+      eval_(view->context.server.commands->find("eval")),
+      eval_ro_(view->context.server.commands->find("eval_ro")),
+      pool_(std::make_unique<WorkerPool>(&view->context.server.threads.timers,
+                                         WorkerPool::Options{.thread_name = "ashlar-gateway",
+                                                             .concurrency = kGatewayThreads,
+                                                             .maximum_threads = kGatewayThreads})) {
+}
+
+void Gateway::serve(redis::ClientPointer client, std::size_t loop) {
+  std::make_shared<Errand>(this, std::move(client), loop)->attempt();
+}
+
+void Gateway::end_wait(uint64_t client_id, bool with_error) {
+  for (std::size_t loop = 0; loop < waiting_.size(); ++loop) {
+    calls_.hub(loop).post([this, loop, client_id, with_error] {
+      if (calls_.hub(loop).is_stopped()) return;
+      if (const auto found = waiting_[loop].find(client_id); found != waiting_[loop].end())
+        std::shared_ptr(found->second)->end_wait(with_error);
+    });
+  }
+}
+
+}  // namespace ashlar::cluster

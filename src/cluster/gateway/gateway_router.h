@@ -1,0 +1,43 @@
+// Routes the clients of the gateway port and forwarded requests, and leaves the rest to SlotRouter.
+#pragma once
+
+#include "cluster/front/slot_router.h"
+#include "cluster/gateway/gateway.h"
+
+namespace ashlar::cluster {
+
+// Threads: any, each with a client that it holds.
+class GatewayRouter final : public SlotRouter {
+ public:
+  GatewayRouter(const ClusterView* view, CallService* calls)
+      : SlotRouter(view), gateway_(view, calls) {}
+
+  void stop() { gateway_.stop(); }
+
+  Result<bool> route(redis::Client& client, redis::Venue& venue) override;
+  Status check_nested(redis::Session& session, const redis::Command& command,
+                      redis::Arguments arguments) const override;
+  Status run(redis::Call& call, const std::function<bool()>& was_cut_short) override;
+  void serve(redis::ClientPointer client, std::size_t loop) override {
+    gateway_.serve(std::move(client), loop);
+  }
+  void end_wait(uint64_t client_id, bool with_error) override {
+    gateway_.end_wait(client_id, with_error);
+  }
+  Result<std::unique_ptr<redis::SpreadTransaction>> begin(
+      const redis::OpenTransaction& options) override {
+    return gateway_.runner().begin(options);
+  }
+  Result<std::optional<std::vector<std::string>>> find_matches(
+      const redis::Call& call) const override {
+    return gateway_.runner().find_matches(call);
+  }
+
+ private:
+  Result<bool> route_on_gateway(redis::Client& client, redis::Venue& venue);
+  bool route_forwarded(redis::Client& client, redis::Venue& venue);
+
+  mutable Gateway gateway_;
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,246 @@
+#include "cluster/gateway/shard_access.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/key_prefix.h"
+#include "base/try.h"
+#include "cluster/commit/branch_reads.h"
+#include "cluster/commit/operations.h"
+#include "commands/core/errors.h"
+#include "server/state/client_registry.h"
+#include "types/key.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr uint64_t kFirstBatchRows = 16;
+constexpr uint64_t kLargestBatchRows = 4096;
+constexpr std::size_t kBytesPerRecordedRead = 96;
+
+// What is left of a scan's range after its batch.
+void pass_batch(const Response& batch, Request* scan) {
+  const std::string& last = batch.rows.back().key;
+  KeyRange& range = scan->ranges[0];
+  scan->reverse ? range.to = last : range.from = last + '\0';
+}
+
+}  // namespace
+
+std::vector<int> ShardAccess::all_shards() const {
+  std::vector<int> shards;
+  for (const ShardView& shard : topology().shards) shards.push_back(shard.shape.slots.first);
+  return shards;
+}
+
+Status ShardAccess::note(const Responses& responses) {
+  if (failure_.ok() && !responses.ok()) failure_ = describe(responses.worst);
+  return failure_;
+}
+
+Result<ByShard<Response>> ShardAccess::read(ByShard<Request> requests) {
+  ASHLAR_TRY(failure_);
+  Responses responses = send(std::move(requests));
+  ASHLAR_TRY(note(responses));
+  return std::move(responses.of_shard);
+}
+
+// --- LockedAccess ---
+
+// A value of a unique index is locked on every shard.
+ByShard<Request> LockedAccess::plan(const LockSet& locks,
+                                    const std::vector<std::string>& keys) const {
+  ByShard<Request> requests;
+  const auto ask = [&](int shard, std::optional<LockId> id) {
+    const LockSet* const held = span_.locks_on(shard);
+    if (!id) {
+      if (held == nullptr || !held->covers_shard) requests[shard].locks.covers_shard = true;
+    } else if (held == nullptr ||
+               (*id < kSlotCount ? !held->contains(*id)
+                                 : !std::ranges::binary_search(held->ids, *id))) {
+      requests[shard].locks.add(*id);
+    }
+  };
+  for (const ShardView& shard : topology().shards) {
+    const SlotRange slots = shard.shape.slots;
+    if (locks.covers_shard) ask(slots.first, std::nullopt);
+    for (auto id = std::ranges::lower_bound(locks.ids, static_cast<LockId>(slots.first));
+         !locks.covers_shard && id != locks.ids.end() && slots.contains(static_cast<int>(*id));
+         ++id)
+      ask(slots.first, *id);
+    for (auto id = std::ranges::lower_bound(locks.ids, LockId{kSlotCount}); id != locks.ids.end();
+         ++id)
+      ask(slots.first, *id);
+  }
+  for (const std::string& key : keys) {
+    if (const auto found = requests.find(shard_of(slot_of_stored(key))); found != requests.end())
+      found->second.keys.push_back(key);
+  }
+  return requests;
+}
+
+Responses LockedAccess::remember(Responses responses) {
+  if (outcome_ == Outcome::kOk) outcome_ = responses.worst.outcome;
+  return responses;
+}
+
+Status LockedAccess::lock(ByShard<Request> requests, bool in_order) {
+  ASHLAR_TRY(failure_);
+  Responses responses = remember(wait_for(
+      [&](TakeResponses done) { span_.lock(std::move(requests), in_order, std::move(done)); }));
+  ASHLAR_TRY(note(responses));
+  if (responses.worst.has_changed) {
+    change_ = responses.worst.error.empty()
+                  ? Status::conflict("a watched key has changed")
+                  : Status::conflict(redis::read_error(responses.worst.error).message);
+  }
+  for (auto& [shard, response] : responses.of_shard) {
+    if (locked_ns_ == 0) now_ms_ = std::min(now_ms_, response.now_ms);
+    for (StoredRow& row : response.rows)
+      known.try_emplace(std::string(row.key), KnownRow{std::move(row)});
+  }
+  if (locked_ns_ == 0) locked_ns_ = redis::steady_ns();
+  return {};
+}
+
+Status LockedAccess::claim(const LockSet& locks, const std::vector<std::string>& keys) {
+  ByShard<Request> requests = plan(locks, keys);
+  if (requests.empty()) return failure_;
+  wanted_.covers_shard = wanted_.covers_shard || locks.covers_shard;
+  for (const LockId id : locks.ids) wanted_.add(id);
+  return lock(std::move(requests), false);
+}
+
+bool LockedAccess::has_claimed(LockId id) const {
+  const LockSet* const held = span_.locks_on(shard_of(id));
+  return held != nullptr && held->contains(id);
+}
+
+Result<const Cut*> LockedAccess::cut_for_query(std::string_view /*prefix*/) {
+  ASHLAR_TRY(claim({.covers_shard = true}, {}));
+  if (!cut_) {
+    ASHLAR_TRY(note(remember(
+        wait_for([&](TakeResponses done) { span_.pin(0, &cut_.emplace(), std::move(done)); }))));
+  }
+  return &*cut_;
+}
+
+Responses LockedAccess::send(ByShard<Request> requests) {
+  if (redis::steady_ns() > locked_ns_ + kLongestHoldNs) {
+    return remember({Response::failure(Status::too_large(
+                         "a transaction across shards may hold its locks for 10 seconds")),
+                     {}});
+  }
+  return remember(
+      wait_for([&](TakeResponses done) { span_.call(std::move(requests), std::move(done)); }));
+}
+
+// It is no error of the command, so that an EXEC or a script ends.
+Status LockedAccess::describe(const Response& failed) const {
+  return Status::aborted(failed.error);
+}
+
+// --- CutAccess ---
+
+Status CutAccess::claim(const LockSet& locks, const std::vector<std::string>& /*keys*/) {
+  claimed_.covers_shard = claimed_.covers_shard || locks.covers_shard;
+  for (const LockId id : locks.ids) {
+    if (id < kSlotCount) claimed_.add(id);
+  }
+  return failure_;
+}
+
+Result<const Cut*> CutAccess::cut_for_query(std::string_view prefix) {
+  if (!records_reads_) return cut_.get();
+  claimed_.covers_shard = true;
+  for (StoredRange& range : redis::stored_ranges_of(0, prefix, end_of_prefix(prefix))) {
+    for (const int shard : all_shards()) {
+      reads_[shard].ranges.push_back({range.from, range.to});
+      read_bytes_ += kBytesPerRecordedRead + range.from.size() + range.to.size();
+    }
+  }
+  return cut_.get();
+}
+
+Responses CutAccess::send(ByShard<Request> requests) {
+  std::vector<std::pair<Target, Request>> calls;
+  for (auto& [shard, request] : requests) {
+    const Coordinator::Lease& snapshot = *cut_->snapshots.at(shard);
+    request.snapshot = snapshot.token;
+    calls.emplace_back(snapshot.target, request);
+  }
+  Responses responses = wait_for(
+      [&](TakeResponses done) { call_shards(coordinator_, std::move(calls), std::move(done)); });
+  for (auto& [shard, request] : requests) {
+    if (records_reads_ && responses.ok())
+      record(shard, std::move(request), responses.of_shard.at(shard));
+  }
+  return responses;
+}
+
+void CutAccess::record(int shard, Request request, const Response& response) {
+  if (request.verb == Verb::kGet) {
+    for (const std::string& key : request.keys) {
+      if (reads_[shard].keys.insert(key).second) read_bytes_ += kBytesPerRecordedRead + key.size();
+    }
+  } else if (request.verb == Verb::kScan) {
+    KeyRange seen = request.ranges[0];
+    if (response.has_more) {
+      pass_batch(response, &request);
+      request.reverse ? seen.from = request.ranges[0].to : seen.to = request.ranges[0].from;
+    }
+    read_bytes_ += kBytesPerRecordedRead + seen.from.size() + seen.to.size();
+    reads_[shard].ranges.push_back(std::move(seen));
+  }
+}
+
+Status CutAccess::describe(const Response& failed) const {
+  return failed.outcome == Outcome::kFailed ? redis::error_status(redis::read_error(failed.error))
+                                            : snapshot_is_lost();
+}
+
+// --- RowMerger ---
+
+RowMerger::RowMerger(ShardAccess* access, ByShard<Request> requests) : access_(*access) {
+  for (auto& [shard, request] : requests) {
+    request.limit = std::min(request.limit, kFirstBatchRows);
+    sources_.emplace(shard, Source{std::move(request)});
+  }
+}
+
+Status RowMerger::refill() {
+  ByShard<Request> requests;
+  for (auto& [shard, source] : sources_) {
+    if (source.next == source.batch.rows.size() && source.batch.has_more)
+      requests[shard] = source.request;
+  }
+  if (requests.empty()) return {};
+  ASHLAR_TRY_ASSIGN(ByShard<Response> batches, access_.read(std::move(requests)));
+  for (auto& [shard, batch] : batches) {
+    Source& source = sources_.at(shard);
+    batch.has_more = batch.has_more && !batch.rows.empty();
+    if (batch.has_more) pass_batch(batch, &source.request);
+    source.request.limit = std::min(kLargestBatchRows, 4 * source.request.limit);
+    source.batch = std::move(batch);
+    source.next = 0;
+  }
+  return {};
+}
+
+Result<StoredRow*> RowMerger::peek() {
+  ASHLAR_TRY(refill());
+  StoredRow* first = nullptr;
+  for (auto at = sources_.begin(); at != sources_.end(); ++at) {
+    Source& source = at->second;
+    if (source.next == source.batch.rows.size()) continue;
+    StoredRow& row = source.batch.rows[source.next];
+    if (first != nullptr &&
+        (source.request.reverse ? row.key <= first->key : row.key >= first->key))
+      continue;
+    first = &row;
+    current_ = at;
+  }
+  return first;
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,34 @@
+// Unique indexes in a cluster. Each shard's index covers its own documents, so a write that gives a
+// document a new value locks that value on every shard, and looks for it there.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "cluster/front/cluster_view.h"
+#include "cluster/gateway/shard_access.h"
+#include "txn/write_set.h"
+
+namespace ashlar {
+class IndexSet;
+class TransactionState;
+}  // namespace ashlar
+
+namespace ashlar::cluster {
+
+// Whether the writes of a shard's batch, from the `first` on, give a document a new unique value.
+Result<bool> takes_unique_value(TransactionState& batch, std::size_t first,
+                                const IndexSet& indexes);
+
+// kDuplicate if `operations`, which `writes` come to, would give two documents one value. It adds
+// the deletion of a document that is in the way only because a split has left its copy behind.
+Status check_unique_values(ShardAccess& access, const WriteSet& writes,
+                           ByShard<std::string>* operations);
+
+// kDuplicate if documents of different shards have one value in that index, which is built.
+Status find_duplicate(const ClusterView* view, const std::string& index,
+                      const std::function<bool()>& is_stopping);
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,156 @@
+#include "cluster/gateway/unit.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "cluster/front/fan_out.h"
+
+namespace ashlar::cluster {
+namespace {
+
+using redis::Command;
+
+constexpr std::size_t kMaximumRunBytes = std::size_t{256} << 10;
+// So many consecutive commands of one shard are worth a round of their own.
+constexpr std::size_t kLongStretch = 32;
+constexpr redis::CommandFlags kDataUse = redis::kRead | redis::kWrite;
+
+bool may_join_run(const Command& command) {
+  return command.has(kDataUse) && command.keys[0].search != redis::KeySpec::Search::kPrefix &&
+         command.keys[0].resource == redis::KeySpec::Resource::kKey &&
+         !command.has(redis::kBlocking | redis::kNoMulti | redis::kSlow | redis::kScript |
+                      redis::kUnsupported | redis::kPeersOnly);
+}
+
+// Returns the shard of its keys; null if it has none, or keys of several.
+const ShardView* add_command(const Command& command, redis::Arguments arguments,
+                             const Topology& topology, Unit* unit) {
+  unit->flags |= command.flags;
+  std::optional<const ShardView*> shard;
+  const auto add_key = [&](std::size_t position) {
+    const int slot = slot_of(arguments[position]);
+    unit->slots.add(static_cast<LockId>(slot));
+    if (unit->anchor < 0) unit->anchor = slot;
+    const ShardView* const own = topology.of_slot(slot);
+    shard = !shard || *shard == own ? own : nullptr;
+  };
+  if (command.has_single_key && arguments.size() > 1) {
+    add_key(1);
+  } else {
+    std::ranges::for_each(command.key_positions(arguments), add_key);
+  }
+  if (!shard && covers_all_keys(command)) unit->slots.covers_shard = true;
+  // SELECT has a cluster policy.
+  const bool needs_own_node = !command.has(kDataUse | redis::kWholeShard | redis::kPublishes) &&
+                              command.cluster.check == nullptr;
+  if (needs_own_node || has_hidden_keys(command, arguments)) unit->spans_shards = true;
+  return shard.value_or(nullptr);
+}
+
+void add_run(const redis::Client& client, const redis::Executor& executor, const Topology& topology,
+             Unit* unit) {
+  const ShardView* only =
+      add_command(*client.request().command, client.arguments_of(client.request()), topology, unit);
+  if (!client.route.is_gateway || client.reply_mode != redis::ReplyMode::kOn ||
+      client.transaction != nullptr || !may_join_run(*client.request().command)) {
+    return;
+  }
+  std::size_t bytes = 0;
+  for (std::size_t at = client.next_request + 1; at < client.requests.size(); ++at) {
+    const redis::Request& request = client.requests[at];
+    const redis::Arguments arguments = client.arguments_of(request);
+    for (const std::string_view argument : arguments) bytes += argument.size();
+    if (bytes > kMaximumRunBytes || !executor.admits(client, request) ||
+        !may_join_run(*request.command)) {
+      return;
+    }
+    if (only != nullptr) {
+      Unit next;
+      if (add_command(*request.command, arguments, topology, &next) != only) only = nullptr;
+      if (only == nullptr && unit->requests >= kLongStretch) return;
+    }
+    add_command(*request.command, arguments, topology, unit);
+    unit->kind = Unit::Kind::kRun;
+    ++unit->requests;
+  }
+}
+
+void narrow_to_prefix(const Command& command, redis::Arguments arguments, Unit* unit) {
+  const redis::KeySpec& spec = command.keys[0];
+  if (spec.find_prefix == nullptr || !command.coordinator) return;
+  const SlotRange slots = slots_of_prefix(spec.find_prefix(arguments).value_or(""));
+  if (slots.size() != 1) return;
+  unit->slots.covers_shard = false;
+  unit->scans_shard = true;
+  unit->anchor = slots.first;
+}
+
+}  // namespace
+
+bool covers_all_keys(const Command& command) {
+  return command.has(kDataUse | redis::kWholeShard) && !command.has(redis::kScript);
+}
+
+bool has_hidden_keys(const Command& command, redis::Arguments arguments) {
+  return command.has(kDataUse) && command.cluster.check != nullptr &&
+         !command.cluster.check(arguments).ok();
+}
+
+Unit Unit::plan(redis::Client& client, const redis::Executor& executor, const Topology& topology) {
+  Unit unit;
+  const Command& first = *client.request().command;
+  const redis::Arguments arguments = client.arguments_of(client.request());
+  if (first.has(redis::kRunsQueue)) {
+    unit.kind = Kind::kExec;
+    unit.for_each_command(client, [&](const Command& command, redis::Arguments queued) {
+      add_command(command, queued, topology, &unit);
+    });
+    for (const redis::Watch& watch : client.watches) {
+      if (!client.route.is_gateway) break;
+      for (const LockId slot : static_cast<const RemoteWatch&>(*watch.key).slots)
+        unit.slots.add(slot);
+    }
+    if (client.slot >= 0) unit.slots.add(static_cast<LockId>(client.slot));
+    if (!client.watches.empty()) unit.flags |= redis::kWrite;
+  } else if (client.route.single_requests > 0) {
+    --client.route.single_requests;
+    add_command(first, arguments, topology, &unit);
+  } else {
+    add_run(client, executor, topology, &unit);
+  }
+  if (unit.kind == Kind::kCommand && unit.slots.covers_shard)
+    narrow_to_prefix(first, arguments, &unit);
+  if (unit.anchor < 0)
+    unit.anchor = unit.slots.ids.empty() ? 0 : static_cast<int>(unit.slots.ids[0]);
+  unit.slots.add(static_cast<LockId>(unit.anchor));
+  if ((unit.flags & redis::kWrite) != 0) unit.slots.mode = LockMode::kExclusive;
+  unit.spans_shards = unit.spans_shards || !client.route.is_gateway;
+  return unit;
+}
+
+void Unit::for_each_command(const redis::Client& client, const Visit& visit) const {
+  if (kind != Kind::kExec) {
+    for (const redis::Request& request :
+         std::span(client.requests).subspan(client.next_request, requests))
+      visit(*request.command, client.arguments_of(request));
+    return;
+  }
+  std::vector<std::string_view> arguments;
+  for (const redis::QueuedCommand& queued : std::span(*client.queue).first(client.queued_count)) {
+    arguments.assign(queued.arguments.begin(), queued.arguments.end());
+    visit(*queued.command, arguments);
+  }
+}
+
+const ShardView* Unit::only_shard(const Topology& topology) const {
+  const ShardView* const shard = topology.of_slot(anchor);
+  if (shard == nullptr || spans_shards) return nullptr;
+  const SlotRange own = shard->shape.slots;
+  const bool has_all = slots.covers_shard ? own == SlotRange::all()
+                                          : own.contains(static_cast<int>(slots.ids.front())) &&
+                                                own.contains(static_cast<int>(slots.ids.back()));
+  return has_all ? shard : nullptr;
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,48 @@
+// What a gateway runs as one atomic step: a command, the queue of an EXEC, or consecutive commands
+// of a pipeline.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "cluster/commit/coordinator.h"
+#include "server/run/executor.h"
+
+namespace ashlar::cluster {
+
+// The Watch::key of a gateway's client: the keys of one WATCH on one shard.
+struct RemoteWatch : redis::WatchedKey {
+  std::unique_ptr<Coordinator::Lease> lease;
+  std::vector<LockId> slots;
+};
+
+struct Unit {
+  enum class Kind : unsigned char { kCommand, kExec, kRun };
+  using Visit = std::function<void(const redis::Command&, redis::Arguments)>;
+
+  // Of the client's next requests.
+  static Unit plan(redis::Client& client, const redis::Executor& executor,
+                   const Topology& topology);
+
+  void for_each_command(const redis::Client& client, const Visit& visit) const;
+  // Null unless that shard can run it alone.
+  const ShardView* only_shard(const Topology& topology) const;
+  bool writes() const { return slots.mode == LockMode::kExclusive; }
+
+  Kind kind = Kind::kCommand;
+  std::size_t requests = 1;
+  redis::CommandFlags flags = 0;  // of all its commands
+  LockSet slots;                  // with covers_shard it needs all shards
+  int anchor = -1;                // see cluster/gateway/receipts.h
+  bool scans_shard = false;       // it has a prefix whose keys are all in the anchor
+  bool spans_shards = false;      // it has to run on the gateway, whatever its slots are
+};
+
+// Whether, lacking keys, it concerns every shard.
+bool covers_all_keys(const redis::Command& command);
+// Whether it may use keys that its arguments do not name, outside any nested command.
+bool has_hidden_keys(const redis::Command& command, redis::Arguments arguments);
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,344 @@
+#include "cluster/gateway/unit_runner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "cluster/commit/branch_reads.h"
+#include "cluster/front/command_families.h"
+#include "cluster/gateway/spread_transaction.h"
+#include "server/run/writer.h"
+
+namespace ashlar::cluster {
+namespace {
+
+using redis::Client;
+using redis::Command;
+
+// Many units run at once, so each starts with this fraction of the memory of one command.
+constexpr std::size_t kUnitMemoryDivisor = 32;
+constexpr std::size_t kBytesPerWatchedKey = 64;
+
+std::string stored_key_of(int database, std::string_view name) {
+  std::string buffer;
+  return std::string(redis::stored_key({database, name}, &buffer));
+}
+
+void add_keys(const Client& client, const Command& command, redis::Arguments arguments,
+              std::vector<std::string>* keys) {
+  if (command.has(redis::kBlindWrite)) return;
+  for (const std::size_t position : command.key_positions(arguments)) {
+    if (arguments[position].size() <= kMaximumKeyBytes)
+      keys->push_back(stored_key_of(client.database, arguments[position]));
+  }
+}
+
+// Sets the cut at which the client's FanOut reads.
+class AtCut {
+ public:
+  AtCut(Client& client, const Cut* cut) : route_(client.route) { route_.cut = cut; }
+  ~AtCut() { route_.cut = nullptr; }
+  AtCut(const AtCut&) = delete;
+  AtCut& operator=(const AtCut&) = delete;
+
+ private:
+  redis::Route& route_;
+};
+
+GatewayTransaction& transaction_of(const Client& client) {
+  return static_cast<GatewayTransaction&>(*client.transaction->spread);
+}
+
+bool is_wide_read(const Command& command) {
+  return command.coordinator && command.has(redis::kRead) && !command.has(redis::kWrite);
+}
+
+// As in the writer, a command that has waited runs again only for a key of its type.
+Result<bool> finds_ready_key(Client& client, SpanBackend& backend) {
+  redis::Wait& wait = client.wait;
+  if (wait.keys.empty() || wait.ends_with_key) return true;
+  for (const std::string_view name : wait.keys) {
+    std::string head;
+    uint64_t expiry = 0;
+    const Status found =
+        backend.get_entry(stored_key_of(client.database, name), false, &head, &expiry);
+    if (!found.is(StatusCode::kNotFound)) ASHLAR_TRY(found);
+    if (!found.ok() || !head.starts_with(static_cast<char>(wait.type))) continue;
+    if (wait.type != redis::KeyType::kStream) wait.ready_key = name;
+    return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+UnitRunner::UnitRunner(const ClusterView* view, Lanes* lanes, std::function<bool()> is_stopping)
+    : view_(*view),
+      server_(view->context.server),
+      coordinator_(view->context.coordinator),
+      lanes_(*lanes),
+      is_stopping_(std::move(is_stopping)),
+      command_bytes_(view->context.parts.executor.command_bytes()) {}
+
+bool UnitRunner::takes(const Client& client) const {
+  const Command& command = *client.request().command;
+  return client.transaction != nullptr || command.has(redis::kWatches) ||
+         !command.has(redis::kRead | redis::kWrite | redis::kRunsQueue | redis::kWholeShard) ||
+         (command.gateway && coordinator_.topology()->shards.size() > 1);
+}
+
+Patience UnitRunner::patience_for(const Client& client) const {
+  return Patience([this, &client] { return is_stopping_() || client.is_cancelled; });
+}
+
+UnitRunner::Ending UnitRunner::run(Client& client, const Unit& unit, WriteId* id) {
+  const Command& command = *client.request().command;
+  redis::Effects effects;
+  Ending ending;
+  if (command.has(redis::kWatches)) {
+    ending.status = watch(client, &ending.work);
+  } else if (client.transaction != nullptr &&
+             command.has(redis::kRead | redis::kWrite | redis::kWholeShard)) {
+    ending.status = run_in_transaction(client, &ending.work);
+  } else if (takes(client)) {
+    ending.status = call({.client = client,
+                          .effects = effects,
+                          .handler = command.gateway ? &command.gateway : nullptr},
+                         &ending.work);
+    client.committing.reset();
+  } else if (unit.kind == Unit::Kind::kCommand && is_wide_read(command)) {
+    ending.status = read_all_shards(client, effects, &ending.work);
+  } else {
+    Frame frame{.client = client, .effects = effects, .memory_divisor = kUnitMemoryDivisor};
+    Result<SpanWork> work = run_locked(frame, unit, id);
+    // An error of a shard has another code.
+    if (work.status().is(StatusCode::kTooLarge)) {
+      const Locked lock(large_unit_mutex_);
+      frame.memory_divisor = 1;
+      work = run_locked(frame, unit, id);
+    }
+    ending.status = work.status();
+    if (work.ok()) ending.work = std::move(*work);
+    if (work.ok()) client.database = ending.work.database;
+  }
+  if (ending.status.ok()) view_.context.parts.pubsub.deliver(&effects);
+  return ending;
+}
+
+Status UnitRunner::call(const Frame& frame, SpanWork* work) const {
+  Client& client = frame.client;
+  const Command& command = frame.command != nullptr ? *frame.command : *client.request().command;
+  const std::size_t bytes = command_bytes_ / frame.memory_divisor;
+  redis::Venue venue(*server_.shard, redis::Place::kCoordinator, false);
+  venue.transaction.rollback();  // its snapshot would keep the Raft log from shrinking
+  redis::Store store(venue.store, frame.backend);
+  store.allowance() = redis::Allowance(redis::Allowance::kUnlimited, bytes, &client.is_cancelled);
+  work->reply.clear();
+  redis::Reply reply(&work->reply, client.protocol, bytes);
+  client.route.running = {.spans_shards = true, .backend = frame.backend};
+  client.wait.keys.clear();
+  const bool may_wait = client.transaction == nullptr && command.has(redis::kBlocking);
+  redis::Call running{
+      command,       client.arguments_of(client.request()), reply, store, client.database, client,
+      frame.effects, may_wait ? &client.wait : nullptr};
+  running.concurrency = frame.memory_divisor > 1 ? redis::Concurrency::kSharedWorker
+                                                 : redis::Concurrency::kSoleWorker;
+  running.replacement = frame.handler;
+  Status checked;
+  const Status status = redis::run_atomically(running, [&] {
+    if (frame.backend != nullptr) checked = frame.backend->access().failure();
+    if (checked.ok() && frame.check) checked = frame.check();
+    return !checked.ok();
+  });
+  client.route.running = {};
+  work->database = client.database;
+  if (frame.backend != nullptr) ASHLAR_TRY(frame.backend->access().failure());
+  return checked.ok() ? status : checked;
+}
+
+Status UnitRunner::watch(Client& client, SpanWork* work) const {
+  const redis::Arguments names = client.arguments_of(client.request()).subspan(1);
+  const Patience patience = patience_for(client);
+  for (Outcome outcome = Outcome::kLost;;) {
+    const auto topology = coordinator_.topology();
+    ByShard<std::pair<Target, Request>> by_shard;
+    for (const std::string_view name : topology->is_complete() ? names : redis::Arguments()) {
+      const ShardView& shard = *topology->of_slot(slot_of(name));
+      auto& [target, request] = by_shard[shard.shape.slots.first];
+      target = Target::leader_of(shard);
+      request.verb = Verb::kWatch;
+      request.may_wait = true;
+      request.locks.add(static_cast<LockId>(slot_of(name)));
+      request.keys.push_back(stored_key_of(client.database, name));
+    }
+    std::vector<std::pair<Target, Request>> calls;
+    for (const auto& [shard, each] : by_shard) calls.push_back(each);
+    const Responses responses = wait_for(
+        [&](TakeResponses done) { call_shards(coordinator_, std::move(calls), std::move(done)); });
+    if (responses.ok() && !by_shard.empty()) {
+      for (auto& [shard, each] : by_shard) {
+        auto watched = std::make_shared<RemoteWatch>();
+        watched->lease = std::make_unique<Coordinator::Lease>(
+            &coordinator_, each.first, responses.of_shard.at(shard).token, false);
+        watched->slots = std::move(each.second.locks.ids);
+        client.watches.push_back({std::move(watched), {}});
+      }
+      for (const std::string_view name : names)
+        client.queued_bytes += kBytesPerWatchedKey + name.size();
+      redis::Reply(&work->reply, client.protocol).ok();
+      return {};
+    }
+    if (!responses.ok()) outcome = responses.worst.outcome;
+    if (outcome == Outcome::kFailed)
+      return redis::error_status(redis::read_error(responses.worst.error));
+    if (!patience.try_again(outcome)) return Patience::failure(outcome);
+  }
+}
+
+Status UnitRunner::read_all_shards(Client& client, redis::Effects& effects, SpanWork* work) {
+  const Command& command = *client.request().command;
+  const Frame frame{.client = client, .effects = effects, .handler = &command.coordinator};
+  for (const Patience patience = patience_for(client);;) {
+    std::shared_ptr<const Cut> cut;
+    // SCAN and RANDOMKEY promise no snapshot.
+    if (!command.has(redis::kNondeterministic)) {
+      ASHLAR_TRY_ASSIGN(cut, view_.cuts.take(Patience(is_stopping_)));
+    }
+    const AtCut at_cut(client, cut.get());
+    Status status = call(frame, work);
+    const redis::ErrorKind kind = redis::kind_of(status);
+    const bool may_pass =
+        redis::is_retryable(kind) || kind == redis::ErrorKind::kTransactionAborted;
+    if (!may_pass || !patience.try_again(Outcome::kLost)) return status;
+  }
+}
+
+// A query uses the shards' indexes as long as the transaction has written nothing.
+Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
+  const Command& command = *client.request().command;
+  const redis::Arguments arguments = client.arguments_of(client.request());
+  GatewayTransaction& transaction = transaction_of(client);
+  SpanBackend& backend = transaction.backend();
+  Frame frame{.client = client, .effects = client.transaction->effects, .backend = &backend};
+  if (command.has(redis::kWholeShard | redis::kFiltersSlots)) {
+    frame.handler = &command.coordinator;
+    return command.coordinator ? call(frame, work) : refuse_several_shards(command);
+  }
+  const Cut* cut = nullptr;
+  if (const auto find_prefix = command.keys[0].find_prefix;
+      is_wide_read(command) && find_prefix != nullptr && !transaction.has_writes() &&
+      (client.database == 0 || client.transaction->is_read_only)) {
+    ASHLAR_TRY_ASSIGN(cut, backend.access().cut_for_query(find_prefix(arguments).value_or("")));
+    frame.handler = &command.coordinator;
+  }
+  const AtCut at_cut(client, cut);
+  std::vector<std::string> keys;
+  add_keys(client, command, arguments, &keys);
+  if (keys.size() > 1) ASHLAR_TRY(backend.prefetch(keys));
+  frame.check =
+      std::bind_front(&GatewayTransaction::check_writes, &transaction, backend.write_count());
+  const Status status = call(frame, work);
+  return redis::is_retryable(redis::kind_of(status)) ? snapshot_is_lost() : status;
+}
+
+Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, WriteId* id) const {
+  Client& client = frame.client;
+  const redis::BatchState before = client;
+  const redis::Wait waited = client.wait;
+  SpanJob job{.locks = unit.slots, .anchor = unit.anchor};
+  job.locks.covers_shard = job.locks.covers_shard || unit.scans_shard;
+  unit.for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
+    add_keys(client, command, arguments, &job.keys);
+  });
+  job.add_checks = [&](const LockedAccess& access, ByShard<Request>* requests) {
+    if (unit.kind != Unit::Kind::kExec || !client.route.is_gateway) return;
+    for (const redis::Watch& each : before.watches) {
+      const auto& watched = static_cast<const RemoteWatch&>(*each.key);
+      (*requests)[access.shard_of(watched.slots[0])].tokens.push_back(watched.lease->token);
+    }
+  };
+  job.body = [&](LockedAccess& access, SpanWork* work) {
+    client.wait = waited;
+    frame.effects = {};
+    Status status = run_body(frame, unit, access, work);
+    static_cast<redis::BatchState&>(client) = before;
+    return status;
+  };
+  Result<SpanWork> work = run_span_job(coordinator_, &job, id, patience_for(client));
+  if (!work.ok()) client.wait = waited;
+  return work;
+}
+
+// Those of the cluster port are in the table of this node's writer.
+bool UnitRunner::has_intact_watches(const Client& client, const LockedAccess& access) const {
+  if (client.route.is_gateway || client.watches.empty()) return access.change().ok();
+  const ShardView& shard = *access.topology().of_slot(client.slot);
+  const std::shared_ptr<Replica> replica = view_.find(shard.group);
+  if (shard.leader != view_.self() || replica == nullptr) return false;
+  bool are_intact = false;
+  replica->shard->writer->run_exclusively([&] {
+    are_intact = std::ranges::none_of(client.watches, [&](const redis::Watch& each) {
+      return each.is_violated(access.now_ms());
+    });
+  });
+  return are_intact;
+}
+
+Status UnitRunner::run_body(Frame frame, const Unit& unit, LockedAccess& access,
+                            SpanWork* work) const {
+  Client& client = frame.client;
+  work->database = client.database;
+  if (unit.kind == Unit::Kind::kExec && !has_intact_watches(client, access)) {
+    ++coordinator_.counters.conflicts;
+    redis::Reply(&work->reply, client.protocol).null_array();
+    return {};
+  }
+  client.watches.clear();
+  if (unit.kind == Unit::Kind::kRun) {
+    frame.command = server_.commands->find("exec");
+    client.queue = std::make_shared<std::vector<redis::QueuedCommand>>();
+    client.queued_count = unit.requests;
+    unit.for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
+      client.queue->push_back({&command, {arguments.begin(), arguments.end()}});
+    });
+  }
+  const Command& first = *client.request().command;
+  if (first.has(redis::kWholeShard | redis::kFiltersSlots)) return refuse_several_shards(first);
+  work->backend =
+      std::make_shared<SpanBackend>(&access, unit.anchor, command_bytes_ / frame.memory_divisor);
+  frame.backend = work->backend.get();
+  ASHLAR_TRY_ASSIGN(const bool is_ready, finds_ready_key(client, *frame.backend));
+  if (is_ready) ASHLAR_TRY(call(frame, work));
+  client.wait.ready_key.reset();
+  for (const std::string_view name : client.wait.keys)
+    work->awaited.push_back(stored_key_of(client.database, name));
+  return {};
+}
+
+Result<std::unique_ptr<redis::SpreadTransaction>> UnitRunner::begin(
+    const redis::OpenTransaction& options) {
+  ASHLAR_TRY_ASSIGN(std::shared_ptr<const Cut> cut, view_.cuts.take(Patience(is_stopping_)));
+  const redis::Tunables& tunables = server_.tunables;
+  GatewayTransaction::Parts parts{
+      coordinator_, lanes_, is_stopping_, command_bytes_,
+      options.is_read_only ? tunables.snapshot_age_ms : tunables.transaction_age_ms};
+  return std::unique_ptr<redis::SpreadTransaction>(
+      std::make_unique<GatewayTransaction>(std::move(parts), options, std::move(cut)));
+}
+
+Result<std::optional<std::vector<std::string>>> UnitRunner::find_matches(
+    const redis::Call& running) const {
+  Client& client = redis::client_of(running);
+  auto* const backend = static_cast<SpanBackend*>(client.route.running.backend);
+  if (backend->write_count() > 0) return std::optional<std::vector<std::string>>();
+  ASHLAR_TRY_ASSIGN(const Cut* const cut, backend->access().cut_for_query(running.args[1]));
+  const AtCut at_cut(client, cut);
+  ASHLAR_TRY_ASSIGN(std::vector<std::string> names, choose_matches(view_, running));
+  std::vector<std::string> keys;
+  keys.reserve(names.size());
+  for (const std::string& name : names) keys.push_back(stored_key_of(0, name));
+  if (running.command.keys[0].flags == redis::use::kReadUpdate) ASHLAR_TRY(backend->prefetch(keys));
+  return std::optional(std::move(names));
+}
+
+}  // namespace ashlar::cluster

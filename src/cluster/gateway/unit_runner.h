@@ -1,0 +1,64 @@
+// Runs a client's unit on the gateway itself, with the command's handler and a view of all shards.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/front/cluster_view.h"
+#include "cluster/gateway/span_job.h"
+#include "cluster/gateway/unit.h"
+
+namespace ashlar::cluster {
+
+// Threads: any that may wait, each with a client that it holds.
+class UnitRunner {
+ public:
+  struct Ending {
+    Status status;  // an error is the reply
+    SpanWork work{};
+  };
+
+  UnitRunner(const ClusterView* view, Lanes* lanes, std::function<bool()> is_stopping);
+
+  // Whether the client's next request runs here, even if one shard has all of its keys.
+  bool takes(const redis::Client& client) const;
+  // Leaves the request unanswered. With SpanWork::awaited, client.wait says what it waits for.
+  Ending run(redis::Client& client, const Unit& unit, WriteId* id);
+
+  Result<std::unique_ptr<redis::SpreadTransaction>> begin(const redis::OpenTransaction& options);
+  // As NestedGuard::find_matches().
+  Result<std::optional<std::vector<std::string>>> find_matches(const redis::Call& call) const;
+
+ private:
+  // How a handler is called.
+  struct Frame {
+    redis::Client& client;
+    redis::Effects& effects;
+    SpanBackend* backend = nullptr;           // null: it uses no data
+    const redis::Command* command = nullptr;  // null: that of the client's request
+    const redis::Handler* handler = nullptr;  // null: the command's
+    std::size_t memory_divisor = 1;
+    std::function<Status()> check{};  // after the handler; an error undoes it
+  };
+
+  Patience patience_for(const redis::Client& client) const;
+  Status call(const Frame& frame, SpanWork* work) const;
+  Status watch(redis::Client& client, SpanWork* work) const;
+  Status read_all_shards(redis::Client& client, redis::Effects& effects, SpanWork* work);
+  Status run_in_transaction(redis::Client& client, SpanWork* work) const;
+  Result<SpanWork> run_locked(const Frame& frame, const Unit& unit, WriteId* id) const;
+  Status run_body(Frame frame, const Unit& unit, LockedAccess& access, SpanWork* work) const;
+  bool has_intact_watches(const redis::Client& client, const LockedAccess& access) const;
+
+  const ClusterView& view_;
+  redis::ServerState& server_;
+  Coordinator& coordinator_;
+  Lanes& lanes_;
+  const std::function<bool()> is_stopping_;
+  const std::size_t command_bytes_;
+  Mutex large_unit_mutex_;  // held by the one unit that may use all of them
+};
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,117 @@
+"""What the tests of the gateway port share."""
+import contextlib
+import itertools
+import random
+import threading
+
+import pytest
+
+from client import NULL_ARRAY, Client, Error
+from cluster import Cluster
+
+TRANSFER = """
+local amount = tonumber(ARGV[1])
+redis.call('DECRBY', KEYS[1], amount)
+return redis.call('INCRBY', ARGV[2], amount)"""
+
+
+@pytest.fixture(scope="module")
+def shared_cluster(tmp_path_factory):
+    cluster = Cluster(tmp_path_factory.mktemp("gateway"), "--memory", "256M", shards=8,
+                      gateway=True)
+    yield cluster.start()
+    cluster.stop()
+
+
+@pytest.fixture
+def gateways(shared_cluster):
+    """An empty cluster of 8 shards, which the tests of a file share."""
+    assert shared_cluster.nodes[0].gateway()("FLUSHALL") == "OK"
+    yield shared_cluster
+    for node in shared_cluster.nodes:
+        while node.clients:
+            node.clients.pop().close()
+
+
+def keys_on_shards(cluster, prefix="k"):
+    """One key for each shard, in the order of their slots."""
+    node = cluster.running()[0]
+    ranges = sorted(row[:2] for row in node.call("CLUSTER", "SLOTS"))
+    with contextlib.closing(Client(node.port)) as client:
+        names = (f"{prefix}{number}" for number in itertools.count())
+        return [next(name for name in names if first <= client("CLUSTER", "KEYSLOT", name) <= last)
+                for first, last in ranges]
+
+
+class Bank:
+    """Clients that move money between accounts in every way that a transaction can be written."""
+
+    def __init__(self, cluster, accounts=20, clients=6):
+        self.cluster = cluster
+        self.accounts = [f"account:{number}" for number in range(accounts)]
+        self.total = 100 * accounts
+        self.done = [0] * clients
+        self.errors = []
+        self.is_over = threading.Event()
+        self.threads = [threading.Thread(target=self._work, args=[number])
+                        for number in range(clients)]
+        pairs = [part for name in self.accounts for part in (name, 100)]
+        assert cluster.running()[0].gateway()("MSET", *pairs) == "OK"
+
+    def __enter__(self):
+        for thread in self.threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *details):
+        self.is_over.set()
+        for thread in self.threads:
+            thread.join()
+
+    def check(self, client):
+        """Every way of reading all accounts must show the total."""
+        by_keys = client("MGET", *self.accounts)
+        by_range = client("ASH.PREFIX", "account:", "LIMIT", len(self.accounts) + 1)
+        assert not isinstance(by_keys, Error) and not isinstance(by_range, Error), by_range
+        assert sum(map(int, by_keys)) == sum(map(int, by_range[1][1::2])) == self.total
+
+    def _work(self, number):
+        chance = random.Random(number)
+        ways = [self._by_multi, self._by_script, self._by_watch, self._by_begin]
+        while not self.is_over.is_set():
+            node = chance.choice(self.cluster.running())
+            with contextlib.suppress(OSError), contextlib.closing(
+                    Client(node.gateway_port)) as client:
+                for _ in range(20):
+                    replies = ways[number % len(ways)](client, *chance.sample(self.accounts, 2))
+                    errors = [reply for reply in replies if isinstance(reply, Error)]
+                    self.errors += [error for error in errors if not error.startswith("TX")]
+                    self.done[number] += not errors and replies[-1] != NULL_ARRAY
+                    if self.is_over.is_set():
+                        return
+
+    @staticmethod
+    def _by_multi(client, source, target):
+        return client.pipeline([["MULTI"], ["DECRBY", source, 3], ["INCRBY", target, 3], ["EXEC"]])
+
+    @staticmethod
+    def _by_script(client, source, target):
+        return [client("EVAL", TRANSFER, 1, source, 2, target)]
+
+    @staticmethod
+    def _by_watch(client, source, target):
+        replies = client.pipeline([["WATCH", source, target], ["MGET", source, target]])
+        if any(isinstance(reply, Error) for reply in replies):
+            return replies + [client("UNWATCH")]
+        first, second = map(int, replies[1])
+        return client.pipeline([["MULTI"], ["SET", source, first - 5], ["SET", target, second + 5],
+                                ["EXEC"]])
+
+    @staticmethod
+    def _by_begin(client, source, target):
+        replies = client.pipeline([["ASH.BEGIN"], ["GET", source], ["GET", target]])
+        if any(isinstance(reply, Error) for reply in replies):
+            client("ASH.ROLLBACK")
+            return replies
+        return client.pipeline([["MSET", source, int(replies[1]) - 7, target, int(replies[2]) + 7],
+                                ["ASH.COMMIT"]])
