@@ -1,14 +1,16 @@
 // The load generator of bench/cluster. It drives Ashlar and etcd alike: one request at a time on each
 // connection, with values of 100 bytes. It prints its result as JSON.
 //
-//	load SYSTEM write|scatter|read CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
+//	load SYSTEM write|scatter|read|gather CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
 //	load SYSTEM failover PID ADDRESS=KEYPREFIX
 //	load ashlar multi|begin CONNECTIONS SECONDS ADDRESS=KEYPREFIX...
 //	load ashlar pipeline CLIENTS SECONDS ADDRESS=FIRSTSLOT-LASTSLOT...
+//	load SYSTEM transfer WAY ACCOUNTS CONNECTIONS SECONDS ADDRESS...
 //	load delay ROUNDTRIPMS LISTENADDRESS=TARGETADDRESS...
 //
 // The connections are spread over the addresses. "failover" kills the leader PID, and then writes
-// through the given survivor until a write is acknowledged.
+// through the given survivor until a write is acknowledged. For "scatter", "gather" and "pipeline",
+// an ADDRESS may be a list of gateways with commas, of which each client uses one.
 package main
 
 import (
@@ -200,26 +202,32 @@ func prepare(db store, prefix string, reads bool) func() {
 	}
 }
 
-// Like a cluster client with keys of all shards, it has a connection to each leader.
-func prepareScattered(system string, client int, targets []string) func() {
-	byAddress := map[string]store{}
-	var writes []func()
-	for _, target := range targets {
-		address, prefix, _ := strings.Cut(target, "=")
-		if byAddress[address] == nil {
-			byAddress[address], _ = open(system, target, usualTimeout)
-		}
-		writes = append(writes, prepare(byAddress[address], fmt.Sprintf("%s%d:", prefix, client), false))
-	}
-	return func() { writes[rand.Intn(len(writes))]() }
+func splitTarget(target string, client int) (address, rest string) {
+	list, rest, _ := strings.Cut(target, "=")
+	addresses := strings.Split(list, ",")
+	return addresses[client%len(addresses)], rest
 }
 
-func prepareClient(system, operation string, client int, targets []string) func() {
-	if operation == "pipeline" {
-		return preparePipelines(targets)
+// Like a cluster client with keys of all shards, it has a connection to each leader.
+func prepareScattered(system string, client int, targets []string, reads bool) func() {
+	byAddress := map[string]store{}
+	var requests []func()
+	for _, target := range targets {
+		address, prefix := splitTarget(target, client)
+		if byAddress[address] == nil {
+			byAddress[address], _ = open(system, address, usualTimeout)
+		}
+		requests = append(requests, prepare(byAddress[address], fmt.Sprintf("%s%d:", prefix, client), reads))
 	}
-	if operation == "scatter" {
-		return prepareScattered(system, client, targets)
+	return func() { requests[rand.Intn(len(requests))]() }
+}
+
+func prepareClient(system, operation string, client, clients int, targets []string) func() {
+	if operation == "pipeline" {
+		return preparePipelines(targets, client, clients)
+	}
+	if operation == "scatter" || operation == "gather" {
+		return prepareScattered(system, client, targets, operation == "gather")
 	}
 	db, prefix := open(system, targets[client%len(targets)], usualTimeout)
 	prefix = fmt.Sprintf("%s%d:", prefix, client)
@@ -245,10 +253,11 @@ func inParallel(count int, work func(int)) {
 	group.Wait()
 }
 
-func throughput(system, operation string, connections, seconds int, targets []string) {
+// "fewest" is the least number of requests that a client finished while all others were running.
+func measure(connections, seconds int, prepareOne func(client int) func()) {
 	requests := make([]func(), connections)
 	inParallel(connections, func(i int) {
-		requests[i] = prepareClient(system, operation, i, targets)
+		requests[i] = prepareOne(i)
 	})
 	latencies := make([][]float64, connections)
 	began, cpuBefore := time.Now(), cpuSeconds()
@@ -260,12 +269,16 @@ func throughput(system, operation string, connections, seconds int, targets []st
 	})
 	elapsed, cpu := time.Since(began).Seconds(), cpuSeconds()-cpuBefore
 	var all []float64
+	fewest := len(latencies[0])
 	for _, some := range latencies {
 		all = append(all, some...)
+		if len(some) <= fewest {
+			fewest = len(some) - 1
+		}
 	}
 	sort.Float64s(all)
-	fmt.Printf(`{"rate": %f, "p99_ms": %f, "cpu": %f}`+"\n",
-		float64(len(all))/elapsed, all[len(all)*99/100], cpu/elapsed)
+	fmt.Printf(`{"rate": %f, "p99_ms": %f, "cpu": %f, "fewest": %d}`+"\n",
+		float64(len(all))/elapsed, all[len(all)*99/100], cpu/elapsed, fewest)
 }
 
 func failover(system string, leader int, target string) {
@@ -302,8 +315,13 @@ func main() {
 		failover(words[0], number(words[2]), words[3])
 	case len(words) > 2 && words[0] == "delay":
 		runProxies(time.Duration(number(words[1]))*time.Millisecond, words[2:])
+	case len(words) > 6 && words[1] == "transfer":
+		transfers(words[0], words[2], number(words[3]), number(words[4]), number(words[5]), words[6:])
 	case len(words) > 4:
-		throughput(words[0], words[1], number(words[2]), number(words[3]), words[4:])
+		clients := number(words[2])
+		measure(clients, number(words[3]), func(client int) func() {
+			return prepareClient(words[0], words[1], client, clients, words[4:])
+		})
 	default:
 		log.Fatal("this program is run by bench/cluster")
 	}

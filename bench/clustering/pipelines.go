@@ -47,11 +47,11 @@ func (n *pipelinedNode) readReplies(pipeline int) {
 }
 
 // Each target is ADDRESS=FIRSTSLOT-LASTSLOT. A node gets one connection, as from a cluster client.
-func connectBySlot(targets []string) (map[string]*pipelinedNode, []*pipelinedNode) {
+func connectBySlot(targets []string, client int) (map[string]*pipelinedNode, []*pipelinedNode) {
 	nodes := map[string]*pipelinedNode{}
 	bySlot := make([]*pipelinedNode, slotCount)
 	for _, target := range targets {
-		address, slots, _ := strings.Cut(target, "=")
+		address, slots := splitTarget(target, client)
 		if nodes[address] == nil {
 			connection, err := net.Dial("tcp", address)
 			check(err)
@@ -65,12 +65,14 @@ func connectBySlot(targets []string) (map[string]*pipelinedNode, []*pipelinedNod
 	return nodes, bySlot
 }
 
-// Returns a function that sends one pipeline to all nodes, and then reads their replies.
-func preparePipelines(targets []string) func() {
-	nodes, bySlot := connectBySlot(targets)
+// Returns a function that sends one pipeline to all nodes, and then reads their replies. Each
+// client has its own share of the keys.
+func preparePipelines(targets []string, client, clients int) func() {
+	nodes, bySlot := connectBySlot(targets, client)
+	count := (distinctPipelines + clients - 1) / clients
 	value := make([]byte, valueBytes)
-	for i := 0; i < distinctPipelines*pipelineLength; i++ {
-		key := []byte(fmt.Sprintf("user:%d", i))
+	for i := 0; i < count*pipelineLength; i++ {
+		key := []byte(fmt.Sprintf("user:%d", client*count*pipelineLength+i))
 		node, pipeline := bySlot[slotOf(key)], i/pipelineLength
 		rand.Read(value)
 		node.requests[pipeline] = appendRequest(node.requests[pipeline], []byte("SET"), key, value)
@@ -86,6 +88,6 @@ func preparePipelines(targets []string) func() {
 		for _, node := range nodes {
 			node.readReplies(pipeline)
 		}
-		pipeline = (pipeline + 1) % distinctPipelines
+		pipeline = (pipeline + 1) % count
 	}
 }

@@ -32,11 +32,13 @@ class Setup:
 
 
 class Node:
-    def __init__(self, folder: pathlib.Path, port: int, peer_port: int) -> None:
+    def __init__(self, folder: pathlib.Path, port: int, peer_port: int, gateway_port: int) -> None:
         self.folder = folder
         self.log = folder.with_suffix(".log")
         self.port = port
         self.peer_port = peer_port
+        self.gateway_port = gateway_port
+        self.gateway_address = f"{HOST}:{gateway_port}"
         self.address = f"{HOST}:{port}"
         self.peer_address = f"{HOST}:{peer_port}"  # or that of its proxy
 
@@ -109,13 +111,14 @@ class System:
 
 class Ashlar(System):
     name = "ashlar"
+    has_gateway = False
 
     def start(self, node: Node) -> None:
         secret = node.folder.with_name("secret")
         if not secret.exists():
             secret.write_text(secrets.token_hex(32))
         node.start(self.setup.server, {
-            "admin-port": 0,
+            "admin-port": 0, **({"gateway-port": node.gateway_port} if self.has_gateway else {}),
             "dir": node.folder, "bind": HOST, "port": node.port, "cluster-port": node.peer_port,
             "memory": f"{self.setup.memory_mib}M", "cluster-secret-file": secret,
             "cluster-init": ",".join(each.peer_address for each in self.nodes),
@@ -137,6 +140,10 @@ class Ashlar(System):
                 case [int(first), int(last), [_, int(port), *_], *_]:
                     ranges.append((by_port[port], first, last))
         return ranges
+
+
+class Gateways(Ashlar):
+    has_gateway = True
 
 
 class Standalone(System):
@@ -212,11 +219,11 @@ def running(kind: type[System], setup: Setup, nodes: int, shards: int,
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(
             tempfile.TemporaryDirectory(prefix="ashlar-bench-", dir=setup.folder)))
-        ports = free_ports(3 * nodes)
-        system = kind(setup, [Node(folder / f"node{number}", ports[number], ports[nodes + number])
+        ports = free_ports(4 * nodes)
+        system = kind(setup, [Node(folder / f"node{number}", *ports[number:3 * nodes:nodes])
                               for number in range(nodes)], shards)
         if round_trip_ms:
-            stack.enter_context(delayed_links(system, ports[2 * nodes:], round_trip_ms))
+            stack.enter_context(delayed_links(system, ports[3 * nodes:], round_trip_ms))
         for node in system.nodes:
             system.start(node)
             stack.callback(node.kill)
