@@ -164,4 +164,5 @@ def test_the_quickstart_demo_loses_nothing(tmp_path):
     output = run_program(ROOT / "examples/cluster_demo", os.environ["ASHLAR_SERVER"], index,
                          env=bare_environment(TMPDIR=tmp_path))
     assert "201 packages" in output and ", 0 lost." in output
+    assert "200 transfers were sent and 200 stored. The total was 2000 after each." in output
     assert list(tmp_path.iterdir()) == [index]
