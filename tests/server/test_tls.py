@@ -424,14 +424,18 @@ def test_failover_to_an_address_that_the_certificate_lacks(start_server, secure,
     assert primary("WAIT", 1, 0) == 1
 
 
-def test_cluster(make_cluster, ca, good):
-    cluster = make_cluster(*good.flags(), shards=2)
+def start_cluster(make_cluster, ca, good, **options):
+    cluster = make_cluster(*good.flags(), shards=2, **options)
     for node in cluster.nodes:
         def call(*arguments, node=node):
             with contextlib.closing(connect_with_tls(node.port, ca.context())) as client:
                 return client(*arguments)
         node.call = call
-    cluster.start()
+    return cluster.start()
+
+
+def test_cluster(make_cluster, ca, good):
+    cluster = start_cluster(make_cluster, ca, good)
     values = {f"key:{number}": os.urandom(40_000) for number in range(20)}
 
     def check():
@@ -449,6 +453,23 @@ def test_cluster(make_cluster, ca, good):
     cluster.leader_of("key:1").kill()
     wait_until(lambda: any(node.call("GET", "key:1") == values["key:1"]
                            for node in cluster.running()), 90)
+
+
+def test_gateway(make_cluster, ca, good, foreign_ca):
+    ports = [node.gateway_port
+             for node in start_cluster(make_cluster, ca, good, gateway=True).nodes]
+    options = {"ssl": True, "ssl_ca_certs": str(good.ca)}
+    sentinel = redis.Sentinel([("127.0.0.1", ports[0])], sentinel_kwargs=options, **options)
+    values = {f"key:{number}": os.urandom(40_000) for number in range(20)}
+    assert sentinel.master_for("mymaster").mset(values)
+    for port in ports:
+        with contextlib.closing(connect_with_tls(port, ca.context())) as client:
+            assert client("MGET", *values) == list(values.values())
+            assert [client("GET", key) for key in values] == list(values.values())
+    with pytest.raises(ssl.SSLCertVerificationError):
+        connect_with_tls(ports[0], foreign_ca.context())
+    with contextlib.closing(Client(ports[0])) as plain:
+        assert "TLS" in plain("GET", "key:1")
 
 
 def test_the_cluster_port_takes_only_servers_of_its_ca(

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 import stored_structures
+from gateways import keys_on_shards
 from replicas import ask, copies, expect_equal, expect_sound, point, wait_for_error
 from servers import wait_until
 from upgrades import (BASELINE, NEWEST, check_filled, cluster_on_stored_ports, expect_refusal,
@@ -77,6 +78,23 @@ def test_a_stored_cluster_starts_and_is_raised_once_all_nodes_are_up(tmp_path, v
         for node in cluster.nodes:
             assert ask(node, "ASH.VERIFY")[-2:] == [b"problems", []]
             wait_until(lambda: manifests_name_newest(node))
+
+
+def test_the_gateway_of_an_old_cluster_works_once_it_is_raised(tmp_path):
+    unpack(f"cluster{BASELINE}", tmp_path)
+    with cluster_on_stored_ports(tmp_path, gateway=True) as cluster:
+        clients = [node.gateway() for node in cluster.start().nodes]
+        keys = keys_on_shards(cluster)
+        write = "MSET", keys[0], 1, keys[1], 2
+        for client in clients:
+            for command in write, ["GET", "last"], ["ASH.PREFIX", "person:"], ["ASH.BEGIN"]:
+                expect_refusal(client(*command), "needs format version 5", "ASH.UPGRADE RAISE")
+        assert [cluster.client()("EXISTS", key) for key in keys] == [0, 0]
+        assert clients[0](*RAISE) == "OK"
+        for client in clients:
+            wait_until(lambda: client(*write) == "OK")
+            assert client("MGET", *keys, "last") == [b"1", b"2", b"write"]
+            check_filled(client)
 
 
 def test_the_stored_structures_of_version_5_are_read_and_sound(tmp_path, start_server):

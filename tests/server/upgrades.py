@@ -68,7 +68,7 @@ def check_filled(client):
 
 
 @contextlib.contextmanager
-def cluster_on_stored_ports(folder):
+def cluster_on_stored_ports(folder, **options):
     """Gives a Cluster that is not yet started. One process at a time has the ports."""
     with open(__file__) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -77,7 +77,7 @@ def cluster_on_stored_ports(folder):
                 socket.create_server(("127.0.0.1", port)).close()
             except OSError:
                 pytest.skip(f"another program uses port {port}")
-        cluster = Cluster(folder, shards=1, cluster_ports=STORED_PORTS)
+        cluster = Cluster(folder, shards=1, cluster_ports=STORED_PORTS, **options)
         try:
             yield cluster
         finally:
