@@ -25,13 +25,13 @@ def environment_for(server):
 
 
 @contextlib.contextmanager
-def worker(server, *arguments):
+def worker(server, *arguments, environment=None):
     """Runs Python with the jobs of clients/ on its path. It must exit with 0 after SIGTERM."""
     log = server.folder / "worker.txt"
     with log.open("w") as output:
         process = subprocess.Popen(
             [sys.executable, *arguments], cwd=server.folder, stdin=subprocess.DEVNULL,
-            stdout=output, stderr=output, env=environment_for(server))
+            stdout=output, stderr=output, env=environment or environment_for(server))
     try:
         yield
         process.terminate()

@@ -7,7 +7,6 @@ import itertools
 
 import pytest
 
-import test_functions
 import test_geo
 import test_hashes
 import test_hyperloglogs
@@ -44,8 +43,7 @@ LONG_COMPARISONS = [
     test_hyperloglogs.test_hyperloglogs_match_redis, test_lists.test_bad_arguments,
     test_sorted_sets.test_bad_arguments_and_wrong_types_agree_with_redis,
     test_streams.test_bad_arguments, test_stream_groups.test_bad_arguments,
-    test_transactions.test_random_transactions_match_redis,
-    test_functions.test_random_changes_and_calls]
+    test_transactions.test_random_transactions_match_redis]
 
 
 def variants(test):

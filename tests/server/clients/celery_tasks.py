@@ -1,10 +1,14 @@
-"""The Celery application of test_applications.py. ASHLAR_URL names its broker and result store."""
+"""The Celery application of the tests. ASHLAR_URL names its broker and result store."""
 import os
+import time
 
 import celery
 
 app = celery.Celery("celery_tasks", broker=os.environ["ASHLAR_URL"],
                     backend=os.environ["ASHLAR_URL"])
+if os.environ["ASHLAR_URL"].startswith("sentinel:"):
+    app.conf.broker_transport_options = {"master_name": "mymaster"}
+    app.conf.result_backend_transport_options = {"master_name": "mymaster"}
 
 
 @app.task
@@ -22,6 +26,17 @@ def fail_twice(task):
     if task.request.retries < 2:
         raise task.retry(countdown=0.1)
     return task.request.retries + 1
+
+
+@app.task(acks_late=True)
+def record(number):
+    time.sleep(0.02)
+    app.backend.client.sadd("done", number)
+
+
+def submit_numbers(first, end):
+    for number in range(first, end):
+        record.apply_async([number], ignore_result=True)
 
 
 def submit():

@@ -1,5 +1,9 @@
-"""A job for the RQ worker of test_applications.py."""
+"""Jobs for the RQ workers of the tests."""
 import rq
+
+
+def record(number):
+    rq.get_current_job().connection.sadd("done", number)
 
 
 def fail_twice():
