@@ -174,6 +174,7 @@ void ClusterNode::connect_controls() {
   };
   controls.apply_tunables = [this] {
     context_->server.tunables.sync_replicas = 0;  // Raft takes its place
+    loop_->note_new_settings();
     for (const auto& replica : view_->replicas()) {
       const redis::Shard::Lease lease = replica->shard->try_lease();
       if (!lease) continue;
@@ -187,14 +188,7 @@ void ClusterNode::connect_controls() {
   controls.format_version = [this] { return directory_->format_version(); };
   controls.describe_replication = [this] { return describe_role(*view_); };
   context_->parts.pubsub.set_forwarder([this](const redis::Message& message) {
-    if (message.event_class != 0) return;  // as in Redis, keyspace events stay on their node
-    if (view_->self() == 0 || message.channel.size() + message.payload.size() > kMaximumCommitBytes)
-      return;
-    const std::string payload =
-        replication::Publication{message.channel, message.payload, message.is_sharded}.encode();
-    loop_->post([this, shared = raft::LogEntry{.data = payload}.owned()] {
-      host_->machine().publish(shared);
-    });
+    if (view_->self() != 0) loop_->publish(message);
   });
 }
 

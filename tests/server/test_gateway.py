@@ -1,6 +1,7 @@
 """The gateway port: a cluster of 8 shards answers as one Redis does."""
 import json
 import time
+from types import SimpleNamespace
 
 import pytest
 import redis.sentinel
@@ -9,6 +10,7 @@ from client import NULL_ARRAY, Error
 from differential import STEPS, Pair
 from gateways import Bank, gateways, keys_on_shards, shared_cluster  # noqa: F401
 from servers import wait_until
+from test_tracking import Cache
 
 pytestmark = pytest.mark.usefixtures("gateways")
 
@@ -224,6 +226,42 @@ def test_pub_sub_covers_the_cluster(cluster, client, other):
     assert client("PUBLISH", "news", "one") == 1
     client.pipeline([["MULTI"], ["MSET", "a", 1, "b", 2], ["PUBLISH", "news", "two"], ["EXEC"]])
     assert [other.read()[2], other.read()[2]] == [b"one", b"two"]
+
+
+def test_keyspace_events_of_all_shards_reach_a_gateway_alone(cluster, client, other):
+    own_port, admin = cluster.nodes[1].connect(), cluster.nodes[1].gateway()
+    assert admin("CONFIG", "SET", "notify-keyspace-events", "E$x") == "OK"
+    try:
+        for subscriber in (other, own_port):
+            subscriber("PSUBSCRIBE", "__keyevent@0__:*")
+        time.sleep(0.2)
+        keys = keys_on_shards(cluster)
+        for key in keys:
+            client("SET", key, 1, "PX", 100)
+        assert sorted(other.read()[2:] for _ in 2 * keys) == sorted(
+            [b"__keyevent@0__:" + event, key.encode()]
+            for event in (b"set", b"expired") for key in keys)
+        own_port.send("PING")
+        own_events = len(list(iter(own_port.read, [b"pong", b""])))
+        assert own_events < 2 * len(keys)
+    finally:
+        admin("CONFIG", "SET", "notify-keyspace-events", "")
+
+
+@pytest.mark.parametrize("mode", ["", "BCAST"])
+def test_cached_keys_of_all_shards_are_invalidated(cluster, other, mode):
+    cache = Cache(SimpleNamespace(connect=cluster.nodes[0].gateway), *mode.split())
+    keys = [key.encode() for key in keys_on_shards(cluster)]
+    for key in keys:
+        cache.get(key)
+    assert cache.take() == []
+    other("MSET", *[part for key in keys[:4] for part in (key, 1)])
+    for key in keys[4:]:
+        other("SET", key, 1)
+    wait_until(lambda: cache.take() is not None and not cache.values)
+    cache.values[b"hidden"] = cache("EVAL", "return redis.call('GET', 'hidden')", 0)
+    other("SET", "hidden", 1)
+    assert cache.wait() == [[b"hidden"]]
 
 
 def test_a_sentinel_client_finds_a_gateway(cluster):

@@ -6,8 +6,6 @@
 #include <chrono>
 #include <utility>
 
-#include "replication/protocol.h"
-
 namespace ashlar::cluster {
 namespace {
 
@@ -22,8 +20,14 @@ RaftLoop::RaftLoop(const NodeContext& context, const raft::BridgeLibrary& bridge
                  [this](std::function<void()> work, std::function<void()> done) {
                    submit({Job::Kind::kChore, false, std::move(work), std::move(done)});
                  }),
-      snapshots_(context, dialer, this, [this](const Envelope& envelope, bool has_arrived) {
-        host_->snapshot_sent(envelope, has_arrived);
+      snapshots_(context, dialer, this,
+                 [this](const Envelope& envelope, bool has_arrived) {
+                   host_->snapshot_sent(envelope, has_arrived);
+                 }),
+      publications_(context, [this](const std::string& payload) {
+        post([this, shared = raft::LogEntry{.data = payload}.owned()] {
+          host_->machine().publish(shared);
+        });
       }) {}
 
 Status RaftLoop::start(Host* host) {
@@ -80,15 +84,6 @@ void RaftLoop::send_snapshot(std::shared_ptr<Replica> replica, const Envelope& e
   snapshots_.add(std::move(replica), envelope);
 }
 
-void RaftLoop::deliver_publication(std::string_view payload) {
-  const auto published = replication::Publication::decode(payload);
-  if (!published.ok()) return;
-  redis::Effects effects;
-  effects.messages.push_back(
-      {std::string(published->channel), std::string(published->text), published->is_sharded});
-  context_.parts.pubsub.deliver_here(&effects);
-}
-
 void RaftLoop::submit(Job job) {
   {
     const Locked lock(mutex_);
@@ -140,6 +135,7 @@ void RaftLoop::take_turn(bool may_wait) {
     tick_ns_ = time_ns + kTickNs;
     transport_.tick();
     snapshots_.tick();
+    publications_.renew_requests(time_ns);
     machine.tick();
   }
   deadline_ns_ = machine.advance();

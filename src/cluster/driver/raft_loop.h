@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "cluster/driver/publications.h"
 #include "cluster/driver/snapshots.h"
 #include "cluster/link/transport.h"
 
@@ -32,6 +33,11 @@ class RaftLoop final : public GroupDriver {
   void stop();
   // Takes over a connection for Purpose::kRaft. `receive` runs as an event for each packet.
   void adopt(NodeId from, const std::shared_ptr<Peer>& peer, const Transport::Receive& receive);
+  // To the subscribers of the other nodes.
+  void publish(const redis::Message& message) const { publications_.forward(message); }
+  void note_new_settings() {
+    post([this] { publications_.renew_requests(now_ns()); });
+  }
 
   uint64_t now_ns() override;
   bool send(NodeId to, replication::Type type,
@@ -39,7 +45,7 @@ class RaftLoop final : public GroupDriver {
   void run(Job job) override;
   bool post(std::function<void()> event) override;
   void send_snapshot(std::shared_ptr<Replica> replica, const Envelope& envelope) override;
-  void deliver_publication(std::string_view payload) override;
+  void deliver_publication(std::string_view payload) override { publications_.deliver(payload); }
 
  private:
   void lead();
@@ -59,6 +65,7 @@ class RaftLoop final : public GroupDriver {
   Mutex turn_mutex_;  // its holder is the state machine's thread, and owns the next fields
   Transport transport_;
   SnapshotSender snapshots_;
+  Publications publications_;
   std::deque<Job> short_jobs_;
   std::vector<std::function<void()>> taken_events_;
   uint64_t tick_ns_ = 0;

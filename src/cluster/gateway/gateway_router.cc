@@ -202,6 +202,13 @@ Status GatewayRouter::check_nested(redis::Session& session, const Command& comma
                                                                 : Status();
 }
 
+bool GatewayRouter::has_copy_of(std::string_view name) const {
+  const int slot = slot_of(name);
+  return std::ranges::any_of(view().replicas(), [&](const std::shared_ptr<Replica>& replica) {
+    return replica->group != kMetaGroup && !replica->shard->is_closed() && replica->owns(slot);
+  });
+}
+
 Status GatewayRouter::run(redis::Call& call, const std::function<bool()>& was_cut_short) {
   return WrappedRun(call, was_cut_short).run(view());
 }

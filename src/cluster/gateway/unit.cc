@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cluster/front/fan_out.h"
+#include "server/run/tracking.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -53,7 +54,8 @@ void add_run(const redis::Client& client, const redis::Executor& executor, const
   const ShardView* only =
       add_command(*client.request().command, client.arguments_of(client.request()), topology, unit);
   if (!client.route.is_gateway || client.reply_mode != redis::ReplyMode::kOn ||
-      client.transaction != nullptr || !may_join_run(*client.request().command)) {
+      client.transaction != nullptr || client.has_caching_choice ||
+      !may_join_run(*client.request().command)) {
     return;
   }
   std::size_t bytes = 0;
@@ -125,7 +127,9 @@ Unit Unit::plan(redis::Client& client, const redis::Executor& executor, const To
     unit.anchor = unit.slots.ids.empty() ? 0 : static_cast<int>(unit.slots.ids[0]);
   unit.slots.add(static_cast<LockId>(unit.anchor));
   if ((unit.flags & redis::kWrite) != 0) unit.slots.mode = LockMode::kExclusive;
-  unit.spans_shards = unit.spans_shards || !client.route.is_gateway;
+  const bool is_tracked =
+      (unit.flags & (redis::kRead | redis::kScript)) != 0 && redis::may_cache_reply(client);
+  unit.spans_shards = unit.spans_shards || !client.route.is_gateway || is_tracked;  // [TRACK-3]
   return unit;
 }
 

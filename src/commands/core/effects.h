@@ -43,6 +43,7 @@ struct Message {
   // Not 0 for a keyspace event. Then `channel` is the event's name and `payload` the key's.
   EventClasses event_class = 0;
   int database = 0;
+  bool is_for_gateway = false;  // only for the subscribers of a cluster node's gateway port
 };
 
 struct Effects {

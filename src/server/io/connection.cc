@@ -100,6 +100,7 @@ void Connection::receive(Notice& notice) {
             : !client_->subscriptions[notice.delivery->kind].contains(notice.delivery->topic)) {
       return;
     }
+    if (!is_for_monitor && notice.delivery->is_for_gateway && !client_->route.is_gateway) return;
     // Replies come first: the one to SUBSCRIBE may be among them.
     if (!is_away_) output_.add(&client_->output);
     if (!has_room_for_message()) return;

@@ -478,8 +478,10 @@ bool Executor::admits(const Client& client, const Request& request) const {
 
 void Executor::finish(Client& client, std::size_t count, std::string replies) {
   std::size_t begin = client.output.size();
-  if (replies.starts_with('-'))
+  if (replies.starts_with('-')) {
     state_.counters.error_replies.fetch_add(1, std::memory_order_relaxed);
+    state_.counters.errors.add(std::string_view(replies).substr(1, replies.find('\r') - 1));
+  }
   begin == 0 ? client.output.swap(replies) : static_cast<void>(client.output.append(replies));
   if (client.observer != nullptr) hooks_.after(client, 0);
   for (; count > 0; --count, begin = client.output.size()) finish_request(client, begin);

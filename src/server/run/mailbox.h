@@ -20,6 +20,7 @@ struct Delivery {
   // Without its first byte, in which alone RESP2 and RESP3 differ.
   std::string frame;
   std::size_t receivers = 0;
+  bool is_for_gateway = false;
 };
 
 struct Notice {

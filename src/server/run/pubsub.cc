@@ -141,8 +141,9 @@ Result<std::vector<std::string>> PubSub::names(SubscriptionKind kind,
 void PubSub::send(const Message& message, std::set<Mailbox*>* homes) const {
   const auto put = [&](SubscriptionKind kind, const std::string& topic,
                        const Subscribers& subscribers) {
-    const auto delivery = std::make_shared<const Delivery>(
-        Delivery{kind, topic, message_frame(message, kind, topic), subscribers.size()});
+    const auto delivery =
+        std::make_shared<const Delivery>(Delivery{kind, topic, message_frame(message, kind, topic),
+                                                  subscribers.size(), message.is_for_gateway});
     for (const auto& [id, home] : subscribers) {
       home->put({id, Notice::Kind::kMessage, {}, delivery});
       homes->insert(home);
@@ -158,10 +159,16 @@ void PubSub::send_event(const Message& event, std::set<Mailbox*>* homes) const {
   if (topics_[kChannel].empty() && topics_[kPattern].empty()) return;
   const std::string database = "@" + std::to_string(event.database) + "__:";
   if ((setting & kKeyspaceChannel) != 0) {
-    send({"__keyspace" + database + event.payload, event.channel}, homes);
+    send({.channel = "__keyspace" + database + event.payload,
+          .payload = event.channel,
+          .is_for_gateway = event.is_for_gateway},
+         homes);
   }
   if ((setting & kKeyeventChannel) != 0) {
-    send({"__keyevent" + database + event.channel, event.payload}, homes);
+    send({.channel = "__keyevent" + database + event.channel,
+          .payload = event.payload,
+          .is_for_gateway = event.is_for_gateway},
+         homes);
   }
 }
 

@@ -44,6 +44,8 @@ class Router : public NestedGuard {
   virtual void end_wait(uint64_t client_id, bool with_error) = 0;
   // For the ASH.BEGIN of such a client. Waits for the shards.
   virtual Result<std::unique_ptr<SpreadTransaction>> begin(const OpenTransaction& options) = 0;
+  // Whether this node applies the key's changes.
+  virtual bool has_copy_of(std::string_view name) const = 0;
   // Where other nodes reach the client port of the node that MOVED names by this address. Nullopt
   // if no node announces it.
   virtual std::optional<net::Address> internal_address(const net::Address& announced) const = 0;

@@ -8,6 +8,7 @@
 #include "server/access/client_description.h"
 #include "server/access/permissions.h"
 #include "server/access/users.h"
+#include "server/run/router.h"
 #include "server/run/writer.h"
 
 namespace ashlar::redis {
@@ -26,9 +27,12 @@ ChangeStamps::Stamp& stamp_of(ChangeStamps* stamps, std::string_view name) {
   return stamps->by_hash[hash_key(name) % kStampsPerShard];
 }
 
+bool tracks_prefixes(const Client& client) {
+  return (client.record->tracking.load(std::memory_order_relaxed) & kTracksPrefixes) != 0;
+}
+
 // [TRACK-1]
 bool may_have_changed(Store& store, ChangeStamps* stamps, std::string_view name) {
-  if (!store.is_local()) return true;
   const ChangeStamps::Stamp& stamp = stamp_of(stamps, name);
   return std::max(stamp.sequence, stamps->sequence.load()) > store.transaction().sequence() ||
          std::max(stamp.deadline_ms, stamps->deadline_ms) > store.now_ms();
@@ -93,11 +97,17 @@ TrackingOptions Tracking::options_of(const Client& client) const {
   return found == trackers_.end() ? TrackingOptions() : found->second.options;
 }
 
+bool may_cache_reply(const Client& client) {
+  const TrackingModes skipping_mode = client.has_caching_choice ? kTracksOptOut : kTracksOptIn;
+  return client.tracker != nullptr &&
+         (client.record->tracking.load(std::memory_order_relaxed) & skipping_mode) == 0;
+}
+
 void Tracking::note_read(const Call& call) {
   const Client& client = client_of(call);
-  const TrackingModes modes = client.record->tracking.load(std::memory_order_relaxed);
-  const TrackingModes skipping_mode = client.has_caching_choice ? kTracksOptOut : kTracksOptIn;
-  if ((modes & (kTracksPrefixes | skipping_mode)) != 0) return;
+  if (!may_cache_reply(client)) return;
+  if (client.route.running.spans_shards) return note_gateway_read(call);
+  if (tracks_prefixes(client)) return;
   ChangeStamps& stamps = client.shard->writer->state().keys.stamps();
   const std::vector<std::size_t> positions = call.command.key_positions(call.args);
   const Locked lock(mutex_);
@@ -110,6 +120,23 @@ void Tracking::note_read(const Call& call) {
       remember(name, client.id);
       evict();
     }
+  }
+}
+
+// [TRACK-3] The replica is looked for last: if it leaves later, that invalidates all keys.
+void Tracking::note_gateway_read(const Call& call) {
+  const Client& client = client_of(call);
+  for (const std::size_t position : call.command.key_positions(call.args)) {
+    const std::string_view name = call.args[position];
+    if (name.size() > kMaximumKeyBytes) continue;
+    if (!tracks_prefixes(client)) {
+      const Locked lock(mutex_);
+      remember(name, client.id);
+      evict();
+    }
+    if (client.transaction == nullptr && server_.router->has_copy_of(name)) continue;
+    const Locked lock(mutex_);
+    send(trackers_[client.id], {&name, 1});
   }
 }
 

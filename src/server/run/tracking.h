@@ -46,6 +46,8 @@ struct ChangeStamps {
 //           either finds that record, or has left a stamp, for which the key is invalidated at
 //           once.
 // [TRACK-2] An invalidation follows the replies that the connection had when it arrived.
+// [TRACK-3] A gateway records a read while the key is locked, and learns of changes from its node's
+//           replica. Without that lock or that replica, the key is invalidated at once.
 //
 // Threads: any.
 class Tracking final : public ReadTracker {
@@ -92,6 +94,7 @@ class Tracking final : public ReadTracker {
   using Table = std::unordered_map<std::string, std::vector<uint64_t>, NameHash, std::equal_to<>>;
   using Names = std::span<const std::string_view>;
 
+  void note_gateway_read(const Call& call);
   void remember(std::string_view name, uint64_t client_id) ASHLAR_REQUIRES(mutex_);
   void invalidate(const Change& change) ASHLAR_REQUIRES(mutex_);
   void broadcast(std::span<const Change> changes) ASHLAR_REQUIRES(mutex_);
@@ -113,6 +116,9 @@ class Tracking final : public ReadTracker {
   std::map<std::size_t, std::map<std::string, std::set<uint64_t>, std::less<>>> prefixes_
       ASHLAR_GUARDED_BY(mutex_);
 };
+
+// Whether the client expects invalidations for the keys that its next command reads.
+bool may_cache_reply(const Client& client);
 
 // What a connection sends for a notice of tracking; empty if its protocol has no such message.
 std::string tracking_frame(const Notice& notice, const Client& client);

@@ -89,11 +89,14 @@ struct Settings {
 //
 // Threads: any.
 struct Tunables {
-  // The classes of keyspace events that this server or its replicas publish.
-  EventClasses reported_events() const {
+  // The classes of keyspace events that this server publishes.
+  EventClasses published_events() const {
     const EventClasses own = keyspace_events.load(std::memory_order_relaxed);
-    const bool has_channel = (own & (kKeyspaceChannel | kKeyeventChannel)) != 0;
-    return (has_channel ? own : 0) | replica_events.load(std::memory_order_relaxed);
+    return (own & (kKeyspaceChannel | kKeyeventChannel)) != 0 ? own : 0;
+  }
+  // Those, and what other servers publish for it.
+  EventClasses reported_events() const {
+    return published_events() | replica_events.load(std::memory_order_relaxed);
   }
 
   std::atomic<uint64_t> max_clients{20000};
@@ -107,7 +110,7 @@ struct Tunables {
   std::atomic<int64_t> slow_log_threshold_us{10000};
   std::atomic<uint64_t> slow_log_length{128};
   std::atomic<uint64_t> latency_threshold_ms{0};  // 0: the latency log is off
-  // notify-keyspace-events, and what the replicas have asked for because of theirs.
+  // notify-keyspace-events, and what replicas or gateways have asked for because of theirs.
   std::atomic<EventClasses> keyspace_events{0};
   std::atomic<EventClasses> replica_events{0};
   std::atomic<uint64_t> tracked_keys{1'000'000};  // 0: only memory limits them
