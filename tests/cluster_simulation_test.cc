@@ -219,17 +219,15 @@ TEST(ClusterSimulation, Replay) {
 }
 
 // Among all kinds of faults, these bugs can take over a hundred seeds.
-Focus focus_for(std::string_view bug) {
+Focus focus_for(std::string_view bug, Focus usual) {
   if (bug == "node-uses-own-clock" || bug == "rewind-revives-keys") return Focus::kClocks;
-  if (bug == "read-without-read-index" || bug == "answer-without-quorum" ||
-      bug == "read-shard-not-confirmed")
-    return Focus::kPartitions;
-  return bug == "ack-before-sync" ? Focus::kPowerCuts : Focus::kNone;
+  if (bug == "read-without-read-index" || bug == "answer-without-quorum") return Focus::kPartitions;
+  return bug == "ack-before-sync" ? Focus::kPowerCuts : usual;
 }
 
-void find_planted_bug(Simulate run, std::string_view bug) {
+void find_planted_bug(Simulate run, std::string_view bug, Focus usual_focus) {
   constexpr uint64_t kMaximumSeeds = 3000;
-  const Focus focus = focus_for(bug);
+  const Focus focus = focus_for(bug, usual_focus);
   for (uint64_t seed = 1; seed <= kMaximumSeeds; ++seed) {
     planted_bug = bug;
     const std::string failure = run(seed, focus, false).failure;
@@ -253,11 +251,11 @@ class PlantedBug : public testing::TestWithParam<const char*> {};
 class PlantedBugOfTransactions : public PlantedBug {};
 
 TEST_P(PlantedBug, IsFound) {
-  find_planted_bug(simulate, GetParam());
+  find_planted_bug(simulate, GetParam(), Focus::kNone);
 }
 
 TEST_P(PlantedBugOfTransactions, IsFound) {
-  find_planted_bug(simulate_transactions, GetParam());
+  find_planted_bug(simulate_transactions, GetParam(), Focus::kHandovers);
 }
 
 INSTANTIATE_TEST_SUITE_P(ClusterSimulation, PlantedBug,

@@ -72,6 +72,7 @@ class Cluster {
   // Of the calls of transactions across shards.
   uint64_t call_timeout = 1500 * kMillisecond;
   bool delays_calls = false;
+  bool delays_many_calls = false;  // then more often, and for less time
   uint64_t last_call = 0;
   // Is called whenever a process has applied entries.
   std::function<void(Process&)> on_applied = [](Process& /*process*/) {};

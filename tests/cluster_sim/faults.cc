@@ -45,10 +45,18 @@ Faults::Faults(Cluster* cluster, Control* control, Focus focus)
                                       [control] { control->move_leader(); }};
   for (uint64_t count = world_.random.between(2, 8); count > 0; --count)
     kinds_.push_back(world_.pick(all));
-  focus_on(focus);
+  focus_on(focus, control);
 }
 
-void Faults::focus_on(Focus focus) {
+void Faults::focus_on(Focus focus, Control* control) {
+  // Leaders change between the steps of most transactions.
+  if (focus == Focus::kHandovers) {
+    cluster_.delays_calls = cluster_.delays_many_calls = true;
+    kinds_ = {[this, control] {
+      for (int count = 0; count < 8; ++count)
+        world_.after(world_.random.below(kSecond), [control] { control->move_leader(); });
+    }};
+  }
   if (focus == Focus::kClocks) kinds_ = {[this] { skew_clock(); }};
   if (focus == Focus::kPartitions) kinds_ = {[this] { partition(); }, [this] { pause(); }};
   if (focus == Focus::kPowerCuts)

@@ -11,7 +11,7 @@ namespace ashlar::cluster_sim {
 Status fill_disk(Env& env);
 
 // Chooses the kinds of faults, to find a rare bug with few seeds.
-enum class Focus : unsigned char { kNone, kClocks, kPowerCuts, kPartitions };
+enum class Focus : unsigned char { kNone, kClocks, kPowerCuts, kPartitions, kHandovers };
 
 // Each run uses a random subset of the kinds of faults, so that some runs have much of one kind
 // (Groce et al., "Swarm Testing", 2012). Faults overlap, and most end by themselves.
@@ -28,7 +28,7 @@ class Faults {
   bool has_kept_time() const { return has_kept_time_; }
 
  private:
-  void focus_on(Focus focus);
+  void focus_on(Focus focus, Control* control);
   // Often the leader of a shard.
   Machine& pick_machine();
   uint64_t pick_duration();

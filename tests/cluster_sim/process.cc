@@ -346,9 +346,11 @@ void Process::serve_call(NodeId from, uint64_t number, const std::string& payloa
   if (replica == nullptr) return respond({cluster::Outcome::kLost});
   if (request->verb >= cluster::Verb::kGet) return respond(replica->participant.read(*request));
   // The network is too even for a step of the protocol to be overtaken by a whole recovery.
+  const bool is_often = cluster_.delays_many_calls;
   const uint64_t delay =
-      cluster_.delays_calls && world_.random.one_in(12)
-          ? world_.random.below(world_.random.one_in(4) ? 2 * kSecond : 100 * kMillisecond)
+      cluster_.delays_calls && world_.random.one_in(is_often ? 3 : 12)
+          ? world_.random.below(!is_often && world_.random.one_in(4) ? 2 * kSecond
+                                                                     : 100 * kMillisecond)
           : 0;
   after(delay, [this, request = *request, respond] {
     const std::shared_ptr<Replica> current = host_->find(request.group);

@@ -98,7 +98,8 @@ Outcome simulate(uint64_t seed, Focus focus, bool prints_trace) {
 Outcome simulate_transactions(uint64_t seed, Focus focus, bool prints_trace) {
   const auto script = [focus](Cluster& cluster) {
     cluster.delays_calls = cluster.world.random.one_in(2);
-    Simulation(cluster, focus, true).run();
+    const bool moves_leaders = focus == Focus::kNone && cluster.world.random.one_in(8);
+    Simulation(cluster, moves_leaders ? Focus::kHandovers : focus, true).run();
   };
   return run_script(seed, seed % 7 == 0 ? 5 : 3, script, prints_trace,
                     2 + static_cast<int>(seed % 2));

@@ -72,8 +72,9 @@ class SpanClient : public std::enable_shared_from_this<SpanClient> {
         for (const cluster::StoredRow& row : response.rows) self->values_[row.key] = row.value;
       }
       Random& random = self->world_.random;
-      const uint64_t delay =
-          self->process_.nodes().delays_calls && random.one_in(30) ? 2 * kSecond : 2 * kMillisecond;
+      const Cluster& nodes = self->process_.nodes();
+      uint64_t delay = nodes.delays_calls && random.one_in(30) ? 2 * kSecond : 2 * kMillisecond;
+      if (nodes.delays_many_calls) delay = random.one_in(4) ? 300 * kMillisecond : kMillisecond;
       self->process_.after(random.below(delay), [self, next] { ((*self).*next)(); });
     };
   }

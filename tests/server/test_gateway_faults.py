@@ -6,12 +6,15 @@ import signal
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from admin_port import add_admin_ports
 from client import Error
 from gateways import Bank, keys_on_shards
 from servers import wait_until
+from test_metrics import Scrape
 
 
 def wait_for_progress(bank, client):
@@ -155,6 +158,60 @@ def test_unique_indexes_hold_across_shards_and_ports(make_cluster):
         for at, racer in enumerate(racers):
             racer.send("SET", f"user:{number}:{at}", user(number))
         assert sorted(racer.read().split()[0] for racer in racers) == ["DUPLICATE"] * 3 + ["OK"]
+
+
+def test_unique_values_of_chunked_expiring_and_pipelined_documents(make_cluster):
+    cluster = make_cluster(shards=4, gateway=True)
+    admin = add_admin_ports(cluster)[0]
+    client, keys = cluster.start().nodes[0].gateway(), keys_on_shards(cluster, "user:")
+    assert client("ASH.INDEX", "CREATE", "mail", "PREFIX", "user:", "FIELD", "mail",
+                  "UNIQUE") == client("SET", keys[0], user("a")) == "OK"
+    for last in (keys[0], keys[1]):
+        replies = client.pipeline([["SET", keys[1], user("a")], ["GET", keys[1]], ["DEL", last]])
+        assert replies[0].startswith("DUPLICATE") and replies[1] is None
+        assert client("SET", keys[0], user("a")) == "OK"
+
+    assert client("SET", keys[1], '{"mail":"a","more":"' + "x" * 70000) == "OK"
+    assert client("APPEND", keys[1], '"}').startswith("DUPLICATE")
+    assert client("SETRANGE", keys[1], 9, "b") + 2 == client("APPEND", keys[1], '"}')
+    assert client("SET", keys[2], user("b")).startswith("DUPLICATE")
+    assert client("SETRANGE", keys[1], 9, "c") > 70000 and client("SET", keys[2], user("b")) == "OK"
+
+    def commits():
+        return Scrape(admin)("cluster_transaction_commits_total")
+    before = commits()
+    assert client("EXPIRE", keys[0], 100) == 1 and commits() == before
+    assert client("PERSIST", keys[0]) == 1 and commits() > before
+
+
+def test_a_feed_has_a_chunked_string_that_was_made_across_shards(make_cluster):
+    cluster = make_cluster(shards=2, gateway=True).start()
+    client, keys = cluster.nodes[0].gateway(), keys_on_shards(cluster)
+    feed = cluster.leader_of(keys[0]).connect()
+    feed("ASH.SHARD", next(row[0] for row in cluster.shards() if row[1].startswith("0-")))
+    token = feed("ASH.CHANGES")[0]
+    client("SET", keys[0], "a" * 70000)
+    assert client.pipeline([["APPEND", keys[0], "b"], ["SET", keys[1], 1]]) == [70001, "OK"]
+    client("DEL", keys[0])
+    time.sleep(2.5)  # for the sweeper
+    changes = feed("ASH.CHANGES", "AFTER", token)
+    assert "aab" in str(changes) + str(feed("ASH.CHANGES", "AFTER", changes[0]))
+
+
+@pytest.mark.parametrize("shards", [1, 2])
+def test_large_replies_to_many_clients_take_turns(make_cluster, shards):
+    cluster = make_cluster(shards=2, gateway=True).start()
+    keys = keys_on_shards(cluster)[:shards]
+    leader = cluster.leader_of(keys[0])
+    node = next(node for node in cluster.nodes if node is not leader)
+    assert node.gateway()("SET", keys[0], "v" * (8 << 20)) == "OK"
+    before = leader.memory_bytes("VmHWM")
+    with ThreadPoolExecutor(40) as pool:
+        sizes = pool.map(lambda client: len(client("MGET", *keys)[0]),
+                         [node.gateway() for _ in range(40)])
+        assert list(sizes) == [8 << 20] * 40
+    if "ASHLAR_SANITIZED" not in os.environ:
+        assert leader.memory_bytes("VmHWM") < before + (160 << 20)
 
 
 def test_a_standalone_folder_with_a_unique_index_and_databases_becomes_a_cluster(

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/chunked_string.h"
 #include "base/hash.h"
 #include "base/try.h"
 #include "cluster/commit/operations.h"
 #include "db/begun_commit.h"
 #include "index/index_set.h"
 #include "txn/transaction_state.h"
+#include "txn/written_string.h"
 #include "types/key.h"
 
 namespace ashlar::cluster {
@@ -95,11 +97,32 @@ Status scan_index(const Request& request, const ListedIndex* listed, Transaction
       });
 }
 
+// The string with that head, once the operations have changed its chunks.
+Status read_edited_string(std::string_view operations, std::string_view head, Engine& engine,
+                          std::string* value) {
+  TransactionState trial(engine, {.isolation = Isolation::kSnapshot});
+  ASHLAR_TRY_ASSIGN(const ChunkedHead decoded, ChunkedHead::decode(head));
+  ASHLAR_TRY(for_each_write(operations, [&](const WriteSet::Write& write) -> Status {
+    if (!is_collection_record(write.key) || redis::collection_id_of(write.key) != decoded.id)
+      return {};
+    if (write.kind == EntryKind::kDeleteRange) return trial.del_range(write.key, write.value);
+    return write.kind == EntryKind::kSet
+               ? trial.set_until(write.key, write.value, write.expires_at_ms)
+               : trial.del(write.key);
+  }));
+  return read_written_string(trial, head, value);
+}
+
 Status find_claims(const Request& request, const IndexSet& indexes, TransactionState& transaction,
                    Response* response) {
   return for_each_write(request.operations, [&](const WriteSet::Write& write) -> Status {
     if (write.kind != EntryKind::kSet || !indexes.covers(write.key)) return {};
-    const StoredValue document{write.value, write.expires_at_ms};
+    StoredValue document{write.value, write.expires_at_ms};
+    std::string whole;
+    if (is_chunked_head(write.value, write.expires_at_ms)) {
+      ASHLAR_TRY(read_edited_string(request.operations, write.value, transaction.engine(), &whole));
+      document = {whole, deadline_of(write.expires_at_ms)};
+    }
     EntryChanges changes;
     ASHLAR_TRY(indexes.upkeep().collect(write.key, nullptr, &document, &changes));
     for (const EntryChange& change : changes.changes()) {
@@ -108,7 +131,7 @@ Status find_claims(const Request& request, const IndexSet& indexes, TransactionS
       response->rows.push_back(
           {.key = std::string(write.key),
            .value = std::string(change.key.substr(kEntriesBeginBytes)),
-           .exists = !old.exists || old.value != change.value,
+           .exists = is_new_claim(old, change.value, change.expires_at_ms),
            .index = change.index->name(),
            .label = change.index->describe_values(change.key.substr(kEntriesBeginBytes))});
     }
@@ -147,6 +170,11 @@ Result<StoredRow> read_row(TransactionState& transaction, std::string_view key, 
   if (!found.is(StatusCode::kNotFound)) ASHLAR_TRY(found);
   row.exists = found.ok();
   return row;
+}
+
+bool is_new_claim(const StoredRow& old, std::string_view value, uint64_t expiry) {
+  return !old.exists || old.value != value ||
+         (old.expiry != 0 && (expiry == 0 || expiry > old.expiry));
 }
 
 bool has_unique_index(const IndexSet& indexes) {

@@ -17,6 +17,9 @@ namespace ashlar::cluster {
 LockId slot_of_stored(std::string_view key);
 // A head is always read, and a plain value only if `wants_plain`.
 Result<StoredRow> read_row(TransactionState& transaction, std::string_view key, bool wants_plain);
+// Whether a unique entry that replaces `old` takes a value that another document may hold. A longer
+// life does so too, since the old one may end before the commit.
+bool is_new_claim(const StoredRow& old, std::string_view value, uint64_t expiry);
 bool has_unique_index(const IndexSet& indexes);
 
 // Answers kGet, kScan, kClaims or kProbe. It leaves out the keys of slots other than the request's,

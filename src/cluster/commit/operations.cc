@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "txn/transaction_state.h"
 #include "types/key.h"
+#include "types/string_chunks.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -72,7 +73,7 @@ Status apply_operations(std::string_view operations, TransactionState* transacti
     if (is_new) found->second = ids->take();
     return found->second;
   };
-  return for_each_write(operations, [&](const WriteSet::Write& write) {
+  return for_each_write(operations, [&](const WriteSet::Write& write) -> Status {
     const uint64_t id =
         is_collection_record(write.key) ? real_id(redis::collection_id_of(write.key)) : 0;
     if (write.kind == EntryKind::kDeleteRange) {
@@ -84,6 +85,8 @@ Status apply_operations(std::string_view operations, TransactionState* transacti
     if (write.kind == EntryKind::kDelete) return transaction->del(key);
     if (!marks_head(write.expires_at_ms))
       return transaction->set_until(key, write.value, write.expires_at_ms);
+    if (is_chunked_head(write.value, write.expires_at_ms))
+      ASHLAR_TRY(transaction->set_until(redis::kChunkedStringsKey, "", 0));
     return transaction->set_until(key, with_mapped_id(write.value, real_id), write.expires_at_ms);
   });
 }

@@ -37,14 +37,20 @@ void CallService::open(const ClusterView* view, Dialer* dialer) {
     Loop& loop = loops_[i];
     const auto receive = [this, &loop](CallHub::Frame frame, const CallHub::Caller& from,
                                        std::string_view payload) {
-      if (frame == CallHub::Frame::kTransaction) return serve(*loop.hub, from, payload);
+      if (frame == CallHub::Frame::kTransaction) return serve(loop, from, payload);
       frame == CallHub::Frame::kForward ? loop.forwarded->begin(from, payload)
                                         : loop.forwarded->cancel(from, !payload.empty());
     };
-    loop.hub = std::make_unique<CallHub>(
-        &parts.loops[i].events, dialer, pool_.get(),
-        CallHub::Hooks{[view] { return view->self(); }, receive,
-                       [&loop](const CallHub::Link* link) { loop.forwarded->hang_up(link); }});
+    loop.hub = std::make_unique<CallHub>(&parts.loops[i].events, dialer, pool_.get(),
+                                         CallHub::Hooks{[view] { return view->self(); }, receive,
+                                                        [&loop](const CallHub::Link* link) {
+                                                          loop.forwarded->hang_up(link);
+                                                          loop.reads.resume();
+                                                        },
+                                                        [&loop] {
+                                                          loop.reads.resume();
+                                                          loop.forwarded->resume();
+                                                        }});
     loop.forwarded = std::make_unique<ForwardServer>(view, &parts.loops[i]);
   }
 }
@@ -71,7 +77,8 @@ void CallService::call(NodeId node, const Request& request, Respond respond) {
   });
 }
 
-void CallService::serve(CallHub& carrier, const CallHub::Caller& from, std::string_view payload) {
+void CallService::serve(Loop& loop, const CallHub::Caller& from, std::string_view payload) {
+  CallHub& carrier = *loop.hub;
   const auto answer = [from](const Response& response) {
     from.send(CallHub::Frame::kReply, response.encode());
   };
@@ -86,9 +93,13 @@ void CallService::serve(CallHub& carrier, const CallHub::Caller& from, std::stri
   if (request->verb >= Verb::kBeginBackup) return backups_->serve(replica, *request, respond);
   if (const std::optional<Response> response = read_at_once(*replica, *request))
     return answer(*response);
-  pool_->submit([replica, read = std::move(*request), respond = std::move(respond)] {
-    respond(replica->participant.read(read));
-  });
+  const auto read = [&loop, replica, asked = std::move(*request), respond = std::move(respond)] {
+    respond(replica->participant.read(asked));
+    loop.hub->post([&loop] {
+      if (!loop.hub->is_stopped()) loop.reads.release(ReplyPacer::kUnknown);
+    });
+  };
+  loop.reads.run(from, ReplyPacer::kUnknown, [this, read] { pool_->submit(read); });
 }
 
 }  // namespace ashlar::cluster

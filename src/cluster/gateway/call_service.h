@@ -30,9 +30,11 @@ class CallService final : public Messenger {
   struct Loop {
     std::unique_ptr<CallHub> hub;
     std::unique_ptr<ForwardServer> forwarded;
+    // Apart from that of the forwarded requests, which may be waiting for a transaction's locks.
+    ReplyPacer reads;
   };
 
-  void serve(CallHub& hub, const CallHub::Caller& from, std::string_view payload);
+  void serve(Loop& loop, const CallHub::Caller& from, std::string_view payload);
 
   const ClusterView* view_ = nullptr;
   std::vector<Loop> loops_;

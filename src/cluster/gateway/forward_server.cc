@@ -119,19 +119,31 @@ bool ForwardServer::has_scripts(const ForwardedRequest& request) const {
 }
 
 void ForwardServer::advance(const Pointer& client) {
-  redis::Route& route = client->route;
-  const auto is_over = [&] { return !client->has_request() || client->is_closing; };
-  if (!is_over() && client->destination == redis::Place::kLoop)
-    view_.context.parts.executor.run(*client, redis::Place::kLoop);
+  if (!client->has_request() || client->is_closing || client->destination != redis::Place::kLoop)
+    return pass_on(client);
+  if (pacer_.try_take(client->caller, ReplyPacer::kOnLoop)) return run_on_loop(client);
+  pacer_.run(client->caller, ReplyPacer::kOnLoop, [this, client] { run_on_loop(client); });
+}
+
+void ForwardServer::run_on_loop(const Pointer& client) {
+  view_.context.parts.executor.run(*client, redis::Place::kLoop);
+  pass_on(client);
+}
+
+void ForwardServer::pass_on(const Pointer& client) {
+  const redis::Place place = client->destination;
   if (!client->has_request()) {
     answer(*client, {ForwardedReply::Kind::kDone, client->output, client->database});
-  } else if (is_over() || client->destination == redis::Place::kGateway) {
-    const redis::Route::Findings& found = route.findings();
+  } else if (client->is_closing || place == redis::Place::kGateway) {
+    const redis::Route::Findings& found = client->route.findings();
     answer(*client, {.slots = found.slots,
                      .uses_whole_shard = found.uses_whole_shard,
                      .spans_shards = found.spans_shards});
-  } else if (client->destination == redis::Place::kLoop) {
+  } else if (place == redis::Place::kLoop) {
     loop_.events.post([this, client] { advance(client); });
+  } else if (place == redis::Place::kReader || place == redis::Place::kScanner) {
+    client->weight = place == redis::Place::kReader ? ReplyPacer::kSmall : ReplyPacer::kLarge;
+    pacer_.run(client->caller, client->weight, [this, client] { loop_.dispatch(client); });
   } else {
     loop_.dispatch(client);
   }
@@ -147,10 +159,11 @@ void ForwardServer::read_mail() {
   for (const redis::Notice& notice : std::exchange(notices_, {})) {
     const Pointer client = clients_.at(notice.client_id);
     client->is_in_line = notice.kind == redis::Notice::Kind::kWaiting;
-    if (!client->is_in_line) {
-      advance(client);
-      continue;
-    }
+    const ReplyPacer::Weight weight = std::exchange(client->weight, ReplyPacer::kOnLoop);
+    const bool waits = client->is_in_line;
+    if (!waits) advance(client);
+    if (weight != ReplyPacer::kOnLoop) pacer_.release(weight);
+    if (!waits) continue;
     client->caller.send(CallHub::Frame::kProgress,
                         encode_fields(ForwardedReply{.kind = ForwardedReply::Kind::kWaits,
                                                      .text = notice.memo,
@@ -180,6 +193,7 @@ void ForwardServer::hang_up(const CallHub::Link* link) {
     end_wait(*client, false);
   }
   view_.context.parts.parking.poke();
+  resume();
 }
 
 }  // namespace ashlar::cluster

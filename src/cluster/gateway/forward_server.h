@@ -10,7 +10,7 @@
 
 #include "cluster/front/cluster_view.h"
 #include "cluster/gateway/forwarding.h"
-#include "cluster/link/call_hub.h"
+#include "cluster/link/reply_pacer.h"
 #include "server/run/mailbox.h"
 
 namespace ashlar::cluster {
@@ -21,8 +21,9 @@ struct ForwardedClient : redis::Client {
   ForwardedRequest forwarded;
   // The event loop's.
   CallHub::Caller caller;
-  bool is_in_line = false;              // the writer keeps it in a blocking command
-  std::optional<bool> ends_with_error;  // set once its wait is to be ended
+  ReplyPacer::Weight weight = ReplyPacer::kOnLoop;  // that it has taken
+  bool is_in_line = false;                          // the writer keeps it in a blocking command
+  std::optional<bool> ends_with_error;              // set once its wait is to be ended
 };
 
 inline ForwardedClient& as_forwarded(redis::Client& client) {
@@ -39,6 +40,7 @@ class ForwardServer {
   void cancel(const CallHub::Caller& from, bool with_error);
   // The requests of that connection no longer wait.
   void hang_up(const CallHub::Link* link);
+  void resume() { pacer_.resume(); }
 
  private:
   using Pointer = std::shared_ptr<ForwardedClient>;
@@ -47,6 +49,8 @@ class ForwardServer {
   bool set_user(ForwardedClient& client);
   bool has_scripts(const ForwardedRequest& request) const;
   void advance(const Pointer& client);
+  void run_on_loop(const Pointer& client);
+  void pass_on(const Pointer& client);
   void answer(const ForwardedClient& client, const ForwardedReply& reply);
   void read_mail();
   void end_wait(ForwardedClient& client, bool with_error) const;
@@ -55,6 +59,7 @@ class ForwardServer {
   redis::ServerState& server_;
   const redis::LoopAccess& loop_;
   const std::shared_ptr<redis::ClientRecord> record_;
+  ReplyPacer pacer_;
   redis::Mailbox mailbox_;
   std::vector<redis::Notice> notices_;
   std::unordered_map<uint64_t, Pointer> clients_;

@@ -46,6 +46,10 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
 
   void attempt();
   void end_wait(bool with_error);
+  // [SRV-5] While it runs here, or pauses, the check follows.
+  void check_wait() {
+    if ((call_ != 0 || sleeping_ != nullptr) && !is_still_permitted()) end_wait(true);
+  }
 
  private:
   std::shared_ptr<const Topology> topology() const {
@@ -63,6 +67,7 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   void run_here();
   void sleep(SpanWork work);
   void note_wait(uint64_t timeout_ms, bool needs_timer);
+  bool is_still_permitted();
   void finish_wait();
   void fail(const Status& error);
   void finish(std::string reply);
@@ -89,10 +94,12 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   uint64_t sleeps_ = 0;
   uint64_t wait_ends_ns_ = 0;  // 0: never
   std::optional<bool> ends_with_error_;
+  Status refusal_;  // by rules that have changed since it began
   std::unique_ptr<Span> sleeping_;
 };
 
 void Gateway::Errand::attempt() {
+  if (is_waiting_ && id_.attempt == 0 && !is_still_permitted()) return fail(refusal_);
   const auto known = topology();
   if (known->format_version < kTransactionFormat) {
     const NodeView* const self = known->node(gateway_.view_.self());
@@ -179,6 +186,7 @@ void Gateway::Errand::take_answer(CallHub::Event event, std::string_view payload
     return attempt();
   }
   if (reply->kind != Kind::kDone) return learn(*reply);
+  if (!refusal_.ok() && reply->text.starts_with("-UNBLOCKED")) return fail(refusal_);
   client_->database = reply->database;
   is_uncertain_ = is_in_doubt;
   finish(std::string(reply->text));
@@ -249,6 +257,7 @@ void Gateway::Errand::note_wait(uint64_t timeout_ms, bool needs_timer) {
     client_->home->put({client_->id, redis::Notice::Kind::kWaiting});
     client_->home->ring();
   }
+  if (!is_still_permitted()) ends_with_error_ = true;
   if (!needs_timer || wait_ends_ns_ == 0 || std::exchange(has_timer_, true)) return;
   const std::chrono::nanoseconds left(wait_ends_ns_ - std::min(wait_ends_ns_, now_ns));
   after(std::chrono::ceil<std::chrono::milliseconds>(left), [watched = weak_from_this()] {
@@ -263,7 +272,13 @@ void Gateway::Errand::end_wait(bool with_error) {
   if (std::exchange(sleeping_, nullptr) != nullptr) finish_wait();
 }
 
+bool Gateway::Errand::is_still_permitted() {
+  if (refusal_.ok()) refusal_ = executor_.check_rules(*client_);
+  return refusal_.ok();
+}
+
 void Gateway::Errand::finish_wait() {
+  if (!refusal_.ok()) return fail(refusal_);
   if (ends_with_error_.value_or(false))
     return fail(redis::command_error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
   std::string reply;
@@ -333,6 +348,15 @@ void Gateway::end_wait(uint64_t client_id, bool with_error) {
       if (calls_.hub(loop).is_stopped()) return;
       if (const auto found = waiting_[loop].find(client_id); found != waiting_[loop].end())
         std::shared_ptr(found->second)->end_wait(with_error);
+    });
+  }
+}
+
+void Gateway::check_waiting_clients() {
+  for (std::size_t loop = 0; loop < waiting_.size(); ++loop) {
+    calls_.hub(loop).post([this, loop] {
+      if (calls_.hub(loop).is_stopped()) return;
+      for (const auto& [id, errand] : std::unordered_map(waiting_[loop])) errand->check_wait();
     });
   }
 }

@@ -26,6 +26,7 @@ class Gateway {
   // On the client's event loop. The client comes back through its mailbox.
   void serve(redis::ClientPointer client, std::size_t loop);
   void end_wait(uint64_t client_id, bool with_error);
+  void check_waiting_clients();
   UnitRunner& runner() { return runner_; }
 
  private:

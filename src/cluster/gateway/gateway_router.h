@@ -22,6 +22,7 @@ class GatewayRouter final : public SlotRouter {
   void serve(redis::ClientPointer client, std::size_t loop) override {
     gateway_.serve(std::move(client), loop);
   }
+  void note_new_rules() override { gateway_.check_waiting_clients(); }
   void end_wait(uint64_t client_id, bool with_error) override {
     gateway_.end_wait(client_id, with_error);
   }

@@ -293,7 +293,10 @@ void SpanBackend::for_each_operation(
     const std::function<void(int, const WriteSet::Write&)>& visit) const {
   for (const WriteSet::Write& write : writes_.journal()) {
     const bool is_range = write.kind == EntryKind::kDeleteRange;
-    if (!is_range && writes_.find(write.key) != &write) continue;
+    // An empty string withdraws a head before its chunks change (StringValue::withdraw_head).
+    const bool may_withdraw =
+        write.kind == EntryKind::kSet && write.value.empty() && !is_collection_record(write.key);
+    if (!is_range && !may_withdraw && writes_.find(write.key) != &write) continue;
     if (is_collection_record(write.key)) {
       const auto [shard, id] = collection_of(write.key);
       const KeyRange range = with_collection_id(

@@ -75,7 +75,8 @@ Outcome SpanAttempt::run(bool in_order, bool* is_fenced) {
   ByShard<std::string> operations;
   if (status.ok() && work.backend != nullptr) operations = work.backend->operations();
   if (!operations.empty()) {
-    status = writes() ? check_unique_values(access_, work.backend->writes(), &operations)
+    status = writes() ? check_unique_values(access_, work.backend->writes(), job_.is_pipeline,
+                                            &operations)
                       : Status::unsupported("a command that only reads has written");
   }
   if (!access_.failure().ok()) return ended();

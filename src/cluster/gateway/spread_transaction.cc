@@ -34,7 +34,7 @@ Status GatewayTransaction::check_writes(std::size_t count_before) {
   if (is_read_only_) return Status::invalid_argument("the transaction is read-only");
   if (!has_immediate_uniqueness_ || !access_.has_unique_indexes()) return {};
   ByShard<std::string> operations = backend_->operations();
-  return check_unique_values(access_, backend_->writes(), &operations);
+  return check_unique_values(access_, backend_->writes(), false, &operations);
 }
 
 void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>* requests) const {

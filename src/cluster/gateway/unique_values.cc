@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "base/chunked_string.h"
 #include "base/try.h"
 #include "cluster/commit/branch_reads.h"
 #include "cluster/commit/operations.h"
@@ -43,6 +44,16 @@ Result<Claims> collect_claims(ShardAccess& access, const ByShard<std::string>& o
   return claims;
 }
 
+// Whether a later write has replaced a document, whose values are thus never checked.
+bool hides_document(const WriteSet& writes) {
+  return std::ranges::any_of(writes.journal(), [&](const WriteSet::Write& write) {
+    if (is_collection_record(write.key) || writes.find(write.key) == &write) return false;
+    return marks_head(write.expires_at_ms)
+               ? is_chunked_head(write.value, write.expires_at_ms)
+               : write.value.find_first_of("{[") != std::string_view::npos;
+  });
+}
+
 }  // namespace
 
 Result<bool> takes_unique_value(TransactionState& batch, std::size_t first,
@@ -57,14 +68,16 @@ Result<bool> takes_unique_value(TransactionState& batch, std::size_t first,
     ASHLAR_TRY_ASSIGN(const IndexEntry entry, split_entry(write.key, write.value));
     if (kEntriesBeginBytes + entry.values.size() != write.key.size()) continue;
     ASHLAR_TRY_ASSIGN(const StoredRow old, read_row(committed, write.key, true));
-    if (!old.exists || old.value != write.value) return true;
+    if (is_new_claim(old, write.value, write.expires_at_ms)) return true;
   }
   return false;
 }
 
-Status check_unique_values(ShardAccess& access, const WriteSet& writes,
+Status check_unique_values(ShardAccess& access, const WriteSet& writes, bool is_pipeline,
                            ByShard<std::string>* operations) {
   if (!access.has_unique_indexes()) return {};
+  if (is_pipeline && hides_document(writes))
+    return Status::duplicate("a replaced document may have had another's values");
   ASHLAR_TRY_ASSIGN(const Claims claims, collect_claims(access, *operations));
   LockSet locks;
   Request probe{.verb = Verb::kProbe};
@@ -84,6 +97,8 @@ Status check_unique_values(ShardAccess& access, const WriteSet& writes,
         if (!owner.exists) {
           if (access.shard_of(slot_of_stored(claim.key)) == shard)
             append_operation(&(*operations)[shard], {EntryKind::kDelete, owner.key, {}});
+        } else if (is_pipeline && owner.key != claim.key) {
+          return duplicate_of(claim, owner.key);
         } else if (writes.find(owner.key) == nullptr && !writes.deletes(owner.key)) {
           if (access.has_claimed(slot_of_stored(owner.key))) return duplicate_of(claim, owner.key);
           locks.add(slot_of_stored(owner.key));

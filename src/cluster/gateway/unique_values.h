@@ -24,7 +24,8 @@ Result<bool> takes_unique_value(TransactionState& batch, std::size_t first,
 
 // kDuplicate if `operations`, which `writes` come to, would give two documents one value. It adds
 // the deletion of a document that is in the way only because a split has left its copy behind.
-Status check_unique_values(ShardAccess& access, const WriteSet& writes,
+// The commands of a pipeline fail if one of them might do so alone.
+Status check_unique_values(ShardAccess& access, const WriteSet& writes, bool is_pipeline,
                            ByShard<std::string>* operations);
 
 // kDuplicate if documents of different shards have one value in that index, which is built.

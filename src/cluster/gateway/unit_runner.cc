@@ -217,6 +217,7 @@ Status UnitRunner::read_all_shards(Client& client, redis::Effects& effects, Span
 Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
   const Command& command = *client.request().command;
   const redis::Arguments arguments = client.arguments_of(client.request());
+  ASHLAR_TRY(client.transaction->check_age());
   GatewayTransaction& transaction = transaction_of(client);
   SpanBackend& backend = transaction.backend();
   Frame frame{.client = client, .effects = client.transaction->effects, .backend = &backend};
@@ -245,7 +246,8 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
   Client& client = frame.client;
   const redis::BatchState before = client;
   const redis::Wait waited = client.wait;
-  SpanJob job{.locks = unit.slots, .anchor = unit.anchor};
+  SpanJob job{
+      .locks = unit.slots, .anchor = unit.anchor, .is_pipeline = unit.kind == Unit::Kind::kRun};
   job.locks.covers_shard = job.locks.covers_shard || unit.scans_shard;
   unit.for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
     add_keys(client, command, arguments, &job.keys);

@@ -70,6 +70,9 @@ class CallHub::Link final : public net::SocketEvents, public std::enable_shared_
     socket_.reset();
     return !std::exchange(is_closed_, true);
   }
+  bool is_backlogged() const {
+    return !is_closed_ && output_.size() - sent_ > kMaximumReplyBacklog;
+  }
   bool was_connected() const { return was_connected_ || kind_ == Kind::kLocal; }
 
  private:
@@ -111,6 +114,11 @@ class CallHub::Link final : public net::SocketEvents, public std::enable_shared_
                  : static_cast<void>(input_.erase(0, input_.size() - rest.size()));
   }
   void flush() {
+    const bool had_backlog = is_backlogged();
+    write();
+    if (had_backlog && !is_backlogged()) hub_.hooks_.drained();
+  }
+  void write() {
     if (kind_ == Kind::kLocal) {
       input_.swap(output_);
       return take_frames();
@@ -129,7 +137,7 @@ class CallHub::Link final : public net::SocketEvents, public std::enable_shared_
   }
   void read_if_wanted() {
     if (!socket_ || is_reading_) return;
-    if (kind_ == Kind::kIncoming && output_.size() - sent_ > kMaximumReplyBacklog) return;
+    if (kind_ == Kind::kIncoming && is_backlogged()) return;
     is_reading_ = true;
     socket_->wait_until_readable(shared_from_this());
   }
@@ -151,6 +159,10 @@ class CallHub::Link final : public net::SocketEvents, public std::enable_shared_
 
 void CallHub::Caller::send(Frame frame, std::string_view payload) const {
   link->send(frame, number, payload);
+}
+
+bool CallHub::Caller::is_backlogged() const {
+  return link->is_backlogged();
 }
 
 CallHub::CallHub(net::EventLoop* loop, Dialer* dialer, WorkerPool* dialing, Hooks hooks)

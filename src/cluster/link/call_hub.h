@@ -39,6 +39,8 @@ class CallHub {
   // A call that has arrived. Its number is unique for its link.
   struct Caller {
     void send(Frame frame, std::string_view payload) const;
+    // Whether its link has much to send. Hooks::drained or Hooks::closed follows.
+    bool is_backlogged() const;
     bool operator<(const Caller& other) const {
       return std::tie(link, number) < std::tie(other.link, other.number);
     }
@@ -51,6 +53,7 @@ class CallHub {
     // For kTransaction, kForward and kCancel.
     std::function<void(Frame, const Caller&, std::string_view payload)> receive;
     std::function<void(const Link*)> closed;
+    std::function<void()> drained;
   };
 
   // `dialing` is a pool whose threads may wait.

@@ -476,6 +476,14 @@ bool Executor::admits(const Client& client, const Request& request) const {
           gatekeeper_.permits(client, *command, client.arguments_of(request)));
 }
 
+Status Executor::check_rules(Client& client) const {
+  gatekeeper_.refresh(client);
+  const Request& request = client.request();
+  return client.is_restricted
+             ? gatekeeper_.check(client, *request.command, client.arguments_of(request))
+             : Status();
+}
+
 void Executor::finish(Client& client, std::size_t count, std::string replies) {
   std::size_t begin = client.output.size();
   if (replies.starts_with('-')) {

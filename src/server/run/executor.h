@@ -64,6 +64,8 @@ class Executor {
   // --- For a Router that runs requests by itself ---
   // Whether a later request of the client would pass the checks that step() makes.
   bool admits(const Client& client, const Request& request) const;
+  // Checks the next request against the newest rules, while it waits.
+  Status check_rules(Client& client) const;
   // Ends the next `count` requests with these replies.
   void finish(Client& client, std::size_t count, std::string replies);
   // Counts the next request, which has taken that long.

@@ -7,6 +7,7 @@
 
 #include "server/access/client_description.h"
 #include "server/access/rules.h"
+#include "server/run/router.h"
 #include "server/state/folder_claim.h"
 
 namespace ashlar::redis {
@@ -229,6 +230,7 @@ void Gatekeeper::enforce_rules(Client* caller) const {
     if (record != nullptr) close(*record);
     return true;
   });
+  if (state_.router != nullptr) state_.router->note_new_rules();
   if (caller != nullptr) refresh(*caller);
 }
 

@@ -42,6 +42,8 @@ class Router : public NestedGuard {
   virtual Status run(Call& call, const std::function<bool()>& was_cut_short) = 0;
   // As ServerControls::end_wait, for a client of the gateway.
   virtual void end_wait(uint64_t client_id, bool with_error) = 0;
+  // Ends the waits of those of them that the users' new rules refuse.
+  virtual void note_new_rules() = 0;
   // For the ASH.BEGIN of such a client. Waits for the shards.
   virtual Result<std::unique_ptr<SpreadTransaction>> begin(const OpenTransaction& options) = 0;
   // Whether this node applies the key's changes.
