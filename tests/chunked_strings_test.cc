@@ -153,8 +153,8 @@ TEST_F(ChunkedStringsTest, VerifyFindsALostChunkAndRepairKeepsTheRest) {
   folder_ = "/repaired";
   db_ = open();
   EXPECT_THAT(problems(), IsEmpty());
-  EXPECT_EQ(db_->get("b").value(),
-            document('1').replace(3 * kChunkBytes, kChunkBytes, kChunkBytes, '\0'));
+  EXPECT_EQ(db_->get("b").value(), document('1').replace(3 * kStringChunkBytes, kStringChunkBytes,
+                                                         kStringChunkBytes, '\0'));
 }
 
 }  // namespace

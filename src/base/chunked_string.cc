@@ -66,9 +66,10 @@ std::string chunk_key(uint64_t id, uint64_t number) {
 
 void copy_from_chunk(uint64_t number, std::string_view chunk, uint64_t offset,
                      std::span<char> part) {
-  const uint64_t begin = number * kChunkBytes;
+  const uint64_t begin = number * kStringChunkBytes;
   const uint64_t from = std::max(begin, offset);
-  const uint64_t to = std::min(begin + std::min(chunk.size(), kChunkBytes), offset + part.size());
+  const uint64_t to =
+      std::min(begin + std::min(chunk.size(), kStringChunkBytes), offset + part.size());
   if (from < to) chunk.copy(&part[from - offset], to - from, from - begin);
 }
 

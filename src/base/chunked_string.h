@@ -1,6 +1,6 @@
 // The records of a string that the server edits in place (docs/FORMAT.md, "Chunked strings").
 //
-// Its head has the length, and its bytes are items of kChunkBytes; what is missing is zeros. Every
+// Its head has the length, and its bytes are items of 1 KiB; what is missing is zeros. Every
 // reader that does not ask for heads gets it whole, like a plain value.
 //
 // [CHUNK-1] A commit that changes a chunk of a live string also writes its head. Conflicts, WATCH
@@ -22,7 +22,7 @@ namespace ashlar {
 
 inline constexpr uint64_t kChunkedStringFormat = 5;
 inline constexpr char kChunkedStringType = 6;  // the first byte of the head
-inline constexpr std::size_t kChunkBytes = 1024;
+inline constexpr std::size_t kStringChunkBytes = 1024;
 inline constexpr uint64_t kMaximumChunkedBytes = uint64_t{512} << 20;
 inline constexpr uint64_t kUndoExpiry = 1;
 
@@ -35,7 +35,7 @@ struct ChunkedHead {
   static Result<ChunkedHead> decode(std::string_view bytes);
   std::string encode() const;
   // The number of places for chunks.
-  uint64_t chunk_end() const { return (length + kChunkBytes - 1) / kChunkBytes; }
+  uint64_t chunk_end() const { return (length + kStringChunkBytes - 1) / kStringChunkBytes; }
 
   uint64_t length = 0;  // never shrinks
   uint64_t id = 0;

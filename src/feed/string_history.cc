@@ -102,8 +102,8 @@ void StringHistory::follow(const Operation& operation) {
   const auto kept = values_.find(record.id);
   if (record.kind != ChunkRecord::Kind::kChunk || kept == values_.end()) return;
   std::string& value = kept->second;
-  const uint64_t begin = record.number * kChunkBytes;
-  const uint64_t end = begin + kChunkBytes;
+  const uint64_t begin = record.number * kStringChunkBytes;
+  const uint64_t end = begin + kStringChunkBytes;
   const uint64_t growth = end - std::min<uint64_t>(end, value.size());
   if (bytes_ + growth > engine_.memory_budget().total() / kKeptStringsShare && growth > 0) {
     bytes_ -= value.size();
@@ -112,7 +112,7 @@ void StringHistory::follow(const Operation& operation) {
   }
   bytes_ += growth;
   value.resize(value.size() + growth);
-  std::fill_n(&value[begin], kChunkBytes, '\0');
+  std::fill_n(&value[begin], kStringChunkBytes, '\0');
   copy_from_chunk(record.number, operation.value, 0, value);
 }
 

@@ -15,16 +15,16 @@ constexpr uint64_t kMaximumChunkLookups = 16;
 constexpr uint64_t kRetiredChunksPerCall = 256;
 
 EntryRange chunk_range(Store& store, uint64_t id, uint64_t first = 0,
-                       uint64_t end = kMaximumChunkedBytes / kChunkBytes) {
+                       uint64_t end = kMaximumChunkedBytes / kStringChunkBytes) {
   return store.range(chunk_key(id, first), chunk_key(id, end));
 }
 
 }  // namespace
 
 Status read_chunks(Store& store, const ChunkedHead& head, uint64_t offset, std::span<char> part) {
-  const uint64_t first = offset / kChunkBytes;
-  const uint64_t end =
-      std::min((offset + part.size() + kChunkBytes - 1) / kChunkBytes, head.chunk_end());
+  const uint64_t first = offset / kStringChunkBytes;
+  const uint64_t end = std::min((offset + part.size() + kStringChunkBytes - 1) / kStringChunkBytes,
+                                head.chunk_end());
   if (end > first + kMaximumChunkLookups) {
     const EntryRange chunks = chunk_range(store, head.id, first, end);
     for (const auto& [key, chunk] : chunks) {
@@ -52,8 +52,8 @@ Status verify_chunks(Store& store, const ChunkedHead& head) {
   const EntryRange chunks = chunk_range(store, head.id);
   for (const auto& [key, chunk] : chunks) {
     const ChunkRecord record = ChunkRecord::of_key(key);
-    if (record.kind != ChunkRecord::Kind::kChunk || chunk.size() > kChunkBytes ||
-        record.number * kChunkBytes + chunk.size() > head.length) {
+    if (record.kind != ChunkRecord::Kind::kChunk || chunk.size() > kStringChunkBytes ||
+        record.number * kStringChunkBytes + chunk.size() > head.length) {
       return Status::corruption("a chunk lies outside the string");
     }
     ++count;
@@ -81,7 +81,7 @@ Result<bool> retire_chunks(Store& store, uint64_t id) {
     if (record.kind != ChunkRecord::Kind::kChunk) return false;  // it is of another type
     if (++count > kRetiredChunksPerCall) return true;
     record.kind = ChunkRecord::Kind::kRemoval;
-    const std::string undo = encode_undo(record.number * kChunkBytes, chunk);
+    const std::string undo = encode_undo(record.number * kStringChunkBytes, chunk);
     ASHLAR_TRY(store.write(record.key(), undo, kUndoExpiry));
     ASHLAR_TRY(store.remove(chunk_key(id, record.number)));
   }

@@ -44,7 +44,7 @@ Result<StringValue> StringValue::open(Store& store, Key key) {
   } else {
     ASHLAR_TRY(string.peek(false, [&](uint64_t size, std::optional<std::string_view> value) {
       string.size_ = size;
-      if (value && size <= kChunkBytes) string.whole_ = *value;
+      if (value && size <= kStringChunkBytes) string.whole_ = *value;
     }));
   }
   return string;
@@ -74,11 +74,11 @@ Status StringValue::peek(bool needs_value, const VisitPlain& visit) {
   if (found.buffer.empty()) return {};
   // It had to be read from its file, which is not done a second time.
   if (!whole_) whole_ = std::move(found.buffer);
-  return store_->allowance().spend(size_ / kChunkBytes);
+  return store_->allowance().spend(size_ / kStringChunkBytes);
 }
 
 Status StringValue::read(uint64_t offset, std::span<char> part) {
-  ASHLAR_TRY(store_->allowance().spend(1 + part.size() / kChunkBytes));
+  ASHLAR_TRY(store_->allowance().spend(1 + part.size() / kStringChunkBytes));
   std::ranges::fill(part, '\0');
   if (head_) return read_chunks(*store_, *head_, offset, part);
   if (whole_) {
@@ -100,7 +100,7 @@ Status StringValue::read(uint64_t offset, std::span<char> part) {
 
 Status StringValue::load_whole() {
   if (whole_) return {};
-  ASHLAR_TRY(store_->allowance().spend(size_ / kChunkBytes));
+  ASHLAR_TRY(store_->allowance().spend(size_ / kStringChunkBytes));
   std::string whole(size_, '\0');
   ASHLAR_TRY(read(0, whole));
   whole_ = std::move(whole);
@@ -135,8 +135,8 @@ Status StringValue::split_into_chunks() {
   ASHLAR_TRY(store_->write(collection_prefix(kOwnerPrefix, head.id), owner));
   const std::string whole = std::exchange(whole_, std::nullopt).value_or("");
   for (uint64_t number = 0; number < head.chunk_end(); ++number) {
-    const std::string_view chunk =
-        without_trailing_zeros(std::string_view(whole).substr(number * kChunkBytes, kChunkBytes));
+    const std::string_view chunk = without_trailing_zeros(
+        std::string_view(whole).substr(number * kStringChunkBytes, kStringChunkBytes));
     if (chunk.empty()) continue;
     ASHLAR_TRY(store_->write(chunk_key(head.id, number), chunk));
     ++head.chunks;
@@ -165,7 +165,7 @@ Status StringValue::write(uint64_t offset, std::string_view bytes) {
     bytes.copy(whole_->data() + offset, bytes.size());
   } else {
     while (!bytes.empty()) {
-      const std::string_view part = bytes.substr(0, kChunkBytes - offset % kChunkBytes);
+      const std::string_view part = bytes.substr(0, kStringChunkBytes - offset % kStringChunkBytes);
       ASHLAR_TRY(write_in_chunk(offset, part));
       offset += part.size();
       bytes.remove_prefix(part.size());
@@ -178,13 +178,13 @@ Status StringValue::write(uint64_t offset, std::string_view bytes) {
 
 Status StringValue::write_in_chunk(uint64_t offset, std::string_view bytes) {
   ChunkedHead& head = *head_;  // NOLINT(bugprone-unchecked-optional-access)
-  const std::string key = chunk_key(head.id, offset / kChunkBytes);
+  const std::string key = chunk_key(head.id, offset / kStringChunkBytes);
   std::string chunk;
   bool is_stored = false;
-  if (offset / kChunkBytes < head.chunk_end()) {
+  if (offset / kStringChunkBytes < head.chunk_end()) {
     ASHLAR_TRY_ASSIGN(is_stored, store_->read(key, &chunk));
   }
-  const std::size_t at = offset % kChunkBytes;
+  const std::size_t at = offset % kStringChunkBytes;
   chunk.resize(std::max(chunk.size(), at + bytes.size()));
   if (chunk.compare(at, bytes.size(), bytes) == 0) return store_->allowance().spend();
   ASHLAR_TRY(withdraw_head());

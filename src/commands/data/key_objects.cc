@@ -110,7 +110,7 @@ Status sample_elements(Collection collection, KeyType type, SizeSample* sample) 
 Result<uint64_t> estimate_element_bytes(const Call& call, const Object& object, uint64_t samples) {
   if (object.is_chunked) {
     ASHLAR_TRY_ASSIGN(const ChunkedHead head, ChunkedHead::decode(object.value));
-    return head.chunks * (kChunkBytes + kElementOverheadBytes);
+    return head.chunks * (kStringChunkBytes + kElementOverheadBytes);
   }
   if (object.type == KeyType::kString) return uint64_t{0};
   ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(call.store, call.key(2), object));

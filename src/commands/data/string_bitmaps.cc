@@ -66,7 +66,7 @@ Positions bits_of(const StringValue& string, Positions asked, int64_t unit) {
 template <typename Visit>
 Status for_each_block(const Call& call, StringValue& string, Positions bits, const Visit& visit) {
   std::string block;
-  for (int64_t bytes = kChunkBytes; !bits.empty();
+  for (int64_t bytes = kStringChunkBytes; !bits.empty();
        bytes = std::min(2 * bytes, kMaximumBlockBytes)) {
     const int64_t origin = bits.first / 8 * 8;
     const Positions inside{bits.first - origin, std::min(bits.last - origin, bytes * 8 - 1)};
