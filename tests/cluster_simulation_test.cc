@@ -221,7 +221,8 @@ TEST(ClusterSimulation, Replay) {
 // Among all kinds of faults, these bugs can take over a hundred seeds.
 Focus focus_for(std::string_view bug, Focus usual) {
   if (bug == "node-uses-own-clock" || bug == "rewind-revives-keys") return Focus::kClocks;
-  if (bug == "read-without-read-index" || bug == "answer-without-quorum") return Focus::kPartitions;
+  if (bug == "read-without-read-index") return Focus::kPartitions;
+  if (bug == "answer-without-quorum") return Focus::kStaleLeaders;
   return bug == "ack-before-sync" ? Focus::kPowerCuts : usual;
 }
 

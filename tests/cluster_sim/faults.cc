@@ -57,6 +57,7 @@ void Faults::focus_on(Focus focus, Control* control) {
         world_.after(world_.random.below(kSecond), [control] { control->move_leader(); });
     }};
   }
+  if (focus == Focus::kStaleLeaders) kinds_ = {[this] { keep_stale_leader(); }};
   if (focus == Focus::kClocks) kinds_ = {[this] { skew_clock(); }};
   if (focus == Focus::kPartitions) kinds_ = {[this] { partition(); }, [this] { pause(); }};
   if (focus == Focus::kPowerCuts)
@@ -122,6 +123,18 @@ void Faults::partition() {
   }
   world_.note(victim, "partition",
               detail + "for " + std::to_string(duration / kMillisecond) + " ms");
+}
+
+// The node sleeps through the election of its successors, and wakes up cut off from them.
+void Faults::keep_stale_leader() {
+  if (!cluster_.cuts.empty()) return;
+  Machine& victim = pick_machine();
+  world_.note(victim.id(), "pause");
+  victim.paused_until = world_.now() + 3 * kSecond;
+  for (const auto& [id, machine] : cluster_.machines) {
+    if (id != victim.id()) cluster_.cuts.insert({{id, victim.id()}, {victim.id(), id}});
+  }
+  world_.after(4 * kSecond, [this] { cluster_.cuts.clear(); });
 }
 
 void Faults::slow_down_disk() {

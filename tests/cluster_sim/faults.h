@@ -11,7 +11,14 @@ namespace ashlar::cluster_sim {
 Status fill_disk(Env& env);
 
 // Chooses the kinds of faults, to find a rare bug with few seeds.
-enum class Focus : unsigned char { kNone, kClocks, kPowerCuts, kPartitions, kHandovers };
+enum class Focus : unsigned char {
+  kNone,
+  kClocks,
+  kPowerCuts,
+  kPartitions,
+  kHandovers,
+  kStaleLeaders
+};
 
 // Each run uses a random subset of the kinds of faults, so that some runs have much of one kind
 // (Groce et al., "Swarm Testing", 2012). Faults overlap, and most end by themselves.
@@ -35,6 +42,7 @@ class Faults {
   void cut_all_power();
   void pause();
   void partition();
+  void keep_stale_leader();
   void slow_down_disk();
   void fill_disks();
   void skew_clock();

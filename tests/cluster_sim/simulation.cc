@@ -24,10 +24,11 @@ class Simulation {
   void run() {
     inject_faults();
     await_rest();
-    if (!faults_.has_kept_time()) check_that_expiry_resumes();
-    expect_progress();
+    cluster_.refuses_commits = true;
     if (!world_.run_until(kRecoveryTimeout, [this] { return !has_transaction_records(cluster_); }))
       world_.fail("a transaction's records or locks remain");
+    if (!faults_.has_kept_time()) check_that_expiry_resumes();
+    expect_progress();
     await_rest();
     if (world_.has_failed()) return;
     workload_.check_history();
@@ -98,8 +99,10 @@ Outcome simulate(uint64_t seed, Focus focus, bool prints_trace) {
 Outcome simulate_transactions(uint64_t seed, Focus focus, bool prints_trace) {
   const auto script = [focus](Cluster& cluster) {
     cluster.delays_calls = cluster.world.random.one_in(2);
-    const bool moves_leaders = focus == Focus::kNone && cluster.world.random.one_in(8);
-    Simulation(cluster, moves_leaders ? Focus::kHandovers : focus, true).run();
+    Focus chosen = focus;
+    if (focus == Focus::kNone && cluster.world.random.one_in(5))
+      chosen = cluster.world.random.one_in(4) ? Focus::kStaleLeaders : Focus::kHandovers;
+    Simulation(cluster, chosen, true).run();
   };
   return run_script(seed, seed % 7 == 0 ? 5 : 3, script, prints_trace,
                     2 + static_cast<int>(seed % 2));

@@ -92,6 +92,7 @@ class SpanClient : public std::enable_shared_from_this<SpanClient> {
   }
 
   void commit() {
+    if (process_.nodes().refuses_commits) return fail(Verdict::kLost);
     ByShard<std::string> operations;
     int home = 0;
     for (const uint32_t list : lists_) {

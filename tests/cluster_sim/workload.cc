@@ -235,7 +235,8 @@ void Workload::check_history() {
         observed.operations,
         [&](const ObservedOperation& each) { return seen.contains(each.value); });
     if (request.fate == Fate::kDone && request.writes && !was_seen)
-      return world_.fail("the acknowledged write of " + request.lease_key + " is lost");
+      return world_.fail("the acknowledged write of " +
+                         (request.spans ? "a transaction" : request.lease_key) + " is lost");
     if (request.fate == Fate::kUnknown) observed.end_ns = world_.now();
     observed.committed = request.fate == Fate::kUnknown ? was_seen : request.fate == Fate::kDone;
   }
