@@ -47,6 +47,9 @@ set(modes guest)
 if(ASHLAR_SERVER)
   list(APPEND environment ASHLAR_SERVER=$<TARGET_FILE:ashlar_server_program>)
   list(APPEND modes server)
+  if(TARGET ashlar_raft_bridge)
+    list(APPEND modes gateway)
+  endif()
 endif()
 file(GLOB tests CONFIGURE_DEPENDS test/*.test.js)
 if(ASHLAR_SANITIZE)  # an instrumented module is never packaged
@@ -66,8 +69,11 @@ endif()
 list(FILTER tests EXCLUDE REGEX "/(connect|languages|package|types).test.js$")
 set(folder ${CMAKE_CURRENT_SOURCE_DIR}/test)
 foreach(mode IN LISTS modes)
-  add_test(NAME node-${mode} COMMAND ${run} ${folder}/transactions.test.js
-    ${folder}/changes.test.js ${folder}/keys.test.js)
+  set(sample ${folder}/transactions.test.js)
+  if(NOT mode STREQUAL "gateway")  # where each test starts a cluster
+    list(APPEND sample ${folder}/changes.test.js ${folder}/keys.test.js)
+  endif()
+  add_test(NAME node-${mode} COMMAND ${run} ${sample})
   add_test(NAME node-${mode}-long COMMAND ${run} ${tests})
   set_tests_properties(node-${mode} node-${mode}-long PROPERTIES TIMEOUT 900
     ENVIRONMENT "${environment};ASHLAR_MODE=${mode}")

@@ -72,9 +72,12 @@ endif()
 
 # The tests that take the fixture `db` or `target`, through connect(): a sample, and all in the long suite.
 set(folder ${CMAKE_CURRENT_SOURCE_DIR}/tests)
-foreach(mode guest server)
-  ashlar_pytest(python-${mode} ${folder}/test_transactions.py ${folder}/test_queries.py
-    ${folder}/test_changes.py)
+foreach(mode guest server gateway)
+  set(sample ${folder}/test_transactions.py ${folder}/test_changes.py)
+  if(NOT mode STREQUAL "gateway")  # where each test starts a cluster
+    list(APPEND sample ${folder}/test_queries.py)
+  endif()
+  ashlar_pytest(python-${mode} ${sample})
   ashlar_pytest(python-${mode}-long ${folder})
   set_tests_properties(python-${mode} python-${mode}-long PROPERTIES TIMEOUT 900
     ENVIRONMENT "${environment};ASHLAR_MODE=${mode}")

@@ -3,6 +3,7 @@
 #include <iterator>
 #include <utility>
 
+#include "feed/token.h"
 #include "resp/hash_slot.h"
 #include "resp/numbers.h"
 
@@ -41,6 +42,17 @@ std::string ClusterToken::text() const {
     text.append(token);
   }
   return text;
+}
+
+// A shard's own position is the last part of its token.
+uint64_t sequence_in(std::string_view token) {
+  uint64_t sum = 0;
+  for (std::size_t comma = 0; comma != std::string_view::npos; token.remove_prefix(comma + 1)) {
+    comma = token.find(',');
+    const std::string_view shard = token.substr(0, comma);
+    sum += parse_token(shard.substr(shard.find_last_of(".:") + 1)).value_or(Position()).sequence;
+  }
+  return sum;
 }
 
 }  // namespace ashlar::remote

@@ -1,6 +1,7 @@
 // The token of a change feed over all shards of a cluster.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -23,5 +24,8 @@ class ClusterToken {
  private:
   std::map<int, std::string> by_first_slot_{{0, ""}};
 };
+
+// The sum of the sequences of a token's shards. A server's token counts as that of one shard.
+uint64_t sequence_in(std::string_view token);
 
 }  // namespace ashlar::remote

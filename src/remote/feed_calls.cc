@@ -2,19 +2,14 @@
 #include <utility>
 
 #include "base/try.h"
-#include "feed/token.h"
 #include "remote/calls.h"
+#include "remote/cluster_token.h"
 #include "remote/server_errors.h"
 
 namespace ashlar::remote {
 namespace {
 
 constexpr uint64_t kManyCommits = 10'000;
-
-// A shard's own position is the last part of its token.
-uint64_t sequence_in(std::string_view token) {
-  return parse_token(token.substr(token.rfind('.') + 1)).value_or(Position()).sequence;
-}
 
 Result<Change> change_of(const std::vector<Reply>& parts) {
   if (parts.size() < 2) return unexpected_reply();

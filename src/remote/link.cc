@@ -112,17 +112,45 @@ bool Link::leave_replica(std::span<const Reply> replies) {
          router_->find_primary();
 }
 
+// If the gateway has failed or is cut off from its cluster, later requests start at the URL's next
+// address. Returns whether they do.
+bool Link::leave_gateway(const Status& status, std::span<const Reply> replies) {
+  const auto is_unserved = [](const Reply& reply) {
+    const client::ErrorKind kind = client::error_kind(reply);
+    return kind == client::ErrorKind::kUncertain || kind == client::ErrorKind::kClusterDown;
+  };
+  if (!is_gateway_ || settings_.url.fallbacks.empty() ||
+      (!status.is(StatusCode::kIoError) && std::ranges::none_of(replies, is_unserved)))
+    return false;
+  client::Url url = settings_.url;
+  std::vector<net::Address>& all = url.fallbacks;
+  all.push_back(url.address);
+  const auto first = static_cast<std::ptrdiff_t>(++gateways_left_behind_ % all.size());
+  std::ranges::rotate(all, all.begin() + first);
+  url.address = all.back();
+  all.pop_back();
+  auto router = client::Router::open(url, options_);
+  if (router.ok()) router_ = *std::move(router);
+  return router.ok();
+}
+
 StatusCode Link::code_of_lost(const OpenTransaction& open) const {
-  return settings_.is_for_cli ? StatusCode::kIoError : code_of_loss(open.options);
+  if (!settings_.is_for_cli) return code_of_loss(open.options);
+  return is_gateway_ && open.options.read_only ? StatusCode::kConflict : StatusCode::kIoError;
 }
 
 // A user who may not run INFO learns it from the first unknown command.
 Status Link::check_server() {
   ASHLAR_TRY_ASSIGN(const Reply info,
-                    router_->call({.words = {"INFO", "server"}, .is_repeatable = true}));
-  if (client::error_kind(info) == client::ErrorKind::kNoPermission ||
-      info.text.find("ashlar_version:") != std::string::npos)
+                    router_->call({.words = {"INFO", "server", "cluster"}, .is_repeatable = true}));
+  is_gateway_ = info.text.find("ashlar_gateway:1") != std::string::npos;
+  if (info.text.find("ashlar_version:") != std::string::npos) return {};
+  if (client::error_kind(info) == client::ErrorKind::kNoPermission) {
+    ASHLAR_TRY_ASSIGN(const Reply id,
+                      router_->call({.words = {"SENTINEL", "MYID"}, .is_repeatable = true}));
+    is_gateway_ = !client::is_error(id);
     return {};
+  }
   return Status::unsupported(settings_.url.place() + " is not ashlar-server; 'ashlar DB import " +
                              settings_.url.to_string() + "' copies the data of a Redis server");
 }
@@ -138,6 +166,10 @@ Status Link::check_writable() const {
 
 Status Link::status_of(const Reply& reply) const {
   if (transaction_ && client::is_worth_retrying(reply)) return shard_has_moved();
+  if (is_gateway_ && transaction_ && transaction_->options.read_only &&
+      client::error_kind(reply) == client::ErrorKind::kTransactionAborted)
+    return {code_of_lost(*transaction_),
+            "a node that had a part of the snapshot has failed, or its shard was split or moved"};
   return status_of_reply(reply, settings_.url.place());
 }
 
@@ -162,6 +194,12 @@ Status Link::prepare(std::vector<Request>* requests) {
 
 Result<std::vector<Reply>> Link::run_outside(std::span<const Request> requests) {
   Result<std::vector<Reply>> replies = router_->pipeline(requests);
+  for (std::size_t tried = 0; tried <= settings_.url.fallbacks.size(); ++tried) {
+    const auto received =
+        replies.ok() ? std::span<const Reply>(*replies) : std::span<const Reply>();
+    if (!leave_gateway(replies.status(), received) || has_write(requests)) break;
+    replies = router_->pipeline(requests);
+  }
   if (!replies.ok() || !leave_replica(*replies)) return replies;
   if (!transaction_) pinned_.reset();
   // Of several requests, some may have been executed before the server became a replica.
@@ -290,14 +328,25 @@ Status Link::lose(OpenTransaction& open, StatusCode code, std::string_view cause
   return open.failure;
 }
 
-Result<Reply> Link::send_begin(const Words& words) {
+Result<Reply> Link::try_begin(const Words& words) {
   if (pinned_ != nullptr && pinned_->is_usable() && !pinned_->is_outdated()) {
     Result<Reply> reply = pinned_->call(words);
-    const bool has_others = is_cluster() || !settings_.url.fallbacks.empty();
+    const bool has_others = is_cluster() || (!settings_.url.fallbacks.empty() && !is_gateway_);
     if (!reply.status().is(StatusCode::kIoError) || !has_others) return reply;
   }
   ASHLAR_TRY_ASSIGN(pinned_, router_->connect_for({.words = {"PING"}, .is_repeatable = true}));
   return pinned_->call(words);
+}
+
+Result<Reply> Link::send_begin(const Words& words) {
+  for (std::size_t tried = 0;; ++tried) {
+    Result<Reply> reply = try_begin(words);
+    const auto received =
+        reply.ok() ? std::span<const Reply>(&*reply, 1) : std::span<const Reply>();
+    if (tried > settings_.url.fallbacks.size() || !leave_gateway(reply.status(), received))
+      return reply;
+    pinned_.reset();
+  }
 }
 
 Status Link::begin(const TransactionOptions& options, uint64_t* sequence) {
@@ -305,7 +354,7 @@ Status Link::begin(const TransactionOptions& options, uint64_t* sequence) {
   if (options.isolation == Isolation::kSnapshot) words.emplace_back("SNAPSHOT");
   if (options.immediate_uniqueness) words.emplace_back("IMMEDIATE");
   const std::size_t required = words.size();
-  if (options.read_only && takes_snapshots()) words.emplace_back("READONLY");
+  if (options.read_only && (takes_snapshots() || is_gateway_)) words.emplace_back("READONLY");
   if (sequence != nullptr) words.emplace_back("SEQUENCE");
   Result<Reply> reply = send_begin(words);
   // A server of release 0.2.0 lacks the last two options.

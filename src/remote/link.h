@@ -41,6 +41,8 @@ class Link {
   static Result<std::unique_ptr<Link>> open(Settings settings);
 
   bool is_cluster() const { return router_->is_cluster(); }
+  // Whether the server is a cluster's gateway, which the URL's other addresses can stand in for.
+  bool is_gateway() const { return is_gateway_; }
   int database() const { return settings_.url.database; }
   bool in_transaction() const { return transaction_.has_value(); }
   void note(const std::string& message) const { settings_.on_note(message); }
@@ -91,7 +93,9 @@ class Link {
   Status check_server();
   bool is_cancelled(std::chrono::milliseconds waited) const;
   bool leave_replica(std::span<const Reply> replies);
+  bool leave_gateway(const Status& status, std::span<const Reply> replies);
   Result<std::vector<Reply>> run_outside(std::span<const Request> requests);
+  Result<Reply> try_begin(const Words& words);
   Result<Reply> send_begin(const Words& words);
   Status lose(OpenTransaction& open, StatusCode code, std::string_view cause);
   StatusCode code_of_lost(const OpenTransaction& open) const;
@@ -108,6 +112,8 @@ class Link {
   std::unique_ptr<client::Connection> pinned_;  // of the open or the last transaction
   std::optional<OpenTransaction> transaction_;
   int selected_;
+  bool is_gateway_ = false;
+  std::size_t gateways_left_behind_ = 0;
   bool may_use_multi_ = false;
   const QueryProgress* progress_ = nullptr;  // during query()
 };

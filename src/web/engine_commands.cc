@@ -5,6 +5,7 @@
 #include <string>
 
 #include "api/approximate_size.h"
+#include "cluster/gateway/gateway_commands.h"
 #include "commands/core/call.h"
 #include "commands/core/session.h"
 #include "web/engine_json.h"
@@ -155,6 +156,7 @@ void add_engine_commands(redis::ServerState* server) {
         with_server(run::estimate_size), "Estimates the stored bytes of a range of keys."},
        {"ash.flush", 1, kFlags | redis::kAdmin, "@ashlar", redis::kNoKeys, with_server(run::flush),
         "Writes the memtables to SSTables. It deletes nothing."}});
+  cluster::add_gateway_engine_commands(server->commands.get());
 }
 
 }  // namespace ashlar::web

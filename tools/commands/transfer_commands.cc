@@ -250,6 +250,24 @@ Result<uint64_t> export_table(Session& session, std::string_view prefix, CsvStyl
   return done;
 }
 
+// An export to a file starts again if a node's failure ends its snapshot.
+constexpr int kExportAttempts = 3;
+
+Result<uint64_t> export_snapshot(Session& session, const Arguments& arguments, RowFormat format,
+                                 OutputFile& output, ProgressBar& bar) {
+  const std::string_view prefix = arguments.value("--prefix");
+  const CsvStyle style = {.delimiter = format == RowFormat::kTsv ? '\t' : ',',
+                          .guards_formulas = !arguments.has("--no-guard")};
+  uint64_t done = 0;
+  ASHLAR_TRY(session.backend().in_one_snapshot([&]() -> Status {
+    ASHLAR_TRY_ASSIGN(done, format == RowFormat::kLines
+                                ? export_lines(session, prefix, output, bar)
+                                : export_table(session, prefix, style, output, bar));
+    return {};
+  }));
+  return done;
+}
+
 Outcome export_to(Session& session, const Arguments& arguments) {
   const std::string path = arguments.size() > 0 ? arguments[0] : "-";
   // Asked before there is a file to remove.
@@ -258,19 +276,20 @@ Outcome export_to(Session& session, const Arguments& arguments) {
   if (format == RowFormat::kTable) {
     return Status::invalid_argument("export writes jsonl, csv or tsv; find shows a table");
   }
-  ASHLAR_TRY_ASSIGN(const auto output, open_destination(session, arguments, path));
-  const std::string_view prefix = arguments.value("--prefix");
-  const CsvStyle style = {.delimiter = format == RowFormat::kTsv ? '\t' : ',',
-                          .guards_formulas = !arguments.has("--no-guard")};
   uint64_t done = 0;
   milliseconds elapsed;
-  {
+  for (int attempt = 1;; ++attempt) {
+    ASHLAR_TRY_ASSIGN(const auto output, open_destination(session, arguments, path));
     ProgressBar bar(stderr, "export", "entries");
-    ASHLAR_TRY_ASSIGN(done, format == RowFormat::kLines
-                                ? export_lines(session, prefix, *output, bar)
-                                : export_table(session, prefix, style, *output, bar));
+    const Result<uint64_t> exported = export_snapshot(session, arguments, format, *output, bar);
+    if (exported.status().is(StatusCode::kConflict) && output->is_staged() &&
+        attempt < kExportAttempts)
+      continue;
+    ASHLAR_TRY(exported.status());
+    done = *exported;
     ASHLAR_TRY(output->finish());
     elapsed = bar.elapsed();
+    break;
   }
   if (path == "-") return true;
   if (session.out().json()) {

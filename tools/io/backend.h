@@ -70,6 +70,8 @@ class Backend {
   virtual Result<Explanation> explain(std::string_view prefix, std::string_view filter,
                                       const QueryOptions& options, bool as_json) = 0;
 
+  // Runs `read`, whose calls see one snapshot on a cluster's gateway. kConflict if that is lost.
+  virtual Status in_one_snapshot(const std::function<Status()>& read) { return read(); }
   // For export: the entries with their expiry times, and then the other keys.
   virtual Status for_each_entry(std::string_view prefix, const VisitEntry& visit) = 0;
   virtual Status for_each_server_key(std::string_view prefix, Detail detail,

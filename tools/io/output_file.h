@@ -29,6 +29,8 @@ class OutputFile {
   OutputFile& operator=(const OutputFile&) = delete;
 
   bool is_terminal() const { return terminal_; }
+  // Whether the path gets nothing before finish().
+  bool is_staged() const { return !part_.empty(); }
   // Writes gzip. Call it before the first write().
   void compress() { gzip_ = std::make_unique<GzipWriter>(); }
 

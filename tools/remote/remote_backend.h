@@ -39,6 +39,7 @@ class RemoteBackend final : public Backend {
   Status flush() override { return {}; }
 
   // In remote_export.cc.
+  Status in_one_snapshot(const std::function<Status()>& read) override;
   Status for_each_entry(std::string_view prefix, const VisitEntry& visit) override;
   Status for_each_server_key(std::string_view prefix, Detail detail,
                              const VisitServerKey& visit) override;

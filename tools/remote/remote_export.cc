@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "base/try.h"
@@ -157,6 +158,12 @@ Result<bool> visit_listing(Link& link, int database, KeyListing listing, Backend
 Result<std::vector<int>> other_databases(Link& link) {
   std::vector<int> databases;
   if (link.is_cluster() || link.database() != 0) return databases;
+  // INFO does not describe a transaction's snapshot.
+  if (link.is_gateway() && link.in_transaction()) {
+    databases.resize(redis::kDatabaseCount - 1);
+    std::iota(databases.begin(), databases.end(), 1);
+    return databases;
+  }
   ASHLAR_TRY_ASSIGN(
       const Reply info,
       link.call({.words = {"INFO", "keyspace"}, .is_repeatable = true}, Link::Scope::kOutside));
@@ -188,6 +195,17 @@ bool may_have_keys(Link& link, const std::string& from, const std::string& to,
 }
 
 }  // namespace
+
+Status RemoteBackend::in_one_snapshot(const std::function<Status()>& read) {
+  ASHLAR_TRY_ASSIGN(auto link, current_link());
+  const bool needs_snapshot = link->is_gateway() && !link->in_transaction();
+  link.reset();
+  if (!needs_snapshot) return read();
+  ASHLAR_TRY(db_.begin_transaction({.isolation = Isolation::kSnapshot, .read_only = true}));
+  Status status = read();
+  (void)db_.rollback();
+  return status;
+}
 
 Status RemoteBackend::for_each_entry(std::string_view prefix, const VisitEntry& visit) {
   ASHLAR_TRY_ASSIGN(const auto link, current_link());

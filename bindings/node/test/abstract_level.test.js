@@ -42,7 +42,9 @@ class TrackedLevel extends AshlarLevel {
   }
 }
 
-test("abstract-level's suite passes", async (t) => {
+const NO_GATEWAY = { skip: MODE === "gateway" && "it would start a thousand clusters" };
+
+test("abstract-level's suite passes", NO_GATEWAY, async (t) => {
   const harness = tape.createHarness();
   const databases = new Set();
   const names = new Map();

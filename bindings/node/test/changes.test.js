@@ -3,14 +3,16 @@
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
+const { isDeepStrictEqual } = require("node:util");
 const { AshlarLevel } = require("../lib");
-const { SMALL, newFolder, withDatabase } = require("./support");
+const { MODE, SMALL, newFolder, withDatabase } = require("./support");
 
+const ONE_ORDER = { skip: MODE === "gateway" && "only the commits of one shard have an order" };
 const DONE = { value: undefined, done: true };
 const put = (key, value) => ({ type: "put", key, value });
 const nextChanges = async (feed) => (await feed.next()).value.changes;
 
-test("a feed gives each kind of change from its creation on", withDatabase(async (db) => {
+test("a feed gives each kind of change from its start on", ONE_ORDER, withDatabase(async (db) => {
   await db.put("before", 0);
   const feed = db.changes();
   const waiting = feed.next();
@@ -65,11 +67,16 @@ test("a snapshot and its feed make an exact copy", withDatabase((db) => withData
   })();
   for await (const [key, value] of db.iterator({ snapshot })) await to.put(key, value);
   await snapshot.close();
+  let ended = false;
+  const isCopied = async () =>
+    isDeepStrictEqual(await to.iterator().all(), await db.iterator().all());
   for await (const { changes } of feed) {
     for (const each of changes) {
       await (each.type === "clear" ? to.clear({ ...each, keyEncoding: "buffer" }) : to.batch([each]));
     }
-    if (changes.at(-1).key === "end") break;
+    if (changes.at(-1).key === "end") ended = true;
+    // A gateway may show other shards' earlier commits after the last one.
+    if (ended && (MODE !== "gateway" || await isCopied())) break;
   }
   await writing;
   assert.deepEqual(await to.iterator().all(), await db.iterator().all());

@@ -9,12 +9,12 @@ const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { pathToFileURL } = require("node:url");
 const { AshlarLevel, open, restoreBackup } = require("../lib");
-const { MODE, SMALL, newFolder, withDatabase } = require("./support");
+const { MODE, ON_SERVER, SMALL, newFolder, withDatabase } = require("./support");
 
 const INVALID = { code: "ASHLAR_INVALID_ARGUMENT" };
 const HOUR = 3600 * 1000;
 const ONLY_OPEN = { skip: MODE !== "exclusive" && "only open() waits for the lock" };
-const ONLY_FOLDER = { skip: MODE === "server" && "needs a local folder" };
+const ONLY_FOLDER = { skip: ON_SERVER && "needs a local folder" };
 const WITH_CLI = { skip: !process.env.ASHLAR_PROGRAM && "needs the CLI" };
 const hex = (data) => Buffer.from(data).toString("hex");
 

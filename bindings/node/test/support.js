@@ -4,13 +4,15 @@
 const { spawn, spawnSync } = require("node:child_process");
 const { once } = require("node:events");
 const fs = require("node:fs");
+const net = require("node:net");
 const os = require("node:os");
 const path = require("node:path");
 const { setTimeout: sleep } = require("node:timers/promises");
 
 const LIBRARY = path.resolve(__dirname, "../lib");
-// What withDatabase() and withTarget() give: exclusive, guest or server.
+// What withDatabase() and withTarget() give: exclusive, guest, server or gateway.
 const MODE = process.env.ASHLAR_MODE ?? "exclusive";
+const ON_SERVER = MODE === "server" || MODE === "gateway";
 // The smallest budget, so that little data causes flushes and compactions.
 const SMALL = { memoryBudget: 16 << 20, durability: "process" };
 
@@ -52,9 +54,28 @@ async function startServer(folder, ...flags) {
   return { location: fs.readFileSync(file, "utf8").trim(), close };
 }
 
+async function freePorts(count) {
+  const probes = Array.from({ length: count }, () => net.createServer().listen(0, "127.0.0.1"));
+  await Promise.all(probes.map((probe) => once(probe, "listening")));
+  const ports = probes.map((probe) => String(probe.address().port));
+  await Promise.all(probes.map((probe) => once(probe.close(), "close")));
+  return ports;
+}
+
+// A cluster of one node with four shards. Its gateway holds requests until they have a leader.
+async function startGateway(folder) {
+  const [clusterPort, gatewayPort] = await freePorts(2);
+  fs.writeFileSync(`${folder}.secret`, "a secret for tests\n");
+  const node = await startServer(folder, "--shards", "4", "--cluster-port",
+    clusterPort, "--cluster-init", `127.0.0.1:${clusterPort}`, "--cluster-secret-file",
+    `${folder}.secret`, "--gateway-port", gatewayPort);
+  return { ...node, location: `redis://127.0.0.1:${gatewayPort}` };
+}
+
 // Returns what holds the folder in this mode, with `location` and close().
 async function startHolder(folder, options) {
   if (MODE === "server") return startServer(folder);
+  if (MODE === "gateway") return startGateway(folder);
   return MODE === "guest" ? require(LIBRARY).connect(folder, options) : undefined;
 }
 
@@ -93,6 +114,6 @@ function runScript(main, ...args) {
 }
 
 module.exports = {
-  MODE, SMALL, keepFoldersInMemory, newFolder, runScript, scriptOf, startHolder, startServer,
-  withDatabase, withTarget,
+  MODE, ON_SERVER, SMALL, keepFoldersInMemory, newFolder, runScript, scriptOf, startHolder,
+  startServer, withDatabase, withTarget,
 };

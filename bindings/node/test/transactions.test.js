@@ -29,8 +29,11 @@ inDatabase("a body that throws or rolls back writes nothing", async (db) => {
     return "result";
   }), "result");
   assert.equal(await db.count(), 0);
-  // A server counts the command that asks.
-  assert.equal((await db.statistics()).open_transactions, MODE === "server" ? 1 : 0);
+  // A server counts the command that asks. So does each shard, which ends a snapshot later.
+  const own = { server: 1, gateway: 4 }[MODE] ?? 0;
+  const open = async () => (await db.statistics()).open_transactions;
+  for (let i = 0; MODE === "gateway" && i < 1000 && await open() > own; i++) await sleep(20);
+  assert.equal(await open(), own);
 });
 
 inDatabase("an ended transaction refuses every call", async (db) => {

@@ -10,7 +10,7 @@ import ashlar
 
 ROOT = Path(__file__).resolve().parents[3]
 BUILD = Path(os.environ.get("ASHLAR_BUILD", ROOT / "build/dev")).resolve()
-# What the fixture `db` is: exclusive, guest or server.
+# What the fixture `db` is: exclusive, guest, server or gateway.
 MODE = os.environ.get("ASHLAR_MODE", "exclusive")
 open_in_mode = ashlar.open if MODE == "exclusive" else ashlar.connect
 # Multiplies the examples and rounds.

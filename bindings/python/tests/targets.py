@@ -7,16 +7,25 @@ import pytest
 import ashlar
 from support import MODE
 
-# support.py finds this in tests/server.
-from servers import Ashlar
+# support.py finds these in tests/server.
+from cluster import Cluster
+from servers import Ashlar, wait_until
 
-MODES = ("exclusive", "holder", "guest", "server")
+MODES = ("exclusive", "holder", "guest", "server", "gateway")
+SHARDS = 4
 
 
 def new_server(folder, *flags):
     if not os.path.exists(os.environ["ASHLAR_SERVER"]):
         pytest.skip("needs ashlar-server")
     return Ashlar(folder, *flags)
+
+
+def has_no_transaction(db):
+    """A server counts the command that asks. So does each shard, which ends a snapshot later."""
+    if MODE == "gateway":
+        return wait_until(lambda: db.statistics()["open_transactions"] == SHARDS)
+    return db.statistics()["open_transactions"] == (1 if MODE == "server" else 0)
 
 
 class Target(contextlib.ExitStack):
@@ -33,12 +42,17 @@ class Target(contextlib.ExitStack):
             self.server = new_server(parent / "server")
             self.callback(self.server.start().kill)
             self.name, self.folder = f"redis://127.0.0.1:{self.server.port}", self.server.dir
+        elif mode == "gateway":
+            [self.server] = Cluster(parent / "cluster", nodes=1, shards=SHARDS, gateway=True).nodes
+            self.callback(self.server.start().kill)
+            assert self.server.gateway()("DBSIZE") == 0  # waits for the shards
+            self.name = self.folder = f"redis://127.0.0.1:{self.server.gateway_port}"
 
     def call(self, module, **options):
         return getattr(module, self.function)(self.name, **{**self.options, **options})
 
     def open(self, **options):
         db = self.enter_context(self.call(ashlar, **options))
-        if self.name != self.folder:
+        if isinstance(self.name, str):
             db.path = self.folder  # for the tests that open the folder beside the server
         return db

@@ -10,6 +10,7 @@ from support import MODE, TIMEOUT_SECONDS, in_threads, run_python
 from targets import Target
 
 
+@pytest.mark.modes("guest", "server")
 def test_each_kind_of_change(db):
     db["user:0"] = "earlier"
     with db.changes("user:") as feed:
@@ -32,6 +33,27 @@ def test_each_kind_of_change(db):
                                else Change("delete_range", "user:2", stop="user:3")]
     assert all(one.sequence < later.sequence for one, later in zip(commits, commits[1:]))
     assert abs(datetime.now(timezone.utc) - both.time).total_seconds() < TIMEOUT_SECONDS
+
+
+@pytest.mark.modes("guest", "server", "gateway")
+def test_the_changes_of_each_key_are_in_order(db):
+    keys = [f"k{number}" for number in range(600)]
+    db["k0"] = "earlier"
+    commits, changes = [], []
+    with db.changes("k") as feed:
+        db.transact(lambda tx: tx.update(dict.fromkeys(keys, 1)))
+        db.set("k1", 2, ttl=3600)
+        db.delete("k1")
+        db.delete_range("k", "l")
+        db["k1"] = 3
+        while Change("set", "k1", b"3") not in changes:
+            commits.append(feed.poll(TIMEOUT_SECONDS))
+            changes += commits[-1].changes
+    assert sorted(change.key for change in changes[:-2]) == sorted([*keys, "k1", "k1"])
+    assert [change.kind for change in changes if change.key == "k1"] == [
+        "set", "set", "delete", "set"]
+    assert changes[-2] == Change("delete_range", "k", stop="l")
+    assert all(one.sequence < later.sequence for one, later in zip(commits, commits[1:]))
 
 
 def test_a_token_resumes_after_reopening(target):

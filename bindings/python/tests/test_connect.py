@@ -397,3 +397,35 @@ def test_a_cluster_redirects(tmp_path):
                 db.update({"a": 1, "b": 2})
     finally:
         cluster.stop()
+
+
+def test_calls_go_to_another_gateway_when_a_node_dies_or_hangs(tmp_path):
+    def transfer(tx):
+        tx.increment("balance", -1), tx.increment("pending")
+
+    cluster = Cluster(tmp_path / "cluster", shards=4, gateway=True)
+    try:
+        first, second, _ = cluster.start().nodes
+        url = "redis://" + ",".join(f"127.0.0.1:{node.gateway_port}" for node in cluster.nodes)
+        with ashlar.connect(url, timeout=6) as db:
+            db.update({"balance": 100, "pending": 0})
+            db.transact(transfer)
+            feed, snapshot, open_one = db.changes("balance"), db.snapshot(), db.transaction()
+            transfer(open_one)
+            first.kill()
+            with pytest.raises(ashlar.ConflictError):
+                open_one.commit()
+            with pytest.raises(ashlar.AbortedError):
+                snapshot.get("balance")
+            db.transact(transfer)
+            assert list(db.items()) == [("balance", 98), ("pending", 2)]
+            assert feed.poll(TIMEOUT_SECONDS).changes[0].value == 98
+            first.start()
+            cluster.settle()
+            second.process.send_signal(signal.SIGSTOP)
+            assert db.get("balance") == 98
+            db.transact(transfer)
+            assert db.get("pending") == 3
+    finally:
+        for node in cluster.running():
+            node.kill()

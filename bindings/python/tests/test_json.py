@@ -11,7 +11,7 @@ from hypothesis import example, given, strategies as st
 import ashlar
 from targets import Target
 
-pytestmark = pytest.mark.modes("guest", "server")
+pytestmark = pytest.mark.modes("guest", "server", "gateway")
 
 scalars = (st.none() | st.booleans() | st.integers() | st.text()
            | st.floats(allow_nan=False, allow_infinity=False))

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta, timezone
 import pytest
 
 import ashlar
-from support import run_python
+from support import MODE, run_python
 from targets import MODES, Target
 
 
@@ -18,7 +18,7 @@ from targets import MODES, Target
 def test_the_founding_examples_run_verbatim(tmp_path, monkeypatch, mode):
     monkeypatch.chdir(tmp_path)
     with Target(tmp_path, mode) as target:
-        name = target.name if mode == "server" else target.folder.name
+        name = target.name if mode in ("server", "gateway") else target.folder.name
         run_founding_examples(getattr(ashlar, target.function)(name))
 
 
@@ -209,6 +209,8 @@ def test_expiry(db):
     ("ashlar.open(db.path.parent / 'new', memory_budget=1)", ashlar.InvalidArgumentError),
 ])
 def test_a_wrong_call_raises_and_writes_nothing(db, call, error):
+    if MODE == "gateway" and "db.path" in call:
+        pytest.skip("needs a folder")
     with pytest.raises(error):
         eval(call, {"db": db, "ashlar": ashlar, "copy": copy, "pickle": pickle,
                     "timedelta": timedelta})

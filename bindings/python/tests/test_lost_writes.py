@@ -7,7 +7,8 @@ import pathlib
 import pytest
 
 import ashlar
-from support import MODE, in_threads, open_in_mode, run_python
+from support import in_threads, open_in_mode, run_python
+from targets import has_no_transaction
 
 pytestmark = pytest.mark.filterwarnings("error")
 
@@ -127,8 +128,7 @@ def test_the_end_of_the_owner_rolls_back_and_warns(db, run):
         run(lambda: (kept.append(db.begin_transaction()), db.set("lost", 1)))
     with one_warning("ended unused"):
         run(db.begin_transaction)
-    own = 1 if MODE == "server" else 0  # A server counts the command that asks.
-    assert db.statistics()["open_transactions"] == own and db.keys() == []
+    assert has_no_transaction(db) and db.keys() == []
 
 
 def test_a_write_that_joins_an_old_transaction_warns(db, monkeypatch):

@@ -10,7 +10,7 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 from support import SCALE
 from targets import Target
 
-pytestmark = pytest.mark.modes("guest", "server")
+pytestmark = pytest.mark.modes("guest", "server", "gateway")
 
 # The order of code points is that of their UTF-8 bytes.
 prefixes = st.text("a\0é😀", max_size=2)

@@ -10,7 +10,7 @@ from support import MODE, SCALE, TIMEOUT_SECONDS, python_command, run_python
 from targets import Target
 
 DISCARDED = "ashlar: warning: a transaction was never committed; its writes are discarded\n"
-in_every_mode = pytest.mark.modes("guest", "server")
+in_every_mode = pytest.mark.modes("guest", "server", "gateway")
 
 
 def in_mode(script):

@@ -162,6 +162,7 @@ def test_restore_to_a_point_in_time(tmp_path):
     assert ashlar.open(tmp_path / "restored").keys() == ["kept"]
 
 
+@pytest.mark.modes("guest", "server")
 def test_a_reader_beside_the_writer(users):
     users.sync()
     with ashlar.open(users.path, read_only=True) as reader:

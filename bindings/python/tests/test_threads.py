@@ -7,7 +7,7 @@ import threading
 import pytest
 
 import ashlar
-from support import in_threads, open_in_mode, run_python
+from support import MODE, in_threads, open_in_mode, run_python
 
 
 def test_transfers_keep_the_total(db):
@@ -116,7 +116,8 @@ def test_closing_under_busy_threads(users):
     def close():
         started.wait()
         users.close()
-        ashlar.open(users.path, read_only=True).close()
+        if MODE != "gateway":
+            ashlar.open(users.path, read_only=True).close()
 
     in_threads(*(lambda call=call: repeat(call) for call in calls), close, close)
     assert open_in_mode(users.path)["n"] >= 1

@@ -4,7 +4,8 @@ import time
 import pytest
 
 import ashlar
-from support import MODE, in_threads
+from support import in_threads
+from targets import has_no_transaction
 
 
 def test_a_with_block_commits_or_rolls_back(db):
@@ -83,8 +84,7 @@ def test_a_failed_commit_ends_the_transaction(db):
 def test_forgotten_transactions_roll_back(db):
     db.transaction().set("a", 1)
     in_threads(lambda: (db.begin_transaction(), db.set("b", 1)))
-    # A server counts the command that asks.
-    assert db.statistics()["open_transactions"] == (1 if MODE == "server" else 0)
+    assert has_no_transaction(db)
     assert in_threads(db.keys) == [[]]
 
 

@@ -141,8 +141,13 @@ Status FanOut::send(Ranges ranges, const WordsOfShard& command, bool is_repeatab
 }
 
 Result<std::vector<FanOut::Answer>> FanOut::read(const Ranges& ranges, const Words& command) const {
+  return read_each(ranges, [&](const SlotRange&) { return command; });
+}
+
+Result<std::vector<FanOut::Answer>> FanOut::read_each(const Ranges& ranges,
+                                                      const WordsOfShard& command) const {
   std::vector<Answer> answers;
-  ASHLAR_TRY(send(ranges, [&](const SlotRange&) { return command; }, true, &answers));
+  ASHLAR_TRY(send(ranges, command, true, &answers));
   std::ranges::sort(answers, {}, [](const Answer& answer) { return answer.slots.first; });
   return answers;
 }

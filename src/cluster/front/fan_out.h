@@ -30,6 +30,7 @@ class FanOut {
 
   // For a command that may run twice. The answers are in the order of their slots.
   Result<std::vector<Answer>> read(const Ranges& ranges, const Words& command) const;
+  Result<std::vector<Answer>> read_each(const Ranges& ranges, const WordsOfShard& command) const;
   // Runs once on each shard. Fails with UNCERTAIN if only some shards have made their change. A
   // shard that replies with 0 has made none.
   Result<std::vector<Answer>> write(const Ranges& ranges, const WordsOfShard& command) const;

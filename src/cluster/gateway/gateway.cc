@@ -65,6 +65,7 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   void learn(const ForwardedReply& refusal);
   void retry();
   void run_here();
+  void park() const;
   void sleep(SpanWork work);
   void note_wait(uint64_t timeout_ms, bool needs_timer);
   bool is_still_permitted();
@@ -219,13 +220,22 @@ void Gateway::Errand::run_here() {
     ending->status = redis::uncertain_error("the server ran out of memory");
   }
   const bool waits = !ending->work.awaited.empty();
-  if (!waits && unit_.kind != Unit::Kind::kRun)
+  const bool parks = ending->status.ok() && client_->suspension.is_over;
+  if (!waits && !parks && unit_.kind != Unit::Kind::kRun)
     executor_.account(*client_, ending->status, redis::steady_ns() - begun_ns);
-  hub_.post([self = shared_from_this(), ending, waits] {
+  hub_.post([self = shared_from_this(), ending, waits, parks] {
     if (self->hub_.is_stopped()) return;
+    if (parks) return self->park();
     if (waits) return self->sleep(std::move(ending->work));
     ending->status.ok() ? self->finish(std::move(ending->work.reply)) : self->fail(ending->status);
   });
+}
+
+// The command runs again, as a new errand, when its suspension ends.
+void Gateway::Errand::park() const {
+  client_->destination = redis::Place::kParked;
+  client_->home->put(redis::return_notice(*client_));
+  client_->home->ring();
 }
 
 void Gateway::Errand::sleep(SpanWork work) {

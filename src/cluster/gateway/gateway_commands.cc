@@ -189,6 +189,15 @@ Status patterns(const ClusterView& view, Call& call) {
 
 namespace ashlar::cluster {
 
+Status refuse_on_gateway(const redis::Command& command) {
+  const char* const advice =
+      command.coordinator || command.gateway
+          ? "' covers all shards; send it outside MULTI and scripts"
+          : "' covers one shard; send it to the cluster port, after ASH.SHARD";
+  return redis::command_error(redis::ErrorKind::kCrossShard,
+                              "'" + std::string(command.name) + advice);
+}
+
 void add_gateway_commands(redis::CommandTable* table) {
   namespace run = gateway_commands;
   using redis::kNoKeys;
@@ -218,6 +227,7 @@ void add_gateway_commands(redis::CommandTable* table) {
   for (const std::string_view name : {"pubsub|numsub", "pubsub|shardnumsub"})
     table->set_gateway_handler(name, with_view(run::subscribers));
   table->set_gateway_handler("pubsub|numpat", with_view(run::patterns));
+  add_gateway_feed(table);
 }
 
 }  // namespace ashlar::cluster

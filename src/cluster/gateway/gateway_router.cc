@@ -6,6 +6,7 @@
 #include "api/database_internals.h"
 #include "base/try.h"
 #include "cluster/front/lock_checks.h"
+#include "cluster/gateway/gateway_commands.h"
 #include "cluster/gateway/unique_values.h"
 
 namespace ashlar::cluster {
@@ -164,8 +165,9 @@ Result<bool> GatewayRouter::route_on_gateway(Client& client, redis::Venue& venue
   } else {
     leaves_loop =
         command.has(kNeedsShards | redis::kWatches | redis::kOwnCommit | redis::kBegins) ||
-        (is_open ? command.has(redis::kWriterThread)
-                 : command.gateway && format_version() >= kTransactionFormat);
+        (is_open && command.has(redis::kWriterThread)) ||
+        (command.gateway && format_version() >= kTransactionFormat &&
+         !(is_open && command.has(redis::kPublishes)));
   }
   return leaves_loop ? hand_to_gateway(client) : run_on_node(client, venue);
 }
@@ -198,7 +200,7 @@ Status GatewayRouter::check_nested(redis::Session& session, const Command& comma
     return SlotRouter::check_nested(session, command, arguments);
   ASHLAR_TRY(check_gateway_policy(command));
   if (route.is_forwarded) return check_forwarded_nested(client, command, arguments);
-  return command.has(redis::kWholeShard | redis::kFiltersSlots) ? refuse_several_shards(command)
+  return command.has(redis::kWholeShard | redis::kFiltersSlots) ? refuse_on_gateway(command)
                                                                 : Status();
 }
 

@@ -162,6 +162,12 @@ Result<const Cut*> CutAccess::cut_for_query(std::string_view prefix) {
   return cut_.get();
 }
 
+std::shared_ptr<KeyRange> CutAccess::track_scan(const KeyRange& bounds) {
+  if (!records_reads_) return nullptr;
+  read_bytes_ += kBytesPerRecordedRead + bounds.from.size() + bounds.to.size();
+  return scans_.emplace_back(std::make_shared<KeyRange>(bounds));
+}
+
 Responses CutAccess::send(ByShard<Request> requests) {
   std::vector<std::pair<Target, Request>> calls;
   for (auto& [shard, request] : requests) {
@@ -183,7 +189,9 @@ void CutAccess::record(int shard, Request request, const Response& response) {
     for (const std::string& key : request.keys) {
       if (reads_[shard].keys.insert(key).second) read_bytes_ += kBytesPerRecordedRead + key.size();
     }
-  } else if (request.verb == Verb::kScan) {
+  } else if (request.verb == Verb::kScan &&
+             (!request.keys.empty() || is_collection_record(request.ranges[0].from))) {
+    // The cursors of other scans use track_scan().
     KeyRange seen = request.ranges[0];
     if (response.has_more) {
       pass_batch(response, &request);

@@ -37,6 +37,9 @@ class ShardAccess {
   // A snapshot of all shards without the command's writes, for a query over that prefix.
   virtual Result<const Cut*> cut_for_query(std::string_view prefix) = 0;
 
+  // For a cursor over all shards, which sets the range to the keys that it has passed.
+  virtual std::shared_ptr<KeyRange> track_scan(const KeyRange& /*bounds*/) { return nullptr; }
+
   const Status& failure() const { return failure_; }
 
   // Keys that are no records of collections, as they were first read. A string may lack its value.
@@ -103,6 +106,8 @@ class CutAccess final : public ShardAccess {
 
   const Cut& cut() const { return *cut_; }
   const ByShard<Reads>& reads() const { return reads_; }
+  // Of all shards.
+  const std::vector<std::shared_ptr<KeyRange>>& scans() const { return scans_; }
   // Those that a commit needs for what was read and written.
   const LockSet& claimed() const { return claimed_; }
   std::size_t memory_bytes() const { return read_bytes_; }
@@ -113,6 +118,7 @@ class CutAccess final : public ShardAccess {
   Status claim(const LockSet& locks, const std::vector<std::string>& keys) override;
   bool has_claimed(LockId /*id*/) const override { return true; }
   Result<const Cut*> cut_for_query(std::string_view prefix) override;
+  std::shared_ptr<KeyRange> track_scan(const KeyRange& bounds) override;
 
  private:
   Responses send(ByShard<Request> requests) override;
@@ -123,6 +129,7 @@ class CutAccess final : public ShardAccess {
   const Coordinator& coordinator_;
   const bool records_reads_;
   ByShard<Reads> reads_;
+  std::vector<std::shared_ptr<KeyRange>> scans_;
   LockSet claimed_{LockMode::kExclusive};
   std::size_t read_bytes_ = 0;
 };

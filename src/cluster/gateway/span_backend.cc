@@ -32,6 +32,8 @@ class SpanBackend::SpanCursor final : public Cursor {
         rows_(&backend->access_, std::move(scans)),
         status_(std::move(status)),
         key_(bounds_.reverse ? bounds_.to : bounds_.from) {
+    if (bounds_.limit > 0 && !is_collection_record(bounds_.from))
+      passed_ = backend->access_.track_scan({bounds_.from, bounds_.to});
     advance();
   }
   void next() override { advance(); }
@@ -43,8 +45,14 @@ class SpanBackend::SpanCursor final : public Cursor {
     while (!valid_ && status_.ok() && shown_ < bounds_.limit) {
       const Result<bool> has_stepped = step();
       status_ = has_stepped.status();
-      if (!has_stepped.value_or(false)) return;
+      if (!has_stepped.value_or(false)) {
+        if (passed_ != nullptr) *passed_ = {bounds_.from, bounds_.to};
+        return;
+      }
     }
+    // The rows that were fetched ahead are no reads of the transaction.
+    if (valid_ && passed_ != nullptr)
+      bounds_.reverse ? passed_->from = key_ : passed_->to = key_ + '\0';
     ++shown_;
     entry_ = {key_, bounds_.keys_only ? std::string_view() : value_};
   }
@@ -107,6 +115,7 @@ class SpanBackend::SpanCursor final : public Cursor {
   Status status_;
   std::string key_;
   std::string value_;
+  std::shared_ptr<KeyRange> passed_;  // null unless the access records reads
   bool has_begun_ = false;
   uint64_t shown_ = 0;
 };
@@ -153,7 +162,15 @@ void SpanBackend::remember(StoredRow row, bool has_value) {
   access_.known[key] = {std::move(row), has_value || !is_plain};
 }
 
-Status SpanBackend::prefetch(const std::vector<std::string>& keys) {
+void SpanBackend::limit_remembered() {
+  if (known_bytes_ < memory_limit_ / 8) return;
+  access_.known.clear();
+  known_bytes_ = 0;
+  ids_.clear();
+  collections_.clear();
+}
+
+Status SpanBackend::prefetch(const std::vector<std::string>& keys, bool wants_plain) {
   for (std::size_t at = 0; at < keys.size() && known_bytes_ < memory_limit_ / 4;) {
     ByShard<Request> requests;
     LockSet slots;
@@ -162,12 +179,13 @@ Status SpanBackend::prefetch(const std::vector<std::string>& keys) {
       slots.add(slot_of_stored(keys[at]));
       Request& request = requests[access_.shard_of(slot_of_stored(keys[at]))];
       request.verb = Verb::kGet;
+      request.keys_only = !wants_plain;
       request.keys.push_back(keys[at]);
     }
     ASHLAR_TRY(access_.claim(slots));
     ASHLAR_TRY_ASSIGN(ByShard<Response> responses, access_.read(std::move(requests)));
     for (auto& [shard, response] : responses) {
-      for (StoredRow& row : response.rows) remember(std::move(row), true);
+      for (StoredRow& row : response.rows) remember(std::move(row), wants_plain);
     }
   }
   return {};

@@ -27,7 +27,9 @@ class SpanBackend final : public redis::StoreBackend {
   ShardAccess& access() const { return access_; }
   WriteSet& writes() { return writes_; }
   // Reads these keys ahead, with one request for each shard.
-  Status prefetch(const std::vector<std::string>& keys);
+  Status prefetch(const std::vector<std::string>& keys, bool wants_plain = true);
+  // Forgets what was read, once that is much. Only between the commands of a read-only transaction.
+  void limit_remembered();
   // Calls visit(shard, write) for what its writes come to, as each shard has to apply them.
   void for_each_operation(const std::function<void(int, const WriteSet::Write&)>& visit) const;
   ByShard<std::string> operations() const;

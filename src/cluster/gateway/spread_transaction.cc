@@ -48,6 +48,9 @@ void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>
     check_on(shard).keys.assign(reads.keys.begin(), reads.keys.end());
     check_on(shard).ranges = reads.ranges;
   }
+  for (const auto& scan : access_.scans()) {
+    for (const int shard : access_.all_shards()) check_on(shard).ranges.push_back(*scan);
+  }
   if (is_serializable_) return;
   backend_->for_each_operation([&](int shard, const WriteSet::Write& write) {
     if (write.kind != EntryKind::kDeleteRange)

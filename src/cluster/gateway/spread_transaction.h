@@ -25,6 +25,7 @@ class GatewayTransaction final : public redis::SpreadTransaction {
                      std::shared_ptr<const Cut> cut);
 
   SpanBackend& backend() { return *backend_; }
+  const Cut& cut() const { return access_.cut(); }
   // After each command. An error undoes the command.
   Status check_writes(std::size_t count_before);
 

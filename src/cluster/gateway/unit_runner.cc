@@ -6,7 +6,9 @@
 #include "base/try.h"
 #include "cluster/commit/branch_reads.h"
 #include "cluster/front/command_families.h"
+#include "cluster/gateway/gateway_commands.h"
 #include "cluster/gateway/spread_transaction.h"
+#include "commands/data/query_steps.h"
 #include "server/run/writer.h"
 
 namespace ashlar::cluster {
@@ -18,6 +20,7 @@ using redis::Command;
 // Many units run at once, so each starts with this fraction of the memory of one command.
 constexpr std::size_t kUnitMemoryDivisor = 32;
 constexpr std::size_t kBytesPerWatchedKey = 64;
+constexpr std::size_t kKeysReadAhead = 256;
 
 std::string stored_key_of(int database, std::string_view name) {
   std::string buffer;
@@ -31,6 +34,22 @@ void add_keys(const Client& client, const Command& command, redis::Arguments arg
     if (arguments[position].size() <= kMaximumKeyBytes)
       keys->push_back(stored_key_of(client.database, arguments[position]));
   }
+}
+
+// For a read-only transaction, such as an export, which may read any number of keys. If the next
+// command needs a shard, the keys of the pipeline are fetched with it, without strings' values.
+Status read_ahead(const Client& client, const std::vector<std::string>& own, SpanBackend& backend) {
+  if (own.size() != 1 || backend.access().known.contains(own[0])) return {};
+  backend.limit_remembered();
+  std::vector<std::string> keys;
+  for (const redis::Request& request : std::span(client.requests).subspan(client.next_request)) {
+    const redis::Arguments arguments = client.arguments_of(request);
+    if (request.command == nullptr || !request.command->has_single_key ||
+        !request.command->accepts_count(arguments.size()) || keys.size() == kKeysReadAhead)
+      break;
+    add_keys(client, *request.command, arguments, &keys);
+  }
+  return keys.size() > 1 ? backend.prefetch(keys, false) : Status();
 }
 
 // Sets the cut at which the client's FanOut reads.
@@ -213,7 +232,8 @@ Status UnitRunner::read_all_shards(Client& client, redis::Effects& effects, Span
   }
 }
 
-// A query uses the shards' indexes as long as the transaction has written nothing.
+// A query uses the shards' indexes as long as the transaction has written nothing, and reads its
+// whole prefix. A range reads through the backend, which notes how far it has got.
 Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
   const Command& command = *client.request().command;
   const redis::Arguments arguments = client.arguments_of(client.request());
@@ -222,19 +242,22 @@ Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
   SpanBackend& backend = transaction.backend();
   Frame frame{.client = client, .effects = client.transaction->effects, .backend = &backend};
   if (command.has(redis::kWholeShard | redis::kFiltersSlots)) {
-    frame.handler = &command.coordinator;
-    return command.coordinator ? call(frame, work) : refuse_several_shards(command);
+    const AtCut at_cut(client, command.gateway ? &transaction.cut() : nullptr);
+    frame.handler = command.gateway ? &command.gateway : &command.coordinator;
+    return *frame.handler ? call(frame, work) : refuse_on_gateway(command);
   }
   const Cut* cut = nullptr;
   if (const auto find_prefix = command.keys[0].find_prefix;
       is_wide_read(command) && find_prefix != nullptr && !transaction.has_writes() &&
-      (client.database == 0 || client.transaction->is_read_only)) {
+      (client.transaction->is_read_only ||
+       (client.database == 0 && redis::query_commands::is_query(arguments)))) {
     ASHLAR_TRY_ASSIGN(cut, backend.access().cut_for_query(find_prefix(arguments).value_or("")));
     frame.handler = &command.coordinator;
   }
   const AtCut at_cut(client, cut);
   std::vector<std::string> keys;
   add_keys(client, command, arguments, &keys);
+  if (client.transaction->is_read_only) ASHLAR_TRY(read_ahead(client, keys, backend));
   if (keys.size() > 1) ASHLAR_TRY(backend.prefetch(keys));
   frame.check =
       std::bind_front(&GatewayTransaction::check_writes, &transaction, backend.write_count());
@@ -305,7 +328,7 @@ Status UnitRunner::run_body(Frame frame, const Unit& unit, LockedAccess& access,
     });
   }
   const Command& first = *client.request().command;
-  if (first.has(redis::kWholeShard | redis::kFiltersSlots)) return refuse_several_shards(first);
+  if (first.has(redis::kWholeShard | redis::kFiltersSlots)) return refuse_on_gateway(first);
   work->backend =
       std::make_shared<SpanBackend>(&access, unit.anchor, command_bytes_ / frame.memory_divisor);
   frame.backend = work->backend.get();

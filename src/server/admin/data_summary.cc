@@ -56,6 +56,8 @@ Result<uint64_t> count_or_estimate_keys(Store& store, int database) {
   return keys <= kCountedKeys ? keys : std::max(keys, estimate);
 }
 
+}  // namespace
+
 Result<KeySummary> summarize_store(Store& store, int database) {
   uint64_t keys = 0;
   uint64_t expiring = 0;
@@ -75,6 +77,8 @@ Result<KeySummary> summarize_store(Store& store, int database) {
   ASHLAR_TRY_ASSIGN(const uint64_t total, count_or_estimate_keys(store, database));
   return KeySummary{total, total * expiring / keys, mean_ttl_ms};
 }
+
+namespace {
 
 Result<KeySummary> summarize_shard(Shard& shard, Allowance& allowance) {
   const Shard::Lease lease = shard.try_lease();

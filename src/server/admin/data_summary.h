@@ -28,6 +28,9 @@ struct KeySummary {
   uint64_t mean_ttl_ms = 0;
 };
 
+// Counts up to 10,000 keys of one store, and estimates a larger number.
+Result<KeySummary> summarize_store(Store& store, int database);
+
 // Counts up to 10,000 keys of each shard that the server leads, and estimates larger ones.
 // `store` is the command's.
 Result<KeySummary> summarize_keys(const ServerState& state, Store& store, int database);

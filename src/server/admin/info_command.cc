@@ -92,7 +92,8 @@ class Report {
     for (const auto& [title, write] : kSections) {
       if (begin_section(title)) (this->*write)();
     }
-    if (begin_section("Keyspace")) ASHLAR_TRY(keyspace());
+    // A gateway asks the shards for this section's lines.
+    if (begin_section("Keyspace") && !is_gateway()) ASHLAR_TRY(keyspace());
     call_.reply.verbatim(text_);
     return {};
   }
@@ -253,7 +254,9 @@ class Report {
   }
 
   // A gateway looks like a single server.
-  bool is_gateway() const { return client_of(call_).route.is_gateway; }
+  bool is_gateway() const {
+    return client_of(call_).route.is_gateway || client_of(call_).route.is_forwarded;
+  }
   bool shows_cluster() const { return state_.router != nullptr && !is_gateway(); }
 
   void cluster() {
