@@ -69,9 +69,9 @@ endif()
 list(FILTER tests EXCLUDE REGEX "/(connect|languages|package|types).test.js$")
 set(folder ${CMAKE_CURRENT_SOURCE_DIR}/test)
 foreach(mode IN LISTS modes)
-  set(sample ${folder}/transactions.test.js)
-  if(NOT mode STREQUAL "gateway")  # where each test starts a cluster
-    list(APPEND sample ${folder}/changes.test.js ${folder}/keys.test.js)
+  set(sample ${folder}/transactions.test.js ${folder}/changes.test.js ${folder}/keys.test.js)
+  if(mode STREQUAL "gateway")  # where those files' thousands of transactions take long
+    set(sample ${folder}/queries.test.js)
   endif()
   add_test(NAME node-${mode} COMMAND ${run} ${sample})
   add_test(NAME node-${mode}-long COMMAND ${run} ${tests})

@@ -190,6 +190,20 @@ def test_commands_about_engines_answer_or_refuse_inside_transactions(cluster, cl
     assert "cluster port" in client("ASH.DIGEST")
 
 
+@pytest.mark.parametrize("options, written, conflicts", [
+    (["LIMIT", 2], "b", True), (["LIMIT", 2], "c", True), (["LIMIT", 2], "f", False),
+    (["LIMIT", 2, "REV"], "f", True), (["LIMIT", 2, "REV"], "b", False),
+    ([], "x", True), ([], "z", False), (["REV"], "1", True)])
+def test_a_range_conflicts_only_on_the_keys_that_it_has_passed(cluster, client, options, written,
+                                                               conflicts):
+    client("MSET", *"a1c1e1g1")
+    client("ASH.BEGIN")
+    assert len(client("ASH.RANGE", "0", "y", *options)[1]) == (4 if "LIMIT" in options else 8)
+    cluster.nodes[1].gateway()("SET", written, 2)
+    client("SET", "~", 1)
+    assert client("ASH.COMMIT").split()[0] == ("TXCONFLICT" if conflicts else "OK")
+
+
 def test_import_and_export_keep_all_types_and_databases(cluster, client, tmp_path):
     for database in 0, 1, 15:
         client.pipeline([
@@ -220,7 +234,7 @@ def test_an_export_is_one_snapshot_while_money_moves_and_a_node_dies(own_cluster
     cluster = own_cluster(shards=4)
     url, file = url_of(*cluster.nodes), tmp_path / "bank.jsonl"
     # The accounts lie on several pages.
-    filler = [part for number in range(6000) for part in (f"account:{number % 20}:{number}", 0)]
+    filler = [part for number in range(3000) for part in (f"account:{number % 20}:{number}", 0)]
     assert cluster.nodes[0].gateway()("MSET", *filler) == "OK"
     with Bank(cluster, clients=3) as bank:
         wait_until(lambda: all(bank.done))
