@@ -62,8 +62,8 @@ Result<OrderItem> decode_order(const Entry& item) {
                    is_plain ? item.key.substr(kOrderPrefixBytes + 1) : item.value};
 }
 
-// Nullopt unless the head is that of a hash in which every field has a deadline.
-std::optional<DeadlineSummary> complete_summary(std::string_view head) {
+// Nullopt unless the head is that of a hash with deadlines; with `of_all`, in all of its fields.
+std::optional<DeadlineSummary> summary_in(std::string_view head, bool of_all) {
   ByteReader in(head);
   if (static_cast<KeyType>(in.fixed<uint8_t>()) != KeyType::kHash) return std::nullopt;
   const uint64_t size = in.varint();
@@ -71,7 +71,8 @@ std::optional<DeadlineSummary> complete_summary(std::string_view head) {
   const std::string_view metadata = in.prefixed();
   if (metadata.empty()) return std::nullopt;
   const Result<DeadlineSummary> summary = DeadlineSummary::decode(metadata);
-  return summary.ok() && summary->count == size ? std::optional(*summary) : std::nullopt;
+  if (!summary.ok() || (of_all && summary->count != size)) return std::nullopt;
+  return *summary;
 }
 
 }  // namespace
@@ -98,7 +99,7 @@ std::string DeadlineSummary::encode() const {
 }
 
 std::optional<std::string> fold_field_deadlines(std::string_view head, uint64_t* expires_at_ms) {
-  std::optional<DeadlineSummary> summary = hash_format::complete_summary(head);
+  std::optional<DeadlineSummary> summary = hash_format::summary_in(head, true);
   if (!summary || (*expires_at_ms != 0 && *expires_at_ms < summary->last_ms)) return std::nullopt;
   Head folded;
   if (!decode_head(head, &folded).ok()) return std::nullopt;
@@ -107,8 +108,13 @@ std::optional<std::string> fold_field_deadlines(std::string_view head, uint64_t*
   return encode_head(folded);
 }
 
+uint64_t first_field_deadline(std::string_view head) {
+  const std::optional<DeadlineSummary> summary = hash_format::summary_in(head, false);
+  return summary ? summary->first_ms : UINT64_MAX;
+}
+
 uint64_t own_expiry_of(std::string_view head, uint64_t stored_ms) {
-  const std::optional<DeadlineSummary> summary = hash_format::complete_summary(head);
+  const std::optional<DeadlineSummary> summary = hash_format::summary_in(head, true);
   return summary && summary->last_ms == stored_ms ? summary->key_ms : stored_ms;
 }
 

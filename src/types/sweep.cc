@@ -36,15 +36,6 @@ Result<bool> owns(Store& store, Key key, uint64_t id, Object* object) {
   return head.id == id;
 }
 
-// A lower bound; UINT64_MAX if there is none.
-Result<uint64_t> first_field_deadline(const Object& object) {
-  if (object.type != KeyType::kHash) return uint64_t{UINT64_MAX};
-  Head head;
-  ASHLAR_TRY(decode_head(object.value, &head));
-  ASHLAR_TRY_ASSIGN(const DeadlineSummary summary, DeadlineSummary::decode(head.metadata));
-  return summary.count > 0 ? summary.first_ms : UINT64_MAX;
-}
-
 bool lacks_rank_index(const Object& object) {
   Head head;
   if (object.type != KeyType::kSortedSet || !decode_head(object.value, &head).ok()) return false;
@@ -86,7 +77,7 @@ Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t c
       survey.orphans.push_back(id);
       continue;
     }
-    ASHLAR_TRY_ASSIGN(const uint64_t field_ms, first_field_deadline(object));
+    const uint64_t field_ms = first_field_deadline(object.value);
     if (field_ms <= store.now_ms()) survey.due_hashes.push_back(id);
     survey.first_expiry_ms = std::min(survey.first_expiry_ms, field_ms);
     if (object.expires_at_ms != 0) {

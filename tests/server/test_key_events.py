@@ -191,7 +191,8 @@ def test_keys_from_before_the_setting_or_a_restart_are_reported(server, client, 
 
 
 @pytest.mark.parametrize("count, spread_ms", [
-    (6000, 0), (6000, 1500), pytest.param(60_000, 10_000, marks=pytest.mark.long)])
+    (6000, 0), pytest.param(6000, 1500, marks=pytest.mark.long),
+    pytest.param(60_000, 10_000, marks=pytest.mark.long)])
 def test_more_deadlines_than_fit_in_memory_are_all_reported(start_server, count, spread_ms):
     server = start_server("--memory", "32M")
     listener, client = Listener(server, "Ex", EXPIRED), server.connect()
@@ -287,8 +288,10 @@ def test_expiries_are_counted_without_notifications(client):
 
 
 def test_info_has_errors_by_their_code(client):
-    client.pipeline([["SET", "k", "v"], ["LPOP", "k"], ["NOPE"], ["GET"]])
+    client.pipeline([["SET", "k", "v"], ["LPOP", "k"], ["NOPE"], ["GET"],
+                     ["EVAL", "return redis.error_reply('MINE no')", 0]])
     fields = client.info()
     assert (fields["errorstat_WRONGTYPE"], fields["errorstat_ERR"]) == ("count=1", "count=2")
+    assert (fields["errorstat_MINE"], fields["number_of_cached_scripts"]) == ("count=1", "1")
     client("CONFIG", "RESETSTAT")
     assert client.info("errorstats") == {}

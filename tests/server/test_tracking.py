@@ -7,7 +7,7 @@ import pytest
 
 from client import Error, Typed
 from differential import SEED, STEPS
-from replicas import point, repeating, send
+from replicas import expect_equal, point, repeating, send
 from servers import wait_until
 
 ALL = None  # what an invalidation of all keys has in place of names
@@ -138,6 +138,19 @@ def test_expiry_invalidates_a_key_from_before_tracking(server, client, options):
     assert cache("GET", "k") == b"v"
     assert cache.wait() == [[b"k"]]
     assert cache("GET", "k") is None
+
+
+@pytest.mark.parametrize("fields", [3, 500])
+def test_each_expiry_of_a_field_invalidates_its_hash(server, client, replica, fields):
+    send(client, ["ASH.UPGRADE", "RAISE"], ["HSET", "h", *range(2 * fields)])
+    client("HPEXPIRE", "h", 600, "FIELDS", 1, 0)
+    client("HPEXPIRE", "h", 1200, "FIELDS", 1, 2)
+    expect_equal(server, replica)
+    caches = [Cache(server), Cache(replica)]
+    for length in fields - 1, fields - 2:
+        for cache in caches:
+            while cache("HLEN", "h") > length:
+                assert cache.wait() == [[b"h"]]
 
 
 def test_every_kind_of_write_invalidates(server, client):

@@ -57,6 +57,11 @@ bool ScriptCache::contains(std::string_view digest) const {
   return by_digest_.contains(normalized_digest(digest));
 }
 
+ScriptCache::Totals ScriptCache::totals() const {
+  const Locked lock(mutex_);
+  return {by_digest_.size(), queues_[0].bytes + queues_[1].bytes};
+}
+
 void ScriptCache::clear() {
   const Locked lock(mutex_);
   by_digest_.clear();

@@ -24,11 +24,17 @@ class ScriptCache {
  public:
   static constexpr std::size_t kCapacityBytes = std::size_t{16} << 20;
 
+  struct Totals {
+    std::size_t count = 0;
+    std::size_t bytes = 0;
+  };
+
   // Copies the script. False if it does not fit.
   bool add(const Script& script, Origin origin);
   // `digest` may be in any case. Null if there is none. The script outlives its eviction.
   std::shared_ptr<const Script> use(std::string_view digest);
   bool contains(std::string_view digest) const;
+  Totals totals() const;
   void clear();
 
  private:

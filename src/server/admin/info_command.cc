@@ -11,6 +11,7 @@
 
 #include "base/format_version.h"
 #include "base/printable.h"
+#include "commands/script/script_cache.h"
 #include "server/admin/admin_families.h"
 #include "server/admin/backups.h"
 #include "server/admin/data_summary.h"
@@ -170,6 +171,9 @@ class Report {
                       2));
     add("mem_fragmentation_bytes",
         std::to_string(static_cast<int64_t>(use.resident_bytes - use.used_bytes)));
+    const auto scripts = state_.scripts->totals();
+    add("number_of_cached_scripts", scripts.count);
+    add_bytes("used_memory_scripts", scripts.bytes);
     add_bytes("maxmemory", 0);
     add("maxmemory_policy", "noeviction");
     add("mem_clients_normal", use.client_bytes);

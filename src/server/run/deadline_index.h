@@ -27,7 +27,7 @@ class DeadlineIndex {
   uint64_t first_ms() const { return empty() ? UINT64_MAX : ordered_.begin()->first; }
   uint64_t last_ms() const { return empty() ? 0 : ordered_.rbegin()->first; }
 
-  // The key must be absent.
+  // The key must be absent, and the deadline not 0.
   void add(Entry entry) {
     key_bytes_ += entry.key.size();
     const auto added = ordered_.emplace_hint(ordered_.end(), entry.deadline_ms, std::move(entry));

@@ -121,6 +121,14 @@ bool may_commit(CommandFlags flags) {
   return (flags & (kWrite | kOwnCommit | kCommitsAside)) != 0;
 }
 
+// A script succeeds even if its reply, from `begin` on, is an error.
+void count_script_error(ServerState& state, const Client& client, std::size_t begin) {
+  const std::string_view reply = std::string_view(client.output).substr(begin);
+  if (!reply.starts_with('-')) return;
+  state.counters.error_replies.fetch_add(1, std::memory_order_relaxed);
+  state.counters.errors.add(reply.substr(1, reply.find('\r') - 1));
+}
+
 // `begin` is where the request's reply starts in the output.
 void finish_request(Client& client, std::size_t begin) {
   const Command* const command = client.request().command;
@@ -389,6 +397,7 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
     status = confirm_with_replicas(state_, client.written_sequence);
     if (!status.ok()) reply->truncate(reply_begin);
   }
+  if (status.ok() && command.has(kScript)) count_script_error(state_, client, reply_begin);
   if (!status.ok()) reply_error(client, status, reply);
   const uint64_t begun_ns = venue.now_ns;
   account(client, venue, status);

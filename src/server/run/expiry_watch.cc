@@ -10,6 +10,8 @@
 #include "base/range_tombstones.h"
 #include "base/try.h"
 #include "db/engine.h"
+#include "txn/transaction_state.h"
+#include "types/hash.h"
 
 namespace ashlar::redis {
 namespace {
@@ -33,8 +35,25 @@ constexpr uint64_t kCompletenessLingerNs = 60'000'000'000;
 constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kClientKeyRanges{
     {{"", kSystemKeysBegin}, {kDatabasePrefix, "\xff\xff\x06"}, {kSystemKeysEnd, ""}}};
 
+// In the index, this and a hash's stored key stand for its fields. No client's key begins so.
+constexpr std::string_view kFieldsMark = "\xff\xff\x1a";
+
+// For an entry with this expiry field; UINT64_MAX if it is no hash with expiring fields.
+uint64_t fields_deadline_of(std::string_view value, uint64_t expiry) {
+  return marks_head(expiry) ? first_field_deadline(value) : UINT64_MAX;
+}
+
+// 0 if there is none.
+Result<uint64_t> next_field_deadline(Store& store, std::string_view stored) {
+  const std::optional<Key> key = key_of_stored(stored);
+  if (!key) return uint64_t{0};
+  ASHLAR_TRY_ASSIGN(Hash hash, Hash::open(store, *key));
+  return hash.first_deadline();
+}
+
 struct ScannedDeadlines {
   std::vector<DeadlineIndex::Entry> entries;
+  std::vector<DeadlineIndex::Entry> hashes;
   std::string next_key;  // empty at the end
 };
 
@@ -57,6 +76,8 @@ Result<ScannedDeadlines> scan_deadlines(const Engine& engine, std::string_view f
       passed += 1 + key.size() / 256;
       const uint64_t deadline_ms = deadline_of(cursor->expires_at_ms());
       if (deadline_ms != 0) found.entries.push_back({deadline_ms, std::string(key)});
+      const uint64_t fields_ms = fields_deadline_of(cursor->entry().value, cursor->expires_at_ms());
+      if (fields_ms != UINT64_MAX) found.hashes.push_back({fields_ms, std::string(key)});
     }
     ASHLAR_TRY(cursor->status());
   }
@@ -139,10 +160,30 @@ void ExpiryWatch::note_write(const WriteSet::Write& write, uint64_t time_ms) {
   DeadlineIndex::Entry entry = index_.take(write.key);
   if (entry.deadline_ms != 0 && entry.deadline_ms <= time_ms) report({&entry, 1});  // [EXPIRY-2]
   if (scan_ && write.key >= scan_->position) scan_->written.emplace(write.key);
+  if (is_complete_) watch_fields(write.key, fields_deadline_of(write.value, write.expires_at_ms));
   const uint64_t deadline_ms = deadline_of(write.expires_at_ms);
   if (deadline_ms == 0 || deadline_ms >= horizon_ms_) return;
   if (entry.deadline_ms == 0) entry.key = write.key;
   index_.add({deadline_ms, std::move(entry.key), sample_shift_});
+}
+
+void ExpiryWatch::watch_fields(std::string_view key, uint64_t at_ms) {
+  if (at_ms == 0 || at_ms >= horizon_ms_) return;
+  std::string marked = std::string(kFieldsMark).append(key);
+  const uint64_t earlier_ms = index_.take(marked).deadline_ms;
+  index_.add({earlier_ms == 0 ? at_ms : std::min(at_ms, earlier_ms), std::move(marked)});
+}
+
+void ExpiryWatch::check_fields(const std::vector<std::string>& keys) {
+  for (const std::string& key : keys) {
+    TransactionState snapshot(shard_.engine(), {.read_only = true});
+    Store store(snapshot, shard_.ids);
+    // The key may have another type by now. If it cannot be read, no client caches it either.
+    const uint64_t next_ms = next_field_deadline(store, key).value_or(0);
+    const Locked lock(mutex_);
+    hooks_.report_fields(key, store.now_ms());
+    if (is_complete_) watch_fields(key, next_ms);
+  }
 }
 
 bool ExpiryWatch::is_sampled(std::string_view key) const {
@@ -178,12 +219,12 @@ void ExpiryWatch::step() {
   // [EXPIRY-1] In this order: a batch that is not open yet begins after `now_ms`.
   const uint64_t now_ms = shard_.engine().now_ms();
   bool has_more = !report_due(std::min(now_ms, shard_.batch_begun_ms.load()));
-  if (!has_more) {
-    plan(now_ms);
-    lock.unlock();
-    has_more = advance_scan();
-    lock.lock();
-  }
+  if (!has_more) plan(now_ms);
+  const std::vector<std::string> hashes = std::exchange(due_hashes_, {});
+  lock.unlock();
+  check_fields(hashes);
+  has_more = has_more || advance_scan();
+  lock.lock();
   wake_ms_ = UINT64_MAX;
   schedule();
   // It takes at most half of a core.
@@ -194,8 +235,13 @@ void ExpiryWatch::step() {
 bool ExpiryWatch::report_due(uint64_t until_ms) {
   reported_ms_ = until_ms;
   std::vector<DeadlineIndex::Entry> expired;
-  while (index_.first_ms() <= until_ms && expired.size() < kExpiriesPerStep) {
-    expired.push_back(index_.take_first());
+  for (std::size_t i = 0; i < kExpiriesPerStep && index_.first_ms() <= until_ms; ++i) {
+    DeadlineIndex::Entry entry = index_.take_first();
+    if (entry.key.starts_with(kFieldsMark)) {
+      due_hashes_.push_back(entry.key.substr(kFieldsMark.size()));
+    } else {
+      expired.push_back(std::move(entry));
+    }
   }
   if (!expired.empty()) report(expired);
   return index_.first_ms() > until_ms;
@@ -266,6 +312,7 @@ bool ExpiryWatch::advance_scan() {
     index_.take(entry.key);
     index_.add(std::move(entry));
   }
+  for (const DeadlineIndex::Entry& hash : found->hashes) watch_fields(hash.key, hash.deadline_ms);
   scan.position = std::move(found->next_key);
   scan.reported.erase(scan.reported.begin(), scan.reported.lower_bound(scan.position));
   if (scan.position.empty()) {

@@ -30,6 +30,9 @@ bool covers_client_keys(std::string_view from, std::string_view to);
 // fills it. If memory does not suffice, it keeps the deadlines before a *horizon*, and scans again
 // as that approaches.
 //
+// The complete index also has an entry for each hash whose fields expire. At its time the hash is
+// read for the next deadline, and reported as changed.
+//
 // [EXPIRY-1] A key is not reported while a batch is open that still sees it, and may extend it.
 // [EXPIRY-2] A key is reported before the events of the write that replaces it.
 // [EXPIRY-3] A snapshot keeps compactions from dropping expired keys that a scan has yet to find.
@@ -39,10 +42,12 @@ class ExpiryWatch {
  public:
   using Expired = std::span<const DeadlineIndex::Entry>;
   using Writes = std::span<const WriteSet::Write>;
-  // Both are called with the watch's lock held.
+  // They are called with the watch's lock held.
   struct Hooks {
     std::function<bool()> needs_all_keys;
     std::function<void(Expired expired)> report;
+    // Fields of the hash with this stored key may have expired by `time_ms`.
+    std::function<void(std::string_view key, uint64_t time_ms)> report_fields;
   };
 
   ExpiryWatch(ServerState* server, Shard* shard, Hooks hooks);
@@ -74,6 +79,9 @@ class ExpiryWatch {
   bool report_due(uint64_t until_ms) ASHLAR_REQUIRES(mutex_);
   void report(Expired expired) ASHLAR_REQUIRES(mutex_);
   void note_write(const WriteSet::Write& write, uint64_t time_ms) ASHLAR_REQUIRES(mutex_);
+  // Keeps an earlier time that the hash has.
+  void watch_fields(std::string_view key, uint64_t at_ms) ASHLAR_REQUIRES(mutex_);
+  void check_fields(const std::vector<std::string>& keys);
   bool is_sampled(std::string_view key) const ASHLAR_REQUIRES(mutex_);
   std::size_t memory_limit() const;
   void trim() ASHLAR_REQUIRES(mutex_);
@@ -91,6 +99,7 @@ class ExpiryWatch {
 
   Mutex mutex_;
   DeadlineIndex index_ ASHLAR_GUARDED_BY(mutex_);
+  std::vector<std::string> due_hashes_ ASHLAR_GUARDED_BY(mutex_);
   bool is_complete_ ASHLAR_GUARDED_BY(mutex_) = false;
   unsigned sample_shift_ ASHLAR_GUARDED_BY(mutex_) = 0;  // for new entries; 0 while complete
   uint64_t needed_ns_ ASHLAR_GUARDED_BY(mutex_) = 0;     // when all keys were last needed

@@ -19,7 +19,8 @@ KeyObserver::KeyObserver(ServerState* server, Shard* shard, PubSub* pubsub)
                 return tracking_.has_clients() ||
                        (server_.tunables.reported_events() & kExpiredEvent) != 0;
               },
-              [this](ExpiryWatch::Expired expired) { report(expired); }}) {}
+              [this](ExpiryWatch::Expired expired) { report(expired); },
+              std::bind_front(&KeyObserver::report_fields, this)}) {}
 
 void KeyObserver::invalidate_all() {
   tracking_.note_flush(0, true, &stamps_);
@@ -89,8 +90,6 @@ void KeyObserver::note_copy(const Commit& commit, uint64_t time_ms) {
 }
 
 void KeyObserver::note_expired_fields(Key key) {
-  const std::vector<Tracking::Change> changes = {{key.name}};
-  tracking_.note_changes(changes, {.deadline_ms = shard_.engine().now_ms()}, &stamps_);
   if ((server_.tunables.reported_events() & kHashEvent) == 0) return;
   Effects effects;
   effects.add_event(kHashEvent, "hexpired", key);
@@ -139,6 +138,13 @@ void KeyObserver::report(ExpiryWatch::Expired expired) {
   server_.counters.expired_keys.fetch_add(count, std::memory_order_relaxed);
   tracking_.note_changes(changes, {.deadline_ms = expired.back().deadline_ms}, &stamps_);
   pubsub_.deliver(&effects);
+}
+
+void KeyObserver::report_fields(std::string_view stored, uint64_t time_ms) {
+  const std::optional<Key> key = key_of_stored(stored);
+  if (!key) return;
+  const Tracking::Change change{key->name};
+  tracking_.note_changes({&change, 1}, {.deadline_ms = time_ms}, &stamps_);
 }
 
 void update_key_observers(const ServerState& server, uint64_t age_ms) {

@@ -57,6 +57,7 @@ class KeyObserver {
   bool is_tracked();
   void invalidate(ExpiryWatch::Writes writes);
   void report(ExpiryWatch::Expired expired);
+  void report_fields(std::string_view stored, uint64_t time_ms);
 
   ServerState& server_;
   Shard& shard_;

@@ -162,7 +162,7 @@ void Tracking::note_changes(std::span<const Change> changes, ChangeStamps::Stamp
   const Locked lock(mutex_);
   if (trackers_.empty()) {
     if (stamp.sequence != 0) stamps->sequence = stamp.sequence;
-    if (stamp.deadline_ms != 0) stamps->deadline_ms = stamp.deadline_ms;
+    stamps->deadline_ms = std::max(stamps->deadline_ms, stamp.deadline_ms);
     return;
   }
   for (const Change& change : changes) {
