@@ -30,7 +30,7 @@ Status check_format_version(const Call& call) {
                        "; upgrade all servers, then run ASH.UPGRADE RAISE");
 }
 
-Status run_handler(Call& call) {
+[[gnu::always_inline]] inline Status run_handler(Call& call) {
   try {
     if (call.command.format_version != 0) ASHLAR_TRY(check_format_version(call));
     return call.replacement != nullptr ? (*call.replacement)(call) : call.command.handler(call);
@@ -101,9 +101,10 @@ KeyFilter Call::visible_keys() const {
 Status run_atomically(Call& call, const std::function<bool()>& was_cut_short) {
   const std::size_t position = call.reply.position();
   const std::size_t messages = call.effects.messages.size();
-  Session& session = call.session;
-  const Lookups earlier_lookups = session.lookups;
-  Status status = call.store.all_or_nothing([&]() -> Status {
+  const Lookups earlier_lookups = call.session.lookups;
+  // With a third capture, the std::function would allocate.
+  Status status = call.store.all_or_nothing([&call, &was_cut_short]() -> Status {
+    const Session& session = call.session;
     const bool is_observed =
         session.tracker != nullptr || (session.event_classes & (kNewKeyEvent | kKeyMissEvent)) != 0;
     ASHLAR_TRY(is_observed ? run_observed(call) : run_handler(call));
@@ -111,9 +112,9 @@ Status run_atomically(Call& call, const std::function<bool()>& was_cut_short) {
     return call.reply.overflowed() ? reply_too_large() : Status();
   });
   const Lookups lookups = call.store.take_lookups();
-  if (only_reads_keys(call.command)) session.lookups.add(lookups);
+  if (only_reads_keys(call.command)) call.session.lookups.add(lookups);
   if (!status.ok()) {
-    session.lookups = earlier_lookups;
+    call.session.lookups = earlier_lookups;
     call.reply.truncate(position);
     call.effects.truncate(messages);
   }

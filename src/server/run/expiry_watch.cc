@@ -142,7 +142,9 @@ void ExpiryWatch::end_completeness() {
 
 void ExpiryWatch::note_writes(Writes writes, uint64_t time_ms) {
   const Locked lock(mutex_);
-  for (const WriteSet::Write& write : writes) note_write(write, time_ms);
+  for (const WriteSet::Write& write : writes) {
+    if (write.kind == EntryKind::kDeleteRange || is_sampled(write.key)) note_write(write, time_ms);
+  }
   trim();
   if (is_idle_ || index_.first_ms() < wake_ms_) schedule();
 }
@@ -156,7 +158,7 @@ void ExpiryWatch::note_write(const WriteSet::Write& write, uint64_t time_ms) {
              entry.deadline_ms <= time_ms;
     });
   }
-  if (!key_of_stored(write.key) || !is_sampled(write.key)) return;
+  if (!key_of_stored(write.key)) return;
   DeadlineIndex::Entry entry = index_.take(write.key);
   if (entry.deadline_ms != 0 && entry.deadline_ms <= time_ms) report({&entry, 1});  // [EXPIRY-2]
   if (scan_ && write.key >= scan_->position) scan_->written.emplace(write.key);
