@@ -157,7 +157,8 @@ def test_every_kind_of_write_invalidates(server, client):
     send(client, ["HSET", "k", *range(2000)])
     cache = Cache(server)
     for write in ([["HSET", "k", 0, "same size"]], [["ASH.BEGIN"], ["DEL", "k"], ["ASH.COMMIT"]],
-                  [["JSON.SET", "k", "$", "{}"]], [["EVAL", "redis.call('DEL', 'k')", 0]]):
+                  [["JSON.SET", "k", "$", "{}"]], [["EVAL", "redis.call('DEL', 'k')", 0]],
+                  [["ASH.UPGRADE", "RAISE"], ["SETBIT", "k", 10**7, 1]], [["SETBIT", "k", 7, 1]]):
         cache("EXISTS", "k")
         send(client, *write)
         assert cache.take() == [[b"k"]], write
