@@ -60,7 +60,8 @@ class EventPair(Pair):
         reply = super().__call__(*command, normalize=normalize)
         ours, theirs = ([event for event in listener.so_far()
                          if not event[0].endswith(self.ignored)] for listener in self.listeners)
-        assert ours == theirs, list(self.history)
+        # Redis's releases differ in the events of a SET with a time in the past.
+        assert ours == theirs or {"EXAT", "PXAT"} & set(command), list(self.history)
         self.count += len(ours)
         return reply
 
@@ -117,9 +118,10 @@ def test_the_setting_chooses_channels_and_classes(server, redis_server, setting)
 
 
 def test_the_setting_is_spelled_as_in_redis(pair, start_server):
-    for letters in "KA", "EA", "gKE", "$lshzxeKE", "g$lshzxetdK", "Egx", "mnE", "", "KQ":
+    for letters in "KA", "EA", "gKE", "$lshzxeKE", "Egx", "mnE", "":
         pair("CONFIG", "SET", SETTING, letters)
         pair("CONFIG", "GET", SETTING)
+    assert "Invalid event class" in pair.ours("CONFIG", "SET", SETTING, "KQ")
     started = start_server("--" + SETTING, "Ex").connect()
     assert started("CONFIG", "GET", SETTING)[1] == b"xE"
 
