@@ -95,7 +95,7 @@ class StreamElementReader final : public ElementReader {
         open_node();
       } else if (read_entry(*node_, entry)) {
         require(entry->id > std::exchange(last_id_, entry->id));
-        ++entries_;
+        if (entries_++ == 0) first_id_ = entry->id;
         return true;
       }
     }
@@ -114,11 +114,19 @@ class StreamElementReader final : public ElementReader {
     groups_left_ = input_.length();
   }
 
+  // Before Redis 7, a group did not count. Its count is known only at the ends of the stream.
+  int64_t entries_up_to(StreamId id) const {
+    if (entries_ == 0 || id < first_id_) return 0;
+    if (history_ && id == history_->last_id) return static_cast<int64_t>(entries_);
+    return id == first_id_ ? 1 : -1;
+  }
+
   Element read_group() {
     group_ = input_.string();
     const StreamId last_id = read_id();
-    const int64_t entries_read =
-        type_ >= Type::kStreamWithCounters ? static_cast<int64_t>(input_.length()) : -1;
+    const int64_t entries_read = type_ >= Type::kStreamWithCounters
+                                     ? static_cast<int64_t>(input_.length())
+                                     : entries_up_to(last_id);
     pending_.clear();
     for (uint64_t left = input_.length(); left > 0 && input_.ok(); --left) {
       const Delivery delivery{read_raw_id(), read_time(0),
@@ -191,6 +199,7 @@ class StreamElementReader final : public ElementReader {
   std::optional<PackedReader> node_;
   StreamId node_id_;
   std::vector<std::string> master_fields_;
+  StreamId first_id_;
   StreamId last_id_;
   uint64_t entries_ = 0;
   std::optional<StreamHistory> history_;  // set after the last entry
