@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "txn/transaction_state.h"
 #include "types/collection_builder.h"
+#include "types/function_libraries.h"
 
 namespace ashlar::redis {
 namespace {
@@ -78,6 +79,10 @@ Status BulkWriter::put_string(Key key, std::string_view value, uint64_t expires_
   ASHLAR_TRY(state_->write([&] { return state_->store->put_string(key, value, expires_at_ms); }));
   ++state_->pending_keys;
   return {};
+}
+
+Status BulkWriter::put_library(std::string_view code) {
+  return state_->write([&] { return import_library(*state_->store, code); });
 }
 
 Result<bool> BulkWriter::try_format(uint64_t version) {

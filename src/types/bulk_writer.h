@@ -38,6 +38,8 @@ class BulkWriter {
   Result<bool> try_format(uint64_t version);
 
   Status put_string(Key key, std::string_view value, uint64_t expires_at_ms);
+  // As import_library().
+  Status put_library(std::string_view code);
   Status erase(Key key);
   // Removes the stored keys that begin with `prefix`.
   Status remove_prefix(std::string_view prefix);

@@ -186,9 +186,22 @@ def test_a_dump_of_the_real_server_is_imported(server, client, redis_server):
          ["FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() end)"])
     data = subprocess.run(["redis-cli", "-p", str(redis_server.port), "--rdb", "-"], check=True,
                           capture_output=True, timeout=60).stdout
-    messages = ashlar(url_of(server), "import", "-", stdin=data).stderr
-    assert b"left out, function libraries: 1 (#!lua name=lib)" in messages
+    assert b"left out" not in ashlar(url_of(server), "import", "-", stdin=data).stderr
+    assert client("FUNCTION", "LIST", "WITHCODE") == redis("FUNCTION", "LIST", "WITHCODE")
     assert content(client, is_newer()) == content(redis, is_newer())
+
+
+def test_groups_of_redis_6_get_their_count_where_it_is_known(pair):
+    def node(*items):
+        body = b"".join(bytes([item, 1]) for item in items) + b"\xff"
+        pack = struct.pack("<IH", len(body) + 6, len(items)) + body
+        return b"\x10" + struct.pack(">QQ", 5, 0) + bytes([len(pack)]) + pack
+
+    entries = [item for ms in range(3) for item in (2, ms, 0, 7, 4)]
+    groups = b"".join(bytes([1, ord("a") + n, 4 + n, 0, 0, 0]) for n in range(5))
+    stream = b"\x0f\x01" + node(3, 0, 1, 1, 0, *entries) + b"\x03\x07\x00\x05" + groups
+    assert pair("RESTORE", "s", 0, payload(stream, 9)) == "OK"
+    pair("XINFO", "GROUPS", "s")
 
 
 def test_what_is_left_out_is_named(server, client):

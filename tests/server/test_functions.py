@@ -6,6 +6,8 @@ from client import Error, Typed
 from programs import run_program
 from replicas import ask, expect_equal, expect_sound
 from servers import wait_until
+from test_folder_tools import ashlar, lines
+from test_redis_import import url_of
 
 LIBRARY = """#!lua name=shop
 local function add(keys, args) return redis.call('incrby', keys[1], args[1]) end
@@ -171,6 +173,50 @@ def test_libraries_survive_a_backup_and_a_repair(server, client, start_server, t
     restored = start_server("--dir", repaired)
     assert ask(restored, "FCALL", "add", 1, "n", 3) == 3
     expect_sound(restored)
+
+
+def test_libraries_pass_through_export_and_import(redis_server, start_server, tmp_path):
+    redis = redis_server.connect()
+    for code in (LIBRARY, returning("'bytes'", "'?'", "odd").encode().replace(b"?", b"\xff")):
+        redis("FUNCTION", "LOAD", code)
+    assert redis("SAVE") == "OK"
+    dump = os.path.join(redis("CONFIG", "GET", "dir")[1].decode(), "dump.rdb")
+    remote = start_server()
+    ashlar(url_of(remote), "import", url_of(redis_server))
+    ashlar(tmp_path / "dump", "import", dump)
+    exported = ashlar(url_of(remote), "export").stdout
+    assert exported == ashlar(tmp_path / "dump", "export").stdout
+    assert ashlar(url_of(remote), "export", "--prefix", "p").stdout == b""
+    ashlar(tmp_path / "lines", "import", "-", stdin=exported)
+    for target in (remote, *(start_server("--dir", tmp_path / name) for name in ("dump", "lines"))):
+        client = target.connect()
+        assert in_order(client("FUNCTION", "LIST", "WITHCODE")) == in_order(
+            redis("FUNCTION", "LIST", "WITHCODE"))
+        assert client("FUNCTION", "STATS") == redis("FUNCTION", "STATS")
+        assert client("FCALL", "odd", 0) == b"\xff" and client("FCALL_RO", "read", 1, "n") is None
+        assert "already exists" in client("FUNCTION", "LOAD", returning("other", 1, "add"))
+        assert client("FUNCTION", "DELETE", "bytes") == "OK"
+        assert client("FCALL", "add", 1, "n", 2) == 2
+        expect_sound(target)
+
+
+def test_a_bad_library_in_an_import_is_named(server, client, start_server, tmp_path):
+    data = lines(*({"function_library": code} for code in ["#!lua name=bad\n(", "x", LIBRARY]))
+    messages = ashlar(url_of(server), "import", "-", stdin=data).stderr
+    assert b"function libraries: 2 (bad: ERR Error compiling" in messages
+    assert client("FCALL", "add", 1, "n", 2) == 2
+    assert b"function libraries: 1" in ashlar(tmp_path / "copy", "import", "-", stdin=data).stderr
+    copy = start_server("--dir", tmp_path / "copy").connect()
+    assert "FUNCTION DELETE: ERR bad: ERR Error compiling" in copy("FCALL", "add", 1, "n", 2)
+    assert copy("FUNCTION", "DELETE", "bad") == "OK" and copy("FCALL", "add", 1, "n", 2) == 2
+
+
+def test_a_cluster_imports_and_exports_libraries(make_cluster):
+    cluster = make_cluster(shards=3).start()
+    data = lines({"key": "n", "value": 1}, {"function_library": LIBRARY})
+    ashlar(url_of(cluster.nodes[0]), "import", "-", stdin=data)
+    assert cluster.client()("FCALL", "add", 1, "n", 0) == 1
+    assert ashlar(url_of(cluster.nodes[1]), "export").stdout == data
 
 
 def test_every_shard_of_a_cluster_has_every_change(make_cluster):

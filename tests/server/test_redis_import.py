@@ -226,17 +226,16 @@ def test_a_refused_import_creates_no_database(redis_server, redis, target):
 
 def test_names_what_it_leaves_out(start_redis, target):
     source = start_redis("--databases", 20)
-    function = "#!lua name=tools\nredis.register_function('f', function() return 1 end)"
     fill(source.connect(), ["ACL", "SETUSER", "u", "on", ">p", "+@all", "-xpending", "~app:*"],
          ["MSET", "app:1", 1, "secret:1", 1, "secret:\x1b", 1, "app:" + "k" * 65536, 1],
          ["XADD", "app:jobs", "1-0", "a", "b"], ["XGROUP", "CREATE", "app:jobs", "workers", 0],
          # Stored twice, and just too short to bypass the commit.
          ["ZADD", "app:huge", 0, os.urandom(2**20 - 40), *range(400)],
          ["SET", "app:deep", "[" * 300 + "]" * 300],
-         ["FUNCTION", "LOAD", function], ["SELECT", 17], ["MSET", "app:a", 1, "app:b", 1])
+         ["SELECT", 17], ["MSET", "app:a", 1, "app:b", 1])
     messages = target.run(url_of(source, "u:p@"), options=["--memory", "16M"], code=1)
     for pattern in [r"may not read: 2 .*'secret:1'", r"exceed 64 KiB: 1 .*'app:kkk",
-                    r"consumer groups.*: 1 .*'app:jobs'", r"function libraries: 1 .*tools",
+                    r"consumer groups.*: 1 .*'app:jobs'",
                     r"above 15: 2 .*database 17", r"too large.*: 1 .*'app:huge'"]:
         assert re.search(pattern, messages), messages
     assert "\x1b" not in messages and "'app:deep', stored as text" in messages

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/try.h"
 #include "tools/io/interrupt.h"
@@ -84,7 +86,16 @@ Status export_server_keys(Backend& db, std::string_view prefix, OutputFile& outp
     on_key();
     return true;
   };
-  return db.for_each_server_key(prefix, Backend::Detail::kElements, visit);
+  ASHLAR_TRY(db.for_each_server_key(prefix, Backend::Detail::kElements, visit));
+  if (!prefix.empty()) return {};
+  ASHLAR_TRY_ASSIGN(std::vector<std::string> codes, db.libraries());
+  JsonLine line;
+  line.is_library = true;
+  for (std::string& code : codes) {
+    line.value = std::move(code);
+    ASHLAR_TRY(write_line(line, output));
+  }
+  return {};
 }
 
 void note_server_keys(Session& session, std::string_view from, std::string_view to) {

@@ -11,7 +11,8 @@
 namespace ashlar::tools {
 
 // Writes the lines of such keys that begin with `prefix`, and calls on_key() after each key. It
-// reads the thread's transaction if there is one, and else the newest commit.
+// reads the thread's transaction if there is one, and else the newest commit. Without a prefix, the
+// function libraries follow.
 Status export_server_keys(Backend& db, std::string_view prefix, OutputFile& output,
                           const std::function<void()>& on_key);
 

@@ -35,6 +35,8 @@ bool has_entry_members(std::string_view object) {
       has_key = members.value().starts_with('"');
     } else if (name == "value" || name == "value_text" || name == "value_base64") {
       has_value = true;
+    } else if (name == "function_library" || name == "function_library_base64") {
+      has_key = has_value = members.value().starts_with('"');
     } else if (CollectionReader::has_member(name)) {
       describes_collection = true;
       has_elements = has_elements || name == "elements";

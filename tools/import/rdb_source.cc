@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "base/printable.h"
 #include "base/try.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/left_out.h"
@@ -23,7 +22,6 @@ namespace {
 namespace rdb = redis::rdb;
 
 constexpr std::size_t kPartBytes = std::size_t{1} << 20;
-constexpr std::size_t kShownLibraryBytes = 60;
 constexpr unsigned kFirstVersionWithChecksum = 5;
 // `redis-cli --rdb -` cannot remove the random mark that ends a diskless transfer.
 constexpr std::size_t kTransferMarkBytes = 40;
@@ -124,11 +122,13 @@ class RdbSource final : public EntrySource {
     if (!has_element_) part->history = value_.elements->history();
   }
 
-  // Reads up to the first element of the next key that can be imported. False at the end.
+  // Reads up to the first element of the next key that can be imported, or a library. False at
+  // the end.
   bool find_key() {
     std::optional<uint64_t> expires_at_ms;
     while (input_.ok()) {
       is_in_key_ = false;
+      entry_.is_library = false;
       const unsigned char first = input_.byte();
       if (first == kEndOfFile || !input_.ok()) break;
       if (first == kExpiryInMilliseconds) {
@@ -136,6 +136,10 @@ class RdbSource final : public EntrySource {
         expires_at_ms = static_cast<uint64_t>(std::max<int64_t>(at_ms, 0));
       } else if (first == kExpiryInSeconds) {
         expires_at_ms = input_.little_endian(4) * 1000;
+      } else if (first == kFunctionLibrary) {
+        entry_.is_library = true;
+        value_ = {redis::KeyType::kString, input_.string()};
+        return true;
       } else if (first >= kFirstOpcode) {
         read_record(first);
       } else if (open_key(static_cast<rdb::Type>(first), std::exchange(expires_at_ms, {}))) {
@@ -156,10 +160,6 @@ class RdbSource final : public EntrySource {
     } else if (opcode == kProperty) {
       input_.string();
       input_.string();
-    } else if (opcode == kFunctionLibrary) {
-      const std::string code = input_.string();
-      left_out_.add_other("function libraries",
-                          printable(code.substr(0, std::min(code.find('\n'), kShownLibraryBytes))));
     } else if (opcode == kModuleData) {
       left_out_.add_other("data of modules outside keys, such as search indexes",
                           rdb::skip_module_data(input_));

@@ -33,6 +33,8 @@ class KeyWriter {
   virtual ~KeyWriter() = default;
 
   virtual Status put_string(redis::Key key, std::string_view value, uint64_t expires_at_ms) = 0;
+  // kUnsupported or kTooLarge if the database refuses it.
+  virtual Status put_library(std::string_view code) = 0;
   virtual Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) = 0;
   // Whether add() may be given group records for the open stream.
   virtual Result<bool> accepts_groups() = 0;
@@ -76,6 +78,8 @@ class Backend {
   virtual Status for_each_entry(std::string_view prefix, const VisitEntry& visit) = 0;
   virtual Status for_each_server_key(std::string_view prefix, Detail detail,
                                      const VisitServerKey& visit) = 0;
+  // The codes of the function libraries; none if the user may not list them.
+  virtual Result<std::vector<std::string>> libraries() = 0;
   // Also true if a search of `most_keys` keys does not settle it.
   virtual bool may_have_server_keys(std::string_view from, std::string_view to,
                                     uint64_t most_keys) = 0;

@@ -10,6 +10,7 @@
 #include "connect/on_demand_service.h"
 #include "txn/transaction_state.h"
 #include "types/bulk_writer.h"
+#include "types/function_libraries.h"
 #include "types/hash.h"
 #include "types/server_keys.h"
 #include "types/stream_group.h"
@@ -27,6 +28,7 @@ class FolderKeyWriter final : public KeyWriter {
   Status put_string(redis::Key key, std::string_view value, uint64_t expires_at_ms) override {
     return writer_.put_string(key, value, expires_at_ms);
   }
+  Status put_library(std::string_view code) override { return writer_.put_library(code); }
   Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {
     return writer_.begin(key, type, expires_at_ms);
   }
@@ -99,6 +101,7 @@ class FolderBackend final : public Backend {
   Status for_each_entry(std::string_view prefix, const VisitEntry& visit) override;
   Status for_each_server_key(std::string_view prefix, Detail detail,
                              const VisitServerKey& visit) override;
+  Result<std::vector<std::string>> libraries() override;
   bool may_have_server_keys(std::string_view from, std::string_view to,
                             uint64_t most_keys) override;
 
@@ -184,6 +187,17 @@ Status FolderBackend::for_each_server_key(std::string_view prefix, Detail /*deta
     };
     return redis::for_each_server_key(store, prefix, end_of_prefix(prefix), visit_key);
   });
+}
+
+Result<std::vector<std::string>> FolderBackend::libraries() {
+  std::vector<std::string> codes;
+  const auto read = [&](redis::Store& store) -> Status {
+    ASHLAR_TRY_ASSIGN(redis::LibraryRecord record, redis::LibraryRecord::read(store));
+    for (auto& [name, library] : record.libraries) codes.push_back(std::move(library.code));
+    return {};
+  };
+  ASHLAR_TRY(with_store(db_, DatabaseInternals::bound_transaction(db_), read));
+  return codes;
 }
 
 bool FolderBackend::may_have_server_keys(std::string_view from, std::string_view to,

@@ -140,6 +140,12 @@ Status Importer::number_key(std::string* key) {
 
 Status Importer::import_entry(const SourceEntry& read) {
   const JsonLine& entry = read.entry;
+  if (entry.is_library && read.problem.ok()) {
+    if (server_keys_.is_unfinished()) ASHLAR_TRY(abandon_collection());
+    ASHLAR_TRY(write_batch());
+    ASHLAR_TRY(open_database());
+    return server_keys_.add_library(entry.value);
+  }
   const Status problem = read.problem.ok() ? check_limits(entry) : read.problem;
   if (!problem.ok()) return refuse(line_, problem);
   if (server_keys_.is_unfinished() && !server_keys_.is_continued_by(entry)) {

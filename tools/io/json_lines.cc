@@ -82,6 +82,12 @@ class LineReader {
     if (name == "value") return read_json(token);
     if (name == "value_text") return read_text(token, &entry_.value, &has_value_);
     if (name == "value_base64") return read_base64(token, &entry_.value, &has_value_);
+    if (name == "function_library" || name == "function_library_base64") {
+      ASHLAR_TRY(claim(&has_key_));
+      entry_.is_library = true;
+      return name.ends_with("64") ? read_base64(token, &entry_.value, &has_value_)
+                                  : read_text(token, &entry_.value, &has_value_);
+    }
     if (name == "expires_at_ms") return read_expiry(token);
     if (name == "db") return read_database(token);
     if (CollectionReader::has_member(name)) return collection_.take(name, token);
@@ -172,6 +178,11 @@ std::string format_json_line(std::string_view key, std::string_view value,
 }
 
 std::string format_json_line(const JsonLine& line) {
+  if (line.is_library) {
+    return is_utf8(line.value)
+               ? fmt::format(R"({{"function_library": {}}})", json_string(line.value))
+               : fmt::format(R"({{"function_library_base64": "{}"}})", to_base64(line.value));
+  }
   std::string text = line.database ? fmt::format("{{\"db\": {}, ", *line.database) : "{";
   text += key_member(line.key) + ", ";
   text += line.part ? collection_members(*line.part) : value_member(line.value);

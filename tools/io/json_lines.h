@@ -25,6 +25,10 @@
 //
 // A large collection takes consecutive lines. All but the last have "more": true, and all but the
 // first have "offset", the number of elements before them. A stream's history is in its last line.
+//
+// A library of functions has a line without a key:
+//
+//   {"function_library": "#!lua name=…"}                           or "function_library_base64"
 #pragma once
 
 #include <cstdint>
@@ -55,6 +59,7 @@ struct JsonLine {
   std::string key;
   std::string value;
   bool is_document = false;  // the value is known to be one that queries can read
+  bool is_library = false;   // the value is the code of a function library, and there is no key
   std::optional<uint64_t> expires_at_ms;
   std::optional<int> database;
   std::optional<CollectionPart> part;  // in place of the value

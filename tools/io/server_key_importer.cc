@@ -5,7 +5,9 @@
 #include <chrono>
 #include <utility>
 
+#include "base/printable.h"
 #include "base/try.h"
+#include "types/function_libraries.h"
 #include "types/server_keys.h"
 #include "types/stream_group.h"
 
@@ -109,10 +111,14 @@ Status ServerKeyImporter::write_or_hold(const JsonLine& line) {
   return write(line);
 }
 
+Status ServerKeyImporter::open_writer() {
+  if (writer_) return {};
+  ASHLAR_TRY_ASSIGN(writer_, db_->open_key_writer());
+  return {};
+}
+
 Status ServerKeyImporter::write(const JsonLine& line) {
-  if (!writer_) {
-    ASHLAR_TRY_ASSIGN(writer_, db_->open_key_writer());
-  }
+  ASHLAR_TRY(open_writer());
   const redis::Key key{line.database.value_or(0), line.key};
   const uint64_t expires_at_ms = line.expires_at_ms.value_or(0);
   if (!line.part) return writer_->put_string(key, line.value, expires_at_ms);
@@ -154,6 +160,20 @@ Status ServerKeyImporter::write_expiring_field(redis::Key key, const redis::Elem
       "expiry times of hash fields, which need ASH.UPGRADE RAISE and the right to HPEXPIREAT",
       redis::key_text(key));
   return writer_->add({field.texts});
+}
+
+Status ServerKeyImporter::add_library(std::string_view code) {
+  constexpr std::size_t kShownBytes = 200;
+  if (db_ == nullptr) return {};
+  Status status = open_writer();
+  if (status.ok()) status = writer_->put_library(code);
+  if (status.ok()) return writer_->commit();
+  const bool is_refused = status.is(StatusCode::kUnsupported) || status.is(StatusCode::kTooLarge) ||
+                          (status.is(StatusCode::kBusy) && !writer_);
+  if (!is_refused) return status;
+  const std::string text = fmt::format("{}: {}", redis::library_name_in(code), status.message());
+  left_out_.add_other("function libraries", printable(text.substr(0, kShownBytes)));
+  return {};
 }
 
 Status ServerKeyImporter::commit(uint64_t* imported, uint64_t* expired) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tools/io/backend.h"
@@ -36,6 +37,8 @@ class ServerKeyImporter {
   // `has_expired` counts only in a key's first line. After an error the collection is abandoned.
   //   kTooLarge  the line's content does not fit into a commit.
   Status add(const JsonLine& line, bool has_expired);
+  // Stores a function library, or names it in left_out(). No collection may be unfinished.
+  Status add_library(std::string_view code);
 
   // The keys that are not committed yet.
   uint64_t pending_keys() const { return writer_ ? writer_->pending_keys() : checked_keys_; }
@@ -58,6 +61,7 @@ class ServerKeyImporter {
 
   // Moves past the elements of a stream. kInvalidArgument if they are out of order.
   static Status follow_stream(const CollectionPart& part, OpenCollection* open);
+  Status open_writer();
   Status write_or_hold(const JsonLine& line);
   Status write(const JsonLine& line);
   Status write_group_record(redis::Key key, const redis::Element& record);

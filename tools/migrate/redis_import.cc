@@ -18,7 +18,7 @@ Result<std::unique_ptr<RedisSource>> RedisSource::open(Options options) {
   const Options& kept = source->options_;
   ASHLAR_TRY_ASSIGN(source->survey_,
                     survey_source(kept.url, source->connection_options_, kept.allows_stale,
-                                  kept.on_note, &source->left_out_));
+                                  kept.on_note, &source->libraries_, &source->left_out_));
   for (const KeySpace& space : source->survey_.key_spaces) source->total_keys_ += space.keys;
   return source;
 }
@@ -31,8 +31,15 @@ Result<bool> RedisSource::next(SourceEntry* read) {
     return true;
   }
   ASHLAR_TRY(check_slot_owners(options_.url, connection_options_, survey_));
-  if (read_keys_ > 0 || left_out_.key_count() == 0) return false;
-  return Status::invalid_argument("no key of " + options_.url.place() + " could be copied");
+  if (read_keys_ == 0 && left_out_.key_count() > 0) {
+    return Status::invalid_argument("no key of " + options_.url.place() + " could be copied");
+  }
+  if (libraries_.empty()) return false;
+  *read = {};
+  read->entry.is_library = true;
+  read->entry.value = std::move(libraries_.back());
+  libraries_.pop_back();
+  return true;
 }
 
 Status RedisSource::read_key() {

@@ -53,6 +53,7 @@ class RedisSource final : public EntrySource {
   client::ConnectionOptions connection_options_;
   LeftOut left_out_;
   Survey survey_;
+  std::vector<std::string> libraries_;  // handed out after the keys
   std::size_t next_key_space_ = 0;
   int database_ = 0;
   std::unique_ptr<SourceNode> node_;

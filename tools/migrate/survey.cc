@@ -72,10 +72,11 @@ Result<std::vector<KeySpace>> probed_databases(client::Connection& connection, c
 }
 
 // A server that lacks these commands, or denies them, reports nothing.
-Status name_server_objects(client::Connection& connection, LeftOut* left_out) {
-  ASHLAR_TRY_ASSIGN(const Reply libraries, connection.call({"FUNCTION", "LIST"}));
-  for (const Reply& library : libraries.items) {
-    left_out->add_other("function libraries", printable(field_of(library, "library_name").text));
+Status find_server_objects(client::Connection& connection, std::vector<std::string>* libraries,
+                           LeftOut* left_out) {
+  ASHLAR_TRY_ASSIGN(const Reply listed, connection.call({"FUNCTION", "LIST", "WITHCODE"}));
+  for (const Reply& library : listed.items) {
+    libraries->push_back(field_of(library, "library_code").text);
   }
   ASHLAR_TRY_ASSIGN(const Reply indexes, connection.call({"FT._LIST"}));
   for (const Reply& index : indexes.items) {
@@ -225,7 +226,8 @@ Result<std::string> describe_staleness(client::Connection& connection) {
 }  // namespace
 
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
-                             bool allows_stale, const OnNote& on_note, LeftOut* left_out) {
+                             bool allows_stale, const OnNote& on_note,
+                             std::vector<std::string>* libraries, LeftOut* left_out) {
   if (url.database >= redis::kDatabaseCount) {
     return Status::invalid_argument(
         fmt::format("keys keep their database's number, and Ashlar has no database {}; SWAPDB "
@@ -234,7 +236,7 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
   }
   ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(url, options));
   ASHLAR_TRY_ASSIGN(const bool is_cluster, is_cluster_node(*connection, url));
-  ASHLAR_TRY(name_server_objects(*connection, left_out));
+  ASHLAR_TRY(find_server_objects(*connection, libraries, left_out));
   if (!is_cluster) {
     if (!allows_stale) ASHLAR_TRY(check_replica_link(*connection, url));
     return survey_servers({url}, options, on_note, left_out);

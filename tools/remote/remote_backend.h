@@ -43,6 +43,7 @@ class RemoteBackend final : public Backend {
   Status for_each_entry(std::string_view prefix, const VisitEntry& visit) override;
   Status for_each_server_key(std::string_view prefix, Detail detail,
                              const VisitServerKey& visit) override;
+  Result<std::vector<std::string>> libraries() override;
   bool may_have_server_keys(std::string_view from, std::string_view to,
                             uint64_t most_keys) override;
 

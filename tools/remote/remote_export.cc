@@ -243,6 +243,21 @@ Status RemoteBackend::for_each_server_key(std::string_view prefix, Detail detail
   return {};
 }
 
+Result<std::vector<std::string>> RemoteBackend::libraries() {
+  ASHLAR_TRY_ASSIGN(const auto link, current_link());
+  ASHLAR_TRY_ASSIGN(
+      const std::vector<Reply> replies,
+      link->exchange({long_read({"FUNCTION", "LIST", "WITHCODE"})}, Link::Scope::kOutside));
+  const Reply& list = replies.front();
+  std::vector<std::string> codes;
+  if (client::error_kind(list) == client::ErrorKind::kNoPermission) return codes;
+  ASHLAR_TRY(link->status_of(list));
+  for (const Reply& library : list.items) {
+    if (!library.items.empty()) codes.push_back(library.items.back().text);
+  }
+  return codes;
+}
+
 bool RemoteBackend::may_have_server_keys(std::string_view from, std::string_view to,
                                          uint64_t most_keys) {
   const auto link = current_link().value_or(nullptr);

@@ -55,6 +55,17 @@ class RemoteKeyWriter final : public KeyWriter {
     return enqueue({std::move(words)});
   }
 
+  Status put_library(std::string_view code) override {
+    if (link_->in_transaction()) return Status::unsupported("a transaction is open");
+    const Request load = remote::long_write({"FUNCTION", "LOAD", "REPLACE", std::string(code)});
+    ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link_->exchange({load}));
+    const Reply& reply = replies.front();
+    using enum client::ErrorKind;
+    const client::ErrorKind kind = client::error_kind(reply);
+    const bool is_refused = kind == kInvalidArgument || kind == kNoPermission;
+    return is_refused ? Status::unsupported(reply.text) : link_->status_of(reply);
+  }
+
   Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {
     abandon();
     const int database = key.database == 0 ? link_->database() : key.database;

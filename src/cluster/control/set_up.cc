@@ -7,8 +7,8 @@
 #include "api/database_internals.h"
 #include "cluster/control/redundancy.h"
 #include "cluster/group/host.h"
-#include "commands/script/function_catalogue.h"
 #include "db/log/log_backlog.h"
+#include "types/function_libraries.h"
 #include "version/file_names.h"
 
 namespace ashlar::cluster {
@@ -43,7 +43,7 @@ Result<bool> has_keys(const Database& database, int number) {
 }
 
 Result<bool> has_functions(const Database& database) {
-  const std::string key(redis::script_commands::kFunctionStampKey);
+  const std::string key(redis::kFunctionStampKey);
   const auto cursor = DatabaseInternals::engine(database).new_cursor(
       {.from = key, .to = key + '\0', .keys_only = true}, nullptr);
   ASHLAR_TRY(cursor->status());

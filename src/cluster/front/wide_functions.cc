@@ -9,14 +9,13 @@
 
 #include "cluster/front/command_families.h"
 #include "cluster/front/fan_out.h"
-#include "commands/script/function_catalogue.h"
 #include "txn/transaction_state.h"
+#include "types/function_libraries.h"
 
 namespace ashlar::cluster::wide_functions {
 namespace {
 
 using redis::Call;
-namespace scripts = redis::script_commands;
 
 Result<redis::ReplyValue> ask_first_shard(const FanOut& fan_out, const Words& command) {
   ASHLAR_TRY_ASSIGN(std::vector<FanOut::Answer> answers, fan_out.read({SlotRange{0, 0}}, command));
@@ -40,7 +39,7 @@ Status copy_to_all_shards(const FanOut& fan_out) {
 }
 
 Status change(const ClusterView& view, Call& call) {
-  if (view.context.directory.format_version() < scripts::kFunctionFormat) {
+  if (view.context.directory.format_version() < redis::kFunctionFormat) {
     return forward(view, call);  // there are no libraries to delete
   }
   const FanOut fan_out(&view, &call);
@@ -77,14 +76,14 @@ Status read_own_shard(const redis::Handler& handler, Call& call) {
 
 Status get_record(Call& call) {
   std::string record;
-  ASHLAR_TRY_ASSIGN(const bool exists, call.store.read(scripts::kFunctionCatalogueKey, &record));
+  ASHLAR_TRY_ASSIGN(const bool exists, call.store.read(redis::kFunctionCatalogueKey, &record));
   call.reply.bulk(exists ? std::string_view(record) : "");
   return {};
 }
 
 Status set_record(Call& call) {
   call.reply.ok();
-  return scripts::store_newer_catalogue(call.store, call.args[2]);
+  return redis::store_newer_catalogue(call.store, call.args[2]);
 }
 
 }  // namespace

@@ -1,43 +1,17 @@
-// The libraries of functions, and their two records in a database (docs/FORMAT.md).
+// The libraries of functions as the server uses them: checked, and searchable by function.
 #pragma once
 
 #include <array>
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/mutex.h"
-#include "types/store.h"
+#include "types/function_libraries.h"
 
 namespace ashlar::redis::script_commands {
-
-inline constexpr uint64_t kFunctionFormat = 5;
-inline constexpr std::size_t kMaximumCatalogueBytes = std::size_t{8} << 20;
-// The record of all libraries begins with its stamp, which is also stored alone, so that FCALL
-// reads little. Every change gives it a new stamp, which sorts after the one before.
-inline constexpr std::string_view kFunctionCatalogueKey{"\xff\xff\x1el"};
-inline constexpr std::string_view kFunctionStampKey{"\xff\xff\x1es"};
-
-struct Function {
-  enum Flag : uint8_t { kNoWrites = 1, kNoCluster = 8 };  // see kScriptFlags
-
-  std::string name;
-  std::optional<std::string> description;
-  uint8_t flags = 0;
-};
-
-struct Library {
-  std::string name;
-  uint64_t id = 0;   // random; under it the Lua states keep the library
-  std::string code;  // with its first line
-  std::vector<Function> functions;
-};
-using Libraries = std::map<std::string, Library, std::less<>>;  // by name
 
 // Whether it may name a library or a function.
 bool is_function_name(std::string_view name);
@@ -57,27 +31,24 @@ class FunctionCatalogue {
   using Pointer = std::shared_ptr<const FunctionCatalogue>;
 
   // Fails with Redis's error if two functions have one name.
-  static Result<Pointer> make(std::string stamp, Libraries libraries);
-  // kCorruption if it is malformed. An empty record has no libraries.
-  static Result<Pointer> decode(std::string_view record);
-  std::string encode() const;
+  static Result<Pointer> make(LibraryRecord record);
 
-  const std::string& stamp() const { return stamp_; }
-  const Libraries& libraries() const { return libraries_; }
+  const std::string& stamp() const { return record_.stamp; }
+  const Libraries& libraries() const { return record_.libraries; }
   std::size_t function_count() const { return functions_.size(); }
+  // Whether a library has not been run since its import.
+  bool has_imports() const { return has_imports_; }
   // By a name in any case; null if there is none.
   const Entry* find(std::string_view function) const;
 
  private:
-  std::string stamp_;
-  Libraries libraries_;
+  LibraryRecord record_;
+  bool has_imports_ = false;
   std::map<std::string, Entry> functions_;  // by name in lower case
 };
 
 // Replaces the libraries of `old`, which was read from `store`. kTooLarge above the limit.
 Status store_libraries(Store& store, const FunctionCatalogue& old, Libraries libraries);
-// Stores a record from another shard, unless the store has that one or a later one.
-Status store_newer_catalogue(Store& store, std::string_view record);
 
 // The catalogues that were decoded last. It keeps two, since a snapshot or a shard may be behind.
 //

@@ -34,6 +34,7 @@ struct Functions {
   CatalogueCache catalogues;
   Mutex mutex;
   std::list<Running> running ASHLAR_GUARDED_BY(mutex);  // oldest first
+  FunctionCatalogue::Pointer with_imports ASHLAR_GUARDED_BY(mutex);
 };
 
 // Lists a call in Functions::running while it lives.
@@ -69,8 +70,59 @@ Status check_function_flags(const Functions& functions, const Call& call, uint8_
   return call.command.has(kWrite) ? Status() : refuse_write_flag();
 }
 
+// Runs its code to find its functions, and gives it an id.
+Status complete_library(Scripting& scripting, const Call& call, Library* library) {
+  const Script script = script_of(*library);
+  ScriptRun run{.call = call,
+                .table = scripting.table,
+                .log = scripting.log,
+                .script = script,
+                .library = library,
+                .registered = &library->functions};
+  ASHLAR_TRY_ASSIGN(const auto interpreter, scripting.interpreters.lease(call));
+  ASHLAR_TRY(interpreter->list_functions(&run));
+  library->id = random_number();
+  return library->functions.empty() ? command_error("ERR No functions registered") : Status();
+}
+
+// Returns `stored` with the functions of its imported libraries, if they have been found already.
+FunctionCatalogue::Pointer with_known_imports(Functions& functions,
+                                              const FunctionCatalogue::Pointer& stored) {
+  const Locked lock(functions.mutex);
+  const FunctionCatalogue::Pointer& known = functions.with_imports;
+  return known != nullptr && known->stamp() == stored->stamp() ? known : stored;
+}
+
+Status name_import_in(const Status& failure) {
+  if (!is_command_error(failure)) return failure;
+  return command_error(
+      "ERR an imported library cannot be loaded; remove it with FUNCTION DELETE: " +
+      error_text(failure));
+}
+
+// Reads the catalogue, and runs the libraries that an import into the folder has left without
+// functions. The next FUNCTION LOAD or RESTORE stores the result.
+Result<FunctionCatalogue::Pointer> read_with_imports(Functions& functions, const Call& call) {
+  ASHLAR_TRY_ASSIGN(const auto stored, functions.catalogues.read(call.store));
+  if (!stored->has_imports()) return stored;
+  if (auto known = with_known_imports(functions, stored); known != stored) return known;
+  LibraryRecord record{stored->stamp(), stored->libraries()};
+  for (auto& [name, library] : record.libraries) {
+    if (!library.functions.empty()) continue;
+    Status status = parse_library(library.code).status();
+    if (status.ok()) status = complete_library(*functions.scripting, call, &library);
+    if (is_command_error(status))
+      status = command_error("ERR " + excerpt(name) + ": " + error_text(status));
+    ASHLAR_TRY(name_import_in(status));
+  }
+  const auto completed = FunctionCatalogue::make(std::move(record));
+  if (!completed.ok()) return name_import_in(completed.status());
+  const Locked lock(functions.mutex);
+  return functions.with_imports = *completed;
+}
+
 Status fcall(Functions& functions, Call& call) {
-  ASHLAR_TRY_ASSIGN(const auto catalogue, functions.catalogues.read(call.store));
+  ASHLAR_TRY_ASSIGN(const auto catalogue, read_with_imports(functions, call));
   const FunctionCatalogue::Entry* const entry = catalogue->find(call.args[1]);
   if (entry == nullptr) return command_error("ERR Function not found");
   ASHLAR_TRY_ASSIGN(const std::size_t keys, key_count(call, "ERR Bad number of keys provided"));
@@ -90,21 +142,6 @@ Status fcall(Functions& functions, Call& call) {
   return interpreter->execute(&run);
 }
 
-// Runs its code to find its functions, and gives it an id.
-Status complete_library(Scripting& scripting, const Call& call, Library* library) {
-  const Script script = script_of(*library);
-  ScriptRun run{.call = call,
-                .table = scripting.table,
-                .log = scripting.log,
-                .script = script,
-                .library = library,
-                .registered = &library->functions};
-  ASHLAR_TRY_ASSIGN(const auto interpreter, scripting.interpreters.lease(call));
-  ASHLAR_TRY(interpreter->list_functions(&run));
-  library->id = random_number();
-  return library->functions.empty() ? command_error("ERR No functions registered") : Status();
-}
-
 Result<Library> parse_limited_library(std::string_view code) {
   if (code.size() <= kMaximumCatalogueBytes) return parse_library(code);
   return Status::too_large("a library has at most " + std::to_string(kMaximumCatalogueBytes) +
@@ -118,7 +155,7 @@ Status function_load(Functions& functions, Call& call) {
     }
   }
   ASHLAR_TRY_ASSIGN(Library library, parse_limited_library(call.args.back()));
-  ASHLAR_TRY_ASSIGN(const auto catalogue, functions.catalogues.read(call.store));
+  ASHLAR_TRY_ASSIGN(const auto catalogue, read_with_imports(functions, call));
   call.reply.bulk(library.name);
   const auto old = catalogue->libraries().find(library.name);
   if (old != catalogue->libraries().end()) {
@@ -182,7 +219,7 @@ Status function_restore(Functions& functions, Call& call) {
   }
   ASHLAR_TRY_ASSIGN(const std::vector<std::string> codes,
                     rdb::read_libraries(call.args[2], kMaximumCatalogueBytes));
-  ASHLAR_TRY_ASSIGN(const auto catalogue, functions.catalogues.read(call.store));
+  ASHLAR_TRY_ASSIGN(const auto catalogue, read_with_imports(functions, call));
   Libraries libraries = policy == "flush" ? Libraries() : catalogue->libraries();
   for (const std::string& code : codes) {
     ASHLAR_TRY_ASSIGN(Library library, parse_library(code));
@@ -234,7 +271,7 @@ Status function_list(Functions& functions, Call& call) {
       return command_error("ERR Unknown argument " + excerpt(call.args[i]));
     }
   }
-  ASHLAR_TRY_ASSIGN(const auto catalogue, functions.catalogues.read(call.store));
+  ASHLAR_TRY_ASSIGN(const auto catalogue, read_with_imports(functions, call));
   const std::string lower_pattern = to_lower(pattern.value_or("*"));
   const std::size_t begin = call.reply.position();
   std::size_t count = 0;
@@ -267,7 +304,8 @@ void reply_running_function(Functions& functions, const Call& call) {
 }
 
 Status function_stats(Functions& functions, Call& call) {
-  ASHLAR_TRY_ASSIGN(const auto catalogue, functions.catalogues.read(call.store));
+  ASHLAR_TRY_ASSIGN(const auto stored, functions.catalogues.read(call.store));
+  const FunctionCatalogue::Pointer catalogue = with_known_imports(functions, stored);
   Reply& reply = call.reply;
   reply.map(2);
   reply.bulk("running_script");
@@ -314,7 +352,7 @@ void add_functions(CommandTable* table, const std::shared_ptr<Scripting>& script
                "Stores the libraries from FUNCTION DUMP.", kEverywhere, kFunctionFormat},
               {"function|dump", 2, kListing, "@scripting", kNoKeys, bound(function_dump),
                "Serializes all libraries in Redis's format."},
-              {"function|list", -2, kListing | kUnordered, "@scripting", kNoKeys,
+              {"function|list", -2, kListing | kUnordered | kOffLoop, "@scripting", kNoKeys,
                bound(function_list), "Describes the libraries."},
               {"function|stats", 2, kNoScript | kNondeterministic, "@scripting", kNoKeys,
                bound(function_stats), "Shows the running function, and counts the libraries.",
