@@ -200,7 +200,7 @@ void ExpiryWatch::trim() {
   while (!is_complete_ && sample_shift_ < kMaximumSampleShift &&
          (index_.size() > kSampledDeadlines || index_.memory_bytes() > kSampledDeadlineBytes)) {
     ++sample_shift_;
-    index_.filter([this](DeadlineIndex::Entry& entry) ASHLAR_REQUIRES(mutex_) {
+    index_.filter([this](DeadlineIndex::Entry& entry) ASHLAR_UNCHECKED_LOCKING {
       entry.sample_shift = std::max(entry.sample_shift, sample_shift_);
       return is_sampled(entry.key);
     });

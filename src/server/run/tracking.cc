@@ -150,8 +150,8 @@ void Tracking::remember(std::string_view name, uint64_t client_id) {
   if (std::ranges::binary_search(readers, client_id)) return;
   // A key that is never written would otherwise collect the ids of all past connections.
   if (readers.size() > 2 * trackers_.size()) {
-    const auto& trackers = trackers_;
-    item_count_ -= std::erase_if(readers, [&](uint64_t id) { return !trackers.contains(id); });
+    item_count_ -= std::erase_if(
+        readers, [this](uint64_t id) ASHLAR_UNCHECKED_LOCKING { return !trackers_.contains(id); });
   }
   readers.insert(std::ranges::lower_bound(readers, client_id), client_id);
   ++item_count_;
