@@ -122,6 +122,34 @@ TEST(TransactionSimulation, TheDeathOfAnyNodeFreesTheLocksWithinFiveSeconds) {
   }
 }
 
+// The leader sleeps through the election of its successor, and wakes up cut off from it.
+TEST(TransactionSimulation, AFormerLeaderDeniesNoDecision) {
+  const auto script = [](cluster_sim::Cluster& nodes) {
+    cluster_sim::World& world = nodes.world;
+    world.run_for(2 * kSecond);
+    cluster_sim::Process& former = *nodes.leaders(1).at(0);
+    former.machine().paused_until = world.now() + 4 * kSecond;
+    for (const auto& [id, machine] : nodes.machines) {
+      if (id != former.id()) nodes.cuts.insert({{id, former.id()}, {former.id(), id}});
+    }
+    world.run_for(3500 * cluster_sim::kMillisecond);
+    if (nodes.leaders(1).size() != 2) world.fail("there is no successor");
+    former.after(0, [&] {
+      cluster::Request question{.verb = cluster::Verb::kAsk, .branch = 1};
+      question.slots = cluster::SlotRange::all();
+      former.host().find(1)->participant.receive(question, [&](const cluster::Response& response) {
+        if (response.outcome == cluster::Outcome::kOk) world.fail("a former leader has answered");
+      });
+    });
+    world.run_for(10 * kSecond);
+  };
+  planted_bug = "answer-without-quorum";
+  const std::string failure = cluster_sim::run_script(1, 3, script, false, 1).failure;
+  planted_bug = {};
+  EXPECT_TRUE(failure.ends_with("has answered")) << failure;
+  EXPECT_EQ(cluster_sim::run_script(1, 3, script, false, 1).failure, "");
+}
+
 // The sweeper deletes the head of an expired collection, which a transaction may still have seen.
 TEST(TransactionSimulation, BackgroundWorkGivesWayToLocks) {
   const auto script = [](cluster_sim::Cluster& nodes) {
@@ -222,7 +250,6 @@ TEST(ClusterSimulation, Replay) {
 Focus focus_for(std::string_view bug, Focus usual) {
   if (bug == "node-uses-own-clock" || bug == "rewind-revives-keys") return Focus::kClocks;
   if (bug == "read-without-read-index") return Focus::kPartitions;
-  if (bug == "answer-without-quorum") return Focus::kStaleLeaders;
   return bug == "ack-before-sync" ? Focus::kPowerCuts : usual;
 }
 
@@ -266,11 +293,11 @@ INSTANTIATE_TEST_SUITE_P(ClusterSimulation, PlantedBug,
                                          "rewind-revives-keys", "ack-before-sync"),
                          name_of_test);
 INSTANTIATE_TEST_SUITE_P(TransactionSimulation, PlantedBugOfTransactions,
-                         testing::Values("abort-keeps-branch", "answer-without-quorum",
-                                         "decision-deleted-early", "locks-not-rebuilt",
-                                         "read-shard-not-confirmed", "read-passes-lock",
-                                         "read-keeps-old-snapshot", "cut-skips-wait",
-                                         "cut-skips-pause", "apply-can-be-refused"),
+                         testing::Values("abort-keeps-branch", "decision-deleted-early",
+                                         "locks-not-rebuilt", "read-shard-not-confirmed",
+                                         "read-passes-lock", "read-keeps-old-snapshot",
+                                         "cut-skips-wait", "cut-skips-pause",
+                                         "apply-can-be-refused"),
                          name_of_test);
 
 }  // namespace ashlar::cluster_simulation_test

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "api/verify.h"
+#include "base/chunked_string.h"
 #include "base/coding.h"
 #include "care/repair.h"
 #include "env/sim/sim_env.h"
@@ -350,8 +351,9 @@ class HeadsModel : public Heads {
         continue;
       }
       const uint64_t deadline = random_.one_in(8) ? transaction.now_ms() + 5'000 : 0;
-      const Stored stored{Recipe{random_.next(), random_.one_in(20) ? 2'000U : 20U}.make(),
-                          kind == 4 || random_.one_in(30) ? head_expiry(deadline) : deadline};
+      Stored stored{Recipe{random_.next(), random_.one_in(20) ? 2'000U : 20U}.make(),
+                    kind == 4 || random_.one_in(30) ? head_expiry(deadline) : deadline};
+      if (stored.value.starts_with(kChunkedStringType)) stored.value[0] = 'v';
       ASSERT_OK(transaction.set_until(numbered(i), stored.value, stored.expiry));
       model_[numbered(i)] = stored;
     }

@@ -180,6 +180,7 @@ def test_arities_and_key_positions_are_those_of_redis(client, redis_server):
     assert all(len(entry) == 10 for entry in ours.values())
     # Redis 7.0 wants two arguments after these, although a command may have none.
     shared = set(ours) & set(theirs) - {b"command|getkeys", b"command|getkeysandflags"}
+    shared -= {b"zrank", b"zrevrank"}  # it lacks their option WITHSCORE
     assert len(shared) > 200
     assert {name: [ours[name][1], *ours[name][3:6]] for name in shared} == {
         name: [theirs[name][1], *theirs[name][3:6]] for name in shared}

@@ -79,7 +79,7 @@ std::vector<SettingSpec> cluster_specs() {
                            parse_setting(text, Units::kNone, 1, UINT16_MAX));
          return {};
        }},
-      {"gateway-port", "PORT", "where clients without cluster mode reach the whole cluster (none)",
+      {"gateway-port", "PORT", "where clients without cluster mode reach the whole cluster, if set",
        [](Text text, Configuration& to) -> Status {
          ASHLAR_TRY_ASSIGN(to.settings.cluster.gateway_port,
                            parse_setting(text, Units::kNone, 0, UINT16_MAX));
