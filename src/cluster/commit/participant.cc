@@ -220,7 +220,8 @@ void Participant::grant_waiting() {
     const auto is_ahead = [&](const Call& other) {
       return conflict(other.request.locks, request.locks);
     };
-    if (request.branch == 0 && std::any_of(waiting_.begin(), call, is_ahead))
+    if (obstacle != Obstacle::kLasting && request.branch == 0 &&
+        std::any_of(waiting_.begin(), call, is_ahead))
       obstacle = Obstacle::kLasting;
     if (request.locks.mode == LockMode::kBarrier && ASHLAR_MUTANT("cut-skips-wait"))
       obstacle = Obstacle::kNone;

@@ -11,6 +11,8 @@ namespace {
 
 // After so many races lost for locks that it had not known of, a job locks everything.
 constexpr int kRacesBeforeAllLocks = 6;
+// Two jobs with so many slots nearly always have one in common.
+constexpr std::size_t kManySlots = 256;
 
 class SpanAttempt {
  public:
@@ -29,6 +31,7 @@ class SpanAttempt {
 
  private:
   bool writes() const { return job_.locks.mode == LockMode::kExclusive; }
+  Status lock(bool in_order);
   Outcome ended();
   Result<bool> replay();
   Outcome commit(ByShard<std::string> operations);
@@ -38,6 +41,18 @@ class SpanAttempt {
   std::unique_ptr<Span> span_;
   LockedAccess access_;
 };
+
+// Jobs with many slots line up at their first shard, and then find the others free or about to be.
+Status SpanAttempt::lock(bool in_order) {
+  ByShard<Request> requests = access_.plan(job_.locks, job_.keys);
+  if (job_.add_checks) job_.add_checks(access_, &requests);
+  if (!in_order && job_.locks.ids.size() >= kManySlots && requests.size() > 1) {
+    ByShard<Request> first;
+    first.insert(requests.extract(requests.begin()));
+    ASHLAR_TRY(access_.lock(std::move(first), true));
+  }
+  return access_.lock(std::move(requests), in_order);
+}
 
 // After a failure of the access.
 Outcome SpanAttempt::ended() {
@@ -62,10 +77,7 @@ Result<bool> SpanAttempt::replay() {
 
 Outcome SpanAttempt::run(bool in_order, bool* is_fenced) {
   if (!span_->topology()->is_complete()) return Outcome::kLost;
-  ByShard<Request> requests = access_.plan(job_.locks, job_.keys);
-  if (job_.add_checks) job_.add_checks(access_, &requests);
-  const Result<bool> has_committed =
-      access_.lock(std::move(requests), in_order).ok() ? replay() : false;
+  const Result<bool> has_committed = lock(in_order).ok() ? replay() : false;
   if (!access_.failure().ok()) return ended();
   status = has_committed.status();
   if (has_committed.value_or(true)) return Outcome::kOk;
