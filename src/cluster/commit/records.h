@@ -33,7 +33,7 @@ struct PrepareRecord {
 // The last write that a gateway has sent on one lane. It tells a repeated request from a new one.
 struct Receipt {
   // Far longer than a gateway repeats a request.
-  static constexpr uint64_t kLifetimeMs = 24 * 3'600'000;
+  static constexpr uint64_t kLifetimeMs = uint64_t{24} * 3'600'000;
   // A longer reply is not kept.
   static constexpr std::size_t kMaximumReplyBytes = std::size_t{256} << 10;
 

@@ -83,7 +83,8 @@ void CallService::serve(Loop& loop, const CallHub::Caller& from, std::string_vie
     from.send(CallHub::Frame::kReply, response.encode());
   };
   std::optional<Request> request = Request::decode(payload);
-  const std::shared_ptr<Replica> replica = request ? view_->find(request->group) : nullptr;
+  if (!request) return answer({Outcome::kLost});
+  const std::shared_ptr<Replica> replica = view_->find(request->group);
   if (replica == nullptr || replica->group == kMetaGroup) return answer({Outcome::kLost});
   Respond respond = [&carrier, answer](Response response) {
     carrier.post([answer, response = std::move(response)] { answer(response); });

@@ -30,6 +30,7 @@ ByShard<Request> to_every_shard(const Span& span, Verb verb, uint64_t cut) {
 Responses ask_leaders(const Coordinator& coordinator, const Topology& topology,
                       const Request& request) {
   std::vector<std::pair<Target, Request>> calls;
+  calls.reserve(topology.shards.size());
   for (const ShardView& shard : topology.shards)
     calls.emplace_back(Target::leader_of(shard), request);
   return wait_for(

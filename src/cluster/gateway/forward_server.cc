@@ -168,7 +168,8 @@ void ForwardServer::read_mail() {
                         encode_fields(ForwardedReply{.kind = ForwardedReply::Kind::kWaits,
                                                      .text = notice.memo,
                                                      .timeout_ms = notice.timeout_ms}));
-    if (client->ends_with_error) end_wait(*client, *client->ends_with_error);
+    if (const std::optional<bool> with_error = client->ends_with_error)
+      end_wait(*client, *with_error);
   }
 }
 

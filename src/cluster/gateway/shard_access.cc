@@ -96,8 +96,10 @@ Status LockedAccess::lock(ByShard<Request> requests, bool in_order) {
   }
   for (auto& [shard, response] : responses.of_shard) {
     if (locked_ns_ == 0) now_ms_ = std::min(now_ms_, response.now_ms);
-    for (StoredRow& row : response.rows)
-      known.try_emplace(std::string(row.key), KnownRow{std::move(row)});
+    for (StoredRow& row : response.rows) {
+      std::string key = row.key;
+      known.try_emplace(std::move(key), KnownRow{std::move(row)});
+    }
   }
   if (locked_ns_ == 0) locked_ns_ = redis::steady_ns();
   return {};
@@ -118,11 +120,11 @@ bool LockedAccess::has_claimed(LockId id) const {
 
 Result<const Cut*> LockedAccess::cut_for_query(std::string_view /*prefix*/) {
   ASHLAR_TRY(claim({.covers_shard = true}, {}));
-  if (!cut_) {
-    ASHLAR_TRY(note(remember(
-        wait_for([&](TakeResponses done) { span_.pin(0, &cut_.emplace(), std::move(done)); }))));
-  }
-  return &*cut_;
+  if (cut_) return &*cut_;
+  Cut* const cut = &cut_.emplace();
+  ASHLAR_TRY(
+      note(remember(wait_for([&](TakeResponses done) { span_.pin(0, cut, std::move(done)); }))));
+  return cut;
 }
 
 Responses LockedAccess::send(ByShard<Request> requests) {
