@@ -89,7 +89,7 @@ Status complete_library(Scripting& scripting, const Call& call, Library* library
 FunctionCatalogue::Pointer with_known_imports(Functions& functions,
                                               const FunctionCatalogue::Pointer& stored) {
   const Locked lock(functions.mutex);
-  const FunctionCatalogue::Pointer& known = functions.with_imports;
+  const FunctionCatalogue::Pointer known = functions.with_imports;
   return known != nullptr && known->stamp() == stored->stamp() ? known : stored;
 }
 
