@@ -130,8 +130,9 @@ bool Link::leave_gateway(const Status& status, std::span<const Reply> replies) {
   url.address = all.back();
   all.pop_back();
   auto router = client::Router::open(url, options_);
-  if (router.ok()) router_ = *std::move(router);
-  return router.ok();
+  if (!router.ok()) return false;
+  router_ = *std::move(router);
+  return true;
 }
 
 StatusCode Link::code_of_lost(const OpenTransaction& open) const {
