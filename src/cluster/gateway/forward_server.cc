@@ -80,9 +80,6 @@ bool ForwardServer::set_up(ForwardedClient& client) {
   client.database = request.database;
   client.wait.memo = request.memo;
   client.route.is_forwarded = true;
-  redis::Route::Findings& found = client.route.findings();
-  found.slots = request.slots;
-  found.uses_whole_shard = request.scans_cluster;
   return true;
 }
 

@@ -174,7 +174,12 @@ Result<bool> GatewayRouter::route_on_gateway(Client& client, redis::Venue& venue
 
 bool GatewayRouter::route_forwarded(Client& client, redis::Venue& venue) {
   const ForwardedRequest& request = as_forwarded(client).forwarded;
-  const redis::Route::Findings& found = client.route.findings();
+  redis::Route::Findings& found = client.route.findings();
+  // A request that runs again, because its batch has failed, has lost its findings.
+  if (found.slots.empty()) {
+    found.slots = request.slots;
+    found.uses_whole_shard = request.scans_cluster;
+  }
   client.route.running = {};
   const std::shared_ptr<Replica> replica = view().find(request.group);
   if (replica == nullptr || replica->shard->is_closed() || !replica->leadership.serves() ||
