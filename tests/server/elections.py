@@ -8,7 +8,8 @@ import re
 import threading
 
 # What a node, `ashlar` and `redis-cli --cluster check` say while a leader changes.
-REFUSAL = re.compile(r"\b(MOVED|TRYAGAIN|CLUSTERDOWN|UNCERTAIN)\b|may or may not|Nodes don't agree")
+REFUSAL = re.compile(r"\b(MOVED|TRYAGAIN|CLUSTERDOWN|UNCERTAIN)\b|may or may not|"
+                     r"Nodes don't agree|leader has changed")
 REPETITIONS = 3
 
 _running = threading.local()

@@ -196,12 +196,17 @@ def test_commands_about_engines_answer_or_refuse_inside_transactions(cluster, cl
     ([], "x", True), ([], "z", False), (["REV"], "1", True)])
 def test_a_range_conflicts_only_on_the_keys_that_it_has_passed(cluster, client, options, written,
                                                                conflicts):
-    client("MSET", *"a1c1e1g1")
-    client("ASH.BEGIN")
-    assert len(client("ASH.RANGE", "0", "y", *options)[1]) == (4 if "LIMIT" in options else 8)
-    cluster.nodes[1].gateway()("SET", written, 2)
-    client("SET", "~", 1)
-    assert client("ASH.COMMIT").split()[0] == ("TXCONFLICT" if conflicts else "OK")
+    def check():
+        client("DEL", written)
+        client("MSET", *"a1c1e1g1")
+        client("ASH.BEGIN")
+        assert len(client("ASH.RANGE", "0", "y", *options)[1]) == (4 if "LIMIT" in options else 8)
+        cluster.nodes[1].gateway()("SET", written, 2)
+        client("SET", "~", 1)
+        reply = client("ASH.COMMIT")
+        assert reply.split()[0] == ("TXCONFLICT" if conflicts else "OK"), reply
+
+    cluster.tolerate_elections(check)
 
 
 def test_import_and_export_keep_all_types_and_databases(cluster, client, tmp_path):
