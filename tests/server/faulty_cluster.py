@@ -221,9 +221,6 @@ class FaultyCluster(Cluster):
             node.process.send_signal(signal.SIGCONT)
 
     def restart(self, node):
-        # Without replicas it knows no other node.
-        if node in self.leaving and "--cluster-join" in node.flags:
-            node.set_flag("--cluster-join", self.address_of(self.members()[0]))
         try:
             node.start()
         except AssertionError:

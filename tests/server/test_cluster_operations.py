@@ -121,6 +121,18 @@ def test_a_step_is_refused_right_after_another_node_has_frozen(make_cluster, ste
         assert "add FORCE" in node.call("ASH.CLUSTER", step, node.cluster_address)
 
 
+def test_a_node_without_replicas_learns_of_its_removal_after_a_restart(make_cluster):
+    cluster = make_cluster(shards=1).start()
+    node = cluster.join()
+    cluster.settle()
+    assert node.call("ASH.CLUSTER", "REMOVE", node.cluster_address) == "OK"
+    assert node.process.wait(60) == 0
+    node.set_flag("--cluster-join", f"127.0.0.1:{free_port()}")
+    node.start()
+    assert node.process.wait(20) == 0
+    assert node.log.read_text().count("its folder can be deleted") == 2
+
+
 def test_founders_with_empty_databases_form_a_cluster(make_cluster):
     cluster = make_cluster(shards=1)
     for node in cluster.nodes:

@@ -29,6 +29,7 @@ std::set<net::Address> NodeFinder::addresses_to_ask(const Topology& topology) co
   const redis::ClusterSettings& settings = context_.server.settings.cluster;
   std::set<net::Address> addresses(settings.founders.begin(), settings.founders.end());
   if (settings.join) addresses.insert(*settings.join);
+  addresses.insert(context_.identity.last_members.begin(), context_.identity.last_members.end());
   std::vector<net::Address> live;
   for (const auto& [id, node] : topology.nodes) {
     if (!node.is_up()) continue;

@@ -10,8 +10,8 @@
 namespace ashlar::cluster {
 
 // A node tells its address in each handshake, so two nodes lose each other only if both move. The
-// finder asks the addresses of --cluster-init or --cluster-join, and the nodes that are up, where
-// the others are. The search ends once every node has made a handshake.
+// finder asks the addresses of --cluster-init or --cluster-join, Identity::last_members and the
+// nodes that are up where the others are. The search ends once every node has made a handshake.
 //
 // Ownership: the dialer has to be stopped before the finder is destroyed.
 // Threads:   one.

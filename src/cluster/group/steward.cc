@@ -37,6 +37,18 @@ Status advance_log_time(Replica& replica) {
                          [turn](const Status& /*outcome*/) {});
 }
 
+// Without its meta replica a node knows no other after a restart, and would not learn of its
+// removal.
+Status keep_members(const GroupContext& context, const Topology& topology) {
+  Identity identity = context.identity;
+  identity.last_members.clear();
+  for (const auto& [id, node] : topology.nodes) {
+    if (id != identity.node && node.is_listed && node.entry.state != NodeState::kRemoved)
+      identity.last_members.push_back(node.entry.address);
+  }
+  return identity.store(context.env, context.server.settings.dir);
+}
+
 }  // namespace
 
 void Steward::start(Host* host) {
@@ -101,6 +113,9 @@ void Steward::do_round(const std::map<GroupId, ReplicaId>& wanted) {
   std::ranges::transform(replicas, held.begin(), &Replica::slots);
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     if (was_removed(*replicas[i], *topology)) {
+      const Status kept =
+          replicas[i]->group == kMetaGroup ? keep_members(context_, *topology) : Status();
+      note(kept, "members not stored", kMetaGroup);
       host().remove(replicas[i]);
     } else if (const redis::Shard::Lease lease = replicas[i]->shard->try_lease()) {
       attend(*replicas[i], context_.memory.extra_for(held[i], held));

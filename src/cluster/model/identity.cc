@@ -84,6 +84,7 @@ Result<Identity> Identity::load(Env& env, const std::string& folder) {
                     read_address(&in), in.varint() != 0, {}};
   ASHLAR_TRY_ASSIGN(identity.founding, Founding::decode(in.prefixed()));
   if (in.left() > 0) identity.former_clusters = raft::read_ids(&in);
+  while (in.ok() && in.left() > 0) identity.last_members.push_back(read_address(&in));
   return identity;
 }
 
@@ -93,7 +94,8 @@ Status Identity::store(Env& env, const std::string& folder) const {
   append_address(&body, address);
   append_varint(&body, is_set_up ? 1 : 0);
   append_prefixed(&body, founding.encode());
-  if (!former_clusters.empty()) raft::append_ids(&body, former_clusters);
+  if (!former_clusters.empty() || !last_members.empty()) raft::append_ids(&body, former_clusters);
+  for (const net::Address& member : last_members) append_address(&body, member);
   std::string bytes(kIdentityMagic);
   append_fixed(&bytes, crc32c(body));
   return replace_file(env, join_path(folder, kIdentityFileName), bytes + body);

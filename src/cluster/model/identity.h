@@ -58,6 +58,8 @@ struct Identity {
   Founding founding;
   // The clusters whose data this node has recovered. Their nodes are told to stop.
   std::vector<uint64_t> former_clusters{};
+  // The nodes that it knew when it lost its copy of the node table.
+  std::vector<net::Address> last_members{};
 };
 
 bool has_interrupted_recovery(Env& env, const std::string& folder);
