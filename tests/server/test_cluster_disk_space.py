@@ -194,3 +194,22 @@ def test_a_node_whose_data_and_log_are_frozen_redirects_its_clients(make_cluster
     cluster.settle()
     cluster.check_replicas()
     assert "the disk does not respond" in node.log.read_text()
+
+
+def test_a_full_disk_fails_batches_of_forwarded_writes_one_by_one(make_cluster):
+    cluster = make_cluster(32, shards=1, gateway=True)
+    value = os.urandom(4000)
+
+    def write_until_refused(number):
+        client, stored, refusals = cluster.nodes[number % 3].gateway(), [], 0
+        while refusals < 20:
+            key = f"{number}:{len(stored)}"
+            if is_refused(client("SET", key, value)):
+                refusals += 1
+            else:
+                stored.append(key)
+        assert client("EXISTS", *stored, f"{number}:{len(stored)}") == len(stored)
+
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(write_until_refused, range(16)))
+    assert len(cluster.running()) == 3
