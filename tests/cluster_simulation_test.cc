@@ -2,10 +2,13 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 #include <iostream>
+#include <memory>
 
 #include "base/mutants.h"
 #include "cluster/commit/commit_checks.h"
+#include "cluster/commit/operations.h"
 #include "cluster/commit/span.h"
 #include "cluster_sim/process.h"
 #include "cluster_sim/simulation.h"
@@ -148,6 +151,49 @@ TEST(TransactionSimulation, AFormerLeaderDeniesNoDecision) {
   planted_bug = {};
   EXPECT_TRUE(failure.ends_with("has answered")) << failure;
   EXPECT_EQ(cluster_sim::run_script(1, 3, script, false, 1).failure, "");
+}
+
+// A blocked client waits for a key of a shard that is not the transaction's home.
+TEST(TransactionSimulation, AnAppliedBranchWakesABlockedClient) {
+  const auto script = [](cluster_sim::Cluster& nodes) {
+    using cluster::Span;
+    nodes.world.run_for(2 * kSecond);
+    cluster_sim::Process& process = *nodes.process(1);
+    Span sleeper(&process.coordinator(), cluster::LockMode::kExclusive);
+    Span writer(&process.coordinator(), cluster::LockMode::kExclusive);
+    const auto shard_of = [&](std::string_view key) {
+      return writer.shard_of(cluster::slot_of(key));
+    };
+    const int home = shard_of("b");
+    const int other = shard_of("a");
+    if (home == other) return nodes.world.fail("both keys are on one shard");
+    const auto run = [&](const std::function<void(cluster::TakeResponses)>& step) {
+      bool is_done = false;
+      process.after(0, [&] { step([&](const cluster::Responses& all) { is_done = all.ok(); }); });
+      if (!nodes.world.run_until(kSecond, [&] { return is_done; }))
+        nodes.world.fail("a step fails");
+    };
+    cluster::ByShard<cluster::Request> locks;
+    locks[other].locks.add(cluster::slot_of("a"));
+    run([&](auto done) { sleeper.lock(locks, false, done); });
+    const auto is_woken = std::make_shared<bool>(false);
+    process.after(
+        0, [&] { sleeper.await({{other, {"a"}}}, false, [is_woken] { *is_woken = true; }); });
+    locks[home].locks.add(cluster::slot_of("b"));
+    run([&](auto done) { writer.lock(locks, true, done); });
+    cluster::ByShard<std::string> operations;
+    for (const char* key : {"a", "b"})
+      cluster::append_operation(&operations[shard_of(key)], {EntryKind::kSet, key, "value"});
+    if (*is_woken) nodes.world.fail("the client is woken too early");
+    run([&](auto done) { writer.commit(operations, home, done); });
+    nodes.world.run_for(50 * cluster_sim::kMillisecond);
+    if (!*is_woken) nodes.world.fail("the client still waits");
+  };
+  planted_bug = "apply-wakes-no-client";
+  const std::string failure = cluster_sim::run_script(1, 3, script, false, 3).failure;
+  planted_bug = {};
+  EXPECT_TRUE(failure.ends_with("still waits")) << failure;
+  EXPECT_EQ(cluster_sim::run_script(1, 3, script, false, 3).failure, "");
 }
 
 // The sweeper deletes the head of an expired collection, which a transaction may still have seen.

@@ -290,6 +290,8 @@ void Process::run_batch(const std::shared_ptr<Replica>& replica, const std::shar
   const Status own = share.excludes_commands
                          ? cluster::not_leader()
                          : transaction.all_or_nothing([&] { return body(*replica, transaction); });
+  for (const WriteSet::Write& write : transaction.writes().journal())
+    watches_.note_write(write.key);
   const bool has_writes = !transaction.writes().empty();
   const auto end = [this, turn, done, own, partner, has_writes](const Status& outcome) {
     if (has_stopped_) return;

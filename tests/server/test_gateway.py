@@ -1,5 +1,7 @@
 """The gateway port: a cluster of 8 shards answers as one Redis does."""
+import concurrent.futures
 import json
+import threading
 import time
 from types import SimpleNamespace
 
@@ -367,6 +369,43 @@ def test_a_collection_that_a_transaction_has_seen_outlives_its_deadline(cluster,
     assert client.pipeline([["PEXPIRE", first, 500], ["PING"]])[0] == 1
     reply = client("EVAL", script, 2, first, second, reads)
     assert len(client("HGETALL", first)) == (100 if reply == "OK" else 0), reply
+
+
+@pytest.mark.parametrize("spans_shards", [False, True])
+def test_a_slow_client_with_watch_wins_against_fast_ones(cluster, client, spans_shards):
+    keys = keys_on_shards(cluster)[:1 + spans_shards]
+    is_over = threading.Event()
+
+    def increment(own, pause):
+        assert own("WATCH", *keys) == "OK"
+        time.sleep(pause)
+        replies = own.pipeline([["MULTI"], *(["INCR", key] for key in keys), ["EXEC"]])
+        return replies[-1] != NULL_ARRAY
+
+    def compete(node):
+        own, wins = node.gateway(), 0
+        while not is_over.is_set():
+            wins += increment(own, 0)
+        return wins
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        rivals = [pool.submit(compete, node) for node in cluster.nodes]
+        try:
+            wait_until(lambda: client("EXISTS", keys[0]))
+            wins = sum(increment(client, 0.06) for _ in range(25))
+        finally:
+            is_over.set()
+    assert wins >= 2
+    assert int(client("GET", keys[0])) == wins + sum(rival.result() for rival in rivals)
+
+
+def test_a_watch_with_precedence_fails_no_other_transaction(client, other):
+    for _ in range(5):
+        assert client("WATCH", "hot") == other("SET", "hot", 0) == "OK"
+        assert client.pipeline([["MULTI"], ["EXEC"]])[-1] == NULL_ARRAY
+    assert client("WATCH", "hot") == other("WATCH", "hot") == "OK"
+    assert other.pipeline([["MULTI"], ["INCR", "hot"], ["EXEC"]])[-1] == [1]
+    assert client.pipeline([["MULTI"], ["INCR", "hot"], ["EXEC"]])[-1] == NULL_ARRAY
 
 
 def test_every_client_of_ten_hot_accounts_makes_progress(cluster, client):

@@ -13,6 +13,8 @@ namespace {
 constexpr uint64_t kUniqueValueLocks = uint64_t{1} << 30;
 // A command that has not used its turn by then no longer holds up branches.
 constexpr uint64_t kTurnLifetimeNs = 100'000'000;
+// What a binary search costs, in steps of a merge.
+constexpr std::size_t kSearchSteps = 8;
 
 bool holds_up_command(const LockSet& branch, const LockSet& command) {
   const bool conflicts = branch.mode == LockMode::kExclusive ||
@@ -27,8 +29,9 @@ LockId lock_of_unique_value(std::string_view values) {
 }
 
 void LockSet::add(LockId id) {
+  if (ids.empty() || ids.back() < id) return ids.push_back(id);
   const auto at = std::ranges::lower_bound(ids, id);
-  if (at == ids.end() || *at != id) ids.insert(at, id);
+  if (*at != id) ids.insert(at, id);
 }
 
 bool LockSet::contains(LockId id) const {
@@ -39,7 +42,13 @@ bool LockSet::overlaps(const LockSet& other) const {
   if (covers_shard || other.covers_shard) return true;
   const auto [fewer, more] =
       ids.size() < other.ids.size() ? std::pair(this, &other) : std::pair(&other, this);
-  return std::ranges::any_of(fewer->ids, std::bind_front(&LockSet::contains, more));
+  if (fewer->ids.size() < more->ids.size() / kSearchSteps)
+    return std::ranges::any_of(fewer->ids, std::bind_front(&LockSet::contains, more));
+  for (auto a = ids.begin(), b = other.ids.begin(); a != ids.end() && b != other.ids.end();) {
+    if (*a == *b) return true;
+    *a < *b ? ++a : ++b;
+  }
+  return false;
 }
 
 bool LockTable::blocks(const LockSet& locks, bool is_in_batch) const {

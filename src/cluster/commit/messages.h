@@ -30,10 +30,12 @@ enum class Verb : unsigned char {
   kPrepare,
   // Commits `operations` and the decision for the prepared `branches`.
   kDecide,
-  kApply,    // commits what `branch` has prepared
-  kAsk,      // whether `branch`, of the home shard, has committed; it cannot do so afterwards
-  kAwait,    // unlocks, and answers when one of `keys` has been written
-  kWatch,    // returns a token for `keys`, once `locks` are free
+  kApply,  // commits what `branch` has prepared
+  kAsk,    // whether `branch`, of the home shard, has committed; it cannot do so afterwards
+  kAwait,  // unlocks, and answers when one of `keys` has been written
+  // Returns a token for `keys`, once `locks` are free. `limit` is the races that its client has
+  // lost.
+  kWatch,
   kRenew,    // the leases of `tokens`
   kRelease,  // ends `tokens`
   kAbort,    // never sent: drops what `branch` has prepared

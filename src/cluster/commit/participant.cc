@@ -251,13 +251,15 @@ Result<Response> Participant::grant(const Request& request) {
                     .now_ms = transaction_->now_ms(),
                     .has_unique_indexes = has_unique_index(*indexes)};
   if (request.verb == Verb::kWatch) {
-    ASHLAR_TRY(watchers_.watch(response.token, request.keys, *transaction_, *watches_, now_ns_));
+    ASHLAR_TRY(watchers_.watch(response.token, request, *transaction_, *watches_, now_ns_));
     return response;
   }
   if (request.branch != 0 && open_branch(request.branch) == nullptr)
     return Response{Outcome::kLost};
   // The caller still needs the locks to learn whether an earlier attempt has made the change.
   response.has_changed = !watchers_.are_unchanged(request.tokens, response.now_ms);
+  if (!response.has_changed && watchers_.must_give_way(request.tokens, now_ns_))
+    return Response{Outcome::kLost};
   if (request.snapshot == 0) {
     prefetch_rows(request, *transaction_, &response);
   } else {
@@ -328,7 +330,8 @@ void Participant::end_batch(const Status& outcome, bool has_writes) {
 }
 
 void Participant::schedule(bool has_changed) {
-  const bool has_waiting = !waiting_.empty() || watchers_.has_sleeper_to_wake();
+  const bool has_waiting = !waiting_.empty() || (watchers_.has_sleeper_to_wake() &&
+                                                 !ASHLAR_MUTANT("apply-wakes-no-client"));
   uint64_t due_ns = watchers_.release_expired(now_ns_);
   uint64_t prepared_ns = UINT64_MAX;
   for (const auto& [token, branch] : branches_) {

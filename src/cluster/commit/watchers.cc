@@ -11,6 +11,10 @@
 namespace ashlar::cluster {
 namespace {
 
+constexpr uint64_t kLostRacesForPrecedence = 3;
+// It bounds how long a watch has precedence, and how long one gives way.
+constexpr uint64_t kPrecedenceNs = 250'000'000;
+
 redis::Watch begin_watch(redis::WatchTable& table, std::string_view key, bool exists) {
   redis::Watch watch{table.watch(key), {}, exists};
   watch.seen = *watch.key;
@@ -19,16 +23,43 @@ redis::Watch begin_watch(redis::WatchTable& table, std::string_view key, bool ex
 
 }  // namespace
 
-Status Watchers::watch(Token token, std::span<const std::string> keys,
-                       TransactionState& transaction, redis::WatchTable& table, uint64_t now_ns) {
-  WatchedKeys added{{}, now_ns + PinnedSnapshots::kLeaseNs};
-  for (const std::string& key : keys) {
+Status Watchers::watch(Token token, const Request& request, TransactionState& transaction,
+                       redis::WatchTable& table, uint64_t now_ns) {
+  WatchedKeys added{{}, now_ns + PinnedSnapshots::kLeaseNs, now_ns, request.limit};
+  for (const std::string& key : request.keys) {
     ASHLAR_TRY_ASSIGN(const StoredRow row, read_row(transaction, key, false));
     added.watches.push_back(begin_watch(table, key, row.exists));
     added.watches.back().expires_at_ms = deadline_of(row.expiry);
   }
   watched_[token] = std::move(added);
+  if (request.limit >= kLostRacesForPrecedence) with_precedence_.push_back(token);
   return {};
+}
+
+bool Watchers::precedes(const WatchedKeys& first, const WatchedKeys& second, uint64_t now_ns) {
+  if (first.lost_races <= second.lost_races ||
+      now_ns >= std::min(first.begun_ns, second.begun_ns) + kPrecedenceNs) {
+    return false;
+  }
+  std::set<const redis::WatchedKey*> keys;
+  for (const redis::Watch& each : first.watches) {
+    if (each.is_violated(0)) return false;
+    keys.insert(each.key.get());
+  }
+  return std::ranges::any_of(second.watches,
+                             [&](const auto& each) { return keys.contains(each.key.get()); });
+}
+
+bool Watchers::must_give_way(std::span<const Token> tokens, uint64_t now_ns) const {
+  for (const Token rival : with_precedence_) {
+    const auto first = watched_.find(rival);
+    if (first == watched_.end()) continue;
+    for (const Token token : tokens) {
+      const auto own = watched_.find(token);
+      if (own != watched_.end() && precedes(first->second, own->second, now_ns)) return true;
+    }
+  }
+  return false;
 }
 
 bool Watchers::are_unchanged(std::span<const Token> tokens, uint64_t now_ms) const {
@@ -91,6 +122,10 @@ void Watchers::release(Token token) {
 
 uint64_t Watchers::release_expired(uint64_t now_ns) {
   std::erase_if(watched_, [now_ns](const auto& each) { return each.second.expires_ns <= now_ns; });
+  for (; !with_precedence_.empty(); with_precedence_.pop_front()) {
+    const auto oldest = watched_.find(with_precedence_.front());
+    if (oldest != watched_.end() && now_ns < oldest->second.begun_ns + kPrecedenceNs) break;
+  }
   for (; !sleepers_.empty() && sleepers_.front().expires_ns <= now_ns; sleepers_.pop_front())
     sleepers_.front().respond({});
   uint64_t due_ns = sleepers_.empty() ? UINT64_MAX : sleepers_.front().expires_ns;

@@ -322,7 +322,12 @@ void Gateway::Errand::finish(std::string reply) {
     client.record->is_blocked = false;
     client.is_closing = client.is_closing || client.has_hung_up;
   }
-  if (unit_.kind == Unit::Kind::kExec) client.discard();
+  if (unit_.kind == Unit::Kind::kExec) {
+    const bool has_lost = reply == "*-1\r\n" || reply == "_\r\n";
+    if (!client.watches.empty())
+      client.route.lost_watches = has_lost ? client.route.lost_watches + 1 : 0;
+    client.discard();
+  }
   if (unit_.kind != Unit::Kind::kRun) {
     executor_.finish(client, unit_.requests, std::move(reply));
   } else if (reply.starts_with('*')) {

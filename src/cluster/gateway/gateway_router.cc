@@ -53,6 +53,11 @@ Status check_forwarded_nested(Client& client, const Command& command, redis::Arg
   return check_nested_locks(client, std::move(added));
 }
 
+Status return_to_gateway(Client& client) {
+  client.route.findings().spans_shards = client.route.running.is_interrupted = true;
+  return Status::busy("the command must run across shards");
+}
+
 // A write that takes a unique value has to ask all shards.
 Status send_to_all_shards(Client& client) {
   if (client.route.group || client.request().command->has(redis::kOwnCommit)) {
@@ -60,8 +65,7 @@ Status send_to_all_shards(Client& client) {
                                 "a new value of a unique index concerns all shards; use the "
                                 "gateway port for this command");
   }
-  client.route.findings().spans_shards = client.route.running.is_interrupted = true;
-  return Status::busy("the command must run across shards");
+  return return_to_gateway(client);
 }
 
 // One run of a command in the batch of a shard that has a unique index, or for a gateway.
@@ -76,7 +80,8 @@ class WrappedRun {
       id_ = &request.id;
       ASHLAR_TRY_ASSIGN(const bool has_run, replay());
       if (has_run) return {};
-      if (!request.watches.empty() && !are_unchanged(view, request)) {
+      ASHLAR_TRY_ASSIGN(const bool are_intact, check_watches(view, request));
+      if (!are_intact) {
         ++view.context.coordinator.counters.conflicts;
         call_.reply.null_array();
         return {};
@@ -97,10 +102,15 @@ class WrappedRun {
   }
 
  private:
-  bool are_unchanged(const ClusterView& view, const ForwardedRequest& request) const {
+  // One that must give way returns to its gateway, which tries again.
+  Result<bool> check_watches(const ClusterView& view, const ForwardedRequest& request) const {
+    if (request.watches.empty()) return true;
     const std::shared_ptr<Replica> replica = view.find(request.group);
-    return replica != nullptr &&
-           replica->participant.watchers().are_unchanged(request.watches, call_.store.now_ms());
+    if (replica == nullptr) return false;
+    const Watchers& watchers = replica->participant.watchers();
+    if (!watchers.are_unchanged(request.watches, call_.store.now_ms())) return false;
+    if (!watchers.must_give_way(request.watches, view.context.env.monotonic_ns())) return true;
+    return return_to_gateway(client_);
   }
 
   Status store_receipt(std::optional<std::string_view> reply) const {

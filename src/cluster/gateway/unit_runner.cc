@@ -187,6 +187,7 @@ Status UnitRunner::watch(Client& client, SpanWork* work) const {
       target = Target::leader_of(shard);
       request.verb = Verb::kWatch;
       request.may_wait = true;
+      request.limit = client.route.lost_watches;
       request.locks.add(static_cast<LockId>(slot_of(name)));
       request.keys.push_back(stored_key_of(client.database, name));
     }

@@ -110,6 +110,7 @@ struct Route {
   bool is_gateway = false;          // a client of the gateway port
   bool is_forwarded = false;        // it stands for a client of a gateway, for one request
   std::size_t single_requests = 0;  // of a gateway's pipeline: so many are not run together
+  uint64_t lost_watches = 0;  // of a gateway's client: its EXECs in a row that WATCH has ended
   // ASH.SHARD: the group for commands without keys, and the slots that it must have, or -1.
   std::optional<uint32_t> group;
   int first_slot = -1;
