@@ -194,6 +194,8 @@ const SortedRuns::Item* find_in_range(const Memtable& memtable, const ItemRange&
     return item.head == sought.head && compare_keys(memtable.key_at(item.record), sought.key) < 0;
   };
   if (range.from == range.to || !is_lower(*range.from)) return range.from;
+  // As when a queue's first item is sought behind the tombstones of earlier ones.
+  if (is_lower(range.to[-1])) return range.to;
   return std::partition_point(range.from + 1, range.to, is_lower);
 }
 

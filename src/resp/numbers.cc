@@ -61,10 +61,11 @@ std::optional<long double> parse_long_double(std::string_view text) {
 
 std::string format_double(double value) {
   if (std::isinf(value)) return value > 0 ? "inf" : "-inf";
-  if (value != 0 && std::abs(value) < kExactIntegers && value == std::trunc(value)) {
-    return std::to_string(static_cast<int64_t>(value));
-  }
   std::array<char, 32> text{};
+  if (value != 0 && std::abs(value) < kExactIntegers) {
+    if (const auto whole = static_cast<int64_t>(value); static_cast<double>(whole) == value)
+      return {text.data(), std::to_chars(text.data(), text.data() + text.size(), whole).ptr};
+  }
   char* const end =
       std::to_chars(text.data(), text.data() + text.size(), value, std::chars_format::general, 17)
           .ptr;

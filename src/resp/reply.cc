@@ -27,6 +27,27 @@ class NumberLine {
   std::size_t size_;
 };
 
+constexpr std::size_t kShortBulkBytes = 100;
+
+// A whole frame, because one append costs less than three.
+class ShortBulk {
+ public:
+  explicit ShortBulk(std::string_view content) {
+    char* end = bytes_.data();
+    *end++ = '$';
+    if (content.size() >= 10) *end++ = static_cast<char>('0' + content.size() / 10);
+    *end++ = static_cast<char>('0' + content.size() % 10);
+    end = std::copy_n("\r\n", 2, end);
+    end = std::copy_n("\r\n", 2, std::ranges::copy(content, end).out);
+    size_ = static_cast<std::size_t>(end - bytes_.data());
+  }
+  std::string_view view() const { return {bytes_.data(), size_}; }
+
+ private:
+  std::array<char, kShortBulkBytes + 8> bytes_;
+  std::size_t size_;
+};
+
 }  // namespace
 
 // [RESP-1]
@@ -49,6 +70,7 @@ void Reply::header(char type, std::size_t count) {
 }
 
 void Reply::bulk(std::string_view bytes) {
+  if (bytes.size() < kShortBulkBytes) return raw(ShortBulk(bytes).view());
   const NumberLine length('$', bytes.size());
   const std::size_t total = length.view().size() + bytes.size() + 2;
   if (!admit(total)) return;

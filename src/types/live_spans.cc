@@ -17,6 +17,7 @@ constexpr std::size_t kSpanBoundBytes = 128;
 // The head is rewritten with every change, so the spans must stay small. Two always fit.
 constexpr std::size_t kMaximumSpans = 8;
 constexpr std::size_t kMaximumSpanBytes = 4 * kSpanBoundBytes;
+constexpr std::size_t kUsualEncodedBytes = 96;
 // Crossing fewer tombstones than this costs less than another seek.
 constexpr uint64_t kTombstonesWorthASeek = 32;
 
@@ -92,6 +93,7 @@ Result<LiveSpans> LiveSpans::decode(std::string_view bytes) {
 std::string LiveSpans::encode() const {
   std::string bytes;
   if (spans_.empty()) return bytes;
+  bytes.reserve(kUsualEncodedBytes);
   append_varint(&bytes, gap_above_);
   for (const Span& span : spans_) {
     append_varint(&bytes, span.gap_below);
@@ -221,6 +223,12 @@ EntryRange LiveSpans::items(Collection& collection, std::string_view from, std::
                             bool reverse) const {
   if (!to.empty() && from >= to) return {};
   if (!is_known()) return collection.items(from, to, reverse);
+  if (spans_.size() == 1) {
+    const std::string end = end_of_span_bound(highest());
+    if (to.empty() || (!end.empty() && end < to)) to = end;
+    from = std::max(from, lowest());
+    return to.empty() || from < to ? collection.items(from, to, reverse) : EntryRange();
+  }
   std::vector<StoredRange> parts;
   for (const Span& span : spans_) {
     StoredRange part{std::string(std::max<std::string_view>(from, span.first)),

@@ -48,6 +48,14 @@ Result<uint64_t> count_entries(const EntryRange& range) {
   return count;
 }
 
+// A guess, which takes the keys between `from` and `to` to be spread evenly.
+bool is_in_upper_half(std::string_view key, std::string_view from, std::string_view to) {
+  if (key < from || key >= to) return false;
+  const std::size_t common = common_prefix_bytes(from, to, std::min(from.size(), to.size()));
+  const uint64_t place = order_prefix64(key.substr(common));
+  return place - order_prefix64(from.substr(common)) > order_prefix64(to.substr(common)) - place;
+}
+
 // The key that is `count` items further on. It is valid until the range advances.
 Result<std::string_view> key_after(const EntryRange& range, uint64_t count) {
   for (; count > 0 && range.begin() != range.end(); --count) ++range.begin();
@@ -245,9 +253,13 @@ Status RankIndex::save(Collection& collection) {
 Result<uint64_t> RankIndex::position_of(Items items, std::string_view key) {
   if (key.empty()) return uint64_t{0};
   ASHLAR_TRY_ASSIGN(const Path path, find(items.collection, key));
-  ASHLAR_TRY_ASSIGN(const uint64_t in_leaf,
-                    count_entries(items.spans.items(items.collection, path.from, key, false)));
-  return path.items_below + in_leaf;
+  const bool is_late = is_in_upper_half(key, path.from, path.to);
+  const EntryRange walked = is_late ? items.spans.items(items.collection, key, path.to, false)
+                                    : items.spans.items(items.collection, path.from, key, false);
+  ASHLAR_TRY_ASSIGN(const uint64_t passed, count_entries(walked));
+  const uint64_t in_leaf = path.branches.back().count;
+  if (passed > in_leaf) return damaged_ranks("a leaf has too many items");
+  return path.items_below + (is_late ? in_leaf - passed : passed);
 }
 
 Result<std::string> RankIndex::key_at(Items items, uint64_t position) {

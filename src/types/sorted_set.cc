@@ -45,7 +45,8 @@ std::string encode_score(double score, bool after = false) {
 }
 
 std::string scored_item_key(std::string_view name, double score) {
-  std::string key = encode_score(score).append(name.substr(0, kStemBytes));
+  std::string key = encode_score(score);
+  key.append(name.substr(0, kStemBytes));
   if (name.size() >= kStemBytes) key += sha256_digest(name);
   return key;
 }
