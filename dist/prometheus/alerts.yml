@@ -20,14 +20,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses over 90% of max-clients."
+          summary: "{{ $labels.instance }} uses over 90% of maxclients."
       - alert: AshlarClientsDropped
         expr: >
           increase(ashlar_rejected_connections_total[5m])
           + increase(ashlar_evicted_clients_total[5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} drops clients because of max-clients or client-memory."
+          summary: "{{ $labels.instance }} drops clients because of maxclients or client-memory."
       - alert: AshlarMemoryOverBudget
         expr: ashlar_memory_used_bytes / ashlar_memory_budget_bytes > 1.2
         for: 15m
