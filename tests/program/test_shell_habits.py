@@ -34,6 +34,7 @@ def test_ways_to_ask_for_help(ashlar):
     for command in ["set", "import", "delete", "update", "stats"]:
         assert ashlar(command, "-h").out == ashlar(stdin=f"{command} -h").out
         assert ashlar(command, "-h").out == ashlar("help", command.upper()).out
+    assert "--source-password-file FILE Redis" in ashlar("import", "-h").out
     assert not (ashlar.folder / "db").exists()
 
 

@@ -80,7 +80,7 @@ std::string help_for(const Command& command) {
   help += "\nOptions:\n";
   for (const auto* options : {&command.options, &common_options()}) {
     for (const CommandOption& option : *options) {
-      help += fmt::format("  {:<22}{}\n", option_form(option), option.help);
+      help += fmt::format("  {:<21} {}\n", option_form(option), option.help);
     }
   }
   return help;
