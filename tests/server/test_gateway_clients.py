@@ -187,7 +187,7 @@ def test_commands_about_engines_answer_or_refuse_inside_transactions(cluster, cl
         assert isinstance(client.pipeline([["ASH.BEGIN"], words, ["ASH.ROLLBACK"]])[1], Error)
         assert client.pipeline([["MULTI"], words, ["EXEC"]])[-1].startswith("EXECABORT")
     assert "ASH.CLUSTER BACKUP" in client("SAVE") and "ASH.CLUSTER BACKUP" in client("BGSAVE")
-    assert "cluster port" in client("ASH.DIGEST")
+    assert "--port" in client("ASH.DIGEST")
 
 
 @pytest.mark.parametrize("options, written, conflicts", [

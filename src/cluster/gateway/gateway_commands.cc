@@ -193,7 +193,7 @@ Status refuse_on_gateway(const redis::Command& command) {
   const char* const advice =
       command.coordinator || command.gateway
           ? "' covers all shards; send it outside MULTI and scripts"
-          : "' covers one shard; send it to the cluster port, after ASH.SHARD";
+          : "' covers one shard; send it to a node's --port, after ASH.SHARD";
   return redis::command_error(redis::ErrorKind::kCrossShard,
                               "'" + std::string(command.name) + advice);
 }

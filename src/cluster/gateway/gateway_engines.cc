@@ -207,7 +207,7 @@ Status locate(Call& call) {
   Status status = call.command.handler(call);
   if (redis::kind_of(status) != redis::ErrorKind::kMoved) return status;
   return redis::command_error(redis::ErrorKind::kCrossShard,
-                              "this node has no replica of the key's shard; use the cluster port");
+                              "this node has no replica of the key's shard; use a node's --port");
 }
 
 }  // namespace

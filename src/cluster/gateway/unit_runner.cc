@@ -295,7 +295,7 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
   return work;
 }
 
-// Those of the cluster port are in the table of this node's writer.
+// Those of the client port are in the table of this node's writer.
 bool UnitRunner::has_intact_watches(const Client& client, const LockedAccess& access) const {
   if (client.route.is_gateway || client.watches.empty()) return access.change().ok();
   const ShardView& shard = *access.topology().of_slot(client.slot);
