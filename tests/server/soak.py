@@ -1,0 +1,278 @@
+#!/usr/bin/python3
+"""Runs five applications on a steady amount of data, checks every answer, and looks for growth.
+
+The second sixth of the run is compared with the last: in an hour, minutes 10 to 20 and 50 to 60.
+Afterwards all data are read back and verified. ASHLAR_SERVER names the server's program.
+Exit codes: 0 passed, 1 a limit was exceeded, 2 bad arguments, 3 a wrong answer or another failure.
+"""
+import argparse
+import contextlib
+import itertools
+import math
+import os
+import shutil
+import signal
+import stat
+import sys
+import tempfile
+import threading
+import time
+import traceback
+from concurrent.futures import FIRST_EXCEPTION, ThreadPoolExecutor, wait
+from pathlib import Path
+from statistics import mean
+from typing import NamedTuple
+
+import pytest
+
+from client import Client
+from cluster import Cluster
+from servers import Ashlar
+from soak_workloads import WORKLOADS
+
+MIB = 1 << 20
+MAXIMUM_GROWTH = 1.25
+MAXIMUM_DISK_PER_LIVE_BYTE = 3
+TOLERANCE = 0.05  # of the rate and the live data; beyond it, the run was not the one asked for
+LINES = 60
+SAMPLE_SECONDS = 5
+PIPELINE_COMMANDS = 500
+ROUNDS_PER_CONNECTION = 100
+REPLY_SECONDS = 1800  # ASH.VERIFY reads everything
+
+
+class WrongAnswer(Exception):
+    pass
+
+
+def check(client, steps):
+    """Sends the commands of a workload in pipelines, and returns their number."""
+    count = 0
+    while batch := list(itertools.islice(steps, PIPELINE_COMMANDS)):
+        replies = client.pipeline([command for command, _ in batch])
+        for (command, expected), reply in zip(batch, replies):
+            if not (expected(reply) if callable(expected) else reply == expected):
+                raise WrongAnswer(f"{command!r:.300}\n  answered {reply!r:.2000}\n"
+                                  f"  expected {expected!r:.2000}")
+        count += len(batch)
+    return count
+
+
+class Driver:
+    """Runs one workload through one port."""
+
+    def __init__(self, workload, port):
+        self.workload = workload
+        self.port = port
+        self.rounds = 0
+        self.commands = 0
+
+    def connect(self):
+        return contextlib.closing(Client(self.port, timeout=REPLY_SECONDS))
+
+    def check(self, steps):
+        with self.connect() as client:
+            check(client, steps)
+
+    def run(self, start, is_over):
+        while True:
+            with self.connect() as client:
+                for _ in range(ROUNDS_PER_CONNECTION):
+                    due = start + self.rounds / self.workload.rounds_per_second
+                    if is_over.wait(due - time.monotonic()):
+                        return
+                    self.commands += check(client, self.workload.round(self.rounds))
+                    self.rounds += 1
+
+
+class Usage(NamedTuple):
+    memory_bytes: float
+    disk_bytes: float
+    descriptors: float
+    cpu_seconds: float
+
+
+class Sample(NamedTuple):
+    seconds: float
+    rounds: int  # of the slowest workload
+    commands: int
+    live_bytes: int
+    written_bytes: int
+    nodes: list[Usage]
+
+
+def disk_bytes(paths):
+    """The allocated size of the files, each counted once."""
+    sizes = {}
+    for path in paths:
+        with contextlib.suppress(FileNotFoundError):
+            file = os.stat(path)
+            if stat.S_ISREG(file.st_mode):
+                sizes[file.st_dev, file.st_ino] = 512 * file.st_blocks
+    return sum(sizes.values())
+
+
+def usage_of(node):
+    assert node.process.poll() is None, f"the server has ended; see {node.log}"
+    process = Path(f"/proc/{node.process.pid}")
+    descriptors = list((process / "fd").iterdir())
+    files = [f"{folder}/{name}" for folder, _, names in os.walk(node.dir) for name in names]
+    ticks = (process / "stat").read_text().rsplit(")", 1)[1].split()[11:13]
+    # A removed file takes space for as long as it is open.
+    return Usage(node.memory_bytes(), disk_bytes(files + descriptors), len(descriptors),
+                 sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK"))
+
+
+def figures(window, node):
+    """The means of one node over consecutive samples."""
+    usages = [sample.nodes[node] for sample in window]
+    commands = max(1, window[-1].commands - window[0].commands)
+    return {"memory MiB": mean(usage.memory_bytes for usage in usages) / MIB,
+            "disk MiB": mean(usage.disk_bytes for usage in usages) / MIB,
+            "descriptors": mean(usage.descriptors for usage in usages),
+            "CPU us/command": 1e6 * (usages[-1].cpu_seconds - usages[0].cpu_seconds) / commands}
+
+
+def progress_line(window):
+    first, last = window[0], window[-1]
+    nodes = [figures(window, node) for node in range(len(last.nodes))]
+    rate = (last.commands - first.commands) / (last.seconds - first.seconds)
+    return "  ".join([
+        f"{last.seconds:5.0f} s", f"commands/s {rate:.0f}", f"live MiB {last.live_bytes / MIB:.0f}",
+        f"written MiB {last.written_bytes / MIB:.0f}",
+        *(f"{name} " + "/".join(f"{node[name]:.0f}" for node in nodes) for name in nodes[0])])
+
+
+def criteria(samples, rounds_per_second, live_bytes):
+    """Yields (is met, description). The samples are evenly spaced, from the start to the end."""
+    sixth = (len(samples) - 1) // 6
+    early, late = samples[sixth:2 * sixth + 1], samples[-sixth - 1:]
+    for name, window in ("early", early), ("late", late):
+        rate = (window[-1].rounds - window[0].rounds) / (window[-1].seconds - window[0].seconds)
+        live = mean(sample.live_bytes for sample in window)
+        yield (max(abs(rate / rounds_per_second - 1), abs(live / live_bytes - 1)) <= TOLERANCE,
+               f"{name} window: {rate:.2f} rounds/s of {rounds_per_second:g}, "
+               f"{live / MIB:.0f} MiB live of {live_bytes / MIB:.0f}")
+    for node in range(len(samples[0].nodes)):
+        before = figures(early, node)
+        for name, after in figures(late, node).items():
+            yield (after <= MAXIMUM_GROWTH * before[name],
+                   f"node {node + 1} {name}: {before[name]:.1f}, then {after:.1f} "
+                   f"({after / max(before[name], 1e-9):.2f} times; limit {MAXIMUM_GROWTH})")
+        peak = max(sample.nodes[node].disk_bytes / sample.live_bytes for sample in late)
+        yield (peak < MAXIMUM_DISK_PER_LIVE_BYTE,
+               f"node {node + 1} peak disk use in the late window: {peak:.2f} times the live data "
+               f"(limit {MAXIMUM_DISK_PER_LIVE_BYTE})")
+
+
+def measure(nodes, drivers, seconds):
+    """Runs the workloads side by side, and returns the samples."""
+    def sample():
+        return Sample(time.monotonic() - start, min(driver.rounds for driver in drivers),
+                      sum(driver.commands for driver in drivers),
+                      sum(driver.workload.live_bytes for driver in drivers),
+                      sum(driver.workload.written_bytes for driver in drivers) - loaded_bytes,
+                      [usage_of(node) for node in nodes])
+
+    loaded_bytes = sum(driver.workload.written_bytes for driver in drivers)
+    start, is_over = time.monotonic(), threading.Event()
+    samples, per_line = [sample()], math.ceil(seconds / (LINES * SAMPLE_SECONDS))
+    pool = ThreadPoolExecutor(len(drivers))
+    spacing = 1 / (len(drivers) * drivers[0].workload.rounds_per_second)
+    runs = [pool.submit(driver.run, start + place * spacing, is_over)
+            for place, driver in enumerate(drivers)]
+    try:
+        for number in range(1, LINES * per_line + 1):
+            due = start + seconds * number / (LINES * per_line)
+            for run in wait(runs, max(0, due - time.monotonic()), FIRST_EXCEPTION).done:
+                run.result()
+            samples.append(sample())
+            if number % per_line == 0:
+                print(progress_line(samples[-per_line - 1:]), flush=True)
+    finally:
+        is_over.set()
+    for run in runs:
+        run.result()
+    return samples
+
+
+def has_no_problems(reply):
+    return isinstance(reply, list) and reply[reply.index(b"problems") + 1] == []
+
+
+def soak(nodes, ports, options):
+    """Returns whether all criteria are met."""
+    live_bytes = options.data * options.memory * MIB
+    drivers = [Driver(workload(live_bytes, options.rate), port)
+               for workload, port in zip(WORKLOADS, itertools.cycle(ports))]
+    print(f"loading {live_bytes / MIB:.0f} MiB through port", *ports, flush=True)
+    for driver in drivers:
+        driver.check(driver.workload.load())
+    samples = measure(nodes, drivers, 60 * options.minutes)
+    results = list(criteria(samples, options.rate, live_bytes))
+    for is_met, description in results:
+        print("ok    " if is_met else "MISSED", description, flush=True)
+    for driver in drivers:
+        driver.check(driver.workload.audit())
+    drivers[0].check(iter([(["ASH.VERIFY"], has_no_problems)]))
+    print(f"all {samples[-1].commands} answers and the final contents were right")
+    return all(is_met for is_met, _ in results)
+
+
+def run_servers(folder, options):
+    flags = "--memory", f"{options.memory}M", "--durability", "disk"
+    cluster = options.cluster and Cluster(folder, *flags, shards=options.shards, gateway=True)
+    nodes = cluster.nodes if cluster else [Ashlar(folder, *flags)]
+    try:
+        (cluster or nodes[0]).start()
+        has_passed = soak(nodes, [node.gateway_port if cluster else node.port for node in nodes],
+                          options)
+    finally:
+        codes = [node.stop() for node in nodes if node.process]
+    assert not any(codes), f"the servers ended with {codes}"
+    return has_passed
+
+
+def parse_arguments():
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--cluster", action="store_true", help="three nodes, through the gateways")
+    for name, kind, default, meaning in [
+            ("shards", int, 1, "of the cluster"),
+            ("minutes", float, 60, "duration, without loading and reading back"),
+            ("memory", int, 256, "each server's memory setting, in MiB"),
+            ("data", float, 5, "live data, as a multiple of the memory setting"),
+            ("rate", float, 4, "rounds per second; each has 580 commands and writes 200 KB")]:
+        parser.add_argument(f"--{name}", type=kind, default=default, help=f"{meaning} ({default})")
+    parser.add_argument("--dir", type=Path, default=Path("/var/tmp"),
+                        help="where the servers' folder is made; a failed run keeps it (/var/tmp)")
+    options = parser.parse_args()
+    if min(options.shards, options.minutes, options.memory, options.rate) <= 0:
+        parser.error("--shards, --minutes, --memory and --rate must be positive")
+    if options.data * options.memory < 4:
+        parser.error("--data times --memory must be at least 4 MiB")
+    if not options.dir.is_dir():
+        parser.error(f"{options.dir} is not a folder")
+    default_server = Path(__file__).resolve().parents[2] / "build/release/tools/ashlar-server"
+    if not shutil.which(server := os.environ.setdefault("ASHLAR_SERVER", str(default_server))):
+        parser.error(f"{server} is missing; run ./quickstart, or set ASHLAR_SERVER")
+    return options
+
+
+def main():
+    options = parse_arguments()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    folder = Path(tempfile.mkdtemp(prefix="ashlar-soak-", dir=options.dir))
+    try:
+        code = 0 if run_servers(folder, options) else 1
+    except (Exception, KeyboardInterrupt, pytest.skip.Exception):
+        traceback.print_exc()
+        code = 3
+    if code == 0:
+        shutil.rmtree(folder)
+    print(f"FAILED; the data and logs are in {folder}" if code else "PASSED")
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
