@@ -11,6 +11,7 @@ import "./styles/layout.css";
 import "./styles/keys.css";
 import "./styles/views.css";
 import "./styles/engine.css";
+import "./styles/terminal.css";
 
 function Connecting() {
   const loaded = useLoad(resumeSession, []);

@@ -10,8 +10,10 @@ import { readInfo, roleOf, serverInfo } from "./lib/server";
 import { theme, toggleTheme } from "./lib/theme";
 import { OverviewView } from "./overview/overview_view";
 import { takeSample } from "./overview/samples";
+import { SlowLogView } from "./overview/slow_log_view";
 import { IndexesView } from "./query/indexes_view";
 import { QueryView } from "./query/query_view";
+import { TerminalView } from "./terminal/terminal_view";
 import { TopologyView } from "./topology/topology_view";
 import { Button } from "./ui/controls";
 import { Icon, type IconName } from "./ui/icon";
@@ -24,9 +26,13 @@ const VIEWS: { title: string; icon: IconName; View: FunctionComponent<Route> }[]
   { title: "Keys", icon: "keys", View: KeysView },
   { title: "Query", icon: "search", View: QueryView },
   { title: "Indexes", icon: "indexes", View: IndexesView },
+  { title: "Command line", icon: "terminal", View: TerminalView },
+  { title: "Slow log", icon: "clock", View: SlowLogView },
   { title: "Topology", icon: "topology", View: TopologyView },
   { title: "Engine", icon: "engine", View: EngineView },
 ];
+
+const pathOf = (title: string) => title.toLowerCase().replace(" ", "_");
 
 function focusSearchOnSlash(event: KeyboardEvent) {
   const isTyping = (event.target as Element).closest("input, textarea, select, dialog");
@@ -69,7 +75,7 @@ export function Shell(account: { user: string; hasToken: boolean }) {
   const current = route.use();
   const isUp = isReachable.use();
   const main = useRef<HTMLElement>(null);
-  const active = VIEWS.find(({ title }) => title.toLowerCase() === current.view) ?? VIEWS[0];
+  const active = VIEWS.find(({ title }) => pathOf(title) === current.view) ?? VIEWS[0];
   const isOverview = active === VIEWS[0];
 
   // The samples also notice a lost server, in views that load nothing.
@@ -99,10 +105,7 @@ export function Shell(account: { user: string; hasToken: boolean }) {
         </div>
         <nav aria-label="Views">
           {VIEWS.map((view) => (
-            <a
-              href={link(view.title.toLowerCase())}
-              aria-current={view === active ? "page" : undefined}
-            >
+            <a href={link(pathOf(view.title))} aria-current={view === active ? "page" : undefined}>
               <Icon name={view.icon} />
               {view.title}
             </a>

@@ -1,9 +1,14 @@
-"""Real Chromium, driven by Playwright through console/test/driver.cjs."""
+"""Real Chromium, driven by Playwright through console/test/driver.cjs, and the fixtures of the
+console's tests."""
+import hashlib
 import json
 import os
 import shutil
 import subprocess
 from pathlib import Path
+from urllib.parse import urlencode
+
+import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 # These return a locator, which stays in the driver.
@@ -85,3 +90,56 @@ class Tab:
         self.role("table", table).waitFor()
         rows = self.role("table", table).locator("tbody tr").allInnerTexts()
         return [[cell.strip() for cell in row.split("\t")] for row in rows]
+
+
+@pytest.fixture(scope="module")
+def browser():
+    tab = Tab()
+    yield tab
+    tab.close()
+
+
+@pytest.fixture
+def visit(browser):
+    """visit(port, view, PARAMETER=…) opens a view, and returns the Tab."""
+    origins = []
+
+    def open_view(port, view="overview", **parameters):
+        origins.append(f"{port.url}/")
+        browser.page.goto(origins[-1] + link(view, **parameters))
+        return browser
+
+    browser.page.setViewportSize(width=1280, height=720)
+    yield open_view
+    browser.page.goto("about:blank")
+    requests, problems = browser.take_logs()
+    assert problems == []
+    assert [each for each in requests if not each["url"].startswith(tuple(origins))] == []
+
+
+@pytest.fixture
+def redis(admin):
+    return admin.server.connect()
+
+
+def link(view, **parameters):
+    return f"#/{view}?{urlencode(parameters)}"
+
+
+def listed_keys(tab):
+    return tab.role("list", "Keys").locator(".stored").allTextContents()
+
+
+def log_in(tab, user, password):
+    tab.fill("User", user)
+    tab.fill("Password", password)
+    tab.click("Log in")
+
+
+def users_file(folder, **rules):
+    """Each user's password is "secret"."""
+    digest = hashlib.sha256(b"secret").hexdigest()
+    path = folder / "users"
+    path.write_text("".join(f"user {name} on #{digest} {rule}\n" for name, rule in rules.items()))
+    path.chmod(0o600)
+    return path

@@ -1,16 +1,15 @@
 """The console in real Chromium. Every test fails on an uncaught error, a violation of the content
 security policy, or a request to another host."""
-import hashlib
 import json
 import os
 import subprocess
 import time
-from urllib.parse import urlencode
 
 import pytest
 
 from admin_port import add_admin_ports, admin, start_admin  # noqa: F401
-from browser import ROOT, Tab
+from browser import ROOT, link, listed_keys, log_in, users_file
+from browser import browser, redis, visit  # noqa: F401
 from nginx import Nginx
 from replicas import wait_for_link
 from servers import wait_until
@@ -22,62 +21,9 @@ HOUR_MS = 3_600_000
 BIG = "12345678901234567891"
 
 
-@pytest.fixture(scope="module")
-def browser():
-    tab = Tab()
-    yield tab
-    tab.close()
-
-
-@pytest.fixture
-def visit(browser):
-    """visit(port, view, PARAMETER=…) opens a view, and returns the Tab."""
-    origins = []
-
-    def open_view(port, view="overview", **parameters):
-        origins.append(f"{port.url}/")
-        browser.page.goto(origins[-1] + link(view, **parameters))
-        return browser
-
-    browser.page.setViewportSize(width=1280, height=720)
-    yield open_view
-    browser.page.goto("about:blank")
-    requests, problems = browser.take_logs()
-    assert problems == []
-    assert [each for each in requests if not each["url"].startswith(tuple(origins))] == []
-
-
-@pytest.fixture
-def redis(admin):
-    return admin.server.connect()
-
-
-def link(view, **parameters):
-    return f"#/{view}?{urlencode(parameters)}"
-
-
 def open_key(tab, key):
     tab.go(link("keys", key=key))
     tab.role("heading", key).waitFor()
-
-
-def listed_keys(tab):
-    return tab.role("list", "Keys").locator(".stored").allTextContents()
-
-
-def log_in(tab, user, password):
-    tab.fill("User", user)
-    tab.fill("Password", password)
-    tab.click("Log in")
-
-
-def users_file(folder, **rules):
-    """Each user's password is "secret"."""
-    digest = hashlib.sha256(b"secret").hexdigest()
-    path = folder / "users"
-    path.write_text("".join(f"user {name} on #{digest} {rule}\n" for name, rule in rules.items()))
-    path.chmod(0o600)
-    return path
 
 
 def add_users(redis, count):
@@ -191,6 +137,33 @@ def test_saving_keeps_every_byte_digit_and_expiry(admin, redis, visit):
     tab.fill("Value", "ff 00")
     tab.submit("Save")
     assert redis("GET", "lines") == b"\xff\x00"
+
+
+def test_invalid_json_is_saved_only_after_a_question(admin, redis, visit):
+    redis("MSET", "document", '{"a": 1}', "log", "[INFO] one")
+    tab = visit(admin, "keys", key="document")
+    tab.click("Edit value")
+    for text, reason in (('{"a": 1,}', "position 8"), ('{"a": 1, "\\u0061": 2}', "twice"),
+                         ("[" * 257 + "]" * 257, "256 deep"), ('"a": 1}', "position 3")):
+        tab.fill("Value", text)
+        tab.click("Save")
+        tab.see(reason, tab.dialog.getByRole("alert"))
+        assert redis("GET", "document") == b'{"a": 1}'
+    tab.submit("Save as text")
+    assert redis("GET", "document") == b'"a": 1}'
+
+    open_key(tab, "log")
+    tab.click("Edit value")
+    tab.fill("Value", "[INFO] two")
+    tab.submit("Save")
+    tab.click("New key")
+    tab.fill("Name", "new")
+    tab.fill("Value", "{a: 1}")
+    tab.click("Create")
+    tab.see("Not a valid JSON document")
+    tab.fill("Value", '{"a": {"a": 1}, "b": [{"a": 1}]}')
+    tab.submit("Create")
+    assert (redis("GET", "log"), redis("ASH.COUNT", "new")) == (b"[INFO] two", 1)
 
 
 def test_another_clients_change_is_not_overwritten_silently(admin, redis, visit):
@@ -595,7 +568,10 @@ def test_themes_and_a_narrow_window(admin, redis, visit):
         return tab.page.evaluate("getComputedStyle(document.body).colorScheme") == "dark"
 
     redis("HSET", "key" * 40, "field" * 40, "value" * 40)
-    add_users(redis, 3)
+    add_users(redis, 2)
+    redis("XADD", "s", "1-0", "a", 1)
+    redis("XGROUP", "CREATE", "s", "group" * 40, 0)
+    redis("XREADGROUP", "GROUP", "group" * 40, "consumer" * 40, "STREAMS", "s", ">")
     tab = visit(admin)
     tab.page.setViewportSize(width=360, height=700)
     assert not is_dark()
@@ -612,6 +588,9 @@ def test_themes_and_a_narrow_window(admin, redis, visit):
                            (link("keys", key="key" * 40), "valuevalue"),
                            (link("query", mode="Find"), "documents read"),
                            (link("indexes"), "No indexes"), (link("topology"), "No replicas"),
+                           (link("command_line"), "Type a command"),
+                           (link("slow_log"), "The threshold is"),
+                           (link("keys", key="s", show="groups"), "1-0"),
                            (link("engine", key="user:001"), "could hold it")):
         tab.go(fragment)
         tab.see(text)

@@ -11,7 +11,7 @@ import {
   toHex,
   utf8,
 } from "../lib/bytes";
-import { compact, formatted, isContainer } from "../lib/json";
+import { compact, formatted, isContainer, looksLikeContainer } from "../lib/json";
 import { asError } from "../lib/load";
 import { Button, Segments } from "../ui/controls";
 
@@ -41,7 +41,7 @@ export const bytesOf = ({ notation, text }: Draft): Bytes =>
 
 function hintFor({ notation, text }: Draft): string {
   if (notation === "Escaped") return "\\xNN is one byte. \\n, \\r, \\t and \\\\ are as in C.";
-  const isBrokenJson = notation === "Text" && /^\s*[[{]/.test(text) && !isContainer(text);
+  const isBrokenJson = notation === "Text" && looksLikeContainer(text) && !isContainer(text);
   return isBrokenJson ? "This is not valid JSON, so queries will skip it." : "";
 }
 

@@ -30,13 +30,14 @@ function Countdown({ summary: { ttlMs, loadedAtMs } }: { summary: Summary }) {
   );
 }
 
-function Facts({ summary }: { summary: Summary }) {
+function Facts({ summary, groupsLink }: { summary: Summary; groupsLink: string }) {
   const kind = COLLECTIONS[summary.type];
   return (
     <div class="facts">
       <span class={`type ${summary.type}`}>{summary.type}</span>
       <span>{kind ? plural(summary.length, ...kind.noun) : size(summary.length)}</span>
       {summary.ttlMs < 0 ? <span>No expiry</span> : <Countdown summary={summary} />}
+      {summary.type === "stream" && <a href={groupsLink}>Consumer groups</a>}
       <a href={link("engine", { key: toEscaped(summary.key), db: String(summary.database) })}>
         Where is it stored?
       </a>
@@ -66,12 +67,13 @@ interface Props {
   place: Place;
   canWrite: boolean;
   listLink: string;
+  groupsLink: string;
   onChanged: () => void;
   onDeleted: () => void;
 }
 
 /** Make a new one for each key. */
-export function KeyDetail({ place, canWrite, listLink, onChanged, onDeleted }: Props) {
+export function KeyDetail({ place, canWrite, listLink, groupsLink, onChanged, onDeleted }: Props) {
   const loaded = useLoad(() => readSummary(place), []);
   const [open, setOpen] = useState<"expiry" | "delete">();
   const title = useRef<HTMLHeadingElement>(null);
@@ -97,7 +99,7 @@ export function KeyDetail({ place, canWrite, listLink, onChanged, onDeleted }: P
     const dialog = { summary, onClose: () => setOpen(undefined) };
     return (
       <>
-        <Facts summary={summary} />
+        <Facts summary={summary} groupsLink={groupsLink} />
         {kind ? (
           <CollectionValue key={summary.type} kind={kind} {...value} />
         ) : (

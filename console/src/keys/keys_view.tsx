@@ -4,6 +4,7 @@ import { count } from "../lib/format";
 import { useLoad } from "../lib/load";
 import { type Route, link, navigate } from "../lib/route";
 import { isCluster, isReplica, serverInfo } from "../lib/server";
+import { GroupsView } from "../streams/groups_view";
 import { Button, Field, Form, Pager, Select } from "../ui/controls";
 import { Badge, Page } from "../ui/layout";
 import { Await, Empty } from "../ui/states";
@@ -82,10 +83,15 @@ function PrefixField({ prefix, onChange }: { prefix: string; onChange: (prefix: 
   );
 }
 
-export function KeysView({ parameters }: Route) {
+function KeyBrowser({
+  database,
+  parameters,
+}: {
+  database: number;
+  parameters: Route["parameters"];
+}) {
   const info = serverInfo.use();
   const { prefix = "", key: selected } = parameters;
-  const database = DATABASES[Number(parameters.db)] ?? 0;
   const [revision, setRevision] = useState(0);
   const [isCreating, setCreating] = useState(false);
   const refresh = () => setRevision((n) => n + 1);
@@ -158,6 +164,7 @@ export function KeysView({ parameters }: Route) {
             key={`${database} ${selected}`}
             place={{ database, key: fromEscaped(selected) }}
             {...{ canWrite, listLink }}
+            groupsLink={linkWith({ show: "groups" })}
             onChanged={refresh}
             onDeleted={deleted}
           />
@@ -176,4 +183,12 @@ export function KeysView({ parameters }: Route) {
       )}
     </Page>
   );
+}
+
+export function KeysView({ parameters }: Route) {
+  const database = DATABASES[Number(parameters.db)] ?? 0;
+  const { key, show } = parameters;
+  if (show !== "groups" || key === undefined) return <KeyBrowser {...{ database, parameters }} />;
+  const place = { database, key: fromEscaped(key) };
+  return <GroupsView key={`${database} ${key}`} {...{ place, parameters }} />;
 }

@@ -7,6 +7,7 @@ import { type Change, type Place, hasType } from "./change";
 import { ChangeDialog } from "./change_dialog";
 import { COLLECTIONS } from "./collections";
 import { ExpiryField, NO_EXPIRY, expiryCommand } from "./expiry";
+import { useJsonCheck } from "./json_check";
 
 const TYPES = ["string", ...Object.keys(COLLECTIONS)];
 const shapeOf = (type: string) => COLLECTIONS[type] ?? { columns: ["Value"] };
@@ -23,6 +24,7 @@ export function NewKeyDialog({ database, prefix, ...dialog }: Props) {
   const [type, setType] = useState("string");
   const [drafts, setDrafts] = useState(() => draftsOf(shapeOf(type)));
   const [expiry, setExpiry] = useState(NO_EXPIRY);
+  const json = useJsonCheck(drafts[0]);
 
   const chooseType = (chosen: string) => {
     setType(chosen);
@@ -31,6 +33,7 @@ export function NewKeyDialog({ database, prefix, ...dialog }: Props) {
   const prepare = (): [Place, Change] => {
     const [key, cells] = [bytesOf(name), drafts.map(bytesOf)];
     if (key.length === 0) throw new Error("Give the key a name.");
+    if (type === "string") json.check();
     const writes = COLLECTIONS[type]?.add(key, cells).writes ?? [["SET", key, cells[0], "NX"]];
     const expire = expiryCommand(key, expiry);
     return [
@@ -42,7 +45,7 @@ export function NewKeyDialog({ database, prefix, ...dialog }: Props) {
   return (
     <ChangeDialog
       title="New key"
-      verb="Create"
+      verb={json.isAsking ? "Save as text" : "Create"}
       confirmation="Key created"
       isWide
       prepare={prepare}

@@ -6,8 +6,9 @@ import { asError, useLoad } from "../lib/load";
 import { Button, Pager } from "../ui/controls";
 import { Await, Problem } from "../ui/states";
 import { BytesField, bytesOf, draftOf } from "./bytes_field";
-import { hasType, isUnchanged } from "./change";
+import { type Change, type Place, hasType, isUnchanged } from "./change";
 import { ChangeDialog } from "./change_dialog";
+import { useJsonCheck } from "./json_check";
 import type { EditProps, Summary } from "./summary";
 import { ValueText } from "./value_text";
 
@@ -16,20 +17,20 @@ const MOST_EDITED_BYTES = 1 << 20;
 
 function EditDialog({ summary, old, ...dialog }: EditProps & { old: Bytes }) {
   const [draft, setDraft] = useState(() => draftOf(old, true));
+  const json = useJsonCheck(draft, old);
   const { key } = summary;
+  const prepare = (): [Place, Change] => {
+    json.check();
+    const checks = [hasType(key, "string"), isUnchanged("value", ["GET", key], old)];
+    return [summary, { checks, writes: [["SET", key, bytesOf(draft), "KEEPTTL"]] }];
+  };
   return (
     <ChangeDialog
       title="Edit value"
-      verb="Save"
+      verb={json.isAsking ? "Save as text" : "Save"}
       confirmation="Value saved"
       isWide
-      prepare={() => [
-        summary,
-        {
-          checks: [hasType(key, "string"), isUnchanged("value", ["GET", key], old)],
-          writes: [["SET", key, bytesOf(draft), "KEEPTTL"]],
-        },
-      ]}
+      prepare={prepare}
       {...dialog}
     >
       <BytesField label="Value" rows={14} value={draft} onChange={setDraft} />

@@ -45,9 +45,14 @@ function encoded(argument: Argument) {
 }
 
 /** One pipeline, whose error replies are returned. */
-export async function pipeline(commands: Command[], database = 0): Promise<Reply[]> {
+export async function pipeline(
+  commands: Command[],
+  database = 0,
+  stop?: AbortSignal,
+): Promise<Reply[]> {
   const all = database === 0 ? commands : [["SELECT", database], ...commands];
-  const text = await request("commands", { commands: all.map((words) => words.map(encoded)) });
+  const body = { commands: all.map((words) => words.map(encoded)) };
+  const text = await request("commands", body, undefined, stop);
   const { replies } = JSON.parse(text) as { replies: Reply[] };
   if (database !== 0) checked(replies.shift() ?? null);
   return replies;
@@ -57,6 +62,12 @@ export const runAll = async (commands: Command[], database = 0) =>
   (await pipeline(commands, database)).map(checked);
 
 export const run = async (command: Command, database = 0) => (await runAll([command], database))[0];
+
+/** As run(), but SELECT is tried first: after its refusal, a pipeline goes on in database 0. */
+export async function write(command: Command, database: number): Promise<Reply> {
+  if (database !== 0) await run(["SELECT", database]);
+  return run(command, database);
+}
 
 export function asText(reply: Reply): string {
   if (!isObject(reply)) return reply === null ? "" : String(reply);

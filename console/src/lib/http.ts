@@ -43,7 +43,8 @@ export class LoginRequired extends HttpError {}
 const isAway = ({ status, headers }: Response) =>
   status === 502 || (status === 503 && headers.has("Retry-After"));
 
-async function exchange(path: string, body: unknown, timeoutMs: number) {
+async function exchange(path: string, body: unknown, timeoutMs: number, stop?: AbortSignal) {
+  const timeout = AbortSignal.timeout(timeoutMs);
   // Authorization is left to a reverse proxy.
   const headers = new Headers({ "X-Ashlar-Session": sessionStorage.getItem(TOKEN_KEY) ?? "none" });
   if (body !== undefined) headers.set("Content-Type", "application/json");
@@ -54,13 +55,14 @@ async function exchange(path: string, body: unknown, timeoutMs: number) {
       body: JSON.stringify(body),
       headers,
       cache: "no-store",
-      signal: AbortSignal.timeout(timeoutMs),
+      signal: stop ? AbortSignal.any([stop, timeout]) : timeout,
     });
     const text = await response.text();
     if (isAway(response)) throw new Unreachable();
     isReachable.set(true);
     return { status: response.status, headers: response.headers, text };
   } catch {
+    stop?.throwIfAborted();
     isReachable.set(false);
     throw new Unreachable();
   }
@@ -72,8 +74,13 @@ function endSession(hasExpired: boolean) {
 }
 
 /** A POST if there is a body. Returns the response's text, or throws. */
-export async function request(path: string, body?: unknown, timeoutMs = TIMEOUT_MS) {
-  const { status, headers, text } = await exchange(path, body, timeoutMs);
+export async function request(
+  path: string,
+  body?: unknown,
+  timeoutMs = TIMEOUT_MS,
+  stop?: AbortSignal,
+) {
+  const { status, headers, text } = await exchange(path, body, timeoutMs, stop);
   if (headers.get("WWW-Authenticate") === "Bearer") {
     endSession(session.value.state === "in");
     throw new LoginRequired(status, text);

@@ -1,6 +1,7 @@
 // Works on JSON as text, because JSON.parse() would round large and long numbers.
 
 const MAXIMUM_INDENT = 32;
+const MAXIMUM_DEPTH = 256;
 
 export function isJson(text: string): boolean {
   try {
@@ -11,7 +12,8 @@ export function isJson(text: string): boolean {
   }
 }
 
-export const isContainer = (text: string) => /^\s*[[{]/.test(text) && isJson(text);
+export const looksLikeContainer = (text: string) => /^\s*[[{]/.test(text);
+export const isContainer = (text: string) => looksLikeContainer(text) && isJson(text);
 
 /** The tokens of valid JSON, without white space. */
 const tokens = (json: string) =>
@@ -19,6 +21,27 @@ const tokens = (json: string) =>
 
 const opens = (token?: string) => token === "{" || token === "[";
 const closes = (token?: string) => token === "}" || token === "]";
+
+/** Why queries would not take the text as a document; null if they would. */
+export function documentProblem(text: string): string | null {
+  try {
+    JSON.parse(text);
+  } catch (error) {
+    return (error as SyntaxError).message;
+  }
+  const open: Set<string>[] = [];
+  const all = tokens(text);
+  for (const [i, token] of all.entries()) {
+    if (opens(token)) open.push(new Set());
+    if (closes(token)) open.pop();
+    if (open.length > MAXIMUM_DEPTH) return `it is nested more than ${MAXIMUM_DEPTH} deep`;
+    if (all[i + 1] !== ":") continue;
+    const [names, name] = [open[open.length - 1], JSON.parse(token) as string];
+    if (names.has(name)) return `an object has the name ${token} twice`;
+    names.add(name);
+  }
+  return null;
+}
 
 export interface Token {
   text: string;

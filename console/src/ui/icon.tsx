@@ -5,6 +5,8 @@ const PATHS = {
   indexes: "M4 6h16M8 12h12M12 18h8M4 6v12h4M4 12h1",
   topology: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4",
   engine: "M8 4h8v4H8zM5.5 10h13v4h-13zM3 16h18v4H3z",
+  terminal: "M5 7l5 5-5 5m8 0h6",
+  check: "M5 12.5l4.5 4.5L19 7.5",
   sun: "M16 12a4 4 0 1 1-8 0 4 4 0 0 1 8 0M12 2v2m0 16v2M2 12h2m16 0h2M5 5l1.5 1.5m11 11L19 19M5 19l1.5-1.5m11-11L19 5",
   moon: "M20 14.5A8 8 0 0 1 9.5 4 8.3 8.3 0 1 0 20 14.5",
   exit: "M10 4H5v16h5m5-12l4 4-4 4m4-4H9",
