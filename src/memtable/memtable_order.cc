@@ -35,6 +35,8 @@ constexpr std::size_t kShareOfStems = 4;
 constexpr std::size_t kMostHeadedAnew = 64 << 10;
 // Records that are asked for before their turn.
 constexpr std::size_t kRecordsAhead = 16;
+// The keys of a queue share their head, and the older ones all come first.
+constexpr int kStreakBeforeSearch = 32;
 
 // Digit by digit, the least significant first (Knuth, TAOCP vol. 3, 5.2.5); stable. A million items
 // take a fifth of the time of std::sort().
@@ -364,6 +366,7 @@ MemtableOrder::Items MemtableOrder::merge(std::span<const Item> older,
     to = std::copy(*from, end, to);
     *from = end;
   };
+  int streak = 0;  // of older items that were taken by comparing their keys
   while (a != a_end && b != b_end) {
     if (a->head < b->head) {
       take(&a, pass_lower(a, a_end, b->head));
@@ -375,7 +378,15 @@ MemtableOrder::Items MemtableOrder::merge(std::span<const Item> older,
     }
     const int order = compare_keys(memtable_, *a, *b);
     if (order == 0) ++a;  // the newer record leads to it
-    order < 0 ? take(&a, a + 1) : take(&b, b + 1);
+    streak = order < 0 ? streak + 1 : 0;
+    if (streak < kStreakBeforeSearch) {
+      order < 0 ? take(&a, a + 1) : take(&b, b + 1);
+      continue;
+    }
+    streak = 0;
+    take(&a, std::partition_point(a + 1, a_end, [&](const Item& item) {
+      return compare_keys(memtable_, item, *b) < 0;
+    }));
   }
   take(&a, a_end);
   take(&b, b_end);

@@ -278,6 +278,20 @@ TEST(MemtableOrder, OfKeysOfSeveralKindsIsThatOfASortedList) {  // [ORDER-1]
   }
 }
 
+TEST(MemtableOrder, OfAQueueWhoseKeysShareTheirHeadIsThatOfASortedList) {  // [ORDER-1]
+  TestMemtable memtable(std::size_t{16} << 20);
+  std::mt19937_64 random(5);
+  SequenceNumber sequence = 0;
+  memtable.set("head", ++sequence, "v");
+  while (sequence < 10000) {
+    const uint64_t id = random() % 50 == 0 ? random() % sequence : sequence;
+    memtable.set("queue/items/" + std::to_string(100000 + id), ++sequence, "v");
+    if (random() % 40 == 0) memtable->new_iterator(0);
+  }
+  expect_both_ways(memtable);
+  expect_walks(memtable, random, 2000);
+}
+
 // Each head belongs to so many keys: within a sample's items, and across coarse samples.
 TEST(MemtableOrder, EachKeyOfALongRunIsFoundAndWhatIsBehindIt) {
   constexpr int kKeys = 1600;

@@ -41,6 +41,7 @@ UserCursor::UserCursor(const ReadView& view, SequenceNumber visible, uint64_t no
       now_ms_(now_ms),
       reverse_(bounds.reverse),
       limit_(bounds.limit),
+      expected_(bounds.expected),
       user_keys_(bounds.user_keys),
       keys_only_(bounds.keys_only),
       shows_heads_(bounds.heads),
@@ -125,7 +126,7 @@ void UserCursor::end_walk() {
 }
 
 void UserCursor::merge_from(std::string_view from) {
-  entries_.expect(left_);
+  entries_.expect(std::min(left_, expected_));
   entries_.seek(from, kMaximumSequence);
   look();
   find_forward();
@@ -137,7 +138,7 @@ void UserCursor::start_backward(std::string_view from, std::string_view to) {
     to = before;
     if (from >= to) return finish({});
   }
-  entries_.expect(left_);
+  entries_.expect(std::min(left_, expected_));
   if (to.empty()) {
     entries_.seek_last();
   } else {

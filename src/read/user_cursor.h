@@ -32,12 +32,14 @@ struct CursorBoundsView {
   bool keys_only = false;
   // The heads of collections are shown too (base/head_mark.h).
   bool heads = false;
+  // How many entries the caller is likely to read. It only sizes the first batches.
+  uint64_t expected = UINT64_MAX;
 };
 
 // The same, with the keys.
 struct CursorBounds {
   operator CursorBoundsView() const {  // NOLINT(google-explicit-constructor)
-    return {from, to, reverse, limit, user_keys, keys_only, heads};
+    return {from, to, reverse, limit, user_keys, keys_only, heads, expected};
   }
 
   std::string from{};
@@ -47,6 +49,7 @@ struct CursorBounds {
   bool user_keys = false;
   bool keys_only = false;
   bool heads = false;
+  uint64_t expected = UINT64_MAX;
 };
 
 // Ownership: holds its sources, and with them every memtable and file that it reads.
@@ -208,6 +211,7 @@ class UserCursor final : public Cursor, public Recycled<UserCursor> {
   const uint64_t now_ms_;
   const bool reverse_;
   const uint64_t limit_;
+  const uint64_t expected_;
   std::string far_bound_;            // where the range ends in the cursor's direction
   uint64_t far_prefix_ = 0;          // the bound's order_prefix64(); UINT64_MAX if there is no end
   std::optional<StoredRange> rest_;  // of a range of users' keys: to be walked when this one ends

@@ -295,7 +295,8 @@ std::unique_ptr<UserCursor> TransactionState::open_whole_base(const CursorBounds
                     .to = bounds.to,
                     .reverse = bounds.reverse,
                     .keys_only = bounds.keys_only,
-                    .heads = bounds.heads});
+                    .heads = bounds.heads,
+                    .expected = bounds.expected});
 }
 
 std::unique_ptr<Cursor> TransactionState::new_stored_cursor(std::unique_ptr<UserCursor> base,

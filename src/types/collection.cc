@@ -301,11 +301,12 @@ Status Collection::erase_items(std::string_view from, std::string_view to) {
   return records().remove_range(item_key(from), end);
 }
 
-EntryRange Collection::items(std::string_view from, std::string_view to, bool reverse) {
+EntryRange Collection::items(std::string_view from, std::string_view to, bool reverse,
+                             uint64_t expected) {
   if (is_inline()) return range_of_pairs(head_.items, from, to, reverse);
   std::string end = to.empty() ? end_of_prefix(item_key({})) : std::string(item_key(to));
   return records().range(std::string(item_key(from)), std::move(end), reverse,
-                         kCollectionPrefixBytes);
+                         kCollectionPrefixBytes, expected);
 }
 
 Status Collection::spill_if_needed(std::size_t added_bytes) {

@@ -97,8 +97,10 @@ class Collection {
   // use it for thousands of items, not for a few. An empty `to` means no end.
   Status erase_items(std::string_view from, std::string_view to);
   // The items in [from, to); an empty `to` means no end. Items that were already shown may be
-  // changed or erased while it is open. Check its status() after the loop.
-  EntryRange items(std::string_view from, std::string_view to, bool reverse = false);
+  // changed or erased while it is open. Check its status() after the loop. `expected` is a hint of
+  // how many will be read.
+  EntryRange items(std::string_view from, std::string_view to, bool reverse = false,
+                   uint64_t expected = UINT64_MAX);
 
   // Moves the members and items of an inline collection out of the head.
   Status spill();

@@ -192,7 +192,7 @@ Result<bool> LiveSpans::shrink_span(Collection& collection, std::size_t index) {
   const uint64_t erased = std::exchange(span.erased, 0);
   for (const bool at_last : {false, true}) {
     if (!std::exchange(at_last ? span.last_is_stale : span.first_is_stale, false)) continue;
-    const EntryRange live = collection.items(span.first, end_of_span_bound(span.last), at_last);
+    const EntryRange live = collection.items(span.first, end_of_span_bound(span.last), at_last, 1);
     ASHLAR_TRY(live.status());
     if (live.begin() == live.end()) {
       gap_below(index + 1) = std::max(gap_below(index + 1), span.gap_below) + erased;
@@ -220,14 +220,14 @@ Status LiveSpans::shrink(Collection& collection) {
 }
 
 EntryRange LiveSpans::items(Collection& collection, std::string_view from, std::string_view to,
-                            bool reverse) const {
+                            bool reverse, uint64_t expected) const {
   if (!to.empty() && from >= to) return {};
-  if (!is_known()) return collection.items(from, to, reverse);
+  if (!is_known()) return collection.items(from, to, reverse, expected);
   if (spans_.size() == 1) {
     const std::string end = end_of_span_bound(highest());
     if (to.empty() || (!end.empty() && end < to)) to = end;
     from = std::max(from, lowest());
-    return to.empty() || from < to ? collection.items(from, to, reverse) : EntryRange();
+    return to.empty() || from < to ? collection.items(from, to, reverse, expected) : EntryRange();
   }
   std::vector<StoredRange> parts;
   for (const Span& span : spans_) {
@@ -236,7 +236,7 @@ EntryRange LiveSpans::items(Collection& collection, std::string_view from, std::
     if (!to.empty() && (part.to.empty() || to < part.to)) part.to = to;
     if (part.to.empty() || part.from < part.to) parts.push_back(std::move(part));
   }
-  if (parts.size() == 1) return collection.items(parts[0].from, parts[0].to, reverse);
+  if (parts.size() == 1) return collection.items(parts[0].from, parts[0].to, reverse, expected);
   if (!reverse) std::ranges::reverse(parts);
   return EntryRange(std::make_unique<SpanCursor>(collection, std::move(parts), reverse));
 }

@@ -50,8 +50,8 @@ class LiveSpans {
   bool covers(std::string_view key) const;
 
   // Collection::items(), without reading the gaps.
-  EntryRange items(Collection& collection, std::string_view from, std::string_view to,
-                   bool reverse) const;
+  EntryRange items(Collection& collection, std::string_view from, std::string_view to, bool reverse,
+                   uint64_t expected = UINT64_MAX) const;
 
  private:
   struct Span {

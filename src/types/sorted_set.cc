@@ -153,7 +153,9 @@ class SortedSet::Walk {
 
   Status run(SortedSet& set, const Visit& visit) {
     if (limit == 0) return {};
-    const EntryRange items = set.items(from, to, reverse);
+    const uint64_t expected =
+        limit < kShortWalk && offset < kShortWalk ? offset + limit + 1 : UINT64_MAX;
+    const EntryRange items = set.spans_.items(set.collection_, from, to, reverse, expected);
     for (auto item = items.begin(); limit > 0 && item != items.end();) {
       const std::string_view key = (*item).key;
       ASHLAR_TRY_ASSIGN(const double score, decode_score(key.substr(0, kScoreBytes)));

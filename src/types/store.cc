@@ -226,9 +226,11 @@ Status Store::remove_range(std::string_view from, std::string_view to) {
   return check_size();
 }
 
-EntryRange Store::range(std::string from, std::string to, bool reverse, std::size_t strip) {
+EntryRange Store::range(std::string from, std::string to, bool reverse, std::size_t strip,
+                        uint64_t expected) {
   if (Status refusal = check_reads(); !refusal.ok()) return EntryRange(std::move(refusal));
-  auto cursor = new_cursor({.from = std::move(from), .to = std::move(to), .reverse = reverse});
+  auto cursor = new_cursor(
+      {.from = std::move(from), .to = std::move(to), .reverse = reverse, .expected = expected});
   return EntryRange(std::make_unique<MeteredCursor>(std::move(cursor), strip, &allowance_));
 }
 

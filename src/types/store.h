@@ -125,7 +125,8 @@ class Store {
   Status remove_range(std::string_view from, std::string_view to);
   // The entries in [from, to), with the first `strip` bytes of each key left out. Writes are
   // allowed while it is open. Check its status() after the loop.
-  EntryRange range(std::string from, std::string to, bool reverse = false, std::size_t strip = 0);
+  EntryRange range(std::string from, std::string to, bool reverse = false, std::size_t strip = 0,
+                   uint64_t expected = UINT64_MAX);
   // As TransactionState::new_cursor(). It spends nothing from the allowance.
   std::unique_ptr<Cursor> new_cursor(CursorBounds bounds);
 
