@@ -89,14 +89,18 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
 
 include(CPack)
 
-if(ASHLAR_TESTS AND ASHLAR_INSTALL AND ASHLAR_TOOLS AND ASHLAR_HAS_BRIDGE AND NOT ASHLAR_SANITIZE)
+if(ASHLAR_TESTS AND ASHLAR_INSTALL AND ASHLAR_TOOLS AND ASHLAR_HAS_BRIDGE
+    AND TARGET ashlar_python AND TARGET ashlar_node AND NOT ASHLAR_SANITIZE)
   add_test(NAME packages COMMAND ${PROJECT_SOURCE_DIR}/scripts/packages_test ${PROJECT_BINARY_DIR}
     ${PROJECT_BINARY_DIR}/packages-test)
-  set_tests_properties(packages PROPERTIES TIMEOUT 3000 LABELS long SKIP_RETURN_CODE 77)
+  # The lock is for `npm pack`, which writes into the source tree.
+  set_tests_properties(packages PROPERTIES TIMEOUT 5400 LABELS long SKIP_RETURN_CODE 77
+    RESOURCE_LOCK npm_pack)
 endif()
 if(ASHLAR_TESTS AND ASHLAR_SERVER AND TARGET ashlar_python AND TARGET ashlar_node
     AND NOT ASHLAR_SANITIZE)
   add_test(NAME portable COMMAND ${PROJECT_SOURCE_DIR}/tests/portable/run ${PROJECT_BINARY_DIR}
     ${PROJECT_BINARY_DIR}/portable-test)
-  set_tests_properties(portable PROPERTIES TIMEOUT 3000 LABELS long SKIP_RETURN_CODE 77)
+  set_tests_properties(portable PROPERTIES TIMEOUT 3000 LABELS long SKIP_RETURN_CODE 77
+    RESOURCE_LOCK npm_pack)
 endif()
