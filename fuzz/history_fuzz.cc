@@ -14,11 +14,16 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (const Result<Position> position = parse_token(input); position.ok()) {
     ASHLAR_CHECK(parse_token(token_of(*position)).value() == *position);
   }
+  if (const Result<FeedToken> plain = FeedToken::parse(input); plain.ok()) {
+    ASHLAR_CHECK(FeedToken::parse(plain->text()).value() == *plain);
+    ASHLAR_CHECK(plain->point.last_whole() <= plain->point.sequence);
+    ASHLAR_CHECK(plain->point.is_inside() != parse_token(input).ok());
+  }
   const std::optional<ShardToken> token = ShardToken::parse(input, 0);
   if (const auto narrowed = token ? token->narrowed_to(100, 200) : std::nullopt) {
-    const std::string text = narrowed->text_at(size);
+    const std::string text = narrowed->text_at({size, size % 3, size % 2});
     const std::optional<ShardToken> again = ShardToken::parse(text, 0);
-    ASHLAR_CHECK(again && again->text_at(again->sequence()) == text);
+    ASHLAR_CHECK(again && again->text_at(again->point()) == text);
   }
   Result<History> history = History::decode(input);
   if (!history.ok()) return 0;

@@ -135,6 +135,38 @@ TEST_F(ChunkedStringsTest, AFeedOfAReadOnlyDatabaseHasTheValueOfEachCommit) {
   }
 }
 
+TEST_F(ChunkedStringsTest, AFeedResumesInsideACommitThatExceedsTheMemoryBudget) {
+  const std::vector<std::pair<std::string, uint64_t>> sizes{
+      {"d", kBudget / 2}, {"e", kBudget + 1}, {"f", 20'000}};
+  std::string token = db_->changes({}).value().token();
+  change([&](Store& store) -> Status {
+    for (const auto& [name, size] : sizes) {
+      ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(store, {0, name}));
+      ASHLAR_TRY(string.write(size - 1, "x"));
+      ASHLAR_TRY(string.save());
+    }
+    return {};
+  });
+  write("e", kBudget, "y");
+  std::vector<std::pair<std::string, uint64_t>> ends;
+  uint64_t offset = 0;
+  for (bool has_more = true; has_more;) {
+    db_.reset();
+    db_ = open();
+    const ChangeSet part = db_->changes({.after = token}).value().next().value();
+    for (const Change& each : part.changes) {
+      EXPECT_EQ(each.kind, each.key == "e" ? Change::Kind::kPiece : Change::Kind::kSet);
+      EXPECT_EQ(each.offset, offset);
+      EXPECT_LE(each.value.size(), kBudget / 2);
+      offset += each.value.size();
+      if (each.value.back() == 'x') ends.emplace_back(each.key, std::exchange(offset, 0));
+    }
+    token = part.token;
+    has_more = part.has_more;
+  }
+  EXPECT_EQ(ends, sizes);
+}
+
 TEST_F(ChunkedStringsTest, AFeedFailsRatherThanShowLostBytes) {
   ChangeFeed feed = db_->changes({}).value();
   write("b", kDigitAt, "2");

@@ -10,6 +10,9 @@
 // To build a copy, take a snapshot, open a feed with it, read the snapshot, and then the feed. No
 // commit is missed or repeated.
 //
+// A commit whose keys and values exceed the memory budget, or a server's reply limit, arrives in
+// parts; see ChangeSet::has_more.
+//
 // The feed reads the WAL, so a reader may fall behind by Options::log_retention bytes. It never
 // slows a writer. Expiry is no change: a set carries its deadline. A database that is open
 // read-only follows the process that writes to the folder.
@@ -43,22 +46,27 @@ struct Change {
     kDelete,       // the key may have been absent before
     kDeleteRange,  // all keys in [key, value), within the prefix; an empty `value`: no end
     kCollection,   // the server has written a hash, list, set, sorted set or stream; no `value`
+    kPiece,        // of a set whose value is too large to deliver whole; the pieces come in order
   };
 
   Kind kind = Kind::kSet;
   std::string key;
   std::string value;
   uint64_t expires_at_ms = 0;  // since 1970; 0: never
+  // For kPiece: `value` has the bytes from `offset` on, of a value of `size` bytes.
+  uint64_t offset = 0;
+  uint64_t size = 0;
 
   friend bool operator==(const Change&, const Change&) = default;
 };
 
-// One commit. Applying its changes in order gives its effect.
+// One commit, or a part of one. Applying its changes in order gives its effect.
 struct ChangeSet {
   uint64_t sequence = 0;
   uint64_t timestamp_us = 0;  // since 1970
-  std::string token;          // resumes after this commit
+  std::string token;          // resumes after these changes
   std::vector<Change> changes;
+  bool has_more = false;  // the next ChangeSet continues this commit
 };
 
 // Ownership: must be gone before the database is closed.

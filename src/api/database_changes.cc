@@ -14,12 +14,13 @@ namespace {
 
 class EngineFeed final : public ChangeFeed::State {
  public:
-  EngineFeed(const Engine& engine, SequenceNumber after, ChangeScope scope)
-      : engine_(engine), reader_(engine, after, std::move(scope)) {}
+  EngineFeed(const Engine& engine, FeedPoint after, ChangeScope scope)
+      : engine_(engine),
+        reader_(engine, after, std::move(scope), {engine.memory_budget().total()}) {}
 
   // Reads one commit ahead, so that a token that is too old is refused at once.
   Status begin() {
-    first_token_ = reader_.token();
+    first_token_ = reader_.token().text();
     ASHLAR_TRY_ASSIGN(first_, reader_.next());
     return {};
   }
@@ -43,7 +44,7 @@ class EngineFeed final : public ChangeFeed::State {
     return Status::aborted("the change feed was interrupted");
   }
 
-  std::string token() const override { return first_ ? first_token_ : reader_.token(); }
+  std::string token() const override { return first_ ? first_token_ : reader_.token().text(); }
 
   void interrupt() override {
     is_interrupted_ = true;
@@ -94,10 +95,10 @@ Result<ChangeFeed> Database::changes(const ChangeOptions& options) const {
   ASHLAR_TRY(engine_->check_process());
   if (engine_->is_foreign(options.snapshot)) return engine_->refuse_snapshot();
   if (!engine_->read_only()) ASHLAR_TRY(engine_->require_history());
-  SequenceNumber after =
-      options.snapshot != nullptr ? options.snapshot->sequence() : engine_->last_visible();
+  FeedPoint after{options.snapshot != nullptr ? options.snapshot->sequence()
+                                              : engine_->last_visible()};
   if (!options.after.empty()) {
-    ASHLAR_TRY_ASSIGN(after, sequence_of_token(*engine_, options.after));
+    ASHLAR_TRY_ASSIGN(after, point_of_token(*engine_, options.after));
   }
   StoredRanges ranges = stored_ranges(options.prefix, end_of_prefix(options.prefix));
   ChangeScope scope;

@@ -40,7 +40,7 @@ constexpr auto last(IndexState) {
   return IndexState::kFailed;
 }
 constexpr auto last(Change::Kind) {
-  return Change::Kind::kCollection;
+  return Change::Kind::kPiece;
 }
 constexpr auto last(CollectionValue::Type) {
   return CollectionValue::Type::kSortedSet;
@@ -107,10 +107,10 @@ void fields(auto& code, Is<BackupInfo> auto& of) {
   code(of.number, of.taken_us, of.last_sequence, of.database_id, of.files, of.bytes, of.new_bytes);
 }
 void fields(auto& code, Is<Change> auto& of) {
-  code(of.kind, of.key, of.value, of.expires_at_ms);
+  code(of.kind, of.key, of.value, of.expires_at_ms, of.offset, of.size);
 }
 void fields(auto& code, Is<ChangeSet> auto& of) {
-  code(of.sequence, of.timestamp_us, of.token, of.changes);
+  code(of.sequence, of.timestamp_us, of.token, of.changes, of.has_more);
 }
 void fields(auto& code, Is<rpc::Commits> auto& of) {
   code(of.commits, of.token);

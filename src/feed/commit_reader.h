@@ -13,14 +13,19 @@
 
 namespace ashlar {
 
+// Removes the first of verified operations, of which there must be one.
+inline Operation take_operation(std::string_view* operations) {
+  // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): operations know their lengths
+  const char* const bytes = operations->data();
+  operations->remove_prefix(trusted_operation_bytes(bytes));
+  return decode_trusted_operation(bytes);
+}
+
 // Calls visit(operation) for verified operations, until it returns an error.
 template <typename Visit>
 Status for_each_operation(std::string_view operations, const Visit& visit) {
   while (!operations.empty()) {
-    // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): operations know their lengths
-    const char* const bytes = operations.data();
-    if (Status visited = visit(decode_trusted_operation(bytes)); !visited.ok()) return visited;
-    operations.remove_prefix(trusted_operation_bytes(bytes));
+    if (Status visited = visit(take_operation(&operations)); !visited.ok()) return visited;
   }
   return {};
 }

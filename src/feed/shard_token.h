@@ -14,32 +14,32 @@
 #include <string_view>
 #include <vector>
 
-#include "base/entry.h"
+#include "feed/token.h"
 
 namespace ashlar {
 
 class ShardToken {
  public:
   // The slots are below 16,384, and both ends are included.
-  ShardToken(uint64_t cluster, int first_slot, int last_slot, SequenceNumber sequence);
+  ShardToken(uint64_t cluster, int first_slot, int last_slot, FeedPoint point);
   // Nullopt unless the text is such a token of that cluster.
   static std::optional<ShardToken> parse(std::string_view text, uint64_t cluster);
 
   // The token with which a shard of these slots continues; nullopt if this one does not cover them.
   std::optional<ShardToken> narrowed_to(int first_slot, int last_slot) const;
-  SequenceNumber sequence() const { return parts_.back().sequence; }
-  // The text of the token once its shard's feed has reached `sequence`.
-  std::string text_at(SequenceNumber sequence) const;
+  FeedPoint point() const { return parts_.back().point; }
+  // The text of the token once its shard's feed has reached `point`.
+  std::string text_at(FeedPoint point) const;
 
  private:
   struct Part {
     int first_slot = 0;
     int last_slot = 0;
-    SequenceNumber sequence = 0;
+    FeedPoint point;
   };
 
   explicit ShardToken(uint64_t cluster) : cluster_(cluster) {}
-  std::string text_of(const Part& part, SequenceNumber sequence) const;
+  std::string text_of(const Part& part, FeedPoint point) const;
 
   uint64_t cluster_;
   // Adjacent ranges, the highest first. The last one is the shard's own.

@@ -2,14 +2,21 @@
 
 #include <charconv>
 
+#include "base/try.h"
+
 namespace ashlar {
 namespace {
 
 constexpr std::size_t kEpochDigits = 16;
+constexpr char kPointSeparator = '_';
 
 bool parse_whole(std::string_view text, int base, uint64_t* number) {
   const auto [end, error] = std::from_chars(text.begin(), text.end(), *number, base);
   return error == std::errc() && end == text.end();
+}
+
+Status not_a_token() {
+  return Status::invalid_argument("this is not a token of a change feed");
 }
 
 }  // namespace
@@ -29,7 +36,27 @@ Result<Position> parse_token(std::string_view token) {
       parse_whole(token.substr(kEpochDigits + 1), 10, &position.sequence)) {
     return position;
   }
-  return Status::invalid_argument("this is not a token of a change feed");
+  return not_a_token();
+}
+
+Result<FeedToken> FeedToken::parse(std::string_view text) {
+  const std::size_t first = text.find(kPointSeparator);
+  ASHLAR_TRY_ASSIGN(const Position position, parse_token(text.substr(0, first)));
+  FeedPoint point{position.sequence};
+  if (first == std::string_view::npos) return FeedToken{position.epoch, point};
+  const std::size_t last = text.rfind(kPointSeparator);
+  if (last == first || point.sequence == 0 ||
+      !parse_whole(text.substr(first + 1, last - first - 1), 10, &point.operations) ||
+      !parse_whole(text.substr(last + 1), 10, &point.offset) || !point.is_inside()) {
+    return not_a_token();
+  }
+  return FeedToken{position.epoch, point};
+}
+
+std::string FeedToken::text() const {
+  if (!point.is_inside()) return token_of(position());
+  return token_of(position()) + kPointSeparator + std::to_string(point.operations) +
+         kPointSeparator + std::to_string(point.offset);
 }
 
 }  // namespace ashlar

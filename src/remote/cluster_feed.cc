@@ -76,7 +76,8 @@ Result<rpc::Commits> merge_by_time(std::vector<ShardFeed> feeds, ClusterToken to
     ++feed.taken;
     token.set(feed.first_slot, commit.token);
     commit.token = token.text();
-    merged.commits.push_back(std::move(commit));
+    commit.has_more = token.is_inside_commit();
+    if (merged.commits.emplace_back(std::move(commit)).has_more) break;
   }
   for (const ShardFeed& feed : feeds) {
     if (!feed.has_commit()) token.set(feed.first_slot, feed.page.token);
@@ -94,10 +95,14 @@ Result<rpc::Commits> read_cluster_changes(Link& link, const Call& call) {
   if (call.value.empty() && !is_complete)
     return Status::busy("the cluster's shards are changing; try again");
   const bool is_one_shard = is_complete && feeds.size() == 1;
+  for (const ShardFeed& feed : feeds) token.set(feed.first_slot, token.of_shard(feed.first_slot));
+  // No other commit comes between the parts of one.
+  if (token.is_inside_commit())
+    std::erase_if(feeds,
+                  [&](const ShardFeed& feed) { return !token.is_inside_commit(feed.first_slot); });
   std::vector<Request> requests;
   requests.reserve(feeds.size());
   for (const ShardFeed& feed : feeds) {
-    token.set(feed.first_slot, token.of_shard(feed.first_slot));
     requests.push_back(request_for(feed, {.key = call.key,
                                           .value = token.of_shard(feed.first_slot),
                                           .number = is_one_shard ? call.number : 0}));

@@ -1,5 +1,6 @@
 #include "remote/cluster_token.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -8,6 +9,14 @@
 #include "resp/numbers.h"
 
 namespace ashlar::remote {
+namespace {
+
+// A shard's own position is the last part of its token.
+FeedPoint point_of_shard(std::string_view token) {
+  return FeedToken::parse(token.substr(token.find_last_of(".:") + 1)).value_or(FeedToken()).point;
+}
+
+}  // namespace
 
 Result<ClusterToken> ClusterToken::parse(std::string_view text) {
   ClusterToken token;
@@ -44,13 +53,20 @@ std::string ClusterToken::text() const {
   return text;
 }
 
-// A shard's own position is the last part of its token.
+bool ClusterToken::is_inside_commit(int first_slot) const {
+  return point_of_shard(of_shard(first_slot)).is_inside();
+}
+
+bool ClusterToken::is_inside_commit() const {
+  return std::ranges::any_of(
+      by_first_slot_, [](const auto& shard) { return point_of_shard(shard.second).is_inside(); });
+}
+
 uint64_t sequence_in(std::string_view token) {
   uint64_t sum = 0;
   for (std::size_t comma = 0; comma != std::string_view::npos; token.remove_prefix(comma + 1)) {
     comma = token.find(',');
-    const std::string_view shard = token.substr(0, comma);
-    sum += parse_token(shard.substr(shard.find_last_of(".:") + 1)).value_or(Position()).sequence;
+    sum += point_of_shard(token.substr(0, comma)).sequence;
   }
   return sum;
 }

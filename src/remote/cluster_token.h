@@ -20,6 +20,9 @@ class ClusterToken {
   const std::string& of_shard(int first_slot) const;
   void set(int first_slot, std::string token);
   std::string text() const;
+  // Whether the feed of that shard, or of any, has shown only a part of a commit.
+  bool is_inside_commit(int first_slot) const;
+  bool is_inside_commit() const;
 
  private:
   std::map<int, std::string> by_first_slot_{{0, ""}};

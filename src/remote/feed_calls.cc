@@ -14,6 +14,12 @@ constexpr uint64_t kManyCommits = 10'000;
 Result<Change> change_of(const std::vector<Reply>& parts) {
   if (parts.size() < 2) return unexpected_reply();
   const std::string& name = parts[0].text;
+  if (name == "piece") {
+    if (parts.size() != 6) return unexpected_reply();
+    const auto number = [&](std::size_t at) { return static_cast<uint64_t>(parts[at].number); };
+    return Change{
+        Change::Kind::kPiece, parts[1].text, parts[2].text, number(5), number(3), number(4)};
+  }
   const Change::Kind kind = name == "set"        ? Change::Kind::kSet
                             : name == "del"      ? Change::Kind::kDelete
                             : name == "delrange" ? Change::Kind::kDeleteRange
@@ -23,9 +29,13 @@ Result<Change> change_of(const std::vector<Reply>& parts) {
 }
 
 Result<ChangeSet> commit_of(const std::vector<Reply>& parts) {
-  if (parts.size() != 3 || parts[2].items.empty()) return unexpected_reply();
-  ChangeSet commit{
-      sequence_in(parts[0].text), static_cast<uint64_t>(parts[1].number) * 1000, parts[0].text, {}};
+  const bool has_more = parts.size() == 4;
+  if ((parts.size() != 3 && !has_more) || parts[2].items.empty()) return unexpected_reply();
+  ChangeSet commit{sequence_in(parts[0].text),
+                   static_cast<uint64_t>(parts[1].number) * 1000,
+                   parts[0].text,
+                   {},
+                   has_more};
   for (const Reply& change : parts[2].items) {
     ASHLAR_TRY_ASSIGN(commit.changes.emplace_back(), change_of(change.items));
   }

@@ -31,18 +31,20 @@ constexpr std::chrono::milliseconds kRetentionLockWait{500};
 constexpr int kWatchPollMs = 50;
 
 std::string_view change_name(const Change& change) {
-  constexpr std::string_view kNames[] = {"set", "del", "delrange", "collection"};
+  constexpr std::string_view kNames[] = {"set", "del", "delrange", "collection", "piece"};
   return kNames[static_cast<std::size_t>(change.kind)];
 }
 
 std::string change_as_text(const ChangeSet& commit, const Change& change) {
   std::string line =
       fmt::format("{}\t{}\t{}", commit.token, change_name(change), encode_argument(change.key));
-  if (change.kind == Change::Kind::kSet) {
+  if (change.kind == Change::Kind::kSet || change.kind == Change::Kind::kPiece) {
     line += "\t" + (is_printable(change.value) ? change.value : escape(change.value));
   } else if (change.kind == Change::Kind::kDeleteRange) {
     line += "\t" + encode_argument(change.value);
   }
+  if (change.kind == Change::Kind::kPiece)
+    line += fmt::format("\t{}\t{}", change.offset, change.size);
   if (change.expires_at_ms != 0) line += fmt::format("\t{}", change.expires_at_ms);
   return line;
 }
@@ -56,6 +58,11 @@ std::string change_members(const Change& change) {
   if (change.kind == Change::Kind::kDeleteRange) {
     return bytes_member("from", change.key) + ", " + bytes_member("to", change.value);
   }
+  if (change.kind == Change::Kind::kPiece) {
+    return fmt::format(R"({}, "value_base64": "{}", "offset": {}, "size": {})",
+                       bytes_member("key", change.key), to_base64(change.value), change.offset,
+                       change.size);
+  }
   if (change.kind != Change::Kind::kSet) return bytes_member("key", change.key);
   const std::string entry = format_json_line(change.key, change.value);
   return entry.substr(1, entry.size() - 2);
@@ -68,7 +75,8 @@ std::string change_as_json(const ChangeSet& commit, const Change& change) {
   if (change.expires_at_ms != 0) {
     line += fmt::format(", \"expires_at_ms\": {}", change.expires_at_ms);
   }
-  return line + (&change == &commit.changes.back() ? "}" : ", \"more\": true}");
+  const bool is_last = &change == &commit.changes.back() && !commit.has_more;
+  return line + (is_last ? "}" : ", \"more\": true}");
 }
 
 // A signal does not cut a commit short, as its token would resume after the missing lines.
@@ -167,7 +175,9 @@ std::vector<Command> watch_commands() {
        .details =
            "Each line is a token, then set, del, delrange or collection, the key, the value and\n"
            "any expiry time, with tabs between them. So that tokens stay valid, it makes the\n"
-           "folder keep old log, which raises its format version; --read-only prevents that.",
+           "folder keep old log, which raises its format version; --read-only prevents that.\n"
+           "A value above the memory or reply limit comes as piece lines, with its offset and "
+           "size.",
        .maximum_words = 1,
        .options = {{"--after", "TOKEN", "begin after the commit with this token"},
                    {"--no-follow", "", "end once everything so far is printed"}},

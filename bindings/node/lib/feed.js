@@ -8,7 +8,7 @@ const { sourceOf, whenOpen } = require("./level");
 
 const OPTIONS = ["prefix", "after", "snapshot", "signal", "keyEncoding", "valueEncoding"];
 // By Change::Kind in include/ashlar/changes.h.
-const TYPES = ["put", "del", "clear", "collection"];
+const TYPES = ["put", "del", "clear", "collection", "piece"];
 
 class ChangeFeed {
   #db;
@@ -104,7 +104,7 @@ class ChangeFeed {
     }
   }
 
-  #decode({ kind, key, value, expiresAt }) {
+  #decode({ kind, key, value, offset, size, expiresAt }) {
     const type = TYPES[kind];
     // A bound need not be a key that the encoding could have produced.
     if (type === "clear") return { type, gte: key, ...(value.length > 0 && { lt: value }) };
@@ -113,6 +113,7 @@ class ChangeFeed {
         type,
         key: this.#keyEncoding.decode(key),
         ...(type === "put" && { value: this.#valueEncoding.decode(value) }),
+        ...(type === "piece" && { value, offset, size }),
         ...(expiresAt > 0 && { expiresAt: new Date(expiresAt) }),
       };
     } catch (cause) {

@@ -206,13 +206,17 @@ export type Change<K = string, V = string> =
   /** A range deletion. Its bounds are bytes, whatever the key encoding. */
   | { type: "clear"; gte: Buffer; lt?: Buffer }
   /** A server has written a hash, list, set, sorted set or stream. */
-  | { type: "collection"; key: K; expiresAt?: Date };
+  | { type: "collection"; key: K; expiresAt?: Date }
+  /** The bytes from `offset` on of a value that is too large to deliver whole. */
+  | { type: "piece"; key: K; value: Buffer; offset: number; size: number; expiresAt?: Date };
 
 export interface Commit<K = string, V = string> {
   sequence: number;
   time: Date;
-  /** The `after` option that resumes after this commit. */
+  /** The `after` option that resumes after these changes. */
   token: string;
+  /** This is a part of a large commit, and the next one continues it. */
+  more: boolean;
   changes: Array<Change<K, V>>;
 }
 

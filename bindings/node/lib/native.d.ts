@@ -48,7 +48,10 @@ interface Commit {
   sequence: number;
   time: number;
   token: string;
-  changes: { kind: number; key: Bytes; value: Bytes; expiresAt: number }[];
+  more: boolean;
+  changes: {
+    kind: number; key: Bytes; value: Bytes; offset: number; size: number; expiresAt: number;
+  }[];
 }
 
 // native/database_calls.cc

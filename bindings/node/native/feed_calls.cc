@@ -41,11 +41,14 @@ struct ChangeFormat {
   napi_value to_js(Js js, const Change& change) const {
     const bool is_range = change.kind == Change::Kind::kDeleteRange;
     const std::string_view key = change.key;
-    return js.object({{"kind", js.count(static_cast<uint64_t>(change.kind))},
-                      {"key", is_range ? js.buffer(key)
-                                       : js.value(key == kStoredEmptyKey ? "" : key, text_keys)},
-                      {"value", js.value(change.value, text_values && !is_range)},
-                      {"expiresAt", js.count(change.expires_at_ms)}});
+    return js.object(
+        {{"kind", js.count(static_cast<uint64_t>(change.kind))},
+         {"key",
+          is_range ? js.buffer(key) : js.value(key == kStoredEmptyKey ? "" : key, text_keys)},
+         {"value", js.value(change.value, text_values && change.kind == Change::Kind::kSet)},
+         {"offset", js.count(change.offset)},
+         {"size", js.count(change.size)},
+         {"expiresAt", js.count(change.expires_at_ms)}});
   }
 
   napi_value to_js(Js js, const ChangeSet& commit) const {
@@ -53,6 +56,7 @@ struct ChangeFormat {
     return js.object({{"sequence", js.count(commit.sequence)},
                       {"time", js.count(commit.timestamp_us / 1000)},
                       {"token", js.text(commit.token)},
+                      {"more", js.boolean(commit.has_more)},
                       {"changes", js.array(commit.changes, convert)}});
   }
 

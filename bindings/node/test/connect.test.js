@@ -83,3 +83,21 @@ test("a server with TLS and a password, and its collections", { skip }, async ()
   await assert.rejects(db.get("k"), /refused/);
   await db.close();
 });
+
+test("a feed gives a value above the reply limit in pieces", { skip }, async () => {
+  const server = await startServer(newFolder(), "--client-memory", "4M");
+  const db = await connect(server.location);
+  const feed = db.changes();
+  const size = (2 << 20) - 50;
+  execFileSync("redis-cli", ["-u", server.location],
+    { input: `ASH.UPGRADE RAISE\nSETRANGE k ${size - 1} x\n` });
+  let whole = Buffer.alloc(0);
+  for await (const { changes: [{ value, ...piece }], more } of feed) {
+    assert.deepEqual(piece, { type: "piece", key: "k", offset: whole.length, size });
+    whole = Buffer.concat([whole, value]);
+    if (!more) break;
+  }
+  assert.equal(whole.indexOf("x"), size - 1);
+  await db.close();
+  await server.close();
+});

@@ -15,28 +15,33 @@ from ._native import Feed, Handle
 from ._records import EPOCH
 from ._types import DecodeHook, Duration
 
-Kind: TypeAlias = Literal["set", "delete", "delete_range", "collection"]
+Kind: TypeAlias = Literal["set", "delete", "delete_range", "collection", "piece"]
 # Change::Kind in ashlar/changes.h.
-KINDS: tuple[Kind, ...] = ("set", "delete", "delete_range", "collection")
+KINDS: tuple[Kind, ...] = ("set", "delete", "delete_range", "collection", "piece")
 # A wait ends at the first commit. This limit is how soon an idle feed notices a signal or close().
 LONGEST_WAIT_SECONDS = 0.1
 
 
 @dataclass(frozen=True)
 class Change:
-    """One write of a commit. The kind "collection" is a write to a server's hash, list or set."""
+    """One write of a commit. The kind "collection" is a write to a server's hash, list or set.
+
+    A value that is too large to deliver whole comes as changes of the kind "piece", in order.
+    """
 
     kind: Kind
     key: str  # the start of a deleted range
-    raw_value: bytes | None = None  # of a set
+    raw_value: bytes | None = None  # of a set or a piece
     stop: str | None = None  # the excluded end of a deleted range, if it has one
     expires_at: datetime | None = None
+    offset: int | None = None  # of a piece in its value
+    size: int | None = None  # of a piece's whole value
     _decode_hook: DecodeHook | None = field(default=None, repr=False, compare=False)
 
     @functools.cached_property
     def value(self) -> Any:
         """The value of a set, or None. A value that is not JSON raises DecodeError."""
-        if self.raw_value is None:
+        if self.raw_value is None or self.kind == "piece":
             return None
         decoder: Handle[str, Any] = Handle()
         decoder._set_hooks(None, self._decode_hook)
@@ -45,12 +50,13 @@ class Change:
 
 @dataclass(frozen=True)
 class ChangeSet:
-    """One commit. Applying its changes in order gives its effect."""
+    """One commit, or a part of a large one. Applying its changes in order gives its effect."""
 
     sequence: int
     time: datetime
-    token: str  # resumes after this commit
+    token: str  # resumes after these changes
     changes: list[Change]
+    more: bool = False  # the next ChangeSet continues this commit
 
 
 def expiry_time(milliseconds: int) -> datetime | None:
@@ -125,12 +131,15 @@ class ChangeFeed(Iterator[ChangeSet]):
         return None
 
     def _commit(self, sequence: int, time_us: int, token: str,
-                changes: list[tuple[int, str, bytes, int]]) -> ChangeSet:
+                changes: list[tuple[int, str, bytes, int, int, int]], more: int) -> ChangeSet:
         return ChangeSet(sequence, EPOCH + timedelta(microseconds=time_us), token,
-                         [self._change(*fields) for fields in changes])
+                         [self._change(*fields) for fields in changes], bool(more))
 
-    def _change(self, number: int, key: str, value: bytes, expires_at_ms: int) -> Change:
+    def _change(self, number: int, key: str, value: bytes, expires_at_ms: int, offset: int,
+                size: int) -> Change:
         if (kind := KINDS[number]) == "delete_range":
             return Change(kind, key, stop=value.decode("utf-8", "surrogateescape") or None)
+        if kind == "piece":
+            return Change(kind, key, value, None, expiry_time(expires_at_ms), offset, size)
         return Change(kind, key, value if kind == "set" else None, None, expiry_time(expires_at_ms),
-                      self._decode_hook)
+                      _decode_hook=self._decode_hook)

@@ -96,10 +96,12 @@ Ref open_items_and_feed(PyObject* self, PyObject* prefix_object) {
 
 Ref make_change(const Change& change) {
   return make_record(make_number(static_cast<uint64_t>(change.kind)), make_str(change.key),
-                     make_bytes(change.value), make_number(change.expires_at_ms));
+                     make_bytes(change.value), make_number(change.expires_at_ms),
+                     make_number(change.offset), make_number(change.size));
 }
 
-// Returns (sequence, timestamp_us, token, changes), or None after the timeout in milliseconds.
+// Returns (sequence, timestamp_us, token, changes, has_more), or None after the timeout in
+// milliseconds.
 Ref feed_next(PyObject* self, PyObject* arguments) {
   const char* after;
   int timeout_ms;
@@ -107,7 +109,8 @@ Ref feed_next(PyObject* self, PyObject* arguments) {
   const auto& commit = FeedObject::of(self)->next(after, std::chrono::milliseconds(timeout_ms));
   if (!commit) return Ref::none();
   return make_record(make_number(commit->sequence), make_number(commit->timestamp_us),
-                     make_str(commit->token), make_list(commit->changes, make_change));
+                     make_str(commit->token), make_list(commit->changes, make_change),
+                     make_number(commit->has_more ? 1 : 0));
 }
 
 Ref feed_token(PyObject* self, PyObject*) {

@@ -7,7 +7,7 @@ import pytest
 import ashlar
 from ashlar import Change
 from support import MODE, TIMEOUT_SECONDS, in_threads, run_python
-from targets import Target
+from targets import Cluster, Target
 
 
 @pytest.mark.modes("guest", "server")
@@ -137,3 +137,48 @@ def test_a_signal_during_the_wait_loses_no_commit(tmp_path):
         except KeyboardInterrupt:
             print(feed.poll(100).changes[0].key)
     """, tmp_path) == "k\n"
+
+
+@pytest.mark.parametrize("through, client_memory, size",
+                         [("url", "4M", (2 << 20) - 50), ("holder", "64M", 17 << 20)])
+def test_a_large_commit_comes_in_parts(start_server, through, client_memory, size):
+    server = start_server("--client-memory", client_memory)
+    client = server.connect()
+    assert client("ASH.UPGRADE", "RAISE") == "OK"
+    token = client("ASH.CHANGES")[0].decode()
+    client.pipeline([["MULTI"], ["SET", "a", 1], ["SETRANGE", "b", size - 1, "x"], ["EXEC"]])
+    name = f"redis://127.0.0.1:{server.port}"
+    if through == "holder":
+        assert server.stop() == 0
+        name = server.dir
+    with ashlar.connect(name, memory_budget=16 << 20), ashlar.connect(name) as db:
+        feed = db.changes(after=token)
+        parts = [feed.poll(TIMEOUT_SECONDS)]
+        while parts[-1].more:
+            parts.append(feed.poll(TIMEOUT_SECONDS))
+        assert db.changes(after=parts[1].token).poll(TIMEOUT_SECONDS) == parts[2]
+    first, *pieces = (change for part in parts for change in part.changes)
+    assert first == Change("set", "a", b"1") and len({part.sequence for part in parts}) == 1
+    assert {(each.kind, each.key, each.size, each.value) for each in pieces} == {
+        ("piece", "b", size, None)}
+    assert b"".join(each.raw_value for each in pieces) == bytes(size - 1) + b"x"
+    assert pieces[1].offset == len(pieces[0].raw_value)
+
+
+def test_no_other_shard_comes_between_the_parts_of_a_commit(tmp_path):
+    [node] = Cluster(tmp_path, "--client-memory", "4M", nodes=1, shards=2, gateway=True).nodes
+    try:
+        gateway = node.start().gateway()
+        assert gateway("DBSIZE") == 0  # waits for the shards
+        with ashlar.connect(f"redis://127.0.0.1:{node.port}") as db:
+            feed, commits = db.changes(), [[]]
+            for tag in "ab":  # on different shards
+                edits = [["SETRANGE", f"{{{tag}}}{number}", 400_000, "x"] for number in range(6)]
+                gateway.pipeline([["MULTI"], *edits, ["EXEC"]])
+            while len(commits) < 3:
+                part = feed.poll(TIMEOUT_SECONDS)
+                commits[-1] += [change.key for change in part.changes]
+                commits += [] if part.more else [[]]
+    finally:
+        node.kill()
+    assert sorted(commits[:2]) == [[f"{{{tag}}}{number}" for number in range(6)] for tag in "ab"]

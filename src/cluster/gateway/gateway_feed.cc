@@ -3,14 +3,19 @@
 // [FEED-3] A shard's range deletion concerns only its slots, which a change cannot express. So a
 //          shard's feed is held at a range deletion until all shards have reached the same one, and
 //          the deletion is then shown once.
+// [FEED-5] If the shards' next commits do not fit into memory together, or one comes in parts, the
+//          feed goes on in steps. A step asks one shard after another until it has something to
+//          show. Each range deletion is then a part of its own, so that all shards show the same.
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <random>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/try.h"
+#include "cluster/commit/span.h"
 #include "cluster/front/command_families.h"
 #include "cluster/front/fan_out.h"
 #include "cluster/gateway/gateway_commands.h"
@@ -71,6 +76,7 @@ struct ShardPage {
   std::string token;
   std::vector<ShardCommit> commits{};
   std::size_t taken = 0;
+  bool has_part = false;  // of a commit that goes on
 };
 
 // One slot if the range lies within a hash tag, and otherwise all.
@@ -85,7 +91,8 @@ Result<ShardPage> parse_page(const ClusterView& view, FanOut::Answer answer) {
   if (answer.reply.items.size() != 2) return unexpected_reply();
   ShardPage page{answer.slots.first, std::move(answer.reply.items[0].text)};
   for (ReplyValue& row : answer.reply.items[1].items) {
-    if (row.items.size() != 3) return unexpected_reply();
+    if (row.items.size() != 3 && row.items.size() != 4) return unexpected_reply();
+    page.has_part = row.items.size() == 4;
     ShardCommit commit{std::move(row.items[0].text), row.items[1].number};
     for (ReplyValue& change : row.items[2].items) {
       const bool deletes_range = change.items.size() == 3 && change.items[0].text == "delrange";
@@ -134,10 +141,12 @@ class Merger {
       parts.push_back(&page->commits[page->taken++]);
       token_.set(page->first_slot, page->next() != nullptr ? parts.back()->token : page->token);
     }
-    reply.array(3);
+    const bool has_more = token_.is_inside_commit();
+    reply.array(has_more ? 4 : 3);
     reply.bulk(token_.text());
     reply.integer(parts[0]->time_ms);
     reply_changes(reply, parts);
+    if (has_more) reply.bulk("more");
     return true;
   }
 
@@ -184,21 +193,71 @@ class Merger {
   ClusterToken token_;
 };
 
-Result<Merger> read_shards(const ClusterView& view, const Call& call, const FeedRequest& request) {
-  ASHLAR_TRY_ASSIGN(ClusterToken token, ClusterToken::parse(request.after.value_or("")));
+Status needs_steps() {
+  return Status::too_large("the shards' commits do not fit into one reply");
+}
+
+// Adds the pages of the shards that have these slots.
+Status read_pages(const ClusterView& view, const Call& call, const FeedRequest& request,
+                  SlotRange range, ClusterToken* token, std::vector<ShardPage>* pages) {
   const auto command = [&](const SlotRange& slots) {
     Words words{"ASH.CHANGES"};
-    if (request.after) words.insert(words.end(), {"AFTER", token.of_shard(slots.first)});
+    if (request.after) words.insert(words.end(), {"AFTER", token->of_shard(slots.first)});
     words.insert(words.end(), request.for_shards.begin(), request.for_shards.end());
     return words;
   };
   ASHLAR_TRY_ASSIGN(std::vector<FanOut::Answer> answers,
-                    FanOut(&view, &call).read_each({SlotRange::all()}, command));
-  std::vector<ShardPage> pages;
+                    FanOut(&view, &call).read_each({range}, command));
   for (FanOut::Answer& answer : answers) {
     // A new shard takes the token of the one that it was split from, before that advances.
-    token.set(answer.slots.first, token.of_shard(answer.slots.first));
-    ASHLAR_TRY_ASSIGN(pages.emplace_back(), parse_page(view, std::move(answer)));
+    token->set(answer.slots.first, token->of_shard(answer.slots.first));
+    ASHLAR_TRY_ASSIGN(pages->emplace_back(), parse_page(view, std::move(answer)));
+  }
+  return {};
+}
+
+// kTooLarge if the feed has to go on in steps.
+Result<Merger> read_shards(const ClusterView& view, const Call& call, const FeedRequest& request) {
+  ASHLAR_TRY_ASSIGN(ClusterToken token, ClusterToken::parse(request.after.value_or("")));
+  if (token.is_inside_commit()) return needs_steps();
+  std::vector<ShardPage> pages;
+  ASHLAR_TRY(read_pages(view, call, request, SlotRange::all(), &token, &pages));
+  if (std::ranges::any_of(pages, &ShardPage::has_part)) return needs_steps();
+  return Merger(std::move(pages), std::move(token));
+}
+
+// The slots of each shard. Those without a known shard are a range too, for which FanOut waits.
+std::vector<SlotRange> shard_ranges(const ClusterView& view, const Call& call) {
+  const auto* const cut = static_cast<const Cut*>(redis::client_of(call).route.cut);
+  const auto topology = cut != nullptr ? cut->topology : view.context.directory.topology();
+  std::vector<SlotRange> ranges;
+  for (SlotRange rest = SlotRange::all(); !rest.empty(); rest.first = ranges.back().last + 1) {
+    const ShardView* const shard = topology->of_slot(rest.first);
+    ranges.push_back({rest.first, shard != nullptr ? shard->shape.slots.last : rest.last});
+  }
+  return ranges;
+}
+
+// [FEED-5] A shard that is inside a commit comes first. The order of the others is random, so that
+// a busy one cannot hold back the rest.
+Result<Merger> read_step(const ClusterView& view, const Call& call, const FeedRequest& request) {
+  ASHLAR_TRY_ASSIGN(ClusterToken token, ClusterToken::parse(request.after.value_or("")));
+  std::vector<SlotRange> ranges = shard_ranges(view, call);
+  for (const SlotRange& range : ranges) token.set(range.first, token.of_shard(range.first));
+  std::ranges::shuffle(ranges, std::minstd_rand(std::random_device()()));
+  std::ranges::partition(
+      ranges, [&](const SlotRange& range) { return token.is_inside_commit(range.first); });
+  FeedRequest step = request;
+  // The rest of the memory is for tokens, and for the shards that are held.
+  step.for_shards.insert(step.for_shards.end(),
+                         {"STEP", std::to_string(call.allowance().memory_limit() / 4 * 3)});
+  const auto has_changes = [](const ShardPage& page) {
+    return page.next() != nullptr && page.next()->deletions.empty();
+  };
+  std::vector<ShardPage> pages;
+  for (const SlotRange& range : ranges) {
+    ASHLAR_TRY(read_pages(view, call, step, range, &token, &pages));
+    if (std::ranges::any_of(pages, has_changes)) break;
   }
   return Merger(std::move(pages), std::move(token));
 }
@@ -233,13 +292,13 @@ Status check_progress(const Call& call, const Merger& merger, std::string_view a
       "again");
 }
 
-Status changes(const ClusterView& view, Call& call) {
-  ASHLAR_TRY_ASSIGN(FeedRequest request, parse_request(call.args.subspan(1)));
+using ReadFeed = Result<Merger>(const ClusterView&, const Call&, const FeedRequest&);
+
+Status reply_page(const ClusterView& view, Call& call, const FeedRequest& request, ReadFeed* read) {
   redis::Client& client = redis::client_of(call);
   redis::Suspension& suspension = client.suspension;
   const bool may_block = request.block_ms && redis::may_suspend(call) && !client.has_hung_up;
-  if (suspension.has_begun) request.after = suspension.memo;
-  ASHLAR_TRY_ASSIGN(Merger merger, (request.after ? read_shards : start_feed)(view, call, request));
+  ASHLAR_TRY_ASSIGN(Merger merger, read(view, call, request));
   const std::size_t begin = call.reply.position();
   std::size_t count = 0;
   while (std::cmp_less(count, request.count) && call.reply.position() - begin < kPageBytes &&
@@ -259,7 +318,21 @@ Status changes(const ClusterView& view, Call& call) {
   header.array(2);
   header.bulk(merger.token().text());
   call.reply.insert(begin, front);
-  return {};
+  return call.reply.overflowed() ? needs_steps() : Status();
+}
+
+Status changes(const ClusterView& view, Call& call) {
+  ASHLAR_TRY_ASSIGN(FeedRequest request, parse_request(call.args.subspan(1)));
+  const redis::Suspension& suspension = redis::client_of(call).suspension;
+  if (suspension.has_begun) request.after = suspension.memo;
+  if (!request.after) return reply_page(view, call, request, start_feed);
+  const std::size_t begin = call.reply.position();
+  const std::size_t memory_used = call.allowance().memory_used();
+  Status status = reply_page(view, call, request, read_shards);
+  if (redis::kind_of(status) != redis::ErrorKind::kTooLarge) return status;
+  call.reply.truncate(begin);
+  call.allowance().restore_memory_used(memory_used);
+  return reply_page(view, call, request, read_step);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "server/run/change_commands.h"
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -20,12 +21,18 @@ namespace {
 // A reply takes no further commit beyond this size, and a call passes over at most so many.
 constexpr std::size_t kPageBytes = std::size_t{1} << 20;
 constexpr uint64_t kMostCommitsPassed = 100'000;
+// For a reply's tokens and headers.
+constexpr std::size_t kTokenReserveBytes = std::size_t{8} << 10;
+// A gateway keeps each element of a change as a ReplyValue.
+constexpr uint64_t kGatewayBytesPerChange = 1024;
 
 struct Request {
   std::string_view prefix;
   std::optional<std::string_view> after;
   int64_t count = 100;
   std::optional<uint64_t> block_ms;
+  // STEP, which only a gateway sends: the memory that it has for this reply [FEED-5].
+  std::optional<uint64_t> step_bytes;
 };
 
 Status usage_error() {
@@ -34,7 +41,7 @@ Status usage_error() {
       "[BLOCK milliseconds]");
 }
 
-Result<Request> parse_request(Arguments arguments) {
+Result<Request> parse_request(Arguments arguments, bool is_from_peer) {
   Request request;
   if (arguments.size() % 2 != 0) return usage_error();
   for (std::size_t i = 0; i < arguments.size(); i += 2) {
@@ -48,6 +55,9 @@ Result<Request> parse_request(Arguments arguments) {
                         integer_argument(value, 1, INT64_MAX, "ERR COUNT must be at least 1"));
     } else if (is_word(arguments[i], "block")) {
       ASHLAR_TRY_ASSIGN(request.block_ms, timeout_in_milliseconds(value));
+    } else if (is_word(arguments[i], "step") && is_from_peer) {
+      ASHLAR_TRY_ASSIGN(request.step_bytes,
+                        integer_argument(value, kPageBytes, INT64_MAX, "ERR STEP is out of range"));
     } else {
       return usage_error();
     }
@@ -88,26 +98,60 @@ void reply_change(Reply& reply, const Change& change) {
       reply.bulk("collection");
       reply.bulk(change.key);
       return reply.integer(expiry);
+    case Change::Kind::kPiece:
+      reply.array(6);
+      reply.bulk("piece");
+      reply.bulk(change.key);
+      reply.bulk(change.value);
+      reply.integer(static_cast<int64_t>(change.offset));
+      reply.integer(static_cast<int64_t>(change.size));
+      return reply.integer(expiry);
   }
 }
 
+// They do not depend on the call's own reply limit, which is lower on a first attempt.
+PartLimits limits_of(const ServerState& server, const Request& request) {
+  PartLimits limits{.bytes = server.settings.client_memory.value_or(0) / 2 - kTokenReserveBytes,
+                    .splits_plain_values = true};
+  if (!request.step_bytes) return limits;
+  limits.bytes = std::min(limits.bytes, *request.step_bytes);
+  limits.bytes_per_change = kGatewayBytesPerChange;
+  limits.isolates_range_deletions = true;
+  return limits;
+}
+
+void reply_commit(Reply& reply, std::string_view token, const ChangeSet& set) {
+  reply.array(set.has_more ? 4 : 3);
+  reply.bulk(token);
+  reply.integer(static_cast<int64_t>(set.timestamp_us / 1000));
+  reply.array(set.changes.size());
+  for (const Change& change : set.changes) reply_change(reply, change);
+  if (set.has_more) reply.bulk("more");
+}
+
 // Returns the number of commits that it has added to the reply.
-Result<std::size_t> reply_commits(Call& call, FeedCursor* reader, int64_t most) {
+Result<std::size_t> reply_commits(Call& call, FeedCursor* reader, int64_t most,
+                                  const PartLimits& limits) {
   const std::size_t begin = call.reply.position();
   std::size_t count = 0;
+  uint64_t bytes = 0;  // as `limits` counts them
   for (uint64_t read = 0; std::cmp_less(count, most) && read < kMostCommitsPassed &&
                           call.reply.position() - begin < kPageBytes;
        ++read) {
+    ASHLAR_TRY_ASSIGN(const std::optional<ChangeReader::Part> part, reader->peek());
+    if (!part) break;
+    const bool is_alone =
+        part->has_more || (part->deletes_range && limits.isolates_range_deletions);
+    const bool fits = part->bytes + kTokenReserveBytes <= call.reply.remaining();
+    if (count > 0 && (is_alone || !fits || bytes + part->bytes > limits.bytes)) break;
+    if (!fits) return Status::too_large("the reply has no room for the feed's next commit");
     ASHLAR_TRY_ASSIGN(const std::optional<ChangeSet> set, reader->next());
-    if (!set) break;
     ASHLAR_TRY(call.keep_going());
-    if (set->changes.empty()) continue;
+    if (!set || set->changes.empty()) continue;
     ++count;
-    call.reply.array(3);
-    call.reply.bulk(reader->token());
-    call.reply.integer(static_cast<int64_t>(set->timestamp_us / 1000));
-    call.reply.array(set->changes.size());
-    for (const Change& change : set->changes) reply_change(call.reply, change);
+    bytes += part->bytes + limits.bytes_per_change;
+    reply_commit(call.reply, reader->token(), *set);
+    if (is_alone) break;
   }
   return count;
 }
@@ -122,8 +166,8 @@ Status require_retention(const ServerState& server, const Client& client, Engine
 }
 
 Status read_changes(const ServerState& server, Call& call) {
-  ASHLAR_TRY_ASSIGN(Request request, parse_request(call.args.subspan(1)));
   Client& client = client_of(call);
+  ASHLAR_TRY_ASSIGN(Request request, parse_request(call.args.subspan(1), client.route.is_peer));
   TransactionState& transaction = call.store.transaction();
   Engine& engine = transaction.engine();
   if (client.transaction == nullptr && !transaction.writes().empty()) {
@@ -139,12 +183,14 @@ Status read_changes(const ServerState& server, Call& call) {
   const SequenceNumber noted = client.shard->last_commit;
   ChangeScope scope{stored_ranges_of(call.database, request.prefix, end_of_prefix(request.prefix)),
                     kDatabasePrefix.size() + 1};
-  ASHLAR_TRY_ASSIGN(FeedCursor reader, FeedCursor::open(server, *client.shard, request.after,
-                                                        transaction.sequence(), std::move(scope)));
+  const PartLimits limits = limits_of(server, request);
+  ASHLAR_TRY_ASSIGN(FeedCursor reader,
+                    FeedCursor::open(server, *client.shard, request.after, transaction.sequence(),
+                                     std::move(scope), limits));
   const std::size_t begin = call.reply.position();
   std::size_t count = 0;
   if (request.after) {
-    ASHLAR_TRY_ASSIGN(count, reply_commits(call, &reader, request.count));
+    ASHLAR_TRY_ASSIGN(count, reply_commits(call, &reader, request.count, limits));
   }
   if (count == 0 && may_block && !suspension.has_timed_out()) {
     suspension.begin(*request.block_ms);

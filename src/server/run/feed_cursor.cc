@@ -17,7 +17,7 @@ Result<std::optional<ShardToken>> read_shard_token(std::string_view text, const 
   std::optional<ShardToken> token = ShardToken::parse(text, slots.cluster);
   if (!token) return token;
   token = token->narrowed_to(slots.first, slots.last);
-  if (token && token->sequence() <= end) return token;
+  if (token && token->point().sequence <= end) return token;
   return Status::invalid_argument(
       "the token is not of this shard's slots, or of commits that it has not received yet");
 }
@@ -26,7 +26,7 @@ Result<std::optional<ShardToken>> read_shard_token(std::string_view text, const 
 
 Result<FeedCursor> FeedCursor::open(const ServerState& server, Shard& shard,
                                     std::optional<std::string_view> token, SequenceNumber now,
-                                    ChangeScope scope) {
+                                    ChangeScope scope, PartLimits limits) {
   FeedCursor cursor;
   // This comes first: commits after a split must not be read with the slots from before it.
   cursor.end_ = shard.engine().last_visible();
@@ -40,25 +40,25 @@ Result<FeedCursor> FeedCursor::open(const ServerState& server, Shard& shard,
     };
     if (server.router->format_version() >= kShardTokenFormat) slots = own;
   }
-  SequenceNumber after = now;
+  FeedPoint after{now};
   if (cursor.shard_token_) {
-    after = cursor.shard_token_->sequence();
+    after = cursor.shard_token_->point();
   } else if (token) {
-    ASHLAR_TRY_ASSIGN(after, sequence_of_token(shard.engine(), *token));
+    ASHLAR_TRY_ASSIGN(after, point_of_token(shard.engine(), *token));
   }
   if (slots && !cursor.shard_token_)
     cursor.shard_token_.emplace(slots->cluster, slots->first, slots->last, after);
-  cursor.reader_ = std::make_unique<ChangeReader>(shard.engine(), after, std::move(scope));
+  cursor.reader_ = std::make_unique<ChangeReader>(shard.engine(), after, std::move(scope), limits);
   return cursor;
 }
 
-Result<std::optional<ChangeSet>> FeedCursor::next() {
-  if (sequence() >= end_) return std::optional<ChangeSet>();
-  return reader_->next();
+Result<std::optional<ChangeReader::Part>> FeedCursor::peek() {
+  if (sequence() >= end_) return std::optional<ChangeReader::Part>();
+  return reader_->peek();
 }
 
 std::string FeedCursor::token() const {
-  return shard_token_ ? shard_token_->text_at(sequence()) : reader_->token();
+  return shard_token_ ? shard_token_->text_at(reader_->token().point) : reader_->token().text();
 }
 
 }  // namespace ashlar::redis

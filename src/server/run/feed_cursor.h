@@ -16,17 +16,19 @@ namespace ashlar::redis {
 // Threads:   one at a time.
 class FeedCursor {
  public:
-  // Starts after `token`, or without one after the commit `now`. Errors of sequence_of_token().
+  // Starts after `token`, or without one after the commit `now`. Errors of point_of_token().
   static Result<FeedCursor> open(const ServerState& server, Shard& shard,
                                  std::optional<std::string_view> token, SequenceNumber now,
-                                 ChangeScope scope);
+                                 ChangeScope scope, PartLimits limits);
 
-  // Like ChangeReader::next(), but it ends with the last commit before open(). Clients get token(),
-  // not the ChangeSet's own.
-  Result<std::optional<ChangeSet>> next();
-  // For the state after the commits that were returned.
+  // Like ChangeReader::peek(), but it ends with the last commit before open().
+  Result<std::optional<ChangeReader::Part>> peek();
+  // Reads what peek() has found. Clients get token(), not the ChangeSet's own.
+  Result<std::optional<ChangeSet>> next() { return reader_->next(); }
+  // For the state after the changes that were returned.
   std::string token() const;
-  SequenceNumber sequence() const { return reader_->commits().last(); }
+  // The last commit that was returned completely.
+  SequenceNumber sequence() const { return reader_->token().point.last_whole(); }
 
  private:
   std::unique_ptr<ChangeReader> reader_;
