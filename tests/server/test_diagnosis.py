@@ -96,6 +96,44 @@ def test_a_pause_holds_writes_until_it_is_ended(server, client):
     assert sorted(client("KEYS", "*")) == [b"k", b"n", b"t"]
 
 
+def test_a_pause_of_writes_lets_scripts_that_cannot_write_run(server, client):
+    reading = "#!lua flags=no-writes\nreturn 7"
+    digest, writing_digest = (client("SCRIPT", "LOAD", code) for code in (reading, "return 1"))
+    client("FUNCTION", "LOAD", "#!lua name=l\nlocal function f() return 7 end "
+           "redis.register_function{function_name='r', callback=f, flags={'no-writes'}} "
+           "redis.register_function('w', f)")
+    running = [["EVAL", reading, 0], ["EVALSHA", digest, 0], ["FCALL", "r", 0]]
+    held = [["EVAL", "#!lua\nreturn 2", 0], ["EVALSHA", writing_digest, 0], ["FCALL", "w", 0],
+            ["EXEC"]]
+    clients = [server.connect() for _ in held]
+    clients[3].pipeline([["MULTI"], running[0], held[2]])
+    client = server.connect(timeout=10)
+    assert client("CLIENT", "PAUSE", 600_000, "WRITE") == "OK"
+    assert client.pipeline(running) == [7] * 3
+    assert client.pipeline([["MULTI"], *running, ["EXEC"]])[-1] == [7] * 3
+    for each, command in zip(clients, held):
+        each.send(*command)
+    await_blocked(client, 4)
+    assert client("CLIENT", "UNPAUSE") == "OK"
+    assert [each.read() for each in clients] == [2, 1, 7, [7, 7]]
+
+
+def test_expired_keys_are_hidden_but_kept_during_a_pause(server, client):
+    client("CONFIG", "SET", "notify-keyspace-events", "Ex")
+    subscriber = server.connect()
+    subscriber("SUBSCRIBE", "__keyevent@0__:expired")
+    client("SADD", "s", *range(3000))
+    client.pipeline([["MULTI"], ["PEXPIRE", "s", 50], ["CLIENT", "PAUSE", 600_000, "WRITE"],
+                     ["EXEC"]])
+    time.sleep(1.5)  # longer than the sweeper's interval
+    info = client.info()
+    assert client("EXISTS", "s") == 0 and subscriber("PING") == [b"pong", b""]
+    assert info["expired_keys"] == info["ashlar_swept_collections"] == "0"
+    assert client("CLIENT", "UNPAUSE") == "OK"
+    assert subscriber.read()[2] == b"s"
+    wait_until(lambda: client.info()["ashlar_swept_collections"] == "1")
+
+
 def test_a_pause_of_all_commands_ends_by_itself(server, client):
     started = time.monotonic()
     assert client.pipeline([["MULTI"], ["CLIENT", "PAUSE", 300], ["INCR", "n"], ["EXEC"]])[3] == [

@@ -190,9 +190,9 @@ def test_libraries_pass_through_export_and_import(redis_server, start_server, tm
     ashlar(tmp_path / "lines", "import", "-", stdin=exported)
     for target in (remote, *(start_server("--dir", tmp_path / name) for name in ("dump", "lines"))):
         client = target.connect()
+        assert client("FUNCTION", "STATS") == redis("FUNCTION", "STATS")  # before any other use
         assert in_order(client("FUNCTION", "LIST", "WITHCODE")) == in_order(
             redis("FUNCTION", "LIST", "WITHCODE"))
-        assert client("FUNCTION", "STATS") == redis("FUNCTION", "STATS")
         assert client("FCALL", "odd", 0) == b"\xff" and client("FCALL_RO", "read", 1, "n") is None
         assert "already exists" in client("FUNCTION", "LOAD", returning("other", 1, "add"))
         assert client("FUNCTION", "DELETE", "bytes") == "OK"
@@ -208,6 +208,7 @@ def test_a_bad_library_in_an_import_is_named(server, client, start_server, tmp_p
     assert b"function libraries: 1" in ashlar(tmp_path / "copy", "import", "-", stdin=data).stderr
     copy = start_server("--dir", tmp_path / "copy").connect()
     assert "FUNCTION DELETE: ERR bad: ERR Error compiling" in copy("FCALL", "add", 1, "n", 2)
+    assert copy("FUNCTION", "STATS")[3][1][:2] == [b"libraries_count", 2]
     assert copy("FUNCTION", "DELETE", "bad") == "OK" and copy("FCALL", "add", 1, "n", 2) == 2
 
 

@@ -18,6 +18,7 @@
 namespace ashlar::redis {
 
 struct Call;
+class Store;
 
 // Writes exactly one reply and returns ok, or returns an error. After an error, what it has
 // replied and written is discarded, and the error is the reply.
@@ -135,6 +136,8 @@ struct CommandSpec {
   ClusterPolicy cluster{};
   // For a command with kWrite: the format version that its records need, or 0 for any.
   uint64_t format_version = 0;
+  // For a command with kWrite, optional: whether it is certain not to write with these arguments.
+  std::function<bool(Arguments arguments, Store& store)> only_reads{};
 };
 
 struct CommandCounters {

@@ -142,6 +142,15 @@ Status fcall(Functions& functions, Call& call) {
   return interpreter->execute(&run);
 }
 
+// False also for a function of an imported library that has not been run yet.
+bool function_only_reads(Functions& functions, std::string_view name, Store& store) {
+  const Result<FunctionCatalogue::Pointer> stored = functions.catalogues.read(store);
+  if (!stored.ok()) return false;
+  const FunctionCatalogue::Pointer catalogue = with_known_imports(functions, *stored);
+  const FunctionCatalogue::Entry* const entry = catalogue->find(name);
+  return entry != nullptr && (entry->function->flags & Function::kNoWrites) != 0;
+}
+
 Result<Library> parse_limited_library(std::string_view code) {
   if (code.size() <= kMaximumCatalogueBytes) return parse_library(code);
   return Status::too_large("a library has at most " + std::to_string(kMaximumCatalogueBytes) +
@@ -304,8 +313,10 @@ void reply_running_function(Functions& functions, const Call& call) {
 }
 
 Status function_stats(Functions& functions, Call& call) {
-  ASHLAR_TRY_ASSIGN(const auto stored, functions.catalogues.read(call.store));
-  const FunctionCatalogue::Pointer catalogue = with_known_imports(functions, stored);
+  Result<FunctionCatalogue::Pointer> read = read_with_imports(functions, call);
+  // An imported library that cannot be loaded must not hide the running function.
+  if (!read.ok() && is_command_error(read.status())) read = functions.catalogues.read(call.store);
+  ASHLAR_TRY_ASSIGN(const auto catalogue, std::move(read));
   Reply& reply = call.reply;
   reply.map(2);
   reply.bulk("running_script");
@@ -333,13 +344,24 @@ void add_functions(CommandTable* table, const std::shared_ptr<Scripting>& script
   const auto bound = [&functions](Status (*handler)(Functions&, Call&)) -> Handler {
     return [functions, handler](Call& call) { return handler(*functions, call); };
   };
+  const auto only_reads = [functions](Arguments arguments, Store& store) {
+    return function_only_reads(*functions, arguments[1], store);
+  };
   constexpr CommandFlags kChange = kUsesLua | kWrite | kNoTransaction | kBroadcasts | kFiltersSlots;
   constexpr CommandFlags kListing = kNoScript | kWholeShard | kFansOut;
   constexpr ClusterPolicy kEverywhere =
       cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded);
   table->add("scripting",
-             {{"fcall", -3, kUsesLua | kWrite | kScript, "@scripting",
-               keys_counted_at(2, use::kReadUpdate), bound(fcall), "Runs a function."},
+             {{"fcall",
+               -3,
+               kUsesLua | kWrite | kScript,
+               "@scripting",
+               keys_counted_at(2, use::kReadUpdate),
+               bound(fcall),
+               "Runs a function.",
+               {},
+               0,
+               only_reads},
               {"fcall_ro", -3, kReadingScript, "@scripting", keys_counted_at(2, use::kRead),
                bound(fcall), "Runs a function that may not write."},
               {"function|load", -3, kChange, "@scripting", kNoKeys, bound(function_load),
@@ -354,7 +376,7 @@ void add_functions(CommandTable* table, const std::shared_ptr<Scripting>& script
                "Serializes all libraries in Redis's format."},
               {"function|list", -2, kListing | kUnordered | kOffLoop, "@scripting", kNoKeys,
                bound(function_list), "Describes the libraries."},
-              {"function|stats", 2, kNoScript | kNondeterministic, "@scripting", kNoKeys,
+              {"function|stats", 2, kNoScript | kNondeterministic | kOffLoop, "@scripting", kNoKeys,
                bound(function_stats), "Shows the running function, and counts the libraries.",
                cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kSpecial)},
               {"function|kill", 2, kNoScript, "@scripting", kNoKeys, bound(function_kill),

@@ -84,12 +84,35 @@ void add_scripts(CommandTable* table, const std::shared_ptr<Scripting>& scriptin
   const auto bound = [&scripting](Status (*handler)(Scripting&, Call&)) -> Handler {
     return [scripting, handler](Call& call) { return handler(*scripting, call); };
   };
+  const auto text_only_reads = [](Arguments arguments, Store& /*store*/) {
+    return parse_script(arguments[1]).value_or(Script()).has_no_writes_flag;
+  };
+  const auto cached_only_reads = [scripting](Arguments arguments, Store& /*store*/) {
+    const std::shared_ptr<const Script> script = scripting->cache.use(arguments[1]);
+    return script != nullptr && script->has_no_writes_flag;
+  };
   table->add(
       "scripting",
-      {{"eval", -3, kUsesLua | kWrite | kScript, "@scripting", keys_counted_at(2, use::kReadUpdate),
-        bound(eval), "Runs a Lua script."},
-       {"evalsha", -3, kUsesLua | kWrite | kScript, "@scripting",
-        keys_counted_at(2, use::kReadUpdate), bound(evalsha), "Runs a cached script by its SHA-1."},
+      {{"eval",
+        -3,
+        kUsesLua | kWrite | kScript,
+        "@scripting",
+        keys_counted_at(2, use::kReadUpdate),
+        bound(eval),
+        "Runs a Lua script.",
+        {},
+        0,
+        text_only_reads},
+       {"evalsha",
+        -3,
+        kUsesLua | kWrite | kScript,
+        "@scripting",
+        keys_counted_at(2, use::kReadUpdate),
+        bound(evalsha),
+        "Runs a cached script by its SHA-1.",
+        {},
+        0,
+        cached_only_reads},
        {"eval_ro", -3, kReadingScript, "@scripting", keys_counted_at(2, use::kRead), bound(eval),
         "Runs a Lua script that may not write."},
        {"evalsha_ro", -3, kReadingScript, "@scripting", keys_counted_at(2, use::kRead),

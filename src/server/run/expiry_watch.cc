@@ -10,6 +10,7 @@
 #include "base/range_tombstones.h"
 #include "base/try.h"
 #include "db/engine.h"
+#include "server/run/request_hooks.h"
 #include "txn/transaction_state.h"
 #include "types/hash.h"
 
@@ -220,7 +221,8 @@ void ExpiryWatch::step() {
   UniqueLock lock(mutex_);
   // [EXPIRY-1] In this order: a batch that is not open yet begins after `now_ms`.
   const uint64_t now_ms = shard_.engine().now_ms();
-  bool has_more = !report_due(std::min(now_ms, shard_.batch_begun_ms.load()));
+  bool has_more =
+      !server_.hooks->is_paused() && !report_due(std::min(now_ms, shard_.batch_begun_ms.load()));
   if (!has_more) plan(now_ms);
   const std::vector<std::string> hashes = std::exchange(due_hashes_, {});
   lock.unlock();

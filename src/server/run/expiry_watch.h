@@ -36,6 +36,7 @@ bool covers_client_keys(std::string_view from, std::string_view to);
 // [EXPIRY-1] A key is not reported while a batch is open that still sees it, and may extend it.
 // [EXPIRY-2] A key is reported before the events of the write that replaces it.
 // [EXPIRY-3] A snapshot keeps compactions from dropping expired keys that a scan has yet to find.
+// [EXPIRY-4] Keys that expire during CLIENT PAUSE are reported after it.
 //
 // Threads: any.
 class ExpiryWatch {

@@ -4,12 +4,35 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/run/writer.h"
+#include "txn/transaction_state.h"
 
 namespace ashlar::redis {
 namespace hook_commands {
 namespace {
+
+constexpr CommandFlags kPausedFlags = kWrite | kPublishes | kOwnCommit | kCommitsAside;
+
+bool may_write(const Command& command, Arguments arguments, Shard& shard) {
+  if (!command.has(kPausedFlags)) return false;
+  if (!command.only_reads) return true;
+  TransactionState snapshot(shard.engine(), {.read_only = true});
+  Store store(snapshot, shard.ids);
+  return !command.only_reads(arguments, store);
+}
+
+// The client's request, with the commands that it would run for MULTI.
+bool may_write(const Client& client, Shard& shard) {
+  const Command& command = *client.request().command;
+  if (may_write(command, client.arguments_of(client.request()), shard)) return true;
+  if (!command.has(kRunsQueue) || !client.is_in_multi()) return false;
+  return std::ranges::any_of(*client.queue, [&](const QueuedCommand& queued) {
+    const std::vector<std::string_view> arguments(queued.arguments.begin(), queued.arguments.end());
+    return may_write(*queued.command, arguments, shard);
+  });
+}
 
 std::string source_of(const ClientRecord& client) {
   if (!client.is_unix) return client.address;
@@ -70,13 +93,13 @@ void RequestHooks::unpause() {
   pause_end_ns_ = 0;
 }
 
-bool RequestHooks::holds_back(CommandFlags flags) {
+bool RequestHooks::holds_back(const Client& client, Shard& shard, CommandFlags flags) {
   if (!is_paused()) {
     update();
     return false;
   }
   if (pause_holds_reads_) return (flags & (kIgnoresPause | kNoAuth)) == 0;
-  return (flags & (kWrite | kPublishes | kOwnCommit | kCommitsAside)) != 0;
+  return hook_commands::may_write(client, shard);
 }
 
 // A client that hangs up is parked once more without a time to wake, and so is closed.
@@ -89,7 +112,7 @@ void RequestHooks::park_until_unpaused(Client& client) const {
   client.destination = Place::kParked;
 }
 
-Result<bool> RequestHooks::before(Client& client, const Shard& shard) {
+Result<bool> RequestHooks::before(Client& client, Shard& shard) {
   if (client.route.is_peer || client.route.is_forwarded) return true;
   const Command& command = *client.request().command;
   const CommandFlags queued = command.has(kRunsQueue) ? client.queued_flags : 0;
@@ -99,7 +122,7 @@ Result<bool> RequestHooks::before(Client& client, const Shard& shard) {
     return command_error(
         "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.");
   }
-  if (has(kPause) && holds_back(flags)) {
+  if (has(kPause) && holds_back(client, shard, flags)) {
     park_until_unpaused(client);
     return false;
   }

@@ -24,7 +24,7 @@ class RequestHooks final : public NestedObserver {
   bool is_active() const { return active_.load(std::memory_order_relaxed) != 0; }
   // Call it before each attempt at an admitted request while is_active(). False if the client has
   // to be parked. An error is the reply. It may set Session::observer.
-  Result<bool> before(Client& client, const Shard& shard);
+  Result<bool> before(Client& client, Shard& shard);
   // Call it when the request has run, if Session::observer is set.
   void after(Client& client, uint64_t duration_ns);
   void note_nested(const Call& call) const override;
@@ -43,7 +43,7 @@ class RequestHooks final : public NestedObserver {
   bool has(unsigned features) const {
     return (active_.load(std::memory_order_relaxed) & features) != 0;
   }
-  bool holds_back(CommandFlags flags);
+  bool holds_back(const Client& client, Shard& shard, CommandFlags flags);
   void park_until_unpaused(Client& client) const;
 
   ServerState& state_;

@@ -40,6 +40,10 @@ void Sweeper::schedule(std::chrono::nanoseconds delay) {
   queue_.submit_after(delay, [this] { schedule(step()); });
 }
 
+bool Sweeper::may_commit() const {
+  return shard_.may_commit() && !server_.hooks->is_paused();
+}
+
 bool Sweeper::is_due() const {
   return shard_.engine().last_visible() != completed_.sequence ||
          shard_.engine().now_ms() >= completed_.first_expiry_ms;
@@ -48,7 +52,7 @@ bool Sweeper::is_due() const {
 std::chrono::nanoseconds Sweeper::step() {
   std::optional<Walk> walk = std::exchange(current_, std::nullopt);
   const Shard::Lease lease = shard_.try_lease();
-  if (!lease || !may_commit() || server_.hooks->is_paused()) return kSweepInterval;
+  if (!lease || !may_commit()) return kSweepInterval;
   if (shard_.engine().has_history()) correct_expiry_clock(server_, shard_);
   if (!walk || walk->opening != shard_.openings) {
     if (!is_due()) return kSweepInterval;
@@ -106,6 +110,11 @@ Result<bool> Sweeper::advance(Walk* walk) {
   return !survey.orphans.empty() || !survey.due_hashes.empty();
 }
 
+// A pause may have begun since the step did.
+Status Sweeper::commit(TransactionState& transaction) const {
+  return server_.hooks->is_paused() ? Status::busy("clients are paused") : transaction.commit();
+}
+
 Result<bool> Sweeper::sweep_fields(uint64_t id, bool excludes_batches) {
   IndexCatalogue& indexes = DatabaseInternals::indexes(shard_.database());
   std::unique_lock turn(indexes.commit_turn(), std::defer_lock);
@@ -114,7 +123,7 @@ Result<bool> Sweeper::sweep_fields(uint64_t id, bool excludes_batches) {
   Store store(transaction, shard_.ids);
   ASHLAR_TRY_ASSIGN(const SweptFields swept, remove_expired_fields(store, id));
   if (!excludes_batches) turn.lock();
-  ASHLAR_TRY(transaction.commit());
+  ASHLAR_TRY(commit(transaction));
   if (swept.count > 0)
     shard_.writer->state().keys.note_expired_fields({swept.database, swept.name});
   return swept.has_more;
@@ -136,7 +145,7 @@ Status Sweeper::remove(std::span<const uint64_t> orphans, bool excludes_batches)
       if (was_orphan || transaction.changes() == changes) orphans = orphans.subspan(1);
     }
     if (!excludes_batches) turn.lock();
-    ASHLAR_TRY(transaction.commit());
+    ASHLAR_TRY(commit(transaction));
     server_.counters.swept_collections += removed;
   }
   return {};

@@ -10,6 +10,7 @@
 #include "env/serial_queue.h"
 #include "server/run/rank_builder.h"
 #include "server/state/server_state.h"
+#include "txn/transaction_state.h"
 
 namespace ashlar::redis {
 
@@ -35,10 +36,12 @@ class Sweeper {
   void schedule(std::chrono::nanoseconds delay);
   // Returns the pause before the next step.
   std::chrono::nanoseconds step();
-  bool may_commit() const { return shard_.may_commit(); }
+  // False also during CLIENT PAUSE.
+  bool may_commit() const;
   bool is_due() const;
   // Surveys the next owner records. Returns whether it found work.
   Result<bool> advance(Walk* walk);
+  Status commit(TransactionState& transaction) const;
   // `excludes_batches`: the writer waits while it reads, so that a busy key cannot starve it.
   Status remove(std::span<const uint64_t> orphans, bool excludes_batches);
   // One commit of remove_expired_fields(). Returns whether more may remain.
