@@ -327,6 +327,20 @@ def test_a_range_shows_a_chunked_string_that_its_transaction_has_edited(client):
     assert replies[-1][1][1] == [b"big:1", b"begin" + bytes(99_995) + b"end"]
 
 
+def test_a_transaction_across_shards_may_use_all_memory_of_a_command(cluster, client):
+    keys = keys_on_shards(cluster)[:2]
+    value = b"x" * 700_000
+    for key in keys:
+        assert client("SET", key, value) == "OK"
+    reads = [["GET", key] for key in keys] * 2
+    assert client.pipeline([["MULTI"], *reads, ["EXEC"]])[-1] == [value] * 4
+    assert client.pipeline(reads) == client("MGET", *keys, *keys) == [value] * 4
+    script = "return redis.call('MGET', KEYS[1], KEYS[2], KEYS[1], KEYS[2])"
+    assert client("EVAL", script, 2, *keys) == [value] * 4
+    edits = [["SETBIT", key, 80_000_000, 1] for key in keys]
+    assert client.pipeline([["MULTI"], *edits, ["EXEC"]])[-1] == [0, 0]
+
+
 def test_update_and_delete_change_all_shards_or_none(client):
     documents = [part for number in range(200)
                  for part in (f"doc:{number}", json.dumps({"n": number, "odd": number % 2}))]

@@ -129,12 +129,12 @@ UnitRunner::Ending UnitRunner::run(Client& client, const Unit& unit, WriteId* id
     ending.status = read_all_shards(client, effects, &ending.work);
   } else {
     Frame frame{.client = client, .effects = effects, .memory_divisor = kUnitMemoryDivisor};
-    Result<SpanWork> work = run_locked(frame, unit, id);
-    // An error of a shard has another code.
-    if (work.status().is(StatusCode::kTooLarge)) {
+    bool lacks_memory = false;
+    Result<SpanWork> work = run_locked(frame, unit, id, &lacks_memory);
+    if (lacks_memory && redis::kind_of(work.status()) == redis::ErrorKind::kTooLarge) {
       const Locked lock(large_unit_mutex_);
       frame.memory_divisor = 1;
-      work = run_locked(frame, unit, id);
+      work = run_locked(frame, unit, id, &lacks_memory);
     }
     ending.status = work.status();
     if (work.ok()) ending.work = std::move(*work);
@@ -266,7 +266,8 @@ Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
   return redis::is_retryable(redis::kind_of(status)) ? snapshot_is_lost() : status;
 }
 
-Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, WriteId* id) const {
+Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, WriteId* id,
+                                        bool* lacks_memory) const {
   Client& client = frame.client;
   const redis::BatchState before = client;
   const redis::Wait waited = client.wait;
@@ -287,6 +288,7 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
     client.wait = waited;
     frame.effects = {};
     Status status = run_body(frame, unit, access, work);
+    *lacks_memory = access.failure().ok() && redis::kind_of(status) == redis::ErrorKind::kTooLarge;
     static_cast<redis::BatchState&>(client) = before;
     return status;
   };

@@ -48,7 +48,8 @@ class UnitRunner {
   Status watch(redis::Client& client, SpanWork* work) const;
   Status read_all_shards(redis::Client& client, redis::Effects& effects, SpanWork* work);
   Status run_in_transaction(redis::Client& client, SpanWork* work) const;
-  Result<SpanWork> run_locked(const Frame& frame, const Unit& unit, WriteId* id) const;
+  Result<SpanWork> run_locked(const Frame& frame, const Unit& unit, WriteId* id,
+                              bool* lacks_memory) const;
   Status run_body(Frame frame, const Unit& unit, LockedAccess& access, SpanWork* work) const;
   bool has_intact_watches(const redis::Client& client, const LockedAccess& access) const;
 
