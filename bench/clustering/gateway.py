@@ -8,6 +8,7 @@ from serving.report import print_table, progress
 
 CONNECTIONS = 50
 PIPELINE_LENGTH = 1000  # as in pipelines.go
+HOT_TIME_FACTOR = 4  # hot accounts allow each client only a few transfers a second
 SINGLE_KEY_COMMANDS = {"GET": "gather", "SET": "scatter"}
 TRANSFER_WAYS = {"watch": "WATCH and MULTI", "script": "script", "begin": "ASH.BEGIN"}
 
@@ -64,8 +65,9 @@ def compare_with_cluster_client(cluster: System) -> None:
                 ["", "gateway", "cluster client", "ratio", "floor", "target"], rows)
 
 
-def compare_transfers(cluster: System, etcd: System, accounts: int, goal: str) -> None:
-    size = [accounts, CONNECTIONS, cluster.setup.seconds]
+def compare_transfers(cluster: System, etcd: System, accounts: int, seconds: int,
+                      goal: str) -> None:
+    size = [accounts, CONNECTIONS, seconds]
     gateways = [node.gateway_address for node in cluster.nodes]
     loads: list[Load] = [(cluster, ["transfer", way, *size, *gateways]) for way in TRANSFER_WAYS]
     loads.append((etcd, ["transfer", "txn", *size, etcd.settle()[0][0].address]))
@@ -82,8 +84,9 @@ def measure_gateway(setup: Setup, shards: int, earlier_server: str | None) -> No
         if earlier_server:
             compare_with_earlier(cluster, earlier_server)
         with running(Etcd, setup, 3, 1) as etcd:
-            compare_transfers(cluster, etcd, 10_000, "floor 1, target 2")
-            compare_transfers(cluster, etcd, 10, "every client must make progress")
+            compare_transfers(cluster, etcd, 10_000, setup.seconds, "floor 1, target 2")
+            compare_transfers(cluster, etcd, 10, HOT_TIME_FACTOR * setup.seconds,
+                              "every client must make progress")
         compare_with_cluster_client(cluster)
         print_table("Peak resident memory, MiB", ["node 1", "node 2", "node 3", "setting + 15 %"],
                     [[*(str(node.status("VmHWM") >> 10) for node in cluster.nodes),
