@@ -12,6 +12,7 @@
 #include "web/engine_key_versions.h"
 #include "web/engine_picture.h"
 #include "web/engine_shards.h"
+#include "web/tree_command.h"
 
 namespace ashlar::web::engine_commands {
 namespace {
@@ -157,6 +158,7 @@ void add_engine_commands(redis::ServerState* server) {
        {"ash.flush", 1, kFlags | redis::kAdmin, "@ashlar", redis::kNoKeys, with_server(run::flush),
         "Writes the memtables to SSTables. It deletes nothing."}});
   cluster::add_gateway_engine_commands(server->commands.get());
+  add_tree_command(server->commands.get());
 }
 
 }  // namespace ashlar::web

@@ -5,7 +5,7 @@
 
 namespace ashlar::web {
 
-// ASH.ENGINE, ASH.LOCATE, ASH.SIZE and ASH.FLUSH.
+// ASH.ENGINE, ASH.LOCATE, ASH.SIZE, ASH.FLUSH and ASH.TREE.
 void add_engine_commands(redis::ServerState* server);
 
 }  // namespace ashlar::web

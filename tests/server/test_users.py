@@ -146,7 +146,7 @@ def test_each_command_needs_what_it_needs_in_redis(client, redis_server):
 
 # --- Commands without key arguments ---
 
-FILTERED = {"keys", "scan", "randomkey", "dbsize", "ash.index|list"}
+FILTERED = {"ash.tree", "keys", "scan", "randomkey", "dbsize", "ash.index|list"}
 WITHOUT_DATA = {"function|flush", "function|load", "function|delete", "function|restore"}
 # Ashlar's own commands that neither reveal nor change a key.
 HARMLESS = {"ash.begin", "ash.commit", "ash.savepoint", "ash.rollback", "ash.compact", "ash.flush",

@@ -1,5 +1,5 @@
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
-import { fromEscaped, toEscaped } from "../lib/bytes";
+import { type Bytes, fromEscaped, toEscaped } from "../lib/bytes";
 import { count } from "../lib/format";
 import { useLoad } from "../lib/load";
 import { type Route, link, navigate } from "../lib/route";
@@ -8,12 +8,15 @@ import { GroupsView } from "../streams/groups_view";
 import { Button, Field, Form, Pager, Select } from "../ui/controls";
 import { Badge, Page } from "../ui/layout";
 import { Await, Empty } from "../ui/states";
+import { DeletePrefixDialog } from "./delete_prefix";
 import { KeyDetail } from "./key_detail";
 import { KeyList } from "./key_list";
 import { type KeyPage, KeyScan, PAGE_KEYS } from "./key_scan";
 import { NewKeyDialog } from "./new_key";
+import { PrefixTree } from "./prefix_tree";
 
 const DATABASES = Array.from({ length: 16 }, (_, number) => number);
+const SEPARATORS = [":", "/", ".", "_", "-", "|"];
 const TYPING_PAUSE_MS = 200;
 
 interface BrowserProps {
@@ -92,8 +95,10 @@ function KeyBrowser({
 }) {
   const info = serverInfo.use();
   const { prefix = "", key: selected } = parameters;
+  const separator = SEPARATORS.find((each) => each === parameters.separator) ?? SEPARATORS[0];
   const [revision, setRevision] = useState(0);
   const [isCreating, setCreating] = useState(false);
+  const [deleting, setDeleting] = useState<{ database: number; prefix: Bytes }>();
   const refresh = () => setRevision((n) => n + 1);
   const linkWith = (changes: Route["parameters"]) => link("keys", { ...parameters, ...changes });
   const listLink = linkWith({ key: undefined });
@@ -126,12 +131,8 @@ function KeyBrowser({
       }
     >
       <div class={`keys ${selected === undefined ? "" : "has-selection"}`}>
-        <section class="card key-browser" aria-label="Key browser">
+        <section class="card key-browser prefixes" aria-label="Prefix browser">
           <div class="toolbar">
-            <PrefixField
-              prefix={prefix}
-              onChange={(typed) => navigate(linkWith({ prefix: typed || undefined }))}
-            />
             {!isCluster(info) && (
               <Select
                 label="Database"
@@ -144,7 +145,39 @@ function KeyBrowser({
                 }
               />
             )}
+            <Select
+              label="Separator"
+              hidesLabel
+              options={SEPARATORS}
+              nameOf={(each) => `by ${each}`}
+              value={separator}
+              onChange={(chosen) =>
+                navigate(linkWith({ separator: chosen === SEPARATORS[0] ? undefined : chosen }))
+              }
+            />
             <Button icon="reload" label="Reload the keys" onClick={refresh} />
+          </div>
+          <PrefixTree
+            key={`${database} ${separator}`}
+            {...{ database, separator, revision }}
+            selected={fromEscaped(prefix)}
+            linkTo={(name) => linkWith({ prefix: toEscaped(name) || undefined })}
+          />
+        </section>
+        <section class="card key-browser" aria-label="Key browser">
+          <div class="toolbar">
+            <PrefixField
+              prefix={prefix}
+              onChange={(typed) => navigate(linkWith({ prefix: typed || undefined }))}
+            />
+            {canWrite && (
+              <Button
+                icon="trash"
+                label="Delete all keys with this prefix"
+                isDisabled={prefix === ""}
+                onClick={() => setDeleting({ database, prefix: fromEscaped(prefix) })}
+              />
+            )}
           </div>
           <KeyPages
             key={`${database} ${prefix}`}
@@ -180,6 +213,9 @@ function KeyBrowser({
             refresh();
           }}
         />
+      )}
+      {deleting && (
+        <DeletePrefixDialog {...deleting} onDone={deleted} onClose={() => setDeleting(undefined)} />
       )}
     </Page>
   );
