@@ -175,17 +175,17 @@ TEST(TransactionSimulation, AnAppliedBranchWakesABlockedClient) {
     };
     cluster::ByShard<cluster::Request> locks;
     locks[other].locks.add(cluster::slot_of("a"));
-    run([&](auto done) { sleeper.lock(locks, false, done); });
+    run([&](const auto& done) { sleeper.lock(locks, false, done); });
     const auto is_woken = std::make_shared<bool>(false);
     process.after(
         0, [&] { sleeper.await({{other, {"a"}}}, false, [is_woken] { *is_woken = true; }); });
     locks[home].locks.add(cluster::slot_of("b"));
-    run([&](auto done) { writer.lock(locks, true, done); });
+    run([&](const auto& done) { writer.lock(locks, true, done); });
     cluster::ByShard<std::string> operations;
     for (const char* key : {"a", "b"})
       cluster::append_operation(&operations[shard_of(key)], {EntryKind::kSet, key, "value"});
     if (*is_woken) nodes.world.fail("the client is woken too early");
-    run([&](auto done) { writer.commit(operations, home, done); });
+    run([&](const auto& done) { writer.commit(operations, home, done); });
     nodes.world.run_for(50 * cluster_sim::kMillisecond);
     if (!*is_woken) nodes.world.fail("the client still waits");
   };
