@@ -229,6 +229,34 @@ def test_replicas_publish_by_their_own_setting_also_after_a_promotion(server, cl
     expect_equal(server, replica)
 
 
+def test_a_promoted_replica_does_not_repeat_an_expiry(client, replica):
+    listener = Listener(replica, "E$x")
+    wait_until(lambda: client("SET", "probe", 1) and listener.so_far())
+    # The pause keeps the replica's own watch behind that of its primary.
+    assert listener.control("CLIENT", "PAUSE", 60_000, "WRITE") == "OK"
+    client("SET", "a", 1, "PX", 100)
+    wait_until(lambda: listener.next() == (EXPIRED, "a"))
+    promote(replica)
+    send(listener.control, ["CLIENT", "UNPAUSE"], ["SET", "b", 1, "PX", 100])
+    assert listener.keys(2) == ["b", "b"]
+
+
+def test_a_new_leader_does_not_repeat_an_expiry(make_cluster):
+    cluster = make_cluster("--" + SETTING, "Ex", shards=1).start()
+    client, old = cluster.client(), cluster.leader_of("a")
+    listeners = {node: Listener(node) for node in cluster.nodes}
+    for node in set(cluster.nodes) - {old}:
+        assert node.call("CLIENT", "PAUSE", 60_000, "WRITE") == "OK"
+    client("SET", "a", 1, "PX", 100)
+    assert listeners[old].next() == (EXPIRED, "a")
+    old.kill()
+    assert client("EXISTS", "a") == 0
+    for node in cluster.running():
+        assert node.call("CLIENT", "UNPAUSE") == "OK"
+    client("SET", "b", 1, "PX", 100)
+    assert listeners[cluster.leader_of("b")].next() == (EXPIRED, "b")
+
+
 def test_each_event_of_a_cluster_comes_from_one_node_also_after_a_split_and_a_kill(make_cluster):
     cluster = make_cluster("--" + SETTING, "E$x", shards=2).start()
     client, keys = cluster.client(), [f"k{n}" for n in range(30)]

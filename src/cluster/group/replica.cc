@@ -214,6 +214,10 @@ void Replica::mark_damaged(const Status& reason) {
 }
 
 void Replica::note_serving(bool serves) {
+  if (serves && shard->is_standby) {
+    if (const redis::Shard::Lease lease = shard->try_lease())
+      shard->promoted_ms = shard->engine().now_ms();
+  }
   shard->is_standby = !serves;
   if (group != kMetaGroup) participant.note_serving(serves);
   if (!serves) service->redirect_clients();

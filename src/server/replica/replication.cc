@@ -104,6 +104,7 @@ Status Replication::resume_commits() {
     shard_.engine().clock().lead();
     shard_.engine().set_relay(nullptr);
     correct_expiry_clock(server_, shard_);
+    shard_.promoted_ms = shard_.engine().now_ms();
     shard_.is_following = false;
   });
   ASHLAR_TRY(status);

@@ -120,10 +120,13 @@ void KeyObserver::invalidate(ExpiryWatch::Writes writes) {
   if (!changes.empty()) tracking_.note_changes(changes, {.sequence = sequence}, &stamps_);
 }
 
-// A replica gets the events of its primary, and a cluster's follower has none.
+// A replica gets the events of its primary, and a cluster's follower has none. Deadlines before
+// a promotion were the previous leader's to report, even if the watch only reaches them now.
 void KeyObserver::report(ExpiryWatch::Expired expired) {
   const bool leads = !shard_.is_following && !shard_.is_standby;
   const bool publishes = leads && (server_.tunables.reported_events() & kExpiredEvent) != 0;
+  uint64_t promoted_ms = shard_.promoted_ms;
+  if (promoted_ms > shard_.engine().now_ms()) promoted_ms = 0;  // a wrong clock was set back
   std::vector<Tracking::Change> changes;
   Effects effects;
   uint64_t count = 0;
@@ -131,7 +134,7 @@ void KeyObserver::report(ExpiryWatch::Expired expired) {
     const std::optional<Key> key = key_of_stored(entry.key);
     if (!key) continue;
     changes.push_back({key->name});
-    if (!leads || (owns_ && !owns_(key->name))) continue;
+    if (!leads || entry.deadline_ms <= promoted_ms || (owns_ && !owns_(key->name))) continue;
     count += uint64_t{1} << entry.sample_shift;
     if (publishes) effects.add_event(kExpiredEvent, "expired", *key);
   }

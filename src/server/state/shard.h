@@ -88,6 +88,8 @@ class Shard {
   // In a cluster: another node leads it, and it has left this node for good.
   std::atomic<bool> is_standby{false};
   std::atomic<bool> is_retired{false};
+  // The engine's time at the last promotion or election of this copy.
+  std::atomic<uint64_t> promoted_ms{0};
 
  private:
   std::unique_ptr<Database> database_;
