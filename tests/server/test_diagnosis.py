@@ -222,3 +222,17 @@ def test_acl_log_has_the_fields_of_redis_7_2(client):
     assert (newest[b"count"], newest[b"entry-id"], other[b"entry-id"]) == (2, 0, 1)
     created, updated = newest[b"timestamp-created"], newest[b"timestamp-last-updated"]
     assert created < other[b"timestamp-created"] < updated <= time.time() * 1000
+
+
+@pytest.mark.long
+def test_memory_that_is_freed_between_other_blocks_returns_to_the_system(server):
+    staying, leaving = server.connect(), server.connect()
+    before = server.memory_bytes()
+    for client in staying, leaving:
+        client("MULTI")
+    for _ in range(100):
+        leaving.pipeline([["ECHO", bytes(50_000)]] * 10)
+        staying("ECHO", bytes(50_000))
+    assert server.memory_bytes() > before + 50_000_000
+    leaving("DISCARD")
+    wait_until(lambda: server.memory_bytes() < before + 25_000_000)

@@ -1,9 +1,9 @@
 // The `ashlar-server` program. A failure's exit code is the number of its StatusCode, as in
 // `ashlar`.
-#include <malloc.h>
 #include <pthread.h>
 #include <sys/resource.h>
 
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <exception>
@@ -17,6 +17,7 @@
 #include "server/state/wal_retention.h"
 #include "tools/server/config_file.h"
 #include "tools/server/flags.h"
+#include "tools/server/heap.h"
 #include "tools/server/recover.h"
 #include "tools/server/reload.h"
 #include "tools/server/service_manager.h"
@@ -34,14 +35,6 @@ void raise_descriptor_limit() {
   (void)setrlimit(RLIMIT_NOFILE, &files);
 }
 
-// By default glibc raises its thresholds to the largest block that was freed, and each thread's
-// arena then keeps tens of MiB after one large reply.
-void return_large_blocks_to_the_system() {
-  constexpr int kLargeBlockBytes = 1 << 20;
-  mallopt(M_MMAP_THRESHOLD, kLargeBlockBytes);
-  mallopt(M_TRIM_THRESHOLD, 2 * kLargeBlockBytes);
-}
-
 void log_ready(const Settings& settings, bool has_admin_port, const Log& log) {
   std::string bind;
   for (const std::string& address : settings.bind) bind += (bind.empty() ? "" : ",") + address;
@@ -57,7 +50,7 @@ void log_ready(const Settings& settings, bool has_admin_port, const Log& log) {
        {"memory", std::to_string(settings.memory.value_or(0))}});
 }
 
-// Threads that start later inherit the mask, so only sigwait() receives these signals.
+// Threads that start later inherit the mask, so only next_signal() receives these signals.
 sigset_t block_signals() {
   sigset_t signals;
   sigemptyset(&signals);
@@ -91,11 +84,20 @@ void reload(Server& server, const Flags& flags, const Configuration& started,
   notify_service_manager("READY=1");
 }
 
+// Trims the heap while it waits, which saves a thread.
+int next_signal(const sigset_t& signals) {
+  for (std::chrono::seconds pause = kHeapTrimInterval;; pause = trim_heap()) {
+    const timespec timeout{.tv_sec = pause.count(), .tv_nsec = 0};
+    if (const int received = sigtimedwait(&signals, nullptr, &timeout); received > 0)
+      return received;
+  }
+}
+
 // Returns after SIGTERM, SIGINT or SHUTDOWN.
 void handle_signals(Server& server, const sigset_t& signals,
                     const std::function<void()>& on_hangup) {
   std::thread listener([&] {
-    for (int received = 0; sigwait(&signals, &received) == 0 && received == SIGHUP;) on_hangup();
+    while (next_signal(signals) == SIGHUP) on_hangup();
     server.request_stop();
   });
   server.wait();
