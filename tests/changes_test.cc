@@ -281,6 +281,18 @@ TEST_F(Feed, ShowsEachKindOfChangeWithinThePrefix) {
   EXPECT_EQ(drain(all).value().at(2).changes, (std::vector<Change>{{Kind::kDeleteRange, "a", ""}}));
 }
 
+TEST_F(Feed, ACommitOfPlainValuesStaysWholeAboveTheMemoryBudget) {
+  const std::string token = token_now(*db_);
+  const std::string value(Options::kMinimumMemoryBudget / 2 + 1, 'v');
+  Batch batch;
+  batch.set("a", value);
+  batch.set("b", value);
+  ASSERT_OK(db_->write(batch));
+  const ChangeSet commit = db_->changes({.after = token}).value().next().value();
+  EXPECT_EQ(commit.changes.size(), 2);
+  EXPECT_FALSE(commit.has_more);
+}
+
 // Recovery replays only what follows the last flush, so what precedes it must have left the ring.
 TEST_F(Feed, KeepsFlushedCommitsThatWereNotSyncedAtAKill) {
   ASSERT_OK(db_->set("before the feed", "v"));

@@ -10,8 +10,8 @@
 // To build a copy, take a snapshot, open a feed with it, read the snapshot, and then the feed. No
 // commit is missed or repeated.
 //
-// A commit whose keys and values exceed the memory budget, or a server's reply limit, arrives in
-// parts; see ChangeSet::has_more.
+// A commit that exceeds a server's reply limit arrives in parts; see ChangeSet::has_more. So does
+// one that exceeds the memory budget, if it has a string that the server has edited in place.
 //
 // The feed reads the WAL, so a reader may fall behind by Options::log_retention bytes. It never
 // slows a writer. Expiry is no change: a set carries its deadline. A database that is open

@@ -17,6 +17,13 @@ bool sets_chunked_string(const Operation& operation) {
   return !operation.value_is_pointer && is_chunked_head(operation.value, operation.expires_at_ms);
 }
 
+bool has_chunked_string(std::string_view operations) {
+  while (!operations.empty()) {
+    if (sets_chunked_string(take_operation(&operations))) return true;
+  }
+  return false;
+}
+
 // Of an operation on one key.
 Change::Kind kind_of_change(const Operation& operation) {
   if (operation.kind == EntryKind::kDelete) return Change::Kind::kDelete;
@@ -130,6 +137,10 @@ Status ChangeReader::plan_part() {
     ASHLAR_TRY_ASSIGN(const Part whole, plan(limits_.bytes));
     part_ = whole;
     if (!whole.has_more) return {};
+    if (!limits_.splits_plain_values && !has_chunked_string(rest_.operations)) {
+      ASHLAR_TRY_ASSIGN(part_, plan(UINT64_MAX));
+      return {};
+    }
   }
   ASHLAR_TRY_ASSIGN(part_, plan(limits_.bytes / kPartsPerLimit));
   return {};

@@ -33,7 +33,7 @@ struct ChangeScope {
 struct PartLimits {
   uint64_t bytes = 0;
   uint64_t bytes_per_change = 64;  // besides its key and value
-  // False: only chunked strings are read in pieces.
+  // False: only chunked strings are read in pieces, and only commits that set one in parts.
   bool splits_plain_values = false;
   // Each range deletion is a part of its own, whatever the commit's size is.
   bool isolates_range_deletions = false;

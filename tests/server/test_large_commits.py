@@ -152,6 +152,33 @@ def test_a_commit_that_fits_alone_stays_whole(start_server):
     assert [row[2:] for row in rows_after(client, token)] == [[changes] for changes in expected]
 
 
+@pytest.mark.parametrize("count", [0, 40_000])
+def test_a_commit_stays_whole_up_to_the_last_byte_of_the_reply_limit(server, count):
+    def encoded_size(reply):
+        if isinstance(reply, int):
+            return len(f":{reply}\r\n")
+        content = len(reply) + 2 if isinstance(reply, bytes) else sum(map(encoded_size, reply))
+        return len(f"*{len(reply)}\r\n") + content
+
+    def commit(size):
+        token = client("ASH.CHANGES")[0]
+        assert client("MSET", "k", bytes(size), *range(2 * count)) == "OK"
+        return token, client("ASH.CHANGES", "AFTER", token)
+
+    client = server.connect()
+    size = 2 * MIB - 41 * count
+    size += 2 * MIB - encoded_size(commit(size)[1])
+    (fitting, whole), (exceeding, larger) = commit(size), commit(size + 1)
+    assert encoded_size(whole) == 2 * MIB
+    assert server.stop() == 0
+    server.flags += SMALL
+    client = server.start().connect()
+    reply = client("ASH.CHANGES", "AFTER", fitting)
+    assert marks(reply[1]) == [False] and reply == whole
+    rows = list(rows_after(client, exceeding))
+    assert is_one_commit(rows) and list(changes_in(rows)) == larger[1][0][2]
+
+
 def watch(target, token, *flags):
     """The lines of `ashlar watch` as rows of ASH.CHANGES, one for each change."""
     code, output, errors = ashlar(*flags, "--json", target, "watch", "--no-follow", "--after",

@@ -21,10 +21,16 @@ namespace {
 // A reply takes no further commit beyond this size, and a call passes over at most so many.
 constexpr std::size_t kPageBytes = std::size_t{1} << 20;
 constexpr uint64_t kMostCommitsPassed = 100'000;
-// For a reply's tokens and headers.
-constexpr std::size_t kTokenReserveBytes = std::size_t{8} << 10;
 // A gateway keeps each element of a change as a ReplyValue.
 constexpr uint64_t kGatewayBytesPerChange = 1024;
+
+// What a reply takes besides keys and values. The exact size is known only once it is written.
+struct Framing {
+  uint64_t bytes_per_reply;  // tokens and headers
+  uint64_t bytes_per_change;
+};
+constexpr Framing kLeastFraming{0, 8};
+constexpr Framing kMostFraming{8 << 10, 64};
 
 struct Request {
   std::string_view prefix;
@@ -109,9 +115,14 @@ void reply_change(Reply& reply, const Change& change) {
   }
 }
 
-// They do not depend on the call's own reply limit, which is lower on a first attempt.
-PartLimits limits_of(const ServerState& server, const Request& request) {
-  PartLimits limits{.bytes = server.settings.client_memory.value_or(0) / 2 - kTokenReserveBytes,
+// A call's own limit is lower on a first attempt.
+uint64_t full_reply_limit(const ServerState& server) {
+  return server.settings.client_memory.value_or(0) / 2;
+}
+
+PartLimits limits_of(const ServerState& server, const Request& request, Framing framing) {
+  PartLimits limits{.bytes = full_reply_limit(server) - framing.bytes_per_reply,
+                    .bytes_per_change = framing.bytes_per_change,
                     .splits_plain_values = true};
   if (!request.step_bytes) return limits;
   limits.bytes = std::min(limits.bytes, *request.step_bytes);
@@ -131,7 +142,7 @@ void reply_commit(Reply& reply, std::string_view token, const ChangeSet& set) {
 
 // Returns the number of commits that it has added to the reply.
 Result<std::size_t> reply_commits(Call& call, FeedCursor* reader, int64_t most,
-                                  const PartLimits& limits) {
+                                  const PartLimits& limits, Framing framing) {
   const std::size_t begin = call.reply.position();
   std::size_t count = 0;
   uint64_t bytes = 0;  // as `limits` counts them
@@ -142,7 +153,7 @@ Result<std::size_t> reply_commits(Call& call, FeedCursor* reader, int64_t most,
     if (!part) break;
     const bool is_alone =
         part->has_more || (part->deletes_range && limits.isolates_range_deletions);
-    const bool fits = part->bytes + kTokenReserveBytes <= call.reply.remaining();
+    const bool fits = part->bytes + framing.bytes_per_reply <= call.reply.remaining();
     if (count > 0 && (is_alone || !fits || bytes + part->bytes > limits.bytes)) break;
     if (!fits) return Status::too_large("the reply has no room for the feed's next commit");
     ASHLAR_TRY_ASSIGN(const std::optional<ChangeSet> set, reader->next());
@@ -151,7 +162,7 @@ Result<std::size_t> reply_commits(Call& call, FeedCursor* reader, int64_t most,
     ++count;
     bytes += part->bytes + limits.bytes_per_change;
     reply_commit(call.reply, reader->token(), *set);
-    if (is_alone) break;
+    if (is_alone || call.reply.overflowed()) break;
   }
   return count;
 }
@@ -165,7 +176,7 @@ Status require_retention(const ServerState& server, const Client& client, Engine
   return {};
 }
 
-Status read_changes(const ServerState& server, Call& call) {
+Status read_changes(const ServerState& server, Call& call, Framing framing) {
   Client& client = client_of(call);
   ASHLAR_TRY_ASSIGN(Request request, parse_request(call.args.subspan(1), client.route.is_peer));
   TransactionState& transaction = call.store.transaction();
@@ -183,14 +194,14 @@ Status read_changes(const ServerState& server, Call& call) {
   const SequenceNumber noted = client.shard->last_commit;
   ChangeScope scope{stored_ranges_of(call.database, request.prefix, end_of_prefix(request.prefix)),
                     kDatabasePrefix.size() + 1};
-  const PartLimits limits = limits_of(server, request);
+  const PartLimits limits = limits_of(server, request, framing);
   ASHLAR_TRY_ASSIGN(FeedCursor reader,
                     FeedCursor::open(server, *client.shard, request.after, transaction.sequence(),
                                      std::move(scope), limits));
   const std::size_t begin = call.reply.position();
   std::size_t count = 0;
   if (request.after) {
-    ASHLAR_TRY_ASSIGN(count, reply_commits(call, &reader, request.count, limits));
+    ASHLAR_TRY_ASSIGN(count, reply_commits(call, &reader, request.count, limits, framing));
   }
   if (count == 0 && may_block && !suspension.has_timed_out()) {
     suspension.begin(*request.block_ms);
@@ -212,8 +223,16 @@ Status read_changes(const ServerState& server, Call& call) {
   return {};
 }
 
+// A commit is divided only if it cannot fit, since older clients know nothing of parts.
 Status changes(const ServerState* server, Call& call) {
-  Status status = read_changes(*server, call);
+  const std::size_t begin = call.reply.position();
+  const bool has_full_limit =
+      !call.reply.overflowed() && call.allowance().memory_limit() >= full_reply_limit(*server);
+  Status status = read_changes(*server, call, kLeastFraming);
+  if (has_full_limit && (call.reply.overflowed() || status.is(StatusCode::kTooLarge))) {
+    call.reply.truncate(begin);
+    status = read_changes(*server, call, kMostFraming);
+  }
   if (!status.is(StatusCode::kNotFound)) return status;
   return command_error("TOOOLD " + std::string(status.message()));
 }
