@@ -1,6 +1,7 @@
 """The console's command line, slow log and consumer groups, in real Chromium."""
 import random
 import subprocess
+import time
 
 import pytest
 
@@ -90,6 +91,9 @@ def test_the_command_line_keeps_modes_and_explains_what_it_cannot_do(admin, redi
                          ("ASH.BEGIN", "needs a lasting connection"), ("AUTH x", "change the user"),
                          ("BLPOP q 0", "needs a Redis client"), ("SUBSCRIBE c", "needs a Redis")):
         assert reason in run(tab, line, "INCR n")[0]
+    assert "cannot be queued" in run(tab, "MULTI", "SELECT 1")[-1]
+    assert "EXECABORT" in run(tab, "FLUSHDB", "EXEC")[-1]
+    assert run(tab, "MULTI", "EXISTS n", "EXEC")[-1] == "1) 1"
     assert redis("GET", "n") == b"1"
 
     def wait_for_a_reader():
@@ -236,6 +240,19 @@ def test_the_tools_on_a_replica(admin, redis, start_admin, visit):
     tab.see("The threshold is 10 ms")
 
 
+def test_a_late_claim_does_not_take_an_entry_that_was_delivered_again(admin, redis, visit):
+    add_jobs(redis, "jobs")
+    tab = visit(admin, "keys", key="jobs", show="groups")
+    tab.click("Claim 1-0")
+    tab.fill("Consumer", "bob")
+    [[_, _, idle_ms, _]] = redis("XPENDING", "jobs", b"g\xff", "-", "+", 1)
+    time.sleep(2)
+    # The new delivery is now as old as the first one was when the dialog opened.
+    redis("XCLAIM", "jobs", b"g\xff", "eve", 0, "1-0", "IDLE", idle_ms)
+    tab.click("Claim")
+    tab.see("Nothing was claimed")
+
+
 @pytest.mark.long
 def test_the_tools_on_a_cluster(make_cluster, visit):
     cluster = make_cluster(shards=3)
@@ -252,6 +269,15 @@ def test_the_tools_on_a_cluster(make_cluster, visit):
     assert run(tab, "SELECT 1")[0].startswith("(error)")
     for shard in cluster.shards():
         assert '"digest"' in run(tab, f"ASH.SHARD {shard[0]}", "ASH.DIGEST")[1]
+    tab.go(link("indexes"))
+    tab.click("New index")
+    for label in "Name", "Fields":
+        tab.fill(label, "email")
+    tab.role("checkbox", "Unique: refuse two documents with the same values").check()
+    tab.submit("Create")
+    tab.see("ready")
+    assert client("SET", "a", '{"email": 1}') == "OK"
+    assert client("SET", "b", '{"email": 1}').startswith("DUPLICATE")
     tab.go(link("slow_log"))
     tab.see("each node has its own log")
     tab.see("The threshold is 10 ms")

@@ -1,7 +1,6 @@
 import { useState } from "preact/hooks";
 import { fromEscaped } from "../lib/bytes";
 import { run } from "../lib/commands";
-import { isCluster, serverInfo } from "../lib/server";
 import { Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { announce } from "../ui/toast";
@@ -47,13 +46,11 @@ export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClos
         <Field label="Only where" placeholder="all documents" {...field("where")} />
         <Field label="Collation" placeholder="byte order" {...field("collation")} />
       </div>
-      {!isCluster(serverInfo.value) && (
-        <Checkbox
-          label="Unique: refuse two documents with the same values"
-          value={isUnique}
-          onChange={setUnique}
-        />
-      )}
+      <Checkbox
+        label="Unique: refuse two documents with the same values"
+        value={isUnique}
+        onChange={setUnique}
+      />
       <Checkbox
         label="Sparse: leave out documents without these fields"
         value={isSparse}

@@ -161,6 +161,8 @@ export const AcknowledgeDialog = ({ group, entry, ...editing }: EntryEditing) =>
   </CommandDialog>
 );
 
+/** By how much the browser's clock may run faster than the server's. */
+const CLOCK_TOLERANCE = 0.01;
 const NOT_CLAIMED =
   "Nothing was claimed: the entry has been acknowledged, delivered again or deleted.";
 
@@ -169,7 +171,9 @@ export function ClaimDialog({ group, entry, ...editing }: EntryEditing) {
   const command = () => {
     if (name.text === "") throw new Error("Name the consumer that gets the entry.");
     // A delivery since the page was loaded has reset the idle time, and so prevents the claim.
-    return ["XCLAIM", editing.place.key, group, bytesOf(name), entry.idleMs, entry.id, "JUSTID"];
+    const elapsedMs = (performance.now() - entry.readAtMs) * (1 - CLOCK_TOLERANCE);
+    const idleMs = entry.idleMs + Math.floor(elapsedMs);
+    return ["XCLAIM", editing.place.key, group, bytesOf(name), idleMs, entry.id, "JUSTID"];
   };
   return (
     <CommandDialog

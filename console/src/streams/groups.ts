@@ -24,6 +24,8 @@ export interface PendingEntry {
   id: string;
   consumer: Bytes;
   idleMs: number;
+  /** The value of performance.now() when `idleMs` arrived. */
+  readAtMs: number;
   deliveries: number;
 }
 
@@ -58,6 +60,7 @@ export async function readPending(place: Place, group: Bytes, start: string, own
         id: asText(id),
         consumer: asBytes(consumer),
         idleMs: asNumber(idle),
+        readAtMs: performance.now(),
         deliveries: asNumber(deliveries),
       }),
     );

@@ -20,9 +20,22 @@ function nameOf(words: Bytes[]): string {
   return first === "CLIENT" ? `${first} ${second}` : first;
 }
 
+function refusalOf(name: string, isQueued: boolean): string | undefined {
+  if (name === "AUTH") return "To change the user, use the button beside its name.";
+  if (NEEDS_CONNECTION.test(name)) {
+    return (
+      `${name} needs a lasting connection, and here each command gets a new one. ` +
+      "Use MULTI and EXEC, a script, or a Redis client."
+    );
+  }
+  if (isQueued && (name === "MULTI" || MODES.has(name))) return `${name} cannot be queued here.`;
+  return undefined;
+}
+
 export class Connection {
   private readonly modes = new Map<string, Bytes[]>();
   private queue: Bytes[][] | null = null;
+  private isAborted = false;
 
   get prompt(): string {
     const [database = "0", shard = "none"] = ["database", "shard"].map(
@@ -35,12 +48,10 @@ export class Connection {
   /** Returns the replies to show. Throws for a command that cannot work here. */
   async run(words: Bytes[], signal: AbortSignal): Promise<Reply[]> {
     const name = nameOf(words);
-    if (name === "AUTH") throw new Error("To change the user, use the button beside its name.");
-    if (NEEDS_CONNECTION.test(name)) {
-      throw new Error(
-        `${name} needs a lasting connection, and here each command gets a new one. ` +
-          "Use MULTI and EXEC, a script, or a Redis client.",
-      );
+    const refusal = refusalOf(name, this.queue !== null);
+    if (refusal !== undefined) {
+      this.isAborted = this.queue !== null;
+      throw new Error(refusal);
     }
     if (this.queue) return this.runInTransaction(this.queue, name, words, signal);
     const mode = MODES.get(name);
@@ -58,11 +69,13 @@ export class Connection {
     words: Bytes[],
     signal: AbortSignal,
   ): Promise<Reply[]> {
-    if (name === "MULTI" || MODES.has(name)) throw new Error(`${name} cannot be queued here.`);
     queue.push(words);
     if (name !== "EXEC" && name !== "DISCARD") return ["QUEUED"];
+    const { isAborted } = this;
     this.queue = null;
+    this.isAborted = false;
     if (name === "DISCARD") return ["OK"];
+    if (isAborted) throw new Error("EXECABORT Transaction discarded because of previous errors.");
     const replies = await this.send(queue, signal);
     return [...replies.slice(0, -1).filter(isError), ...replies.slice(-1)];
   }
