@@ -228,3 +228,22 @@ def test_a_standalone_folder_with_a_unique_index_and_databases_becomes_a_cluster
         assert client("SET", "user:new", user(number)).startswith("DUPLICATE")
     assert client("ASH.COUNT", "user:") == 100
     assert client.pipeline([["SELECT", 2], ["DBSIZE"]]) == ["OK", 100]
+
+
+@pytest.mark.parametrize("through", ["gateway", "client port"])
+def test_a_command_that_a_shutdown_cancels_can_be_tried_again(make_cluster, through):
+    cluster = make_cluster(nodes=1, shards=2, gateway=True).start()
+    [node], keys = cluster.nodes, keys_on_shards(cluster)
+    endless = "redis.log(redis.LOG_WARNING, 'looping') while true do redis.call('GET', KEYS[1]) end"
+    if through == "gateway":
+        client = node.gateway()
+        client.send("EVAL", "redis.call('SET', KEYS[2], 1) " + endless, 2, *keys)
+    else:
+        client = node.connect()
+        client.send("EVAL_RO", endless, 1, keys[0])
+    wait_until(lambda: "looping" in node.log.read_text())
+    node.process.terminate()
+    assert client.read().startswith("TRYAGAIN")
+    client.close()
+    assert node.stop() == 0
+    assert node.start().gateway()("EXISTS", *keys) == 0

@@ -172,7 +172,10 @@ Status UnitRunner::call(const Frame& frame, SpanWork* work) const {
   client.route.running = {};
   work->database = client.database;
   if (frame.backend != nullptr) ASHLAR_TRY(frame.backend->access().failure());
-  return checked.ok() ? status : checked;
+  ASHLAR_TRY(checked);
+  // A backend only buffers writes.
+  const bool has_no_effect = frame.backend != nullptr || is_wide_read(command);
+  return has_no_effect ? redis::retry_if_stopped(client, status) : status;
 }
 
 Status UnitRunner::watch(Client& client, SpanWork* work) const {

@@ -180,6 +180,11 @@ Executor::Executor(ServerState* state, PubSub* pubsub)
       gatekeeper_(state, pubsub),
       command_bytes_(state->settings.client_memory.value_or(0) / 2) {}
 
+Status retry_if_stopped(const Client& client, Status status) {
+  if (!client.is_cancelled || kind_of(status) != ErrorKind::kAborted) return status;
+  return try_again("the node is stopping");
+}
+
 void Executor::collect_keys(const Client& client, std::size_t most,
                             std::vector<std::string_view>* keys) {
   if (client.database != 0 || client.is_in_multi()) return;
@@ -450,6 +455,8 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
   venue.lacked_memory =
       venue.memory_divisor > 1 && (kind_of(status) == ErrorKind::kTooLarge || met_large_value());
   *must_move = was_cut_short() || venue.lacked_memory;
+  if (!status.ok() && state_.router != nullptr && (flags & kRead) != 0 && !may_commit(flags))
+    return retry_if_stopped(client, std::move(status));
   return status;
 }
 
