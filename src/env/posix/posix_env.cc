@@ -2,8 +2,12 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <sys/ioctl.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -116,10 +120,26 @@ uint64_t PosixEnv::volume_bytes(const std::string& folder) {
   return bytes == 0 ? UINT64_MAX : bytes;  // some file systems do not say
 }
 
+// With extents, ext4 keeps 2 % of its blocks, at most 4,096, for its metadata. It counts them as
+// free, although not even root can use them.
+uint64_t internally_reserved_blocks(const std::string& folder) {
+  struct statfs volume{};
+  if (statfs(folder.c_str(), &volume) != 0 || volume.f_type != EXT4_SUPER_MAGIC) return 0;
+  const int descriptor = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (descriptor < 0) return 0;
+  long flags = 0;
+  const bool has_extents =
+      ioctl(descriptor, FS_IOC_GETFLAGS, &flags) == 0 && (flags & FS_EXTENT_FL) != 0;
+  ::close(descriptor);
+  return has_extents ? std::min<uint64_t>(volume.f_blocks / 50, 4096) : 0;
+}
+
 uint64_t PosixEnv::free_bytes(const std::string& folder) {
   struct statvfs state{};
   if (statvfs(folder.c_str(), &state) != 0 || state.f_blocks == 0) return UINT64_MAX;
-  return uint64_t{geteuid() == 0 ? state.f_bfree : state.f_bavail} * state.f_frsize;
+  if (geteuid() != 0) return uint64_t{state.f_bavail} * state.f_frsize;
+  const uint64_t reserved = std::min<uint64_t>(state.f_bfree, internally_reserved_blocks(folder));
+  return std::max<uint64_t>(state.f_bfree - reserved, state.f_bavail) * state.f_frsize;
 }
 
 std::string PosixEnv::absolute_path(const std::string& path) {
