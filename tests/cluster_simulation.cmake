@@ -32,4 +32,9 @@ if(ASHLAR_SANITIZE)
   set_tests_properties(cluster_simulation PROPERTIES
     ENVIRONMENT "ASHLAR_SEEDS=20;GTEST_FILTER=-*PlantedBug*")
 endif()
-ashlar_long_test(cluster_simulation ASHLAR_SEEDS=10000 ASHLAR_STRIDE=20)
+# 10,000 seeds take up to two hours of processor time, so they run in parts.
+ashlar_long_test(cluster_simulation ASHLAR_SEEDS=1000 ASHLAR_STRIDE=20)
+foreach(seed RANGE 1001 9001 1000)
+  ashlar_long_test(cluster_simulation AS cluster_simulation-long-${seed}
+    ASHLAR_SEED=${seed} ASHLAR_SEEDS=1000 ASHLAR_STRIDE=20 GTEST_FILTER=*EverySeed*)
+endforeach()

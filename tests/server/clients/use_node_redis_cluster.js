@@ -6,10 +6,12 @@ import {
   writeAcrossFailover,
 } from "./support.js";
 
+// The client asks only these and the masters for the slots, and the only master may be killed.
+const rootNodes = Object.keys(JSON.parse(process.argv[5])).map(
+  (port) => ({ socket: { ...address, port: Number(port) } }));
+
 async function connect(options = {}) {
-  const opened = createCluster({
-    rootNodes: [{ socket: address }], defaults: { password }, RESP: protocol, ...options,
-  });
+  const opened = createCluster({ rootNodes, defaults: { password }, RESP: protocol, ...options });
   await opened.on("error", () => {}).connect();
   return opened;
 }
@@ -73,13 +75,11 @@ async function receivesMessages() {
 
 // Version 5 reads the slots again only after MOVED, which a dead node never sends.
 function reconnectingAfterErrors() {
-  const nodes = [...cluster.masters, ...reader.replicas];
-  const rootNodes = nodes.map(({ host, port }) => ({ socket: { host, port } }));
   const defaults = { password, disableOfflineQueue: true, socket: { reconnectStrategy: false } };
   let client;
   const method = (name) => async (...words) => {
     try {
-      client ??= await connect({ rootNodes, defaults, minimizeConnections: true });
+      client ??= await connect({ defaults, minimizeConnections: true });
       return await client[name](...words);
     } catch (error) {
       client = undefined;
