@@ -23,6 +23,14 @@ constexpr uint64_t kMinimumReclaimedBytes = uint64_t{4} << 20;
 constexpr uint64_t kEarlyFlushShare = 64;
 // A survey that finds nothing is followed by a pause so many times as long.
 constexpr uint64_t kFruitlessSurveyPause = 50;
+// The pause ends early once this fraction of the entries has been deleted.
+constexpr uint64_t kDeletedShareEndingPause = 8;
+
+uint64_t table_entries_of(const Version& version) {
+  uint64_t entries = 0;
+  for (const auto& table : version.all_tables()) entries += table->summary.entry_count;
+  return entries;
+}
 
 bool has_tombstones(const ReadView& view) {
   const auto in_memtable = [](const auto& memtable) {
@@ -195,7 +203,9 @@ void Reclaimer::reclaim(bool is_full) {
                    parts_.counters.flushes.load()};
   Survey& last = is_full ? surveyed_when_full_ : surveyed_;
   if (!has_new_garbage(last, now, is_full)) return;
-  if (!is_full && parts_.context.env.monotonic_ns() < next_survey_ns_) {
+  const uint64_t deletions = parts_.counters.deleting_operations.load();
+  if (!is_full && parts_.context.env.monotonic_ns() < next_survey_ns_ &&
+      deletions <= next_survey_deletions_) {
     has_work_left_ = true;
     return;
   }
@@ -213,6 +223,8 @@ void Reclaimer::reclaim(bool is_full) {
   if (!is_held_back) last = now;
   if (is_full) return;
   next_survey_ns_ = parts_.context.env.monotonic_ns() + kFruitlessSurveyPause * pass.survey_ns();
+  next_survey_deletions_ =
+      deletions + table_entries_of(*parts_.versions.current()) / kDeletedShareEndingPause;
 }
 
 void Reclaimer::finish(const PurgePass& pass) {

@@ -82,7 +82,9 @@ class Reclaimer {
   Survey surveyed_when_full_;
   SequenceNumber surveyed_memtables_ = 0;
   uint64_t memtable_expiry_ms_ = UINT64_MAX;  // when the memtables are worth another look
+  // The next survey waits for one of these.
   uint64_t next_survey_ns_ = 0;
+  uint64_t next_survey_deletions_ = 0;
   uint64_t load_bytes_ = 0;  // at the last check
   uint64_t log_end_ = 0;     // at the last check
   uint64_t peak_bytes_ = 0;  // of the data, since the WAL was last shrunk
