@@ -63,6 +63,8 @@ if(TEST server-cluster_histories-long)
   set_tests_properties(server-cluster_histories-long server-gateway_histories-long
     PROPERTIES TIMEOUT 7200)
 endif()
+# It measures how long a page takes to open.
+set_tests_properties(server-console_tree-long PROPERTIES RUN_SERIAL ON)
 # The paths on which clients move between threads. `./test --all` runs the group ci under
 # AddressSanitizer, and the group handoffs under ThreadSanitizer.
 foreach(group ci handoffs)

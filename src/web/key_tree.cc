@@ -100,22 +100,30 @@ class LevelReader {
       branch->keys = 1;
       return {};
     }
+    for (const StoredRange& range : filter_.ranges({branch->name, end_of_prefix(branch->name)}))
+      ASHLAR_TRY(count_range(range, branch));
+    return {};
+  }
+
+  Status count_range(const StoredRange& names, KeyBranch* branch) const {
     // An estimate would include the keys that the user may not read.
-    const bool may_estimate = call_.store.is_local() && filter_.shows_prefix(branch->name);
+    const bool shows_all =
+        filter_.shows_prefix(branch->name) ||
+        (filter_.shows_prefix(names.from) && names.to == end_of_prefix(names.from));
+    const bool may_estimate = call_.store.is_local() && shows_all;
     const uint64_t limit = std::max(kCountedKeys / level_.branches.size(), kMinimumCountedKeys);
-    const std::string end = end_of_prefix(branch->name);
     std::string rest;
-    ASHLAR_TRY(for_each_visible({branch->name, end}, [&](std::string_view key) {
+    ASHLAR_TRY(for_each_visible(names, [&](std::string_view key) {
       branch->is_nested |= key.find(place_.separator, branch->name.size()) != std::string::npos;
       if (++branch->keys <= limit || !may_estimate) return true;
       branch->is_exact = false;
       rest.assign(key).push_back('\0');
       return false;
     }));
-    if (branch->is_exact) return {};
+    if (rest.empty()) return {};
     const auto view = call_.store.transaction().engine().current_view();
     const uint64_t samples = std::max(kSamples / level_.branches.size(), kMinimumSamples);
-    for (const StoredRange& range : redis::stored_ranges_of(call_.database, rest, end)) {
+    for (const StoredRange& range : redis::stored_ranges_of(call_.database, rest, names.to)) {
       ASHLAR_TRY_ASSIGN(const uint64_t keys,
                         estimate_keys(*view, range, call_.store.now_ms(), samples));
       branch->keys += keys;

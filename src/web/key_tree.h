@@ -1,4 +1,5 @@
-// One level of the tree of key prefixes, at a cost that does not grow with the number of keys.
+// One level of the tree of key prefixes. Large counts are estimated, except under a key pattern
+// that is not a prefix and inside a gateway's transaction, where every key is read.
 #pragma once
 
 #include <cstddef>

@@ -97,7 +97,8 @@ def test_estimates_leave_out_old_versions_and_deleted_and_hidden_keys(start_serv
         name, estimate, is_exact, _ = level(client, "")[0]
         assert (name, is_exact) == (b"a:", 0) and 0.8 * keys < estimate < 1.2 * keys
 
-    users = users_file(tmp_path, root="~* +@all", odd="~a:*1 ~b* +@read")
+    users = users_file(tmp_path, root="~* +@all", odd="~a:*1 ~b* +@read",
+                       tenant="~a:1* ~a:2* ~b* +@read")
     client = start_server("--users-file", users).connect()
     client("AUTH", "root", "secret")
     # With these, a branch is counted up to 10,000 keys.
@@ -109,6 +110,8 @@ def test_estimates_leave_out_old_versions_and_deleted_and_hidden_keys(start_serv
         check(110_000)
     client("AUTH", "odd", "secret")
     assert level(client, "")[0] == (b"a:", 11_000, 1, 0)
+    client("AUTH", "tenant", "secret")
+    check(21_111 + 11_111)
     client("AUTH", "root", "secret")
     client("ASH.DELRANGE", "a:3", "a:8")
     check(110_000 - 55_555)
