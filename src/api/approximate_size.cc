@@ -7,12 +7,15 @@
 #include "ashlar/size.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
+#include "table/table_iterator.h"
 
 namespace ashlar {
 namespace {
 
 // For each sorted run of a memtable, and for each SSTable that the range covers in part.
 constexpr uint32_t kSizeSamples = 512;
+// So many entries cost about as much to read as the samples.
+constexpr uint64_t kMostScannedEntries = 8192;
 
 // Has no bytes if the value is in the entry itself.
 ValueReference pointed_value_of(const EntryView& entry) {
@@ -54,9 +57,44 @@ double compressed_bytes_of(const Version& version, const ValueReference& values)
   return bytes * static_cast<double>(summary.file_bytes) / static_cast<double>(summary.value_bytes);
 }
 
-// The bytes in value files that the table's entries in the range point to.
-Result<double> pointed_bytes_in(const Version& version, const Table& table,
+double all_pointed_bytes(const Version& version, const TableSummary& summary) {
+  double bytes = 0;
+  for (const auto& values : summary.value_references) bytes += compressed_bytes_of(version, values);
+  return bytes;
+}
+
+Result<double> scan_pointed_bytes(const Version& version, const Table& table, std::string_view from,
+                                  std::string_view to) {
+  double bytes = 0;
+  const auto entries = table.new_iterator();
+  for (entries->seek(from, kMaximumSequence);
+       entries->valid() && before_end(entries->entry().key, to); entries->next()) {
+    bytes += compressed_bytes_of(version, pointed_value_of(entries->entry()));
+  }
+  ASHLAR_TRY(entries->status());
+  return bytes;
+}
+
+// The bytes in value files that the table's entries in the range point to. One page can point to
+// most of them, and samples misjudge it, so a small range or a small remainder is scanned.
+Result<double> pointed_bytes_in(const Version& version, const StoredTable& stored,
                                 const StoredRange& range) {
+  const Table& table = *stored.reader;
+  ASHLAR_TRY_ASSIGN(const uint64_t entries, table.estimate_entries(range.from, range.to));
+  if (entries <= kMostScannedEntries)
+    return scan_pointed_bytes(version, table, range.from, range.to);
+  const double all = all_pointed_bytes(version, stored.summary);
+  ASHLAR_TRY_ASSIGN(const uint64_t before,
+                    range.from.empty() ? uint64_t{0} : table.estimate_entries({}, range.from));
+  ASHLAR_TRY_ASSIGN(const uint64_t after,
+                    range.to.empty() ? uint64_t{0} : table.estimate_entries(range.to, {}));
+  if (before + after <= kMostScannedEntries) {
+    ASHLAR_TRY_ASSIGN(const double head,
+                      before == 0 ? 0.0 : scan_pointed_bytes(version, table, {}, range.from));
+    ASHLAR_TRY_ASSIGN(const double tail,
+                      after == 0 ? 0.0 : scan_pointed_bytes(version, table, range.to, {}));
+    return std::max(all - head - tail, 0.0);
+  }
   double bytes = 0;
   double weights = 0;
   const auto add = [&](const EntryView& entry, double weight) {
@@ -65,8 +103,7 @@ Result<double> pointed_bytes_in(const Version& version, const Table& table,
     return Status();
   };
   ASHLAR_TRY(table.sample(range.from, range.to, kSizeSamples, add));
-  ASHLAR_TRY_ASSIGN(const uint64_t entries, table.estimate_entries(range.from, range.to));
-  return weights > 0 ? bytes / weights * static_cast<double>(entries) : 0.0;
+  return weights > 0 ? std::min(bytes / weights * static_cast<double>(entries), all) : 0.0;
 }
 
 Result<double> table_bytes_in(const Version& version, const StoredTable& table,
@@ -78,11 +115,8 @@ Result<double> table_bytes_in(const Version& version, const StoredTable& table,
   }
   auto bytes = static_cast<double>(summary.file_bytes);
   const bool covers_end = before_end(summary.largest_key, range.to);
-  if (covers_end && !(summary.smallest_key < range.from)) {
-    for (const auto& values : summary.value_references)
-      bytes += compressed_bytes_of(version, values);
-    return bytes;
-  }
+  if (covers_end && !(summary.smallest_key < range.from))
+    return bytes + all_pointed_bytes(version, summary);
   ASHLAR_TRY_ASSIGN(const double start, table.reader->share_before(range.from));
   double end = 1;
   if (!covers_end) {
@@ -90,7 +124,7 @@ Result<double> table_bytes_in(const Version& version, const StoredTable& table,
   }
   bytes *= std::max(end - start, 0.0);
   if (summary.value_references.empty()) return bytes;
-  ASHLAR_TRY_ASSIGN(const double pointed, pointed_bytes_in(version, *table.reader, range));
+  ASHLAR_TRY_ASSIGN(const double pointed, pointed_bytes_in(version, table, range));
   return bytes + pointed;
 }
 

@@ -191,6 +191,20 @@ test("approximateSize follows the data from memory into the files", withDatabase
   await assert.rejects(db.approximateSize("a"), { code: "LEVEL_INVALID_KEY" });
 }, { valueEncoding: "buffer" }));
 
+test("approximateSize finds a few large values among many small ones", withDatabase(async (db) => {
+  for (let first = 100000; first < 120000; first += 1000) {
+    await db.batch(Array.from({ length: 1000 }, (_, i) => (
+      { type: "put", key: `k${first + i}`, value: randomBytes(4) })));
+  }
+  for (const key of ["k102000", "k112000"]) await db.put(key, randomBytes(1e6));
+  await db.compact();
+  for (const [start, end, bytes] of [["k100001", "k105000", 1e6], ["k100001", "k119999", 2e6],
+    ["k103000", "k119999", 1e6]]) {
+    const size = await db.approximateSize(start, end);
+    assert.ok(size >= bytes && size <= bytes * 1.6, `${start}-${end}: ${size}`);
+  }
+}, { valueEncoding: "buffer" }));
+
 test("a value that its encoding cannot express is refused", withDatabase(async (db) => {
   await db.put("key", 1);
   await assert.rejects(db.put("key", () => {}), INVALID);
