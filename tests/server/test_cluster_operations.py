@@ -288,7 +288,7 @@ def test_recovery_combines_survivors_and_backups(make_cluster, tmp_path):
     assert "no sound copy" in recover(first, "--from", second.dir, fails=True)
     restored = tmp_path / "restored"
     restored.mkdir()
-    for backup in (tmp_path / "backups").glob("shard-*"):
+    for backup in (tmp_path / "backups").iterdir():
         run_program(os.environ["ASHLAR_PROGRAM"], "restore", backup, restored / backup.name)
     report = recover(first, "--from", second.dir, "--from", restored)
     assert report.count(f"from {restored}") == 1 and "has every acknowledged write" in report

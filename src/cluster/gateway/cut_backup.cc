@@ -18,8 +18,12 @@
 namespace ashlar::cluster {
 namespace {
 
-constexpr char kCutsFolderName[] = "cuts";
+constexpr std::string_view kMarkPrefix = "cut-";
 constexpr std::chrono::milliseconds kBackupPoll{50};
+
+std::string mark_name(uint64_t cut) {
+  return std::string(kMarkPrefix) + std::to_string(cut);
+}
 
 ByShard<Request> to_every_shard(const Span& span, Verb verb, uint64_t cut) {
   ByShard<Request> requests = span.locks_of_all_shards();
@@ -99,18 +103,22 @@ struct MarkedBackup {
 using MarkedBackups = std::map<int, MarkedBackup>;  // by first slot
 
 Status read_marks(Env& env, const std::string& folder, std::map<uint64_t, MarkedBackups>* cuts) {
-  const std::string marks = join_path(folder, kCutsFolderName);
-  ASHLAR_TRY(env.list(folder).status());
-  if (!env.is_name_taken(marks)) return {};
-  ASHLAR_TRY_ASSIGN(const auto entries, env.list(marks));
-  for (const DirectoryEntry& entry : entries) {
-    uint64_t cut = 0;
-    MarkedBackup backup{folder, entry.name.substr(entry.name.find('.') + 1), {}};
-    if (!(std::istringstream(entry.name) >> cut) || !group_of_folder(backup.shard)) continue;
-    ASHLAR_TRY_ASSIGN(const std::string text, read_file(env, join_path(marks, entry.name)));
-    if (!(std::istringstream(text) >> backup.slots.first >> backup.slots.last >> backup.number))
-      return Status::corruption(join_path(marks, entry.name) + " is malformed");
-    (*cuts)[cut][backup.slots.first] = std::move(backup);
+  ASHLAR_TRY_ASSIGN(const auto shards, env.list(folder));
+  for (const DirectoryEntry& shard : shards) {
+    if (!group_of_folder(shard.name)) continue;
+    const std::string marks = join_path(folder, shard.name);
+    ASHLAR_TRY_ASSIGN(const auto entries, env.list(marks));
+    for (const DirectoryEntry& entry : entries) {
+      if (!entry.name.starts_with(kMarkPrefix)) continue;
+      uint64_t cut = 0;
+      std::istringstream(entry.name.substr(kMarkPrefix.size())) >> cut;
+      if (entry.name != mark_name(cut)) continue;
+      ASHLAR_TRY_ASSIGN(const std::string text, read_file(env, join_path(marks, entry.name)));
+      MarkedBackup backup{folder, shard.name, {}};
+      if (!(std::istringstream(text) >> backup.slots.first >> backup.slots.last >> backup.number))
+        return Status::corruption(join_path(marks, entry.name) + " is malformed");
+      (*cuts)[cut][backup.slots.first] = std::move(backup);
+    }
   }
   return {};
 }
@@ -201,13 +209,8 @@ Response ShardBackups::finish(const Replica& replica, const Request& request) {
   if (!backup->is_over) return {.has_more = true};
   if (!backup->result.ok()) return Response::failure(backup->result.status());
   Env& env = view_.context.env;
-  const std::string& root = view_.context.server.settings.backup_dir;
-  const std::string marks = join_path(root, kCutsFolderName);
-  const std::string mark =
-      join_path(marks, std::to_string(backup->cut) + "." + folder_name_of(replica.group));
-  const auto write_mark = [&]() -> Status {
-    ASHLAR_TRY(env.create_folder(marks));
-    ASHLAR_TRY(env.sync_folder(root));
+  const std::string mark = join_path(backup->folder, mark_name(backup->cut));
+  const auto write_mark = [&] {
     return replace_file(env, mark,
                         std::to_string(backup->slots.first) + " " +
                             std::to_string(backup->slots.last) + " " +

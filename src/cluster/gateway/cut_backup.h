@@ -2,7 +2,7 @@
 // cut.
 //
 // While all shards are paused, kBeginBackup has each leader fix the moment of a backup. Once the
-// cut is confirmed, kFinishBackup waits for the copying and writes the file cuts/CUT.shard-N in the
+// cut is confirmed, kFinishBackup waits for the copying and writes the file shard-N/cut-CUT in the
 // leader's backup folder: "first slot, last slot, backup number", separated by spaces.
 #pragma once
 
