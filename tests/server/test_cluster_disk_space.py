@@ -52,6 +52,19 @@ def used_share(cluster):
     return max(usage.used / usage.total for usage in usages)
 
 
+def unretained_share(cluster):
+    """Without the value files that only the retained WAL needs."""
+    shares = []
+    for node in cluster.running():
+        total, used, _ = shutil.disk_usage(node.dir)
+        for path in node.dir.glob("*/.retained/*.values"):
+            with contextlib.suppress(FileNotFoundError):
+                about = path.stat()
+                used -= about.st_size if about.st_nlink == 1 else 0
+        shares.append(used / total)
+    return max(shares)
+
+
 def is_refused(reply):
     assert not isinstance(reply, Error) or reply.startswith("NOSPACE"), reply
     return isinstance(reply, Error)
@@ -93,9 +106,9 @@ def expect_reads_and_deletions(cluster, batches, value_bytes):
         assert client("EXISTS", key) == 0
 
 
-def expect_space_back(cluster, share):
+def expect_space_back(cluster, share, measure=used_share):
     client, start = cluster.client(), time.monotonic()
-    wait_until(lambda: used_share(cluster) < share, 90)
+    wait_until(lambda: measure(cluster) < share, 90)
     for tag in range(TAGS):
         wait_until(lambda: not is_refused(client("SET", f"{tag_of(tag)}new", "v")), 60)
     print(f"{used_share(cluster):.0%} in use after {time.monotonic() - start:.1f} s")
@@ -112,9 +125,8 @@ def test_flushall_ends_full_disks(make_cluster, mebibytes, shards, value_bytes):
     assert sum(map(len, batches)) * value_bytes > (mebibytes << 20) / 4
     expect_reads_and_deletions(cluster, batches, value_bytes)
     assert cluster.command("FLUSHALL") == "OK"
-    # Huge values are refused before the disk counts as full, so the retained WAL may stay. It takes
-    # a quarter of the volume.
-    expect_space_back(cluster, 0.5 if value_bytes < 1 << 20 else 0.65)
+    # Huge values are refused before the disk counts as full, so the retained WAL may stay.
+    expect_space_back(cluster, 0.5, used_share if value_bytes < 1 << 20 else unretained_share)
 
 
 @LONG

@@ -137,7 +137,7 @@ def test_deleting_keys_ends_a_full_disk(make_disk, value_bytes, flags):
     disk.restart_after_kill()
     delete(disk.client, range(0, count, 2))
     disk.expect_space_back(0.75)
-    patient = disk.server.connect(timeout=600)  # both commands read all data
+    patient = disk.server.connect(timeout=60)  # both commands read all data
     assert patient("DBSIZE") == count // 2 + 1
     assert patient("ASH.COMPACT") == "OK"
 
