@@ -93,6 +93,12 @@ Result<uint64_t> live_keys_of_tables(const Liveness& liveness, std::string_view 
 
 }  // namespace
 
+uint64_t table_entries_of(const Version& version) {
+  uint64_t entries = 0;
+  for (const auto& table : version.all_tables()) entries += table->summary.entry_count;
+  return entries;
+}
+
 Result<uint64_t> estimate_entries_in(const ReadView& view, std::string_view from,
                                      std::string_view to) {
   uint64_t entries = view.active->estimate_keys(from, to);

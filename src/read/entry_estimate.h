@@ -9,6 +9,9 @@
 
 namespace ashlar {
 
+// In all SSTables, with old versions and tombstones.
+uint64_t table_entries_of(const Version& version);
+
 // About how many entries there are in [from, to) of stored keys (empty `to`: no end). Looks at a
 // page or two of each table; takes no notice of deletions. Errors of reading a table.
 Result<uint64_t> estimate_entries_in(const ReadView& view, std::string_view from,

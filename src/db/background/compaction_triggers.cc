@@ -30,9 +30,7 @@ constexpr uint64_t kSwitchesPerDeadEntry =
 constexpr uint64_t kRunsScannedBeforeDistribution = 10'000;
 
 uint64_t entries_worth_tidying(const Version& version) {
-  uint64_t in_tables = 0;
-  for (const auto& table : version.all_tables()) in_tables += table->summary.entry_count;
-  return std::clamp(in_tables / kShareWorthTidying, kLeastEntriesWorthTidying,
+  return std::clamp(table_entries_of(version) / kShareWorthTidying, kLeastEntriesWorthTidying,
                     kEntriesWorthTidying);
 }
 

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "read/entry_estimate.h"
+
 namespace ashlar {
 namespace {
 
@@ -25,12 +27,6 @@ constexpr uint64_t kEarlyFlushShare = 64;
 constexpr uint64_t kFruitlessSurveyPause = 50;
 // The pause ends early once this fraction of the entries has been deleted.
 constexpr uint64_t kDeletedShareEndingPause = 8;
-
-uint64_t table_entries_of(const Version& version) {
-  uint64_t entries = 0;
-  for (const auto& table : version.all_tables()) entries += table->summary.entry_count;
-  return entries;
-}
 
 bool has_tombstones(const ReadView& view) {
   const auto in_memtable = [](const auto& memtable) {

@@ -102,4 +102,14 @@ bool overwrites_in_place(int descriptor) {
   }
 }
 
+uint64_t internally_reserved_blocks(const std::string& folder) {
+  struct statfs volume{};
+  if (statfs(folder.c_str(), &volume) != 0 || volume.f_type != EXT4_SUPER_MAGIC) return 0;
+  const int descriptor = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (descriptor < 0) return 0;
+  const bool has_extents = (attributes_of(descriptor) & FS_EXTENT_FL) != 0;
+  ::close(descriptor);
+  return has_extents ? std::min<uint64_t>(volume.f_blocks / 50, 4096) : 0;
+}
+
 }  // namespace ashlar

@@ -17,4 +17,8 @@ Status reserve_disk_space(int descriptor, const std::string& path, uint64_t byte
 // wherever copy-on-write is possible, because a snapshot or reflink copy can be made at any time.
 bool overwrites_in_place(int descriptor);
 
+// With extents, ext4 keeps 2 % of its blocks, at most 4,096, for its metadata. It counts them as
+// free, although not even root can use them.
+uint64_t internally_reserved_blocks(const std::string& folder);
+
 }  // namespace ashlar

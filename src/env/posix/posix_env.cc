@@ -2,12 +2,8 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <linux/fs.h>
-#include <linux/magic.h>
-#include <sys/ioctl.h>
 #include <sys/random.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -23,6 +19,7 @@
 #include "base/check.h"
 #include "base/try.h"
 #include "env/posix/cache_identity.h"
+#include "env/posix/disk_space.h"
 #include "env/posix/folder_owner.h"
 #include "env/posix/posix_error.h"
 #include "env/posix/posix_file.h"
@@ -118,20 +115,6 @@ uint64_t PosixEnv::volume_bytes(const std::string& folder) {
   }
   const uint64_t bytes = uint64_t{state.f_blocks} * state.f_frsize;
   return bytes == 0 ? UINT64_MAX : bytes;  // some file systems do not say
-}
-
-// With extents, ext4 keeps 2 % of its blocks, at most 4,096, for its metadata. It counts them as
-// free, although not even root can use them.
-uint64_t internally_reserved_blocks(const std::string& folder) {
-  struct statfs volume{};
-  if (statfs(folder.c_str(), &volume) != 0 || volume.f_type != EXT4_SUPER_MAGIC) return 0;
-  const int descriptor = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (descriptor < 0) return 0;
-  long flags = 0;
-  const bool has_extents =
-      ioctl(descriptor, FS_IOC_GETFLAGS, &flags) == 0 && (flags & FS_EXTENT_FL) != 0;
-  ::close(descriptor);
-  return has_extents ? std::min<uint64_t>(volume.f_blocks / 50, 4096) : 0;
 }
 
 uint64_t PosixEnv::free_bytes(const std::string& folder) {

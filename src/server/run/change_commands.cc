@@ -11,6 +11,7 @@
 #include "replication/digest.h"
 #include "server/access/user.h"
 #include "server/run/client.h"
+#include "server/run/command_memory.h"
 #include "server/run/feed_cursor.h"
 #include "server/state/wal_retention.h"
 #include "txn/transaction_state.h"
@@ -115,13 +116,8 @@ void reply_change(Reply& reply, const Change& change) {
   }
 }
 
-// A call's own limit is lower on a first attempt.
-uint64_t full_reply_limit(const ServerState& server) {
-  return server.settings.client_memory.value_or(0) / 2;
-}
-
 PartLimits limits_of(const ServerState& server, const Request& request, Framing framing) {
-  PartLimits limits{.bytes = full_reply_limit(server) - framing.bytes_per_reply,
+  PartLimits limits{.bytes = most_command_bytes(server.settings) - framing.bytes_per_reply,
                     .bytes_per_change = framing.bytes_per_change,
                     .splits_plain_values = true};
   if (!request.step_bytes) return limits;
@@ -226,8 +222,8 @@ Status read_changes(const ServerState& server, Call& call, Framing framing) {
 // A commit is divided only if it cannot fit, since older clients know nothing of parts.
 Status changes(const ServerState* server, Call& call) {
   const std::size_t begin = call.reply.position();
-  const bool has_full_limit =
-      !call.reply.overflowed() && call.allowance().memory_limit() >= full_reply_limit(*server);
+  const bool has_full_limit = !call.reply.overflowed() && call.allowance().memory_limit() >=
+                                                              most_command_bytes(server->settings);
   Status status = read_changes(*server, call, kLeastFraming);
   if (has_full_limit && (call.reply.overflowed() || status.is(StatusCode::kTooLarge))) {
     call.reply.truncate(begin);

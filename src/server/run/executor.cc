@@ -7,6 +7,7 @@
 #include "api/database_internals.h"
 #include "base/no_wait.h"
 #include "read/value_size_limit.h"
+#include "server/run/command_memory.h"
 #include "server/run/router.h"
 #include "server/run/writer_state.h"
 
@@ -178,7 +179,7 @@ Executor::Executor(ServerState* state, PubSub* pubsub)
       pubsub_(*pubsub),
       hooks_(*state->hooks),
       gatekeeper_(state, pubsub),
-      command_bytes_(state->settings.client_memory.value_or(0) / 2) {}
+      command_bytes_(most_command_bytes(state->settings)) {}
 
 Status retry_if_stopped(const Client& client, Status status) {
   if (!client.is_cancelled || kind_of(status) != ErrorKind::kAborted) return status;
