@@ -68,6 +68,8 @@ class Process:
 
     def start(self, **popen_options):
         with self.log.open("ab") as log:
+            # A sanitized server has its own copy of the runtime that the binding's tests preload.
+            popen_options.setdefault("env", {**os.environ, "LD_PRELOAD": ""})
             self.process = subprocess.Popen(
                 self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, **popen_options)
         wait_until(self._is_listening, START_SECONDS)

@@ -1,6 +1,7 @@
 """The commands on keys of any type, on expiry, and on whole databases."""
 import collections
 import json
+import os
 import random
 import time
 
@@ -256,7 +257,8 @@ def test_cursors_take_bounded_memory_and_running_scans_keep_theirs(server, clien
     abandoned = client("SCAN", 0, *quietly)[0]
     before = server.memory_bytes()
     client.pipeline([["SCAN", 0, *quietly]] * 2000)
-    assert server.memory_bytes() - before < 80 << 20
+    if not os.environ.get("ASHLAR_SANITIZED"):  # sanitizers keep freed memory
+        assert server.memory_bytes() - before < 80 << 20
     assert client("SCAN", abandoned, "COUNT", 1)[1] == names[:1]
     slow = client("SCAN", 0, "COUNT", 39)[0]
     cursors = [0] * 50

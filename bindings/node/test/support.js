@@ -37,8 +37,10 @@ function newFolder() {
 }
 
 async function startServer(folder, ...flags) {
+  // A sanitized server has its own copy of the runtime that Node preloads.
+  const env = { ...process.env, LD_PRELOAD: "" };
   const server = spawn(process.env.ASHLAR_SERVER, ["--dir", folder, "--port", "0", "--admin-port",
-    "0", "--memory", "64M", "--durability", "process", ...flags], { stdio: "ignore" });
+    "0", "--memory", "64M", "--durability", "process", ...flags], { stdio: "ignore", env });
   const exited = once(server, "exit");
   servers.add(server);
   const file = path.join(folder, "SERVER");

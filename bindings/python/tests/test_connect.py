@@ -16,7 +16,14 @@ from cluster import Cluster
 from servers import wait_until
 
 PROGRAM = BUILD / "tools/ashlar"
-needs_program = pytest.mark.skipif(not PROGRAM.exists(), reason="needs the ashlar program")
+
+
+@pytest.fixture
+def program(monkeypatch):
+    if not PROGRAM.exists():
+        pytest.skip("needs the ashlar program")
+    # A sanitized program has its own copy of the runtime that Python preloads.
+    monkeypatch.delenv("LD_PRELOAD", raising=False)
 
 
 def url_of(*servers, login=""):
@@ -86,7 +93,7 @@ def test_forked_workers_use_the_parents_database(tmp_path, start_server, kind):
         "{'n': 0} {'n': 3, 'parent': 1}\n")
 
 
-@needs_program
+@pytest.mark.usefixtures("program")
 def test_the_cli_writes_beside_an_application(tmp_path):
     rows = tmp_path / "rows.csv"
     rows.write_text("age\n5\n5\n")
@@ -100,7 +107,7 @@ def test_the_cli_writes_beside_an_application(tmp_path):
         assert [index.name for index in db.indexes()] == ["age"]
 
 
-@needs_program
+@pytest.mark.usefixtures("program")
 def test_a_folder_that_a_server_holds(tmp_path, start_server):
     server = start_server()
     client = server.connect()
@@ -121,7 +128,7 @@ def test_a_folder_that_a_server_holds(tmp_path, start_server):
         assert db.raw.get_collection(b"s") == {b"a"}
 
 
-@needs_program
+@pytest.mark.usefixtures("program")
 def test_an_application_starts_while_the_cli_holds_the_folder(tmp_path):
     with subprocess.Popen([PROGRAM, tmp_path], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           bufsize=0) as cli:
