@@ -8,7 +8,7 @@
 
 namespace ashlar {
 
-// Estimates the stored bytes of the keys in [from, to) and their values, without scanning them. An
+// Estimates the stored bytes of the keys in [from, to) and their values, with bounded reading. An
 // empty `to` means no upper bound.
 //
 // Flushed entries count with their compressed size, and overwritten or deleted ones count until
