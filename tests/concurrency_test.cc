@@ -405,6 +405,7 @@ TEST_F(Concurrency, AWaitingWriterGoesOnWithTheFirstMemtableThatIsFlushed) {
   constexpr auto kSoon = std::chrono::milliseconds(600);
   std::atomic<uint64_t> written{0};
   std::atomic<bool> went_on{false};
+  std::atomic<bool> has_checked{false};
   int flushes = 0;        // of the flushing thread
   uint64_t at_stall = 0;  // the same
   database_.reset();
@@ -424,13 +425,14 @@ TEST_F(Concurrency, AWaitingWriterGoesOnWithTheFirstMemtableThatIsFlushed) {
       const Clock::time_point soon = Clock::now() + kSoon;
       while (written == at_stall && Clock::now() < soon) std::this_thread::yield();
       went_on = written != at_stall;
+      has_checked = true;
     }
   };
   auto opened = Database::open(folder_ / "db", options);
   ASSERT_OK(opened);
   database_ = std::move(opened).value();
   const std::string value(1000, 'v');
-  while (database_->statistics().flushes < kLookedAt) {
+  while (!has_checked) {
     for (int i = 0; i < 100; ++i) {
       ASSERT_OK(database_->set(numbered("w", written), value));
       ++written;
