@@ -1,5 +1,6 @@
 """Keyspace notifications, and INFO's counters of hits, misses and expiries."""
 import collections
+import concurrent.futures
 import time
 
 import pytest
@@ -164,6 +165,25 @@ def test_a_key_that_is_written_around_its_deadline_expires_exactly_when_it_is_se
         time.sleep(number % 5 * 0.0004)
     events = [listener.next()[0].split(":")[1] for _ in range(len(expected) + 1)]
     assert events == expected + ["expired"] and "expired" in expected
+
+
+def test_expired_does_not_overtake_the_event_of_a_write_while_others_publish(start_server):
+    server = start_server("--threads", "4")
+    listener, client, idle = Listener(server, "E$x"), server.connect(), server.connect()
+    # Matching these patterns makes each message slow, so events queue up for their turn.
+    idle.pipeline([["PSUBSCRIBE", f"c*{number}"] for number in range(500)])
+    end = time.monotonic() + 3
+
+    def publish(publisher):
+        while time.monotonic() < end:
+            publisher("PUBLISH", "c" * 4000, "")
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        publishers = pool.map(publish, [server.connect() for _ in range(4)])
+        while time.monotonic() < end:
+            client("SET", "k", "v", "PX", 1)
+            assert [listener.next()[0].split(":")[1] for _ in range(2)] == ["set", "expired"]
+        list(publishers)
 
 
 def test_a_script_that_extends_a_key_after_its_deadline_prevents_the_event(server, client):

@@ -329,7 +329,7 @@ Writer::Role Writer::run_batch(Place place) {
 void Writer::fill_batch(Place place) {
   const bool is_single = single_requests_ > 0;
   if (is_single) --single_requests_;
-  // From before its transaction begins until its commit is visible.
+  // From before its transaction begins until its commit is visible and its events are sent.
   shard_.batch_begun_ms = shard_.engine().now_ms();
   batch_ =
       std::make_unique<CommandBatch>(&executor_, &shard_, &state_, place, is_single ? 1 : SIZE_MAX);
@@ -375,9 +375,11 @@ void Writer::complete_batch() {
   }
   batch->complete_commit(outcome);
   if (shard_.partner != nullptr) shard_.partner->end_batch(outcome, batch->write_count() > 0);
+  note_commits();
+  // [SRV-2] While the batch is open, no `expired` or `hexpired` of its keys can overtake these.
+  if (outcome.ok()) pubsub_.deliver(&batch->effects());
   shard_.batch_begun_ms = UINT64_MAX;
   commit_turn_of(shard_).unlock();
-  note_commits();
 
   std::vector<ClientPointer> clients = batch->clients();
   if (shard_.proposer != nullptr && outcome.ok() && batch->write_count() > 0) {
@@ -388,7 +390,6 @@ void Writer::complete_batch() {
   if (outcome.ok()) {
     server_.counters.batches.fetch_add(1, std::memory_order_relaxed);
     server_.counters.writes.fetch_add(batch->write_count(), std::memory_order_relaxed);
-    pubsub_.deliver(&batch->effects());  // [SRV-2]
   } else if (is_try_again(outcome)) {
     redirect_clients();
     std::erase_if(clients, [](const ClientPointer& client) { return client->is_waiting; });
