@@ -76,7 +76,8 @@ LineEditor::LineEditor(Session& session)
   el_set(editor_, EL_CLIENTDATA, this);
   el_set(editor_, EL_PROMPT, &LineEditor::prompt);
   el_set(editor_, EL_EDITOR, "emacs");
-  el_set(editor_, EL_ADDFN, "complete", "complete the word", &LineEditor::on_tab);
+  // el_set() would leak its wide copies of the two strings.
+  el_wset(editor_, EL_ADDFN, L"complete", L"complete the word", &LineEditor::on_tab);
   el_set(editor_, EL_BIND, "\t", "complete", nullptr);
   el_set(editor_, EL_BIND, "^R", "em-inc-search-prev", nullptr);
   el_source(editor_, nullptr);
