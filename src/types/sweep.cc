@@ -6,6 +6,7 @@
 
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "txn/transaction_state.h"
 #include "types/hash.h"
 #include "types/head.h"
 #include "types/rank_index.h"
@@ -34,6 +35,23 @@ Result<bool> owns(Store& store, Key key, uint64_t id, Object* object) {
   Head head;
   ASHLAR_TRY(decode_head(object->value, &head));
   return head.id == id;
+}
+
+// [SWEEP-1] For a key that reads as absent.
+Status erase_if_expired(Store& store, Key key) {
+  constexpr uint64_t kEarliestTimeMs = 1;
+  const TransactionState& transaction = store.transaction();
+  const Snapshot snapshot(transaction.sequence(), nullptr);
+  std::string buffer;
+  Status found;
+  {
+    const EpochGuard guard;
+    FoundEntry entry;
+    entry.wants_value = false;
+    found = transaction.engine().find(stored_key(key, &buffer), &snapshot, &entry, kEarliestTimeMs);
+  }
+  if (found.is(StatusCode::kNotFound)) return {};
+  return found.ok() ? store.erase(key) : found;
 }
 
 bool lacks_rank_index(const Object& object) {
@@ -97,7 +115,7 @@ Result<bool> remove_orphan(Store& store, uint64_t id) {
   Object object;
   ASHLAR_TRY_ASSIGN(const bool is_owned, owns(store, key, id, &object));
   if (is_owned) return false;
-  if (!object.exists()) ASHLAR_TRY(store.erase(key));  // [SWEEP-1]
+  if (!object.exists()) ASHLAR_TRY(erase_if_expired(store, key));
   ASHLAR_TRY_ASSIGN(const bool has_more_chunks, retire_chunks(store, id));
   if (has_more_chunks) return false;
   ASHLAR_TRY(remove_prefix(store, collection_prefix(kMemberPrefix, id)));

@@ -31,8 +31,9 @@ Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t c
 // transaction must be serializable. If it writes and returns false, it has removed a part of a
 // chunked string, and must be called again.
 //
-// [SWEEP-1] The key of an absent head gets a tombstone. An older transaction may still see the head
-//           as unexpired; it then conflicts instead of reviving a collection without members.
+// [SWEEP-1] An expired head gets a tombstone. An older transaction may still see it as unexpired;
+//           it then conflicts instead of reviving a collection without members. A deleted key gets
+//           no second one, which feeds and WATCH would take for a change.
 Result<bool> remove_orphan(Store& store, uint64_t id);
 
 struct SweptFields {

@@ -25,6 +25,19 @@ def test_a_recreated_collection_has_none_of_the_old_members(client, removal):
     assert sorted(map(int, client("SMEMBERS", "k"))) == list(range(5000, 5500))
 
 
+@pytest.mark.parametrize("fill", [
+    [["SADD", "k", *range(3000)]], [["APPEND", "k", "x" * 500_000]] * 4], ids=["set", "string"])
+def test_sweeping_a_deleted_key_is_no_change_for_feeds_and_watch(client, fill):
+    client.pipeline([["ASH.UPGRADE", "RAISE"], ["ASH.CHANGES"]])
+    for command in fill:
+        client(*command)
+    token = client("ASH.CHANGES")[0]
+    client.pipeline([["DEL", "k"], ["WATCH", "k"]])
+    wait_until(lambda: swept(client) == 1)
+    assert client.pipeline([["MULTI"], ["EXISTS", "k"], ["EXEC"]])[-1] == [0]
+    assert [row[2] for row in client("ASH.CHANGES", "AFTER", token)[1]] == [[[b"del", b"k"]]]
+
+
 def test_a_renamed_or_moved_collection_is_not_swept(server, client):
     for key in ("renamed", "moved", "deleted"):
         client("SADD", key, *range(1000))
