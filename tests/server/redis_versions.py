@@ -31,7 +31,8 @@ OLD_DECLARATIONS = [
     ("randomkey", TIPS, [b"request_policy:all_shards", b"nondeterministic_output"]),
     ("scan", TIPS, [b"nondeterministic_output", b"request_policy:special"]),
 ]
-OLD_FLAGS_OF_FIRST_KEY = {b"sinterstore": ["RW", "update"], b"xread": ["RO", "access"]}
+OLD_FLAGS_OF_FIRST_KEY = {b"sinterstore": ["RW", "update"], b"xread": ["RO", "access"],
+                          b"xreadgroup": ["RO", "access"]}
 
 OLD_WORDING = [
     (r"ACL failure in script: User .* command",
@@ -57,9 +58,14 @@ class Incomparable(Exception):
 
 
 @functools.cache
+def reference_version():
+    """(major, minor) of the redis-server on PATH."""
+    text = subprocess.check_output(["redis-server", "--version"], text=True)
+    return tuple(map(int, re.search(r" v=(\d+)\.(\d+)", text).groups()))
+
+
 def is_newer():
-    """Whether the redis-server on PATH is newer than 7.0."""
-    return " v=7.0." not in subprocess.check_output(["redis-server", "--version"], text=True)
+    return reference_version() > (7, 0)
 
 
 def as_version_7(client):
@@ -114,6 +120,19 @@ def scores_have_the_fewest_digits_instead_of_17(ask, *command):
     return map_leaves(lengthen, ask(*command))
 
 
+@difference("GEOPOS GEOSEARCH GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO")
+def coordinates_have_the_fewest_digits_instead_of_17_decimals(ask, *command):
+    def lengthen(leaf):
+        text = f"{float(leaf):.17f}".rstrip("0").rstrip(".")
+        return text.encode() if isinstance(leaf, bytes) else text
+    reply = ask(*command)
+    for row in reply if isinstance(reply, list) else []:
+        point = row[-1] if isinstance(row, list) and command[0].upper() != b"GEOPOS" else row
+        if isinstance(point, list):
+            point[:] = map_leaves(lengthen, point)
+    return reply
+
+
 @difference("ZRANK ZREVRANK")
 def ranks_take_the_option_withscore(ask, *command):
     return ask(*command, *[b"surplus"] * (len(command) == 4))
@@ -142,9 +161,10 @@ def small_lists_and_sets_are_listpacks(ask, *command):
 @difference("BITCOUNT BITPOS")
 def bit_ranges_are_checked_before_the_key(ask, *command):
     required = 2 if command[0].upper() == b"BITCOUNT" else 3
-    if len(command) > required and ask("TYPE", command[1]) != "string":
+    reply = ask(*command)
+    if isinstance(reply, Error) and len(command) > required and ask("TYPE", command[1]) != "string":
         return ask(*command[:required])
-    return ask(*command)
+    return reply
 
 
 @difference("BITCOUNT")
@@ -252,3 +272,8 @@ def checks_types_again_when_it_wakes_a_client():
 
 def allows_blocking_commands_in_scripts():
     return is_newer()
+
+
+def takes_field_options_in_any_order():
+    """Ashlar parses the HEXPIRE family as Redis 8.8 does. Redis 8.0 wants FIELDS last."""
+    return reference_version() >= (8, 8)

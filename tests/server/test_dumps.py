@@ -9,7 +9,7 @@ import pytest
 
 from client import Error
 from dump_files import CORPUS, DEADLINES, LATER_MS, commands
-from redis_versions import is_newer
+from redis_versions import is_newer, reference_version
 from replicas import expect_sound
 from stream_groups import groups_of, stream_with_groups
 from test_field_expiry import content as fields_with_deadlines
@@ -55,8 +55,8 @@ def content(client, with_deadlines=False):
 
 def fill(client, with_deadlines):
     many = range(700)
-    # Redis 7.0 and 8.8 refuse each other's listpacks with a string of 16,378 bytes.
-    sizes = [122, 123, 16377, 16379, 2 ** 21, *([16378] if is_newer() else [])]
+    # Redis 7.0 and 8.0 refuse the listpack that 8.8 writes for a string of 16,378 bytes.
+    sizes = [122, 123, 16377, 16379, 2 ** 21, *([16378] if reference_version() >= (8, 8) else [])]
     send(client, *commands(), *(DEADLINES if with_deadlines else []),
          ["RPUSH", "list:long", *many], ["HSET", "hash:long", *many], ["ZADD", "zset:long", *many],
          *stream_with_groups("stream:long", 350), ["XTRIM", "stream:long", "MAXLEN", 200],

@@ -7,15 +7,13 @@ import pytest
 from client import Error
 from differential import STEPS, unordered_pairs
 from members import LONG_NAMES, scan_pages
-from redis_versions import is_newer
+from redis_versions import is_newer, takes_field_options_in_any_order
 from replicas import expect_equal, expect_sound, promote
 from servers import wait_until
 from test_folder_tools import LATER_MS, ashlar, lines, send
 from test_key_events import EventPair, Listener
 from test_redis_import import url_of
 from test_tracking import Cache
-
-needs_redis_8 = pytest.mark.skipif(not is_newer(), reason="Redis 7.0 has no field expiry")
 
 
 def fields(*names):
@@ -37,7 +35,7 @@ def fill(client, size, key="h"):
     return expected
 
 
-@needs_redis_8
+@pytest.mark.skipif(not is_newer(), reason="Redis 7.0 has no field expiry")
 @pytest.mark.parametrize("names", [[b"", b"a", b"b"], [b"f%d" % n for n in range(60)] + LONG_NAMES],
                          ids=["small", "large"])
 def test_random_commands_and_their_events_match_redis(server, redis_server, names):
@@ -50,10 +48,11 @@ def test_random_commands_and_their_events_match_redis(server, redis_server, name
         pairs = [part for name in some for part in (name, number(0, 9))]
         at = choose([1, *(LATER_MS + 500 * n for n in range(5))])
         condition = choose([[], [], ["NX"], ["xx"], ["GT"], ["LT"]])
+        trailing = condition if takes_field_options_in_any_order() else []
         timed = [[], ["PXAT", at], ["PXAT", at], ["exat", at // 1000]]
         name, *arguments = choose([
             ["HPEXPIREAT", at, *condition, *fields(*some)], ["HSET", *pairs], ["HDEL", some[0]],
-            ["HEXPIREAT", at // 1000, *fields(*some, some[0]), *condition],
+            ["HEXPIREAT", at // 1000, *fields(*some, some[0]), *trailing],
             ["HPERSIST", *fields(*some)], ["HGETDEL", *fields(some[0], some[0])],
             ["HGETEX", *choose(timed + [["PERSIST"]]), *fields(*some)],
             ["HSETEX", *choose(timed + [["KEEPTTL"]]), *choose([[], [], ["FNX"], ["FXX"]]),
@@ -69,7 +68,7 @@ def test_random_commands_and_their_events_match_redis(server, redis_server, name
     pair.run(step, STEPS // 3)
 
 
-@needs_redis_8
+@pytest.mark.skipif(not takes_field_options_in_any_order(), reason="needs Redis 8.8's syntax")
 def test_bad_arguments_match_redis(pair):
     words = ["FIELDS", "FIELDS", "FIELDS", 0, 1, 1, 1, 2, -1, "f", "NX", "GT", "EX", "PXAT", "FNX",
              "PERSIST", "KEEPTTL", 2 ** 46, 2 ** 63 - 1]
