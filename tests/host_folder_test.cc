@@ -94,6 +94,8 @@ std::map<std::string, uint64_t> blocked_signals_of_threads() {
 }
 
 TEST_F(HostFolder, BackgroundThreadsBlockAsynchronousSignalsOnly) {
+  // ThreadSanitizer starts a thread of its own with the first one, and blocks every signal there.
+  const WriterThread first;
   const auto before = blocked_signals_of_threads();
   const auto database = open_with_key();
   ThreadPool pool(3);
