@@ -82,6 +82,25 @@ def test_bad_arguments_match_redis(pair):
         pair("DEL", "h", "absent")
 
 
+def test_bad_arguments_are_refused_and_change_nothing(client):
+    client("HSETEX", "h", "PXAT", LATER_MS, "FIELDS", 1, "f", "v")
+    for command in ["HEXPIREAT h 1 FIELDS 2 f", "HEXPIREAT h 1 FIELDS 0 f",
+                    "HEXPIREAT h -1 FIELDS 1 f", "HEXPIREAT h x FIELDS 1 f",
+                    "HEXPIREAT h 1 NX GT FIELDS 1 f", f"HPEXPIREAT h {2 ** 63 - 1} FIELDS 1 f",
+                    "HPERSIST h FIELDS 2 f", "HEXPIRETIME h f 1 f", "HGETDEL h FIELDS -1 f",
+                    "HGETEX h PERSIST EX 1 FIELDS 1 f", "HGETEX h KEEPTTL FIELDS 1 f",
+                    "HSETEX h FNX FXX FIELDS 1 f w", "HSETEX h FIELDS 2 f w g"]:
+        reply = client(*command.split())
+        assert isinstance(reply, Error) and reply.startswith("ERR "), command
+        assert content(client) == {b"f": (b"v", LATER_MS)}, command
+
+
+def test_a_condition_may_follow_the_fields(client):
+    client("HSET", "h", "f", "v")
+    for condition, outcome in ("XX", 0), ("NX", 1), ("NX", 0):
+        assert client("HPEXPIREAT", "h", LATER_MS, *fields("f"), condition) == [outcome]
+
+
 def test_replies_for_each_field(client):
     send(client, ["HSET", "h", "a", 1, "b", 2, "c", 3])
     assert client("HEXPIRE", "h", 100, "NX", *fields("a", "a", "z")) == [1, 0, -2]
