@@ -89,8 +89,12 @@ Result<std::optional<uint64_t>> find_flipped_bit(FrameSource& source, const LogB
   // completed.
   const std::size_t used = whole.find_last_not_of(whole.back()) + 1;
   const uint64_t searched = used + sizeof(uint32_t) <= bytes ? kFrameHeaderBytes : bytes;
-  FlippedSource flipped(source, at.position);
+  // A live writer may have completed the frame since the break was found.
   VerifiedFrame frame;
+  ASHLAR_TRY_ASSIGN(const bool is_intact, read_frame_into(&frame, source, at.generation,
+                                                          at.position, at.position + bytes));
+  if (is_intact) return std::optional<uint64_t>();
+  FlippedSource flipped(source, at.position);
   for (uint64_t bit = 0; bit < 8 * searched; ++bit) {
     flipped.choose_bit(bit);
     // Spares reading the operations of a frame from an earlier lap of the ring.
