@@ -1,4 +1,5 @@
 // Long keys and many range deletions under the smallest memory budget.
+// ASHLAR_SHRINK divides the size of the three largest cases.
 #include <gtest/gtest.h>
 #include <malloc.h>
 
@@ -9,10 +10,15 @@
 #include <string>
 
 #include "ashlar/database.h"
+#include "base/base_test_support.h"
 #include "support/temporary_folder.h"
 
 namespace ashlar {
 namespace {
+
+int shrunk(int count) {
+  return count / static_cast<int>(environment_number("ASHLAR_SHRINK", 1));
+}
 
 class MetadataMemory : public testing::Test {
  protected:
@@ -107,20 +113,20 @@ class MetadataMemory : public testing::Test {
 };
 
 TEST_F(MetadataMemory, LongKeysInRandomOrder) {
-  check_long_keys(3000, 60'000, false, false);
+  check_long_keys(shrunk(3000), 60'000, false, false);
 }
 
 TEST_F(MetadataMemory, LongestKeysWithASharedPrefixInAscendingOrder) {
-  check_long_keys(2000, 65'536, true, true);
+  check_long_keys(shrunk(2000), 65'536, true, true);
 }
 
 TEST_F(MetadataMemory, ManyRangeDeletions) {
-  constexpr int kCount = 320'000;
-  fill_for_ranges(kCount, 10);
-  for (int i = 0; i < kCount; ++i) ASSERT_TRUE(delete_range(shuffled(i, kCount), 10).ok()) << i;
-  expect_only_kept(kCount);
+  const int count = shrunk(320'000);
+  fill_for_ranges(count, 10);
+  for (int i = 0; i < count; ++i) ASSERT_TRUE(delete_range(shuffled(i, count), 10).ok()) << i;
+  expect_only_kept(count);
   reopen();
-  expect_only_kept(kCount);
+  expect_only_kept(count);
   expect_sound();
   expect_peak_within_twice_the_budget();
 }

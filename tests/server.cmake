@@ -38,7 +38,7 @@ if(ASHLAR_TOOLS)
   list(APPEND server_environment ASHLAR_PROGRAM=$<TARGET_FILE:ashlar_program>)
 endif()
 if(ASHLAR_SANITIZE)
-  list(APPEND server_environment ASHLAR_SANITIZED=1)
+  list(APPEND server_environment ASHLAR_SANITIZED=${ASHLAR_SANITIZE})
 endif()
 
 # Each tests/server/test_NAME.py is the CTest entry server-NAME, and with its long tests and more
@@ -53,6 +53,9 @@ foreach(file IN LISTS server_tests)
     ashlar_pytest(${name} ${file} -m "not long")
     set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${server_environment}"
       ASHLAR_PROGRAM ashlar_server_program)
+    if(ASHLAR_SANITIZE STREQUAL "thread")
+      set_tests_properties(${name} PROPERTIES TIMEOUT 1800)
+    endif()
     ashlar_sanitize(server ${name})
   endif()
   ashlar_pytest(${name}-long ${file})

@@ -4,6 +4,8 @@ import socket
 import subprocess
 import threading
 
+import pytest
+
 import elections
 from client import Client
 from programs import bare_environment
@@ -11,8 +13,13 @@ from programs import bare_environment
 PROGRAM_SECONDS = 90
 
 
+def ashlar_program():
+    """The program's path. Skips the test in a build without it, such as the tsan preset."""
+    return os.environ.get("ASHLAR_PROGRAM") or pytest.skip("needs the ashlar program")
+
+
 def start_ashlar(*words, env=None, **options):
-    command = [os.environ["ASHLAR_PROGRAM"], *map(str, words)]
+    command = [ashlar_program(), *map(str, words)]
     streams = {name: subprocess.PIPE for name in ("stdin", "stdout", "stderr")}
     sanitizers = {name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name}
     return subprocess.Popen(command, text=True, env=bare_environment(**sanitizers, **(env or {})),

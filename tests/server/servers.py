@@ -12,6 +12,8 @@ from client import Client
 
 START_SECONDS = 60
 PORTS_PER_BLOCK = 100
+# ThreadSanitizer makes the server at least ten times as slow, but does not extend its timeouts.
+UNDER_TSAN = os.environ.get("ASHLAR_SANITIZED") == "thread"
 
 
 def _binds(sock, address):

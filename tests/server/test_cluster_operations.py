@@ -8,6 +8,7 @@ import pytest
 
 from admin_port import AdminPort, add_admin_ports
 from programs import run_program
+from remote_programs import ashlar_program
 from replicas import paused
 from servers import free_port, wait_until
 
@@ -289,7 +290,7 @@ def test_recovery_combines_survivors_and_backups(make_cluster, tmp_path):
     restored = tmp_path / "restored"
     restored.mkdir()
     for backup in (tmp_path / "backups").iterdir():
-        run_program(os.environ["ASHLAR_PROGRAM"], "restore", backup, restored / backup.name)
+        run_program(ashlar_program(), "restore", backup, restored / backup.name)
     report = recover(first, "--from", second.dir, "--from", restored)
     assert report.count(f"from {restored}") == 1 and "has every acknowledged write" in report
     first.start()

@@ -5,7 +5,7 @@ import time
 import pytest
 
 from replicas import repeating
-from servers import wait_until
+from servers import UNDER_TSAN, wait_until
 
 SPIN = "local t = os.clock() while os.clock() - t < 0.03 do end"
 
@@ -56,7 +56,7 @@ def test_a_monitor_that_does_not_read_is_closed(server, client):
     line = monitor.read()
     assert line.endswith('x..."') and len(line) < (8 << 20) + 100
     wait_until(lambda: client("EXISTS", "x" * (1 << 20)) or
-               client.info("stats")["evicted_clients"] == "1")
+               client.info("stats")["evicted_clients"] == "1", 200 if UNDER_TSAN else 30)
 
 
 def test_a_node_shows_its_clients_but_not_its_peers(make_cluster):

@@ -10,6 +10,7 @@ import pytest
 from client import Error
 from dump_files import CORPUS, DEADLINES, LATER_MS, commands
 from redis_versions import is_newer, reference_version
+from remote_programs import ashlar_program
 from replicas import expect_sound
 from stream_groups import groups_of, stream_with_groups
 from test_field_expiry import content as fields_with_deadlines
@@ -241,7 +242,7 @@ def test_a_file_larger_than_the_memory_setting_is_streamed(redis_server, start_s
         pairs = [part for n in range(start, start + 2000) for part in (n, os.urandom(500))]
         send(redis, ["HSET", "h", *pairs])
     send(redis, ["SAVE"])
-    importer = subprocess.Popen([os.environ["ASHLAR_PROGRAM"], "--memory", "64M", tmp_path / "db",
+    importer = subprocess.Popen([ashlar_program(), "--memory", "64M", tmp_path / "db",
                                  "import", redis_server.folder / "dump.rdb"])
     _, status, usage = os.wait4(importer.pid, 0)
     assert status == 0 and usage.ru_maxrss < 128 * 1024

@@ -1,6 +1,5 @@
 """The `ashlar` program, which ASHLAR_PROGRAM names, on folders that the server wrote."""
 import json
-import os
 import random
 import subprocess
 import time
@@ -9,6 +8,7 @@ import pytest
 
 from client import Error
 from differential import CONTENTS, NORMALIZERS
+from remote_programs import ashlar_program
 
 LATER_MS = 4_000_000_000_000
 ODD = [b"", b"\xff\xfe\x00", b'"\\\n', "é".encode(), b"n" * 1500, b"{}"]
@@ -16,7 +16,7 @@ SCORES = ["0.1", "-inf", "inf", "1e-310", "1e300", "-7"]
 
 
 def ashlar(*arguments, code=0, stdin=b""):
-    done = subprocess.run([os.environ["ASHLAR_PROGRAM"], *map(str, arguments)], input=stdin,
+    done = subprocess.run([ashlar_program(), *map(str, arguments)], input=stdin,
                           capture_output=True, timeout=120, check=False)
     assert done.returncode == code, done
     return done
@@ -165,7 +165,7 @@ def test_a_killed_import_leaves_the_key_as_it_was(tmp_path):
     folder = tmp_path / "db"
     old = {"key": "k", "type": "set", "elements": ["old"]}
     ashlar(folder, "import", "-", stdin=lines(old))
-    command = [os.environ["ASHLAR_PROGRAM"], "--memory", "16M", folder, "import", "-"]
+    command = [ashlar_program(), "--memory", "16M", folder, "import", "-"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
         # Far more than the pipe and one commit hold, so some of it is committed.
         process.stdin.write(lines(*[part(n, ["x" * 10_000], more=True) for n in range(500)]))

@@ -4,6 +4,7 @@ import os
 
 from client import Error, Typed
 from programs import run_program
+from remote_programs import ashlar_program
 from replicas import ask, expect_equal, expect_sound
 from servers import wait_until
 from test_folder_tools import ashlar, lines
@@ -169,7 +170,7 @@ def test_libraries_survive_a_backup_and_a_repair(server, client, start_server, t
     copy, repaired = tmp_path / "copy", tmp_path / "repaired"
     for arguments in (["restore", f"{server.dir}.backups", copy], [copy, "verify"],
                       [copy, "repair", repaired]):
-        run_program(os.environ["ASHLAR_PROGRAM"], *arguments)
+        run_program(ashlar_program(), *arguments)
     restored = start_server("--dir", repaired)
     assert ask(restored, "FCALL", "add", 1, "n", 3) == 3
     expect_sound(restored)

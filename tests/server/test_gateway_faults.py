@@ -13,7 +13,7 @@ import pytest
 from admin_port import add_admin_ports
 from client import Error
 from gateways import Bank, keys_on_shards
-from servers import wait_until
+from servers import UNDER_TSAN, wait_until
 from test_metrics import Scrape
 
 
@@ -204,12 +204,13 @@ def test_large_replies_to_many_clients_take_turns(make_cluster, shards):
     keys = keys_on_shards(cluster)[:shards]
     leader = cluster.leader_of(keys[0])
     node = next(node for node in cluster.nodes if node is not leader)
-    assert node.gateway()("SET", keys[0], "v" * (8 << 20)) == "OK"
+    clients, size = (8, 1 << 20) if UNDER_TSAN else (40, 8 << 20)
+    assert node.gateway()("SET", keys[0], "v" * size) == "OK"
     before = leader.memory_bytes("VmHWM")
-    with ThreadPoolExecutor(40) as pool:
+    with ThreadPoolExecutor(clients) as pool:
         sizes = pool.map(lambda client: len(client("MGET", *keys)[0]),
-                         [node.gateway() for _ in range(40)])
-        assert list(sizes) == [8 << 20] * 40
+                         [node.gateway() for _ in range(clients)])
+        assert list(sizes) == [size] * clients
     if "ASHLAR_SANITIZED" not in os.environ:
         assert leader.memory_bytes("VmHWM") < before + (160 << 20)
 

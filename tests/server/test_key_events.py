@@ -188,9 +188,11 @@ def test_expired_does_not_overtake_the_event_of_a_write_while_others_publish(sta
 
 def test_a_script_that_extends_a_key_after_its_deadline_prevents_the_event(server, client):
     listener = Listener(server, "Ex")
+    assert client("CONFIG", "SET", "lua-time-limit", 50000) == "OK"
     client("SET", "k", "v", "PX", 100)
     script = "for i = 1, 1e5 do redis.sha1hex(ARGV[1]) end return redis.call('PERSIST', 'k')"
     persisted = client("EVAL", script, 0, "x" * 4000)
+    assert persisted in (0, 1)
     time.sleep(0.15)
     assert listener.so_far() == ([] if persisted else [(EXPIRED, "k")])
 

@@ -5,7 +5,7 @@ import pytest
 
 from client import NULL_ARRAY, Error
 from replicas import expect_equal, expect_sound
-from servers import wait_until
+from servers import UNDER_TSAN, wait_until
 
 # A commit then has at most 2 MiB, which is about 10,000 members of a sorted set.
 SMALL_MEMORY = "--memory", "16M"
@@ -124,21 +124,24 @@ def test_a_replica_shows_a_large_result_whole_or_not_at_all(server, client, repl
     fill(client, "ZADD", "z", 0, SIZE)
     reader = replica.connect()
     client.send("ZUNIONSTORE", "to", 1, "z")
-    assert wait_until(lambda: ends(reader, "to")) == scored(0, SIZE - 1)
+    both_ends = [["MULTI"], *(["ZRANGE", "to", n, n, "WITHSCORES"] for n in (0, -1)), ["EXEC"]]
+    assert wait_until(lambda: sum(reader.pipeline(both_ends)[-1], [])) == scored(0, SIZE - 1)
     assert client.read() == SIZE
     expect_equal(server, replica)
 
 
 def test_large_results_in_a_cluster_outlast_their_leader(make_cluster):
     cluster = make_cluster("--memory", "64M", nodes=3, shards=1).start()
-    client, size = cluster.client(), 3 * SIZE
+    kept = SIZE // 3 if UNDER_TSAN else SIZE
+    client, size = cluster.client(), 3 * kept
     leader = cluster.leader_of("{a}z")
+    assert leader.call("CONFIG", "SET", "lua-time-limit", 50000) == "OK"
     fill(leader.connect(), "ZADD", "{a}z", 0, size)
     assert client("ZUNIONSTORE", "{a}to", 1, "{a}z") == size
-    assert client("ZREMRANGEBYRANK", "{a}z", 0, size - SIZE - 1) == size - SIZE
+    assert client("ZREMRANGEBYRANK", "{a}z", 0, size - kept - 1) == size - kept
     leader.kill()
     assert ends(client, "{a}to") == scored(0, size - 1)
-    assert ends(client, "{a}z") == scored(size - SIZE, size - 1)
+    assert ends(client, "{a}z") == scored(size - kept, size - 1)
     expect_sound(cluster.leader_of("{a}z"))
 
 

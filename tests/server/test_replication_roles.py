@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from client import NULL_ARRAY, Client
+from remote_programs import ashlar_program
 from replicas import (ask, copies, expect_equal, expect_sound, info, offset, paused, point, promote,
                       repeating, send, set_aside, wait_for_error, wait_for_link)
 from servers import wait_until
@@ -53,12 +54,10 @@ def test_the_same_sequence_with_another_history_is_copied(server, client, replic
 
 @pytest.mark.parametrize("writer", ["server", "embedded"])
 def test_a_write_to_a_stopped_replica_is_noticed(server, client, replica, start_server, writer):
-    if writer == "embedded" and "ASHLAR_PROGRAM" not in os.environ:
-        pytest.skip("needs the ashlar program")
     send(client, ["SET", "shared", "v"], ["WAIT", 1, 0])
     assert replica.stop() == 0
     if writer == "embedded":
-        subprocess.run([os.environ["ASHLAR_PROGRAM"], replica.dir, "set", "own", "v"], check=True)
+        subprocess.run([ashlar_program(), replica.dir, "set", "own", "v"], check=True)
     else:
         alone = start_server("--dir", replica.dir)
         ask(alone, "SET", "own", "v")

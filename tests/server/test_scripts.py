@@ -319,6 +319,7 @@ def test_the_memory_limit_cannot_be_evaded(client):
 
 
 def test_garbage_does_not_count_against_the_memory_limit(client):
+    assert client("CONFIG", "SET", "lua-time-limit", 50000) == "OK"
     script = """local kept, part = ('k'):rep(2^24 - 1), ('a'):rep(2^21)
                 for i = 1, 200 do local garbage = part .. i end return #kept"""
     assert client("EVAL", script, 0) == 2**24 - 1
