@@ -4,7 +4,7 @@ import socket
 import time
 
 from client import encode
-from servers import UNDER_TSAN, wait_until
+from servers import wait_until
 
 
 def test_requests_sent_before_a_half_close_are_answered(client):
@@ -44,7 +44,7 @@ def test_waiters_whose_replies_exceed_a_batch_are_all_served(server, client):
 def test_many_readers_of_one_large_value_stay_within_the_memory_bound(start_server):
     server = start_server("--memory", "32M", "--client-memory", "32M", "--threads", 16)
     server.connect()("SET", "k", b"v" * (14 << 20))
-    readers = [server.connect(timeout=400 if UNDER_TSAN else 60) for _ in range(32)]
+    readers = [server.connect() for _ in range(32)]
     for reader in readers:
         reader.socket.sendall(encode("BITCOUNT", "k"))
     assert all(reader.read() == 5 * (14 << 20) for reader in readers)

@@ -11,7 +11,7 @@ import redis.sentinel
 from client import NULL_ARRAY, Error
 from differential import STEPS, Pair
 from gateways import Bank, gateways, keys_on_shards, shared_cluster  # noqa: F401
-from servers import UNDER_TSAN, wait_until
+from servers import wait_until
 from test_tracking import Cache
 
 pytestmark = pytest.mark.usefixtures("gateways")
@@ -361,8 +361,7 @@ def test_update_and_delete_change_all_shards_or_none(client):
 
 def test_a_transaction_beyond_the_limits_changes_nothing(cluster, client):
     first, second = keys_on_shards(cluster)[:2]
-    count, value = (500, "v" * 8000) if UNDER_TSAN else (8000, "v" * 500)
-    pairs = [part for number in range(count) for part in (f"{{{second}}}{number}", value)]
+    pairs = [part for number in range(8000) for part in (f"{{{second}}}{number}", "v" * 500)]
     assert "may write" in client("MSET", first, 1, *pairs)
     assert "32 MiB" in client("MSET", f"{{{second}}}", 1, first, 1, *pairs)
     assert client("DBSIZE") == 0
