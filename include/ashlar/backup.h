@@ -81,6 +81,9 @@ struct RestoreReport {
 // Makes a database of a backup in the folder `destination`, which must not exist and appears when
 // it is complete and has been verified. An existing folder is accepted if it holds lost+found or
 // hidden files, and nothing else.
+//
+// Warns on standard error if commits may be missing: if the archived log has no commit after
+// `to_us`, or if `log_archive` is given without `to_us`.
 //   kNotFound         no such backup, or none that is old enough.
 //   kInvalidArgument  `destination` exists; the archive is that of another database than the
 //                     backup, as after a restore: name an earlier backup, or the new archive.
@@ -88,5 +91,10 @@ struct RestoreReport {
 //   kTooLarge         a commit in the archive does not fit into `memory_budget`.
 Result<RestoreReport> restore_backup(std::string_view folder, std::string_view destination,
                                      const RestoreOptions& options = {});
+// As restore_backup(), but the warning goes to `logger`, if that is set.
+Result<RestoreReport> restore_backup_with_logger(std::string_view folder,
+                                                 std::string_view destination,
+                                                 const RestoreOptions& options,
+                                                 const Logger& logger);
 
 }  // namespace ashlar

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <cstdio>
 #include <memory>
 #include <optional>
 
@@ -24,6 +25,14 @@ constexpr char kArchiveFolderName[] = "log";
 // So many commits that are too young, less those behind them that are not, prove that a moment is
 // past, and no clock that was wrong for a while. They are read in half a minute.
 constexpr int64_t kProof = 10'000'000;
+
+constexpr char kShortLogWarning[] =
+    "the archived log may end before the time asked for, so the last commits up to that time may "
+    "be missing. If the original database is open or has crashed, close it, or open and close it "
+    "with its log archive, and restore again";
+constexpr char kUnusedLogWarning[] =
+    "the archived log was not replayed, because no time was given; commits after the backup are "
+    "missing";
 
 // Brings a restored database forward by the archived log of the one that it is a copy of.
 class Replayer {
@@ -61,12 +70,16 @@ class Replayer {
     return engine_.flush();
   }
 
+  // Whether run() saw a commit after the moment. Nothing else proves that no earlier one is
+  // missing: even a database that was closed may have been opened again.
+  bool has_passed_moment() const { return has_passed_moment_; }
+
  private:
   // The last commit before the moment; 0 if there is none. The clock may have been ahead or behind
   // for a while, so that a single commit's time proves nothing. Of all places where the log can be
   // cut, it is the one that the fewest commits contradict, younger ones before it and older ones
   // behind it; the first, if there are several.
-  Result<SequenceNumber> find_last(uint64_t from, SequenceNumber known) const {
+  Result<SequenceNumber> find_last(uint64_t from, SequenceNumber known) {
     SequenceNumber last = 0;
     int64_t balance = 0;  // commits that are old enough, less those that are too young
     int64_t best = 0;
@@ -85,8 +98,9 @@ class Replayer {
                                        return {};
                                      },
                                      {.known_before = known});
+    has_passed_moment_ = balance < best;
     // What is missing or damaged behind the moment is in nobody's way.
-    if (balance == best) ASHLAR_TRY(replayed.status());
+    if (!has_passed_moment_) ASHLAR_TRY(replayed.status());
     return last;
   }
 
@@ -141,6 +155,7 @@ class Replayer {
   const uint64_t to_us_;
   RestoreReport& report_;
   ValueSalvage values_;
+  bool has_passed_moment_ = false;
 };
 
 std::string archive_of(const std::string& folder, const RestoreOptions& options) {
@@ -204,6 +219,16 @@ Status verify(const Engine& engine) {
 
 Result<RestoreReport> restore_backup(std::string_view folder, std::string_view destination,
                                      const RestoreOptions& options) {
+  return restore_backup_with_logger(
+      folder, destination, options, [](LogLevel, std::string_view message) {
+        std::fprintf(stderr, "ashlar: warning: %s\n", std::string(message).c_str());
+      });
+}
+
+Result<RestoreReport> restore_backup_with_logger(std::string_view folder,
+                                                 std::string_view destination,
+                                                 const RestoreOptions& options,
+                                                 const Logger& logger) {
   Env& env = options.env != nullptr ? *options.env : *real_env();
   ASHLAR_TRY(check_folder_path(destination, &env).status());
   const std::string from(folder);
@@ -222,15 +247,22 @@ Result<RestoreReport> restore_backup(std::string_view folder, std::string_view d
   opening.create_if_missing = false;
   opening.scrub_bytes_per_second = 0;
   opening.env = &env;
+  std::string_view warning;
   {
     ASHLAR_TRY_ASSIGN(const auto engine, Engine::open(made->path(), opening));
     if (options.to_us) {
-      ASHLAR_TRY(Replayer(engine.get(), env, archive, *options.to_us, &report).run(index));
+      Replayer replayer(engine.get(), env, archive, *options.to_us, &report);
+      ASHLAR_TRY(replayer.run(index));
+      if (!replayer.has_passed_moment() && index.taken_us < *options.to_us)
+        warning = kShortLogWarning;
+    } else if (!options.log_archive.empty()) {
+      warning = kUnusedLogWarning;
     }
     ASHLAR_TRY(verify(*engine));
     ASHLAR_TRY(engine->become_another_database());
   }
   ASHLAR_TRY(made->publish());
+  if (logger && !warning.empty()) logger(LogLevel::kWarning, warning);
   return report;
 }
 

@@ -144,8 +144,11 @@ Outcome restore(Session& session, const Arguments& arguments) {
     if (us < 0) return Status::invalid_argument("--to lies before 1970");
     options.to_us = static_cast<uint64_t>(us);
   }
+  const Logger warn = [&](LogLevel, std::string_view message) {
+    session.out().note(fmt::format("warning: {}", message));
+  };
   ASHLAR_TRY_ASSIGN(const RestoreReport report,
-                    restore_backup(arguments[0], arguments[1], options));
+                    restore_backup_with_logger(arguments[0], arguments[1], options, warn));
   JsonObject json;
   json.raw("backup", json_of(report.backup, false));
   json.add("commits_replayed", report.commits_replayed);

@@ -4,6 +4,7 @@ from datetime import datetime, timedelta
 from . import _native
 from ._records import EPOCH, BackupInfo
 from ._types import Path, encode_path
+from ._warnings import warn
 
 
 def list_backups(folder: Path) -> list[BackupInfo]:
@@ -20,9 +21,13 @@ def restore_backup(folder: Path, destination: Path, *, number: int | None = None
                    until: datetime | None = None, log_archive: Path | None = None) -> BackupInfo:
     """Make a new database of the latest backup, or of backup `number`.
 
-    With `until`, the archived write-ahead log is replayed up to that time.
+    With `until`, the archived write-ahead log is replayed up to that time. A RuntimeWarning
+    says if the log may end earlier.
     """
     until_us = None if until is None else (until.astimezone() - EPOCH) // timedelta(microseconds=1)
-    return BackupInfo(*_native.restore_backup(
+    fields, warning = _native.restore_backup(
         encode_path(folder), encode_path(destination), number, until_us,
-        encode_path(log_archive or "")))
+        encode_path(log_archive or ""))
+    if warning:
+        warn(warning, RuntimeWarning)
+    return BackupInfo(*fields)

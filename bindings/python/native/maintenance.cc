@@ -126,8 +126,11 @@ Ref restore(PyObject*, PyObject* arguments) {
   RestoreOptions options{.log_archive = log_archive};
   if (number != Py_None) options.number = to_count(number, "number");
   if (until_us != Py_None) options.to_us = to_count(until_us, "until");
-  return make_backup_info(
-      check(run_on_folder([&] { return restore_backup(folder, destination, options); })).backup);
+  std::string warning;
+  const Logger keep = [&](LogLevel, std::string_view message) { warning = message; };
+  const RestoreReport report = check(run_on_folder(
+      [&] { return restore_backup_with_logger(folder, destination, options, keep); }));
+  return make_record(make_backup_info(report.backup), make_str(warning));
 }
 
 }  // namespace

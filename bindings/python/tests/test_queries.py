@@ -150,6 +150,16 @@ def test_backup_and_restore(users, tmp_path):
             assert dict(restored) == expected
 
 
+def test_restore_warns_if_the_log_may_end_early(tmp_path):
+    with ashlar.open(tmp_path / "db", log_archive=tmp_path / "log") as db:
+        db.backup(tmp_path / "backups")
+        db["b"] = 1
+        with pytest.warns(RuntimeWarning, match="may end before") as caught:
+            ashlar.restore_backup(tmp_path / "backups", tmp_path / "copy", until=datetime.now(),
+                                  log_archive=tmp_path / "log")
+    assert caught[0].filename == __file__
+
+
 def test_restore_to_a_point_in_time(tmp_path):
     with ashlar.open(tmp_path / "db", log_archive=tmp_path / "log") as db:
         db.backup(tmp_path / "backups")
