@@ -50,6 +50,7 @@ Result<Explanation> explain(Link& link, const Call& call);
 Status create_index(Link& link, const Call& call);
 Status drop_index(Link& link, const Call& call);
 Result<std::vector<IndexInfo>> list_indexes(Link& link);
+std::vector<IndexInfo> indexes_in(const Reply& reply);
 Result<Statistics> read_statistics(Link& link);
 Result<uint64_t> size_of_range(Link& link, const Call& call);
 Result<VerifyReport> verify(Link& link);

@@ -73,6 +73,10 @@ Status drop_index(Link& link, const Call& call) {
 
 Result<std::vector<IndexInfo>> list_indexes(Link& link) {
   ASHLAR_TRY_ASSIGN(const Reply reply, link.call(long_read({"ASH.INDEX", "LIST"})));
+  return indexes_in(reply);
+}
+
+std::vector<IndexInfo> indexes_in(const Reply& reply) {
   std::vector<IndexInfo> all(reply.items.size());
   std::ranges::transform(reply.items, all.begin(), index_of);
   return all;

@@ -87,8 +87,8 @@ Status read_table_options(const Arguments& arguments, SourceOptions* options) {
 
 // Refuses the options that belong to the other kind of source.
 Status check_source_kind(const Arguments& arguments, bool is_redis) {
-  constexpr std::array<std::string_view, 4> kShared = {"--prefix", "--batch", "--skip-bad",
-                                                       "--check"};
+  constexpr std::array<std::string_view, 5> kShared = {"--prefix", "--batch", "--skip-bad",
+                                                       "--check", "--with-indexes"};
   for (const CommandOption& option : import_options()) {
     if (arguments.has(option.name) && std::ranges::count(kShared, option.name) == 0 &&
         option.name.starts_with("--source-") != is_redis) {
@@ -138,6 +138,7 @@ std::vector<CommandOption> import_options() {
           {"--source-cert-file", "FILE", "Redis: a client certificate for it"},
           {"--source-key-file", "FILE", "Redis: the key of that certificate"},
           {"--source-allow-stale", "", "Redis: copy a replica that has lost its primary"},
+          {"--with-indexes", "", "also copy the indexes of an Ashlar server"},
           {"--batch", "N", "write N entries in one step (1000)"},
           {"--skip-bad", "", "report bad lines and go on; the exit code is 1 then"},
           {"--check", "", "read everything and write nothing"}};
@@ -152,6 +153,7 @@ Result<migrate::RedisSource::Options> read_redis_options(const Arguments& argume
     ASHLAR_TRY_ASSIGN(options.url.password, client::read_password_file(path));
   }
   ASHLAR_TRY(read_source_tls(arguments, &options));
+  options.copies_indexes = arguments.has("--with-indexes");
   options.allows_stale = arguments.has("--source-allow-stale");
   options.key_prefix = arguments.value("--prefix");
   return options;

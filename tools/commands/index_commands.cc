@@ -1,17 +1,12 @@
 // index create, list, drop.
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <chrono>
-#include <future>
-
 #include "base/try.h"
 #include "tools/commands/command.h"
+#include "tools/commands/index_building.h"
 #include "tools/commands/session.h"
-#include "tools/io/interrupt.h"
 #include "tools/io/json_lines.h"
 #include "tools/io/json_text.h"
-#include "tools/io/progress_bar.h"
 #include "tools/io/row_printer.h"
 #include "tools/io/text.h"
 #include "tools/io/units.h"
@@ -20,8 +15,6 @@
 namespace ashlar::tools {
 
 namespace {
-
-constexpr std::chrono::milliseconds kPollInterval{20};
 
 std::string fields_text(const IndexOptions& options) {
   std::string text;
@@ -72,36 +65,6 @@ std::string json_of(const IndexInfo& info) {
       json_text(info.name), json_text(options.prefix), fields, options.unique, options.sparse,
       json_text(options.where), json_text(options.collation), json_text(to_string(info.state)),
       info.entries, info.documents_done, info.documents_total, json_text(info.message));
-}
-
-Result<std::optional<IndexInfo>> find_index(Database& db, std::string_view name) {
-  ASHLAR_TRY_ASSIGN(const auto all, db.indexes());
-  const auto found = std::ranges::find(all, name, &IndexInfo::name);
-  return found == all.end() ? std::optional<IndexInfo>() : std::optional<IndexInfo>(*found);
-}
-
-// Waits for the index beside the thread that makes it, shows how far it is, and drops it at
-// Control-C, which ends that thread's waiting.
-Status watch_building(Database& db, const IndexText& index) {
-  if (interrupted()) return interrupted_error();
-  auto made =
-      std::async(std::launch::async, [&] { return db.create_index(index.name, index.options); });
-  ProgressBar bar(stderr, "index", "documents");
-  while (made.wait_for(kPollInterval) != std::future_status::ready) {
-    if (interrupted()) {
-      // Not there yet, or no more: the next turn tells.
-      (void)db.drop_index(index.name);
-      continue;
-    }
-    const auto info = find_index(db, index.name);
-    if (info.ok() && *info) {
-      bar.update((*info)->documents_done, (*info)->documents_total, (*info)->documents_done);
-    }
-  }
-  const Status status = made.get();
-  // A server goes on building after the wait for it was given up.
-  if (status.is(StatusCode::kAborted) && interrupted()) (void)db.drop_index(index.name);
-  return !status.ok() && interrupted() ? interrupted_error() : status;
 }
 
 Outcome create(Session& session, IndexText index, bool in_background) {

@@ -10,8 +10,10 @@
 #include "base/try.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/json_lines.h"
+#include "tools/io/text.h"
 #include "tools/io/words.h"
 #include "types/elements.h"
+#include "types/function_libraries.h"
 
 namespace ashlar::tools {
 namespace {
@@ -96,6 +98,15 @@ Status export_server_keys(Backend& db, std::string_view prefix, OutputFile& outp
     ASHLAR_TRY(write_line(line, output));
   }
   return {};
+}
+
+void note_left_out_libraries(Session& session) {
+  for (const std::string& code :
+       session.backend().libraries().value_or(std::vector<std::string>())) {
+    session.out().note(
+        fmt::format("left out, the function library {}: only JSON Lines without --prefix keep it",
+                    escape(redis::library_name_in(code))));
+  }
 }
 
 void note_server_keys(Session& session, std::string_view from, std::string_view to) {

@@ -23,4 +23,7 @@ void note_server_keys(Session& session, std::string_view from, std::string_view 
 // The command `serverkeys`.
 Outcome list_server_keys(Session& session, const Arguments& arguments);
 
+// Names the function libraries, for an export that does not have them.
+void note_left_out_libraries(Session& session);
+
 }  // namespace ashlar::tools

@@ -14,6 +14,7 @@
 #include "tools/commands/command.h"
 #include "tools/commands/destination.h"
 #include "tools/commands/import_options.h"
+#include "tools/commands/index_transfer.h"
 #include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
 #include "tools/import/document_keys.h"
@@ -21,6 +22,7 @@
 #include "tools/import/round_trip.h"
 #include "tools/io/csv_writer.h"
 #include "tools/io/importer.h"
+#include "tools/io/index_lines.h"
 #include "tools/io/input_file.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/json_lines.h"
@@ -168,7 +170,8 @@ Outcome import_redis(Session& session, const Arguments& arguments) {
   report.imported -= std::min(report.imported, std::exchange(report.replaced, 0));
   report_import(session.out(), report, options, false, elapsed);
   ASHLAR_TRY(status);
-  return report.bad == 0;
+  ASHLAR_TRY_ASSIGN(const uint64_t refused, import_indexes(session, arguments, source->indexes()));
+  return report.bad + refused == 0;
 }
 
 Outcome import(Session& session, const Arguments& arguments) {
@@ -191,7 +194,8 @@ Outcome import(Session& session, const Arguments& arguments) {
   const ImportReport report = report_with_left_out(importer, *source, note);
   report_import(session.out(), report, options, source->makes_keys(), elapsed);
   ASHLAR_TRY(status);
-  return report.bad == 0;
+  ASHLAR_TRY_ASSIGN(const uint64_t refused, import_indexes(session, arguments, source->indexes()));
+  return report.bad + refused == 0;
 }
 
 Result<uint64_t> export_entries(Backend& db, std::string_view prefix,
@@ -268,6 +272,20 @@ Result<uint64_t> export_snapshot(Session& session, const Arguments& arguments, R
   return done;
 }
 
+// Returns the lines of the indexes, and names the indexes and libraries that the export leaves out.
+Result<std::string> export_definitions(Session& session, const Arguments& arguments,
+                                       RowFormat format) {
+  const bool is_table = format != RowFormat::kLines;
+  if (is_table && arguments.has("--with-indexes")) {
+    return Status::invalid_argument("--with-indexes needs JSON Lines; a table cannot hold indexes");
+  }
+  if (is_table || !arguments.value("--prefix").empty()) note_left_out_libraries(session);
+  ASHLAR_TRY_ASSIGN(const auto indexes, indexes_to_export(session, arguments));
+  std::string lines;
+  for (const IndexInfo& index : indexes) lines += format_index_line(index) + "\n";
+  return lines;
+}
+
 Outcome export_to(Session& session, const Arguments& arguments) {
   const std::string path = arguments.size() > 0 ? arguments[0] : "-";
   // Asked before there is a file to remove.
@@ -276,6 +294,7 @@ Outcome export_to(Session& session, const Arguments& arguments) {
   if (format == RowFormat::kTable) {
     return Status::invalid_argument("export writes jsonl, csv or tsv; find shows a table");
   }
+  ASHLAR_TRY_ASSIGN(const std::string index_lines, export_definitions(session, arguments, format));
   uint64_t done = 0;
   milliseconds elapsed;
   for (int attempt = 1;; ++attempt) {
@@ -287,6 +306,7 @@ Outcome export_to(Session& session, const Arguments& arguments) {
       continue;
     ASHLAR_TRY(exported.status());
     done = *exported;
+    if (!index_lines.empty()) ASHLAR_TRY(output->write(index_lines));
     ASHLAR_TRY(output->finish());
     elapsed = bar.elapsed();
     break;
@@ -343,6 +363,8 @@ std::vector<Command> transfer_commands() {
        .maximum_words = 1,
        .options = {{"--prefix", "P", "only keys that begin with P"},
                    {"--format", "FORMAT", "jsonl, csv or tsv (by the ending of FILE, else jsonl)"},
+                   {"--with-indexes", "",
+                    "add the index definitions, from which import builds them"},
                    kGzipOption,
                    kNoGuardOption},
        .run = export_to},

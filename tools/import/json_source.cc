@@ -17,14 +17,21 @@
 #include "tools/import/mongo_values.h"
 #include "tools/import/wrapped_array.h"
 #include "tools/io/collection_json.h"
+#include "tools/io/index_lines.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/json_text.h"
 
 namespace ashlar::tools {
 namespace {
 
+bool is_index_line(std::string_view object) {
+  JsonMembers members(object);
+  return members.next() && members.name() == kIndexMember && !members.next();
+}
+
 // By its members' names alone, so that a faulty entry is refused and not stored as a document.
 bool has_entry_members(std::string_view object) {
+  if (is_index_line(object)) return true;
   bool has_key = false;
   bool has_value = false;
   bool has_elements = false;
@@ -112,6 +119,20 @@ class JsonSource : public EntrySource {
   }
 
   Result<bool> next(SourceEntry* read) override {
+    while (true) {
+      const std::size_t known_indexes = indexes_.size();
+      Result<bool> found = read_record(read);
+      if (indexes_.size() == known_indexes) return found;
+    }
+  }
+
+  std::vector<IndexInfo> indexes() const override { return indexes_; }
+  bool makes_keys() const override { return content_ == Content::kDocuments; }
+
+ private:
+  enum class Content : unsigned char { kUnknown, kEntries, kDocuments };
+
+  Result<bool> read_record(SourceEntry* read) {
     ASHLAR_TRY_ASSIGN(const bool found, objects_.next(&record_));
     if (std::exchange(may_hold_documents_, false) && !found) {
       on_note_(
@@ -132,11 +153,6 @@ class JsonSource : public EntrySource {
     }
     return true;
   }
-
-  bool makes_keys() const override { return content_ == Content::kDocuments; }
-
- private:
-  enum class Content : unsigned char { kUnknown, kEntries, kDocuments };
 
   Status decide_content() {
     bool has_entries = has_entry_members(record_.text);
@@ -170,12 +186,14 @@ class JsonSource : public EntrySource {
     on_note_(numbering_note(names, "field") + (is_outermost ? wrapped_array_hint(object) : ""));
   }
 
-  void read_entry(SourceEntry* read) const {
+  void read_entry(SourceEntry* read) {
     JsonFault fault;
     auto entry = parse_json_line(record_.text, &fault);
     if (entry.ok()) {
       read->entry = std::move(entry).value();
       read->entry.key.insert(0, options_.key_prefix);
+    } else if (is_json_object(record_.text) && is_index_line(record_.text)) {
+      read->problem = add_index_definition(field_value(record_.text, kIndexMember), &indexes_);
     } else if (is_json_object(record_.text)) {
       if (!has_entry_members(record_.text)) {
         fault.reason += "; --key FIELD stores each object as a document instead";
@@ -246,6 +264,7 @@ class JsonSource : public EntrySource {
   Content content_ = Content::kUnknown;
   const bool checks_ids_;
   KeySurvey ids_;
+  std::vector<IndexInfo> indexes_;
   bool is_numbered_;
   bool lacks_id_ = false;            // the last document, although the key field is known
   bool may_hold_documents_ = false;  // the only object so far

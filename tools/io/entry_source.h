@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
+#include "ashlar/index.h"
 #include "ashlar/result.h"
 #include "tools/io/json_lines.h"
 #include "tools/io/left_out.h"
@@ -39,6 +41,8 @@ class EntrySource {
   virtual bool leave_out(redis::Key /*key*/, const Status& /*problem*/) { return false; }
   // What such a source has left out so far; null for any other.
   virtual const LeftOut* left_out() const { return nullptr; }
+  // The indexes to create once all entries are stored. Their prefixes are those of the source.
+  virtual std::vector<IndexInfo> indexes() const { return {}; }
 };
 
 }  // namespace ashlar::tools

@@ -4,6 +4,7 @@
 
 #include "base/limits.h"
 #include "base/try.h"
+#include "tools/io/index_lines.h"
 #include "tools/io/interrupt.h"
 
 namespace ashlar::tools::migrate {
@@ -16,9 +17,13 @@ RedisSource::RedisSource(Options options) : options_(std::move(options)) {
 Result<std::unique_ptr<RedisSource>> RedisSource::open(Options options) {
   auto source = std::make_unique<RedisSource>(std::move(options));
   const Options& kept = source->options_;
+  ServerObjects objects;
   ASHLAR_TRY_ASSIGN(source->survey_,
                     survey_source(kept.url, source->connection_options_, kept.allows_stale,
-                                  kept.on_note, &source->libraries_, &source->left_out_));
+                                  kept.on_note, &objects, &source->left_out_));
+  source->libraries_ = std::move(objects.libraries);
+  ASHLAR_TRY_ASSIGN(source->indexes_,
+                    choose_indexes(objects.indexes, kept.copies_indexes, kept.on_note));
   for (const KeySpace& space : source->survey_.key_spaces) source->total_keys_ += space.keys;
   return source;
 }

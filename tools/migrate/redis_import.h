@@ -27,6 +27,7 @@ class RedisSource final : public EntrySource {
     std::shared_ptr<const net::TlsContext> tls;
     std::string key_prefix;
     bool allows_stale = false;  // a replica without a link to its primary
+    bool copies_indexes = false;
     OnNote on_note;
     // `total` is the number of keys at the start.
     std::function<void(uint64_t done, uint64_t total)> on_progress;
@@ -42,6 +43,7 @@ class RedisSource final : public EntrySource {
   bool leave_out(redis::Key key, const Status& problem) override;
 
   const LeftOut* left_out() const override { return &left_out_; }
+  std::vector<IndexInfo> indexes() const override { return indexes_; }
 
  private:
   // Into copy_, which is null at the end.
@@ -54,6 +56,7 @@ class RedisSource final : public EntrySource {
   LeftOut left_out_;
   Survey survey_;
   std::vector<std::string> libraries_;  // handed out after the keys
+  std::vector<IndexInfo> indexes_;
   std::size_t next_key_space_ = 0;
   int database_ = 0;
   std::unique_ptr<SourceNode> node_;

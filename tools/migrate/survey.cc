@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "remote/calls.h"
 #include "tools/migrate/replies.h"
 
 namespace ashlar::tools::migrate {
@@ -71,10 +72,19 @@ Result<std::vector<KeySpace>> probed_databases(client::Connection& connection, c
   }
 }
 
-// A server that lacks these commands, or denies them, reports nothing.
-Status find_server_objects(client::Connection& connection, std::vector<std::string>* libraries,
-                           LeftOut* left_out) {
+Result<std::vector<IndexInfo>> find_ashlar_indexes(client::Connection& connection) {
+  ASHLAR_TRY_ASSIGN(const Reply listed, connection.call({"ASH.INDEX", "LIST"}));
+  if (client::is_error(listed) && client::error_kind(listed) != client::ErrorKind::kUnknownCommand)
+    return unexpected("ASH.INDEX LIST", listed);
+  return remote::indexes_in(listed);
+}
+
+// A server that lacks these commands reports nothing.
+Status find_server_objects(client::Connection& connection, const OnNote& on_note,
+                           std::vector<std::string>* libraries, LeftOut* left_out) {
   ASHLAR_TRY_ASSIGN(const Reply listed, connection.call({"FUNCTION", "LIST", "WITHCODE"}));
+  if (client::error_kind(listed) == client::ErrorKind::kNoPermission)
+    on_note("note: the user may not run FUNCTION LIST, so no function libraries are copied");
   for (const Reply& library : listed.items) {
     libraries->push_back(field_of(library, "library_code").text);
   }
@@ -226,8 +236,8 @@ Result<std::string> describe_staleness(client::Connection& connection) {
 }  // namespace
 
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
-                             bool allows_stale, const OnNote& on_note,
-                             std::vector<std::string>* libraries, LeftOut* left_out) {
+                             bool allows_stale, const OnNote& on_note, ServerObjects* objects,
+                             LeftOut* left_out) {
   if (url.database >= redis::kDatabaseCount) {
     return Status::invalid_argument(
         fmt::format("keys keep their database's number, and Ashlar has no database {}; SWAPDB "
@@ -236,7 +246,8 @@ Result<Survey> survey_source(const client::Url& url, const client::ConnectionOpt
   }
   ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(url, options));
   ASHLAR_TRY_ASSIGN(const bool is_cluster, is_cluster_node(*connection, url));
-  ASHLAR_TRY(find_server_objects(*connection, libraries, left_out));
+  ASHLAR_TRY(find_server_objects(*connection, on_note, &objects->libraries, left_out));
+  if (url.database == 0) objects->indexes = find_ashlar_indexes(*connection);
   if (!is_cluster) {
     if (!allows_stale) ASHLAR_TRY(check_replica_link(*connection, url));
     return survey_servers({url}, options, on_note, left_out);

@@ -27,13 +27,19 @@ struct Survey {
   std::string layout_fingerprint;    // empty unless it is a Redis Cluster
 };
 
-// Visits the server, or every master of its cluster. *libraries gets the codes of its functions.
+// What a server has besides keys.
+struct ServerObjects {
+  std::vector<std::string> libraries;  // their codes
+  Result<std::vector<IndexInfo>> indexes = std::vector<IndexInfo>();
+};
+
+// Visits the server, or every master of its cluster.
 //   kInvalidArgument  the login is refused, it is a Sentinel, or Ashlar lacks the URL's database.
 //   kIoError          a server cannot be reached, or a slot has no master.
 //   kBusy             check_replica_link() fails, and `allows_stale` is false.
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
-                             bool allows_stale, const OnNote& on_note,
-                             std::vector<std::string>* libraries, LeftOut* left_out);
+                             bool allows_stale, const OnNote& on_note, ServerObjects* objects,
+                             LeftOut* left_out);
 
 // kBusy if the server is a replica that is not known to follow its primary.
 Status check_replica_link(client::Connection& connection, const client::Url& url);

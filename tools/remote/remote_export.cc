@@ -250,7 +250,10 @@ Result<std::vector<std::string>> RemoteBackend::libraries() {
       link->exchange({long_read({"FUNCTION", "LIST", "WITHCODE"})}, Link::Scope::kOutside));
   const Reply& list = replies.front();
   std::vector<std::string> codes;
-  if (client::error_kind(list) == client::ErrorKind::kNoPermission) return codes;
+  if (client::error_kind(list) == client::ErrorKind::kNoPermission) {
+    link->note("note: the user may not run FUNCTION LIST, so no function libraries are copied");
+    return codes;
+  }
   ASHLAR_TRY(link->status_of(list));
   for (const Reply& library : list.items) {
     if (!library.items.empty()) codes.push_back(library.items.back().text);
