@@ -79,7 +79,7 @@ def test_invalid_utf16_names_its_line(ashlar):
 
 @pytest.mark.parametrize("content, words", [
     (b"REDIS0010\xfa\tredis-ver", "byte 20: the data ends too early"),
-    (b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n", "redis-cli --pipe"),
+    (b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n", "--appendonly yes"),
     (b"PK\x03\x04\x14\x00", "save the sheet as CSV"),
     (b"SQLite format 3\x00\x10", "sqlite3 -json"),
     (lzma.compress(b"id\n1\n"), "xz -dc"),

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "document/json_text.h"
 #include "filter/filter.h"
 #include "filter/path_text.h"
+#include "tools/import/aof_files.h"
 #include "tools/io/backslashes.h"
 #include "tools/io/json_text.h"
 #include "tools/io/words.h"
@@ -197,6 +199,12 @@ void hint_why_nothing(Session& session, std::string_view command, const Argument
   } else if (command != "index" && !clause_words(command).empty()) {
     hint_for_query(session, command, arguments[0]);
   }
+}
+
+void hint_aof_folder(Session& session, const Arguments& arguments) {
+  std::error_code ignored;
+  if (arguments.size() == 1 && !std::filesystem::is_directory(arguments[0], ignored)) return;
+  if (std::ranges::any_of(arguments.words(), belongs_to_aof)) session.hint(std::string(kAofAdvice));
 }
 
 void hint_missing_where(Session& session, std::string_view command, std::string_view text) {

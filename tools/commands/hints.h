@@ -19,4 +19,7 @@ void hint_why_nothing(Session& session, std::string_view command, const Argument
 // For a query that was refused: gives a hint if it has a filter without `where`.
 void hint_missing_where(Session& session, std::string_view command, std::string_view text);
 
+// For an import of an AOF's folder or of several of its files, which is going to be refused.
+void hint_aof_folder(Session& session, const Arguments& arguments);
+
 }  // namespace ashlar::tools

@@ -195,6 +195,7 @@ Outcome Session::execute(const Command& command, const Result<Arguments>& parsed
     out_.bytes(help_for(command));
     return true;
   }
+  if (command.name == "import") hint_aof_folder(*this, arguments);
   if (arguments.size() < command.minimum_words) return usage_error(command, "too few arguments");
   if (arguments.size() > command.maximum_words) return usage_error(command, "too many arguments");
   ASHLAR_TRY(check_places(command, arguments));

@@ -17,6 +17,7 @@
 #include "tools/commands/index_transfer.h"
 #include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
+#include "tools/import/aof_files.h"
 #include "tools/import/document_keys.h"
 #include "tools/import/open_source.h"
 #include "tools/import/round_trip.h"
@@ -192,6 +193,12 @@ Outcome import(Session& session, const Arguments& arguments) {
   const milliseconds elapsed = bar->elapsed();
   bar.reset();
   const ImportReport report = report_with_left_out(importer, *source, note);
+  if (source->is_aof_base() || belongs_to_aof(arguments[0])) {
+    note(
+        fmt::format("warning: {} is part of a Redis AOF or lies beside one, so its data may be "
+                    "stale or incomplete; {}",
+                    input->name(), kAofAdvice));
+  }
   report_import(session.out(), report, options, source->makes_keys(), elapsed);
   ASHLAR_TRY(status);
   ASHLAR_TRY_ASSIGN(const uint64_t refused, import_indexes(session, arguments, source->indexes()));

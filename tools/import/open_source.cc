@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "tools/import/aof_files.h"
 #include "tools/import/csv_source.h"
 #include "tools/import/gunzip.h"
 #include "tools/import/json_layout.h"
@@ -28,9 +29,6 @@ struct ForeignFormat {
   std::size_t offset = 0;
 };
 
-constexpr std::string_view kRedisCommandsAdvice =
-    "Redis commands (AOF or RESP); start ashlar-server on the database, and send them with "
-    "redis-cli --pipe";
 constexpr std::string_view kMarkupAdvice = "XML or HTML; convert it to JSON or CSV";
 
 constexpr auto kForeignFormats = std::to_array<ForeignFormat>({
@@ -76,8 +74,7 @@ std::string_view foreign_format(std::string_view sample) {
       return format.advice;
     }
   }
-  const bool is_resp = sample.starts_with('*') && after_first_line(sample).starts_with('$');
-  return is_resp ? kRedisCommandsAdvice : std::string_view();
+  return {};
 }
 
 // A title or a column name may start with a bracket too: [Draft], [2024] Sales.
@@ -119,6 +116,9 @@ Result<SourceFormat> guess_format(TextInput& input) {
   const std::string_view sample = buffer.view().substr(0, kSampleBytes);
   if (const std::string_view advice = foreign_format(sample); !advice.empty()) {
     return input.error_at(1, fmt::format("the file is {}", advice));
+  }
+  if (const std::string_view aof = describe_aof_text(sample); !aof.empty()) {
+    return input.error_at(1, fmt::format("the file is {}; {}", aof, kAofAdvice));
   }
   if (after_white_space(sample).empty() || holds_json(sample)) return SourceFormat::kJson;
   if (first_line_of(sample).find('\0') == std::string_view::npos) return SourceFormat::kTable;

@@ -10,6 +10,7 @@
 
 #include "base/limits.h"
 #include "base/try.h"
+#include "tools/import/aof_files.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/left_out.h"
 #include "types/rdb_value.h"
@@ -91,6 +92,7 @@ class RdbSource final : public EntrySource {
     return true;
   }
   const LeftOut* left_out() const override { return &left_out_; }
+  bool is_aof_base() const override { return is_aof_base_; }
   bool has_checksum() const { return has_checksum_; }
 
  private:
@@ -158,8 +160,9 @@ class RdbSource final : public EntrySource {
     } else if (opcode == kFrequency) {
       input_.byte();
     } else if (opcode == kProperty) {
-      input_.string();
-      input_.string();
+      const std::string name = input_.string();
+      if (input_.string() == "1" && (name == "aof-base" || name == "aof-preamble"))
+        is_aof_base_ = true;
     } else if (opcode == kModuleData) {
       left_out_.add_other("data of modules outside keys, such as search indexes",
                           rdb::skip_module_data(input_));
@@ -203,8 +206,8 @@ class RdbSource final : public EntrySource {
     const bool is_mark = rest.size() == kTransferMarkBytes &&
                          rest.find_first_not_of("0123456789abcdef") == std::string::npos;
     if (rest.empty() || is_mark) return;
-    input_.fail(rest.starts_with('*')
-                    ? "commands follow the dump, as in an AOF; load it into Redis, and run SAVE"
+    input_.fail(is_aof_base_ || rest.starts_with('*')
+                    ? fmt::format("commands follow the dump, as in an AOF; {}", kAofAdvice)
                     : "bytes follow the end of the dump");
   }
 
@@ -214,6 +217,7 @@ class RdbSource final : public EntrySource {
   const unsigned version_;
   LeftOut left_out_;
   bool has_checksum_ = false;
+  bool is_aof_base_ = false;
 
   bool is_in_key_ = false;
   JsonLine entry_;  // without its content
