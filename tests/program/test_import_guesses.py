@@ -89,6 +89,40 @@ def test_headers_with_unnamed_columns(ashlar, content, first):
     assert len(rows) == 2 and rows["1"] == first
 
 
+@pytest.mark.parametrize("first, second", [
+    ("-4,50", "12,90"), ("1.204,50", "3"), ("03.01.2025", "04.01.2025"), ("9:30", "11:05"),
+    ("2025-01-03T09:30:00Z", "2025-01-04T10:00:00Z"), ("3 Jan 2025", "14 Feb 2025"),
+    ("$4.50", "$18"), ("007", "012"), ("+3", "-1"), ("1987", "2001"), ("TRUE", "false"),
+    ("a@b.example", "c@d.example"), ("INV-9", "INV-10"), ("+34 600 100", "(555) 010-0123"),
+    ("65a1f0c2e4b0a1b2c3d4e5f6", "65a1f0c2e4b0a1b2c3d4ffff"), ("ID;273", "NO;5"),
+])
+def test_a_first_row_like_the_others_is_no_header(ashlar, first, second):
+    content = f"elm;{first}\noak;{second}\n"
+    assert "--columns" in refused(ashlar, content)
+    assert "--columns" in refused(ashlar, content, "--number")
+    load(ashlar, content, "--columns", "a,b,c")
+    assert len(stored(ashlar)) == 2
+
+
+@pytest.mark.parametrize("options", [[], ["--number"]])
+@pytest.mark.parametrize("content", [
+    ",land,code\n0,Indonesia,ID\n1,Norway,NO\n", ",land,code\n0,Indonesia,ID\n",
+    ",code\nx,key\ny,door\n", ",,code\nx,y,id\nu,v,en\n", "land,code\nIdaho,ID\nOhio,OH\n",
+    "land,code,n\nIndonesia,ID,NA\nNorway,NO,5\n", "code,,n\nID,x,273\nNO,y,5\n",
+    '"land","code"\n"1","Indonesia","ID"\n"2","Norway","NO"\n',
+    "code,2020-01-22,2020-01-23\nx,1,2\n", "code,2019,2020\nx,1,2\n", "code,25%\nx,1\n",
+    "id,code,1,2\na,x,5,6\n", "ID,code\nUS,x\nNO,y\n", "code,q1,q2\nx,a1,b2\n",
+])
+def test_the_first_line_stays_the_header(ashlar, content, options):
+    load(ashlar, content, *options)
+    assert ["code" in row for row in stored(ashlar).values()] == [True] * (content.count("\n") - 1)
+
+
+def test_a_table_of_words_says_how_to_keep_its_first_row(ashlar):
+    assert "--columns" in load(ashlar, "elm,oval\noak,lobed\n").err
+    assert "--columns" in warnings_of(load(ashlar, "elm,oval\noak,lobed\nbeech,oval\n"))
+
+
 def test_a_header_that_may_be_data_gets_a_warning(ashlar):
     assert "--header" in warnings_of(load(ashlar, "tree,,\nelm,a,b\noak,c,d\n"))
 

@@ -25,7 +25,8 @@ void remember(std::string_view cell, uint64_t line, CellExample* example) {
   if (example->line == 0) *example = {line, quoted_excerpt(cell)};
 }
 
-// 12 kg, $12, 12%, (12) or 12-.
+}  // namespace
+
 bool is_amount(std::string_view cell) {
   constexpr std::string_view kDigits = "0123456789";
   constexpr std::size_t kLongestUnitBytes = 4;
@@ -42,8 +43,6 @@ bool is_amount(std::string_view cell) {
           (has_unit || (after.size() <= kLongestUnitBytes + 1 &&
                         ends_with_any(after, {"%", "€", "$", ")", "-"}))));
 }
-
-}  // namespace
 
 bool is_missing_marker(std::string_view cell) {
   constexpr auto kMarkers =

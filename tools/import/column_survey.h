@@ -33,6 +33,8 @@ struct DecimalHints {
   bool has_commas = false;
 };
 
+// 12 kg, $12, 12%, (12) or 12-.
+bool is_amount(std::string_view cell);
 // NA, N/A, NULL and the like. They are null in a column that is not text.
 bool is_missing_marker(std::string_view cell);
 

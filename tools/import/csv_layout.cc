@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <map>
 #include <span>
 #include <tuple>
@@ -13,6 +14,7 @@
 #include "document/json_number.h"
 #include "document/utf8.h"
 #include "tools/import/cell_number.h"
+#include "tools/import/cell_shape.h"
 #include "tools/import/csv_parser.h"
 #include "tools/import/document_keys.h"
 
@@ -28,6 +30,7 @@ constexpr std::string_view kDelimiterHint = "sep=";  // Excel's, alone in the fi
 struct SampleRow {
   uint64_t line = 0;
   std::vector<std::string> cells;
+  std::vector<CellShape> shapes;
   std::size_t filled = 0;  // cells that are not empty
   bool names_key = false;
   bool starts_quoted = false;
@@ -68,6 +71,7 @@ TableSample sample_table(const ReadBuffer& buffer, char delimiter, uint64_t firs
     kept.line = row.line;
     kept.starts_quoted = row.is_quoted[0];
     kept.cells.assign(row.cells.begin(), row.cells.end());
+    std::ranges::transform(row.cells, std::back_inserter(kept.shapes), shape_of_cell);
     kept.filled = row.cells.size() - empty;
     kept.names_key = find_key_field(kept.cells, options.key_field).has_value();
   }
@@ -155,6 +159,80 @@ bool is_comment_row(const SampleRow& row) {
   return row.cells[0].starts_with("# ");
 }
 
+// How the cells of a row compare with the columns below them.
+struct Resemblance {
+  bool is_data() const { return !has_label && !values.empty(); }
+  bool may_be_data() const { return !has_label && has_weak_sign; }
+
+  bool has_label = false;           // such as a word above numbers
+  std::vector<std::size_t> values;  // the columns with a date above dates, for example
+  bool has_weak_sign = false;       // any of those, initials above initials, or a word that recurs
+};
+
+void compare_cell(const SampleRow& row, std::size_t column, std::span<const SampleRow> below,
+                  Resemblance* found) {
+  using enum CellShape::Kind;
+  const CellShape& shape = row.shapes[column];
+  if (shape.kind == kMissing) return;
+  const auto is_numeric = [](const CellShape& of) {
+    return of.kind == kYear || of.kind == kNumber;
+  };
+  const auto is_word = [](const CellShape& of) {
+    return of.kind == kText || of.kind == kInitials || of.kind == kCode;
+  };
+  std::size_t cells = 0;
+  std::size_t alike = 0;
+  std::size_t unlike = 0;
+  for (const SampleRow& other : below) {
+    if (column >= other.cells.size() || other.shapes[column].kind == kMissing) continue;
+    const CellShape& theirs = other.shapes[column];
+    ++cells;
+    alike += theirs == shape;
+    unlike += theirs != shape && !is_word(theirs) && !(is_numeric(theirs) && is_numeric(shape));
+    // A header may be repeated as a whole.
+    if (other.cells[column] == row.cells[column] && other.cells[0] != row.cells[0])
+      found->has_weak_sign = true;
+  }
+  if (cells > 0 && unlike == cells) found->has_label = true;
+  const bool fits = below.empty() ? !is_word(shape) && shape.kind != kYear : alike * 2 > cells;
+  if (!fits || shape.kind == kText) return;
+  found->has_weak_sign = true;
+  if (shape.kind != kInitials) found->values.push_back(column);
+}
+
+Resemblance resemblance_of(const SampleRow& row, const TableSample& sample) {
+  const std::span below(&row + 1, sample.rows.data() + sample.rows.size());
+  Resemblance found;
+  for (std::size_t column = 0; column < row.cells.size(); ++column)
+    compare_cell(row, column, below, &found);
+  return found;
+}
+
+// A header may number its columns: id,1,2,3.
+bool has_numbered_columns(const SampleRow& row, std::size_t key_column,
+                          const std::vector<std::size_t>& values) {
+  return std::ranges::all_of(values, [&](std::size_t column) {
+    const CellShape::Kind kind = row.shapes[column].kind;
+    const bool is_numbered = kind == CellShape::Kind::kNumber || kind == CellShape::Kind::kYear ||
+                             kind == CellShape::Kind::kCode;
+    return column > key_column && is_numbered && (values.size() > 1 || key_column == 0);
+  });
+}
+
+// Whether a cell such as ID or key is a value in its row, like Indonesia's code.
+bool has_key_name_as_value(const SampleRow& row, const TableSample& sample) {
+  const std::size_t column = find_key_field(row.cells, "").value_or(0);
+  const Resemblance resemblance = resemblance_of(row, sample);
+  if (resemblance.has_label) return false;
+  if (!has_numbered_columns(row, column, resemblance.values)) return true;
+  if (&row == sample.rows.data()) return false;
+  const SampleRow& above = *std::prev(&row);
+  if (above.cells.size() != row.cells.size() || above.cells[column].empty() ||
+      is_comment_row(above) || has_gap_between(above, row))
+    return false;
+  return above.cells[0].empty() || (above.filled > 1 && resemblance.may_be_data());
+}
+
 // Whether nothing shows that `row` is a header, as opposed to data below the row before it.
 bool may_be_first_data(const SampleRow& row, const TableSample& sample) {
   const auto at = static_cast<std::size_t>(&row - sample.rows.data());
@@ -197,7 +275,8 @@ const SampleRow& find_header(const TableSample& sample) {
   return is_partial_header(previous, best) ? previous : best;
 }
 
-Status check_header(const SampleRow& header, const TextInput& input, const SourceOptions& options) {
+Status check_header(const SampleRow& header, const Resemblance& resemblance, const TextInput& input,
+                    const SourceOptions& options) {
   for (const std::string& name : header.cells) {
     if (const std::size_t bad = first_invalid_utf8(name); bad < name.size()) {
       return input.error_at(header.line, input.encoding_problem(name[bad]));
@@ -209,7 +288,7 @@ Status check_header(const SampleRow& header, const TextInput& input, const Sourc
     }
   }
   if (options.header_line != 0 || header.names_key) return {};
-  if (std::ranges::none_of(header.cells, looks_like_data)) return {};
+  if (std::ranges::none_of(header.cells, looks_like_data) && !resemblance.is_data()) return {};
   return input.error_at(
       header.line,
       "the row looks like data, not like a CSV header; name the columns with --columns "
@@ -235,7 +314,8 @@ Status read_header(const TableSample& sample, const TextInput& input, const Sour
                           "with --header LINE");
   }
   const SampleRow& header = wanted != 0 ? sample.rows[0] : find_header(sample);
-  ASHLAR_TRY(check_header(header, input, options));
+  const Resemblance resemblance = resemblance_of(header, sample);
+  ASHLAR_TRY(check_header(header, resemblance, input, options));
   layout->header_line = header.line;
   layout->header = header.cells;
   if (omits_first_name(header, sample)) layout->header.emplace(layout->header.begin());
@@ -244,6 +324,12 @@ Status read_header(const TableSample& sample, const TextInput& input, const Sour
         fmt::format("{}line {} is the header, and the lines above it are skipped; --header LINE "
                     "chooses another",
                     may_be_first_data(header, sample) ? "warning: " : "", header.line));
+  } else if (wanted == 0 && !resemblance.has_label &&
+             (!header.names_key || resemblance.may_be_data())) {
+    on_note(
+        fmt::format("{0}: line {1} is taken as the header; if it is data, name the columns with "
+                    "--columns NAME,…; --header {1} confirms it",
+                    resemblance.may_be_data() ? "warning" : "note", header.line));
   }
   return {};
 }
@@ -293,7 +379,11 @@ Result<CsvLayout> find_csv_layout(TextInput& input, const SourceOptions& options
   if (buffer.has_ended() && buffer.view().find_first_not_of(" \t\r\n") == std::string_view::npos) {
     return layout;
   }
-  const TableSample sample = best_sample(buffer, options);
+  TableSample sample = best_sample(buffer, options);
+  for (SampleRow& row : sample.rows) {
+    if (row.names_key && options.key_field.empty())
+      row.names_key = !has_key_name_as_value(row, sample);
+  }
   layout.delimiter = sample.delimiter;
   if (options.column_names.empty()) {
     ASHLAR_TRY(read_header(sample, input, options, on_note, &layout));
