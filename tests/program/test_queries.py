@@ -84,3 +84,11 @@ def test_like_and_collation_on_an_indexed_field_with_a_hyphen(ashlar):
     ashlar("index", "create mail on u: fields e-mail, tags.0")
     assert found(ashlar, "u: where e-mail like 'a%.org' plan index mail") == ["u:adam"]
     assert found(ashlar, "u: order by e-mail collation en") == ["u:adam", "u:Émile", "u:Zoe"]
+
+
+def test_a_sign_before_a_sort_field_gets_a_warning(ashlar):
+    ashlar("set", "f:1", '{"size": 1}')
+    assert ashlar("find", 'f: order by $["-size"], size desc').err == ""
+    for line in ("find f: order by -size", "explain f: order by name, -size limit 1",
+                 "index create i on f: fields -size", "delete f: where size = 1 order by -size"):
+        assert "'size desc'" in ashlar(stdin=line).err

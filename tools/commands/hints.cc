@@ -201,6 +201,22 @@ void hint_why_nothing(Session& session, std::string_view command, const Argument
   }
 }
 
+void warn_of_signed_fields(Session& session, std::string_view command, std::string_view text) {
+  const std::vector<IndexField> fields =
+      command == "index" ? parse_index_text(text).value_or(IndexText()).options.fields
+                         : parse_query(command, text).value_or(QueryText()).options.sort;
+  for (const IndexField& field : fields) {
+    std::string_view path = field.path;
+    // The grammar puts this before a field with brackets.
+    if (path.starts_with("$.")) path.remove_prefix(2);
+    if (!path.starts_with('-') && !path.starts_with('+')) continue;
+    session.out().note(
+        fmt::format("warning: the sign in {0} is part of the field's name, not a direction; write "
+                    "'{1} desc' or '{1} asc'",
+                    excerpt(path), excerpt(path.substr(1))));
+  }
+}
+
 void hint_aof_folder(Session& session, const Arguments& arguments) {
   std::error_code ignored;
   if (arguments.size() == 1 && !std::filesystem::is_directory(arguments[0], ignored)) return;

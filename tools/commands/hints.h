@@ -1,4 +1,4 @@
-// Explains results that are empty only because of a habit from another database. A hint changes
+// Explains results that surprise only because of a habit from another database. A hint changes
 // neither standard output nor the exit code.
 #pragma once
 
@@ -21,5 +21,8 @@ void hint_missing_where(Session& session, std::string_view command, std::string_
 
 // For an import of an AOF's folder or of several of its files, which is going to be refused.
 void hint_aof_folder(Session& session, const Arguments& arguments);
+
+// Warns of a sort or index field such as -size, which names a member and not a direction.
+void warn_of_signed_fields(Session& session, std::string_view command, std::string_view text);
 
 }  // namespace ashlar::tools

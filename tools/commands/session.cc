@@ -200,6 +200,8 @@ Outcome Session::execute(const Command& command, const Result<Arguments>& parsed
   if (arguments.size() > command.maximum_words) return usage_error(command, "too many arguments");
   ASHLAR_TRY(check_places(command, arguments));
   ASHLAR_TRY(open(command.access));
+  if (command.takes_text && arguments.size() > 0)
+    warn_of_signed_fields(*this, command.name, arguments[0]);
   Outcome outcome = command.run(*this, arguments);
   if (outcome.ok() ? !*outcome || prints_without_matches(command.name)
                    : outcome.status().is(StatusCode::kNotFound)) {

@@ -5,6 +5,7 @@ import { Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { announce } from "../ui/toast";
 import { orderedFields } from "./query";
+import { SignWarning } from "./sign_warning";
 
 export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClose: () => void }) {
   const [form, setForm] = useState({ name: "", prefix: "", fields: "", where: "", collation: "" });
@@ -42,6 +43,7 @@ export function NewIndexDialog({ onDone, onClose }: { onDone: () => void; onClos
         hint="Put the fields that queries compare for equality first."
         {...field("fields")}
       />
+      <SignWarning fields={form.fields} />
       <div class="row">
         <Field label="Only where" placeholder="all documents" {...field("where")} />
         <Field label="Collation" placeholder="byte order" {...field("collation")} />

@@ -28,7 +28,7 @@ export const BLANK_QUERY = {
 export type Query = typeof BLANK_QUERY;
 
 /** Splits at commas, except those in quotes as in $['a,b']. */
-const itemsOf = (text: string) =>
+export const itemsOf = (text: string) =>
   (text.match(/(?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|[^,])+/g) ?? [])
     .map((item) => item.trim())
     .filter(Boolean);

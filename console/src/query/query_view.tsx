@@ -10,6 +10,7 @@ import { Await, Empty, Notice, Problem } from "../ui/states";
 import { Stored, Visible } from "../ui/stored";
 import { PlanTable } from "./plan";
 import { BLANK_QUERY, type Query, type Result, checkFilter, readPlan, readResult } from "./query";
+import { SignWarning } from "./sign_warning";
 
 const isNumber = (json = "0") => /^[-\d]/.test(json);
 
@@ -159,6 +160,7 @@ export function QueryView({ parameters }: Route) {
           <Button kind="primary">Run query</Button>
         </div>
       </Form>
+      {draft.mode === "Find" && <SignWarning fields={draft.sort} />}
       {parameters.mode ? (
         <Outcome key={`${runs} ${JSON.stringify(asked)}`} query={asked} />
       ) : (
