@@ -234,3 +234,8 @@ def test_the_log_level_drops_events(start_server):
     server = start_server("--log-level", "error")
     assert server.stop() == 0
     assert server.log.read_text() == ""
+
+
+def test_an_unknown_release_to_be_compatible_with_is_refused(check):
+    assert check(ASHLAR_COMPAT="0.2").returncode == 0
+    assert "ASHLAR_COMPAT: argument must be one of 0.2, 0.3" in check(ASHLAR_COMPAT="2").stderr

@@ -360,7 +360,7 @@ Status choose_key(const TableSample& sample, const TextInput& input, const Sourc
   const bool doubts_header = has_later && options.header_line == 0 &&
                              options.column_names.empty() &&
                              later->line <= layout->header_line + kMostWideTitleRows;
-  if (options.key_field.empty() && !doubts_header) {
+  if (options.key_field.empty() && !doubts_header && !options.guesses_as_0_2) {
     on_note(numbering_note(layout->header, "column"));
     return {};
   }

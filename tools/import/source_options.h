@@ -30,6 +30,9 @@ struct SourceOptions {
   bool has_row_lines = false;  // each line is a JSON array of cells
   bool numbers_keys = false;
   bool skips_bad = false;
+  // ASHLAR_COMPAT=0.2: a guessed key field counts as --key, and an object's only array as --array.
+  // Quotes do not affect a column's type, and only plain numbers make it numeric.
+  bool guesses_as_0_2 = false;
 
   // For tables. Zero or empty means not given.
   char delimiter = 0;
