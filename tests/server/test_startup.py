@@ -239,3 +239,31 @@ def test_the_log_level_drops_events(start_server):
 def test_an_unknown_release_to_be_compatible_with_is_refused(check):
     assert check(ASHLAR_COMPAT="0.2").returncode == 0
     assert "ASHLAR_COMPAT: argument must be one of 0.2, 0.3" in check(ASHLAR_COMPAT="2").stderr
+
+
+@pytest.mark.parametrize("words, counterpart", [
+    ("--appendonly yes", "--durability"), ("--maxmemory=1gb", "--memory"),
+    ("--maxmemory-policy allkeys-lru", "evicts no keys"), ("--save 60 1", "--backup-dir"),
+    ("--daemonize yes", "systemd"), ("--slave-priority 1", "--replica-priority"),
+    ("--replicaof 127.0.0.1 1", "HOST:PORT"), ("--bind 127.0.0.1 ::1", "commas"),
+    ("redis.conf", "--config FILE takes TOML"), ("redis.conf --loglevel debug", "--log-level")])
+def test_arguments_for_redis_get_their_counterpart(check, words, counterpart):
+    result = check(*words.split())
+    assert result.returncode == 2 and counterpart in result.stderr
+
+
+@pytest.mark.parametrize("comments", [0, 10000])
+def test_a_redis_conf_gets_its_counterparts(check, tmp_path, comments):
+    (tmp_path / "settings").write_text("# comment\n" * comments + "port 1\nrequirepass hunter2\n")
+    message = check("--config", tmp_path / "settings").stderr
+    assert "redis.conf" in message and "--password-file" in message and "hunter2" not in message
+
+
+@pytest.mark.parametrize("name", ["dump.rdb", "appendonlydir", "appendonly.aof"])
+def test_redis_files_in_the_data_directory_get_a_hint(tmp_path, server, name):
+    server.stop()
+    for folder in tmp_path, server.dir:
+        (folder / name).write_text("REDIS")
+    assert "ashlar FOLDER import" in run("--dir", tmp_path, "--port", 0, "--admin-port", 0).stderr
+    assert server.start().connect()("PING") == "PONG"
+    assert "ashlar FOLDER import" in server.log.read_text()

@@ -6,12 +6,15 @@
 #include <optional>
 
 #include "base/try.h"
+#include "tools/server/redis_hints.h"
 #include "tools/server/small_file.h"
 
 namespace ashlar::redis {
 namespace {
 
 constexpr std::size_t kMaximumConfigFileBytes = std::size_t{32} << 10;
+// The redis.conf that Redis ships has over 100 KiB of comments.
+constexpr std::size_t kMaximumRecognisedBytes = std::size_t{256} << 10;
 
 // The value as a flag would have it.
 std::optional<std::string> text_of(const toml::node& node, bool allows_list) {
@@ -34,7 +37,8 @@ Status add_value(std::string name, const toml::node& node, const std::string& or
   const auto& specs = setting_specs();
   const auto spec = std::find_if(specs.begin(), specs.end(),
                                  [&](const SettingSpec& each) { return each.name == name; });
-  if (spec == specs.end()) return Status::invalid_argument(origin + ": unknown key");
+  if (spec == specs.end())
+    return Status::invalid_argument(origin + ": unknown key" + hint_for_setting(name));
   const std::optional<std::string> text = text_of(node, spec->is_list);
   if (!text) {
     return Status::invalid_argument(origin + ": expected a string, an integer or a boolean");
@@ -46,7 +50,12 @@ Status add_value(std::string name, const toml::node& node, const std::string& or
 }  // namespace
 
 Result<SettingValues> read_config_file(const std::string& path) {
-  ASHLAR_TRY_ASSIGN(const std::string content, read_small_file(path, kMaximumConfigFileBytes));
+  ASHLAR_TRY_ASSIGN(const std::string content, read_small_file(path, kMaximumRecognisedBytes));
+  if (content.size() > kMaximumConfigFileBytes) {
+    return Status::invalid_argument("'" + path + "' has more than " +
+                                    std::to_string(kMaximumConfigFileBytes) + " bytes" +
+                                    hint_for_config_file(content));
+  }
   const auto place = [&](const toml::source_region& source) {
     return path + ":" + std::to_string(source.begin.line) + ": ";
   };
@@ -59,7 +68,8 @@ Result<SettingValues> read_config_file(const std::string& path) {
     }
     return values;
   } catch (const toml::parse_error& error) {
-    return Status::invalid_argument(place(error.source()).append(error.description()));
+    return Status::invalid_argument(place(error.source()).append(error.description()) +
+                                    hint_for_config_file(content));
   }
 }
 

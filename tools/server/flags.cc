@@ -2,6 +2,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/server/redis_hints.h"
+
 namespace ashlar::redis {
 namespace {
 
@@ -71,7 +73,13 @@ Result<Flags> parse_flags(int argc, char** argv) {
   } catch (const CLI::CallForVersion& version) {
     flags.answer = std::string(version.what()) + "\n";
   } catch (const CLI::ParseError& error) {
-    return Status::invalid_argument(std::string(error.what()) + "; see --help");
+    std::string hints = hint_for_arguments(app.remaining());
+    // Redis separates the values of these two with blanks.
+    if (hints.empty() && !app.remaining().empty() && !app.remaining()[0].starts_with('-')) {
+      if (app.count("--replicaof") > 0) hints += hint_for_setting("replicaof");
+      if (app.count("--bind") > 0) hints += "; --bind takes addresses separated by commas";
+    }
+    return Status::invalid_argument(error.what() + hints + "; see --help");
   }
   return flags;
 }

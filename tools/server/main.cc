@@ -19,6 +19,7 @@
 #include "tools/server/flags.h"
 #include "tools/server/heap.h"
 #include "tools/server/recover.h"
+#include "tools/server/redis_hints.h"
 #include "tools/server/reload.h"
 #include "tools/server/service_manager.h"
 #include "web/admin_port.h"
@@ -180,6 +181,10 @@ int run(int argc, char** argv) {
   if (const Status checked = Server::check(configuration->settings, add_program_commands);
       !checked.ok()) {
     return refuse(checked);
+  }
+  if (const std::string hint = hint_for_data_directory(configuration->settings.dir);
+      !hint.empty()) {
+    log(LogLevel::kWarning, "the server does not load Redis's files", {{"hint", hint}});
   }
   if (flags->only_checks) {
     std::puts("the configuration is valid");
