@@ -25,7 +25,10 @@ set(CPACK_ASHLAR_STRIP ${CMAKE_STRIP})
 
 # ashlar_package(COMPONENT NAME SECTION SUMMARY TEXT [BUNDLES DEBIAN-PACKAGE...])
 #
-# BUNDLES names the libraries, besides PEGTL, whose code is compiled into the package.
+# BUNDLES names the libraries, besides the engine's, whose code is compiled into the package. That
+# includes the templates and inline functions of shared libraries. A name may be a glob, because a
+# metapackage such as libboost-dev has only the notice of its packaging.
+set(engine_bundles tao-pegtl-dev libxxhash-dev libsimdjson-dev libre2-dev libicu-dev)
 function(ashlar_package component name section summary text)
   cmake_parse_arguments(PACKAGE "" "" "BUNDLES" ${ARGN})
   string(TOUPPER ${component} upper)
@@ -36,7 +39,7 @@ function(ashlar_package component name section summary text)
     "Ashlar is an ordered key-value and JSON database with transactions, secondary\n"
     "indexes and queries. It runs inside a program or as a server.\n\n${text}")
   set(${prefix}_DESCRIPTION "${description}" PARENT_SCOPE)
-  set(CPACK_ASHLAR_${upper}_BUNDLES tao-pegtl-dev ${PACKAGE_BUNDLES} PARENT_SCOPE)
+  set(CPACK_ASHLAR_${upper}_BUNDLES ${engine_bundles} ${PACKAGE_BUNDLES} PARENT_SCOPE)
   # Before 0.2.0, the package ashlar held all files.
   if(NOT name STREQUAL "ashlar")
     set(${prefix}_PACKAGE_BREAKS "ashlar (<< 0.2.0)" PARENT_SCOPE)
@@ -66,7 +69,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS nlohmann-json3-dev)
 ashlar_package(program ashlar database "command-line program"
   "This package contains the ashlar program: a shell, queries, import and export,
 backup and repair, for a database folder or a running server."
-  BUNDLES libcli11-dev nlohmann-json3-dev)
+  BUNDLES libcli11-dev nlohmann-json3-dev libfmt-dev)
 # OpenSSL is loaded at run time, so dpkg-shlibdeps does not see it.
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "libssl3 | libssl3t64")
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_RECOMMENDS "libssl3 | libssl3t64")
@@ -76,9 +79,10 @@ set(CPACK_DEBIAN_PROGRAM_PACKAGE_SUGGESTS "ashlar-server, libashlar-dev")
 ashlar_package(server ashlar-server database "server"
   "This package contains the server, which speaks the Redis protocol, with
 replication, a Raft cluster, metrics, a web console and a systemd unit."
-  BUNDLES libcli11-dev nlohmann-json3-dev libasio-dev libboost-dev libtomlplusplus-dev)
+  BUNDLES libcli11-dev nlohmann-json3-dev libasio-dev libboost1.*-dev libtomlplusplus-dev
+    libfmt-dev libspdlog-dev prometheus-cpp-dev)
 if(ASHLAR_HAS_BRIDGE)
-  list(APPEND CPACK_ASHLAR_SERVER_BUNDLES golang-go golang-etcd-server-dev
+  list(APPEND CPACK_ASHLAR_SERVER_BUNDLES golang-1.*-src golang-etcd-server-dev
     golang-github-gogo-protobuf-dev golang-github-golang-protobuf-1-3-dev)
 endif()
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)
