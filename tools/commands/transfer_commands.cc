@@ -280,18 +280,14 @@ Result<uint64_t> export_snapshot(Session& session, const Arguments& arguments, R
   return done;
 }
 
-// Returns the lines of the indexes, and names the indexes and libraries that the export leaves out.
-Result<std::string> export_definitions(Session& session, const Arguments& arguments,
-                                       RowFormat format) {
-  const bool is_table = format != RowFormat::kLines;
-  if (is_table && arguments.has("--with-indexes")) {
-    return Status::invalid_argument("--with-indexes needs JSON Lines; a table cannot hold indexes");
-  }
-  if (is_table || !arguments.value("--prefix").empty()) note_left_out_libraries(session);
+// Writes the lines of the indexes, and names the indexes and libraries that the export leaves out.
+Status export_definitions(Session& session, const Arguments& arguments, RowFormat format,
+                          OutputFile& output) {
+  if (format != RowFormat::kLines || !arguments.value("--prefix").empty())
+    note_left_out_libraries(session);
   ASHLAR_TRY_ASSIGN(const auto indexes, indexes_to_export(session, arguments));
-  std::string lines;
-  for (const IndexInfo& index : indexes) lines += format_index_line(index) + "\n";
-  return lines;
+  for (const IndexInfo& index : indexes) ASHLAR_TRY(output.write(format_index_line(index) + "\n"));
+  return {};
 }
 
 Outcome export_to(Session& session, const Arguments& arguments) {
@@ -302,7 +298,9 @@ Outcome export_to(Session& session, const Arguments& arguments) {
   if (format == RowFormat::kTable) {
     return Status::invalid_argument("export writes jsonl, csv or tsv; find shows a table");
   }
-  ASHLAR_TRY_ASSIGN(const std::string index_lines, export_definitions(session, arguments, format));
+  if (format != RowFormat::kLines && arguments.has("--with-indexes")) {
+    return Status::invalid_argument("--with-indexes needs JSON Lines; a table cannot hold indexes");
+  }
   uint64_t done = 0;
   milliseconds elapsed;
   for (int attempt = 1;; ++attempt) {
@@ -314,7 +312,7 @@ Outcome export_to(Session& session, const Arguments& arguments) {
       continue;
     ASHLAR_TRY(exported.status());
     done = *exported;
-    if (!index_lines.empty()) ASHLAR_TRY(output->write(index_lines));
+    ASHLAR_TRY(export_definitions(session, arguments, format, *output));
     ASHLAR_TRY(output->finish());
     elapsed = bar.elapsed();
     break;
