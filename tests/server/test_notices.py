@@ -46,8 +46,10 @@ def staged(build, tmp_path_factory):
     folder = tmp_path_factory.mktemp("staged")
     for component in "library", "development", "program", "server":
         (folder / component).mkdir()
-    run_program("cmake", f"-DCPACK_TEMPORARY_DIRECTORY={folder}", "-P", build / "CPackConfig.cmake",
-                "-P", ROOT / "cmake/PackageFiles.cmake", env=os.environ)
+    script = tmp_path_factory.mktemp("script") / "stage.cmake"
+    script.write_text(f'include("{build}/CPackConfig.cmake")\n'
+                      "include(${CPACK_PRE_BUILD_SCRIPTS})\n")
+    run_program("cmake", f"-DCPACK_TEMPORARY_DIRECTORY={folder}", "-P", script, env=os.environ)
     return folder
 
 
@@ -67,9 +69,9 @@ def test_the_server_covers_go_packages_and_the_console(build, staged):
     needed = set()
     if (build / "tools/libashlar_raft.so").exists():
         go = bare_environment(GO111MODULE="off", GOPATH="/usr/share/gocode", HOME=staged)
-        folders = run_program("env", "-C", ROOT / "src/raft/bridge", "/usr/bin/go", "list", "-deps",
-                              "-f", "{{if .DepOnly}}{{.Dir}}{{end}}", env=go)
-        needed |= owners(map(pathlib.Path, folders.split()))
+        sources = run_program("env", "-C", ROOT / "src/raft/bridge", "/usr/bin/go", "list", "-deps",
+                              "-f", "{{if .DepOnly}}{{.Dir}}/{{index .GoFiles 0}}{{end}}", env=go)
+        needed |= owners(map(pathlib.Path, sources.split()))
     if (build / "console/files/console.js").exists():
         needed |= set(json.loads((ROOT / "console/package.json").read_text())["dependencies"])
     assert needed - {"esbuild"} <= notices(staged / "server")
