@@ -95,6 +95,7 @@ def test_headers_with_unnamed_columns(ashlar, content, first):
     ("$4.50", "$18"), ("007", "012"), ("+3", "-1"), ("1987", "2001"), ("TRUE", "false"),
     ("a@b.example", "c@d.example"), ("INV-9", "INV-10"), ("+34 600 100", "(555) 010-0123"),
     ("65a1f0c2e4b0a1b2c3d4e5f6", "65a1f0c2e4b0a1b2c3d4ffff"), ("ID;273", "NO;5"),
+    ("9:30;NaN", "9:45;2"),
 ])
 def test_a_first_row_like_the_others_is_no_header(ashlar, first, second):
     content = f"elm;{first}\noak;{second}\n"
@@ -112,6 +113,7 @@ def test_a_first_row_like_the_others_is_no_header(ashlar, first, second):
     '"land","code"\n"1","Indonesia","ID"\n"2","Norway","NO"\n',
     "code,2020-01-22,2020-01-23\nx,1,2\n", "code,2019,2020\nx,1,2\n", "code,25%\nx,1\n",
     "id,code,1,2\na,x,5,6\n", "ID,code\nUS,x\nNO,y\n", "code,q1,q2\nx,a1,b2\n",
+    "code,user1,user2\nx,user7,user9\n", ",land,code\nfirst,Indonesia,ID\n1,Norway,NO\n",
 ])
 def test_the_first_line_stays_the_header(ashlar, content, options):
     load(ashlar, content, *options)

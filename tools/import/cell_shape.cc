@@ -16,6 +16,12 @@ bool consists_of(std::string_view text, std::string_view characters) {
   return text.find_first_not_of(characters) == std::string_view::npos;
 }
 
+// What programs and spreadsheets write where a number is missing.
+bool is_placeholder(std::string_view cell) {
+  return consists_of(cell, "-?.") || equal_ignoring_case(cell, "nan") ||
+         equal_ignoring_case(cell, "inf") || (cell.starts_with('#') && cell.ends_with('!'));
+}
+
 // `rest` is a cell without its digits.
 bool separates_digit_groups(std::string_view rest) {
   constexpr std::string_view kSeparators = " +-./:,()";
@@ -31,6 +37,7 @@ CellShape shape_with_digits(std::string_view cell, const std::string& rest) {
   using enum CellShape::Kind;
   if (rest.empty() && cell.size() == 4 && (cell.starts_with("19") || cell.starts_with("20")))
     return {kYear};
+  if (rest.starts_with("+ ")) return {kDigitGroups};
   if (rest.empty() || read_cell_number(cell, '.') || read_cell_number(cell, ',')) return {kNumber};
   if (is_amount(cell)) return {kAmount};
   if (separates_digit_groups(rest)) return {kDigitGroups};
@@ -43,7 +50,7 @@ CellShape shape_with_digits(std::string_view cell, const std::string& rest) {
 
 CellShape shape_of_cell(std::string_view cell) {
   using enum CellShape::Kind;
-  if (cell.empty() || is_missing_marker(cell)) return {kMissing};
+  if (cell.empty() || is_missing_marker(cell) || is_placeholder(cell)) return {kMissing};
   if (equal_ignoring_case(cell, "true") || equal_ignoring_case(cell, "false")) return {kBoolean};
   if (cell.find('.', std::min(cell.find('@', 1), cell.find("://"))) != std::string_view::npos)
     return {kAddress};

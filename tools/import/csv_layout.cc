@@ -197,7 +197,11 @@ void compare_cell(const SampleRow& row, std::size_t column, std::span<const Samp
   const bool fits = below.empty() ? !is_word(shape) && shape.kind != kYear : alike * 2 > cells;
   if (!fits || shape.kind == kText) return;
   found->has_weak_sign = true;
-  if (shape.kind != kInitials) found->values.push_back(column);
+  // A header may be user1,user2 above such names.
+  const bool is_series =
+      shape.kind == kCode && ((column > 0 && row.shapes[column - 1] == shape) ||
+                              (column + 1 < row.shapes.size() && row.shapes[column + 1] == shape));
+  if (shape.kind != kInitials && !is_series) found->values.push_back(column);
 }
 
 Resemblance resemblance_of(const SampleRow& row, const TableSample& sample) {
@@ -223,14 +227,14 @@ bool has_numbered_columns(const SampleRow& row, std::size_t key_column,
 bool has_key_name_as_value(const SampleRow& row, const TableSample& sample) {
   const std::size_t column = find_key_field(row.cells, "").value_or(0);
   const Resemblance resemblance = resemblance_of(row, sample);
-  if (resemblance.has_label) return false;
-  if (!has_numbered_columns(row, column, resemblance.values)) return true;
+  if (!resemblance.has_label && !has_numbered_columns(row, column, resemblance.values)) return true;
   if (&row == sample.rows.data()) return false;
   const SampleRow& above = *std::prev(&row);
   if (above.cells.size() != row.cells.size() || above.cells[column].empty() ||
       is_comment_row(above) || has_gap_between(above, row))
     return false;
-  return above.cells[0].empty() || (above.filled > 1 && resemblance.may_be_data());
+  if (above.cells[0].empty()) return !resemblance.has_label || resemblance.has_weak_sign;
+  return above.filled > 1 && resemblance.may_be_data();
 }
 
 // Whether nothing shows that `row` is a header, as opposed to data below the row before it.
@@ -305,6 +309,17 @@ bool omits_first_name(const SampleRow& header, const TableSample& sample) {
          });
 }
 
+void report_doubtful_header(const SampleRow& header, const Resemblance& resemblance,
+                            const OnNote& on_note) {
+  const bool warns =
+      resemblance.may_be_data() || (!header.names_key && !resemblance.values.empty());
+  if (!warns && (resemblance.has_label || header.names_key || header.cells[0].empty())) return;
+  on_note(
+      fmt::format("{0}: line {1} is taken as the header; if it is data, name the columns with "
+                  "--columns NAME,…; --header {1} confirms it",
+                  warns ? "warning" : "note", header.line));
+}
+
 Status read_header(const TableSample& sample, const TextInput& input, const SourceOptions& options,
                    const OnNote& on_note, CsvLayout* layout) {
   const uint64_t wanted = options.header_line;
@@ -324,12 +339,8 @@ Status read_header(const TableSample& sample, const TextInput& input, const Sour
         fmt::format("{}line {} is the header, and the lines above it are skipped; --header LINE "
                     "chooses another",
                     may_be_first_data(header, sample) ? "warning: " : "", header.line));
-  } else if (wanted == 0 && !resemblance.has_label &&
-             (!header.names_key || resemblance.may_be_data())) {
-    on_note(
-        fmt::format("{0}: line {1} is taken as the header; if it is data, name the columns with "
-                    "--columns NAME,…; --header {1} confirms it",
-                    resemblance.may_be_data() ? "warning" : "note", header.line));
+  } else if (wanted == 0) {
+    report_doubtful_header(header, resemblance, on_note);
   }
   return {};
 }
