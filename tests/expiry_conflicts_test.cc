@@ -1,4 +1,4 @@
-// [TXN-5] A key that a transaction has read, and that expires before the commit, is a conflict.
+// [TXN-5] A transaction conflicts if it would bring back a key that has expired since it was read.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -46,7 +46,7 @@ class ExpiryConflicts : public testing::Test {
   std::unique_ptr<Database> database_;
 };
 
-TEST_F(ExpiryConflicts, EveryKindOfReadConflictsFromTheDeadlineOn) {
+TEST_F(ExpiryConflicts, AfterEveryKindOfReadOnlyARenewalConflicts) {
   const std::map<std::string, std::function<bool(Transaction&)>> reads = {
       {"get", [](auto& tx) { return tx.get(kLease).ok(); }},
       {"exists", [](auto& tx) { return tx.exists(kLease).value(); }},
@@ -62,14 +62,39 @@ TEST_F(ExpiryConflicts, EveryKindOfReadConflictsFromTheDeadlineOn) {
       SCOPED_TRACE(name + " " + std::to_string(padding_bytes));
       grant_lease(padding_bytes);
       ASSERT_OK(padding_bytes > 0 ? database_->compact() : Status());
-      Transaction early = database_->begin();
-      Transaction late = database_->begin();
-      ASSERT_TRUE(sees_lease(early) && sees_lease(late));
-      constexpr std::chrono::milliseconds kTick{1};
-      EXPECT_EQ(write_and_commit_after(early, kLifetime - kTick), StatusCode::kOk);
-      EXPECT_EQ(write_and_commit_after(late, kTick), StatusCode::kConflict);
+      Transaction reader = database_->begin();
+      Transaction renewer = database_->begin();
+      ASSERT_TRUE(sees_lease(reader) && sees_lease(renewer));
+      ASSERT_OK(renewer.set(kLease, "{}"));
+      EXPECT_EQ(write_and_commit_after(renewer, kLifetime), StatusCode::kConflict);
+      EXPECT_EQ(write_and_commit_after(reader, kLifetime), StatusCode::kOk);
     }
   }
+}
+
+TEST_F(ExpiryConflicts, ARenewalAfterARangeConflictsFromTheDeadlineOn) {
+  for (const auto time : {kLifetime - std::chrono::milliseconds(1), kLifetime}) {
+    ASSERT_OK(database_->set("plain", "old", {.durability = {}, .ttl = kLifetime}));
+    Transaction tx = database_->begin();
+    EXPECT_EQ(tx.count("p").value(), 1U);
+    ASSERT_OK(tx.set("plain", "new"));
+    EXPECT_EQ(write_and_commit_after(tx, time),
+              time < kLifetime ? StatusCode::kOk : StatusCode::kConflict);
+  }
+}
+
+TEST_F(ExpiryConflicts, WritesThatRenewNothingCommit) {
+  for (const char* key : {"blind", "counter", "deleted"})
+    ASSERT_OK(database_->set(key, "1", {.durability = {}, .ttl = kLifetime}));
+  Transaction tx = database_->begin();
+  EXPECT_EQ(tx.count_range("c", "e").value(), 203U);
+  ASSERT_OK(tx.set("blind", "new"));
+  EXPECT_EQ(tx.increment("counter").value(), 2);
+  ASSERT_OK(tx.persist("deleted"));
+  ASSERT_OK(tx.del("deleted"));
+  EXPECT_EQ(tx.update_where("doc:", "n = 7", R"({"n":8})").value(), 1U);
+  EXPECT_EQ(write_and_commit_after(tx, kLifetime), StatusCode::kOk);
+  EXPECT_EQ(database_->count_range("c", "e").value(), 200U);
 }
 
 TEST_F(ExpiryConflicts, ARenewalDoesNotBringALeaseBack) {

@@ -112,11 +112,8 @@ Result<uint64_t> Database::update_where(std::string_view prefix, std::string_vie
   ASHLAR_TRY(check_change(options));
   if (engine_ == nullptr) return update_through(*parts_->delegate, prefix, filter, update, options);
   if (auto* tx = bound_for_write()) return tx->update_where(prefix, filter, update, options);
-  return transact(
-      [&](Transaction& tx) {
-        return DatabaseInternals::ignoring_expiry(tx).update_where(prefix, filter, update, options);
-      },
-      {.owner = "update_where"});
+  return transact([&](Transaction& tx) { return tx.update_where(prefix, filter, update, options); },
+                  {.owner = "update_where"});
 }
 
 Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_view filter,
@@ -127,11 +124,8 @@ Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_vie
         query_call(Method::kDeleteWhere, prefix, filter, options));
   }
   if (auto* tx = bound_for_write()) return tx->delete_where(prefix, filter, options);
-  return transact(
-      [&](Transaction& tx) {
-        return DatabaseInternals::ignoring_expiry(tx).delete_where(prefix, filter, options);
-      },
-      {.owner = "delete_where"});
+  return transact([&](Transaction& tx) { return tx.delete_where(prefix, filter, options); },
+                  {.owner = "delete_where"});
 }
 
 Result<Explanation> Database::explain(std::string_view prefix, std::string_view filter,

@@ -55,12 +55,17 @@ Status check_range_unwritten(const WriteSet& writes, std::string_view from, std:
   return key ? conflict_on(*key) : Status();
 }
 
+inline bool ReadSet::contains(const Key& key) const {
+  return many_keys_ ? many_keys_->contains(key) : std::ranges::find(keys_, key) != keys_.end();
+}
+
+bool ReadSet::has_key(std::string_view key) const {
+  return contains({hash_key(key), key});
+}
+
 void ReadSet::add_key(std::string_view key) {
   const Key sought{hash_key(key), key};
-  if (many_keys_ ? many_keys_->contains(sought)
-                 : std::find(keys_.begin(), keys_.end(), sought) != keys_.end()) {
-    return;
-  }
+  if (contains(sought)) return;
   if (keys_.empty()) keys_.reserve(kFewKeys / 2);
   keys_.push_back({sought.hash, bytes_.keep(key)});
   key_bytes_ += key.size() + kBytesPerKey;

@@ -27,6 +27,7 @@ struct ReadRange {
 class ReadSet {
  public:
   void add_key(std::string_view key);
+  bool has_key(std::string_view key) const;
   // For a cursor to widen while it moves; stays valid as long as the set.
   // `bound_bytes`: of the cursor's bounds.
   ReadRange* add_range(std::size_t bound_bytes = 0) {
@@ -61,6 +62,8 @@ class ReadSet {
   static constexpr std::size_t kBytesPerRange = 256;
 
   using KeySet = std::unordered_set<Key, HashOfKey>;
+
+  bool contains(const Key& key) const;
 
   ByteArena bytes_;                      // of the keys
   std::pmr::vector<Key> keys_{&bytes_};  // distinct

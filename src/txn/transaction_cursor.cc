@@ -75,7 +75,7 @@ inline bool TransactionCursor::step() {
 inline bool TransactionCursor::show() {
   if (own_ == nullptr) {
     if (writes_.deletes(last_)) return false;
-    if (first_expiry_ != nullptr) first_expiry_->note(last_, base_->expires_at_ms());
+    if (first_expiry_ != nullptr) first_expiry_->note(base_->expires_at_ms());
     entry_ = whole_entry(base_->entry());
   } else {
     own_expiry_ = own_->expires_at_ms;

@@ -198,7 +198,7 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
   const bool unrecorded =
       ASHLAR_MUTANT("absent-keys-not-validated") && sought.is(StatusCode::kNotFound);
   if (records_reads() && !unrecorded) reads_.add_key(key);
-  if (validates_expiry_) first_expiry_.note(key, found.expires_at_ms);
+  if (validates_expiry_) first_expiry_.note(found.expires_at_ms);
   ASHLAR_TRY(young());
   ASHLAR_TRY(sought);
   hand_out(found.value, found.expires_at_ms);
@@ -241,7 +241,7 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
     for (std::string_view key : unwritten) reads_.add_key(key);
   }
   const auto hand_out = [&](std::size_t i, const std::string_view* value, uint64_t expiry) {
-    if (validates_expiry_ && value != nullptr) first_expiry_.note(unwritten[i], expiry);
+    if (validates_expiry_ && value != nullptr) first_expiry_.note(expiry);
     visit(indexes[i], value, expiry);
   };
   ASHLAR_TRY(engine_.find_many(unwritten, &*snapshot_, hand_out, hold_.clock_ms));
@@ -404,15 +404,12 @@ Status TransactionState::validate_expiry() const {
   if (!first_expiry_.exists()) return {};
   const uint64_t now_ms = engine_.now_ms();
   if (now_ms < first_expiry_.deadline_ms()) return {};
-  if (options_.isolation == Isolation::kSerializable) return expiry_conflict(first_expiry_.key());
-  // Under snapshot isolation a deletion conflicts only with a write of the same key.
-  Status status;
-  writes_.for_each_written(
-      [&](std::string_view key) {
-        if (status.ok()) status = check_unexpired(key, now_ms);
-      },
-      [](std::string_view /*from*/, std::string_view /*to*/) {});
-  return status;
+  const KeyRanges scanned = reads_.joined_ranges();
+  for (const std::string_view key : writes_.keys_alive_at(now_ms)) {
+    if (!records_reads() || reads_.has_key(key) || scanned.around(key))
+      ASHLAR_TRY(check_unexpired(key, now_ms));
+  }
+  return {};
 }
 
 Status TransactionState::check_unexpired(std::string_view key, uint64_t now_ms) const {

@@ -151,6 +151,16 @@ std::string_view WriteSet::keep_successor(std::string_view key) {
   return bytes_.keep(std::string(key) + '\0');
 }
 
+std::vector<std::string_view> WriteSet::keys_alive_at(uint64_t now_ms) const {
+  std::vector<std::string_view> keys;
+  for (const Write& write : journal_) {
+    const bool is_alive =
+        write.kind == EntryKind::kSet && !has_expired(write.expires_at_ms, now_ms);
+    if (is_alive && find(write.key) == &write) keys.push_back(write.key);
+  }
+  return keys;
+}
+
 void WriteSet::note_empty(std::string_view first, std::string_view last) {
   const std::optional<KeyRanges::Range> known = empty_.around(first);
   if (known && before_end(last, known->to)) return;

@@ -64,6 +64,8 @@ class WriteSet {
   bool deletes(std::string_view key) const;
   // A key in [from, to) that is set or deleted, if there is one. An empty `to` means no end.
   std::optional<std::string_view> find_written(std::string_view from, std::string_view to) const;
+  // The keys that it leaves with a value that has not expired by `now_ms`.
+  std::vector<std::string_view> keys_alive_at(uint64_t now_ms) const;
 
   // Tells that the transaction, which has looked at all keys from `first` to `last`, sees nothing
   // there, neither of its snapshot nor of its own. Remembered until a write changes it.

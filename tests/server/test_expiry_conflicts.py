@@ -1,12 +1,13 @@
-"""A key that ASH.BEGIN has read, and that expires before ASH.COMMIT, is a conflict."""
+"""ASH.COMMIT conflicts if it would bring back a key that has expired since it was read."""
 import pytest
 
 from client import Error
 from servers import wait_until
 
 # How the key @ is created, and how a transaction reads it.
+RENEWALS = [
+    ("SET @ v", "PEXPIRE @ 900000"), ("SET @ v", "PERSIST @"), ("SET @ v", "SET @ w XX")]
 CASES = [
-    ("SET @ v", "PEXPIRE @ 900000"), ("SET @ v", "PERSIST @"), ("SET @ v", "SET @ w XX"),
     ("SET @ v", "GET @"), ("SET @ v", "MGET @ @x"), ("SET @ v", "EXISTS @"),
     ("SET @ v", "RENAME @ @x"), ("SET @ v", "EVAL return(redis.call('get',KEYS[1])) 1 @"),
     ("HSET @ f v", "HGET @ f"), ("RPUSH @ a b", "LPOP @"), ("ZADD @ 1 m", "ZRANGE @ 0 -1"),
@@ -16,9 +17,9 @@ CASES = [
 STANDALONE_CASES = [("SET @ v", "ASH.RANGE @ @z"), ("HSET @ f v", "KEYS *"), ("SET @ v", "DBSIZE")]
 
 
-def check_conflicts(server, cases, *begin):
-    observer = server.connect()
-    clients = {f"{{t}}{number:02}": server.connect() for number in range(len(cases))}
+def check_commits(connect, cases, expected, then="PING", begin=("ASH.BEGIN",)):
+    observer = connect()
+    clients = {f"{{t}}{number:02}": connect() for number in range(len(cases))}
     for (key, client), (create, read) in zip(clients.items(), cases):
         def begins_before_expiry():
             # The SET binds a cluster's transaction to its shard, and so takes its snapshot.
@@ -27,28 +28,42 @@ def check_conflicts(server, cases, *begin):
             return observer("EXISTS", key) == 1
 
         wait_until(begins_before_expiry)
-        assert not isinstance(reply := client(*read.replace("@", key).split()), Error), reply
+        for command in read, then:
+            assert not isinstance(reply := client(*command.replace("@", key).split()), Error), reply
     wait_until(lambda: observer("EXISTS", *clients) == 0)
     for client, (_, read) in zip(clients.values(), cases):
         reply = client("ASH.COMMIT")
-        assert reply.startswith("TXCONFLICT"), (read, reply)
-    assert observer("EXISTS", "{t}work", *clients) == 0
+        assert reply.startswith(expected), (read, reply)
+    assert observer("EXISTS", *clients) == 0
+    assert observer("DEL", "{t}work") == (expected == "OK")
 
 
-def test_every_kind_of_read_conflicts(server):
-    check_conflicts(server, CASES, "ASH.BEGIN")
+def check_only_renewals_conflict(connect, cases):
+    check_commits(connect, cases, "OK")
+    check_commits(connect, cases, "TXCONFLICT", then="SET @ renewed")
+
+
+def test_after_every_kind_of_read_only_a_renewal_conflicts(server):
+    check_only_renewals_conflict(server.connect, CASES)
     for case in STANDALONE_CASES:
-        check_conflicts(server, [case], "ASH.BEGIN")
+        check_only_renewals_conflict(server.connect, [case])
 
 
-def test_a_renewal_conflicts_under_snapshot_isolation(server):
-    check_conflicts(server, CASES[:3], "ASH.BEGIN", "SNAPSHOT")
+@pytest.mark.parametrize("options", [[], ["SNAPSHOT"]])
+def test_a_renewal_conflicts_under_both_isolations(server, options):
+    check_commits(server.connect, RENEWALS, "TXCONFLICT", begin=["ASH.BEGIN", *options])
+
+
+def test_only_renewals_conflict_on_a_gateway(make_cluster):
+    [node] = make_cluster(nodes=1, shards=2, gateway=True).start().nodes
+    check_only_renewals_conflict(node.gateway, CASES)
+    check_commits(node.gateway, RENEWALS, "TXCONFLICT")
 
 
 @pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.long)])
-def test_reads_conflict_in_a_cluster(make_cluster, nodes):
+def test_only_renewals_conflict_in_a_cluster(make_cluster, nodes):
     cluster = make_cluster(nodes=nodes, shards=1).start()
-    check_conflicts(cluster.leader_of("{t}"), CASES, "ASH.BEGIN")
+    check_only_renewals_conflict(cluster.leader_of("{t}").connect, CASES)
 
 
 def test_ordinary_writes_do_not_fail_when_their_keys_expire(client):

@@ -59,14 +59,30 @@ void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>
   });
 }
 
+// Ranges and queries do not record deadlines, which check_cut() needs for the keys written there.
+Status GatewayTransaction::fetch_scanned_deadlines() {
+  KeyRanges scanned;
+  for (const auto& scan : access_.scans()) scanned.add(scan->from, scan->to);
+  for (const auto& [shard, reads] : access_.reads()) {
+    for (const KeyRange& range : reads.ranges) scanned.add(range.from, range.to);
+  }
+  if (scanned.empty()) return {};
+  std::vector<std::string> keys;
+  for (const std::string_view key : backend_->writes().keys_alive_at(access_.now_ms())) {
+    if (redis::key_of_stored(key) && scanned.around(key)) keys.emplace_back(key);
+  }
+  return backend_->prefetch(keys, false);
+}
+
 // [TXN-5]
 Status GatewayTransaction::check_cut(const LockedAccess& locked) const {
   if (locked.all_shards() != access_.all_shards())
     return Status::conflict("a shard was split; run the transaction again");
   ASHLAR_TRY(locked.change());
-  for (const auto& [key, row] : access_.known) {
-    if (row.exists && has_expired(row.expiry, locked.now_ms()) &&
-        (is_serializable_ || backend_->writes().find(key) != nullptr)) {
+  for (const std::string_view key : backend_->writes().keys_alive_at(locked.now_ms())) {
+    const auto read = access_.known.find(key);
+    if (read != access_.known.end() && read->second.exists &&
+        has_expired(read->second.expiry, locked.now_ms())) {
       return expiry_conflict(key);
     }
   }
@@ -77,6 +93,7 @@ Status GatewayTransaction::check_cut(const LockedAccess& locked) const {
 Status GatewayTransaction::commit() {
   ASHLAR_TRY(access_.failure());
   if (!has_writes()) return {};
+  ASHLAR_TRY(fetch_scanned_deadlines());
   SpanJob job{.locks = access_.claimed()};
   job.anchor = job.locks.ids.empty() ? 0 : static_cast<int>(job.locks.ids.front());
   job.add_checks = std::bind_front(&GatewayTransaction::add_checks, this);

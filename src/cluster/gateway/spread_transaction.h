@@ -41,6 +41,7 @@ class GatewayTransaction final : public redis::SpreadTransaction {
 
  private:
   void add_checks(const LockedAccess& locked, ByShard<Request>* requests) const;
+  Status fetch_scanned_deadlines();
   Status check_cut(const LockedAccess& locked) const;
 
   const Parts parts_;
