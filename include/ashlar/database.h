@@ -209,6 +209,12 @@ class Database {
     return *std::move(result);
   }
 
+  // The steps of transact(), for a body that cannot be a blocking function. After `conflicts`
+  // failed attempts in a row, wait for pause_after(), and begin the next with begin_after(). From
+  // the fifth conflict on, other writes may wait until that transaction ends, for up to 512 ms.
+  static std::chrono::microseconds pause_after(int conflicts);
+  Transaction begin_after(int conflicts, const TransactionOptions& options = {});
+
   // The simple form, bound to the calling thread: from begin_transaction() to commit() or
   // rollback() every call of this thread on this database that names no snapshot is part of the
   // transaction, but for begin(). One that its thread leaves open is rolled back when another

@@ -4,34 +4,29 @@
 #include <chrono>
 #include <cstdint>
 
-#include "base/best_effort.h"
-#include "env/posix/posix_env.h"
-
 namespace ashlar {
 namespace {
 
-constexpr int kPatience = 4;
+constexpr int kConflictsBeforeTurn = 5;
 
 }  // namespace
 
 // Random, so that transactions that met once do not meet again (as in Ethernet's back-off).
-void BackOff::pause() {
+std::chrono::microseconds pause_after(int conflicts, Env& env) {
   constexpr uint64_t kLongestPauseUs = 20'000;
-  const int before = conflicts_++;
-  const uint64_t limit = std::min(kLongestPauseUs, uint64_t{20} << std::min(before, 12));
-  Env& env = engine_ != nullptr ? engine_->env() : *real_env();
-  env.sleep(std::chrono::microseconds(env.random() % limit));
-  if (before < kPatience) return;
-  // An attempt that takes longer needs a longer turn.
-  const std::chrono::milliseconds turn(1 << std::min(before - kPatience, 9));
-  if (engine_ != nullptr) return engine_->go_first(turn);
-  (void)delegate_->perform({.method = rpc::Method::kGoFirst, .number = turn.count()});
+  const uint64_t limit = std::min(kLongestPauseUs, uint64_t{10} << std::clamp(conflicts, 0, 13));
+  return std::chrono::microseconds(env.random() % limit);
 }
 
-void BackOff::end_turn() noexcept {
-  if (engine_ != nullptr) return engine_->end_turn();
-  if (conflicts_ <= kPatience) return;
-  best_effort([this] { (void)delegate_->perform({.method = rpc::Method::kGoFirst}); });
+// An attempt that takes longer needs a longer turn.
+std::chrono::milliseconds turn_after(int conflicts) {
+  if (conflicts < kConflictsBeforeTurn) return {};
+  return std::chrono::milliseconds(1 << std::min(conflicts - kConflictsBeforeTurn, 9));
+}
+
+void BackOff::pause() {
+  engine_.env().sleep(pause_after(++conflicts_, engine_.env()));
+  if (const auto turn = turn_after(conflicts_); turn.count() > 0) engine_.go_first(turn);
 }
 
 }  // namespace ashlar

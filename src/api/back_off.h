@@ -2,20 +2,22 @@
 #pragma once
 
 #include "db/engine.h"
-#include "txn/delegate.h"
 
 namespace ashlar {
+
+// The random pause after so many conflicts in a row, and the length of the next attempt's write
+// turn (db/write/write_turn.h), which is 0 for the first few.
+std::chrono::microseconds pause_after(int conflicts, Env& env);
+std::chrono::milliseconds turn_after(int conflicts);
 
 // Ownership: the engine must outlive it.
 // Threads:   that which made it.
 class BackOff {
  public:
-  explicit BackOff(Engine& engine) : engine_(&engine) {}
-  // Exactly one of the two is null.
-  BackOff(Engine* engine, rpc::Delegate* delegate) : engine_(engine), delegate_(delegate) {}
+  explicit BackOff(Engine& engine) : engine_(engine) {}
   // Whichever way the attempts have ended, nobody waits for them any more.
   ~BackOff() {
-    if (conflicts_ > 0) end_turn();
+    if (conflicts_ > 0) engine_.end_turn();
   }
   BackOff(const BackOff&) = delete;
   BackOff& operator=(const BackOff&) = delete;
@@ -26,10 +28,7 @@ class BackOff {
   int conflicts() const { return conflicts_; }
 
  private:
-  void end_turn() noexcept;
-
-  Engine* const engine_;
-  rpc::Delegate* const delegate_ = nullptr;
+  Engine& engine_;
   int conflicts_ = 0;
 };
 

@@ -21,6 +21,7 @@
 #include "care/backup.h"
 #include "db/begun_commit.h"
 #include "db/engine.h"
+#include "env/posix/posix_env.h"
 #include "filter/filter_limits.h"
 #include "index/index_catalogue.h"
 #include "index/indexed_write.h"
@@ -472,14 +473,29 @@ Status Database::expire(std::string_view key, std::chrono::system_clock::time_po
 
 Transaction Database::begin(const TransactionOptions& options) {
   if (engine_ == nullptr) [[unlikely]]
-    return parts_->delegate->begin(options);
+    return parts_->delegate->begin(options, 0);
   return parts_->bypass_check.begin(*engine_, options, parts_->indexes.get());
+}
+
+std::chrono::microseconds Database::pause_after(int conflicts) {
+  return ashlar::pause_after(conflicts, *real_env());
+}
+
+Transaction Database::begin_after(int conflicts, const TransactionOptions& options) {
+  const std::chrono::milliseconds turn = turn_after(conflicts);
+  if (turn.count() == 0 || options.read_only) return begin(options);
+  if (engine_ == nullptr) return parts_->delegate->begin(options, conflicts);
+  if (!engine_->is_inherited()) engine_->go_first(turn);
+  Transaction transaction = begin(options);
+  DatabaseInternals::state(transaction)->adopt_turn();
+  return transaction;
 }
 
 Status Database::begin_transaction(const TransactionOptions& options) {
   ASHLAR_TRY(require_unbound());
-  ASHLAR_TRY_ASSIGN(Transaction begun, engine_ != nullptr ? Result<Transaction>(begin(options))
-                                                          : parts_->delegate->try_begin(options));
+  ASHLAR_TRY_ASSIGN(Transaction begun, engine_ != nullptr
+                                           ? Result<Transaction>(begin(options))
+                                           : parts_->delegate->try_begin(options, 0));
   parts_->thread_transactions().bind(std::move(begun), options);
   return {};
 }
@@ -527,11 +543,14 @@ Status Database::run_attempts(const TransactionOptions& options,
                               const std::function<Status(Transaction&)>& body) {
   constexpr int kMostConflicts = 100;
   ASHLAR_TRY(require_unbound());
-  for (BackOff back_off(engine_, parts_->delegate.get());; back_off.pause()) {
-    Transaction transaction = begin(options);
+  Env& env = engine_ != nullptr ? engine_->env() : *real_env();
+  for (int conflicts = 0;; env.sleep(ashlar::pause_after(++conflicts, env))) {
+    Transaction transaction = begin_after(conflicts, options);
+    // A body that writes through the database must not wait for its own turn.
+    if (const auto& state = DatabaseInternals::state(transaction)) state->lend_turn();
     Status done = body(transaction);
     if (done.ok() && transaction.is_open()) done = transaction.commit();
-    if (!done.is(StatusCode::kConflict) || back_off.conflicts() == kMostConflicts) return done;
+    if (!done.is(StatusCode::kConflict) || conflicts == kMostConflicts) return done;
   }
 }
 

@@ -347,6 +347,7 @@ std::unique_ptr<redis::Clustering> make_cluster_node() {
 void add_cluster_commands(redis::CommandTable* table) {
   add_discovery_commands(table);
   add_script_broadcast(table);
+  add_turn_broadcast(table);
   add_operator_commands(table);
   add_peer_commands(table);
   add_wide_queries(table);

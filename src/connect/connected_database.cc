@@ -33,8 +33,8 @@ class ConnectedDatabase final : public rpc::DatabaseDelegate {
   }
   Database* direct_writer() override { return is_read_only_ ? nullptr : direct_reader(nullptr); }
   ThreadTransactions& bound() override { return process().bound; }
-  Transaction begin(const TransactionOptions& options) override;
-  Result<Transaction> try_begin(const TransactionOptions& options) override;
+  Transaction begin(const TransactionOptions& options, int conflicts) override;
+  Result<Transaction> try_begin(const TransactionOptions& options, int conflicts) override;
   Snapshot snapshot() override;
   Result<ChangeFeed> changes(const ChangeOptions& options) override {
     return open_polling_feed(*this, options);
@@ -121,15 +121,15 @@ rpc::Scan ConnectedDatabase::scan(const Call& call) {
   return {std::make_unique<remote::OwnedCursor>(std::move(rows))};
 }
 
-Result<Transaction> ConnectedDatabase::try_begin(const TransactionOptions& options) {
-  if (!is_read_only_) return process().endpoint->begin(options);
+Result<Transaction> ConnectedDatabase::try_begin(const TransactionOptions& options, int conflicts) {
+  if (!is_read_only_) return process().endpoint->begin(options, conflicts);
   TransactionOptions reading = options;
   reading.read_only = true;
-  return process().endpoint->begin(reading);
+  return process().endpoint->begin(reading, 0);
 }
 
-Transaction ConnectedDatabase::begin(const TransactionOptions& options) {
-  Result<Transaction> begun = try_begin(options);
+Transaction ConnectedDatabase::begin(const TransactionOptions& options, int conflicts) {
+  Result<Transaction> begun = try_begin(options, conflicts);
   if (begun.ok()) return *std::move(begun);
   return remote::make_transaction(remote::failed_counterpart(begun.status()), options);
 }

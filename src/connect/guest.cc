@@ -105,8 +105,8 @@ class GuestTransaction final : public rpc::Delegate {
       : link_(std::move(link)), slots_(slots), slot_(slots.take()), code_of_loss_(code_of_loss) {}
   ~GuestTransaction() override { link_->release(object_); }
 
-  Status begin(const TransactionOptions& options) {
-    const Call call{.method = Method::kBegin, .transaction = &options};
+  Status begin(const TransactionOptions& options, int conflicts) {
+    const Call call{.method = Method::kBegin, .number = conflicts, .transaction = &options};
     ASHLAR_TRY_ASSIGN(const auto opened, rpc::value_in<rpc::Opened>(link_->run(0, call)));
     object_ = opened.object;
     validates_reads_ = remote::validates_reads(options);
@@ -171,12 +171,12 @@ rpc::Scan Guest::scan(const Call& call) {
   return GuestCursor::open(link_, 0, call, StatusCode::kAborted);
 }
 
-Result<Transaction> Guest::begin(const TransactionOptions& options) {
+Result<Transaction> Guest::begin(const TransactionOptions& options, int conflicts) {
   TransactionOptions sent = options;
   sent.durability = options.durability.value_or(durability_);
   auto transaction =
       std::make_shared<GuestTransaction>(link_, slots_, remote::code_of_loss(options));
-  ASHLAR_TRY(transaction->begin(sent));
+  ASHLAR_TRY(transaction->begin(sent, conflicts));
   return remote::make_transaction(std::move(transaction), options);
 }
 

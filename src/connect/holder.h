@@ -26,8 +26,8 @@ class Holder final : public Endpoint {
     return execute_on_holder(*database_, receipts_, call);
   }
   rpc::Scan scan(const Call& call) override { return open_cursor(*database_, call); }
-  Result<Transaction> begin(const TransactionOptions& options) override {
-    return database_->begin(options);
+  Result<Transaction> begin(const TransactionOptions& options, int conflicts) override {
+    return database_->begin_after(conflicts, options);
   }
   Result<Snapshot> snapshot() override { return database_->snapshot(); }
   Database* local() override { return database_.get(); }

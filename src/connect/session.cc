@@ -89,7 +89,7 @@ Result<Answer> Session::open(const Call& call) {
   auto source = std::make_shared<Source>();
   rpc::Opened opened;
   if (call.method == Method::kBegin) {
-    source->transaction = database_.begin(*call.transaction);
+    source->transaction = database_.begin_after(static_cast<int>(call.number), *call.transaction);
   } else {
     opened.sequence = source->snapshot.emplace(database_.snapshot()).sequence();
   }

@@ -192,8 +192,8 @@ rpc::Scan SharedFolder::scan(const Call& call) {
   return on_route([&](Endpoint& route) { return route.scan(call); });
 }
 
-Result<Transaction> SharedFolder::begin(const TransactionOptions& options) {
-  return on_route([&](Endpoint& route) { return route.begin(options); });
+Result<Transaction> SharedFolder::begin(const TransactionOptions& options, int conflicts) {
+  return on_route([&](Endpoint& route) { return route.begin(options, conflicts); });
 }
 
 Result<Snapshot> SharedFolder::snapshot() {

@@ -27,7 +27,7 @@ class SharedFolder final : public Endpoint {
   Status reach() override;
   Result<Answer> run(const Call& call) override;
   rpc::Scan scan(const Call& call) override;
-  Result<Transaction> begin(const TransactionOptions& options) override;
+  Result<Transaction> begin(const TransactionOptions& options, int conflicts) override;
   Result<Snapshot> snapshot() override;
   Database* local() override { return local_.load(std::memory_order_acquire); }
   Status close() override;

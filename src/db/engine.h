@@ -144,6 +144,7 @@ class Engine {
   void count_conflict() { counters_.conflicts.fetch_add(1, std::memory_order_relaxed); }
   void go_first(std::chrono::milliseconds time) { commits_.go_first(time); }
   void end_turn() noexcept { commits_.end_turn(); }
+  WriteTurn& write_turn() { return commits_.write_turn(); }
   // Adds a set to the commit, after writing a huge value to a value file of its own. key and value
   // have been checked and must outlive the commit, which is that of a BegunCommit.
   Status add_set(std::string_view key, std::string_view value, uint64_t expires_at_ms,

@@ -26,7 +26,8 @@ inline Status uncertain(std::string_view cause) {
 // Threads: any.
 class Endpoint : public rpc::Delegate {
  public:
-  virtual Result<Transaction> begin(const TransactionOptions& options) = 0;
+  // As Database::begin_after().
+  virtual Result<Transaction> begin(const TransactionOptions& options, int conflicts) = 0;
   virtual Result<Snapshot> snapshot() = 0;
   // Establishes the first connection. Without this call, the first use does so.
   virtual Status reach() { return {}; }

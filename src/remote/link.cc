@@ -1,11 +1,12 @@
 #include "remote/link.h"
 
 #include <algorithm>
-#include <random>
 #include <thread>
 #include <utility>
 
+#include "api/back_off.h"
 #include "base/try.h"
+#include "env/posix/posix_env.h"
 #include "remote/handles.h"
 #include "remote/server_errors.h"
 
@@ -19,7 +20,6 @@ constexpr milliseconds kInterruptGrace{1000};
 constexpr int kMostNodesTried = 5;
 // On a folder these calls never fail with a conflict, so the limit is far beyond a busy key's.
 constexpr int kMostConflicts = 1000;
-constexpr unsigned kLongestConflictPauseMs = 20;
 
 Request keyed_request(Words words, bool is_read) {
   const int slot = redis::hash_slot(words[1]);
@@ -355,10 +355,11 @@ Status Link::begin(const TransactionOptions& options, uint64_t* sequence) {
   if (options.isolation == Isolation::kSnapshot) words.emplace_back("SNAPSHOT");
   if (options.immediate_uniqueness) words.emplace_back("IMMEDIATE");
   const std::size_t required = words.size();
+  if (!turn_id_.empty()) words.insert(words.end(), {"TURN", turn_id_});
   if (options.read_only && (takes_snapshots() || is_gateway_)) words.emplace_back("READONLY");
   if (sequence != nullptr) words.emplace_back("SEQUENCE");
   Result<Reply> reply = send_begin(words);
-  // A server of release 0.2.0 lacks the last two options.
+  // A server of release 0.2.0 lacks the last three options.
   if (reply.ok() && words.size() > required && is_untagged(status_of(*reply))) {
     words.resize(required);
     reply = send_begin(words);
@@ -370,7 +371,35 @@ Status Link::begin(const TransactionOptions& options, uint64_t* sequence) {
   return {};
 }
 
+// A server of release 0.3.0 has no turns, and a user may lack the permission.
+bool Link::request_turn(milliseconds time) {
+  const Result<Reply> reply = router_->call(
+      {.words = {"ASH.TURN", turn_id_, std::to_string(time.count())}, .is_repeatable = true});
+  return reply.ok() && reply->number == 1;
+}
+
+void Link::end_turn() {
+  if (!turn_id_.empty()) request_turn({});
+  turn_id_.clear();
+}
+
+Status Link::begin_after(int conflicts, const TransactionOptions& options) {
+  if (const milliseconds turn = turn_after(conflicts); turn.count() > 0) {
+    turn_id_ = std::to_string(1 + real_env()->random() % INT64_MAX);
+    if (!request_turn(turn)) turn_id_.clear();
+  }
+  Status status = begin(options);
+  if (!status.ok()) end_turn();
+  return status;
+}
+
 Status Link::commit() {
+  Status status = send_commit();
+  end_turn();
+  return status;
+}
+
+Status Link::send_commit() {
   if (!transaction_) return no_open_transaction();
   const OpenTransaction ended = *std::move(transaction_);
   transaction_.reset();
@@ -393,6 +422,7 @@ Status Link::commit() {
 
 Status Link::rollback() {
   if (!std::exchange(transaction_, std::nullopt)) return no_open_transaction();
+  end_turn();
   if (pinned_ == nullptr) return {};
   const Result<Reply> reply = pinned_->call({"ASH.ROLLBACK"});
   if (!reply.ok() || client::is_error(*reply)) pinned_.reset();  // which rolls back too
@@ -418,7 +448,7 @@ Status Link::rollback_to(std::string_view name) {
 Status Link::transact(const std::function<Status()>& body) {
   if (transaction_) return body();
   for (int conflicts = 0;; ++conflicts) {
-    ASHLAR_TRY(begin({}));
+    ASHLAR_TRY(begin_after(conflicts, {}));
     Status status = body();
     if (status.ok()) {
       status = commit();
@@ -426,7 +456,7 @@ Status Link::transact(const std::function<Status()>& body) {
       (void)rollback();
     }
     if (!status.is(StatusCode::kConflict) || conflicts == kMostConflicts) return status;
-    std::this_thread::sleep_for(milliseconds(std::random_device()() % kLongestConflictPauseMs));
+    std::this_thread::sleep_for(Database::pause_after(conflicts + 1));
   }
 }
 

@@ -70,6 +70,7 @@ class Link {
   // As in Database. In a cluster a transaction lives on the node of its first key.
   // *sequence gets that of its snapshot, or 0 from a server of release 0.2.0.
   Status begin(const TransactionOptions& options, uint64_t* sequence = nullptr);
+  Status begin_after(int conflicts, const TransactionOptions& options);
   Status commit();
   Status rollback();
   Status savepoint(std::string_view name);
@@ -104,6 +105,9 @@ class Link {
   Result<std::vector<Reply>> send_pinned(std::span<const Request> requests);
   Status find_leader_for(const Request& request);
   Status move_to_node_of(const Request& request, const OpenTransaction& open);
+  Status send_commit();
+  bool request_turn(std::chrono::milliseconds time);
+  void end_turn();
   Status control(Words words);
 
   const Settings settings_;
@@ -111,6 +115,7 @@ class Link {
   std::unique_ptr<client::Router> router_;
   std::unique_ptr<client::Connection> pinned_;  // of the open or the last transaction
   std::optional<OpenTransaction> transaction_;
+  std::string turn_id_;  // of the write turn that it holds, or empty
   int selected_;
   bool is_gateway_ = false;
   std::size_t gateways_left_behind_ = 0;

@@ -105,7 +105,6 @@ Result<std::shared_ptr<Link>> Server::link_of(const Transaction& transaction) {
 }
 
 Result<Answer> Server::run(const Call& call) {
-  if (call.method == Method::kGoFirst) return Answer();  // a server has no write turns
   ASHLAR_TRY_ASSIGN(auto link, lease());
   Result<Answer> answer = run_on(*link, call);
   if (answer.ok()) ASHLAR_TRY(make_durable(*link, call.write.durability));
@@ -127,9 +126,9 @@ rpc::Scan Server::scan(const Call& call) {
   return scan_with(fetch, call, {});
 }
 
-Result<Transaction> Server::begin(const TransactionOptions& options) {
+Result<Transaction> Server::begin(const TransactionOptions& options, int conflicts) {
   ASHLAR_TRY_ASSIGN(auto link, lease());
-  ASHLAR_TRY(link->begin(options));
+  ASHLAR_TRY(link->begin_after(conflicts, options));
   return make_transaction(std::make_shared<ServerTransaction>(std::move(link), options), options);
 }
 

@@ -55,6 +55,18 @@ void TransactionState::end() {
   if (!snapshot_) return;
   snapshot_.reset();
   if (has_own_hold_) engine_.release(&hold_);
+  lend_turn();
+  if (has_turn_) engine_.end_turn();
+}
+
+void TransactionState::adopt_turn() {
+  has_turn_ = true;
+  engine_.write_turn().hand_over(WriteTurn::this_thread(), reinterpret_cast<uintptr_t>(this));
+}
+
+void TransactionState::lend_turn() {
+  if (!has_turn_) return;
+  engine_.write_turn().hand_over(reinterpret_cast<uintptr_t>(this), WriteTurn::this_thread());
 }
 
 void TransactionState::read_like(const TransactionState& other) {
@@ -339,6 +351,7 @@ Status TransactionState::commit_to(CommitRelay* relay) {
   if (status.ok()) status = settle_contested();
   // Reads alone are those of the snapshot: serialized where it was taken.
   if (status.ok() && !writes_.empty()) {
+    lend_turn();
     BegunCommit begun(engine_, *rules_);
     Commit& commit = *begun;
     status = writes_.fill(engine_, &commit);

@@ -46,6 +46,12 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
     validates_expiry_ = validates && !options_.read_only;
   }
 
+  // Takes over the calling thread's write turn, if it has one, until the transaction ends. Any
+  // thread can then commit it.
+  void adopt_turn();
+  // Gives that turn to the calling thread, which must be the one that ends the transaction.
+  void lend_turn();
+
   // Makes a read-only transaction read at an older snapshot, which must outlive it.
   void read_at(const Snapshot& snapshot) { snapshot_.emplace(snapshot.sequence(), nullptr); }
   // Makes it read at the snapshot and the time of `other`, which must stay open meanwhile.
@@ -183,6 +189,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   int open_changes_ = 0;                                       // nested calls of all_or_nothing()
   bool was_logged_ = false;
   bool validates_expiry_ = false;
+  bool has_turn_ = false;
   bool has_own_hold_ = true;
 };
 

@@ -114,18 +114,15 @@ class AshlarLevel extends Store {
   }
 
   begin(options) {
-    return whenOpen(this, async () => {
-      const transaction = new Transaction(this, options);
-      await transaction.open();
-      return transaction;
-    });
+    return this.#beginAfter(0, options);
   }
 
   async transaction(body, options) {
     if (typeof body !== "function") throw invalid("the transaction's body must be a function");
     const { retries = DEFAULT_RETRIES, ...settings } =
       knownOptions(options, [...Transaction.OPTIONS, "retries"]);
-    return this.#retries.run(() => this.#attempt(body, settings), wholeNumber(retries, "retries"));
+    return this.#retries.run((conflicts) => this.#attempt(conflicts, body, settings),
+      wholeNumber(retries, "retries"));
   }
 
   changes(options) {
@@ -217,8 +214,16 @@ class AshlarLevel extends Store {
     if (state !== "ready") await this.rebuildIndex(name);
   }
 
-  async #attempt(body, settings) {
-    const transaction = await this.begin(settings);
+  #beginAfter(conflicts, options) {
+    return whenOpen(this, async () => {
+      const transaction = new Transaction(this, options, conflicts);
+      await transaction.open();
+      return transaction;
+    });
+  }
+
+  async #attempt(conflicts, body, settings) {
+    const transaction = await this.#beginAfter(conflicts, settings);
     try {
       const result = await transaction[kWatch].runBody(body, transaction);
       // Closing the database also ends the transaction, and then commit() must fail.

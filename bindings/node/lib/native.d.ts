@@ -64,7 +64,8 @@ export function close(database: Handle): Promise<void>;
 export function snapshot(database: Handle): Handle;
 export function releaseSnapshot(snapshot: Handle): void;
 export function begin(database: Handle, serializable: boolean, readOnly: boolean, onDisk: OnDisk,
-  timeout: number): Handle;
+  timeout: number, conflicts: number): Handle;
+export function pauseAfter(conflicts: number): number;
 export function end(transaction: Handle, commits: boolean): Promise<void>;
 export function savepoint(transaction: Handle, name: string): Promise<void>;
 export function rollbackTo(transaction: Handle, name: string): Promise<void>;

@@ -1,4 +1,5 @@
-// Runs transactions again after a conflict.
+// Runs transactions again after a conflict. The library chooses the pauses, and makes other writers
+// wait for an attempt that follows several conflicts.
 //
 // Conflicting transactions retry one at a time, and new ones wait for the current turn to end.
 // Otherwise n transactions on one key would take n * n / 2 attempts, and a caller that commits in a
@@ -6,8 +7,8 @@
 "use strict";
 
 const { setTimeout: sleep } = require("node:timers/promises");
+const native = require("./native");
 
-const MAXIMUM_PAUSE_MS = 20;
 // A turn has a time limit, because a transaction's body may wait for another transaction.
 const MAXIMUM_TURN_MS = 100;
 
@@ -21,12 +22,12 @@ class Retries {
     try {
       for (let conflicts = 0; ; conflicts++) {
         try {
-          return await attempt();
+          return await attempt(conflicts);
         } catch (error) {
           if (error?.code !== "ASHLAR_CONFLICT" || conflicts === retries) throw error;
         }
         if (turn === undefined || turn !== this.#current) turn = await this.#takeTurn();
-        else await sleep(Math.random() * Math.min(2 ** conflicts, MAXIMUM_PAUSE_MS));
+        else await sleep(native.pauseAfter(conflicts + 1) / 1000);
       }
     } finally {
       turn?.end();

@@ -36,15 +36,16 @@ class Transaction extends Store {
   #commits = false;
   #commitError;
 
-  constructor(db, options) {
+  constructor(db, options, conflicts) {
     const given = knownOptions(options, Transaction.OPTIONS);
-    /** @type {[boolean, boolean, boolean | undefined, number]} */
+    /** @type {[boolean, boolean, boolean | undefined, number, number]} */
     const settings = [
       choice(given.isolation ?? "serializable", "isolation",
         { serializable: true, snapshot: false }),
       Boolean(given.readOnly),
       onDisk(given),
       wholeNumber(given.timeout ?? 0, "timeout"),
+      conflicts,
     ];
     super({ implicitSnapshots: false, additionalMethods: Transaction.#METHODS },
       { keyEncoding: db.keyEncoding(), valueEncoding: db.valueEncoding() });

@@ -87,17 +87,24 @@ napi_value release_snapshot(const Call& call) {
   return nullptr;
 }
 
-// (database, serializable, readOnly, onDisk, ageLimit) -> handle
+// (conflicts) -> microseconds
+napi_value pause_after(const Call& call) {
+  return call.js.count(Database::pause_after(static_cast<int>(call[0].integer())).count());
+}
+
+// (database, serializable, readOnly, onDisk, ageLimit, conflicts) -> handle
 napi_value begin_transaction(const Call& call) {
   const TransactionOptions options{
       .isolation = call[1].boolean() ? Isolation::kSerializable : Isolation::kSnapshot,
       .read_only = call[2].boolean(),
       .durability = durability_of(call[3]),
       .age_limit = std::chrono::milliseconds(call[4].integer())};
+  const auto conflicts = static_cast<int>(call[5].integer());
   Source source = call.source();
-  source.transaction = std::make_shared<Transaction>(source.database().begin(options));
+  source.transaction =
+      std::make_shared<Transaction>(source.database().begin_after(conflicts, options));
   const Handle handle = call.addon.add(std::move(source));
-  call.addon.sources[handle].transaction_queue = handle;
+  call.addon.sources[handle].transaction_queue = conflicts > 0 ? kRetryQueues + handle : handle;
   return call.js.count(handle);
 }
 
@@ -206,6 +213,7 @@ std::span<const Export> database_exports() {
       {"close", close_store},
       {"snapshot", take_snapshot},
       {"releaseSnapshot", release_snapshot},
+      {"pauseAfter", pause_after},
       {"begin", begin_transaction},
       {"end", end_transaction},
       {"savepoint", call_with_savepoint<&Transaction::savepoint>},

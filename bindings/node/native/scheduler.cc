@@ -148,7 +148,8 @@ void Scheduler::start_thread(Job& job) const {
 void Scheduler::start(Job job) {
   const auto position = jobs_.insert(jobs_.end(), std::move(job));
   position->position = position;
-  if (position->queue == kWaitingQueue) return start_thread(*position);
+  if (position->queue == kWaitingQueue || position->queue >= kRetryQueues)
+    return start_thread(*position);
   check(napi_create_async_work(js_.env, nullptr, js_.ascii("ashlar"), execute, complete, &*position,
                                &position->handle));
   check(napi_queue_async_work(js_.env, position->handle));

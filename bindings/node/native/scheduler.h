@@ -34,6 +34,9 @@ inline constexpr QueueId kGetQueue = -1;   // point reads, in parallel
 inline constexpr QueueId kSlowQueue = -2;  // each task is a job of its own
 // Each task has a thread of its own, since four idle change feeds would occupy the whole pool.
 inline constexpr QueueId kWaitingQueue = -3;
+// Added to the queue of a retried transaction, whose jobs then get threads of their own. It may
+// hold the write turn, while commits that wait for it occupy the whole pool.
+inline constexpr QueueId kRetryQueues = QueueId{1} << 62;
 
 // A read without a snapshot. The first thread that waits for it runs it, so a write can wait for
 // earlier reads even if the pool has no free thread.
@@ -95,8 +98,8 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
     QueueId queue = 0;
     std::vector<Task> tasks{};
     std::vector<PendingRead> earlier_reads{};
-    napi_async_work handle = nullptr;  // null in kWaitingQueue
-    std::thread thread{};              // only in kWaitingQueue
+    napi_async_work handle = nullptr;  // on the pool
+    std::thread thread{};              // otherwise
     std::list<Job>::iterator position{};
   };
 

@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import os
 import pathlib
-import random
 import time
 from collections.abc import Callable
 from datetime import timedelta
@@ -25,8 +24,6 @@ T = TypeVar("T")
 
 LOCK_POLL_SECONDS = 0.02
 INDEX_POLL_SECONDS = 0.02
-FIRST_RETRY_PAUSE_SECONDS = 0.0001
-LONGEST_RETRY_PAUSE_SECONDS = 0.02
 
 
 def open(path: Path, *, durability: Durability = "disk", memory_budget: int | None = None,
@@ -143,8 +140,12 @@ class Database(Documents):
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Transaction:
         """Begin a transaction. Only calls on the returned object are part of it."""
+        return self._begin_after(0, isolation, read_only, durability, timeout)
+
+    def _begin_after(self, conflicts: int, isolation: Isolation, read_only: bool,
+                     durability: Durability | None, timeout: Duration | None) -> Transaction:
         transaction = Transaction()
-        transaction._begin(self, isolation, read_only, durability, timeout, False)
+        transaction._begin(self, isolation, read_only, durability, timeout, False, conflicts)
         if not read_only:
             self._router.watch(transaction)
         return transaction
@@ -154,19 +155,16 @@ class Database(Documents):
                  timeout: Duration | None = None) -> T:
         """Return body(transaction) after committing it. After a conflict, `body` runs again."""
         self._require_no_transaction()
-        pause = FIRST_RETRY_PAUSE_SECONDS
+        conflicts = 0
         while True:
             try:
-                with self.transaction(isolation=isolation, durability=durability,
-                                      timeout=timeout) as transaction:
-                    return body(transaction)
+                with self._begin_after(conflicts, isolation, False, durability, timeout) as attempt:
+                    return body(attempt)
             except ConflictError:
-                if retries <= 0:
+                if conflicts >= retries:
                     raise
-            retries -= 1
-            # SystemRandom leaves the sequence of a seeded program alone.
-            time.sleep(random.SystemRandom().uniform(0, pause))
-            pause = min(2 * pause, LONGEST_RETRY_PAUSE_SECONDS)
+            conflicts += 1
+            time.sleep(self._pause_after(conflicts))  # gevent lets other greenlets run meanwhile
 
     def snapshot(self) -> Snapshot:
         snapshot = Snapshot()

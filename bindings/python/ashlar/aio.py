@@ -10,8 +10,6 @@ from __future__ import annotations
 import asyncio
 import functools
 import pathlib
-import random
-import time
 from collections.abc import Awaitable, Callable
 from typing import Any, ParamSpec, TypeVar
 
@@ -95,6 +93,8 @@ class Database(Documents):
             raise TypeError("use `await ashlar.aio.connect(target)` to open a database")
         super().__init__(database, Pool(THREADS_PER_DATABASE), True)
         self._transacting_tasks = 0
+        # A retry may hold the write turn, while writes that wait for it occupy the other threads.
+        self._retry_runner = Pool(THREADS_PER_DATABASE)
 
     create_index = threaded(_database.Database.create_index)
     drop_index = threaded(_database.Database.drop_index)
@@ -135,6 +135,7 @@ class Database(Documents):
         # The queries that it must stop may occupy all of the database's threads.
         await Pool(1).run(self._blocking.close, cancellable=False)
         self._runner.stop()
+        self._retry_runner.stop()
 
     aclose = close
 
@@ -142,11 +143,16 @@ class Database(Documents):
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Opening[Transaction]:
         """Begin a transaction. Only calls on the returned object are part of it."""
+        return self._begin_after(0, isolation, read_only, durability, timeout)
+
+    def _begin_after(self, conflicts: int, isolation: Isolation, read_only: bool,
+                     durability: Durability | None,
+                     timeout: Duration | None) -> Opening[Transaction]:
         async def begin() -> Transaction:
-            transaction = await self._runner.run(lambda: Transaction(
-                self._blocking.transaction(isolation=isolation, read_only=read_only,
-                                           durability=durability, timeout=timeout),
-                SerialQueue(self._runner), read_only))
+            runner = self._retry_runner if conflicts else self._runner
+            transaction = await runner.run(lambda: Transaction(
+                self._blocking._begin_after(conflicts, isolation, read_only, durability, timeout),
+                SerialQueue(runner), read_only))
             if not read_only:
                 self._blocking._router.watch(transaction._blocking)  # in the caller's context
             return transaction
@@ -157,23 +163,20 @@ class Database(Documents):
                        isolation: Isolation = "serializable", durability: Durability | None = None,
                        timeout: Duration | None = None) -> T:
         """Return `await body(transaction)` after committing. After a conflict, it runs again."""
-        pause = 0.0
+        conflicts = 0
         while True:
-            start = time.monotonic()
             self._transacting_tasks += 1
             try:
-                async with self.transaction(isolation=isolation, durability=durability,
-                                            timeout=timeout) as transaction:
+                async with self._begin_after(conflicts, isolation, False, durability,
+                                             timeout) as transaction:
                     return await body(transaction)
             except ConflictError:
-                if retries <= 0:
+                if conflicts >= retries:
                     raise
-                retries -= 1
+                conflicts += 1
                 # Thousands of tasks may compete, so the pauses must grow with their number.
-                duration = time.monotonic() - start
-                longest = self._transacting_tasks * _database.LONGEST_RETRY_PAUSE_SECONDS
-                pause = max(duration, min(2 * pause, longest))
-                await asyncio.sleep(random.SystemRandom().uniform(0, pause))
+                pause = self._blocking._pause_after(conflicts)
+                await asyncio.sleep(self._transacting_tasks * pause)
             finally:
                 self._transacting_tasks -= 1
 

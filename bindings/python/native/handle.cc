@@ -135,9 +135,9 @@ Ref become_raw_view(PyObject* self, PyObject* arguments) {
 Ref begin_transaction(PyObject* self, PyObject* arguments) {
   PyObject *parent, *durability, *timeout;
   const char* isolation;
-  int read_only, binds;
-  parse(arguments, "O!spOOp:transaction", handle_type, &parent, &isolation, &read_only, &durability,
-        &timeout, &binds);
+  int read_only, binds, conflicts = 0;
+  parse(arguments, "O!spOOp|i:transaction", handle_type, &parent, &isolation, &read_only,
+        &durability, &timeout, &binds, &conflicts);
   const TransactionOptions options{.isolation = to_isolation(isolation),
                                    .read_only = read_only != 0,
                                    .durability = to_durability(durability),
@@ -149,15 +149,24 @@ Ref begin_transaction(PyObject* self, PyObject* arguments) {
   begun->is_bound = binds != 0;
   begun->set_needs_routing(!options.read_only);
   const auto begin = [&] {
-    begun->transaction = std::make_unique<Transaction>(connection.database->begin(options));
+    begun->transaction =
+        std::make_unique<Transaction>(connection.database->begin_after(conflicts, options));
     return true;
   };
-  // After open(), beginning takes a snapshot and never waits, so it keeps the GIL.
-  connection.survives_fork() ? Call::run({connection}, begin) : begin();
+  // After open(), a first attempt takes a snapshot and never waits, so it keeps the GIL.
+  connection.survives_fork() || conflicts > 0 ? Call::run({connection}, begin) : begin();
   Handle& handle = attach(self, handle_of(parent).connection);
   handle.transaction = std::move(begun);
   handle.codec = handle_of(parent).codec.copy();
   return Ref::none();
+}
+
+// Returns seconds.
+Ref pause_after(PyObject*, PyObject* arguments) {
+  int conflicts;
+  parse(arguments, "i", &conflicts);
+  const std::chrono::duration<double> pause = Database::pause_after(conflicts);
+  return Ref(PyFloat_FromDouble(pause.count()));
 }
 
 // Returns work(Transaction&).
@@ -236,6 +245,7 @@ Ref make_handle_type() {
       method<require_open>("_require_open", METH_NOARGS),
       method<become_raw_view>("_view"),
       method<begin_transaction>("_begin"),
+      method<pause_after>("_pause_after"),
       method<end_transaction>("_end"),
       method<was_used>("_was_used", METH_NOARGS),
       method<take_unreported_writes>("_take_unreported_writes", METH_NOARGS),

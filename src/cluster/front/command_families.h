@@ -14,6 +14,8 @@ void add_discovery_commands(redis::CommandTable* table);
 redis::InfoFields describe_role(const ClusterView& view);
 // SCRIPT LOAD and SCRIPT FLUSH for all nodes.
 void add_script_broadcast(redis::CommandTable* table);
+// ASH.TURN for all nodes.
+void add_turn_broadcast(redis::CommandTable* table);
 // ASH.CLUSTER, for operators.
 void add_operator_commands(redis::CommandTable* table);
 // ASH.META and ASH.RAFT, which nodes send each other.

@@ -73,6 +73,7 @@ struct OpenTransaction {
   bool is_serializable = true;
   bool is_read_only = false;
   bool has_immediate_uniqueness = false;
+  uint64_t turn_id = 0;  // of the ASH.TURN during which it may commit
   // In a cluster, from its first key on.
   std::optional<uint32_t> group;
   int slot = -1;

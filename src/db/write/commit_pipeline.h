@@ -97,6 +97,7 @@ class CommitPipeline {
   void go_first(std::chrono::milliseconds time);
   // That ends now, if the calling thread is the one who goes first.
   void end_turn() noexcept { write_turn_.end(); }
+  WriteTurn& write_turn() { return write_turn_; }
   // True if a kProcess commit of this size, made now by the calling thread, might sleep or fail.
   // Never waits. The answer holds only while no other thread commits.
   bool may_stall_writer(std::size_t commit_bytes) const ASHLAR_UNCHECKED_LOCKING;

@@ -5,31 +5,42 @@
 
 namespace ashlar {
 
-void WriteTurn::take(std::chrono::milliseconds time) {
+WriteTurn::Holder WriteTurn::this_thread() {
+  thread_local char marker = 0;
+  return reinterpret_cast<uintptr_t>(&marker);
+}
+
+bool WriteTurn::take(std::chrono::milliseconds time, Holder holder) {
   const uint64_t now = env_.monotonic_ns();
   uint64_t ends = ends_ns_.load();
-  if (ends > now) return;
+  if (ends > now) return false;
   if (ends != 0) expire(std::exchange(ends, 0));
-  if (now < next_ns_.load()) return;
+  if (now < next_ns_.load()) return false;
   const std::chrono::nanoseconds longest = std::min(time, kLongest);
   const auto lasts = static_cast<uint64_t>(longest.count());
   // Between the two, its last holder may still pass for this one.
-  if (ends_ns_.compare_exchange_strong(ends, now + lasts)) {
-    holder_.store(std::this_thread::get_id());
-    lasts_ns_.store(lasts);
-  }
+  if (!ends_ns_.compare_exchange_strong(ends, now + lasts)) return false;
+  holder_.store(holder);
+  lasts_ns_.store(lasts);
+  return true;
 }
 
-void WriteTurn::end_mine() noexcept {
-  if (holder_.load() == std::this_thread::get_id()) ends_ns_.store(0);
+void WriteTurn::end(Holder holder) noexcept {
+  if (holder_.load() == holder) ends_ns_.store(0);
+}
+
+uint64_t WriteTurn::wait_ns(Holder writer) {
+  const uint64_t ends = ends_ns_.load();
+  if (ends == 0 || holder_.load() == writer) return 0;
+  const uint64_t now = env_.monotonic_ns();
+  if (ends > now) return ends - now;
+  expire(ends);
+  return 0;
 }
 
 void WriteTurn::wait_for_others() {
   constexpr std::chrono::microseconds kPause{50};
-  if (holder_.load() == std::this_thread::get_id()) return;
-  uint64_t ends = ends_ns_.load();
-  for (; ends > env_.monotonic_ns(); ends = ends_ns_.load()) env_.sleep(kPause);
-  if (ends != 0) expire(ends);
+  while (wait_ns(this_thread()) != 0) env_.sleep(kPause);
 }
 
 void WriteTurn::expire(uint64_t ends) {

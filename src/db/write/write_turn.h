@@ -4,7 +4,6 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
-#include <thread>
 
 #include "env/env.h"
 
@@ -20,15 +19,24 @@ class WriteTurn {
   // Longer than this nobody has to wait, and only for one who has met others a dozen times.
   static constexpr std::chrono::milliseconds kLongest{512};
 
+  // Names a thread, a transaction, or a server's client.
+  using Holder = uint64_t;
+  static Holder this_thread();
+
   explicit WriteTurn(Env& env) : env_(env) {}
 
-  // Gives it to the calling thread, unless another one has it, or a holder whose time was not
+  // Gives it to `holder`, unless another one has it, or a holder whose time was not
   // enough has had it a moment ago: then others would wait for nothing again.
-  void take(std::chrono::milliseconds time);
+  bool take(std::chrono::milliseconds time, Holder holder = this_thread());
+  // These two do nothing unless the first argument names the holder.
+  void hand_over(Holder from, Holder to) noexcept { holder_.compare_exchange_strong(from, to); }
+  void end(Holder holder) noexcept;
+  // The longest that `writer` has to wait; 0 if it may commit.
+  uint64_t wait_ns(Holder writer);
   // Ends it, if it is the calling thread's.
   void end() noexcept {
     if (ends_ns_.load(std::memory_order_relaxed) != 0) [[unlikely]]
-      end_mine();
+      end(this_thread());
   }
   // Whether some thread has it, or had it and let its time run out.
   bool is_taken() const { return ends_ns_.load(std::memory_order_relaxed) != 0; }
@@ -39,7 +47,6 @@ class WriteTurn {
   }
 
  private:
-  void end_mine() noexcept;
   void wait_for_others();
 
   Env& env_;
@@ -49,7 +56,7 @@ class WriteTurn {
   std::atomic<uint64_t> ends_ns_{0};   // 0: nobody has it
   std::atomic<uint64_t> lasts_ns_{0};  // how long the last one was to last
   std::atomic<uint64_t> next_ns_{0};   // when there may be another
-  std::atomic<std::thread::id> holder_{};
+  std::atomic<Holder> holder_{0};
 };
 
 }  // namespace ashlar

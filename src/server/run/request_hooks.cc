@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "resp/numbers.h"
 #include "server/run/writer.h"
 #include "txn/transaction_state.h"
 
@@ -61,8 +62,31 @@ Status pause(const ServerState* state, Call& call) {
   return {};
 }
 
+Status turn(const ServerState* state, const std::function<void()>& poke_parking, Call& call) {
+  ASHLAR_TRY_ASSIGN(const WriteTurn::Holder id, parse_turn_id(call.args[1]));
+  ASHLAR_TRY_ASSIGN(const uint64_t duration_ms, timeout_in_milliseconds(call.args[2]));
+  RequestHooks& hooks = *state->hooks;
+  if (duration_ms == 0) hooks.turn().end(id);
+  const bool is_taken =
+      duration_ms > 0 && hooks.turn().take(std::chrono::milliseconds(duration_ms), id);
+  hooks.update();
+  poke_parking();
+  // The holder's snapshot must include the open batches.
+  if (is_taken) {
+    for (const auto& shard : state->controls.shards()) shard->writer->run_exclusively([] {});
+  }
+  call.reply.integer(is_taken ? 1 : 0);
+  return {};
+}
+
 }  // namespace
 }  // namespace hook_commands
+
+Result<WriteTurn::Holder> parse_turn_id(std::string_view argument) {
+  const int64_t id = parse_integer(argument).value_or(0);
+  if (id <= 0) return command_error("ERR the id of a turn must be a positive integer");
+  return static_cast<WriteTurn::Holder>(id);
+}
 
 void RequestHooks::update() {
   const Locked lock(mutex_);
@@ -71,6 +95,7 @@ void RequestHooks::update() {
   if (!monitors_.empty()) active |= kMonitor;
   if (state_.tunables.latency_threshold_ms != 0) active |= kLatency;
   if (state_.tunables.serves_stale_data == 0) active |= kFreshReads;
+  if (turn_.is_taken()) active |= kTurn;
   active_ = active;
 }
 
@@ -112,6 +137,22 @@ void RequestHooks::park_until_unpaused(Client& client) const {
   client.destination = Place::kParked;
 }
 
+// A blocked client is served in the batch of the write that wakes it, so it is never parked.
+bool RequestHooks::parks_for_turn(Client& client, Shard& shard) {
+  const OpenTransaction* const open = client.transaction.get();
+  const uint64_t wait_ns = turn_.wait_ns(open != nullptr ? open->turn_id : 0);
+  if (!turn_.is_taken()) update();
+  if (wait_ns == 0 || client.is_waiting) return false;
+  const bool may_commit = open != nullptr
+                              ? client.request().command->has(kOwnCommit) && !open->is_read_only
+                              : hook_commands::may_write(client, shard);
+  if (!may_commit) return false;
+  client.suspension.wake_ns = steady_ns() + wait_ns;
+  client.suspension.is_over = [this] { return !turn_.is_taken(); };
+  client.destination = Place::kParked;
+  return true;
+}
+
 Result<bool> RequestHooks::before(Client& client, Shard& shard) {
   if (client.route.is_peer || client.route.is_forwarded) return true;
   const Command& command = *client.request().command;
@@ -126,6 +167,7 @@ Result<bool> RequestHooks::before(Client& client, Shard& shard) {
     park_until_unpaused(client);
     return false;
   }
+  if (has(kTurn) && parks_for_turn(client, shard)) return false;
   client.monitor_lines.clear();  // of an attempt that was undone
   client.observer = has(kMonitor | kLatency) ? this : nullptr;
   return true;
@@ -156,6 +198,11 @@ void RequestHooks::after(Client& client, uint64_t duration_ns) {
 
 void add_hook_commands(ServerState* state, std::function<void()> poke_parking) {
   state->hooks = std::make_shared<RequestHooks>(state);
+  state->commands->add(
+      "transactions",
+      {{"ash.turn", 3, kSlow | kBroadcasts | kNoMulti | kNoTransaction, "@write", kNoKeys,
+        std::bind_front(hook_commands::turn, state, poke_parking),
+        "Briefly holds back other writes for a transaction that keeps conflicting."}});
   const auto unpause = [state, poke = std::move(poke_parking)](Call& call) {
     state->hooks->unpause();
     poke();

@@ -1,5 +1,5 @@
-// The features that look at every request, and are usually off: CLIENT PAUSE, MONITOR, the latency
-// log, and the refusal of stale reads.
+// The features that look at every request, and are usually off: CLIENT PAUSE, ASH.TURN, MONITOR,
+// the latency log, and the refusal of stale reads.
 #pragma once
 
 #include <atomic>
@@ -7,6 +7,8 @@
 #include <functional>
 
 #include "base/mutex.h"
+#include "db/write/write_turn.h"
+#include "env/posix/posix_env.h"
 #include "server/run/client.h"
 #include "server/run/monitors.h"
 #include "server/state/server_state.h"
@@ -36,25 +38,31 @@ class RequestHooks final : public NestedObserver {
   void pause(uint64_t duration_ms, bool holds_reads);
   void unpause();
   bool is_paused() const { return steady_ns() < pause_end_ns_; }
+  // Call update() after taking or ending it.
+  WriteTurn& turn() { return turn_; }
 
  private:
-  enum Feature : unsigned { kPause = 1, kMonitor = 2, kLatency = 4, kFreshReads = 8 };
+  enum Feature : unsigned { kPause = 1, kMonitor = 2, kLatency = 4, kFreshReads = 8, kTurn = 16 };
 
   bool has(unsigned features) const {
     return (active_.load(std::memory_order_relaxed) & features) != 0;
   }
   bool holds_back(const Client& client, Shard& shard, CommandFlags flags);
   void park_until_unpaused(Client& client) const;
+  bool parks_for_turn(Client& client, Shard& shard);
 
   ServerState& state_;
   Monitors monitors_;
+  WriteTurn turn_{*real_env()};
   Mutex mutex_;  // held while the following change
   std::atomic<unsigned> active_{0};
   std::atomic<uint64_t> pause_end_ns_{0};
   std::atomic<bool> pause_holds_reads_{false};
 };
 
-// Sets ServerState::hooks, and adds MONITOR, CLIENT PAUSE and CLIENT UNPAUSE.
+Result<WriteTurn::Holder> parse_turn_id(std::string_view argument);
+
+// Sets ServerState::hooks, and adds MONITOR, ASH.TURN, CLIENT PAUSE and CLIENT UNPAUSE.
 void add_hook_commands(ServerState* state, std::function<void()> poke_parking);
 
 }  // namespace ashlar::redis

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "server/run/request_hooks.h"
 #include "server/run/router.h"
 #include "server/run/writer.h"
 
@@ -105,7 +106,8 @@ void open_state(const ServerState& state, const Client& client, OpenTransaction*
 Status begin(const ServerState* state, Call& call) {
   auto open = std::make_unique<OpenTransaction>();
   bool replies_sequence = false;
-  for (const std::string_view option : call.args.subspan(1)) {
+  for (std::size_t at = 1; at < call.args.size(); ++at) {
+    const std::string_view option = call.args[at];
     if (is_word(option, "snapshot") && open->is_serializable) {
       open->is_serializable = false;
     } else if (is_word(option, "immediate")) {
@@ -114,9 +116,12 @@ Status begin(const ServerState* state, Call& call) {
       open->is_read_only = true;
     } else if (is_word(option, "sequence")) {
       replies_sequence = true;
+    } else if (is_word(option, "turn") && ++at < call.args.size()) {
+      ASHLAR_TRY_ASSIGN(open->turn_id, parse_turn_id(call.args[at]));
     } else {
       return command_error(
-          "ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT] [READONLY] [IMMEDIATE] [SEQUENCE]");
+          "ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT] [READONLY] [IMMEDIATE] [SEQUENCE] "
+          "[TURN id]");
     }
   }
   if (client_of(call).route.is_gateway) {
