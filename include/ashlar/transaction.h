@@ -121,8 +121,8 @@ class Transaction {
 
   // Queries see the transaction's own writes; the ranges of keys and of index entries that they
   // looked at count as read. What is written while a range of documents is open may be seen in it,
-  // or not: a document whose indexed fields are changed may come again, so change many with
-  // update_where(). Behind the transaction's end a range may end in kInvalidArgument.
+  // or not (docs/QUERIES.md), but no document comes twice.
+  // Behind the transaction's end a range may end in kInvalidArgument.
   DocumentRange find(std::string_view prefix, std::string_view filter,
                      const QueryOptions& options = {});
   Result<uint64_t> count_where(std::string_view prefix, std::string_view filter,

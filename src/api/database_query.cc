@@ -150,7 +150,9 @@ DocumentRange Transaction::find(std::string_view prefix, std::string_view filter
         query_call(Method::kFind, prefix, filter, options));
   }
   if (Status status = check(*state_, options); !status.ok()) return DocumentRange(status);
-  return find_documents(QueryMoment::of(*state_), prefix, filter, options);
+  QueryMoment moment = QueryMoment::of(*state_);
+  moment.may_change = !state_->is_read_only();
+  return find_documents(std::move(moment), prefix, filter, options);
 }
 
 Result<uint64_t> Transaction::count_where(std::string_view prefix, std::string_view filter,

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -182,9 +183,18 @@ class FilterSource : public RowSource {
         are_matches_(are_matches(*node.children.front())),
         is_fetched_(node.children.front()->kind == PlanNode::Kind::kFetch),
         is_read_(!context.spec.read_paths.empty()),
+        may_move_(context.may_change && context.order == RowOrder::kByIndex),
         child_(make_source(*node.children.front(), context)) {}
 
   Result<bool> next(Row* row) override {
+    for (;;) {
+      ASHLAR_TRY_ASSIGN(const bool found, next_match(row));
+      if (!found || !may_move_ || shown_.insert(row->key).second) return found;
+    }
+  }
+
+ private:
+  Result<bool> next_match(Row* row) {
     for (;;) {
       ASHLAR_TRY_ASSIGN(const bool found, child_->next(row));
       if (!found) return false;
@@ -203,14 +213,15 @@ class FilterSource : public RowSource {
     }
   }
 
- private:
   LimitedMatcher matcher_;
   const WantedParts& wanted_;
   const ReadMoment& moment_;
   const uint64_t changes_ = moment_.own_changes();  // when the query began
   const bool are_matches_;
   const bool is_fetched_;
-  const bool is_read_;  // by grouping, which expects the documents to be parsed here
+  const bool is_read_;   // by grouping, which expects the documents to be parsed here
+  const bool may_move_;  // a write can put a document ahead of the scan again
+  std::unordered_set<std::string> shown_;  // keys, if may_move_
   const std::unique_ptr<RowSource> child_;
 };
 

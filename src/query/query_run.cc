@@ -60,7 +60,7 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment mo
   std::unique_ptr<QueryRun> run(new QueryRun(std::move(spec), std::move(moment)));
   ASHLAR_TRY_ASSIGN(run->plan_, plan_with_complete_indexes(run->spec_, run->moment_));
   run->context_.emplace(RunContext{*run->moment_.reads, run->spec_, run->spec_.wanted_parts(),
-                                   run->plan_.order, is_timed});
+                                   run->plan_.order, is_timed, run->moment_.may_change});
   run->source_ = make_source(*run->plan_.root, *run->context_);
   return run;
 }

@@ -29,6 +29,7 @@ struct QueryMoment {
   std::unique_ptr<const Snapshot> snapshot;
   std::unique_ptr<ReadMoment> reads;
   std::vector<std::shared_ptr<const Index>> indexes;
+  bool may_change = false;  // the transaction may write between two rows
 };
 
 // Plans a query when it is made, and runs it while rows are taken.

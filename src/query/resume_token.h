@@ -24,6 +24,8 @@ struct ResumePoint {
   std::string order;   // of the last document: an index's values, or a sort key; see Row::order
   std::string key;     // its key
 
+  // Whether it is a place in the result of a sort step, which reads all documents first.
+  bool follows_sort() const { return plan.empty() && !order.empty(); }
   std::string to_text() const;
   //   kInvalidArgument  it is none.
   static Result<ResumePoint> parse(std::string_view text);

@@ -52,6 +52,7 @@ struct RunContext {
   WantedParts wanted{};               // what steps read of documents: for filter, sort and grouping
   RowOrder order = RowOrder::kByKey;  // Plan::order
   bool is_timed = false;
+  bool may_change = false;         // QueryMoment::may_change
   mutable uint64_t looked_at = 0;  // documents and entries that scans have met
 
   // To be called for each of them: tells the caller now and then. kAborted if he has enough.

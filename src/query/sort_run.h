@@ -84,7 +84,9 @@ class SortRunReader {
  public:
   static constexpr std::size_t kBufferBytes = std::size_t{32} << 10;
 
-  explicit SortRunReader(const SortRun& run) : run_(run) {}
+  explicit SortRunReader(const SortRun& run, uint64_t offset = 0) : run_(run), offset_(offset) {}
+  // Where the next record starts.
+  uint64_t offset() const { return offset_ - (buffer_.size() - at_); }
   // False at the end.
   Result<bool> next(SortRecord* record);
 

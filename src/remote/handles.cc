@@ -8,6 +8,7 @@
 #include "api/database_internals.h"
 #include "base/best_effort.h"
 #include "base/key_prefix.h"
+#include "remote/open_query.h"
 
 namespace ashlar::remote {
 namespace {
@@ -73,6 +74,7 @@ class RemoteTransaction final : public rpc::TransactionDelegate,
   const std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
   bool is_open_ = true;
   std::vector<std::weak_ptr<UnreadRange>> ranges_;
+  std::vector<std::weak_ptr<OpenQuery>> queries_;
 };
 
 // Rows arrive in pages. To show the transaction's writes ahead of it, the cursor fetches the rest
@@ -155,6 +157,9 @@ void RemoteTransaction::note_write(const Call& call) {
     const std::shared_ptr<UnreadRange> range = each.lock();
     if (range != nullptr && may_change(call, *range)) range->is_stale = true;
   }
+  for (const auto& each : queries_) {
+    if (const std::shared_ptr<OpenQuery> query = each.lock()) query->before_write(call);
+  }
 }
 
 Result<Answer> RemoteTransaction::run(const Call& call) {
@@ -173,8 +178,14 @@ Result<Answer> RemoteTransaction::run(const Call& call) {
 
 rpc::Scan RemoteTransaction::scan(const Call& call) {
   ASHLAR_TRY_ASSIGN(auto rows, fetch(call));
-  if (is_read_only_ || call.query != nullptr)
-    return {std::make_unique<OwnedCursor>(std::move(rows))};
+  if (is_read_only_) return {std::make_unique<OwnedCursor>(std::move(rows))};
+  if (call.query != nullptr) {
+    const auto query = std::make_shared<OpenQuery>(
+        std::move(rows), call, std::bind_front(&RemoteTransaction::fetch, shared_from_this()));
+    std::erase_if(queries_, [](const auto& each) { return each.expired(); });
+    queries_.push_back(query);
+    return {std::make_unique<OwnedCursor>(query)};
+  }
   auto cursor = std::make_unique<RefreshingCursor>(std::move(rows), call, shared_from_this());
   ranges_.push_back(cursor->unread());
   return {std::move(cursor)};

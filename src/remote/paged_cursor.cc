@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "query/resume_token.h"
 #include "remote/handles.h"
 #include "remote/server_errors.h"
 
@@ -21,21 +22,42 @@ PagedCursor::PagedCursor(PageFetcher fetcher, PagedQuery query)
       query_(std::move(query)),
       rows_to_drop_(query_.after.empty() ? 0 : std::min(query_.skip, kLargestCount)),
       rows_left_(std::min(query_.limit, kLargestCount) + rows_to_drop_),
-      next_token_(query_.after) {
+      next_token_(query_.after),
+      page_{.end_token = query_.after} {
   next();
 }
 
 void PagedCursor::next() {
   for (;; --rows_to_drop_) {
-    while (at_ == page_.size() && !is_last_page_ && rows_left_ > 0 && status_.ok())
-      status_ = fetch();
-    valid_ = at_ < page_.size();
+    valid_ = at_ < page_.elements.size() || turn_page();
     if (!valid_) return;
     entry_ = {};
-    if (query_.rows != PagedQuery::Rows::kValues) entry_.key = page_[at_++].text;
-    if (query_.rows != PagedQuery::Rows::kKeys) entry_.value = page_[at_++].text;
+    if (query_.rows != PagedQuery::Rows::kValues) entry_.key = page_.elements[at_++];
+    if (query_.rows != PagedQuery::Rows::kKeys) entry_.value = page_.elements[at_++];
     if (rows_to_drop_ == 0) return;
   }
+}
+
+bool PagedCursor::turn_page() {
+  while (fetched_.empty() && can_fetch()) failure_ = fetch();
+  if (fetched_.empty()) {
+    status_ = failure_;
+    return false;
+  }
+  status_ = fetched_.pop(&page_);
+  at_ = status_.ok() ? 0 : page_.elements.size();
+  return status_.ok();
+}
+
+bool PagedCursor::secure_rest() {
+  if (query_.rows != PagedQuery::Rows::kValues) {
+    const Result<ResumePoint> point = ResumePoint::parse(any_token());
+    if (!point.ok()) return false;
+    if (!(point->plan.empty() ? point->follows_sort() : query_.paging.loses_indexes)) return false;
+  }
+  query_.progress = nullptr;  // it belongs to the calls on the cursor
+  while (can_fetch()) failure_ = fetch();
+  return true;
 }
 
 Result<Reply> PagedCursor::request_page(const std::string& after, uint64_t rows) const {
@@ -99,28 +121,36 @@ Status PagedCursor::fetch() {
     if (!is_last_page_) next_token_ = std::move(reply->items[0].text);
     return {};
   }
-  page_token_ = std::exchange(next_token_, std::move(reply->items[0].text));
+  FetchedPage page{.start_token = std::exchange(next_token_, std::move(reply->items[0].text))};
   if (reply->items.size() > 2) next_token_ = std::move(reply->items[2].text);
-  page_ = std::move(reply->items[1].items);
-  at_ = 0;
+  page.end_token = next_token_;
   uint64_t bytes = 0;
-  for (const Reply& element : page_) bytes += sizeof(Reply) + element.text.size();
-  const uint64_t fetched = page_.size() / width();
+  for (Reply& element : reply->items[1].items) {
+    bytes += sizeof(Reply) + element.text.size();
+    page.elements.push_back(std::move(element.text));
+  }
+  const uint64_t fetched = page.elements.size() / width();
   page_rows_ = std::max<uint64_t>(1, kPageMemoryBytes * fetched / std::max<uint64_t>(1, bytes));
   rows_fetched_ += fetched;
   rows_left_ -= fetched;
-  return {};
+  return fetched_.push(std::move(page));
+}
+
+std::string PagedCursor::any_token() const {
+  if (!page_.end_token.empty()) return page_.end_token;
+  return page_.start_token.empty() ? resume_token() : page_.start_token;
 }
 
 std::string PagedCursor::resume_token() const {
-  if ((!next_token_.empty() && at_ == page_.size()) || page_.empty()) return next_token_;
+  if (at_ == page_.elements.size() && (at_ == 0 || !page_.end_token.empty()))
+    return page_.end_token;
   // Only a full page has a token, so the rows up to this one are asked for again.
-  const Result<Reply> again = request_page(page_token_, at_ / width());
+  const Result<Reply> again = request_page(page_.start_token, at_ / width());
   const std::size_t last = at_ - width();
   const bool is_same = again.ok() && again->items[1].items.size() == at_ &&
-                       again->items[1].items[last].text == page_[last].text;
+                       again->items[1].items[last].text == page_.elements[last];
   // Otherwise rows are repeated, rather than missed.
-  return is_same ? again->items[0].text : page_token_;
+  return is_same ? again->items[0].text : page_.start_token;
 }
 
 }  // namespace ashlar::remote

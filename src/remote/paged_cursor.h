@@ -8,6 +8,7 @@
 
 #include "ashlar/query.h"
 #include "remote/link.h"
+#include "remote/page_queue.h"
 
 namespace ashlar::remote {
 
@@ -24,6 +25,8 @@ struct Paging {
   bool asks_last_token = false;
   // For ranges; see cautious_page_rows(). A query would run again for each of those pages.
   bool is_cautious = false;
+  // On a gateway, a transaction that has written cannot resume in the order of an index.
+  bool loses_indexes = false;
 };
 
 struct PagedQuery {
@@ -40,7 +43,7 @@ struct PagedQuery {
 };
 
 // The first page is small, so that output starts at once. Later ones take a few MiB, because the
-// server runs a sorted or grouped query again for each.
+// server may run a sorted or grouped query again for each.
 //
 // Threads: one at a time.
 class PagedCursor final : public DocumentCursor {
@@ -51,12 +54,20 @@ class PagedCursor final : public DocumentCursor {
   const Status& status() const override { return status_; }
   std::string resume_token() const override;
 
+  // The token of some row, which tells the order of all. It rarely needs a request.
+  std::string any_token() const;
+  // Fetches all remaining rows if the server could not resume them after a write: it would sort or
+  // group again, or lack the index. Returns whether that is so. An error ends the cursor later.
+  bool secure_rest();
+
  private:
   std::size_t width() const { return query_.rows == PagedQuery::Rows::kEntries ? 2 : 1; }
   // `rows` is 0 for the server's own limit.
   Result<Reply> request_page(const std::string& after, uint64_t rows) const;
   Result<Reply> request_huge_entry() const;
+  bool can_fetch() const { return !is_last_page_ && rows_left_ > 0 && failure_.ok(); }
   Status fetch();
+  bool turn_page();
 
   const PageFetcher fetcher_;
   PagedQuery query_;
@@ -64,10 +75,11 @@ class PagedCursor final : public DocumentCursor {
   uint64_t rows_left_;         // to fetch
   uint64_t rows_fetched_ = 0;
   uint64_t page_rows_ = 0;  // of the next page
-  std::string page_token_;  // with which `page_` was fetched
   std::string next_token_;
   bool is_last_page_ = false;
-  std::vector<Reply> page_;
+  Status failure_;  // becomes the status after the fetched rows
+  PageQueue fetched_;
+  FetchedPage page_;
   std::size_t at_ = 0;
   Status status_;
 };

@@ -39,7 +39,7 @@ class ProcessOwned {
 // Shows the rows of another cursor, in the process that opened it.
 class OwnedCursor : public DocumentCursor {
  public:
-  explicit OwnedCursor(std::unique_ptr<DocumentCursor> rows) : rows_(std::move(rows)) { show(); }
+  explicit OwnedCursor(std::shared_ptr<DocumentCursor> rows) : rows_(std::move(rows)) { show(); }
 
   void next() override {
     failure_ = rows_.check_process();
@@ -64,7 +64,7 @@ class OwnedCursor : public DocumentCursor {
     if (valid_) entry_ = rows_->entry();
   }
 
-  ProcessOwned<std::unique_ptr<DocumentCursor>> rows_;
+  ProcessOwned<std::shared_ptr<DocumentCursor>> rows_;
   Status failure_;
 };
 

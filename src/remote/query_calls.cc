@@ -93,15 +93,15 @@ rpc::Scan pages_of(PageFetcher fetcher, PagedQuery query) {
   return {std::move(cursor)};
 }
 
-rpc::Scan scan_documents(PageFetcher fetcher, const Call& call, bool asks_last_token) {
+rpc::Scan scan_documents(PageFetcher fetcher, const Call& call, Paging paging) {
+  paging.is_cautious = false;
   const QueryOptions& options = *call.query;
   ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.FIND", call));
   add_order(options, &words);
   add_projection(options, &words);
-  return pages_of(
-      std::move(fetcher),
-      {std::move(words), options.keys_only ? Rows::kKeys : Rows::kEntries, options.limit,
-       options.skip, options.after, options.progress, Paging{asks_last_token}});
+  return pages_of(std::move(fetcher),
+                  {std::move(words), options.keys_only ? Rows::kKeys : Rows::kEntries,
+                   options.limit, options.skip, options.after, options.progress, paging});
 }
 
 // For groups and distinct values.
@@ -115,7 +115,7 @@ rpc::Scan scan_results(PageFetcher fetcher, Call call) {
   // ASH.GROUP would add a count to a grouping without aggregates.
   if (has_window(options) || (groups && call.grouping->values.empty())) {
     call.method = Method::kFind;
-    ASHLAR_TRY_ASSIGN(auto documents, scan_documents(std::move(fetcher), call, false));
+    ASHLAR_TRY_ASSIGN(auto documents, scan_documents(std::move(fetcher), call, {}));
     return query_copy_of(DocumentRange(std::move(documents)), [&](const Database& copy) {
       return groups ? copy.group({}, *call.grouping) : copy.distinct({}, call.operand);
     });
@@ -130,7 +130,7 @@ rpc::Scan scan_results(PageFetcher fetcher, Call call) {
 
 rpc::Scan scan_with(PageFetcher fetcher, const Call& call, Paging paging) {
   if (call.method == Method::kFind) {
-    return scan_documents(std::move(fetcher), call, paging.asks_last_token);
+    return scan_documents(std::move(fetcher), call, paging);
   }
   if (call.query != nullptr) return scan_results(std::move(fetcher), call);
   PagedQuery query = call.method == Method::kKeys

@@ -33,7 +33,7 @@ class ServerTransaction final : public rpc::Delegate,
   explicit ServerTransaction(std::shared_ptr<Link> link,
                              const TransactionOptions& options = snapshot_options())
       : durability_(options.durability),
-        paging_{link->takes_snapshots(), validates_reads(options)},
+        paging_{link->takes_snapshots(), validates_reads(options), link->is_gateway()},
         link_(std::move(link)) {}
   ~ServerTransaction() override {
     if (Link* const link = link_.get()) best_effort([link] { (void)link->rollback(); });

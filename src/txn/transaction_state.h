@@ -132,6 +132,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   bool was_logged() const { return was_logged_; }
   void rollback();
   bool is_open() const { return snapshot_.has_value(); }
+  bool is_read_only() const { return options_.read_only; }
   // Ok if the transaction can still be used.
   Status usable() const;
   // [TTL-2] The time by which entries are expired, from beginning to end: the snapshot's.

@@ -5,7 +5,7 @@
 
 #include "cluster/front/command_families.h"
 #include "cluster/front/merged_rows.h"
-#include "commands/data/query_page.h"
+#include "commands/data/query_kept_rows.h"
 #include "commands/data/query_steps.h"
 #include "document/json_text.h"
 #include "query/grouping.h"
@@ -17,33 +17,37 @@ using redis::Call;
 namespace steps = redis::query_commands;
 
 // A page of keys and values.
-Status reply_entries(const ClusterView& view, const Call& call, const steps::Clauses& clauses,
+Status reply_entries(const ClusterView& view, const Call& call, const steps::Query& query,
                      const SlotRange& slots) {
-  const QueryOptions& options = clauses.query;
-  steps::Page page(call, clauses);
+  if (steps::has_kept_page(call, query)) return steps::reply_kept_page(call, query);
+  const QueryOptions& options = query.query;
   uint64_t skip = options.after.empty() ? options.skip : 0;
-  MergedRows rows(
-      &view, &call,
-      {with_arguments({}, call.args), slots, options.after, rows_to_read(skip, page.most_rows()),
-       !options.sort.empty(), !options.collation.empty()});
+  MergedRows rows(&view, &call,
+                  {with_arguments({}, call.args), slots, options.after,
+                   rows_to_read(skip, steps::rows_for_page(call, query)), !options.sort.empty(),
+                   !options.collation.empty()});
   ASHLAR_TRY(rows.start());
-  for (;; rows.pop()) {
-    ASHLAR_TRY_ASSIGN(const auto row, rows.peek());
-    if (!row) return page.finish();
-    if (skip > 0) {
-      --skip;
+  std::string token;
+  const auto next = [&](Entry* entry) -> Result<bool> {
+    for (;; --skip) {
+      ASHLAR_TRY_ASSIGN(const auto row, rows.peek());
+      if (!row) return false;
+      rows.pop();
+      if (skip == 0) {
+        *entry = {row->first, row->second};
+        token = row->token;
+        return true;
+      }
       ASHLAR_TRY(call.allowance().spend());
-      continue;
     }
-    ASHLAR_TRY(page.add_entry(row->first, row->second, options.keys_only));
-    if (page.is_full()) return page.finish(row->token);
-  }
+  };
+  return steps::reply_page(call, query, {next, [&] { return token; }});
 }
 
 Status range(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const steps::RangeQuery query, steps::parse_range(call.args));
   const SlotRange slots = query.is_prefix ? slots_of_prefix(query.from) : SlotRange::all();
-  if (!query.counts_only) return reply_entries(view, call, query, slots);
+  if (!query.counts_only) return reply_entries(view, call, steps::Query{query}, slots);
   ASHLAR_TRY_ASSIGN(const auto answers,
                     FanOut(&view, &call).read({slots}, with_arguments({}, call.args)));
   const auto keys = static_cast<uint64_t>(sum_of_numbers(answers));
@@ -89,20 +93,23 @@ Result<std::string> take_result(MergedRows& rows, MergedRows::Row row,
 
 Status reply_results(const ClusterView& view, const Call& call, const steps::Query& query,
                      const GroupingSpec* grouping) {
-  steps::Page page(call, query);
+  if (steps::has_kept_page(call, query)) return steps::reply_kept_page(call, query);
   // take_result() looks one row ahead.
   MergedRows rows(&view, &call,
                   {with_arguments({}, call.args), slots_of_prefix(query.prefix), query.query.after,
-                   rows_to_read(1, page.most_rows()), true});
+                   rows_to_read(1, steps::rows_for_page(call, query)), true});
   ASHLAR_TRY(rows.start());
-  while (true) {
+  std::string token;
+  std::string json;
+  const auto next = [&](Entry* entry) -> Result<bool> {
     ASHLAR_TRY_ASSIGN(const auto row, rows.peek());
-    if (!row) return page.finish();
-    const std::string token(row->token);
-    ASHLAR_TRY_ASSIGN(const std::string json, take_result(rows, *row, grouping));
-    ASHLAR_TRY(page.add_row({json}));
-    if (page.is_full()) return page.finish(token);
-  }
+    if (!row) return false;
+    token = row->token;
+    ASHLAR_TRY_ASSIGN(json, take_result(rows, *row, grouping));
+    entry->value = json;
+    return true;
+  };
+  return steps::reply_page(call, query, {next, [&] { return token; }});
 }
 
 Status group(const ClusterView& view, Call& call) {

@@ -31,6 +31,7 @@ class GatewayTransaction final : public redis::SpreadTransaction {
 
   bool is_too_old() const override;
   bool has_writes() const override { return backend_->write_count() > 0; }
+  uint64_t changes() const override { return backend_->writes().changes(); }
   std::size_t memory_bytes() const override {
     return backend_->memory_bytes() + access_.memory_bytes();
   }

@@ -10,6 +10,7 @@ namespace ashlar::redis {
 Status OpenTransaction::check_age() {
   if (spread != nullptr ? !spread->is_too_old() : state != nullptr && state->usable().ok())
     return {};
+  kept_rows.reset();
   state.reset();  // before its lease
   *this = {};
   return command_error(ErrorKind::kTransactionExpired,

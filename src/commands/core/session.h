@@ -52,6 +52,7 @@ class SpreadTransaction {
   virtual ~SpreadTransaction() = default;
   virtual bool is_too_old() const = 0;
   virtual bool has_writes() const = 0;
+  virtual uint64_t changes() const = 0;  // writes that were made or undone
   virtual std::size_t memory_bytes() const = 0;
   virtual uint64_t sequence() const = 0;
   virtual void savepoint(std::string_view name) = 0;
@@ -59,6 +60,8 @@ class SpreadTransaction {
   // Waits for the shards.
   virtual Status commit() = 0;
 };
+
+struct KeptRows;
 
 // Between ASH.BEGIN and its end.
 struct OpenTransaction {
@@ -70,6 +73,7 @@ struct OpenTransaction {
   std::shared_ptr<TransactionState> state;  // null once it was rolled back for its age
   const void* shard = nullptr;
   std::unique_ptr<SpreadTransaction> spread;  // on a gateway, instead of those three
+  std::shared_ptr<KeptRows> kept_rows;        // see commands/data/query_kept_rows.h
   bool is_serializable = true;
   bool is_read_only = false;
   bool has_immediate_uniqueness = false;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/coding.h"
 #include "base/try.h"
 #include "commands/core/errors.h"
 #include "resp/numbers.h"
@@ -29,7 +30,14 @@ class ClauseParser {
 
   Result<Clauses> parse() {
     if (left_.size() > kMaximumClauseArguments) return usage_error(syntax_, "too many arguments");
-    while (!left_.empty()) ASHLAR_TRY(take_clause());
+    while (!left_.empty()) {
+      const Arguments before = left_;
+      ASHLAR_TRY(take_clause());
+      if (is_word(keyword_, "limit") || is_word(keyword_, "skip") || is_word(keyword_, "after"))
+        continue;
+      for (const std::string_view word : before.first(before.size() - left_.size()))
+        append_prefixed(&clauses_.shape, word);
+    }
     return std::move(clauses_);
   }
 

@@ -42,6 +42,7 @@ struct Clauses {
   QueryOptions query;
   Grouping grouping;
   IndexOptions index;
+  std::string shape;  // the arguments that all pages of a query have in common, encoded
   bool reverse = false;
   bool as_json = false;
   bool counts_only = false;

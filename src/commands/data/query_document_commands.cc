@@ -6,7 +6,7 @@
 
 #include "commands/core/session.h"
 #include "commands/data/query_commands.h"
-#include "commands/data/query_page.h"
+#include "commands/data/query_kept_rows.h"
 #include "commands/data/query_steps.h"
 #include "commands/data/store_moment.h"
 #include "document/json_order.h"
@@ -72,19 +72,27 @@ Status reply_count(const Call& call, const Result<uint64_t>& count) {
   return count.status();
 }
 
+// Stays on a row until the next one is asked for, so that a transaction has read no further.
+template <typename Range>
+Result<bool> step_through(const Range& range, bool* has_begun) {
+  if (std::exchange(*has_begun, true)) ++range.begin();
+  ASHLAR_TRY(range.status());
+  return range.begin() != range.end();
+}
+
 Status find_page(const Call& call, Query& query) {
-  Page page(call, query);
-  query.query.limit = page.most_rows();
+  QueryOptions options = query.query;
+  options.limit = rows_for_page(call, query);
   // The first page has skipped them, so that a client can repeat its command with AFTER.
-  if (!query.query.after.empty()) query.query.skip = 0;
-  const DocumentRange found =
-      find_documents(moment_of(call), query.prefix, query.filter, query.query);
-  for (const auto& [key, json] : found) {
-    ASHLAR_TRY(page.add_entry(key, json, query.query.keys_only));
-    if (page.is_full()) return page.finish(found.resume_token());
-  }
-  ASHLAR_TRY(found.status());
-  return page.finish({}, query.wants_last_token ? found.resume_token() : std::string());
+  if (!options.after.empty()) options.skip = 0;
+  const DocumentRange found = find_documents(moment_of(call), query.prefix, query.filter, options);
+  bool has_begun = false;
+  const auto next = [&](Entry* row) {
+    Result<bool> has_row = step_through(found, &has_begun);
+    if (has_row.value_or(false)) *row = *found.begin();
+    return has_row;
+  };
+  return reply_page(call, query, {next, [&] { return found.resume_token(); }});
 }
 
 Status count_matches(const Call& call, Query& query) {
@@ -116,8 +124,9 @@ Status explain(const Call& call, Query& query) {
 
 // --- Groups and distinct values ---
 
-// The query engine has no tokens for these, so each page runs the query again and passes the
-// results up to the token's. `start` is given options without a limit, which would count documents.
+// The query engine has no tokens for these, so a page that was not kept runs the query and passes
+// the results up to the token's. `start` is given options without a limit, which would count
+// documents.
 template <typename Start>
 Status reply_results(const Call& call, const Query& query, std::optional<std::size_t> members,
                      const Start& start) {
@@ -127,22 +136,26 @@ Status reply_results(const Call& call, const Query& query, std::optional<std::si
   if (is_passing) {
     ASHLAR_TRY_ASSIGN(last, decode_token(kind, query.query.after));
   }
-  Page page(call, query);
   const JsonRange results = start({.plan = query.query.plan, .progress = query.query.progress});
-  for (const std::string_view json : results) {
-    if (is_passing) {
-      ASHLAR_TRY(call.allowance().spend(kStepsPerRow));
-      ASHLAR_TRY_ASSIGN(const std::string position, position_of(json, members));
-      is_passing = position <= last;
-      if (is_passing) continue;
+  bool has_begun = false;
+  const auto next = [&](Entry* row) -> Result<bool> {
+    while (true) {
+      ASHLAR_TRY_ASSIGN(const bool has_row, step_through(results, &has_begun));
+      if (!has_row) return false;
+      row->value = *results.begin();
+      if (is_passing) {
+        ASHLAR_TRY(call.allowance().spend(kStepsPerRow));
+        ASHLAR_TRY_ASSIGN(const std::string position, position_of(row->value, members));
+        is_passing = position <= last;
+      }
+      if (!is_passing) return true;
     }
-    ASHLAR_TRY(page.add_row({json}));
-    if (!page.is_full()) continue;
-    ASHLAR_TRY_ASSIGN(last, position_of(json, members));
-    return page.finish(encode_token(kind, last));
-  }
-  ASHLAR_TRY(results.status());
-  return page.finish();
+  };
+  const auto token = [&]() -> Result<std::string> {
+    ASHLAR_TRY_ASSIGN(const std::string position, position_of(*results.begin(), members));
+    return encode_token(kind, position);
+  };
+  return reply_page(call, query, {next, token});
 }
 
 Status group_page(const Call& call, Query& query) {
@@ -256,6 +269,7 @@ CommandSpec query_spec(const QueryCommand& command) {
   const auto run = [handler = command.handler](Call& call) -> Status {
     ASHLAR_TRY_ASSIGN(Query query, parse_query(call.args));
     if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
+    if (has_kept_page(call, query)) return reply_kept_page(call, query);
     return run_query(call, query, [&] { return handler(call, query); });
   };
   const CommandFlags flags = (command.key_flags == use::kRead ? kRead : kWrite) | kSlow | kFansOut;

@@ -47,9 +47,9 @@ enum class QueryKind : unsigned char {
 
 struct Query : Clauses {
   QueryKind kind = QueryKind::kFind;
-  std::string_view prefix;
-  std::string_view filter;
-  std::string_view operand;  // the field of ASH.DISTINCT, or the update
+  std::string_view prefix{};
+  std::string_view filter{};
+  std::string_view operand{};  // the field of ASH.DISTINCT, or the update
 };
 
 // Whether parse_query() knows the command.

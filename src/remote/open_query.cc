@@ -1,0 +1,128 @@
+#include "remote/open_query.h"
+
+#include <utility>
+
+#include "remote/paged_cursor.h"
+
+namespace ashlar::remote {
+namespace {
+
+// Learning the order can take a request, so a short query that sees no write does without.
+constexpr std::size_t kRowsOfUnknownOrder = 1000;
+
+}  // namespace
+
+OpenQuery::OpenQuery(std::unique_ptr<DocumentCursor> rows, const Call& call, Fetch fetch)
+    : rows_(std::move(rows)),
+      fetch_(std::move(fetch)),
+      prefix_(call.key),
+      filter_(call.value),
+      options_(*call.query),
+      rows_left_(call.method == Method::kFind ? options_.limit : UINT64_MAX) {
+  if (call.method != Method::kFind) order_ = Order::kFixed;
+  if (rows_->valid()) show(rows_->entry());
+}
+
+void OpenQuery::learn_order() {
+  if (order_ != Order::kUnknown) return;
+  const auto* const pages = dynamic_cast<PagedCursor*>(rows_.get());
+  const Result<ResumePoint> point =
+      ResumePoint::parse(pages != nullptr ? pages->any_token() : rows_->resume_token());
+  if (!point.ok() || point->follows_sort()) {
+    order_ = Order::kFixed;
+  } else {
+    order_ = point->plan.empty() ? Order::kByKey : Order::kByIndex;
+    position_.fingerprint = point->fingerprint;
+  }
+  if (order_ != Order::kByIndex) shown_.clear();
+}
+
+void OpenQuery::before_write(const Call& write) {
+  if (!valid_ || rows_left_ == 0) return;
+  if (!std::exchange(has_seen_write_, true)) {
+    learn_order();
+    if (auto* const pages = dynamic_cast<PagedCursor*>(rows_.get()))
+      can_resume_ = !pages->secure_rest();
+  }
+  if (order_ == Order::kFixed) return;
+  if (write.query != nullptr || write.method == Method::kRollbackTo) {
+    has_unknown_writes_ = has_unknown_writes_ || write.query == nullptr ||
+                          write.key.starts_with(prefix_) || prefix_.starts_with(write.key);
+  } else if (write.batch == nullptr) {
+    note_written(write.key);
+  } else {
+    write.batch->for_each_write([this](const Batch::Write& each) {
+      if (each.operation == Batch::Operation::kDeleteRange) has_unknown_writes_ = true;
+      note_written(each.key);
+    });
+  }
+}
+
+void OpenQuery::note_written(std::string_view key) {
+  const bool is_ahead =
+      order_ == Order::kByKey ? key > position_.key : !shown_.contains(std::string(key));
+  if (is_ahead && key.starts_with(prefix_)) written_.emplace(key);
+}
+
+rpc::Scan OpenQuery::find(std::string_view prefix, const QueryOptions& options) const {
+  return fetch_({.method = Method::kFind, .key = prefix, .value = filter_, .query = &options});
+}
+
+// Rows that were left out do not count towards the limit, so the query may have to go on.
+Status OpenQuery::pass_row() {
+  rows_->next();
+  if (++rows_passed_ == options_.limit && order_ != Order::kFixed && can_resume_) {
+    options_.after = rows_->resume_token();
+    options_.skip = rows_passed_ = 0;
+    ASHLAR_TRY_ASSIGN(rows_, find(prefix_, options_));
+  }
+  return rows_->status();
+}
+
+Status OpenQuery::advance() {
+  while (!valid_ && rows_left_ > 0) {
+    if (has_used_row_) ASHLAR_TRY(pass_row());
+    has_used_row_ = order_ != Order::kByKey || written_.empty() ||
+                    (rows_->valid() && rows_->entry().key <= *written_.begin());
+    if (has_used_row_ && !rows_->valid()) break;
+    const std::string key(has_used_row_ ? rows_->entry().key : *written_.begin());
+    if (shown_.contains(key)) continue;
+    if (written_.erase(key) > 0 || has_unknown_writes_) {
+      ASHLAR_TRY(read_again(key));
+    } else {
+      show(rows_->entry());
+    }
+  }
+  return {};
+}
+
+// A key comes first among those that it is a prefix of.
+Status OpenQuery::read_again(const std::string& key) {
+  const QueryOptions first{.limit = 1,
+                           .fields = options_.fields,
+                           .without = options_.without,
+                           .keys_only = options_.keys_only,
+                           .plan = "scan"};
+  ASHLAR_TRY_ASSIGN(reread_, find(key, first));
+  if (reread_->valid() && reread_->entry().key == key) show(reread_->entry());
+  return reread_->status();
+}
+
+void OpenQuery::show(const Entry& entry) {
+  entry_ = entry;
+  valid_ = true;
+  --rows_left_;
+  position_.key = entry.key;
+  if (shown_.size() == kRowsOfUnknownOrder) learn_order();
+  if (order_ == Order::kUnknown || order_ == Order::kByIndex) shown_.emplace(entry.key);
+}
+
+void OpenQuery::next() {
+  if (std::exchange(valid_, false)) failure_ = advance();
+}
+
+std::string OpenQuery::resume_token() const {
+  return order_ == Order::kByKey ? position_.to_text() : rows_->resume_token();
+}
+
+}  // namespace ashlar::remote
