@@ -12,6 +12,9 @@ const AGGREGATES = { $count: 0, $sum: 1, $avg: 2, $min: 3, $max: 4 };
 const LOOKS_LIKE_FILTER = new RegExp(
   String.raw`^\s*(\{\s*"|(not |\()*[\w$.[\]-]+(\s*[!<>=]| (not )?(in ?\(|` +
   "between |exists|is |contains |matches |starts with |i?like )))(?!.*[:/=]$)");
+const NUMERIC_TEXT = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i;
+const ORDERING_OPERATORS = ["$gt", "$gte", "$lt", "$lte", "$min", "$max"];
+const typesWarnedOf = new Set();
 
 const tagOf = (value) => Object.prototype.toString.call(value);
 
@@ -20,10 +23,23 @@ function patternOf(expression) {
   return JSON.stringify((flags && `(?${flags})`) + expression.source);
 }
 
+// The toJSON() of decimal libraries returns text, in which "9.5" is greater than "20".
+function warnIfNumericText(given, form) {
+  const type = given.constructor?.name;
+  if (typeof form !== "string" || !NUMERIC_TEXT.test(form) || typesWarnedOf.has(type)) return;
+  typesWarnedOf.add(type);
+  process.emitWarning(`The toJSON() of ${type} returns text, which does not compare as a number. ` +
+    "Store and compare numbers, or JSON.rawJSON(digits).", { code: "ASHLAR_COMPARISON" });
+}
+
 // Unlike JSON.stringify, this refuses what JSON cannot express. Dropping the member of
 // { id: undefined } would make a filter match every document.
-function toJson(given, isFilter, depth) {
+function toJson(given, isFilter, depth, isOrdered = false) {
   if (depth > MAXIMUM_DEPTH) throw invalid("the filter or update is circular or nested too deeply");
+  const needsNumber = isOrdered || (isFilter && typeof given === "bigint");
+  if (needsNumber && typeof given?.toJSON === "function") {
+    warnIfNumericText(given, given.toJSON());
+  }
   if (typeof given === "bigint") return String(given);
   if (isFilter && types.isRegExp(given)) return `{"$regex":${patternOf(given)}}`;
   if (types.isDate(given) && Number.isNaN(given.getTime())) throw invalid("the Date is invalid");
@@ -31,7 +47,9 @@ function toJson(given, isFilter, depth) {
   if (value === null || ["string", "boolean"].includes(typeof value) || Number.isFinite(value)) {
     return JSON.stringify(value);
   }
-  const nested = (item) => toJson(item, isFilter, depth + 1);
+  if (Reflect.get(JSON, "isRawJSON")?.(value)) return value.rawJSON; // since Node 21
+  const nested = (item, name) =>
+    toJson(item, isFilter, depth + 1, isOrdered || ORDERING_OPERATORS.includes(name));
   if (Array.isArray(value)) return `[${Array.from(value, nested).join(",")}]`;
   const tag = tagOf(value);
   if (tag !== "[object Object]") {
@@ -40,7 +58,7 @@ function toJson(given, isFilter, depth) {
   }
   const members = Object.entries(value).map(([name, item]) => {
     const isPattern = name === "$regex" && types.isRegExp(item);
-    return `${JSON.stringify(name)}:${isPattern ? patternOf(item) : nested(item)}`;
+    return `${JSON.stringify(name)}:${isPattern ? patternOf(item) : nested(item, name)}`;
   });
   return `{${members.join(",")}}`;
 }

@@ -28,6 +28,17 @@ test("a body that writes past its unused transaction warns once", async () => {
   }
 });
 
+test("ordering by a number that is stored as text warns once", () =>
+  assertWarnings([/toJSON\(\) of Decimal/], withDatabase(async (db) => {
+    class Decimal {
+      toJSON = () => "20.5";
+    }
+    await db.countWhere("", { at: { $gt: new Date() }, n: { $lt: 5n }, code: { $gt: "20" } });
+    for (let i = 0; i < 2; i++) await db.countWhere("", { price: { $gt: new Decimal() } });
+    await db.put("a", '{"price":100.00}');
+    assert.equal(await db.countWhere("", { price: { $gt: JSON.rawJSON?.("20.0") ?? 20 } }), 1);
+  })));
+
 test("committing an unused begin() after a write warns", () =>
   assertWarnings([/never used/], withDatabase(async (db) => {
     const tx = await db.begin();

@@ -13,7 +13,7 @@ from typing import Any, Literal, TypeAlias
 from ._errors import BusyError, ClosedError, InvalidArgumentError
 from ._native import Feed, Handle
 from ._records import EPOCH
-from ._types import DecodeHook, Duration
+from ._types import Decoding, Duration
 
 Kind: TypeAlias = Literal["set", "delete", "delete_range", "collection", "piece"]
 # Change::Kind in ashlar/changes.h.
@@ -36,7 +36,7 @@ class Change:
     expires_at: datetime | None = None
     offset: int | None = None  # of a piece in its value
     size: int | None = None  # of a piece's whole value
-    _decode_hook: DecodeHook | None = field(default=None, repr=False, compare=False)
+    _decoding: Decoding = field(default=(None, None), repr=False, compare=False)
 
     @functools.cached_property
     def value(self) -> Any:
@@ -44,7 +44,7 @@ class Change:
         if self.raw_value is None or self.kind == "piece":
             return None
         decoder: Handle[str, Any] = Handle()
-        decoder._set_hooks(None, self._decode_hook)
+        decoder._set_hooks(None, *self._decoding)
         return decoder._decode(self.key, self.raw_value, True)
 
 
@@ -85,9 +85,9 @@ class ChangeFeed(Iterator[ChangeSet]):
     One thread at a time may read it. Any thread or signal handler may close it.
     """
 
-    def __init__(self, feed: Feed, decode_hook: DecodeHook | None) -> None:
+    def __init__(self, feed: Feed, decoding: Decoding) -> None:
         self._feed: Feed | None = feed
-        self._decode_hook = decode_hook
+        self._decoding = decoding
         self._token = feed.token()
         self._reading = threading.Lock()
 
@@ -142,4 +142,4 @@ class ChangeFeed(Iterator[ChangeSet]):
         if kind == "piece":
             return Change(kind, key, value, None, expiry_time(expires_at_ms), offset, size)
         return Change(kind, key, value if kind == "set" else None, None, expiry_time(expires_at_ms),
-                      _decode_hook=self._decode_hook)
+                      _decoding=self._decoding)

@@ -5,7 +5,11 @@ import enum
 import sys
 from typing import Any
 
+from ._errors import InvalidArgumentError
 from ._types import EncodeHook
+from ._warnings import ComparisonWarning, warn
+
+ORDERING_OPERATORS = frozenset({"$gt", "$gte", "$lt", "$lte", "$min", "$max"})
 
 
 def is_instance(value: object, module: str, name: str) -> bool:
@@ -30,7 +34,7 @@ def encode_common(value: Any) -> Any:
     """An `encode` hook for common types. They are read back in their stored form.
 
     Dates and times become ISO 8601 text, Decimal and UUID text, a dataclass a dict, an Enum its
-    value, and a numpy array a list.
+    value, and a numpy array a list. For Decimal as a number, pass exact_decimals=True to open().
     """
     if (form := common_form(value)) is value:
         raise TypeError(f"encode_common() does not convert {type_name(value)}")
@@ -53,6 +57,9 @@ def refusal(value: object, path: list[str | int], advice: str) -> TypeError:
 
 
 def advice_for(value: Any) -> str:
+    if is_instance(value, "decimal", "Decimal"):
+        return ("pass exact_decimals=True to connect() or open(), or for text "
+                "encode=ashlar.encode_common")
     if common_form(value) is not value:
         return "convert it, or pass encode=ashlar.encode_common to connect() or open()"
     if isinstance(value, (bytes, bytearray, memoryview)) or is_instance(value, "array", "array"):
@@ -60,7 +67,38 @@ def advice_for(value: Any) -> str:
     return "convert it, or pass an `encode` hook to connect() or open()"
 
 
-def substitute(value: Any, hook: EncodeHook | None, path: list[str | int]) -> Any:
+def decimal_type() -> type:
+    import decimal  # here, because most programs do not need it
+
+    return decimal.Decimal
+
+
+def decimal_digits(value: Any, path: list[str | int], is_filter: bool) -> str:
+    """Returns a Decimal as a JSON number."""
+    decimal = sys.modules["decimal"].Decimal
+    if not value.is_finite():
+        raise InvalidArgumentError(f"JSON has no NaN or infinity{describe_field(path)}")
+    is_integer = is_filter and value.as_tuple().exponent == 0 and -2**63 <= value < 2**64
+    if is_filter and not is_integer and decimal(repr(float(value))) != value:
+        warn(f"the Decimal{describe_field(path)} is compared as a double, which has fewer digits",
+             ComparisonWarning)
+    return str(decimal(value))
+
+
+def comparison_advice(value: Any, form: object, is_ordered: bool) -> str:
+    """Returns "" if the stored form compares as the value does."""
+    if isinstance(form, (int, float)) or is_instance(form, "decimal", "Decimal"):
+        return ""
+    if is_instance(value, "decimal", "Decimal"):
+        return "pass exact_decimals=True to connect() or open(), and store the values again"
+    if isinstance(value, (datetime.datetime, datetime.time)) and value.utcoffset():
+        return "convert all times to UTC" if value.isoformat() in str(form) else ""
+    keeps_order = (isinstance(value, (datetime.date, datetime.time))
+                   or is_instance(value, "uuid", "UUID"))
+    return "encode it as a number, or pass that form" if is_ordered and not keeps_order else ""
+
+
+def substitute(value: Any, hook: EncodeHook | None, path: list[str | int], is_filter: bool) -> Any:
     """Returns what to store in place of the value at `path` in its document."""
     if is_instance(value, "numpy", "generic") and value.dtype.kind in "biuf":
         return float(value) if value.dtype.kind == "f" else value.item()
@@ -75,4 +113,9 @@ def substitute(value: Any, hook: EncodeHook | None, path: list[str | int]) -> An
         raise
     if replacement is value:
         raise refusal(value, path, "the `encode` hook returned it unchanged")
+    is_ordered = not ORDERING_OPERATORS.isdisjoint(path)
+    if (is_filter or is_ordered) and (advice := comparison_advice(value, replacement, is_ordered)):
+        warn(f"a value of type {type_name(value)}{describe_field(path)} is compared in its stored "
+             f"form, a {type_name(replacement)}, so the result may be wrong; {advice}",
+             ComparisonWarning)
     return replacement

@@ -9,6 +9,7 @@ from datetime import timedelta
 from typing import Any, TypeVar
 
 from ._changes import ChangeFeed
+from ._codec import decimal_type
 from ._documents import Documents, ordered_paths
 from ._errors import BusyError, ConflictError, InvalidArgumentError
 from ._native import Cursor, check_folder_path
@@ -16,8 +17,8 @@ from ._records import BackupInfo, IndexInfo
 from ._router import Router, current_task
 from ._transactions import BoundTransaction, Snapshot, Transaction
 from ._types import (
-    Compression, DecodeHook, Durability, Duration, EncodeHook, Filter, Isolation, Key, Order, Path,
-    encode_path)
+    Compression, DecodeHook, Decoding, Durability, Duration, EncodeHook, Filter, Isolation, Key,
+    Order, Path, encode_path)
 from ._warnings import PathWarning, warn
 
 T = TypeVar("T")
@@ -29,7 +30,8 @@ INDEX_POLL_SECONDS = 0.02
 def open(path: Path, *, durability: Durability = "disk", memory_budget: int | None = None,
          compression: Compression = "lz4", create: bool = True, read_only: bool = False,
          lock_wait: Duration = 0, log_archive: Path | None = None,
-         encode: EncodeHook | None = None, decode: DecodeHook | None = None) -> Database:
+         encode: EncodeHook | None = None, decode: DecodeHook | None = None,
+         exact_decimals: bool = False) -> Database:
     """Open the database in the folder `path`, and create it if there is none.
 
     With durability="disk" a write survives power loss; with "process" it survives the death of this
@@ -37,12 +39,13 @@ def open(path: Path, *, durability: Durability = "disk", memory_budget: int | No
     raised after `lock_wait`.
 
     `encode` replaces each value of a type that JSON lacks, and `decode` each dict that is read.
+    With `exact_decimals`, a Decimal is stored as a JSON number, and is read in place of float.
     """
     if create and not read_only and (warning := check_folder_path(encode_path(path))):
         warn(warning, PathWarning)
     seconds = lock_wait.total_seconds() if isinstance(lock_wait, timedelta) else lock_wait
     deadline = time.monotonic() + seconds
-    database = new_database(encode, decode)
+    database = new_database(encode, decode, exact_decimals)
     database.path = pathlib.Path(os.fsdecode(path))
     database.target = str(database.path)
     settings = (durability, memory_budget, compression, create, read_only,
@@ -63,7 +66,7 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
             memory_budget: int | None = None, compression: Compression = "lz4",
             create: bool = True, read_only: bool = False, lock_wait: Duration = 0,
             log_archive: Path | None = None, encode: EncodeHook | None = None,
-            decode: DecodeHook | None = None) -> Database:
+            decode: DecodeHook | None = None, exact_decimals: bool = False) -> Database:
     """Connect to a folder that any number of processes share, or to a server's URL.
 
     `timeout` is the longest wait for a process or server that does not answer. The options from
@@ -73,7 +76,7 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
     is_url = b":/" in name
     if create and not read_only and not is_url and (warning := check_folder_path(name)):
         warn(warning, PathWarning)
-    database = new_database(encode, decode)
+    database = new_database(encode, decode, exact_decimals)
     settings = (durability, memory_budget, compression, create, read_only,
                 encode_path(log_archive or ""))
     database.target = database._connect(
@@ -84,14 +87,15 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
     return database
 
 
-def new_database(encode: EncodeHook | None, decode: DecodeHook | None) -> Database:
+def new_database(encode: EncodeHook | None, decode: DecodeHook | None,
+                 exact_decimals: bool) -> Database:
     for name, hook in ("encode", encode), ("decode", decode):
         if hook is not None and not callable(hook):
             raise TypeError(f"{name} must be a function, not {type(hook).__name__}")
     database = Database.__new__(Database)
     database._router = Router()
-    database._decode_hook = decode
-    database._set_hooks(encode, decode)
+    database._decoding = decode, decimal_type() if exact_decimals else None
+    database._set_hooks(encode, *database._decoding)
     return database
 
 
@@ -109,7 +113,7 @@ class Database(Documents):
     path: pathlib.Path  # not set for a URL
     target: str  # the folder, or the URL without its password
     _router: Router
-    _decode_hook: DecodeHook | None
+    _decoding: Decoding
 
     def __init__(self, *_: object, **__: object) -> None:
         raise TypeError("use ashlar.open(path) to open a database")
@@ -226,13 +230,13 @@ class Database(Documents):
 
         NotFoundError, here or later, means that the WAL no longer has the next commit.
         """
-        return ChangeFeed(self._changes(prefix, "" if after is None else after), self._decode_hook)
+        return ChangeFeed(self._changes(prefix, "" if after is None else after), self._decoding)
 
     def items_and_changes(self, prefix: Key = "") -> tuple[Cursor[tuple[str, Any]], ChangeFeed]:
         """Return items(prefix), and a feed of exactly the commits that those do not include."""
         self._require_no_transaction()
         items, feed = self._items_and_changes(prefix)
-        return items, ChangeFeed(feed, self._decode_hook)
+        return items, ChangeFeed(feed, self._decoding)
 
     def create_index(self, name: str, prefix: Key, fields: Order, *, unique: bool = False,
                      sparse: bool = False, where: Filter | None = None, collation: str = "",

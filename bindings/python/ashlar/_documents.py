@@ -70,13 +70,13 @@ class Documents(Store[str, Any]):
         """The same data, with keys and values as bytes."""
         return self._raw_view()
 
-    def _text(self, argument: Filter | None) -> Key:
+    def _text(self, argument: Filter | None, is_filter: bool = True) -> Key:
         if argument is None:
             return ""
         if isinstance(argument, str):
             return argument
         if isinstance(argument, Mapping):
-            return self._encode(dict(argument))
+            return (self._encode_filter if is_filter else self._encode)(dict(argument))
         raise TypeError(f"expected str or dict, not {type(argument).__name__}")
 
     def _query(self, prefix: Key | Filter, where: Filter | None, **options: Any) -> Query:
@@ -137,7 +137,7 @@ class Documents(Store[str, Any]):
         """
         query = self._changing_query(prefix, where, sort, limit)
         return self._update_where(query._replace(upsert=upsert, upsert_key=upsert_key),
-                                  self._text(update))
+                                  self._text(update, is_filter=False))
 
     def delete_where(self, prefix: Key, where: Filter, *, sort: Order | None = None,
                      limit: int | None = None) -> int:
@@ -159,4 +159,4 @@ class Documents(Store[str, Any]):
 
         With `upsert`, an absent key counts as {}.
         """
-        self._patch(key, self._text(update), upsert)
+        self._patch(key, self._text(update, is_filter=False), upsert)

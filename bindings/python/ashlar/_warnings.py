@@ -12,6 +12,10 @@ class PathWarning(UserWarning):
     """A database is created at a path that was probably not meant as a folder."""
 
 
+class ComparisonWarning(UserWarning):
+    """A value in a filter or update does not compare in the database as it does in Python."""
+
+
 def calling_frame() -> tuple[FrameType, int]:
     """Returns the innermost frame outside this package, and its stack level for the caller."""
     frame, level = sys._getframe(1), 1

@@ -110,7 +110,7 @@ Ref make_str(std::string_view utf8) {
 }
 
 Ref make_value(std::string_view value, std::string_view key, const Codec& codec) {
-  return codec.raw ? make_bytes(value) : decode_json(value, key, codec.decode_hook.get());
+  return codec.raw ? make_bytes(value) : decode_json(value, key, codec);
 }
 
 void match_keywords(const char* function, std::span<const char* const> names, PyObject* keywords,

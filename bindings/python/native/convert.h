@@ -11,6 +11,7 @@
 
 #include "ashlar/index.h"
 #include "ashlar/options.h"
+#include "json.h"
 #include "python.h"
 
 namespace ashlar::python {
@@ -76,17 +77,6 @@ std::optional<Durability> to_durability(PyObject* durability);
 Ref make_bytes(std::string_view bytes);
 // Bytes that are not UTF-8 become escaped surrogates, which Bytes::of_key() turns back.
 Ref make_str(std::string_view utf8);
-
-// How a handle converts values.
-struct Codec {
-  Codec copy() const {
-    return {raw, Ref::to_optional(encode_hook.get()), Ref::to_optional(decode_hook.get())};
-  }
-
-  bool raw = false;  // keys and values are bytes, not str and JSON
-  Ref encode_hook{};
-  Ref decode_hook{};
-};
 
 Ref make_value(std::string_view value, std::string_view key, const Codec& codec);
 

@@ -101,9 +101,10 @@ Ref connect_database(PyObject* self, PyObject* arguments) {
 }
 
 Ref set_hooks(PyObject* self, PyObject* arguments) {
-  PyObject *encode, *decode;
-  parse(arguments, "OO", &encode, &decode);
-  attach(self, nullptr).codec = {false, Ref::to_optional(encode), Ref::to_optional(decode)};
+  PyObject *encode, *decode, *decimal_type;
+  parse(arguments, "OOO", &encode, &decode, &decimal_type);
+  attach(self, nullptr).codec = {false, Ref::to_optional(encode), Ref::to_optional(decode),
+                                 Ref::to_optional(decimal_type)};
   return Ref::none();
 }
 

@@ -12,19 +12,32 @@ namespace ashlar::python {
 // Bounds the recursion in both directions.
 inline constexpr int kMaximumJsonDepth = 1000;
 
+// How a handle converts values.
+struct Codec {
+  Codec copy() const {
+    return {raw, Ref::to_optional(encode_hook.get()), Ref::to_optional(decode_hook.get()),
+            Ref::to_optional(decimal_type.get())};
+  }
+
+  bool raw = false;  // keys and values are bytes, not str and JSON
+  Ref encode_hook{};
+  Ref decode_hook{};
+  Ref decimal_type{};  // if set, it is stored as a number, and read in place of float
+};
+
 // Appends what json.dumps(value, separators=(",", ":"), ensure_ascii=False) returns, as UTF-8 with
-// lone surrogates escaped. Values of other types go to substitute() of _codec.py, with `hook`,
-// which may be null.
+// lone surrogates escaped. Values of other types go to substitute() of _codec.py, with the hook
+// and `is_filter`.
 //   TypeError             a value that JSON does not have, or a dict key that is not a str.
 //   InvalidArgumentError  NaN, an infinity, a cycle, or nesting beyond kMaximumJsonDepth.
 //   TooLargeError         the text exceeds 1 GiB.
-void encode_json(PyObject* value, PyObject* hook, std::string* text);
+void encode_json(PyObject* value, const Codec& codec, std::string* text, bool is_filter = false);
 // Must be called once before encode_json().
 void import_codec();
 
-// Parses RFC 8259 text. `key`, unless it is empty, is named in the error. `hook`, unless it is
-// null, replaces each dict, innermost first.
+// Parses RFC 8259 text. `key`, unless it is empty, is named in the error. The decode hook
+// replaces each dict, innermost first.
 //   DecodeError  not JSON, or nested beyond kMaximumJsonDepth.
-Ref decode_json(std::string_view text, std::string_view key = {}, PyObject* hook = nullptr);
+Ref decode_json(std::string_view text, std::string_view key = {}, const Codec& codec = {});
 
 }  // namespace ashlar::python

@@ -50,8 +50,13 @@ Ref natural_number(std::string_view digits) {
 
 class Decoder {
  public:
-  Decoder(std::string_view text, std::string_view key, PyObject* hook)
-      : begin_(text.data()), end_(begin_ + text.size()), at_(begin_), key_(key), hook_(hook) {}
+  Decoder(std::string_view text, std::string_view key, const Codec& codec)
+      : begin_(text.data()),
+        end_(begin_ + text.size()),
+        at_(begin_),
+        key_(key),
+        hook_(codec.decode_hook.get()),
+        decimal_type_(codec.decimal_type.get()) {}
 
   Ref document() {
     Ref result = value(0);
@@ -159,6 +164,7 @@ class Decoder {
   }
 
   Ref float_from(const char* start) const {
+    if (decimal_type_) return call_function(decimal_type_, ascii_string({start, at_}).get());
     double number = 0;
     if (std::from_chars(start, at_, number).ec == std::errc()) {
       return Ref(PyFloat_FromDouble(number));
@@ -258,12 +264,13 @@ class Decoder {
   const char* at_;
   const std::string_view key_;
   PyObject* const hook_;
+  PyObject* const decimal_type_;
 };
 
 }  // namespace
 
-Ref decode_json(std::string_view text, std::string_view key, PyObject* hook) {
-  return Decoder(text, key, hook).document();
+Ref decode_json(std::string_view text, std::string_view key, const Codec& codec) {
+  return Decoder(text, key, codec).document();
 }
 
 }  // namespace ashlar::python

@@ -13,6 +13,7 @@ constexpr std::size_t kDirectlyFormattedBits = 2000;
 
 // From _codec.py.
 PyObject* substitute_function = nullptr;
+PyObject* decimal_function = nullptr;
 PyObject* describe_function = nullptr;
 
 // The position of a value in its document, for error messages. A substitute has neither a name nor
@@ -38,7 +39,11 @@ struct Field {
 
 class Encoder {
  public:
-  Encoder(PyObject* hook, std::string* text) : hook_(hook ? hook : Py_None), text_(*text) {}
+  Encoder(const Codec& codec, std::string* text, bool is_filter)
+      : hook_(codec.encode_hook.get() ? codec.encode_hook.get() : Py_None),
+        decimal_type_(reinterpret_cast<PyTypeObject*>(codec.decimal_type.get())),
+        is_filter_(is_filter ? Py_True : Py_False),
+        text_(*text) {}
 
   void add(PyObject* value, const Field& field) {
     const unsigned long flags = PyType_GetFlags(Py_TYPE(value));
@@ -58,8 +63,11 @@ class Encoder {
       add_array<PyTuple_GetItem>(value, deeper(field));
     } else if (PyFloat_Check(value)) {
       add_float(PyFloat_AsDouble(value), field);
+    } else if (decimal_type_ != nullptr && PyObject_TypeCheck(value, decimal_type_)) {
+      const Ref digits = call_function(decimal_function, value, field.path().get(), is_filter_);
+      text_ += utf8_of(digits.get()).value_or("");
     } else {
-      add(call_function(substitute_function, value, hook_, field.path().get()).get(),
+      add(call_function(substitute_function, value, hook_, field.path().get(), is_filter_).get(),
           deeper(field));
     }
     if (text_.size() > kMaximumTextBytes) fail("TooLargeError", "the JSON text exceeds 1 GiB");
@@ -205,6 +213,8 @@ class Encoder {
   }
 
   PyObject* const hook_;
+  PyTypeObject* const decimal_type_;
+  PyObject* const is_filter_;
   std::string& text_;
 };
 
@@ -213,11 +223,12 @@ class Encoder {
 void import_codec() {
   const Ref codec(PyImport_ImportModule("ashlar._codec"));
   substitute_function = Ref(PyObject_GetAttrString(codec.get(), "substitute")).release();
+  decimal_function = Ref(PyObject_GetAttrString(codec.get(), "decimal_digits")).release();
   describe_function = Ref(PyObject_GetAttrString(codec.get(), "describe_field")).release();
 }
 
-void encode_json(PyObject* value, PyObject* hook, std::string* text) {
-  Encoder(hook, text).add(value, {});
+void encode_json(PyObject* value, const Codec& codec, std::string* text, bool is_filter) {
+  Encoder(codec, text, is_filter).add(value, {});
 }
 
 }  // namespace ashlar::python

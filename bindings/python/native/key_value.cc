@@ -47,7 +47,7 @@ void write_value(const Handle& handle, PyObject* key_object, PyObject* value,
   };
   if (handle.codec.raw) return write(Bytes::of_value(value).view());
   Buffer json;
-  encode_json(value, handle.codec.encode_hook.get(), &json.text);
+  encode_json(value, handle.codec, &json.text);
   write(json.text);
 }
 
@@ -112,10 +112,11 @@ int assign_item(PyObject* self, PyObject* key, PyObject* value) {
   return 0;
 }
 
+template <bool IsFilter>
 Ref encode_value(PyObject* self, PyObject* value) {
   if (handle_of(self).codec.raw) return make_bytes(Bytes::of_value(value).view());
   Buffer json;
-  encode_json(value, handle_of(self).codec.encode_hook.get(), &json.text);
+  encode_json(value, handle_of(self).codec, &json.text, IsFilter);
   return make_bytes(json.text);
 }
 
@@ -124,7 +125,7 @@ Ref decode_value(PyObject* self, PyObject* arguments) {
   int uses_hook;
   parse(arguments, "OSp", &key, &value, &uses_hook);
   const Codec& codec = handle_of(self).codec;
-  const Codec plain{.raw = codec.raw};
+  const Codec plain{.raw = codec.raw, .decimal_type = Ref::to_optional(codec.decimal_type.get())};
   return make_value(view_of_bytes(value), Bytes::of_key(key).view(), uses_hook ? codec : plain);
 }
 
@@ -304,7 +305,8 @@ Methods key_value_methods() {
       method<del>("delete", kFast,
                   "delete($self, key, durability=None)\n--\n\nDelete the key, if it exists."),
       method<exists>("exists", kFast, "exists($self, key)\n--\n\nReturn whether the key exists."),
-      method<encode_value>("_encode", METH_O),
+      method<encode_value<false>>("_encode", METH_O),
+      method<encode_value<true>>("_encode_filter", METH_O),
       method<decode_value>("_decode"),
       method<get_many>("_get_many"),
       method<get_collection>("_get_collection", METH_O),

@@ -1,0 +1,60 @@
+"""Exact decimals, and the warnings about hooked values that do not compare as in Python."""
+import asyncio
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
+from fractions import Fraction
+from ipaddress import ip_address
+from uuid import UUID
+
+import pytest
+
+import ashlar
+
+pytestmark = pytest.mark.filterwarnings("error::ashlar.ComparisonWarning")
+PRICES = ["-0.10", "1E-7", "9.50", "20", "100.00", "1E+3", "12345678901234567890.123456789"]
+
+
+def test_decimals_keep_their_digits_and_compare_as_numbers(target):
+    db = target.open(exact_decimals=True, encode=ashlar.encode_common)
+    db.update({price: {"price": Decimal(price)} for price in PRICES})
+    assert db.raw["9.50"] == b'{"price":9.50}'
+    db.create_index("by_price", "", "price")
+    for plan in "scan", "index by_price":
+        assert [str(each["price"]) for _, each in db.find(sort="price", plan=plan)] == PRICES
+        assert set(dict(db.find({"price": {"$gt": Decimal("20")}}, plan=plan))) == set(PRICES[4:])
+    assert list(map(str, db.distinct("", "price"))) == PRICES
+    with db.changes() as feed:
+        db.transact(lambda tx: tx.patch("-0.10", {"$inc": {"price": Decimal("0.3")}}))
+        assert next(feed).changes[0].value == {"price": Decimal("0.2")}
+    assert asyncio.run(ashlar.aio.Database(db).get_path("-0.10", "price")) == Decimal("0.2")
+    assert not db.compare_and_set(PRICES[-1], {"price": Decimal(PRICES[-1] + "1")}, 0)
+    assert db.compare_and_set("9.50", {"price": Decimal("9.5")}, 0)
+    with pytest.warns(ashlar.ComparisonWarning, match="double"):
+        db.count_where({"price": Decimal(PRICES[-1])})
+    for text in "NaN", "sNaN", "-Infinity":
+        with pytest.raises(ValueError, match="field 'price'"):
+            db["bad"] = {"price": Decimal(text)}
+
+
+def test_a_decimal_in_text_warns_where_it_is_compared(target):
+    db = target.open(encode=ashlar.encode_common)
+    price = Decimal("20")
+    db.patch("a", {"$set": {"price": price}}, upsert=True)
+    assert db["a"] == {"price": "20"}
+    for compare in (lambda: db.find({"price": {"$gt": price}}),
+                    lambda: db.patch("a", {"$max": {"price": price}}),
+                    lambda: db.delete_where("", {"$or": [{"price": {"$in": [price]}}]})):
+        with pytest.warns(ashlar.ComparisonWarning, match="price.*exact_decimals") as caught:
+            compare()
+        assert caught[0].filename == __file__
+
+
+def test_other_types_warn_if_their_text_has_another_order(target):
+    db = target.open(encode=lambda value: getattr(value, "isoformat", value.__str__)())
+    now = datetime.now(timezone.utc)
+    for value in now, date.today(), UUID(int=1):
+        db.count_where({"x": {"$lt": value}, "y": Fraction(1, 3)})
+    for value in (Fraction(1, 3), timedelta(9), ip_address("127.0.0.1"),
+                  now.astimezone(timezone(timedelta(hours=2)))):
+        with pytest.warns(ashlar.ComparisonWarning):
+            db.count_where({"x": {"$lt": value}})
