@@ -73,7 +73,8 @@ endif()
 # The tests that take the fixture `db` or `target`, through connect(): a sample, and all in the long suite.
 set(folder ${CMAKE_CURRENT_SOURCE_DIR}/tests)
 foreach(mode guest server gateway)
-  set(sample ${folder}/test_transactions.py ${folder}/test_changes.py)
+  set(sample ${folder}/test_transactions.py ${folder}/test_changes.py
+    ${folder}/test_writing_loops.py ${folder}/test_turns.py)
   if(NOT mode STREQUAL "gateway")  # where each test starts a cluster
     list(APPEND sample ${folder}/test_queries.py)
   endif()

@@ -12,6 +12,8 @@ namespace ashlar::remote {
 namespace {
 
 constexpr uint64_t kServerPageRows = 1000;  // without LIMIT
+// A sort with at most this limit is one page, so that the server need not sort the other rows.
+constexpr uint64_t kSortedPageRows = 10'000;
 constexpr uint64_t kPageMemoryBytes = uint64_t{8} << 20;
 constexpr uint64_t kLargestCount = INT64_MAX;
 
@@ -97,7 +99,8 @@ Result<Reply> PagedCursor::request_huge_entry() const {
 Status PagedCursor::fetch() {
   if (rows_fetched_ > 0 && query_.progress && !query_.progress(rows_fetched_))
     return Status::aborted("the query was ended by its caller");
-  const bool is_free = page_rows_ == 0 && rows_left_ > kServerPageRows;
+  const bool is_free =
+      page_rows_ == 0 && rows_left_ > (query_.is_sorted ? kSortedPageRows : kServerPageRows);
   uint64_t rows = is_free ? 0 : std::min(rows_left_, page_rows_ != 0 ? page_rows_ : UINT64_MAX);
   if (query_.paging.is_cautious) {
     rows = std::clamp<uint64_t>(rows, 1, cautious_page_rows(rows_fetched_));

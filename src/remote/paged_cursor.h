@@ -40,6 +40,7 @@ struct PagedQuery {
   // Called before each later page with the rows so far; false ends the range with kAborted.
   QueryProgress progress{};
   Paging paging{};
+  bool is_sorted = false;
 };
 
 // The first page is small, so that output starts at once. Later ones take a few MiB, because the

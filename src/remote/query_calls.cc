@@ -99,9 +99,10 @@ rpc::Scan scan_documents(PageFetcher fetcher, const Call& call, Paging paging) {
   ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.FIND", call));
   add_order(options, &words);
   add_projection(options, &words);
-  return pages_of(std::move(fetcher),
-                  {std::move(words), options.keys_only ? Rows::kKeys : Rows::kEntries,
-                   options.limit, options.skip, options.after, options.progress, paging});
+  return pages_of(
+      std::move(fetcher),
+      {std::move(words), options.keys_only ? Rows::kKeys : Rows::kEntries, options.limit,
+       options.skip, options.after, options.progress, paging, !options.sort.empty()});
 }
 
 // For groups and distinct values.

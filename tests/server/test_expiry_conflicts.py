@@ -10,10 +10,12 @@ RENEWALS = [
 CASES = [
     ("SET @ v", "GET @"), ("SET @ v", "MGET @ @x"), ("SET @ v", "EXISTS @"),
     ("SET @ v", "RENAME @ @x"), ("SET @ v", "EVAL return(redis.call('get',KEYS[1])) 1 @"),
-    ("HSET @ f v", "HGET @ f"), ("RPUSH @ a b", "LPOP @"), ("ZADD @ 1 m", "ZRANGE @ 0 -1"),
-    ("XADD @ * f v", "XLEN @"), ("SADD @ " + " ".join(map(str, range(900))), "SISMEMBER @ 5"),
+    ("HSET @ f v", "HGET @ f"), ("ZADD @ 1 m", "ZRANGE @ 0 -1"),
     ('SET @ {"n":1}', "JSON.GET @"), ("SET @ v", "ASH.PREFIX @"),
     ('SET @ {"n":1}', "ASH.COUNT @ n=1")]
+# The sweeper deletes these after their expiry, with a commit like any other.
+SWEPT_CASES = [("RPUSH @ a b", "LPOP @"), ("XADD @ * f v", "XLEN @"),
+               ("SADD @ " + " ".join(map(str, range(900))), "SISMEMBER @ 5")]
 STANDALONE_CASES = [("SET @ v", "ASH.RANGE @ @z"), ("HSET @ f v", "KEYS *"), ("SET @ v", "DBSIZE")]
 
 
@@ -47,6 +49,7 @@ def test_after_every_kind_of_read_only_a_renewal_conflicts(server):
     check_only_renewals_conflict(server.connect, CASES)
     for case in STANDALONE_CASES:
         check_only_renewals_conflict(server.connect, [case])
+    check_commits(server.connect, SWEPT_CASES, "TXCONFLICT", then="PERSIST @")
 
 
 @pytest.mark.parametrize("options", [[], ["SNAPSHOT"]])

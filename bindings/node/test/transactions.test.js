@@ -76,6 +76,38 @@ inDatabase("loops of transactions on one key do not starve each other", async (d
   assert.equal(await db.get("n"), 1200);
 });
 
+inDatabase("a slow transaction commits while rivals occupy the thread pool", async (db) => {
+  let done = false;
+  const rivals = Array.from({ length: 6 }, async () => {
+    while (!done) {
+      const tx = await db.begin();
+      await tx.put("hot", 1);
+      await tx.commit();
+    }
+  });
+  const slow = db.transaction(async (tx) => {
+    await tx.put("copy", await tx.has("hot"));
+    await sleep(20);
+  }, { retries: 1000 });
+  await Promise.all([...rivals, slow.finally(() => (done = true))]);
+});
+
+inDatabase("a loop that raises its sort field gets each row once", async (db) => {
+  const keys = Array.from({ length: 1500 }, (_, price) => `d:${price}`);
+  await db.batch(keys.map((key, price) => ({ type: "put", key, value: { price } })));
+  await db.createIndex("by_price", { prefix: "d:", fields: "price" });
+  for (const plan of ["scan", "index by_price"]) {
+    const tx = await db.begin();
+    let rows = 0;
+    for await (const [key, { price }] of tx.find("d:", {}, { sort: "price", plan })) {
+      assert.equal(key, keys[rows++]);
+      await tx.put(key, { price: 2 * price });
+    }
+    assert.equal(rows, keys.length);
+    await tx.rollback();
+  }
+});
+
 inDatabase("retries are limited, also when a body waits for another retry", async (db) => {
   let attempts = 0;
   const conflicting = (inner) => async (tx) => {

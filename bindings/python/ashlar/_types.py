@@ -18,7 +18,7 @@ Compression: TypeAlias = Literal["none", "lz4", "snappy", "zstd"]
 EncodeHook: TypeAlias = Callable[[Any], Any]  # like `default` of json.dumps()
 DecodeHook: TypeAlias = Callable[[dict[str, Any]], Any]  # like `object_hook` of json.loads()
 # The decode hook, and the type that replaces float.
-Decoding = tuple[DecodeHook | None, type | None]
+Decoding: TypeAlias = tuple[DecodeHook | None, type | None]
 
 
 def encode_path(path: Path) -> bytes:

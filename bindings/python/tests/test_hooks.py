@@ -63,6 +63,7 @@ def test_common_types(target):
         db["k"] = [Order(NOON, {1})]
 
 
+@pytest.mark.filterwarnings("ignore::ashlar.ComparisonWarning")
 def test_every_call_uses_the_hooks(target):
     db = target.open(encode=encode, decode=decode)
     price = Decimal("9.90")

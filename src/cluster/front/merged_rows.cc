@@ -68,6 +68,11 @@ Status MergedRows::check_collations() const {
       "collation; see ASH.UPGRADE STATUS");
 }
 
+bool MergedRows::is_complete() const {
+  return std::ranges::all_of(
+      batches_, [](const Batch& batch) { return batch.item(Batch::kHasMore).number == 0; });
+}
+
 bool MergedRows::have_one_order() const {
   return std::ranges::all_of(batches_, [&](const Batch& batch) {
     return batch.item(Batch::kOrder).text == batches_.front().item(Batch::kOrder).text;

@@ -48,6 +48,8 @@ class MergedRows {
 
   // Fetches the first batches.
   Status start();
+  // Whether the batches hold all remaining rows.
+  bool is_complete() const;
   // nullopt at the end. Rows of different shards may have the same position.
   Result<std::optional<Row>> peek();
   // Passes the row that peek() has returned.

@@ -16,6 +16,13 @@ namespace {
 using redis::Call;
 namespace steps = redis::query_commands;
 
+// A shard need not sort more rows than a batch can hold.
+uint64_t rows_to_take(const Call& call, const steps::Query& query) {
+  constexpr uint64_t kMaximumKeptRows = 50'000;
+  const uint64_t rows = steps::rows_for_page(call, query);
+  return rows == UINT64_MAX ? kMaximumKeptRows : rows;
+}
+
 // A page of keys and values.
 Status reply_entries(const ClusterView& view, const Call& call, const steps::Query& query,
                      const SlotRange& slots) {
@@ -24,7 +31,7 @@ Status reply_entries(const ClusterView& view, const Call& call, const steps::Que
   uint64_t skip = options.after.empty() ? options.skip : 0;
   MergedRows rows(&view, &call,
                   {with_arguments({}, call.args), slots, options.after,
-                   rows_to_read(skip, steps::rows_for_page(call, query)), !options.sort.empty(),
+                   rows_to_read(skip, rows_to_take(call, query)), !options.sort.empty(),
                    !options.collation.empty()});
   ASHLAR_TRY(rows.start());
   std::string token;
@@ -41,7 +48,7 @@ Status reply_entries(const ClusterView& view, const Call& call, const steps::Que
       ASHLAR_TRY(call.allowance().spend());
     }
   };
-  return steps::reply_page(call, query, {next, [&] { return token; }});
+  return steps::reply_page(call, query, {next, [&] { return token; }, rows.is_complete()});
 }
 
 Status range(const ClusterView& view, Call& call) {
@@ -97,7 +104,7 @@ Status reply_results(const ClusterView& view, const Call& call, const steps::Que
   // take_result() looks one row ahead.
   MergedRows rows(&view, &call,
                   {with_arguments({}, call.args), slots_of_prefix(query.prefix), query.query.after,
-                   rows_to_read(1, steps::rows_for_page(call, query)), true});
+                   rows_to_read(1, rows_to_take(call, query)), true});
   ASHLAR_TRY(rows.start());
   std::string token;
   std::string json;
@@ -109,7 +116,7 @@ Status reply_results(const ClusterView& view, const Call& call, const steps::Que
     entry->value = json;
     return true;
   };
-  return steps::reply_page(call, query, {next, [&] { return token; }});
+  return steps::reply_page(call, query, {next, [&] { return token; }, rows.is_complete()});
 }
 
 Status group(const ClusterView& view, Call& call) {

@@ -92,7 +92,7 @@ uint64_t rows_for_page(const Call& call, const Query& query) {
 Status reply_page(const Call& call, const Query& query, const QueryRows& rows) {
   ASHLAR_TRY_ASSIGN(const std::string token, write_page(call, query, rows));
   // After a failure, such as a full disk, the next page runs the query again.
-  if (!token.empty() && may_keep_rows(call, query))
+  if (!token.empty() && rows.is_one_run && may_keep_rows(call, query))
     static_cast<void>(keep_rows(call, query, rows, token).ok());
   return {};
 }

@@ -20,6 +20,7 @@ struct QueryRows {
   std::function<Result<bool>(Entry* row)> next;
   // Resumes after the last row that next() has returned; empty if there was none.
   std::function<Result<std::string>()> token;
+  bool is_one_run = true;  // false if taking all rows would run the query several times
 };
 
 // How many rows reply_page() may take.

@@ -1,0 +1,55 @@
+"""A slow transaction commits beside writers that keep changing its key."""
+import asyncio
+import threading
+import time
+
+import pytest
+
+import ashlar
+from support import in_threads
+
+BODY_SECONDS = 0.02
+RETRIES = 1000  # on a busy host a turn can run out, and the next is granted only after a rest
+
+
+@pytest.mark.parametrize("write", [
+    lambda db: db.increment("hot"),
+    lambda db: db.transact(lambda tx: tx.increment("hot"), retries=RETRIES)])
+def test_transact_gets_its_turn(db, write):
+    done, has_written = threading.Event(), threading.Event()
+
+    def rival():
+        while not done.wait(0.001):
+            write(db)
+            has_written.set()
+
+    def body(tx):
+        tx["copy"] = tx["hot"]
+        time.sleep(BODY_SECONDS)
+
+    def slow():
+        try:
+            has_written.wait()
+            db.transact(body, retries=RETRIES)
+        finally:
+            done.set()
+
+    in_threads(rival, slow)
+    assert db["copy"] > 0
+
+
+def test_a_task_gets_its_turn_while_rivals_occupy_all_threads(db):
+    async def rival():
+        while not await shared.exists("copy"):
+            await shared.set("hot", 1)
+
+    async def body(tx):
+        await tx.set("copy", await tx.get("hot"))
+        await asyncio.sleep(BODY_SECONDS)
+
+    async def main():
+        rivals = [rival() for _ in range(ashlar.aio.THREADS_PER_DATABASE + 1)]
+        await asyncio.gather(*rivals, shared.transact(body, retries=RETRIES))
+
+    shared = ashlar.aio.Database(db)
+    asyncio.run(main())
