@@ -177,6 +177,7 @@ class GatedServer {
 
   uint16_t port() const { return server_->state().settings.port.value_or(0); }
   uint64_t version() const { return server_->state().controls.format_version(); }
+  Engine& engine() const { return server_->state().shard->engine(); }
   ServerClient* operator->() { return &client_; }
 
  private:
@@ -203,8 +204,9 @@ TEST(FormatGate, ADatabaseWithoutReplicasIsRaisedByTheFirstCommitThatNeedsIt) {
   EXPECT_EQ(server.version(), kNewestFormat);
 }
 
-TEST(FormatGate, AReplicatedDatabaseWaitsForTheOperator) {
+TEST(FormatGate, ADatabaseWithAnOlderReplicaWaitsForTheOperator) {
   GatedServer primary;
+  primary.engine().note_older_replica();
   GatedServer replica;
   ASSERT_EQ(replica->call({"REPLICAOF", "127.0.0.1", std::to_string(primary.port())}).text, "OK");
   ASSERT_EQ(primary->pipeline({{"SET", "k", "old"}, {"WAIT", "1", "0"}}).text, "1");

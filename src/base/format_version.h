@@ -4,6 +4,7 @@
 // [FMT-1] Records of a version are committed only with or after a format record of that version.
 // [FMT-2] A manifest names a version durably before the format record is committed, also in a
 //         replica or a restored database. Releases that lack the version refuse such a manifest.
+// [FMT-3] No read raises a database beyond kNewestFormatOfReads.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +18,7 @@ namespace ashlar {
 // The version of a database without a format record. Every release with a server reads it.
 inline constexpr uint64_t kBaselineFormat = 4;
 inline constexpr uint64_t kNewestFormat = 5;
+inline constexpr uint64_t kNewestFormatOfReads = 5;
 
 // The system key of the format record, whose value is the version in one byte.
 inline constexpr std::string_view kFormatKey = "\xff\xff\x08";

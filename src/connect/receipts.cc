@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view kReceiptPrefix = "\xff\xff\x0c";
 constexpr uint64_t kReceiptFormat = 5;
+static_assert(kReceiptFormat <= kNewestFormatOfReads);  // [FMT-3] A change feed enables receipts.
 constexpr std::chrono::hours kReceiptLifetime{24};
 // As in Database::update_where(). Other writes are tried until they succeed.
 constexpr int kMaximumQueryConflicts = 100;

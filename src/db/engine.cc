@@ -10,6 +10,7 @@
 #include "env/file_copy.h"
 #include "env/new_folder.h"
 #include "read/entry_estimate.h"
+#include "version/database_id.h"
 
 namespace ashlar {
 namespace {
@@ -115,6 +116,11 @@ Status Engine::require_format(uint64_t version) {
   return version <= kNewestFormat ? write_format(version) : unknown_format(version);
 }
 
+bool Engine::may_raise_format(uint64_t version) const {
+  if (relay() != nullptr || has_older_replica_) return false;
+  return !has_history() || version <= creator_format(versions_.database_id());
+}
+
 Status Engine::write_format(uint64_t version) {
   ASHLAR_TRY(health_.writable());
   VersionEdit edit;
@@ -122,7 +128,12 @@ Status Engine::write_format(uint64_t version) {
   if (version > kBaselineFormat) edit.raised_format = version;
   Status written = versions_.apply(std::move(edit), {}, memory_.publisher());
   if (written.is(StatusCode::kNoSpace)) health_.note_write_failure(written);
-  return written;
+  ASHLAR_TRY(written);
+  const bool is_upgrade = version > creator_format(versions_.database_id());
+  context_.log(is_upgrade ? LogLevel::kWarning : LogLevel::kInfo,
+               context_.path + ": the format version was raised to " + std::to_string(version) +
+                   "; releases without that version no longer open the database");
+  return {};
 }
 
 Status Engine::flush_and_merge_everything(const std::atomic<bool>* abandoned) {

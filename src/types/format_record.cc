@@ -28,8 +28,7 @@ Status raise_format_version(TransactionState& transaction, uint64_t version) {
 
 Result<bool> try_format_version(TransactionState& transaction, uint64_t version) {
   ASHLAR_TRY_ASSIGN(const uint64_t current, read_format_version(transaction));
-  const Engine& engine = transaction.engine();
-  if (current < version && (engine.relay() != nullptr || engine.has_history())) return false;
+  if (current < version && !transaction.engine().may_raise_format(version)) return false;
   ASHLAR_TRY(raise_format_version(transaction, version));
   return true;
 }

@@ -17,8 +17,8 @@ Result<uint64_t> read_format_version(TransactionState& transaction);
 // the servers with copies of the database support the version.
 Status raise_format_version(TransactionState& transaction, uint64_t version);
 
-// [FMT-1] Whether the transaction may write records of that version. A database that has never
-// been replicated is raised in the same transaction; any other waits for its operator.
+// [FMT-1] Whether the transaction may write records of that version. If the engine allows it,
+// the database is raised in the same transaction; otherwise that is left to the operator.
 Result<bool> try_format_version(TransactionState& transaction, uint64_t version);
 
 }  // namespace ashlar::redis

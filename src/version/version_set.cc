@@ -8,6 +8,7 @@
 #include "base/huge_buffer.h"
 #include "base/try.h"
 #include "version/current_file.h"
+#include "version/database_id.h"
 #include "version/file_names.h"
 #include "wal/log_format.h"
 
@@ -201,13 +202,13 @@ void VersionSet::note(const VersionEdit& edit) {
 }
 
 Status VersionSet::create() {
-  database_id_ = env_.random();
+  database_id_ = new_database_id(env_.random());
   return start_manifest(State{});
 }
 
 Status VersionSet::become_another() {
   const std::lock_guard apply_lock(apply_mutex_);
-  database_id_ = env_.random();
+  database_id_ = copied_database_id(env_.random(), database_id_);
   // A restore replays commits without knowing their epochs.
   VersionEdit forgetting;
   forgetting.history.emplace();

@@ -10,7 +10,7 @@ import pytest
 
 import stored_structures
 from gateways import keys_on_shards
-from replicas import ask, copies, expect_equal, expect_sound, point, wait_for_error
+from replicas import ask, copies, expect_equal, expect_sound, point, promote, wait_for_error
 from servers import wait_until
 from upgrades import (BASELINE, NEWEST, check_filled, cluster_on_stored_ports, expect_refusal,
                       format_of, unpack, upgrade_status)
@@ -146,6 +146,7 @@ def test_an_old_replica_prevents_the_raise_or_is_cut_off_before_it(server, clien
     assert [each["newest_format_version"] for each in upgrade_status(server)["members"]] == [
         NEWEST, BASELINE]
     expect_refusal(client(*RAISE), f"127.0.0.1:{old.port}", "upgrade it first")
+    expect_refusal(client(*NEW_COMMAND), f"needs format version {NEWEST}")
     point(old, chained)
     expect_equal(server, old)
     wait_until(lambda: client(*RAISE) == "OK")
@@ -154,6 +155,45 @@ def test_an_old_replica_prevents_the_raise_or_is_cut_off_before_it(server, clien
     chained.edit = None
     expect_equal(server, old)
     assert format_of(old) == NEWEST and copies(old) == 1
+
+
+NEW_COMMAND = "XGROUP", "CREATE", "new", "g", 0, "MKSTREAM"
+RAISED = f"the format version was raised to {NEWEST}"
+
+
+def test_a_feed_disables_no_command_of_a_new_database(server, client):
+    assert client("ASH.CHANGES")[1] == []
+    server.kill()
+    assert ask(server.start(), *NEW_COMMAND) == "OK"
+    assert server.log.read_text().count(RAISED) == 1
+
+
+@pytest.mark.parametrize("promotes", [False, True])
+def test_a_replica_disables_no_command_of_a_new_database(server, replica, promotes):
+    if promotes:
+        promote(replica)
+        server, replica = replica, server
+        point(replica, server)
+    assert ask(server, *NEW_COMMAND) == "OK"
+    expect_equal(server, replica)
+    assert RAISED in replica.log.read_text()
+
+
+def test_an_old_replicated_database_waits_for_the_operator(tmp_path, start_server, start_replica):
+    unpack(f"replica{BASELINE}", tmp_path)
+    primary = start_server()
+    resumed, copied = start_replica(primary), start_replica(primary)
+    promote(copied)
+    for server in primary, copied:
+        expect_refusal(ask(server, *NEW_COMMAND), f"needs format version {NEWEST}")
+    assert ask(primary, *RAISE) == ask(primary, *NEW_COMMAND) == "OK"
+    wait_until(lambda: RAISED in resumed.log.read_text())
+
+
+def test_a_raise_for_a_rank_index_is_logged(server, client):
+    assert client("ZADD", "z", *(word for n in range(3000) for word in (n, n))) == 3000
+    assert client("ZRANK", "z", 1500) == 1500
+    wait_until(lambda: RAISED in server.log.read_text())
 
 
 def test_a_replicas_icu_matters_only_with_a_collated_index(server, client, replica, start_replica,

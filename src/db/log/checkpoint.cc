@@ -11,6 +11,7 @@
 #include "base/operation.h"
 #include "base/try.h"
 #include "version/current_file.h"
+#include "version/database_id.h"
 #include "version/file_names.h"
 #include "wal/log_segment.h"
 
@@ -166,7 +167,7 @@ Status copy_database(const CheckpointSource& source, const std::string& folder,
   ASHLAR_TRY(place_files(*frozen.version, place));
 
   // Another database from now on, so that nobody takes the files of one for the other's.
-  state.database_id = env.random();
+  state.database_id = copied_database_id(env.random(), info->database_id);
   state.next_file_number = next_number;
   state.log_synced = synced;
   ASHLAR_TRY(ManifestWriter::create(env, folder, manifest_number, state).status());

@@ -144,6 +144,7 @@ Result<bool> ReplicaSession::can_resume() {
 }
 
 Status ReplicaSession::serve() {
+  if (request_.versions.newest_format < kNewestFormat) engine_.note_older_replica();
   ASHLAR_TRY(engine_.require_history());
   ASHLAR_TRY_ASSIGN(const bool resumes, can_resume());
   ++(resumes ? server_.counters.resumptions : server_.counters.full_copies);

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "api/database_internals.h"
+#include "base/format_version.h"
 #include "txn/transaction_state.h"
 #include "types/sorted_set.h"
 
@@ -49,6 +50,7 @@ Result<bool> RankBuilder::extend(Key key) {
   Store store(transaction, shard_.ids);
   ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(store, key));
   if (!set.can_extend_ranks()) return false;
+  static_assert(RankIndex::kFormatVersion <= kNewestFormatOfReads);  // [FMT-3]
   ASHLAR_TRY_ASSIGN(const bool has_format, store.try_format(RankIndex::kFormatVersion));
   if (!has_format) return false;
   const uint64_t end_ns = steady_ns() + kRankStepNs;
