@@ -138,6 +138,17 @@ Result<bool> Store::exists(Key key) {
   return object.exists();
 }
 
+bool Store::may_be_newer(Key key, uint64_t sequence) {
+  if (!is_local()) return true;
+  const std::string_view stored = stored_key(key, &key_buffer_);
+  if (transaction_.writes().find(stored) != nullptr) return true;
+  if (transaction_.sequence() == sequence) return false;
+  const EpochGuard guard;
+  FoundEntry entry;
+  entry.wants_value = false;
+  return !transaction_.engine().find(stored, nullptr, &entry).ok() || entry.sequence > sequence;
+}
+
 Status Store::record_if_absent(Key key) {
   ASHLAR_TRY_ASSIGN(const bool is_present, exists(key));
   if (!is_present) absent_->keys.push_back({key.database, std::string(key.name)});

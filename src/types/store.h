@@ -99,6 +99,8 @@ class Store {
   // As load_entry(), but a plain value is not read: object->value is then unspecified.
   Status describe(Key key, Object* object);
   Result<bool> exists(Key key);
+  // False if the key is known to have had no write after the commit `sequence`.
+  bool may_be_newer(Key key, uint64_t sequence);
 
   // Replaces whatever is there, without reading it.
   Status put_string(Key key, std::string_view value, uint64_t expires_at_ms = 0);

@@ -10,6 +10,7 @@ import pytest
 from client import NULL_ARRAY, Error
 from differential import STEPS, unordered
 from redis_versions import comparable_numbers
+from scans import check_scan_overtakes_a_queue
 from servers import wait_until
 
 KEYS = ["a", "b", "ab", "a*", "", b"\xff", b"\xff\xff", b"\xff\xff\x05\x01a", b"\xff\xff\xff"]
@@ -389,3 +390,8 @@ def test_flushing_aborts_only_watchers_of_existing_keys(server, client, count):
     watchers[1]("WATCH", "absent")
     client.pipeline([["DEL", "absent"], ["EXPIRE", "absent", 0], ["FLUSHDB"]])
     assert [watcher.pipeline([["MULTI"], ["EXEC"]])[1] for watcher in watchers] == [NULL_ARRAY, []]
+
+
+@pytest.mark.parametrize("step, options", [(20, []), (10, ["MATCH", "job*"]), (200, ["COUNT", 5])])
+def test_a_scan_ends_although_keys_are_added_ahead_of_it(client, step, options):
+    check_scan_overtakes_a_queue(client, *options, step=step)

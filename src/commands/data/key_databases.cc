@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/coding.h"
 #include "base/key_prefix.h"
 #include "commands/core/call.h"
 #include "commands/core/session.h"
@@ -68,7 +69,8 @@ Status keys(Call& call) {
 struct Page {
   std::string frames;  // the names, as bulk strings
   std::size_t count = 0;
-  std::optional<std::string> next;  // nullopt at the end
+  std::optional<std::string> next;  // the first key after the page; nullopt at the end
+  std::size_t separator_bytes = 0;  // of `next`
 };
 
 Result<Page> read_page(const Call& call, const ScanArguments& filter, std::string_view position) {
@@ -81,7 +83,8 @@ Result<Page> read_page(const Call& call, const ScanArguments& filter, std::strin
   const auto visit = [&](std::string_view name) -> Result<bool> {
     if (examined++ == filter.count || page.frames.size() > page_bytes) {
       // The shortest key that separates the two keeps the table of cursors small.
-      page.next = name.substr(0, common_prefix_bytes(last, name, name.size()) + 1);
+      page.separator_bytes = common_prefix_bytes(last, name, name.size()) + 1;
+      page.next = name;
       return false;
     }
     last = name;
@@ -95,12 +98,45 @@ Result<Page> read_page(const Call& call, const ScanArguments& filter, std::strin
   return page;
 }
 
+// What a cursor stands for.
+struct ScanPosition {
+  static ScanPosition decode(std::string_view bytes) {
+    ByteReader in(bytes);
+    return {in.varint(), in.varint(), std::string(in.bytes(in.left()))};
+  }
+  std::string encode() const {
+    std::string bytes;
+    append_varint(&bytes, first_sequence);
+    append_varint(&bytes, recent_pages);
+    return bytes.append(key);
+  }
+
+  uint64_t first_sequence = 0;  // the last commit before the scan
+  uint64_t recent_pages = 0;    // pages in a row that stopped at a key that was written since
+  std::string key{};
+};
+
+// Writers may add keys ahead of a scan as fast as it advances. Its pages therefore grow while they
+// stop at recently written keys, until it has overtaken the writers.
 Status scan(const Call& call, ScanCursors& cursors) {
-  ASHLAR_TRY_ASSIGN(const ScanArguments asked, scan_arguments(call.args.subspan(1), true));
-  ASHLAR_TRY_ASSIGN(Page page, read_page(call, asked, cursors.position_of(asked.cursor)));
-  if (!page.next) cursors.finish(asked.cursor);
+  ASHLAR_TRY_ASSIGN(ScanArguments asked, scan_arguments(call.args.subspan(1), true));
+  const std::string saved = cursors.position_of(asked.cursor);
+  ScanPosition position = saved.empty() ? ScanPosition{call.store.transaction().sequence()}
+                                        : ScanPosition::decode(saved);
+  asked.count = std::min<uint64_t>(asked.count, UINT32_MAX) * (1 + position.recent_pages);
+  ASHLAR_TRY_ASSIGN(const Page page, read_page(call, asked, position.key));
+  uint64_t cursor = 0;
+  if (page.next) {
+    const bool is_recent =
+        call.store.may_be_newer({call.database, *page.next}, position.first_sequence);
+    position.recent_pages = is_recent ? position.recent_pages + 1 : 0;
+    position.key = page.next->substr(0, page.separator_bytes);
+    cursor = cursors.add(asked.cursor, position.encode());
+  } else {
+    cursors.finish(asked.cursor);
+  }
   call.reply.array(2);
-  call.reply.bulk(std::to_string(page.next ? cursors.add(asked.cursor, std::move(*page.next)) : 0));
+  call.reply.bulk(std::to_string(cursor));
   call.reply.array(page.count);
   call.reply.raw(page.frames);
   return {};
