@@ -357,10 +357,19 @@ Status Collection::move_to(Key key) {
 }
 
 Status Collection::copy_to(Key key) {
+  if (is_inline()) return store_->put_head(key, encode_head(head_), expires_at_ms_);
+  return copy_records_to(key, {}).status();
+}
+
+Status Collection::rewrite_without(const ItemTest& is_erased) {
+  ASHLAR_TRY_ASSIGN(head_.id, copy_records_to(key_, is_erased));
+  return {};
+}
+
+Result<uint64_t> Collection::copy_records_to(Key key, const ItemTest& is_omitted) {
   Collection copy(*store_, key, head_.type);
   copy.head_ = head_;
   copy.expires_at_ms_ = expires_at_ms_;
-  if (is_inline()) return copy.save();
   copy.is_replacement_ = true;
   ASHLAR_TRY(copy.take_id());
   for (const std::string_view prefix : {kMemberPrefix, kItemPrefix}) {
@@ -368,11 +377,13 @@ Status Collection::copy_to(Key key) {
     const std::string to = collection_prefix(prefix, copy.head_.id);
     const EntryRange range = store_->range(from, end_of_prefix(from), false, from.size());
     for (const auto& [rest, value] : range) {
+      if (is_omitted && prefix == kItemPrefix && is_omitted(rest, value)) continue;
       ASHLAR_TRY(copy.write_record(key_buffer_.assign(to).append(rest), value));
     }
     ASHLAR_TRY(range.status());
   }
-  return copy.save();
+  ASHLAR_TRY(copy.save());
+  return copy.id();
 }
 
 }  // namespace ashlar::redis

@@ -96,6 +96,10 @@ class Collection {
   // Erases [from, to) with one range tombstone. These are costly to the engine when there are many:
   // use it for thousands of items, not for a few. An empty `to` means no end.
   Status erase_items(std::string_view from, std::string_view to);
+  // Erases any number of items of a collection that is not inline, by copying all other records to
+  // a new id. That may exceed one commit, if the store allows staging. It writes the head.
+  using ItemTest = std::function<bool(std::string_view key, std::string_view value)>;
+  Status rewrite_without(const ItemTest& is_erased);
   // The items in [from, to); an empty `to` means no end. Items that were already shown may be
   // changed or erased while it is open. Check its status() after the loop. `expected` is a hint of
   // how many will be read.
@@ -121,6 +125,8 @@ class Collection {
   Status spill_if_needed(std::size_t added_bytes);
   // Takes a new id, and writes its owner record.
   Status take_id();
+  // Returns the id of the saved copy. `is_omitted` may be empty.
+  Result<uint64_t> copy_records_to(Key key, const ItemTest& is_omitted);
   Store& records() const;
   Status write_record(std::string_view stored, std::string_view value);
   Status write_owner();

@@ -20,8 +20,10 @@ constexpr std::size_t kIdBytes = 16;
 constexpr std::size_t kUsualRecordBytes = 64;
 // One seek raises a list's floor after this many erasures.
 constexpr uint64_t kErasuresPerSeek = 256;
-// From this many records on, one range tombstone erases a group.
+// From this many records on, one range tombstone erases a group or a list.
 constexpr uint64_t kRangeErasureRecords = 4096;
+// An upper bound of what erasing one record adds to a commit.
+constexpr std::size_t kErasureBytes = 160;
 
 Status inconsistent() {
   return Status::corruption("the records of a consumer group do not agree with each other");
@@ -261,9 +263,38 @@ Result<Consumer*> StreamGroup::add_consumer(std::string_view name) {
   return &consumers_.emplace(name, std::move(consumer)).first->second;
 }
 
+// In the group's list, the consumer's entries may alternate with those of others.
+Status StreamGroup::drop_many_pending(const Consumer& consumer) {
+  const uint64_t count = consumer.pending.size;
+  if (count > pending_.size) return group_format::inconsistent();
+  const std::string own = list_prefix(&consumer);
+  const std::string all = list_prefix(nullptr);
+  if (count == pending_.size) {
+    ASHLAR_TRY(items().erase_items(all, end_of_prefix(all)));
+  } else if (count <= items().store().commit_limit() / group_format::kErasureBytes) {
+    const EntryRange records = list_items(&consumer, consumer.pending.floor, ceiling_);
+    for (const Entry& record : records) {
+      ASHLAR_TRY(items().erase_item(pending_key(nullptr, group_format::id_at_end(record.key))));
+    }
+    ASHLAR_TRY(records.status());
+  } else {
+    PendingEntry entry;
+    ASHLAR_TRY(items().rewrite_without([&](std::string_view key, std::string_view value) {
+      if (!key.starts_with(all)) return key.starts_with(own);
+      return group_format::decode_pending({}, value, &entry).ok() &&
+             entry.consumer == consumer.name;
+    }));
+  }
+  pending_.size -= count;
+  pending_.erased = pending_.size == 0 ? 0 : pending_.erased + count;
+  return items().erase_items(own, end_of_prefix(own));
+}
+
 Status StreamGroup::remove_consumer(Consumer& consumer) {
-  ASHLAR_TRY(for_each_pending(&consumer, {}, kGreatestStreamId,
-                              [&](const PendingEntry& entry) { return acknowledge(entry.id); }));
+  const auto drop = [this](const PendingEntry& entry) { return acknowledge(entry.id); };
+  ASHLAR_TRY(consumer.pending.size < group_format::kRangeErasureRecords
+                 ? for_each_pending(&consumer, {}, kGreatestStreamId, drop)
+                 : drop_many_pending(consumer));
   ASHLAR_TRY(items().erase_item(key_prefix(group_format::kConsumers) += consumer.name));
   consumers_.erase(consumers_.find(consumer.name));
   --consumer_count_;

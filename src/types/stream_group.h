@@ -85,7 +85,7 @@ class StreamGroup {
   Result<Consumer*> find_consumer(std::string_view name);
   // Finds or creates it. kInvalidArgument if the name is too long.
   Result<Consumer*> add_consumer(std::string_view name);
-  // Also drops its pending entries.
+  // Also drops its pending entries, however many they are.
   Status remove_consumer(Consumer& consumer);
   // The saved ones, in the order of their names.
   Status for_each_consumer(const std::function<Status(const Consumer& consumer)>& visit);
@@ -119,6 +119,7 @@ class StreamGroup {
   EntryRange list_items(const Consumer* consumer, StreamId low, StreamId high,
                         bool reverse = false);
   Status take_from_consumer(const PendingEntry& entry);
+  Status drop_many_pending(const Consumer& consumer);
   Status raise_floor(const Consumer* consumer, PendingList* list);
   Status save_consumer(Consumer& consumer);
   Status verify_list(const Consumer* consumer, const PendingList& list);

@@ -230,3 +230,38 @@ def test_symfony_messenger(server, client):
     server.kill()
     server.start()
     assert run_program(*program, "consume") == "passed\n"
+
+
+@pytest.mark.parametrize("entries, kept", [(40_000, 0), (6000, 600), (40_000, 4000)])
+def test_a_consumer_with_more_pending_entries_than_a_commit_holds_is_removed(
+        start_server, start_replica, entries, kept):
+    server = start_server("--memory", "16M")
+    client, replica = server.connect(), start_replica(server)
+    assert client("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM") == "OK"
+    ten = [*[["XADD", "s", "*", "f", 1]] * 10, [*READ, "gone", "COUNT", 9, "STREAMS", "s", ">"],
+           [*READ, "stays" if kept else "gone", "STREAMS", "s", ">"]]
+    for _ in range(entries // 1000):
+        client.pipeline(ten * 100)
+    others = without_times(client("XPENDING", "s", "g", "-", "+", entries, "stays"))
+    assert client("EXPIRE", "s", 9000) == 1
+    assert client("XGROUP", "DELCONSUMER", "s", "g", "gone") == entries - kept
+    server.kill()
+    client = server.start().connect()
+    assert without_times(client("XPENDING", "s", "g", "-", "+", entries)) == others
+    assert (len(others), client("XLEN", "s")) == (kept, entries) and client("TTL", "s") > 0
+    expect_equal(server, replica)
+
+
+@pytest.mark.parametrize("poll", [[*READ, "c", "BLOCK", 1, "STREAMS", "s", ">"],
+                                  ["XAUTOCLAIM", "s", "g", "c", 0, 0]])
+def test_an_empty_poll_writes_nothing_but_the_consumer_is_seen(client, poll):
+    def seen_after_poll():
+        client(*poll)
+        group = fields_of(fields_of(full_info(client))[b"groups"][0])
+        return fields_of(group[b"consumers"][0])[b"seen-time"]
+
+    assert client("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM") == "OK"
+    first_ms = seen_after_poll()
+    sequence = client.info("ashlar")["ashlar_sequence"]
+    wait_until(lambda: seen_after_poll() > first_ms + 200)
+    assert client.info("ashlar")["ashlar_sequence"] == sequence

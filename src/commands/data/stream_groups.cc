@@ -4,6 +4,7 @@
 #include <string>
 
 #include "commands/core/key_events.h"
+#include "commands/data/poll_times.h"
 #include "commands/data/stream_commands.h"
 #include "types/group_elements.h"
 
@@ -11,7 +12,7 @@ namespace ashlar::redis::stream_commands {
 namespace {
 
 // A consumer that polls an idle stream causes at most one commit in this time.
-constexpr int64_t kSeenTimeResolutionMs = 20;
+constexpr int64_t kSeenTimeResolutionMs = 10'000;
 
 struct GroupOptions {
   bool creates_stream = false;
@@ -163,6 +164,8 @@ Result<Consumer*> attend(Call& call, Key key, StreamGroup& group, std::string_vi
   if (group.consumer_count() > before) notify(call, kStreamEvent, "xgroup-createconsumer", key);
   if (std::abs(current_ms(call) - consumer->seen_ms) >= kSeenTimeResolutionMs) {
     consumer->seen_ms = current_ms(call);
+  } else if (current_ms(call) != consumer->seen_ms) {
+    poll_times().note(group, *consumer, current_ms(call));
   }
   return consumer;
 }

@@ -1,4 +1,5 @@
 // XINFO.
+#include "commands/data/poll_times.h"
 #include "commands/data/stream_commands.h"
 
 namespace ashlar::redis::stream_commands {
@@ -96,7 +97,7 @@ Status reply_full_group(Call& call, StreamGroup& group, uint64_t limit) {
   return reply_consumers(call, group, [&](const Consumer& consumer) {
     call.reply.map(5);
     text_field(call.reply, "name", consumer.name);
-    number_field(call.reply, "seen-time", consumer.seen_ms);
+    number_field(call.reply, "seen-time", poll_times().seen_ms(group, consumer));
     number_field(call.reply, "active-time", consumer.active_ms);
     return reply_pending(call, group, &consumer, limit);
   });
@@ -155,7 +156,7 @@ Status xinfo_consumers(Call& call) {
     call.reply.map(4);
     text_field(call.reply, "name", consumer.name);
     number_field(call.reply, "pending", consumer.pending.size);
-    number_field(call.reply, "idle", idle_ms(call, consumer.seen_ms));
+    number_field(call.reply, "idle", idle_ms(call, poll_times().seen_ms(group, consumer)));
     number_field(call.reply, "inactive",
                  consumer.active_ms < 0 ? -1 : idle_ms(call, consumer.active_ms));
     return call.keep_going();
