@@ -12,6 +12,8 @@ namespace {
 constexpr uint64_t kJonesPolynomial = 0x95AC9329AC4BC9B5;
 // Three bytes of LZF stand for at most 264.
 constexpr uint64_t kMaximumLzfRatio = 88;
+// A stream's entries also repeat the field names of their node, which has 100 entries by default.
+constexpr uint64_t kMaximumExpansion = 1024;
 
 constexpr std::array<uint64_t, 256> kChecksumTable = [] {
   std::array<uint64_t, 256> table{};
@@ -45,7 +47,10 @@ std::optional<std::string> expand_lzf(std::string_view in, uint64_t size) {
     count += 2 + (count == 7 ? next() : 0);
     const std::size_t distance = ((control & 31) << 8) + next() + 1;
     if (distance > written || count > size - written) return std::nullopt;
-    for (; count > 0; --count, ++written) out[written] = out[written - distance];
+    // The source may overlap the copy, and then repeats.
+    for (const std::size_t from = written - distance, end = written + count; written < end;) {
+      written += out.copy(&out[written], std::min(end - written, written - from), from);
+    }
   }
   return written == size ? std::optional(std::move(out)) : std::nullopt;
 }
@@ -108,6 +113,15 @@ bool Input::allows(uint64_t string_bytes) {
   return ok();
 }
 
+bool Input::expand(uint64_t bytes) {
+  expanded_bytes_ += bytes;
+  if (expanded_bytes_ > maximum_string_bytes_ + kMaximumExpansion * offset_) {
+    fail(Status::too_large("the data expands to more than " + std::to_string(kMaximumExpansion) +
+                           " times its size"));
+  }
+  return ok();
+}
+
 std::string Input::bytes(uint64_t count) {
   std::string text;
   if (!next_chunk_ && count > unread_.size()) fail("the data ends too early");
@@ -136,7 +150,9 @@ std::string Input::string() {
   const uint64_t compressed_size = length();
   const uint64_t size = length();
   if (!allows(size)) return {};
-  std::optional<std::string> text = expand_lzf(bytes(compressed_size), size);
+  const std::string compressed = bytes(compressed_size);
+  if (!expand(size)) return {};
+  std::optional<std::string> text = expand_lzf(compressed, size);
   if (!text) fail("a compressed string is malformed");
   return std::move(text).value_or(std::string());
 }

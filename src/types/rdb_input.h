@@ -46,6 +46,9 @@ class Input {
   uint64_t length() { return length_from(byte()); }
   // In any of its encodings: plain, as an integer, or compressed with LZF.
   std::string string();
+  // Counts bytes that the data stands for but does not hold. They may exceed the largest string by
+  // a fixed multiple of the bytes that were read; more are kTooLarge.
+  bool expand(uint64_t bytes);
 
  private:
   // Between 1 and `most` bytes, unless it fails.
@@ -57,6 +60,7 @@ class Input {
   std::string_view unread_;
   const std::size_t maximum_string_bytes_;
   uint64_t offset_ = 0;
+  uint64_t expanded_bytes_ = 0;
   uint64_t checksum_ = 0;
   Status status_;
 };

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstring>
 
 #include "base/coding.h"
 
@@ -47,54 +48,60 @@ bool PackedReader::has_more() {
 
 uint64_t PackedReader::take_number(std::size_t count) {
   require(count <= rest_.size());
+  if (rest_.empty()) return 0;
   uint64_t value = 0;
-  rest_.remove_prefix(rest_.copy(reinterpret_cast<char*>(&value), count));
+  std::memcpy(&value, rest_.data(), count);
+  rest_.remove_prefix(count);
   return value;
 }
 
-std::string PackedReader::take_text(uint64_t count) {
+std::string_view PackedReader::take_text(uint64_t count) {
   require(count <= rest_.size());
-  std::string text(rest_.substr(0, count));
+  const std::string_view text = rest_.substr(0, count);
   rest_.remove_prefix(text.size());
   return text;
 }
 
-std::string PackedReader::take_integer(std::size_t count) {
-  return std::to_string(sign_extended(take_number(count), 8 * count));
+std::string_view PackedReader::text_of(int64_t number) {
+  return {digits_.data(), std::to_chars(digits_.begin(), digits_.end(), number).ptr};
 }
 
-std::string PackedReader::listpack_value() {
+std::string_view PackedReader::take_integer(std::size_t count) {
+  return text_of(sign_extended(take_number(count), 8 * count));
+}
+
+std::string_view PackedReader::listpack_value() {
   const uint64_t first = take_number(1);
-  if (first < 0x80) return std::to_string(first);
+  if (first < 0x80) return text_of(static_cast<int64_t>(first));
   if (first < 0xc0) return take_text(first & 0x3f);
-  if (first < 0xe0) return std::to_string(sign_extended((first << 8) | take_number(1), 13));
+  if (first < 0xe0) return text_of(sign_extended((first << 8) | take_number(1), 13));
   if (first < 0xf0) return take_text(((first & 0x0f) << 8) | take_number(1));
   if (first == 0xf0) return take_text(take_number(4));
   require(first <= 0xf4);
   return take_integer(first >= 0xf4 ? 8 : first - 0xef);
 }
 
-std::string PackedReader::ziplist_value() {
+std::string_view PackedReader::ziplist_value() {
   if (take_number(1) == 0xfe) take_number(4);
   const uint64_t first = take_number(1);
   if (first < 0x40) return take_text(first);
   if (first < 0x80) return take_text(((first & 0x3f) << 8) | take_number(1));
   if (first < 0xc0) return take_text(__builtin_bswap32(static_cast<uint32_t>(take_number(4))));
-  if (first > 0xf0 && first < 0xfe) return std::to_string(first - 0xf1);
+  if (first > 0xf0 && first < 0xfe) return text_of(static_cast<int64_t>(first - 0xf1));
   if (first == 0xfe) return take_integer(1);
   if (first == 0xf0) return take_integer(3);
   require(first == 0xc0 || first == 0xd0 || first == 0xe0);
   return take_integer(first == 0xc0 ? 2 : (first == 0xd0 ? 4 : 8));
 }
 
-std::string PackedReader::next() {
+std::string_view PackedReader::next() {
   require(!rest_.empty());
   if (!input_.ok()) return {};
   ++count_;
   if (packing_ == Packing::kIntset) return take_integer(integer_bytes_);
   if (packing_ == Packing::kZiplist) return ziplist_value();
   const std::size_t before = rest_.size();
-  std::string value = listpack_value();
+  const std::string_view value = listpack_value();
   const std::size_t length = before - rest_.size();
   // For the greatest length of each width, Redis 7.0 writes a leading zero and Redis 8.8 does not.
   if (rest_.starts_with('\0')) rest_.remove_prefix(1);
@@ -102,8 +109,14 @@ std::string PackedReader::next() {
   return value;
 }
 
+[[gnu::flatten]] uint64_t PackedReader::skip_rest() {
+  const uint64_t before = count_;
+  while (has_more()) next();
+  return count_ - before;
+}
+
 int64_t PackedReader::next_integer() {
-  const std::string text = next();
+  const std::string_view text = next();
   int64_t number = 0;
   const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   require(error == std::errc() && stop == text.data() + text.size());

@@ -1,6 +1,7 @@
 // The compact sequences that Redis saves as single strings: listpacks, ziplists and intsets.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -23,16 +24,19 @@ class PackedReader {
 
   // False at the end, and after a fault.
   bool has_more();
-  // An integer comes as its decimal text.
-  std::string next();
+  // An integer comes as its decimal text. The view is valid until the next call.
+  std::string_view next();
   int64_t next_integer();
+  // Checks the remaining elements, and returns their number.
+  uint64_t skip_rest();
 
  private:
   uint64_t take_number(std::size_t count);
-  std::string take_text(uint64_t count);
-  std::string take_integer(std::size_t count);
-  std::string listpack_value();
-  std::string ziplist_value();
+  std::string_view take_text(uint64_t count);
+  std::string_view take_integer(std::size_t count);
+  std::string_view text_of(int64_t number);
+  std::string_view listpack_value();
+  std::string_view ziplist_value();
   void require(bool condition);
 
   Input& input_;
@@ -42,6 +46,7 @@ class PackedReader {
   std::size_t integer_bytes_ = 0;  // of an intset
   uint64_t stated_count_ = 0;
   uint64_t count_ = 0;
+  std::array<char, 20> digits_{};
 };
 
 // Threads: one.

@@ -40,6 +40,17 @@ Status restore_collection(Store& store, Key key, const Value& value, Input& inpu
   return builder.finish(value.elements->history()).status();
 }
 
+// Reading an element costs far less than storing it, so a bad payload is refused before any write.
+Status check_value(Input input, unsigned version) {
+  const auto type = static_cast<Type>(input.byte());
+  const Value value = read_value(input, type, version);
+  if (value.elements) value.elements->skip();
+  ASHLAR_TRY(input.status());
+  if (value.type == KeyType::kNone)
+    return Status::unsupported("Ashlar lacks the type " + value.text);
+  return input.is_at_end() ? Status() : Status::invalid_argument("bytes follow the value");
+}
+
 }  // namespace
 
 std::optional<unsigned> payload_version(std::string_view payload) {
@@ -56,15 +67,14 @@ std::optional<unsigned> payload_version(std::string_view payload) {
 Status restore_payload(Store& store, Key key, std::string_view payload, unsigned version,
                        uint64_t expires_at_ms) {
   payload.remove_suffix(kTrailerBytes);
-  Input input(payload, std::min<std::size_t>(kMaximumValueBytes, store.allowance().memory_limit()));
+  const std::size_t limit =
+      std::min<std::size_t>(kMaximumValueBytes, store.allowance().memory_limit());
+  ASHLAR_TRY(check_value(Input(payload, limit), version));
+  Input input(payload, limit);
   const auto type = static_cast<Type>(input.byte());
   const Value value = read_value(input, type, version);
-  ASHLAR_TRY(input.status());
-  if (value.type == KeyType::kNone)
-    return Status::unsupported("Ashlar lacks the type " + value.text);
-  ASHLAR_TRY(value.elements ? restore_collection(store, key, value, input, expires_at_ms)
-                            : store.put_string(key, value.text, expires_at_ms));
-  return input.is_at_end() ? Status() : Status::invalid_argument("bytes follow the value");
+  return value.elements ? restore_collection(store, key, value, input, expires_at_ms)
+                        : store.put_string(key, value.text, expires_at_ms);
 }
 
 Result<std::vector<std::string>> read_libraries(std::string_view payload,

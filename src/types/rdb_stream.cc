@@ -9,9 +9,13 @@
 
 #include "types/rdb_packed.h"
 #include "types/rdb_value.h"
+#include "types/stream_group.h"
 
 namespace ashlar::redis::rdb {
 namespace {
+
+// Of one entry. A field takes two bytes in a node, but 64 in memory.
+constexpr int64_t kMaximumEntryFields = int64_t{1} << 19;
 
 // It holds the pending entries of one group in memory, because their consumers come after them.
 class StreamElementReader final : public ElementReader {
@@ -32,6 +36,11 @@ class StreamElementReader final : public ElementReader {
     return input_.ok();
   }
 
+  void skip() override {
+    keeps_texts_ = false;
+    for (Element element; next(&element);) continue;
+  }
+
   std::optional<StreamHistory> history() const override { return history_; }
 
  private:
@@ -45,10 +54,24 @@ class StreamElementReader final : public ElementReader {
   void require(bool condition) {
     if (!condition) input_.fail("a stream is malformed");
   }
+  // Each pending entry repeats two of these.
+  std::string read_name() {
+    std::string name = input_.string();
+    name.resize(std::min(name.size(), kMaximumGroupNameBytes + 1));  // still too long to be stored
+    return name;
+  }
   StreamId read_id() { return {input_.length(), input_.length()}; }
   StreamId read_raw_id() { return {input_.big_endian(8), input_.big_endian(8)}; }
   int64_t read_time(int64_t lowest) {
     return std::max(static_cast<int64_t>(input_.little_endian(8)), lowest);
+  }
+
+  int64_t read_field_count(PackedReader& node) {
+    const int64_t count = node.next_integer();
+    if (count <= kMaximumEntryFields) return count;
+    input_.fail(Status::too_large("a stream's entry has more than " +
+                                  std::to_string(kMaximumEntryFields) + " fields"));
+    return 0;
   }
 
   void open_node() {
@@ -60,8 +83,8 @@ class StreamElementReader final : public ElementReader {
     node.next_integer();
     node.next_integer();
     master_fields_.clear();
-    for (int64_t left = node.next_integer(); left > 0 && input_.ok(); --left) {
-      master_fields_.push_back(node.next());
+    for (int64_t left = read_field_count(node); left > 0 && input_.ok(); --left) {
+      master_fields_.emplace_back(node.next());
     }
     require(node.next_integer() == 0);
   }
@@ -74,14 +97,16 @@ class StreamElementReader final : public ElementReader {
     entry->id.sequence = node_id_.sequence + static_cast<uint64_t>(node.next_integer());
     const bool has_master_fields = (flags & kEntryHasMasterFields) != 0;
     const bool is_live = (flags & kEntryIsDeleted) == 0;
-    const int64_t count = has_master_fields ? std::ssize(master_fields_) : node.next_integer();
+    const int64_t count = has_master_fields ? std::ssize(master_fields_) : read_field_count(node);
+    const auto add = [&](std::string_view text) {
+      if (is_live && keeps_texts_) entry->texts.emplace_back(text);
+    };
     for (int64_t i = 0; i < count && input_.ok(); ++i) {
-      if (!has_master_fields) {
-        entry->texts.push_back(node.next());
-      } else if (is_live) {
-        entry->texts.push_back(master_fields_[static_cast<std::size_t>(i)]);
-      }
-      entry->texts.push_back(node.next());
+      const std::string_view field =
+          has_master_fields ? master_fields_[static_cast<std::size_t>(i)] : node.next();
+      if (has_master_fields && is_live) input_.expand(field.size());
+      add(field);
+      add(node.next());
     }
     node.next_integer();
     require(count > 0);
@@ -122,7 +147,7 @@ class StreamElementReader final : public ElementReader {
   }
 
   Element read_group() {
-    group_ = input_.string();
+    group_ = read_name();
     const StreamId last_id = read_id();
     const int64_t entries_read = type_ >= Type::kStreamWithCounters
                                      ? static_cast<int64_t>(input_.length())
@@ -141,7 +166,7 @@ class StreamElementReader final : public ElementReader {
   }
 
   Element read_consumer() {
-    consumer_ = input_.string();
+    consumer_ = read_name();
     const int64_t seen_ms = read_time(0);
     const int64_t active_ms = type_ >= Type::kStreamWithActiveTimes ? read_time(-1) : seen_ms;
     ids_left_ = input_.length();
@@ -194,6 +219,7 @@ class StreamElementReader final : public ElementReader {
 
   Input& input_;
   const Type type_;
+  bool keeps_texts_ = true;
 
   uint64_t nodes_left_;
   std::optional<PackedReader> node_;

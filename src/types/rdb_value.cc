@@ -71,6 +71,14 @@ class NodeReader final : public ElementReader {
     return is_sound(*element);
   }
 
+  void skip() override {
+    const bool has_pairs = layout_.type == KeyType::kHash || layout_.type == KeyType::kSortedSet;
+    const uint64_t width = is(Type::kHashListpackWithDeadlines) ? 3 : (has_pairs ? 2 : 1);
+    for (Element element; next(&element);) {
+      if (packed_ && packed_->skip_rest() % width != 0) input_.fail("an element is incomplete");
+    }
+  }
+
  private:
   bool is(Type encoding) const { return layout_.encoding == encoding; }
 
@@ -112,9 +120,9 @@ class NodeReader final : public ElementReader {
 
   void read_packed(PackedReader& packed, Element* element) const {
     *element = {};
-    element->texts.push_back(packed.next());
-    if (layout_.type == KeyType::kHash) element->texts.push_back(packed.next());
-    if (layout_.type == KeyType::kSortedSet) element->score = score_of(packed.next());
+    element->texts.emplace_back(packed.next());
+    if (layout_.type == KeyType::kHash) element->texts.emplace_back(packed.next());
+    if (layout_.type == KeyType::kSortedSet) element->score = score_of(std::string(packed.next()));
     if (is(Type::kHashListpackWithDeadlines)) {
       element->expires_at_ms = static_cast<uint64_t>(packed.next_integer());
     }

@@ -21,6 +21,8 @@ class ElementReader {
 
   // False at the end of the value, and after an error. It must not be called again then.
   virtual bool next(Element* element) = 0;
+  // Reads to the end of the value, only to find errors.
+  virtual void skip() = 0;
   // Of a stream, at its end.
   virtual std::optional<StreamHistory> history() const { return std::nullopt; }
 };

@@ -248,3 +248,48 @@ def test_a_file_larger_than_the_memory_setting_is_streamed(redis_server, start_s
     assert status == 0 and usage.ru_maxrss < 128 * 1024
     client = start_server("--dir", tmp_path / "db").connect()
     assert client("HLEN", "h") == 600_000 and client("HGET", "h", 77) == redis("HGET", "h", 77)
+
+
+def compressed_listpack(start, unit, repeats):
+    """An RDB string in LZF: a listpack of `start`, and then `unit` 1 + 264 * `repeats` times."""
+    def literal(text):
+        return b"".join(bytes([len(text[at:at + 32]) - 1]) + text[at:at + 32]
+                        for at in range(0, len(text), 32))
+
+    size = 7 + len(start) + len(unit) * (1 + 264 * repeats)
+    lzf = (literal(struct.pack("<IH", size, 0xffff) + start + unit)
+           + bytes([0xe0, 0xff, len(unit) - 1]) * len(unit) * repeats + literal(b"\xff"))
+    return struct.pack(">BBIBI", 0xc3, 0x80, len(lzf), 0x80, size) + lzf
+
+
+ONE, BILLION = b"\x01\x01", b"\xf3" + struct.pack("<I", 10 ** 9) + b"\x05"
+STREAM_NODE = b"\x13\x01\x10" + bytes(16)
+BOMBS = {
+    "master fields": (STREAM_NODE, ONE * 2 + BILLION),
+    "own fields": (STREAM_NODE, ONE * 4 + b"\x00\x01" * 2 + ONE * 2 + BILLION),
+    "truncated list": (b"\x12\x02\x02", b""),
+    "odd hash": (b"\x10", b""),
+}
+
+
+@pytest.mark.parametrize("name", BOMBS)
+def test_a_bad_payload_that_expands_is_refused_before_any_write(server, client, name):
+    head, start = BOMBS[name]
+    sequence, peak = client.info("ashlar")["ashlar_sequence"], server.memory_bytes("VmHWM")
+    body = head + compressed_listpack(start, ONE, 20_000)
+    assert isinstance(client("RESTORE", "k", 0, payload(body)), Error)
+    assert client.info("ashlar")["ashlar_sequence"] == sequence
+    assert server.memory_bytes("VmHWM") - peak < 100 << 20
+
+
+def test_a_good_payload_that_expands_is_restored(client):
+    body = b"\x12\x01\x02" + compressed_listpack(b"", ONE, 100)
+    assert client.pipeline([["RESTORE", "k", 0, payload(body)], ["LLEN", "k"]]) == ["OK", 26401]
+
+
+def test_repeated_field_names_count_as_decompressed_bytes(client):
+    name = b"\xf0" + struct.pack("<I", 60_000) + b"f" * 60_000 + b"\x03\xd4\xe5"
+    entries = b"".join(b"\x02\x01\xf1" + struct.pack("<H", ms) + b"\x03" + ONE * 3
+                       for ms in range(30_000))
+    body = STREAM_NODE + compressed_listpack(ONE * 3 + name + b"\x00\x01" + entries, ONE, 0)
+    assert "expands to more than" in client("RESTORE", "k", 0, payload(body))

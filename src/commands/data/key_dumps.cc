@@ -13,6 +13,8 @@ namespace ashlar::redis::key_commands {
 namespace {
 
 constexpr std::size_t kChecksumBytesPerStep = 32;
+// A compressed byte may stand for dozens of elements.
+constexpr std::size_t kPayloadBytesPerStep = 2;
 
 Status dump_key(Call& call) {
   Object object;
@@ -62,7 +64,7 @@ Result<RestoreOptions> parse_restore_options(Arguments words) {
 
 Status write_payload(const Call& call, uint64_t expires_at_ms) {
   const std::string_view payload = call.args[3];
-  ASHLAR_TRY(call.allowance().spend(payload.size() / kChecksumBytesPerStep));
+  ASHLAR_TRY(call.allowance().spend(payload.size() / kPayloadBytesPerStep));
   const std::optional<unsigned> version = rdb::payload_version(payload);
   if (!version) return command_error("ERR DUMP payload version or checksum are wrong");
   Status status = rdb::restore_payload(call.store, call.key(1), payload, *version, expires_at_ms);
