@@ -80,7 +80,7 @@ bool is_connected_to_itself(int descriptor) {
 
 }  // namespace
 
-Result<Address> Address::make(std::string_view host, std::string_view port) {
+Status Address::check_host(std::string_view host) {
   const auto is_allowed = [](char c) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
            std::string_view(".-_:%").find(c) != std::string_view::npos;
@@ -88,6 +88,11 @@ Result<Address> Address::make(std::string_view host, std::string_view port) {
   if (host.empty() || host.size() > kLongestHost || !std::ranges::all_of(host, is_allowed)) {
     return Status::invalid_argument("the host is neither a name nor an address");
   }
+  return {};
+}
+
+Result<Address> Address::make(std::string_view host, std::string_view port) {
+  ASHLAR_TRY(check_host(host));
   Address address{std::string(host)};
   const auto [end, error] = std::from_chars(port.begin(), port.end(), address.port);
   if (error != std::errc() || end != port.end() || address.port == 0) {

@@ -22,6 +22,7 @@ struct Address {
   // "host:port" or "[IPv6]:port". kInvalidArgument says what is wrong.
   static Result<Address> parse(std::string_view text);
   static Result<Address> make(std::string_view host, std::string_view port);
+  static Status check_host(std::string_view host);
   std::string to_string() const;
 
   friend auto operator<=>(const Address&, const Address&) = default;

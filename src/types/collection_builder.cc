@@ -51,9 +51,9 @@ Status CollectionBuilder::add(const Element& element) {
 
 Result<uint64_t> CollectionBuilder::finish(const std::optional<StreamHistory>& history) {
   if (auto* stream = std::get_if<Stream>(&typed_); stream != nullptr && history) {
-    stream->set_history({std::max(history->last_id, stream->history().last_id),
-                         history->max_deleted_id,
-                         std::max(history->entries_added, stream->size())});
+    stream->set_history(
+        {std::max({history->last_id, history->max_deleted_id, stream->history().last_id}),
+         history->max_deleted_id, std::max(history->entries_added, stream->size())});
   }
   const auto save = [](auto& typed) -> Result<uint64_t> {
     ASHLAR_TRY(typed.save());

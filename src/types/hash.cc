@@ -113,6 +113,11 @@ uint64_t first_field_deadline(std::string_view head) {
   return summary ? summary->first_ms : UINT64_MAX;
 }
 
+uint64_t fields_ending_with(std::string_view head, uint64_t stored_ms) {
+  const std::optional<DeadlineSummary> summary = hash_format::summary_in(head, true);
+  return summary && summary->last_ms == stored_ms ? summary->count : 0;
+}
+
 uint64_t own_expiry_of(std::string_view head, uint64_t stored_ms) {
   const std::optional<DeadlineSummary> summary = hash_format::summary_in(head, true);
   return summary && summary->last_ms == stored_ms ? summary->key_ms : stored_ms;

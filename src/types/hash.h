@@ -41,6 +41,8 @@ struct DeadlineSummary {
 std::optional<std::string> fold_field_deadlines(std::string_view head, uint64_t* expires_at_ms);
 // The inverse: the key's own expiry time, from that of its stored entry.
 uint64_t own_expiry_of(std::string_view head, uint64_t stored_ms);
+// The number of fields if the stored entry expires because the last of them does, and otherwise 0.
+uint64_t fields_ending_with(std::string_view head, uint64_t stored_ms);
 // No field of this head, of any type, expires earlier. UINT64_MAX if none has a deadline.
 uint64_t first_field_deadline(std::string_view head);
 

@@ -11,10 +11,12 @@ struct Lookups {
   void add(Lookups more) {
     hits += more.hits;
     misses += more.misses;
+    expired_fields += more.expired_fields;
   }
 
   uint32_t hits = 0;
   uint32_t misses = 0;
+  uint32_t expired_fields = 0;  // that a write has found and removed
 };
 
 // The absent keys that a command has read or written, in order.

@@ -4,6 +4,8 @@ Ashlar answers as Redis 7.0 does. With a newer redis-server as the reference, ea
 translates between the two, so that replies are still compared exactly. It gets a command and
 ask(COMMAND…), which runs one on the reference, and returns the reply of Redis 7.0. The few inputs
 that cannot be translated are tested only with Redis 7.0.
+
+Where Ashlar follows a later correction, a @correction keeps Redis 7.0 out of the comparison.
 """
 import collections
 import functools
@@ -11,8 +13,10 @@ import re
 import subprocess
 
 from client import Error, Typed
+from stream_groups import fields_of
 
 DIFFERENCES = collections.defaultdict(list)
+CORRECTIONS = collections.defaultdict(list)
 
 NEW_COMMANDS = re.compile(
     rb"V[A-Z]+|ar[a-z]+|hp?(expire(at|time)?|ttl)|hpersist|hgetdel|h[gs]etex|hotkeys.*|waitaof|"
@@ -49,8 +53,8 @@ OLD_WORDING = [
     (r"Invalid log level", "Invalid debug level"),
 ]
 
-# Scores and numeric arguments with the fewest digits; blocking commands.
-CHANGED_IN_SCRIPTS = [b"'z', 0.1", b"'l', 0, 0.1", b"'blpop'", b"'bzpopmin'"]
+# Scores and numeric arguments with the fewest digits.
+CHANGED_IN_SCRIPTS = [b"'z', 0.1", b"'l', 0, 0.1"]
 
 
 class Incomparable(Exception):
@@ -73,17 +77,21 @@ def as_version_7(client):
     def ask(*command):
         words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
         run = client
-        for translate in DIFFERENCES.get(words[0].upper(), []) + DIFFERENCES[b"*"]:
+        for translate in table.get(words[0].upper(), []) + table[b"*"]:
             run = functools.partial(translate, run)
         return run(*words)
-    return ask if is_newer() else client
+    table = DIFFERENCES if is_newer() else CORRECTIONS
+    return ask
 
 
-def difference(names):
+def difference(names, table=DIFFERENCES):
     def register(translate):
         for name in names.encode().split():
-            DIFFERENCES[name].append(translate)
+            table[name].append(translate)
     return register
+
+
+correction = functools.partial(difference, table=CORRECTIONS)
 
 
 def map_leaves(change, reply):
@@ -158,13 +166,14 @@ def small_lists_and_sets_are_listpacks(ask, *command):
     return {"list": b"quicklist", "set": b"hashtable"}.get(ask("TYPE", command[2]), reply)
 
 
-@difference("BITCOUNT BITPOS")
+@correction("BITCOUNT BITPOS")
 def bit_ranges_are_checked_before_the_key(ask, *command):
-    required = 2 if command[0].upper() == b"BITCOUNT" else 3
-    reply = ask(*command)
-    if isinstance(reply, Error) and len(command) > required and ask("TYPE", command[1]) != "string":
-        return ask(*command[:required])
-    return reply
+    is_count = command[0].upper() == b"BITCOUNT"
+    bounds = b" ".join(command[2 if is_count else 3:])
+    valid = rb"(?i)|-?\d+ -?\d+( bit| byte)?" + (b"" if is_count else rb"|-?\d+")
+    if not re.fullmatch(valid, bounds) and ask("TYPE", command[1]) != "string":
+        raise Incomparable
+    return ask(*command)
 
 
 @difference("BITCOUNT")
@@ -189,12 +198,22 @@ def an_empty_string_is_no_number(ask, *command):
     return reply
 
 
-@difference("XSETID")
+@correction("XSETID")
 def the_last_id_may_not_precede_a_deleted_one(ask, *command):
-    reply = ask(*command)
-    if reply != "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id":
-        return reply
-    raise Incomparable
+    def numbers(text):
+        return [*map(int, text.split(b"-")), 0][:2]
+    info = ask("XINFO", "STREAM", *command[1:2])
+    if not isinstance(info, Error) and re.fullmatch(rb"\d+(-\d+)?", b"".join(command[2:3])):
+        if numbers(command[2]) < numbers(fields_of(info)[b"max-deleted-entry-id"]):
+            raise Incomparable
+    return ask(*command)
+
+
+@correction("EVAL")
+def scripts_may_call_blocking_commands(ask, *command):
+    if re.search(rb"'(blpop|bzpopmin|wait)'", b"".join(command[1:2])):
+        raise Incomparable
+    return ask(*command)
 
 
 @difference("ACL")

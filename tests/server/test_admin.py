@@ -66,7 +66,7 @@ def test_hello_switches_the_protocol(client):
     assert greeting[0] == "%"
     fields = as_dict(greeting)
     assert list(fields) == b"server version proto id mode role modules".split()
-    assert (fields[b"version"], fields[b"proto"]) == (b"7.2.4", 3)
+    assert (fields[b"version"], fields[b"proto"]) == (b"7.4.0", 3)
     assert fields[b"id"] == client("CLIENT", "ID")
     assert as_dict(fields[b"modules"][0])[b"name"] == b"ReJSON"
     assert fields[b"modules"] == client("MODULE", "LIST")
@@ -229,7 +229,7 @@ def test_maxclients_and_timeout_take_effect(server, client):
 def test_info(server, client):
     client.pipeline([["SET", "a", 1], ["SET", "b", 1, "EX", 1000], ["LPUSH", "a", 1], ["GET"]])
     info = client.info()
-    expected = {"redis_version": "7.2.4", "redis_mode": "standalone", "loading": "0",
+    expected = {"redis_version": "7.4.0", "redis_mode": "standalone", "loading": "0",
                 "role": "master", "cluster_enabled": "0", "connected_slaves": "0",
                 "maxmemory_policy": "noeviction", "tcp_port": str(server.port),
                 "process_id": str(server.process.pid), "total_error_replies": "2",

@@ -111,7 +111,7 @@ def test_a_script_wakes_waiters_at_its_end_and_never_waits_itself(scene):
     assert scene("EVAL", script, 0) == 2
     assert waiter.read() == [b"a", b"2"]
     reply = scene("EVAL", "return redis.call('XREAD', 'BLOCK', 0, 'STREAMS', 's', '$')", 0)
-    if scene.is_redis and redis_versions.allows_blocking_commands_in_scripts():
+    if not scene.is_redis or redis_versions.allows_blocking_commands_in_scripts():
         assert reply is None
     else:
         assert "not allowed with BLOCK option from scripts" in reply

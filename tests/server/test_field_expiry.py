@@ -165,7 +165,8 @@ def test_expired_fields_are_published_and_invalidated(server, client):
     assert events == [(f"__keyevent@0__:{name}", "h") for name in ["hset", "hexpire", "hexpired"]]
     assert cache.wait() == [[b"h"]]
     assert cache("HGETEX", "h", "PX", 1, *fields("b")) == [b"2"]
-    assert [listener.next()[0].split(":")[1] for _ in range(2)] == ["hexpire", "expired"]
+    assert [listener.next()[0].split(":")[1] for _ in range(3)] == [
+        "hexpire", "hexpired", "expired"]
 
 
 def test_the_sweeper_removes_expired_fields(server, client):

@@ -11,6 +11,7 @@ import redis.sentinel
 from client import NULL_ARRAY, Error
 from differential import STEPS, Pair
 from gateways import Bank, gateways, keys_on_shards, shared_cluster  # noqa: F401
+from scans import check_scan_overtakes_a_queue
 from servers import wait_until
 from test_tracking import Cache
 
@@ -230,6 +231,28 @@ def test_a_wait_ends_when_its_user_loses_the_key(cluster, client, shards):
     wait_until(lambda: node.connect().info("clients")["blocked_clients"] != "0")
     assert node.call("ACL", "SETUSER", "waiter", "resetkeys") == "OK"
     assert client.read().startswith("NOPERM")
+
+
+@pytest.mark.parametrize("shards", [1, 2])
+def test_a_blocked_feed_delivers_nothing_that_its_user_has_lost(make_cluster, shards):
+    node = make_cluster(nodes=1, shards=shards, gateway=True).start().nodes[0]
+    for command, change in [(["ASH.CHANGES", "BLOCK", 0], ["SETUSER", "app", "resetkeys"]),
+                            (["ASH.CHANGES", "BLOCK", 0], ["SETUSER", "app", "-ash.changes"]),
+                            (["BLPOP", "list", 0], ["DELUSER", "app"])]:
+        client = node.gateway()
+        assert node.call("ACL", "SETUSER", "app", "reset", "on", ">pw", "~*", "+@all") == "OK"
+        assert client("AUTH", "app", "pw") == "OK"
+        client.send(*command)
+        wait_until(lambda: node.connect().info("clients")["blocked_clients"] != "0")
+        node.call("ACL", *change)
+        assert node.gateway()("SET", "secret", 1) == "OK"
+        if change[0] == "SETUSER":
+            assert client.read()[:6] == "NOPERM"
+        wait_until(lambda: node.connect().info("clients")["blocked_clients"] == "0")
+
+
+def test_a_scan_ends_although_keys_are_added_ahead_of_it(client):
+    check_scan_overtakes_a_queue(client, step=100)
 
 
 def test_a_transaction_that_is_too_old_refuses_a_command_without_keys(client):

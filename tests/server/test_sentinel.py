@@ -1,13 +1,20 @@
 """What Sentinel needs of a server, and a failover by the real redis-sentinel."""
+import hashlib
+import os
 import subprocess
 
 import pytest
 
 from client import Error
-from replicas import ask, expect_equal, info, paused, set_aside, wait_for_link
+from replicas import ask, expect_equal, info, paused, point, set_aside, wait_for_link
 from servers import Process, wait_until
 
 MASTERDOWN = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
+# What the manuals of Redis and Valkey give Sentinel's user: commands and channels, but no keys.
+SENTINEL_RULES = ("allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role "
+                  "+publish +info +client +script|kill +failover")
+# Such as valkey-sentinel.
+SENTINEL_PROGRAM = os.environ.get("ASHLAR_SENTINEL", "redis-sentinel")
 
 
 def reconfigure(server, *primary):
@@ -94,16 +101,54 @@ def test_a_replica_can_refuse_stale_reads(server, client, start_replica):
     assert reader.pipeline([["REPLICAOF", "NO", "ONE"], ["GET", "k"]]) == ["OK", b"v"]
 
 
+@pytest.fixture
+def guarded_pair(tmp_path, start_server, start_replica):
+    """A primary and a replica that have a user for Sentinel."""
+    users = tmp_path / "users.acl"
+    users.write_text("user default on nopass ~* &* +@all\nuser sentinel on "
+                     f"#{hashlib.sha256(b'pw').hexdigest()} {SENTINEL_RULES}\n")
+    primary = start_server("--users-file", users)
+    return primary, start_replica(primary, "--users-file", users)
+
+
+def test_a_user_without_keys_changes_roles_as_valkeys_sentinel_does(guarded_pair):
+    def run(server, *commands):
+        return server.connect().pipeline(
+            [["AUTH", "sentinel", "pw"], ["MULTI"], *commands, ["EXEC"]])[-1]
+
+    server, replica = guarded_pair
+    assert run(server, ["CLIENT", "PAUSE", 60_000, "WRITE"],
+               ["FAILOVER", "TO", "127.0.0.1", replica.port, "TIMEOUT", 60_000]) == ["OK", "OK"]
+    expect_equal(replica, server)
+    wait_until(lambda: info(server)["master_failover_state"] == "no-failover")
+    assert run(server, ["FAILOVER", "ABORT"], ["SLAVEOF", "NO", "ONE"]) == [
+        "ERR No failover in progress.", "OK"]
+    assert info(server)["role"] == "master"
+
+
+def test_a_replica_announces_its_address(server, proxy, start_replica):
+    replica = start_replica(server, "--replica-announce-ip", "localhost",
+                            "--replica-announce-port", 7)
+    assert info(server)["slave0"].startswith("ip=localhost,port=7,")
+    assert isinstance(ask(replica, "CONFIG", "SET", "replica-announce-ip", "a,port=1"), Error)
+    assert ask(replica, "CONFIG", "SET", "replica-announce-ip", "127.0.0.2",
+               "replica-announce-port", 0) == "OK"
+    point(replica, proxy)
+    wait_until(lambda: [row[:2] for row in ask(server, "ROLE")[2]] == [
+        [b"127.0.0.2", b"%d" % replica.port]])
+
+
 class Sentinel(Process):
     def __init__(self, folder, primary):
         super().__init__(folder)
         (folder / "sentinel.conf").write_text(
             f"bind 127.0.0.1\nport {self.port}\ndir {folder}\n"
             f"sentinel monitor main 127.0.0.1 {primary.port} 1\n"
+            "sentinel auth-user main sentinel\nsentinel auth-pass main pw\n"
             "sentinel down-after-milliseconds main 3000\nsentinel failover-timeout main 5000\n")
 
     def command(self):
-        return ["redis-sentinel", self.folder / "sentinel.conf"]
+        return [SENTINEL_PROGRAM, self.folder / "sentinel.conf"]
 
     def await_roles(self, primary, replica=None):
         def is_known():
@@ -118,7 +163,10 @@ class Sentinel(Process):
 
 
 @pytest.mark.long
-def test_sentinel_fails_over_and_back(server, client, replica, tmp_path):
+def test_sentinel_fails_over_and_back(guarded_pair, tmp_path):
+    server, replica = guarded_pair
+    client = server.connect()
+    coordinated = ["COORDINATED"] * ("valkey" in SENTINEL_PROGRAM)
     sentinel = Sentinel(tmp_path / "sentinel", server).start()
     try:
         sentinel.await_roles(server, replica)
@@ -131,7 +179,7 @@ def test_sentinel_fails_over_and_back(server, client, replica, tmp_path):
         with paused(sentinel):  # which would correct a wrong role
             assert roles_after_restart(server, replica) == ["slave", "master"]
         expect_equal(replica, server)
-        wait_until(lambda: ask(sentinel, "SENTINEL", "FAILOVER", "main") == "OK", 120)
+        wait_until(lambda: ask(sentinel, "SENTINEL", "FAILOVER", "main", *coordinated) == "OK", 120)
         sentinel.await_roles(server, replica)
         assert ask(server, "RPUSH", "log", "third") == 3
         sentinel.kill()

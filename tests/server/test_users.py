@@ -583,3 +583,13 @@ def test_no_command_takes_a_path(start_server, users_file, tmp_path):
             ["ASH.FIND", "", "", "SORTBY", "n", "COLLATION", path], ["MODULE", "LOAD", path]]))
     assert fields_of(admin("CONFIG", "GET", "*")) == settings
     assert [(each.name, each.read_text()) for each in outside.iterdir()] == [("file", "private")]
+
+
+@pytest.mark.parametrize("rule", ["resetkeys", "-monitor"])
+def test_a_monitor_is_closed_when_its_user_loses_the_permission(server, client, rule):
+    assert client("ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all") == "OK"
+    monitor = server.connect()
+    assert monitor("AUTH", "app", "pw") == monitor("MONITOR") == "OK"
+    assert client("ACL", "SETUSER", "app", rule) == client("SET", "secret", 1) == "OK"
+    with pytest.raises(ConnectionError):
+        monitor.read()

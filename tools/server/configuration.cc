@@ -208,6 +208,11 @@ std::vector<SettingSpec> startup_specs() {
          to.settings.primary_user = text;
          return Status();
        }},
+      {"replica-announce-ip", "HOST", "the host by which the primary lists this replica",
+       [](Text text, Configuration& to) {
+         to.settings.announced_host = text;
+         return text.empty() ? Status() : net::Address::check_host(text);
+       }},
       {"durability", "WHEN", "when a write is acknowledged: disk or process (disk)",
        [](Text text, Configuration& to) {
          return choose(text, {{"disk", Durability::kDisk}, {"process", Durability::kProcess}},

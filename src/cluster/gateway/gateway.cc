@@ -188,6 +188,9 @@ void Gateway::Errand::take_answer(CallHub::Event event, std::string_view payload
   }
   if (reply->kind != Kind::kDone) return learn(*reply);
   if (!refusal_.ok() && reply->text.starts_with("-UNBLOCKED")) return fail(refusal_);
+  // [SRV-5] The leader has the rules as they were, and may have held the read for any time.
+  if (unit_.kind == Unit::Kind::kCommand && !unit_.writes() && !is_still_permitted())
+    return fail(refusal_);
   client_->database = reply->database;
   is_uncertain_ = is_in_doubt;
   finish(std::string(reply->text));

@@ -156,6 +156,7 @@ Status UnitRunner::call(const Frame& frame, SpanWork* work) const {
   redis::Reply reply(&work->reply, client.protocol, bytes);
   client.route.running = {.spans_shards = true, .backend = frame.backend};
   client.wait.keys.clear();
+  client.nested_errors.clear();
   const bool may_wait = client.transaction == nullptr && command.has(redis::kBlocking);
   redis::Call running{
       command,       client.arguments_of(client.request()), reply, store, client.database, client,

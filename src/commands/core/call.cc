@@ -12,6 +12,9 @@
 namespace ashlar::redis {
 namespace {
 
+constexpr std::size_t kMaximumNestedErrors = 1024;
+constexpr std::size_t kNestedErrorBytes = 40;
+
 [[gnu::cold]] Status reply_too_large() {
   return Status::too_large(
       "the reply would take more than half of client-memory; ask for less at a time");
@@ -146,7 +149,11 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   if (status.ok()) return {};
   command.counters.failed.fetch_add(1, std::memory_order_relaxed);
   if (!is_command_error(status)) return status;
-  reply->error(outer.session.error_text(status));
+  const std::string text = outer.session.error_text(status);
+  if (outer.session.nested_errors.size() < kMaximumNestedErrors) {
+    outer.session.nested_errors.push_back(text.substr(0, kNestedErrorBytes));
+  }
+  reply->error(text);
   return {};
 }
 

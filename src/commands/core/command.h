@@ -42,6 +42,8 @@ enum CommandFlag : CommandFlags {
   kWatches = 1ULL << 9,      // ties its keys to the client's next transaction
   kBlindWrite = 1ULL << 10,  // usually does not read its key, so the key is not prefetched
   kSecret = 1ULL << 11,      // its arguments are never logged
+  // It changes the server's role. A user without any key pattern, such as Sentinel's, may run it.
+  kChangesRole = 1ULL << 41,
 
   // Its reply.
   kPushes = 1ULL << 12,            // replies with pushes, which CLIENT REPLY does not suppress

@@ -147,6 +147,8 @@ struct Session : BatchState {
   EventClasses event_classes = 0;  // of the keyspace events that the running request reports
   Lookups lookups;                 // of its reading commands, not yet in the server's counters
   ReadTracker* tracker = nullptr;  // after CLIENT TRACKING ON
+  // The beginnings of the first error replies inside the running EXEC or script.
+  std::vector<std::string> nested_errors;
   // Of channels, patterns and shard channels together.
   std::size_t subscription_count = 0;
   std::unique_ptr<OpenTransaction> transaction;

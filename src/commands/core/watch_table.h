@@ -35,6 +35,9 @@ struct Watch {
 // Threads: the writer.
 class WatchTable {
  public:
+  // The keys that clients watch in all tables. Any thread may call it.
+  static uint64_t total_keys();
+
   bool empty() const { return keys_.empty(); }
   std::shared_ptr<const WatchedKey> watch(std::string_view key);
   void note_write(std::string_view key);
@@ -48,7 +51,7 @@ class WatchTable {
  private:
   static constexpr std::size_t kFirstPruneSize = 64;
 
-  std::map<std::string, std::shared_ptr<WatchedKey>, std::less<>> keys_;
+  std::map<std::string, std::weak_ptr<WatchedKey>, std::less<>> keys_;
   std::size_t prune_size_ = kFirstPruneSize;
 };
 

@@ -230,6 +230,7 @@ Result<Hash> open_for_writing(const Call& call) {
   if (!hash.ok() || !hash->may_have_expired()) return hash;
   ASHLAR_TRY_ASSIGN(const uint64_t removed, hash->reclaim(kReclaimedBytes));
   if (removed == 0) return hash;
+  call.session.lookups.expired_fields += static_cast<uint32_t>(removed);
   ASHLAR_TRY(save_removal(call, *hash, "hexpired"));
   return open_hash(call);
 }

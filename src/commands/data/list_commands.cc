@@ -109,7 +109,7 @@ Result<Search> search_arguments(Arguments options) {
   Search search;
   for (; options.size() >= 2; options = options.subspan(2)) {
     if (is_word(options[0], "rank")) {
-      ASHLAR_TRY_ASSIGN(search.rank, integer_argument(options[1]));
+      ASHLAR_TRY_ASSIGN(search.rank, integer_argument(options[1], -INT64_MAX, INT64_MAX));
       if (search.rank != 0) continue;
       return command_error(
           "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
@@ -360,17 +360,16 @@ void add_to(CommandTable* table) {
            lmove, "Moves an element from one list to another."},
           {"rpoplpush", 3, kWrite, "@list", key_at(1, use::kReadDelete) + key_at(2, use::kInsert),
            rpoplpush, "LMOVE from the right to the left."},
-          {"blpop", -3, kWaits | kNoScript, "@list", key_range(1, -2, use::kReadDelete),
-           blocking_pop<kLeft>, "LPOP that waits."},
-          {"brpop", -3, kWaits | kNoScript, "@list", key_range(1, -2, use::kReadDelete),
-           blocking_pop<kRight>, "RPOP that waits."},
+          {"blpop", -3, kWaits, "@list", key_range(1, -2, use::kReadDelete), blocking_pop<kLeft>,
+           "LPOP that waits."},
+          {"brpop", -3, kWaits, "@list", key_range(1, -2, use::kReadDelete), blocking_pop<kRight>,
+           "RPOP that waits."},
           {"blmpop", -5, kWaits, "@list", keys_counted_at(2, use::kReadDelete), multiple_pop<true>,
            "LMPOP that waits."},
-          {"blmove", 6, kWaits | kNoScript, "@list",
-           key_at(1, use::kReadDelete) + key_at(2, use::kInsert), lmove, "LMOVE that waits."},
-          {"brpoplpush", 4, kWaits | kNoScript, "@list",
-           key_at(1, use::kReadDelete) + key_at(2, use::kInsert), rpoplpush,
-           "RPOPLPUSH that waits."},
+          {"blmove", 6, kWaits, "@list", key_at(1, use::kReadDelete) + key_at(2, use::kInsert),
+           lmove, "LMOVE that waits."},
+          {"brpoplpush", 4, kWaits, "@list", key_at(1, use::kReadDelete) + key_at(2, use::kInsert),
+           rpoplpush, "RPOPLPUSH that waits."},
       });
 }
 

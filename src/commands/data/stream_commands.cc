@@ -221,6 +221,10 @@ Status xsetid(Call& call) {
     }
   }
   ASHLAR_TRY_ASSIGN(Stream stream, open_existing(call, 1));
+  if (id < stream.history().max_deleted_id) {
+    return command_error(
+        "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
+  }
   ASHLAR_TRY(check_new_last_id(stream, id));
   if (added && *added < stream.size()) {
     return command_error(

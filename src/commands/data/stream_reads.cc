@@ -38,15 +38,11 @@ std::size_t find_streams_keyword(Arguments arguments) {
   return at;
 }
 
-Status take_reading_option(const Call& call, Arguments option, bool has_group, Reading* reading) {
+Status take_reading_option(Arguments option, bool has_group, Reading* reading) {
   if (is_word(option[0], "count")) {
     ASHLAR_TRY_ASSIGN(const int64_t count, integer_argument(option[1]));
     reading->count = count > 0 ? static_cast<uint64_t>(count) : kAll;
   } else if (is_word(option[0], "block")) {
-    if (call.is_in_script) {
-      return command_error("ERR " + std::string(call.command.name) +
-                           " command is not allowed with BLOCK option from scripts");
-    }
     ASHLAR_TRY_ASSIGN(reading->timeout_ms, timeout_in_milliseconds(option[1]));
   } else if (option.size() == 2) {
     return syntax_error();
@@ -67,7 +63,7 @@ Result<Reading> reading_arguments(const Call& call, bool has_group) {
   while (!rest.empty() && !is_word(rest[0], "streams")) {
     const std::size_t length = option_length(rest[0]);
     if (length > rest.size()) return syntax_error();
-    ASHLAR_TRY(take_reading_option(call, rest.first(length), has_group, &reading));
+    ASHLAR_TRY(take_reading_option(rest.first(length), has_group, &reading));
     rest = rest.subspan(length);
   }
   if (rest.size() < 2) return syntax_error();

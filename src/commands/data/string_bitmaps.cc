@@ -104,15 +104,16 @@ Status setbit(Call& call) {
   return string.save();
 }
 
-Result<int64_t> count_asked_bits(const Call& call, StringValue& string) {
+Result<int64_t> count_asked_bits(const Call& call) {
   if (call.args.size() == 3 || call.args.size() > 5) return syntax_error();
   Positions asked;
   if (call.args.size() > 2) {
     ASHLAR_TRY_ASSIGN(asked.first, integer_argument(call.args[2]));
     ASHLAR_TRY_ASSIGN(asked.last, integer_argument(call.args[3]));
   }
-  if (asked.is_backward_from_end()) return 0;
-  ASHLAR_TRY_ASSIGN(const int64_t unit, unit_argument(call, 4));
+  ASHLAR_TRY_ASSIGN(const int64_t unit, asked.is_backward_from_end() ? 1 : unit_argument(call, 4));
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
+  if (!string.exists() || asked.is_backward_from_end()) return 0;
   int64_t count = 0;
   const auto add = [&](std::string_view block, Positions inside, int64_t /*origin*/) {
     count += count_bits(block, inside);
@@ -123,16 +124,12 @@ Result<int64_t> count_asked_bits(const Call& call, StringValue& string) {
 }
 
 Status bitcount(Call& call) {
-  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
-  int64_t count = 0;
-  if (string.exists()) {
-    ASHLAR_TRY_ASSIGN(count, count_asked_bits(call, string));
-  }
+  ASHLAR_TRY_ASSIGN(const int64_t count, count_asked_bits(call));
   call.reply.integer(count);
   return {};
 }
 
-Result<int64_t> find_asked_bit(const Call& call, StringValue& string, bool wanted) {
+Result<int64_t> find_asked_bit(const Call& call, bool wanted) {
   if (call.args.size() > 6) return syntax_error();
   Positions asked;
   if (call.args.size() > 3) {
@@ -143,6 +140,8 @@ Result<int64_t> find_asked_bit(const Call& call, StringValue& string, bool wante
   if (has_end) {
     ASHLAR_TRY_ASSIGN(asked.last, integer_argument(call.args[4]));
   }
+  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
+  if (!string.exists()) return wanted ? -1 : 0;
   const Positions bits = bits_of(string, asked, unit);
   int64_t found = -1;
   const auto search = [&](std::string_view block, Positions inside, int64_t origin) {
@@ -157,11 +156,7 @@ Result<int64_t> find_asked_bit(const Call& call, StringValue& string, bool wante
 Status bitpos(Call& call) {
   ASHLAR_TRY_ASSIGN(const int64_t wanted, integer_argument(call.args[2]));
   if (wanted != 0 && wanted != 1) return command_error("ERR The bit argument must be 1 or 0.");
-  ASHLAR_TRY_ASSIGN(StringValue string, StringValue::open(call.store, call.key(1)));
-  int64_t found = wanted == 1 ? -1 : 0;
-  if (string.exists()) {
-    ASHLAR_TRY_ASSIGN(found, find_asked_bit(call, string, wanted == 1));
-  }
+  ASHLAR_TRY_ASSIGN(const int64_t found, find_asked_bit(call, wanted == 1));
   call.reply.integer(found);
   return {};
 }

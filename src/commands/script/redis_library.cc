@@ -144,6 +144,10 @@ int redis_acl_check_cmd(lua_State* lua) {
   if (command == nullptr) {
     return raise_reply(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   }
+  // A script may ask about a command without its values, but not without a count of keys.
+  if (command->has(kScript) && !command->accepts_count(run.arguments.size())) {
+    return raise_reply(lua, "ERR Wrong number of args for redis.acl_check_cmd()");
+  }
   lua_pushboolean(lua, is_permitted(run, *command) ? 1 : 0);
   return 1;
 }
@@ -259,11 +263,11 @@ void add_redis_functions(lua_State* lua) {
                                     {"REPL_SLAVE", 2},
                                     {"REPL_REPLICA", 2},
                                     {"REPL_ALL", 3},
-                                    {"REDIS_VERSION_NUM", 0x070204}}) {
+                                    {"REDIS_VERSION_NUM", 0x070400}}) {
     lua_pushinteger(lua, value);
     lua_setfield(lua, -2, name);
   }
-  lua_pushliteral(lua, "7.2.4");
+  lua_pushliteral(lua, "7.4.0");
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 

@@ -84,6 +84,7 @@ std::string describe_client(const ClientRecord& client, const Session* own,
   text("lib-name", labels.library_name);
   text("lib-ver", labels.library_version);
   number("txn", client.is_in_transaction ? 1 : 0);
+  number("watch", is_caller ? own->watches.size() : client.watches.load());
   line.pop_back();
   return line;
 }

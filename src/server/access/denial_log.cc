@@ -6,10 +6,10 @@
 
 namespace ashlar::redis {
 
-void DenialLog::add(Entry entry) {
+void DenialLog::add(Entry entry, std::size_t maximum_length) {
   constexpr uint64_t kRepetitionNs = 60'000'000'000;
-  ++(entry.reason == "auth" ? failed_logins_ : denied_commands_);
   const Locked lock(mutex_);
+  ++counts_[entry.reason];
   const auto earlier = std::ranges::find_if(entries_, [&](const Entry& other) {
     return other.reason == entry.reason && other.context == entry.context &&
            other.object == entry.object && other.user == entry.user &&
@@ -24,7 +24,12 @@ void DenialLog::add(Entry entry) {
     entries_.erase(earlier);
   }
   entries_.push_front(std::move(entry));
-  if (entries_.size() > kLength) entries_.pop_back();
+  while (entries_.size() > maximum_length) entries_.pop_back();
+}
+
+uint64_t DenialLog::count(std::string_view reason) const {
+  const Locked lock(mutex_);
+  return counts_.contains(reason) ? counts_.at(reason) : 0;
 }
 
 std::deque<DenialLog::Entry> DenialLog::entries() const {

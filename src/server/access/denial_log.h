@@ -1,10 +1,10 @@
 // The recent refusals, for ACL LOG.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -15,8 +15,6 @@ namespace ashlar::redis {
 // Threads: any.
 class DenialLog {
  public:
-  static constexpr std::size_t kLength = 128;
-
   struct Entry {
     std::string_view reason;  // a constant, as is the context
     std::string_view context;
@@ -32,18 +30,18 @@ class DenialLog {
   };
 
   // A repetition of a recent entry replaces it, and adds to its count.
-  void add(Entry entry);
+  void add(Entry entry, std::size_t maximum_length);
   // Newest first.
   std::deque<Entry> entries() const;
   void clear();
   // Since the start; clear() leaves them.
-  uint64_t failed_logins() const { return failed_logins_; }
-  uint64_t denied_commands() const { return denied_commands_; }
+  uint64_t count(std::string_view reason) const;
+  uint64_t failed_logins() const { return count("auth"); }
+  uint64_t denied_commands() const { return count("command") + count("key") + count("channel"); }
 
  private:
-  std::atomic<uint64_t> failed_logins_{0};
-  std::atomic<uint64_t> denied_commands_{0};
   mutable Mutex mutex_;
+  std::map<std::string_view, uint64_t> counts_ ASHLAR_GUARDED_BY(mutex_);
   std::deque<Entry> entries_ ASHLAR_GUARDED_BY(mutex_);
   int64_t next_id_ ASHLAR_GUARDED_BY(mutex_) = 0;
 };

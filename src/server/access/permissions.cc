@@ -88,6 +88,7 @@ std::optional<Denial> check_selector(const Selector& selector, const Command& co
   if (!permits_command(selector, command, arguments)) {
     return Denial{Denial::Reason::kCommand, std::string(command.name)};
   }
+  if (command.has(kChangesRole) && selector.keys.empty()) return std::nullopt;
   for (const KeySpec& spec : command.keys) {
     if (spec.resource == KeySpec::Resource::kNone) continue;
     const auto check = spec.resource == KeySpec::Resource::kKey ? check_keys : check_channels;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "commands/core/call.h"
@@ -12,7 +13,7 @@ namespace ashlar::redis {
 class Backups;
 
 // Clients choose the commands that they send by this version.
-inline constexpr std::string_view kRedisVersion = "7.2.4";
+inline constexpr std::string_view kRedisVersion = "7.4.0";
 // The one module that is listed: clients offer the JSON commands only if it is.
 inline constexpr std::string_view kJsonModuleName = "ReJSON";
 inline constexpr int kJsonModuleVersion = 20600;
@@ -36,6 +37,9 @@ inline Result<bool> matches_name(const Call& call, std::string_view pattern,
   ASHLAR_TRY(call.allowance().spend(1 + pattern.size() / 8));
   return matches_pattern(pattern, name, true);
 }
+
+// With the fewest digits, such as "50" and "99.9".
+std::string percentile_text(double percent);
 
 // An empty name removes it.
 Status set_client_name(ServerState& state, const Call& call, std::string_view name);

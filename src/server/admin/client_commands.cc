@@ -136,12 +136,14 @@ struct KillFilter {
   std::optional<std::string_view> address;
   std::optional<std::string_view> local_address;
   std::optional<std::string_view> user;
+  uint64_t minimum_age_s = 0;
   bool skips_caller = true;
 
   bool matches(const ClientRecord& client) const {
     return (!id || *id == client.id) && (!type || *type == type_of(client)) &&
            (!user || *user == user_name_of(client)) && (!address || *address == client.address) &&
-           (!local_address || *local_address == client.local_address);
+           (!local_address || *local_address == client.local_address) &&
+           (steady_ns() - client.connected_ns) / 1'000'000'000 >= minimum_age_s;
   }
 };
 
@@ -150,6 +152,11 @@ Status add_to_filter(const Users& users, std::string_view name, std::string_view
   if (is_word(name, "id")) {
     ASHLAR_TRY_ASSIGN(filter->id, integer_argument(value, 1, INT64_MAX,
                                                    "ERR client-id should be greater than 0"));
+  } else if (is_word(name, "maxage")) {
+    ASHLAR_TRY_ASSIGN(const int64_t age_s,
+                      integer_argument(value, "ERR maxage is not an integer or out of range"));
+    if (age_s <= 0) return command_error("ERR maxage should be greater than 0");
+    filter->minimum_age_s = static_cast<uint64_t>(age_s);
   } else if (is_word(name, "type")) {
     ASHLAR_TRY_ASSIGN(filter->type, type_argument(value));
   } else if (is_word(name, "addr")) {

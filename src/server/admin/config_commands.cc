@@ -1,5 +1,7 @@
 // CONFIG GET, SET, REWRITE and RESETSTAT.
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <functional>
 #include <map>
 #include <memory>
@@ -9,7 +11,7 @@
 #include <vector>
 
 #include "commands/core/session.h"
-#include "server/access/denial_log.h"
+#include "resp/numbers.h"
 #include "server/admin/admin_families.h"
 #include "server/admin/tunable_specs.h"
 #include "server/state/saved_settings.h"
@@ -80,6 +82,43 @@ Parameter primary_password(Tunables* tunables) {
           }};
 }
 
+Parameter replica_host(ServerState* state) {
+  return {"replica-announce-ip", "slave-announce-ip", [=] { return announced_host(*state); },
+          [=](std::string_view text) -> Result<Change> {
+            if (!text.empty()) ASHLAR_TRY(net::Address::check_host(text));
+            return Change([=, host = std::string(text)] {
+              const Locked lock(state->tunables.mutex);
+              state->tunables.announced_host = host;
+            });
+          }};
+}
+
+Parameter latency_percentiles(Tunables* tunables) {
+  const auto get = [=] {
+    std::string text;
+    for (const double percent : tunables->shown_percentiles()) {
+      text.append(text.empty() ? "" : " ").append(percentile_text(percent));
+    }
+    return text;
+  };
+  const auto prepare = [=](std::string_view text) -> Result<Change> {
+    constexpr std::size_t kMaximumTextBytes = 256;
+    if (text.size() > kMaximumTextBytes) return Status::invalid_argument("too many percentiles");
+    std::vector<double> percentiles;
+    for (const std::string_view word : split_words(text)) {
+      const double percent = percentiles.emplace_back(parse_double(word).value_or(-1));
+      if (percent < 0 || percent > 100) {
+        return Status::invalid_argument("a percentile must be between 0 and 100");
+      }
+    }
+    return Change([=] {
+      const Locked lock(tunables->mutex);
+      tunables->percentiles = percentiles;
+    });
+  };
+  return {"latency-tracking-info-percentiles", "", get, prepare};
+}
+
 // Is changed by REPLICAOF.
 Parameter primary_address(const ServerState* state) {
   const auto get = [state] {
@@ -106,7 +145,6 @@ std::vector<Parameter> fixed_parameters(const Settings& settings) {
       fixed("backup-dir", settings.backup_dir),
       fixed("aclfile", settings.users_file),
       fixed("acl-pubsub-default", "resetchannels"),
-      fixed("acllog-max-len", std::to_string(DenialLog::kLength)),
       fixed("masteruser", settings.primary_user),
       fixed("bind", bind),
       fixed("port", std::to_string(settings.port.value_or(0))),
@@ -124,7 +162,6 @@ std::vector<Parameter> fixed_parameters(const Settings& settings) {
       fixed("maxmemory", "0"),
       fixed("maxmemory-policy", "noeviction"),
       fixed("maxmemory-clients", client_memory),
-      fixed("latency-tracking", "yes"),
       fixed("cluster-enabled", settings.cluster.is_enabled() ? "yes" : "no"),
       fixed("daemonize", "no"),
       fixed("logfile", ""),
@@ -151,6 +188,7 @@ std::vector<Parameter> inert_parameters() {
       inert("hz", "", 10),
       inert_switch("activerehashing", true),
       inert_switch("aof-use-rdb-preamble", true),
+      inert_switch("sanitize-dump-payload", true),
       inert_switch("rdbcompression", true),
       inert_switch("lazyfree-lazy-expire", false),
       inert_switch("lazyfree-lazy-server-del", false),
@@ -163,6 +201,8 @@ std::vector<Parameter> all_parameters(ServerState* state) {
   std::vector<Parameter> parameters = fixed_parameters(state->settings);
   parameters.push_back(primary_password(&state->tunables));
   parameters.push_back(primary_address(state));
+  parameters.push_back(replica_host(state));
+  parameters.push_back(latency_percentiles(&state->tunables));
   for (Parameter& parameter : inert_parameters()) parameters.push_back(std::move(parameter));
   for (const TunableSpec& spec : tunable_specs()) {
     parameters.push_back(tunable(&state->tunables, &spec));
@@ -348,6 +388,7 @@ Status resetstat(ServerState& state, Call& call) {
     *counter = 0;
   }
   totals.keyspace_hits = totals.keyspace_misses = totals.expired_keys = 0;
+  totals.expired_fields = totals.slow_subscribers = 0;
   call.session.lookups = {};
   totals.errors.clear();
   totals.commit_latencies.clear();
@@ -364,6 +405,11 @@ Status resetstat(ServerState& state, Call& call) {
 }  // namespace ashlar::redis::config_commands
 
 namespace ashlar::redis {
+
+std::string percentile_text(double percent) {
+  std::array<char, 32> text{};
+  return {text.data(), std::to_chars(text.begin(), text.end(), percent).ptr};
+}
 
 void add_config_commands(ServerState* state) {
   const auto configuration = std::make_shared<config_commands::Configuration>(state);

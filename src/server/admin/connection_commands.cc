@@ -98,16 +98,20 @@ Status hello(ServerState& state, Call& call) {
     if (version != 2 && version != 3) return command_error("NOPROTO unsupported protocol version");
   }
   std::optional<std::string_view> name;
+  Arguments login;
   for (std::size_t i = 2; i < args.size(); ++i) {
     if (is_word(args[i], "auth") && i + 2 < args.size()) {
-      ASHLAR_TRY_ASSIGN(const bool is_done, state.controls.log_in(call, args[i + 1], args[i + 2]));
-      if (!is_done) return {};
+      login = args.subspan(i + 1, 2);
       i += 2;
     } else if (is_word(args[i], "setname") && i + 1 < args.size()) {
       name = args[++i];
     } else {
       return command_error("ERR Syntax error in HELLO option '" + excerpt(args[i]) + "'");
     }
+  }
+  if (!login.empty()) {
+    ASHLAR_TRY_ASSIGN(const bool is_done, state.controls.log_in(call, login[0], login[1]));
+    if (!is_done) return {};
   }
   if (!call.session.is_authenticated) {
     return command_error(

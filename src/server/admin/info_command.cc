@@ -12,6 +12,7 @@
 #include "base/format_version.h"
 #include "base/printable.h"
 #include "commands/script/script_cache.h"
+#include "server/access/users.h"
 #include "server/admin/admin_families.h"
 #include "server/admin/backups.h"
 #include "server/admin/data_summary.h"
@@ -51,7 +52,7 @@ double percentile_us(const LatencyHistogram& histogram, uint64_t calls, double p
   for (std::size_t bucket = 0; bucket < LatencyHistogram::kBuckets; ++bucket) {
     const auto count = static_cast<double>(histogram.count(bucket));
     const auto upper_ns = static_cast<double>(LatencyHistogram::bound_ns(bucket));
-    if (count >= left) return (lower_ns + (upper_ns - lower_ns) * left / count) / 1000;
+    if (count > 0 && count >= left) return (lower_ns + (upper_ns - lower_ns) * left / count) / 1000;
     left -= count;
     lower_ns = upper_ns;
   }
@@ -153,6 +154,11 @@ class Report {
     add("maxclients", state_.tunables.max_clients);
     add("blocked_clients", state_.gauges.blocked_clients + state_.gauges.parked_clients);
     add("tracking_clients", state_.tracking->totals().clients);
+    add("pubsub_clients", state_.gauges.subscribed_clients);
+    add("watching_clients", state_.gauges.watching_clients);
+    add("total_watched_keys", WatchTable::total_keys());
+    add("total_blocking_keys", state_.gauges.awaited_keys);
+    add("total_blocking_keys_on_nokey", state_.gauges.required_keys);
     add_zeros({"cluster_connections"});
   }
 
@@ -178,6 +184,7 @@ class Report {
     add("maxmemory_policy", "noeviction");
     add("mem_clients_normal", use.client_bytes);
     add("mem_allocator", "libc");
+    add("lazyfreed_objects", state_.counters.swept_collections);
     add_zeros({"lazyfree_pending_objects", "active_defrag_running", "mem_not_counted_for_evict"});
   }
 
@@ -205,13 +212,23 @@ class Report {
 
   void stats() {
     const ServerCounters& counters = state_.counters;
-    uint64_t commands = 0;
-    for_each_command(*state_.commands,
-                     [&](const Command& command) { commands += command.counters.calls; });
+    const ServerGauges& gauges = state_.gauges;
+    const uint64_t commands = total_commands(state_);
     add("total_connections_received", counters.connections);
     add("total_commands_processed", commands);
     add("total_net_input_bytes", counters.input_bytes);
     add("total_net_output_bytes", counters.output_bytes);
+    add("instantaneous_ops_per_sec", with_decimals(gauges.command_rate.per_second(commands), 0));
+    add("instantaneous_input_kbps",
+        with_decimals(gauges.input_rate.per_second(counters.input_bytes) / 1024, 2));
+    add("instantaneous_output_kbps",
+        with_decimals(gauges.output_rate.per_second(counters.output_bytes) / 1024, 2));
+    add("client_output_buffer_limit_disconnections", counters.slow_subscribers);
+    const DenialLog& denials = state_.users->denials();
+    add("acl_access_denied_auth", denials.count("auth"));
+    add("acl_access_denied_cmd", denials.count("command"));
+    add("acl_access_denied_key", denials.count("key"));
+    add("acl_access_denied_channel", denials.count("channel"));
     add("rejected_connections", counters.rejected_connections);
     add("evicted_clients", counters.evicted_clients);
     add("pubsub_channels", state_.gauges.channels);
@@ -222,6 +239,7 @@ class Report {
     add("sync_partial_err", counters.refused_resumptions);
     add("total_error_replies", counters.error_replies);
     add("expired_keys", counters.expired_keys);
+    add("expired_subkeys", counters.expired_fields + call_.session.lookups.expired_fields);
     add("keyspace_hits", counters.keyspace_hits + call_.session.lookups.hits);
     add("keyspace_misses", counters.keyspace_misses + call_.session.lookups.misses);
     const Tracking::Totals tracked = state_.tracking->totals();
@@ -334,16 +352,19 @@ class Report {
   }
 
   void latencystats() {
+    const std::vector<double> percentiles = state_.tunables.shown_percentiles();
+    if (state_.tunables.shows_latencies == 0 || percentiles.empty()) return;
     for_each_command(*state_.commands, [&](const Command& command) {
       const LatencyHistogram& histogram = command.counters.latencies;
       uint64_t calls = 0;
       for (std::size_t i = 0; i < LatencyHistogram::kBuckets; ++i) calls += histogram.count(i);
       if (calls == 0) return;
-      const auto text = [&](double percent) {
-        return with_decimals(percentile_us(histogram, calls, percent), 3);
-      };
-      add("latency_percentiles_usec_" + std::string(command.name),
-          "p50=" + text(50) + ",p99=" + text(99) + ",p99.9=" + text(99.9));
+      std::string line;
+      for (const double percent : percentiles) {
+        line.append(line.empty() ? "p" : ",p").append(percentile_text(percent)).append("=");
+        line.append(with_decimals(percentile_us(histogram, calls, percent), 3));
+      }
+      add("latency_percentiles_usec_" + std::string(command.name), line);
     });
   }
 

@@ -105,16 +105,19 @@ Status getkeys(ServerState& state, Call& call) {
   }
   const std::size_t start = call.reply.position();
   std::size_t found = 0;
+  bool has_bad_count = false;
   for (const KeySpec& spec : command->keys) {
     if (!description::is_reported(spec)) continue;
+    const std::size_t before = found;
     for (auto [at, end, step] = spec.positions(args); at < end; at += step, ++found) {
       ASHLAR_TRY(call.keep_going());
       if (kWithFlags) call.reply.array(2);
       call.reply.bulk(args[at]);
       if (kWithFlags) description::reply_key_flags(call.reply, spec.flags_for(args));
     }
+    has_bad_count |= spec.search == KeySpec::Search::kCounted && found == before;
   }
-  if (found == 0 && !command->has(kScript)) {
+  if ((found == 0 || has_bad_count) && !command->has(kScript)) {
     return command_error("ERR Invalid arguments specified for command");
   }
   call.reply.insert_array(start, found);

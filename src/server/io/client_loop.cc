@@ -150,6 +150,7 @@ void ClientLoop::read_mail() {
 void ClientLoop::tick() {
   const uint64_t now_ns = steady_ns();
   for (const auto& connection : all()) connection->tick(now_ns);
+  if (number_ == 0) sample_rates(parts_.server);
   events_.post_after(kTickInterval, [this] { tick(); });
 }
 

@@ -105,6 +105,11 @@ void Connection::receive(Notice& notice) {
     if (!is_away_) output_.add(&client_->output);
     if (!has_room_for_message()) return;
     if (is_for_monitor) return output_.add(&notice.replies);
+    // Only a client of RESP3 leaves its loop while it is subscribed. It may have published this.
+    if (holds_pushes_ && client_->protocol == Protocol::kResp3) {
+      held_pushes_.append(">").append(notice.delivery->frame);
+      return;
+    }
     output_.add(client_->protocol, std::move(notice.delivery));
   }
 }
@@ -112,6 +117,7 @@ void Connection::receive(Notice& notice) {
 bool Connection::has_room_for_message() {
   if (output_.bytes() + held_pushes_.size() <= kSubscriberOutputBytes) return true;
   ++context_.server.counters.evicted_clients;
+  ++context_.server.counters.slow_subscribers;
   context_.server.log(LogLevel::kWarning, "client closed: it does not read its messages",
                       {{"address", client_->record->address}});
   abort();
@@ -133,6 +139,7 @@ void Connection::count_lookups() {
   if (lookups.misses != 0) {
     counters.keyspace_misses.fetch_add(lookups.misses, std::memory_order_relaxed);
   }
+  if (lookups.expired_fields != 0) counters.expired_fields += lookups.expired_fields;
 }
 
 void Connection::advance() {
@@ -304,6 +311,9 @@ void Connection::describe_session() {
   record.shard.store(client.transaction != nullptr ? client.transaction->shard : client.shard.get(),
                      kRelaxed);
   record.is_in_transaction.store(client.transaction != nullptr, kRelaxed);
+  record.watches.store(client.watches.size(), kRelaxed);
+  watching_.set(client.watches.empty() ? 0 : 1);
+  subscribed_.set(client.subscription_count == 0 ? 0 : 1);
   session_bytes_ = client.queued_bytes + client.subscription_bytes +
                    client.arguments.capacity() * sizeof(std::string_view) +
                    client.requests.capacity() * sizeof(Request) +

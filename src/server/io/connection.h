@@ -15,6 +15,7 @@
 #include "server/io/split_pipeline.h"
 #include "server/run/executor.h"
 #include "server/run/writer.h"
+#include "server/state/gauge_share.h"
 
 namespace ashlar::redis {
 
@@ -93,6 +94,8 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   OutputQueue output_;
   // [TRACK-2] Invalidations wait here while another thread may add replies.
   std::string held_pushes_;
+  GaugeShare watching_{&context_.server.gauges.watching_clients};
+  GaugeShare subscribed_{&context_.server.gauges.subscribed_clients};
   bool holds_pushes_ = false;
   // In a cluster. The client stays on the loop, and its later requests wait.
   std::unique_ptr<SplitPipeline> split_;

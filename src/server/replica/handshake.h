@@ -1,10 +1,9 @@
 // The commands that a replica sends before the stream begins.
 #pragma once
 
-#include <initializer_list>
 #include <memory>
-#include <string_view>
 
+#include "client/connection.h"
 #include "net/stream.h"
 
 namespace ashlar::redis {
@@ -12,8 +11,7 @@ namespace ashlar::redis {
 // Sends a command and reads its one-line reply, and no byte more.
 //   kInvalidArgument  the server answered with an error, which kind_of() reads.
 //   kUnsupported      the answer is not one of an Ashlar server.
-Status send_command(const std::shared_ptr<net::Stream>& stream,
-                    std::initializer_list<std::string_view> arguments,
+Status send_command(const std::shared_ptr<net::Stream>& stream, const client::Words& arguments,
                     net::Stream::Timeout timeout);
 
 }  // namespace ashlar::redis

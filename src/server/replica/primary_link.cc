@@ -159,7 +159,8 @@ Status PrimaryLink::ask_for_takeover(const std::shared_ptr<net::Stream>& stream,
                                      const Position& position) {
   const bool had_asked = std::exchange(may_have_asked_, true);
   const std::string_view mode = takeover_ == Takeover::kForced ? "FORCE" : "EXACT";
-  Status answer = send_command(stream, {"ASH.TAKEOVER", token_of(position), mode}, timeout());
+  Status answer =
+      send_command(stream, {"ASH.TAKEOVER", token_of(position), std::string(mode)}, timeout());
   // Without an answer it may be the primary now, so this server must not become one again.
   if (!answer.ok() && !answer.is(StatusCode::kIoError)) may_have_asked_ = had_asked;
   ASHLAR_TRY(answer);
@@ -188,11 +189,19 @@ Status PrimaryLink::shake_hands(const std::shared_ptr<net::Stream>& stream) {
   if (takeover_ == Takeover::kAsked || takeover_ == Takeover::kForced) {
     ASHLAR_TRY(ask_for_takeover(stream, position));
   }
-  return send_command(stream,
-                      {"ASH.SYNC", replication::Versions::own().to_text(), parts_.own_id,
-                       std::to_string(server.settings.port.value_or(0)), token_of(position),
-                       wants_copy_ ? "COPY" : "RESUME"},
-                      timeout());
+  const uint64_t port = server.tunables.announced_port;
+  client::Words sync{
+      "ASH.SYNC",         replication::Versions::own().to_text(),
+      parts_.own_id,      std::to_string(port != 0 ? port : server.settings.port.value_or(0)),
+      token_of(position), wants_copy_ ? "COPY" : "RESUME"};
+  if (const std::string host = announced_host(server); !host.empty()) {
+    sync.push_back(host);
+    Status announced = send_command(stream, sync, timeout());
+    // Releases up to 0.3.0 take no host. Any other refusal comes again.
+    if (kind_of(announced) != kind_of(syntax_error())) return announced;
+    sync.pop_back();
+  }
+  return send_command(stream, sync, timeout());
 }
 
 Status PrimaryLink::attempt() {

@@ -15,11 +15,14 @@ namespace {
 
 constexpr std::size_t kLongestReplicaId = 64;
 
+// A change of the role waits for the writer's batch.
+Status check_outside_batch(const Call& call) {
+  if (call.concurrency != Concurrency::kWriter) return {};
+  return Status::unsupported("the role cannot change in a transaction that writes or watches");
+}
+
 Status replicaof(Replication* replication, Call& call) {
-  // A change of the role waits for the writer's batch.
-  if (call.concurrency == Concurrency::kWriter) {
-    return Status::unsupported("the role cannot change in a transaction that writes or watches");
-  }
+  ASHLAR_TRY(check_outside_batch(call));
   if (is_word(call.args[1], "no") && is_word(call.args[2], "one")) {
     ASHLAR_TRY(replication->promote());
     call.reply.ok();
@@ -57,6 +60,7 @@ Result<FailoverRequest> parse_failover(Arguments options) {
 }
 
 Status failover(Replication* replication, Call& call) {
+  ASHLAR_TRY(check_outside_batch(call));
   if (call.args.size() == 2 && is_word(call.args[1], "abort")) {
     ASHLAR_TRY(replication->abort_failover());
   } else {
@@ -65,6 +69,11 @@ Status failover(Replication* replication, Call& call) {
   }
   call.reply.ok();
   return {};
+}
+
+// A script's writes are nowhere yet. They cannot be told from the others of its batch.
+bool has_open_writes(const Call& call) {
+  return call.is_in_script && !call.store.transaction().writes().empty();
 }
 
 // Returns how many replicas have the client's writes; nullopt if the client is suspended instead.
@@ -81,7 +90,7 @@ Result<std::optional<int64_t>> count_replicas(Replication* replication, Call& ca
   const auto count = [replication, is_durable, sequence = client.written_sequence] {
     return static_cast<int64_t>(replication->replicas().count(sequence, is_durable));
   };
-  const int64_t reached = count();
+  const int64_t reached = has_open_writes(call) ? 0 : count();
   if (reached >= wanted || !may_suspend(call) || client.suspension.has_timed_out()) {
     return std::optional(reached);
   }
@@ -106,7 +115,7 @@ Status waitaof(Replication* replication, Call& call) {
   ASHLAR_TRY(call.store.transaction().engine().sync());
   if (!count) return {};
   call.reply.array(2);
-  call.reply.integer(1);
+  call.reply.integer(has_open_writes(call) ? 0 : 1);
   call.reply.integer(*count);
   return {};
 }
@@ -152,13 +161,18 @@ Result<replication::Versions> replica_versions(const Call& call) {
 Result<SyncRequest> parse_sync(const Replication& replication, const Call& call) {
   ASHLAR_TRY_ASSIGN(replication::Versions versions, replica_versions(call));
   ASHLAR_TRY(check_replica_versions(client_of(call).shard->database(), versions));
-  if (call.args.size() != 6 || call.args[2].size() > kLongestReplicaId) return syntax_error();
+  if (call.args.size() < 6 || call.args.size() > 7 || call.args[2].size() > kLongestReplicaId)
+    return syntax_error();
   if (call.args[2] == replication.id()) return command_error("ERR a server cannot follow itself");
   const ClientRecord& record = *client_of(call).record;
   SyncRequest request;
   request.versions = std::move(versions);
   request.id = call.args[2];
   request.address = net::Address::parse(record.address).value_or(net::Address{"localhost"});
+  if (call.args.size() == 7) {
+    ASHLAR_TRY(net::Address::check_host(call.args[6]));
+    request.address.host = call.args[6];
+  }
   ASHLAR_TRY_ASSIGN(const int64_t port, integer_argument(call.args[3], 0, UINT16_MAX));
   request.address.port = static_cast<uint16_t>(port);
   ASHLAR_TRY_ASSIGN(request.position, parse_token(call.args[4]));
@@ -218,31 +232,32 @@ void add_replication_commands(ServerState* state, const std::unique_ptr<Replicat
   const auto bound = [replication](Status (*handler)(Replication*, Call&)) -> Handler {
     return [replication, handler](Call& call) { return handler(replication->get(), call); };
   };
-  // Sentinel sends REPLICAOF inside MULTI.
-  constexpr CommandFlags kFollow = kAdmin | kSlow | kNoScript | kNoTransaction | kStandaloneOnly;
-  constexpr CommandFlags kChange = kFollow | kNoMulti;
+  constexpr CommandFlags kChange = kAdmin | kSlow | kNoScript | kNoTransaction | kStandaloneOnly;
+  // Sentinel sends REPLICAOF and FAILOVER inside MULTI.
+  constexpr CommandFlags kFollow = kChange | kChangesRole;
   state->commands->add(
-      "server", {{"replicaof", 3, kFollow, "", all_keys(use::kReadUpdate), bound(run::replicaof),
-                  "Makes this server a replica, or with NO ONE a primary."},
-                 {"slaveof", 3, kFollow, "", all_keys(use::kReadUpdate), bound(run::replicaof),
-                  "The old name of REPLICAOF."},
-                 {"failover", -1, kChange, "", all_keys(use::kReadUpdate), bound(run::failover),
-                  "Swaps roles with a replica, without losing a write."},
-                 {"role", 1, kNoScript, "@admin @fast @dangerous", kNoKeys, bound(run::role),
-                  "Tells the role and the replicas."},
-                 {"wait", 3, kAfterBatch | kNoScript, "@connection", kNoKeys, bound(run::wait),
-                  "Waits until replicas have applied this client's writes.",
-                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kMinimum)},
-                 {"waitaof", 4, kSlow | kNoScript, "@connection", kNoKeys, bound(run::waitaof),
-                  "Waits until this client's writes are on disk here and on replicas.",
-                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kMinimum)},
-                 {"ash.sync", -2,
-                  kAdmin | kLoopThread | kNoMulti | kNoScript | kNoTransaction | kNeedsConnection |
-                      kStandaloneOnly | kIgnoresPause,
-                  "@ashlar", all_keys(use::kRead) + kAllChannels, bound(run::sync),
-                  "Internal: a replica asks for the stream of commits."},
-                 {"ash.takeover", 3, kChange | kIgnoresPause, "@ashlar", all_keys(use::kRead),
-                  bound(run::takeover), "Internal: a primary hands its role over."}});
+      "server",
+      {{"replicaof", 3, kFollow, "", all_keys(use::kReadUpdate), bound(run::replicaof),
+        "Makes this server a replica, or with NO ONE a primary."},
+       {"slaveof", 3, kFollow, "", all_keys(use::kReadUpdate), bound(run::replicaof),
+        "The old name of REPLICAOF."},
+       {"failover", -1, kFollow, "", all_keys(use::kReadUpdate), bound(run::failover),
+        "Swaps roles with a replica, without losing a write."},
+       {"role", 1, kNoScript, "@admin @fast @dangerous", kNoKeys, bound(run::role),
+        "Tells the role and the replicas."},
+       {"wait", 3, kAfterBatch, "@connection", kNoKeys, bound(run::wait),
+        "Waits until replicas have applied this client's writes.",
+        cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kMinimum)},
+       {"waitaof", 4, kSlow, "@connection", kNoKeys, bound(run::waitaof),
+        "Waits until this client's writes are on disk here and on replicas.",
+        cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kMinimum)},
+       {"ash.sync", -2,
+        kAdmin | kLoopThread | kNoMulti | kNoScript | kNoTransaction | kNeedsConnection |
+            kStandaloneOnly | kIgnoresPause,
+        "@ashlar", all_keys(use::kRead) + kAllChannels, bound(run::sync),
+        "Internal: a replica asks for the stream of commits."},
+       {"ash.takeover", 3, kChange | kNoMulti | kIgnoresPause, "@ashlar", all_keys(use::kRead),
+        bound(run::takeover), "Internal: a primary hands its role over."}});
   constexpr CommandFlags kUpgrade = kAdmin | kNoMulti | kNoTransaction;
   state->commands->add(
       "server", {{"ash.upgrade|status", 2, kUpgrade, "@ashlar", kNoKeys, bound(run::upgrade_status),

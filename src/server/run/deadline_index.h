@@ -19,6 +19,7 @@ class DeadlineIndex {
     uint64_t deadline_ms = 0;
     std::string key;
     unsigned sample_shift = 0;  // the entry stands for 2^sample_shift keys
+    uint32_t fields = 0;        // of a hash that ends with its last field
   };
 
   bool empty() const { return by_key_.empty(); }

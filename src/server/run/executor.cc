@@ -122,12 +122,19 @@ bool may_commit(CommandFlags flags) {
   return (flags & (kWrite | kOwnCommit | kCommitsAside)) != 0;
 }
 
-// A script succeeds even if its reply, from `begin` on, is an error.
-void count_script_error(ServerState& state, const Client& client, std::size_t begin) {
-  const std::string_view reply = std::string_view(client.output).substr(begin);
-  if (!reply.starts_with('-')) return;
+void count_error(ServerState& state, std::string_view text) {
   state.counters.error_replies.fetch_add(1, std::memory_order_relaxed);
-  state.counters.errors.add(reply.substr(1, reply.find('\r') - 1));
+  state.counters.errors.add(text.substr(0, text.find('\r')));
+}
+
+// An EXEC or a script succeeds even if its reply has errors, or is one. An error that a script only
+// passes on counts once.
+void count_inner_errors(ServerState& state, Client& client, std::string_view reply) {
+  const std::vector<std::string> nested = std::exchange(client.nested_errors, {});
+  for (const std::string& text : nested) count_error(state, text);
+  if (!reply.starts_with('-')) return;
+  reply.remove_prefix(1);
+  if (nested.empty() || !reply.starts_with(nested.back())) count_error(state, reply);
 }
 
 // `begin` is where the request's reply starts in the output.
@@ -306,9 +313,8 @@ Status Executor::admit(const Client& client, const Command* command, Arguments a
 }
 
 void Executor::reply_error(const Client& client, const Status& status, Reply* reply) {
-  state_.counters.error_replies.fetch_add(1, std::memory_order_relaxed);
   const std::string text = client.error_text(status);
-  state_.counters.errors.add(text);
+  count_error(state_, text);
   reply->error(text);
 }
 
@@ -390,7 +396,10 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   }
   if (status.ok() && !client.wait.keys.empty()) {
     end_turn(client);
-    if (venue.place == Place::kWriter) return Step::kWaits;
+    if (venue.place == Place::kWriter) {
+      if (client.observer != nullptr) hooks_.after(client, 0);
+      return Step::kWaits;
+    }
     client.destination = Place::kWriter;
     return Step::kMoved;
   }
@@ -403,7 +412,9 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
     status = confirm_with_replicas(state_, client.written_sequence);
     if (!status.ok()) reply->truncate(reply_begin);
   }
-  if (status.ok() && command.has(kScript)) count_script_error(state_, client, reply_begin);
+  if (status.ok() && command.has(kScript | kRunsQueue)) {
+    count_inner_errors(state_, client, std::string_view(client.output).substr(reply_begin));
+  }
   if (!status.ok()) reply_error(client, status, reply);
   const uint64_t begun_ns = venue.now_ns;
   account(client, venue, status);
@@ -426,6 +437,7 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
       Allowance(step_limit(client, flags, venue.place), command_bytes_ / venue.memory_divisor,
                 venue.is_batch ? nullptr : &client.is_cancelled);
   client.wait.keys.clear();
+  client.nested_errors.clear();
   Call call{command, client.arguments_of(client.request()), *reply, store, client.database, client,
             // A command that ends the transaction must not refer to it.
             open != nullptr && !command.has(kNoMulti) ? open->effects : venue.effects,
@@ -495,6 +507,7 @@ bool Executor::admits(const Client& client, const Request& request) const {
 
 Status Executor::check_rules(Client& client) const {
   gatekeeper_.refresh(client);
+  if (!client.is_authenticated) return command_error("NOAUTH Authentication required.");
   const Request& request = client.request();
   return client.is_restricted
              ? gatekeeper_.check(client, *request.command, client.arguments_of(request))
@@ -503,10 +516,7 @@ Status Executor::check_rules(Client& client) const {
 
 void Executor::finish(Client& client, std::size_t count, std::string replies) {
   std::size_t begin = client.output.size();
-  if (replies.starts_with('-')) {
-    state_.counters.error_replies.fetch_add(1, std::memory_order_relaxed);
-    state_.counters.errors.add(std::string_view(replies).substr(1, replies.find('\r') - 1));
-  }
+  count_inner_errors(state_, client, replies);
   begin == 0 ? client.output.swap(replies) : static_cast<void>(client.output.append(replies));
   if (client.observer != nullptr) hooks_.after(client, 0);
   for (; count > 0; --count, begin = client.output.size()) finish_request(client, begin);
@@ -517,6 +527,7 @@ void Executor::answer(Client& client, const Status& status) {
   Reply reply(&client.output, client.protocol);
   const Command& command = *client.request().command;
   command.counters.calls.fetch_add(1, std::memory_order_relaxed);
+  if (!status.ok()) command.counters.failed.fetch_add(1, std::memory_order_relaxed);
   if (client.observer != nullptr) hooks_.after(client, 0);
   if (command.has(kRunsQueue)) client.discard();
   if (command.has(kOwnCommit)) client.roll_back();

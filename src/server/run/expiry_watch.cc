@@ -44,6 +44,11 @@ uint64_t fields_deadline_of(std::string_view value, uint64_t expiry) {
   return marks_head(expiry) ? first_field_deadline(value) : UINT64_MAX;
 }
 
+uint32_t last_fields_of(std::string_view value, uint64_t expiry) {
+  if (!marks_head(expiry)) return 0;
+  return static_cast<uint32_t>(fields_ending_with(value, deadline_of(expiry)));
+}
+
 // 0 if there is none.
 Result<uint64_t> next_field_deadline(Store& store, std::string_view stored) {
   const std::optional<Key> key = key_of_stored(stored);
@@ -76,7 +81,10 @@ Result<ScannedDeadlines> scan_deadlines(const Engine& engine, std::string_view f
       }
       passed += 1 + key.size() / 256;
       const uint64_t deadline_ms = deadline_of(cursor->expires_at_ms());
-      if (deadline_ms != 0) found.entries.push_back({deadline_ms, std::string(key)});
+      if (deadline_ms != 0) {
+        found.entries.push_back({deadline_ms, std::string(key), 0,
+                                 last_fields_of(cursor->entry().value, cursor->expires_at_ms())});
+      }
       const uint64_t fields_ms = fields_deadline_of(cursor->entry().value, cursor->expires_at_ms());
       if (fields_ms != UINT64_MAX) found.hashes.push_back({fields_ms, std::string(key)});
     }
@@ -167,7 +175,8 @@ void ExpiryWatch::note_write(const WriteSet::Write& write, uint64_t time_ms) {
   const uint64_t deadline_ms = deadline_of(write.expires_at_ms);
   if (deadline_ms == 0 || deadline_ms >= horizon_ms_) return;
   if (entry.deadline_ms == 0) entry.key = write.key;
-  index_.add({deadline_ms, std::move(entry.key), sample_shift_});
+  index_.add({deadline_ms, std::move(entry.key), sample_shift_,
+              last_fields_of(write.value, write.expires_at_ms)});
 }
 
 void ExpiryWatch::watch_fields(std::string_view key, uint64_t at_ms) {

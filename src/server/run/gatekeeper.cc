@@ -238,8 +238,9 @@ bool Gatekeeper::is_still_permitted(const ClientRecord& record) const {
   const UserPointer known = user_of(record);
   if (known == nullptr) return true;
   const UserPointer user = successor_of(known, users_);
-  if (user == nullptr || record.kind != ClientRecord::Kind::kReplica) return user != nullptr;
-  const Command& command = *state_.replica_command;
+  const bool is_replica = record.kind == ClientRecord::Kind::kReplica;
+  if (user == nullptr || (!is_replica && !record.is_monitor)) return user != nullptr;
+  const Command& command = is_replica ? *state_.replica_command : *state_.monitor_command;
   return !find_denial(*user, command, Arguments(&command.name, 1));
 }
 
@@ -251,7 +252,7 @@ void Gatekeeper::log_denial(const Client& client, const Denial& denial,
 void Gatekeeper::log_refusal(const Client& client, DenialLog::Entry entry) const {
   entry.client = describe_client(*client.record, &client, client.request().command);
   entry.time_ns = steady_ns();
-  users_.denials().add(std::move(entry));
+  users_.denials().add(std::move(entry), state_.tunables.denial_log_length);
 }
 
 }  // namespace ashlar::redis

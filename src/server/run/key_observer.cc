@@ -8,6 +8,11 @@
 #include "txn/transaction_state.h"
 
 namespace ashlar::redis {
+namespace {
+
+constexpr EventClasses kDeadlineEvents = kExpiredEvent | kHashEvent;
+
+}  // namespace
 
 KeyObserver::KeyObserver(ServerState* server, Shard* shard, PubSub* pubsub)
     : server_(*server),
@@ -17,7 +22,7 @@ KeyObserver::KeyObserver(ServerState* server, Shard* shard, PubSub* pubsub)
       watch_(server, shard,
              {[this] {
                 return tracking_.has_clients() ||
-                       (server_.tunables.reported_events() & kExpiredEvent) != 0;
+                       (server_.tunables.reported_events() & kDeadlineEvents) != 0;
               },
               [this](ExpiryWatch::Expired expired) { report(expired); },
               std::bind_front(&KeyObserver::report_fields, this)}) {}
@@ -124,7 +129,7 @@ void KeyObserver::invalidate(ExpiryWatch::Writes writes) {
 // a promotion were the previous leader's to report, even if the watch only reaches them now.
 void KeyObserver::report(ExpiryWatch::Expired expired) {
   const bool leads = !shard_.is_following && !shard_.is_standby;
-  const bool publishes = leads && (server_.tunables.reported_events() & kExpiredEvent) != 0;
+  const EventClasses events = server_.tunables.reported_events();
   uint64_t promoted_ms = shard_.promoted_ms;
   if (promoted_ms > shard_.engine().now_ms()) promoted_ms = 0;  // a wrong clock was set back
   std::vector<Tracking::Change> changes;
@@ -136,7 +141,12 @@ void KeyObserver::report(ExpiryWatch::Expired expired) {
     changes.push_back({key->name});
     if (!leads || entry.deadline_ms <= promoted_ms || (owns_ && !owns_(key->name))) continue;
     count += uint64_t{1} << entry.sample_shift;
-    if (publishes) effects.add_event(kExpiredEvent, "expired", *key);
+    server_.counters.expired_fields += uint64_t{entry.fields} << entry.sample_shift;
+    if (entry.fields > 0 && (events & kHashEvent) != 0) {
+      effects.add_event(kHashEvent, "hexpired", *key);
+      effects.add_event(kGenericEvent, "del", *key);
+    }
+    if ((events & kExpiredEvent) != 0) effects.add_event(kExpiredEvent, "expired", *key);
   }
   server_.counters.expired_keys.fetch_add(count, std::memory_order_relaxed);
   tracking_.note_changes(changes, {.deadline_ms = expired.back().deadline_ms}, &stamps_);

@@ -189,7 +189,8 @@ void RequestHooks::after(Client& client, uint64_t duration_ns) {
                          duration_ns, state_.tunables.latency_threshold_ms);
   std::string nested;
   nested.swap(client.monitor_lines);
-  if (!has(kMonitor)) return;
+  // A blocking command was shown when it began to wait.
+  if (!has(kMonitor) || client.wait_ticket != 0) return;
   std::string own;
   append_monitor_line(command, client.arguments_of(client.request()), client.database,
                       hook_commands::source_of(*client.record), &own);
@@ -213,6 +214,7 @@ void add_hook_commands(ServerState* state, std::function<void()> poke_parking) {
                        {{"monitor", 1, kAdmin | kLoopThread | kNoTransaction | kNeedsConnection, "",
                          all_keys(use::kRead), std::bind_front(hook_commands::monitor, state),
                          "Streams the commands of all clients."}});
+  state->monitor_command = state->commands->find("monitor");
   state->commands->add(
       "connection",
       {{"client|pause", -3, kAdmin | kSlow | kNoScript, "@connection", kNoKeys,

@@ -124,6 +124,7 @@ Result<bool> Sweeper::sweep_fields(uint64_t id, bool excludes_batches) {
   ASHLAR_TRY_ASSIGN(const SweptFields swept, remove_expired_fields(store, id));
   if (!excludes_batches) turn.lock();
   ASHLAR_TRY(commit(transaction));
+  server_.counters.expired_fields += swept.count;
   if (swept.count > 0)
     shard_.writer->state().keys.note_expired_fields({swept.database, swept.name});
   return swept.has_more;

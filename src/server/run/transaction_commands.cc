@@ -17,6 +17,8 @@ namespace {
 // A watch and its entry in the table, besides the key.
 constexpr std::size_t kBytesPerWatch = 192;
 constexpr std::size_t kBytesPerSavepoint = 128;
+// A key that is watched again is looked for among so many. Watching it twice does no harm.
+constexpr std::ptrdiff_t kComparedWatches = 64;
 
 Status multi(Call& call) {
   if (call.session.is_in_multi()) return command_error("ERR MULTI calls can not be nested");
@@ -70,6 +72,8 @@ Status watch(Call& call) {
     ASHLAR_TRY(call.allowance().charge(kBytesPerWatch + call.args[i].size()));
     ASHLAR_TRY(call.store.describe(call.key(i), &object));
     auto key = writer_of(call).watches.watch(stored_key(call.key(i), &buffer));
+    const auto first_watches = call.session.watches | std::views::take(kComparedWatches);
+    if (std::ranges::count(first_watches, key, &Watch::key) > 0) continue;
     const WatchedKey seen = *key;
     call.session.watches.push_back({std::move(key), seen, object.exists(), object.expires_at_ms});
     call.session.queued_bytes += kBytesPerWatch + call.args[i].size();

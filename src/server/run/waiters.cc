@@ -15,7 +15,7 @@ void Waiters::add(const ClientPointer& client) {
   for (const std::string_view name : client->wait.keys) {
     const std::string key(stored_key({client->database, name}, &buffer));
     const bool is_new = by_key_[key].emplace(client->wait_ticket, client.get()).second;
-    if (is_new && client->wait.ends_with_key) required_keys_.insert(key);
+    if (is_new && client->wait.ends_with_key) ++required_keys_[key];
   }
 }
 
@@ -25,7 +25,7 @@ void Waiters::remove(Client& client) {
     const auto line = by_key_.find(stored_key({client.database, name}, &buffer));
     if (line == by_key_.end()) continue;  // the command named the key twice
     if (line->second.erase(client.wait_ticket) > 0 && client.wait.ends_with_key) {
-      required_keys_.extract(line->first);
+      if (--required_keys_[line->first] == 0) required_keys_.erase(line->first);
     }
     if (line->second.empty()) by_key_.erase(line);
   }

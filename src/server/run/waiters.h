@@ -27,9 +27,10 @@ class Waiters {
   // Call it before client.wait changes.
   void remove(Client& client);
 
+  std::size_t key_count() const { return by_key_.size(); }
   bool has_key(std::string_view key) const { return by_key_.contains(key); }
-  // The keys for which a client waits with Wait::ends_with_key, once for each client.
-  const std::multiset<std::string, std::less<>>& required_keys() const { return required_keys_; }
+  // The keys for which a client waits with Wait::ends_with_key, and the number of such clients.
+  const auto& required_keys() const { return required_keys_; }
   // Each returns null if there is none.
   ClientPointer next_for(std::string_view key, uint64_t after_ticket) const;
   ClientPointer find(uint64_t client_id) const;
@@ -41,7 +42,7 @@ class Waiters {
   std::map<uint64_t, ClientPointer> by_id_;
   std::map<std::string, std::map<uint64_t, Client*>, std::less<>> by_key_;  // then by ticket
   std::set<std::pair<uint64_t, uint64_t>> deadlines_;                       // and client ids
-  std::multiset<std::string, std::less<>> required_keys_;
+  std::map<std::string, std::size_t, std::less<>> required_keys_;
   uint64_t last_ticket_ = 0;
   std::size_t forwarded_count_ = 0;
 };

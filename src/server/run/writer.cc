@@ -440,9 +440,9 @@ void Writer::hand_back(const std::vector<ClientPointer>& clients) {
     client->record->is_blocked.store(client->is_waiting, std::memory_order_relaxed);
     if (client->is_waiting) client->record->last_command = client->request().command;
   }
-  if (const std::size_t waiters = state_.waiters.own_count(); waiters != counted_waiters_) {
-    server_.gauges.blocked_clients += waiters - std::exchange(counted_waiters_, waiters);
-  }
+  counted_waiters_.set(state_.waiters.own_count());
+  awaited_keys_.set(state_.waiters.key_count());
+  required_keys_.set(state_.waiters.required_keys().size());
   for (const ClientPointer& client : clients) {
     client->home->put(client->is_waiting ? waiting_notice(*client) : return_notice(*client));
   }

@@ -16,6 +16,7 @@
 #include "server/run/commit_delay.h"
 #include "server/run/parking.h"
 #include "server/run/pubsub.h"
+#include "server/state/gauge_share.h"
 
 namespace ashlar::redis {
 
@@ -123,7 +124,9 @@ class Writer {
   uint64_t pruned_ns_ = 0;
   std::size_t single_requests_ = 0;  // so many batches take one request each
   std::vector<std::string_view> prefetched_keys_;
-  std::size_t counted_waiters_ = 0;  // in the server's gauge
+  GaugeShare counted_waiters_{&server_.gauges.blocked_clients};
+  GaugeShare awaited_keys_{&server_.gauges.awaited_keys};
+  GaugeShare required_keys_{&server_.gauges.required_keys};
 
   // The call that begins a commit and its callback each set the flag. The later one completes the
   // batch.

@@ -26,8 +26,8 @@ void WriterState::note_write(EntryKind kind, std::string_view key, std::string_v
   const auto& required = waiters.required_keys();
   if (kind == EntryKind::kDeleteRange) {
     for (auto at = required.lower_bound(key);
-         at != required.end() && (value.empty() || *at < value); at = required.upper_bound(*at)) {
-      ready_keys.push_back(*at);
+         at != required.end() && (value.empty() || at->first < value); ++at) {
+      ready_keys.push_back(at->first);
     }
     return watches.note_range_deletion(key, value);
   }

@@ -69,6 +69,7 @@ struct ClientRecord {
   std::atomic<TrackingModes> tracking{0};
   std::atomic<uint64_t> redirect_id{0};
   std::atomic<const void*> shard{nullptr};  // that its transaction or its worker uses
+  std::atomic<std::size_t> watches{0};
   std::atomic<std::size_t> channels{0};
   std::atomic<std::size_t> patterns{0};
   std::atomic<std::size_t> shard_channels{0};

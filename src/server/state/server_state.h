@@ -17,6 +17,7 @@
 #include "server/state/error_counts.h"
 #include "server/state/latency_log.h"
 #include "server/state/log.h"
+#include "server/state/rate_meter.h"
 #include "server/state/settings.h"
 #include "server/state/shard.h"
 #include "server/state/slow_log.h"
@@ -36,6 +37,7 @@ struct ServerCounters {
   std::atomic<uint64_t> connections{0};
   std::atomic<uint64_t> rejected_connections{0};
   std::atomic<uint64_t> evicted_clients{0};
+  std::atomic<uint64_t> slow_subscribers{0};  // among the evicted clients
   std::atomic<uint64_t> protocol_errors{0};
   std::atomic<uint64_t> error_replies{0};
   std::atomic<uint64_t> input_bytes{0};
@@ -43,6 +45,7 @@ struct ServerCounters {
   std::atomic<uint64_t> keyspace_hits{0};
   std::atomic<uint64_t> keyspace_misses{0};
   std::atomic<uint64_t> expired_keys{0};
+  std::atomic<uint64_t> expired_fields{0};
   ErrorCounts errors;
   std::atomic<uint64_t> batches{0};  // commits of the writer
   std::atomic<uint64_t> writes{0};   // keys written or deleted by them
@@ -61,6 +64,10 @@ struct ServerCounters {
 struct ServerGauges {
   std::atomic<uint64_t> blocked_clients{0};
   std::atomic<uint64_t> parked_clients{0};
+  std::atomic<uint64_t> watching_clients{0};
+  std::atomic<uint64_t> subscribed_clients{0};
+  std::atomic<uint64_t> awaited_keys{0};   // by blocked clients
+  std::atomic<uint64_t> required_keys{0};  // those whose deletion ends a wait
   std::atomic<uint64_t> streaming_replicas{0};
   std::atomic<uint64_t> client_memory_bytes{0};
   std::atomic<uint64_t> channels{0};
@@ -68,6 +75,9 @@ struct ServerGauges {
   std::atomic<uint64_t> shard_channels{0};
   std::atomic<bool> is_stopping{false};
   std::atomic<bool> is_link_up{false};  // to a primary
+  RateMeter command_rate;
+  RateMeter input_rate;
+  RateMeter output_rate;
 };
 
 // The names and values of a section of INFO.
@@ -123,6 +133,7 @@ struct ServerState {
   std::unique_ptr<CommandTable> commands;
   std::shared_ptr<script_commands::ScriptCache> scripts;
   const Command* replica_command = nullptr;  // what the user of a replica must be permitted
+  const Command* monitor_command = nullptr;  // and that of a monitor
   Router* router = nullptr;                  // of a cluster
   ClientRegistry clients;
   SlowLog slow_log;
@@ -132,6 +143,13 @@ struct ServerState {
   ServerGauges gauges;
   ServerControls controls;
 };
+
+uint64_t total_commands(const ServerState& state);
+// Call it once a second.
+void sample_rates(ServerState& state);
+
+// The value of replica-announce-ip.
+std::string announced_host(const ServerState& state);
 
 // How the server opens its databases.
 Options database_options(const ServerState& state);

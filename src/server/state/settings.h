@@ -80,6 +80,8 @@ struct Settings {
   // For the link to a primary. Empty: `password`.
   std::string primary_password{};
   std::string primary_user{};  // empty: `default`
+  // By which a primary lists this replica. Empty: the address that the link comes from.
+  std::string announced_host{};
   ClusterSettings cluster{};
   // Where SAVE adds backups.
   std::string backup_dir{};
@@ -100,6 +102,10 @@ struct Tunables {
   EventClasses reported_events() const {
     return published_events() | replica_events.load(std::memory_order_relaxed);
   }
+  std::vector<double> shown_percentiles() const {
+    const Locked lock(mutex);
+    return percentiles;
+  }
 
   std::atomic<uint64_t> max_clients{20000};
   // Closes a client that has been idle so long, unless it is blocked or subscribed. 0: never.
@@ -112,6 +118,8 @@ struct Tunables {
   std::atomic<int64_t> slow_log_threshold_us{10000};
   std::atomic<uint64_t> slow_log_length{128};
   std::atomic<uint64_t> latency_threshold_ms{0};  // 0: the latency log is off
+  std::atomic<uint64_t> shows_latencies{1};       // in INFO
+  std::atomic<uint64_t> denial_log_length{128};
   // notify-keyspace-events, and what replicas or gateways have asked for because of theirs.
   std::atomic<EventClasses> keyspace_events{0};
   std::atomic<EventClasses> replica_events{0};
@@ -126,6 +134,7 @@ struct Tunables {
   std::atomic<uint64_t> sync_timeout_ms{10000};
   // Sentinel promotes the replica with the lowest, but never one with 0.
   std::atomic<uint64_t> replica_priority{100};
+  std::atomic<uint64_t> announced_port{0};  // to a primary; 0: the bound one
   // Whether a replica answers reads while its link is down.
   std::atomic<uint64_t> serves_stale_data{1};
   // Of each shard. A replica that is further behind needs a snapshot.
@@ -135,6 +144,8 @@ struct Tunables {
 
   mutable Mutex mutex;
   std::string primary_password ASHLAR_GUARDED_BY(mutex);
+  std::optional<std::string> announced_host ASHLAR_GUARDED_BY(mutex);  // overrides the setting
+  std::vector<double> percentiles ASHLAR_GUARDED_BY(mutex){50, 99, 99.9};
 };
 
 }  // namespace ashlar::redis
