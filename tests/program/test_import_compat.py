@@ -37,6 +37,13 @@ def test_column_types_and_options_that_override_them(ashlar):
     assert list(stored(ashlar)["x"].values()) == ["x", None, 1.5, 73000000000000000, "3.10", 1]
 
 
+@pytest.mark.parametrize("release, key", [("0.3", "id"), ("0.2", "key")])
+def test_a_header_may_name_its_columns_by_dates(ashlar, release, key):
+    ashlar.environment["ASHLAR_COMPAT"] = release
+    load(ashlar, f"{key},2024-01-01,2024-01-02\nE1,09:00,10:00\nE2,08:30,09:00\n")
+    assert stored(ashlar)["E2"]["2024-01-01"] == "08:30"
+
+
 def test_an_unknown_release_is_refused(ashlar):
     ashlar.environment["ASHLAR_COMPAT"] = "2"
     assert "ASHLAR_COMPAT is 0.2 or 0.3, not '2'" in refused(ashlar, "id\na\n")

@@ -226,6 +226,8 @@ bool has_numbered_columns(const SampleRow& row, std::size_t key_column,
 // Whether a cell such as ID or key is a value in its row, like Indonesia's code.
 bool has_key_name_as_value(const SampleRow& row, const TableSample& sample) {
   const std::size_t column = find_key_field(row.cells, "").value_or(0);
+  // A file that begins with `id` has a header, also if that names its other columns by dates.
+  if (&row == sample.rows.data() && (row.cells[0] == "id" || row.cells[0] == "_id")) return false;
   const Resemblance resemblance = resemblance_of(row, sample);
   if (!resemblance.has_label && !has_numbered_columns(row, column, resemblance.values)) return true;
   if (&row == sample.rows.data()) return false;
@@ -292,7 +294,8 @@ Status check_header(const SampleRow& header, const Resemblance& resemblance, con
     }
   }
   if (options.header_line != 0 || header.names_key) return {};
-  if (std::ranges::none_of(header.cells, looks_like_data) && !resemblance.is_data()) return {};
+  const bool resembles_data = resemblance.is_data() && !options.guesses_as_0_2;
+  if (std::ranges::none_of(header.cells, looks_like_data) && !resembles_data) return {};
   return input.error_at(
       header.line,
       "the row looks like data, not like a CSV header; name the columns with --columns "
@@ -392,7 +395,7 @@ Result<CsvLayout> find_csv_layout(TextInput& input, const SourceOptions& options
   }
   TableSample sample = best_sample(buffer, options);
   for (SampleRow& row : sample.rows) {
-    if (row.names_key && options.key_field.empty())
+    if (row.names_key && options.key_field.empty() && !options.guesses_as_0_2)
       row.names_key = !has_key_name_as_value(row, sample);
   }
   layout.delimiter = sample.delimiter;
