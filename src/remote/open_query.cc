@@ -79,7 +79,19 @@ Status OpenQuery::pass_row() {
   return rows_->status();
 }
 
+// Such writes may also have made other documents match.
+Status OpenQuery::reopen_after_unknown_writes() {
+  if (order_ != Order::kByKey || rows_left_ == 0 || !has_unknown_writes_) return {};
+  options_.after = position_.to_text();
+  options_.skip = rows_passed_ = 0;
+  ASHLAR_TRY_ASSIGN(rows_, find(prefix_, options_));
+  has_used_row_ = has_unknown_writes_ = false;
+  written_.clear();
+  return rows_->status();
+}
+
 Status OpenQuery::advance() {
+  ASHLAR_TRY(reopen_after_unknown_writes());
   while (!valid_ && rows_left_ > 0) {
     if (has_used_row_) ASHLAR_TRY(pass_row());
     has_used_row_ = order_ != Order::kByKey || written_.empty() ||

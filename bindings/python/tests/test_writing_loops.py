@@ -86,3 +86,18 @@ def test_asyncio_repeats_no_row(prices):
 
     asyncio.run(ashlar.aio.Database(prices).transact(body))
     assert [each["price"] for each in prices.values()] == list(range(0, 2 * ROWS, 2))
+
+
+def test_a_scan_finds_what_an_update_or_a_rollback_makes_match(db):
+    db.update({f"d:{number}": {"n": number} for number in range(5)})
+    with db.transaction() as tx:
+        rows = tx.find("d:", {"n": 0}, limit=3)
+        assert next(rows)[0] == "d:0"
+        tx.update_where("d:", {}, {"$set": {"n": 0}})
+        assert list(dict(rows)) == ["d:1", "d:2"]
+        tx.savepoint("whole")
+        del tx["d:3"]
+        rows = tx.find("d:", {"n": 0}, skip=1)
+        assert next(rows)[0] == "d:1"
+        tx.rollback_to("whole")
+        assert list(dict(rows)) == ["d:2", "d:3", "d:4"]
