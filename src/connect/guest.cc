@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/back_off.h"
+#include "base/best_effort.h"
 #include "base/coding.h"
 #include "remote/handles.h"
 
@@ -103,11 +105,22 @@ class GuestTransaction final : public rpc::Delegate {
  public:
   GuestTransaction(std::shared_ptr<HolderLink> link, ReceiptSlots& slots, StatusCode code_of_loss)
       : link_(std::move(link)), slots_(slots), slot_(slots.take()), code_of_loss_(code_of_loss) {}
-  ~GuestTransaction() override { link_->release(object_); }
+  ~GuestTransaction() override {
+    link_->release(object_);
+    if (!has_asked_for_turn_) return;
+    best_effort([this] { static_cast<void>(link_->run(0, {.method = Method::kGoFirst}).ok()); });
+  }
 
   Status begin(const TransactionOptions& options, int conflicts) {
     const Call call{.method = Method::kBegin, .number = conflicts, .transaction = &options};
     ASHLAR_TRY_ASSIGN(const auto opened, rpc::value_in<rpc::Opened>(link_->run(0, call)));
+    // A holder of 0.3.0 needs a call of its own for the turn, before the transaction begins.
+    if (const auto turn = turn_after(conflicts); opened.sequence == 0 && turn.count() > 0) {
+      link_->release(opened.object);
+      ASHLAR_TRY(link_->run(0, {.method = Method::kGoFirst, .number = turn.count()}).status());
+      has_asked_for_turn_ = true;
+      return begin(options, 0);
+    }
     object_ = opened.object;
     validates_reads_ = remote::validates_reads(options);
     return {};
@@ -147,6 +160,7 @@ class GuestTransaction final : public rpc::Delegate {
   const StatusCode code_of_loss_;
   uint64_t object_ = 0;
   bool has_written_ = false;
+  bool has_asked_for_turn_ = false;
   bool validates_reads_ = false;
   // Of the connection. The holder may or may not have run that call, so nothing is committed.
   Status failure_;

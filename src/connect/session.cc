@@ -90,6 +90,7 @@ Result<Answer> Session::open(const Call& call) {
   rpc::Opened opened;
   if (call.method == Method::kBegin) {
     source->transaction = database_.begin_after(static_cast<int>(call.number), *call.transaction);
+    opened.sequence = 1;  // tells the guest that kBegin has seen to the write turn
   } else {
     opened.sequence = source->snapshot.emplace(database_.snapshot()).sequence();
   }

@@ -64,7 +64,7 @@ enum class Method : unsigned char {
   kBackup,       // the folder in `key` -> BackupInfo
   kFeedToken,    // the prefix in `key` -> the token of the snapshot or of now, as a string
   kChanges,      // the prefix in `key`, a token in `value`, the wait in ms in `number` -> Commits
-  kGoFirst,      // from guests of 0.3.0: a write turn of `number` ms; 0 ends the turn
+  kGoFirst,      // to and from 0.3.0: a write turn of `number` ms; 0 ends the turn
   kFindReceipt,  // receipt -> the answer of that write
   // Only between a guest and its holder.
   kPing,

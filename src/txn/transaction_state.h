@@ -27,8 +27,7 @@ namespace ashlar {
 // [TXN-4] With an age limit that ends by itself, so that a forgotten transaction costs nothing; its
 //         age is therefore looked at behind each read, too.
 // [TXN-5] With set_validates_expiry(), a commit conflicts if it would bring back an entry that it
-// has
-//         read and that has expired since. No other expiry is a conflict.
+//         has read and that has expired since. No other expiry is a conflict.
 //
 // Ownership: the Transaction's, and shared by its cursors, which may outlive that. The engine must
 //            outlive it.
