@@ -126,6 +126,11 @@ def test_a_user_without_keys_changes_roles_as_valkeys_sentinel_does(guarded_pair
     assert info(server)["role"] == "master"
 
 
+def test_a_user_with_some_keys_cannot_change_the_role_through_a_selector(client):
+    assert client("ACL", "SETUSER", "app", "on", ">pw", "+@all", "(~app:* +@all)") == "OK"
+    assert client.pipeline([["AUTH", "app", "pw"], ["SLAVEOF", "NO", "ONE"]])[1][:6] == "NOPERM"
+
+
 def test_a_replica_announces_its_address(server, proxy, start_replica):
     replica = start_replica(server, "--replica-announce-ip", "localhost",
                             "--replica-announce-port", 7)

@@ -88,7 +88,6 @@ std::optional<Denial> check_selector(const Selector& selector, const Command& co
   if (!permits_command(selector, command, arguments)) {
     return Denial{Denial::Reason::kCommand, std::string(command.name)};
   }
-  if (command.has(kChangesRole) && selector.keys.empty()) return std::nullopt;
   for (const KeySpec& spec : command.keys) {
     if (spec.resource == KeySpec::Resource::kNone) continue;
     const auto check = spec.resource == KeySpec::Resource::kKey ? check_keys : check_channels;
@@ -106,11 +105,14 @@ void add_readable_patterns(const Selector& selector, std::vector<std::string>* p
 }  // namespace
 
 std::optional<Denial> find_denial(const User& user, const Command& command, Arguments arguments) {
+  const bool needs_no_keys =
+      command.has(kChangesRole) &&
+      std::ranges::all_of(user.selectors, [](const Selector& each) { return each.keys.empty(); });
   // That of the selector that came closest.
   std::optional<Denial> closest;
   for (const Selector& selector : user.selectors) {
     std::optional<Denial> denial = check_selector(selector, command, arguments);
-    if (!denial) return std::nullopt;
+    if (!denial || (needs_no_keys && denial->reason == Denial::Reason::kKeys)) return std::nullopt;
     if (!closest ||
         std::tie(denial->reason, denial->position) > std::tie(closest->reason, closest->position)) {
       closest = std::move(denial);
