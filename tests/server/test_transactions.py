@@ -210,3 +210,11 @@ def test_a_read_only_transaction_has_a_limit_of_its_own(server):
     assert client("CONFIG", "SET", "snapshot-time-limit", 1) == "OK"
     assert client("ASH.BEGIN", "READONLY") == "OK"
     wait_until(lambda: "TXABORTED" in str(client("GET", "a")))
+
+
+def test_a_client_cannot_take_one_write_turn_after_another(client):
+    def is_refused():
+        replies = client.pipeline([["ASH.TURN", 1, 512], ["WAIT", 1, 100], ["ASH.TURN", 1, 0],
+                                   ["ASH.TURN", 1, 512], ["ASH.TURN", 1, 0]])
+        return (replies[0], replies[3]) == (1, 0)
+    wait_until(is_refused)

@@ -29,6 +29,16 @@ void WriteTurn::end(Holder holder) noexcept {
   if (holder_.load() == holder) ends_ns_.store(0);
 }
 
+void WriteTurn::end_and_rest(Holder holder) {
+  const uint64_t ends = ends_ns_.load();
+  if (ends == 0 || holder_.load() != holder) return;
+  const uint64_t now = env_.monotonic_ns();
+  const uint64_t lasts = lasts_ns_.load();
+  const uint64_t unused = std::min(lasts, ends - std::min(ends, now));
+  next_ns_.store(now + lasts - unused);
+  end(holder);
+}
+
 uint64_t WriteTurn::wait_ns(Holder writer) {
   const uint64_t ends = ends_ns_.load();
   if (ends == 0 || holder_.load() == writer) return 0;

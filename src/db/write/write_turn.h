@@ -31,6 +31,8 @@ class WriteTurn {
   // These two do nothing unless the first argument names the holder.
   void hand_over(Holder from, Holder to) noexcept { holder_.compare_exchange_strong(from, to); }
   void end(Holder holder) noexcept;
+  // As end(), but no turn is granted for as long as this one has lasted.
+  void end_and_rest(Holder holder);
   // The longest that `writer` has to wait; 0 if it may commit.
   uint64_t wait_ns(Holder writer);
   // Ends it, if it is the calling thread's.

@@ -66,7 +66,7 @@ Status turn(const ServerState* state, const std::function<void()>& poke_parking,
   ASHLAR_TRY_ASSIGN(const WriteTurn::Holder id, parse_turn_id(call.args[1]));
   ASHLAR_TRY_ASSIGN(const uint64_t duration_ms, timeout_in_milliseconds(call.args[2]));
   RequestHooks& hooks = *state->hooks;
-  if (duration_ms == 0) hooks.turn().end(id);
+  if (duration_ms == 0) hooks.turn().end_and_rest(id);
   const bool is_taken =
       duration_ms > 0 && hooks.turn().take(std::chrono::milliseconds(duration_ms), id);
   hooks.update();
