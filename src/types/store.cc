@@ -72,6 +72,10 @@ Result<bool> Store::try_format(uint64_t version) {
   return backend_->format_version() >= version;
 }
 
+bool Store::has_writes() const {
+  return is_local() ? !transaction_.writes().empty() : backend_->write_count() > 0;
+}
+
 std::size_t Store::commit_limit() const {
   return transaction_.commit_limit();
 }

@@ -65,6 +65,7 @@ class Store {
   }
   // Whether records of that format version may be written; see try_format_version().
   Result<bool> try_format(uint64_t version);
+  bool has_writes() const;
   // The bytes that one commit may write.
   std::size_t commit_limit() const;
   // Calls change(), and undoes its writes if it fails.

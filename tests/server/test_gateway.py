@@ -251,6 +251,14 @@ def test_a_blocked_feed_delivers_nothing_that_its_user_has_lost(make_cluster, sh
         wait_until(lambda: node.connect().info("clients")["blocked_clients"] == "0")
 
 
+@pytest.mark.parametrize("shards", [1, 2])
+def test_a_script_waits_for_nothing(cluster, client, shards):
+    script = """local popped = redis.call('BLPOP', KEYS[1], 0)
+        redis.call('SET', KEYS[#KEYS], 1)
+        return {popped, redis.call('WAITAOF', 1, 1, 0)}"""
+    assert client("EVAL", script, shards, *keys_on_shards(cluster)[:shards]) == [None, [0, 0]]
+
+
 def test_a_scan_ends_although_keys_are_added_ahead_of_it(client):
     check_scan_overtakes_a_queue(client, step=100)
 

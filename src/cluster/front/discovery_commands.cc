@@ -264,9 +264,9 @@ Status wait(const ClusterView& view, Call& call) {
     voters = std::min(voters, shard.shape.members.voters.size());
   if (kCountsOwnDisk) {
     call.reply.array(2);
-    call.reply.integer(1);
+    call.reply.integer(call.follows_script_writes() ? 0 : 1);
   }
-  call.reply.integer(static_cast<int64_t>(voters / 2));
+  call.reply.integer(call.follows_script_writes() ? 0 : static_cast<int64_t>(voters / 2));
   return {};
 }
 

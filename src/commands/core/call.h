@@ -84,6 +84,10 @@ struct Call {
     return wait != nullptr && wait->ready_key && *wait->ready_key != name;
   }
 
+  // Whether it runs in a script that may have written, for WAIT: those writes are nowhere yet. They
+  // cannot be told from the others of their batch.
+  bool follows_script_writes() const { return is_in_script && store.has_writes(); }
+
   // For handlers that reply in a long loop: kTooLarge once the reply is over its limit, and the
   // errors of Allowance::spend().
   Status keep_going() const;

@@ -71,11 +71,6 @@ Status failover(Replication* replication, Call& call) {
   return {};
 }
 
-// A script's writes are nowhere yet. They cannot be told from the others of its batch.
-bool has_open_writes(const Call& call) {
-  return call.is_in_script && !call.store.transaction().writes().empty();
-}
-
 // Returns how many replicas have the client's writes; nullopt if the client is suspended instead.
 Result<std::optional<int64_t>> count_replicas(Replication* replication, Call& call,
                                               bool is_durable) {
@@ -90,7 +85,7 @@ Result<std::optional<int64_t>> count_replicas(Replication* replication, Call& ca
   const auto count = [replication, is_durable, sequence = client.written_sequence] {
     return static_cast<int64_t>(replication->replicas().count(sequence, is_durable));
   };
-  const int64_t reached = has_open_writes(call) ? 0 : count();
+  const int64_t reached = call.follows_script_writes() ? 0 : count();
   if (reached >= wanted || !may_suspend(call) || client.suspension.has_timed_out()) {
     return std::optional(reached);
   }
@@ -115,7 +110,7 @@ Status waitaof(Replication* replication, Call& call) {
   ASHLAR_TRY(call.store.transaction().engine().sync());
   if (!count) return {};
   call.reply.array(2);
-  call.reply.integer(has_open_writes(call) ? 0 : 1);
+  call.reply.integer(call.follows_script_writes() ? 0 : 1);
   call.reply.integer(*count);
   return {};
 }
