@@ -16,9 +16,6 @@ if(ASHLAR_TESTS)
     GTest::gtest_main)
   ashlar_precompile(kvbench_test)
   add_test(NAME kvbench COMMAND kvbench_test)
-  add_test(NAME goals COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/goals_test)
-  add_test(NAME stalls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stalls_test)
-  add_test(NAME turns COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/turns_test)
 endif()
 if(NOT ASHLAR_BENCH)
   target_link_libraries(kvbench_workloads PRIVATE ashlar_test_flags)
@@ -29,8 +26,7 @@ endif()
 # out; `kvbench engines` shows what was built in.
 set(CMAKE_UNITY_BUILD OFF)  # the engines' adapters name alike what they do alike
 ashlar_dependency(cli11 CLI11)
-add_executable(kvbench main.cc limits/disk.cc limits/memory.cc limits/processor.cc engines/null.cc
-  engines/ashlar.cc)
+add_executable(kvbench main.cc engines/null.cc engines/ashlar.cc)
 # Not ashlar_flags, which the peers' headers need not satisfy; cmake/Compiler.cmake says why these two
 # warnings are off.
 target_compile_options(kvbench PRIVATE -Wall -Wextra

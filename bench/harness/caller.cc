@@ -36,7 +36,6 @@ Caller::Caller(const Config& config, Engine& engine)
     : keys_(config.record_count, config.seed, config.key_shape),
       values_(config.value_bytes, config.mixes_value_sizes),
       session_(engine.session()),
-      slow_ticks_(ticks_of(config.slow_ms / 1e3)),
       value_buffer_(config.value_bytes, 0) {}
 
 void Caller::make_keys(std::span<const Record> records) {
@@ -106,13 +105,6 @@ void Caller::scan_all(uint64_t record_count) {
 void Caller::start_clock(double limit_s) {
   last_ticks_ = now_ticks();
   deadline_ticks_ = last_ticks_ + ticks_of(std::min(limit_s, kNoLimitS));
-}
-
-// bench/stalls reads this.
-void Caller::tell_of_slow_call(uint64_t ticks) {
-  const double end_s = now_s();
-  fmt::print(stderr, "slow call: thread {} from {:.6f} to {:.6f}\n", gettid(),
-             end_s - ticks * tick_ns() / 1e9, end_s);
 }
 
 }  // namespace kvb

@@ -63,8 +63,6 @@ class Caller {
     last_ticks_ += ticks;
     tally_.calls.add(ticks);
     tally_.operations += operations;
-    if (ticks >= slow_ticks_) [[unlikely]]
-      tell_of_slow_call(ticks);
     return ticks;
   }
   bool has_time() const { return last_ticks_ <= deadline_ticks_; }
@@ -85,12 +83,10 @@ class Caller {
   Scan scan_from(std::string_view key, std::size_t limit);
   // Fills numbers_ and many_keys_.
   void make_keys(std::span<const Record> records);
-  static void tell_of_slow_call(uint64_t ticks);
 
   const Keys keys_;
   const Values values_;
   const std::unique_ptr<Session> session_;
-  const uint64_t slow_ticks_;
   uint64_t last_ticks_ = 0;
   uint64_t deadline_ticks_ = 0;
   Tally tally_;

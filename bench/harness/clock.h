@@ -6,7 +6,7 @@
 
 namespace kvb {
 
-// CLOCK_MONOTONIC, as bench/stalls expects.
+// CLOCK_MONOTONIC.
 inline double now_s() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
 }

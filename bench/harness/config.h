@@ -29,7 +29,6 @@ struct Config {
 
   double limit_s = kNoLimitS;
   double quiet_wait_s = 0;
-  double slow_ms = kNoLimitS * 1e3;
 
   std::string results_path = kStandardOutput;
   std::string tag = "main";

@@ -73,7 +73,7 @@ void make_requests(Bench& bench, const Step& step, const Mix& mix) {
 void read_many(Bench& bench, const Step& step) {
   const Config& config = bench.config();
   bench.report(step.name, bench.measure_calls(1, config.limit_s, [&](int, Caller& caller) {
-    Random random(step.seed_from(config.seed + 777));
+    Random random(config.seed + 777);
     std::array<Record, kKeysAtOnce> records;
     while (caller.tally().operations < config.operation_count && caller.has_time()) {
       for (Record& record : records) record = random.below(config.record_count);
@@ -111,7 +111,7 @@ void read_while_writing(Bench& bench, const Step& step) {
   };
   const Measurement measured =
       bench.measure_calls(2, config.limit_s, [&](int thread, Caller& caller) {
-        Random random(step.seed_from(config.seed + 555 + thread));
+        Random random(config.seed + 555 + thread);
         thread == 0 ? read(caller, random) : write(caller, random);
       });
   bench.report(step.name, measured,

@@ -61,8 +61,7 @@ Record draw_record(Popularity popularity, uint64_t loaded, uint64_t newest, Rand
 std::vector<std::vector<Request>> draw_requests(const Bench& bench, const Step& step,
                                                 const Mix& mix) {
   const Config& config = bench.config();
-  const uint64_t seed =
-      step.seed_from(config.seed * 31 + std::hash<std::string>()(step.name) % 1'000'003);
+  const uint64_t seed = config.seed * 31 + std::hash<std::string>()(step.name) % 1'000'003;
   std::vector<Random> randoms;
   for (int thread = 0; thread < step.threads; ++thread) randoms.emplace_back(seed + 7919 * thread);
   const uint64_t each =

@@ -35,7 +35,7 @@ struct Mix {
   bool is_for_each_thread = false;
 };
 
-// Those of each thread, which depend on the seed and the step's name and turn. Calls die() if there
+// Those of each thread, which depend on the seed and the step's name. Calls die() if there
 // are not enough keys to insert.
 std::vector<std::vector<Request>> draw_requests(const Bench& bench, const Step& step,
                                                 const Mix& mix);

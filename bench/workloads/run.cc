@@ -96,24 +96,14 @@ Step parse_step(const std::string& text) {
   return step;
 }
 
-void take_turns(Bench& bench, const Turns& turns) {
-  uint64_t turn = 0;
-  for (std::string text; turns.ready << std::endl && std::getline(turns.names, text);) {
-    Step step = parse_step(text);
-    step.turn = ++turn;
-    workloads().at(step.name).run(bench, step);
-  }
-}
-
 }  // namespace
 
-bool run_workloads(const Config& config, const Turns* turns) {
+bool run_workloads(const Config& config) {
   std::vector<Step> steps;
   for (const std::string& text : config.workloads) steps.push_back(parse_step(text));
   Bench bench(config);
   if (!config.reuses_folder) bench.empty_folder();
   for (const Step& step : steps) workloads().at(step.name).run(bench, step);
-  if (turns != nullptr) take_turns(bench, *turns);
   bench.close();
   if (!config.keeps_folder) std::filesystem::remove_all(bench.folder());
   return !bench.has_failed();

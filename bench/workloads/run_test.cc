@@ -168,20 +168,6 @@ TEST_F(Workloads, ThatComeAgainAreCounted) {
   EXPECT_NE(results.find(R"("threads":1,"nth":2)"), std::string::npos);
 }
 
-TEST_F(Workloads, ThatTakeTurnsAskForOtherKeysEachTime) {
-  config_.workloads = {"fillrandom"};
-  config_.operation_count = 10;
-  std::istringstream names("ycsb-f\nycsb-f\n");
-  std::ostringstream ready;
-  const Turns turns{names, ready};
-  ASSERT_TRUE(run_workloads(config_, &turns));
-  EXPECT_EQ(ready.str(), "\n\n\n");
-  const auto is_of_first_turn = [](const auto& entry) {
-    return Values::generation_of(entry.second) == 1;
-  };
-  EXPECT_TRUE(std::ranges::any_of(store_.entries, is_of_first_turn));
-}
-
 TEST_F(Workloads, WriteAmplificationBehindOverloadIsCountedFromItsBeginning) {
   config_.open.settings["overload_s"] = 1;
   Bench bench(config_);
