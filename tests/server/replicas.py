@@ -49,6 +49,21 @@ def wait_for_error(replica, text):
     return wait_until(fields_if_failed, PATIENCE_SECONDS)
 
 
+def wait_for_events(writer, subscriber, key="probe"):
+    """Waits until the setting of the subscriber's server has reached the one that writes the key.
+    It uses up both connections, and sets the key in database 15."""
+    def arrives():
+        assert writer("SET", key, 1) == "OK"
+        subscriber.send("PING")
+        return [b"message", channel, key.encode()] in list(iter(subscriber.read, [b"pong", b""]))
+
+    channel = b"__keyevent@15__:set"
+    writer("SELECT", 15)
+    subscriber("SUBSCRIBE", channel)
+    wait_until(arrives)
+    subscriber.close()
+
+
 def point(replica, primary):
     assert ask(replica, "REPLICAOF", "127.0.0.1", primary.port) == "OK"
 

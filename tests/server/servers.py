@@ -53,6 +53,16 @@ def wait_until(condition, seconds=30):
     return result
 
 
+def server_command(*flags):
+    return [os.path.abspath(os.environ["ASHLAR_SERVER"]), *map(str, flags)]
+
+
+def run_to_exit(*flags, **options):
+    """Runs the server with flags that make it end by itself. Returns the CompletedProcess."""
+    return subprocess.run(server_command(*flags), capture_output=True, text=True,
+                          timeout=START_SECONDS, **options)
+
+
 class Process:
     """A server in a folder of its own. Its output goes to the file `log`."""
 

@@ -10,7 +10,7 @@ from admin_port import AdminPort, add_admin_ports
 from programs import run_program
 from remote_programs import ashlar_program
 from replicas import paused
-from servers import free_port, wait_until
+from servers import free_port, run_to_exit, wait_until
 
 KEYS = [f"key:{number}" for number in range(30)]
 
@@ -303,6 +303,5 @@ def test_recovery_combines_survivors_and_backups(make_cluster, tmp_path):
     ("--cluster-announce-host", "0.0.0.0", "wildcard"), ("--replicas", "5", "--cluster-init"),
     ("recover", "--dry-run", "not the folder of a cluster's node")])
 def test_bad_arguments_are_explained(tmp_path, flag, value, message):
-    result = subprocess.run([os.environ["ASHLAR_SERVER"], "--dir", tmp_path, flag, value],
-                            text=True, capture_output=True, timeout=60)
+    result = run_to_exit("--dir", tmp_path, flag, value)
     assert result.returncode > 0 and message in result.stderr

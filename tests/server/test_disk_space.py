@@ -12,7 +12,7 @@ import pytest
 
 from client import Error
 from disks import mount_ext4
-from servers import Ashlar
+from servers import Ashlar, server_command
 
 MIB = 1 << 20
 LARGE = pytest.param(1024, marks=pytest.mark.long)
@@ -20,8 +20,7 @@ LARGE = pytest.param(1024, marks=pytest.mark.long)
 
 class DefaultServer(Ashlar):
     def command(self):
-        return [os.environ["ASHLAR_SERVER"], "--port", str(self.port), "--admin-port", "0",
-                *self.flags]
+        return server_command("--port", self.port, "--admin-port", 0, *self.flags)
 
 
 class Disk:

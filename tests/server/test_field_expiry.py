@@ -1,6 +1,5 @@
 """Deadlines of hash fields: compared with Redis 8, and through crashes, copies and repair."""
 import json
-import time
 
 import pytest
 
@@ -128,7 +127,7 @@ def test_no_reader_sees_an_expired_field(server, client, size):
     doomed = [b"x%d" % n for n in range(size)]
     send(client, ["HSETEX", "h", "PX", 1, "FIELDS", size, *(x for n in doomed for x in (n, 7))],
          ["SADD", "s", "h"])
-    time.sleep(0.01)
+    wait_until(lambda: client("HEXISTS", "h", doomed[0]) == 0)
     assert content(client) == kept and client("HLEN", "h") == 2
     assert client("HMGET", "h", "x1", "f0") == [None, b"value 0"]
     assert [client(name, "h", "x1") for name in ["HEXISTS", "HSTRLEN"]] == [0, 0]
@@ -152,7 +151,7 @@ def test_a_key_goes_with_its_last_field_and_keeps_its_own_expiry(client, value):
     assert client("PEXPIRETIME", "h") == LATER_MS
     assert (client("PERSIST", "g"), client("PERSIST", "g")) == (1, 0)
     send(client, *(["HPEXPIRE", key, 20, *fields("a", "b")] for key in "gh"))
-    time.sleep(0.05)
+    wait_until(lambda: client("EXISTS", "g", "h") == 0)
     assert client.pipeline([["DBSIZE"], ["KEYS", "*"], ["TYPE", "h"]]) == [0, [], "none"]
     assert client("HSET", "h", "c", 1) == 1 and client("TTL", "h") == -1
 

@@ -1,13 +1,11 @@
 """A URL or an address that is given as one of the server's folders."""
-import os
-import subprocess
-
 import pytest
+
+from servers import run_to_exit
 
 
 def check_config(folder, *flags):
-    return subprocess.run([os.path.abspath(os.environ["ASHLAR_SERVER"]), "--check-config", *flags],
-                          capture_output=True, text=True, timeout=60, cwd=folder)
+    return run_to_exit("--check-config", *flags, cwd=folder)
 
 
 @pytest.mark.parametrize("flags", [["--dir"], ["--dir", "db", "--backup-dir"]])

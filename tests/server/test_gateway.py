@@ -11,6 +11,7 @@ import redis.sentinel
 from client import NULL_ARRAY, Error
 from differential import STEPS, Pair
 from gateways import Bank, gateways, keys_on_shards, shared_cluster  # noqa: F401
+from replicas import wait_for_events
 from scans import check_scan_overtakes_a_queue
 from servers import wait_until
 from test_tracking import Cache
@@ -266,7 +267,7 @@ def test_a_scan_ends_although_keys_are_added_ahead_of_it(client):
 def test_a_transaction_that_is_too_old_refuses_a_command_without_keys(client):
     limit = client("CONFIG", "GET", "transaction-time-limit")
     assert client("CONFIG", "SET", limit[0], 50) == client("ASH.BEGIN") == "OK"
-    time.sleep(0.1)
+    wait_until(lambda: isinstance(client("GET", "a"), Error))
     replies = client.pipeline([["GET", "a"], ["FUNCTION", "LIST"], ["ASH.ROLLBACK"]])
     assert client("CONFIG", "SET", *limit) == "OK"
     assert isinstance(replies[0], Error) and replies[1] == replies[0]
@@ -285,10 +286,11 @@ def test_keyspace_events_of_all_shards_reach_a_gateway_alone(cluster, client, ot
     own_port, admin = cluster.nodes[1].connect(), cluster.nodes[1].gateway()
     assert admin("CONFIG", "SET", "notify-keyspace-events", "E$x") == "OK"
     try:
+        keys = keys_on_shards(cluster)
+        for key in keys:
+            wait_for_events(cluster.nodes[0].gateway(), cluster.nodes[1].gateway(), key)
         for subscriber in (other, own_port):
             subscriber("PSUBSCRIBE", "__keyevent@0__:*")
-        time.sleep(0.2)
-        keys = keys_on_shards(cluster)
         for key in keys:
             client("SET", key, 1, "PX", 100)
         assert sorted(other.read()[2:] for _ in 2 * keys) == sorted(

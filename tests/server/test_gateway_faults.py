@@ -3,7 +3,6 @@ import itertools
 import json
 import os
 import signal
-import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -13,7 +12,7 @@ import pytest
 from admin_port import add_admin_ports
 from client import Error
 from gateways import Bank, keys_on_shards
-from servers import UNDER_TSAN, wait_until
+from servers import UNDER_TSAN, run_to_exit, wait_until
 from test_metrics import Scrape
 
 
@@ -89,8 +88,9 @@ def test_the_locks_of_a_dead_coordinator_end_within_five_seconds(make_cluster):
     cluster = make_cluster(shards=3, gateway=True).start()
     keys = keys_on_shards(cluster)
     script = "redis.call('MSET', KEYS[1], 1, KEYS[2], 1, KEYS[3], 1) while true do end"
+    observer = cluster.nodes[0].connect()
     cluster.nodes[0].gateway().send("EVAL", script, 3, *keys)
-    time.sleep(0.5)
+    wait_until(lambda: "cmdstat_mset" in observer.info("commandstats"))
     cluster.nodes[0].kill()
     begun = time.monotonic()
     assert cluster.nodes[1].gateway()("MGET", *keys) == [None] * 3
@@ -113,9 +113,7 @@ def test_a_backup_under_load_is_restored_whole_by_one_command(make_cluster, tmp_
     restored = make_cluster(gateway=True)
 
     def restore(*sources):
-        return subprocess.run([os.environ["ASHLAR_SERVER"], "restore", "--dir",
-                               restored.nodes[0].dir, "--from", *sources],
-                              capture_output=True, text=True)
+        return run_to_exit("restore", "--dir", restored.nodes[0].dir, "--from", *sources)
 
     assert "lacks the shard of slot" in restore(folders[0]).stderr
     assert "with 4 shards" in restore(*folders).stdout
@@ -193,7 +191,7 @@ def test_a_feed_has_a_chunked_string_that_was_made_across_shards(make_cluster):
     client("SET", keys[0], "a" * 70000)
     assert client.pipeline([["APPEND", keys[0], "b"], ["SET", keys[1], 1]]) == [70001, "OK"]
     client("DEL", keys[0])
-    time.sleep(2.5)  # for the sweeper
+    wait_until(lambda: feed.info("ashlar")["ashlar_swept_collections"] != "0")
     changes = feed("ASH.CHANGES", "AFTER", token)
     assert "aab" in str(changes) + str(feed("ASH.CHANGES", "AFTER", changes[0]))
 

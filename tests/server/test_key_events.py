@@ -15,7 +15,7 @@ import test_streams
 import test_strings
 from client import Error
 from differential import STEPS, Pair
-from replicas import expect_equal, promote, send
+from replicas import ask, expect_equal, promote, send, wait_for_events
 from servers import wait_until
 
 SETTING = "notify-keyspace-events"
@@ -203,7 +203,7 @@ def test_keys_from_before_the_setting_or_a_restart_are_reported(server, client, 
     at_ms = now_ms() + 2500
     send(client, *(["SET", f"k{n}", "v", "PXAT", at_ms] for n in range(100)),
          ["SET", "gone", "v", "PX", 1], ["SELECT", 3], ["SET", "k", "v", "PXAT", at_ms])
-    time.sleep(0.01)
+    wait_until(lambda: ask(server, "EXISTS", "gone") == 0)
     if restarts:
         send(client, ["CONFIG", "SET", SETTING, "Ex"], ["CONFIG", "REWRITE"])
         server.kill()
@@ -237,8 +237,8 @@ def test_more_deadlines_than_fit_in_memory_are_all_reported(start_server, count,
 def test_replicas_publish_by_their_own_setting_also_after_a_promotion(server, client, replica,
                                                                       start_replica):
     last = start_replica(replica)
-    listener, unset = Listener(last, "E$x"), Listener(server)
-    time.sleep(0.6)  # the request travels up the chain with the heartbeats
+    listener, unset = Listener(last, "E$x", "__keyevent@[01]__:*"), Listener(server)
+    wait_for_events(server.connect(), last.connect())
     send(client, ["SELECT", 1], ["SET", "a", 1, "PX", 200], ["RPUSH", "list", 1], ["SELECT", 0])
     assert [listener.next(), listener.next()] == [
         ("__keyevent@1__:set", "a"), ("__keyevent@1__:expired", "a")]
@@ -335,7 +335,7 @@ def test_expiries_are_counted_without_notifications(client):
     send(client, *(["SET", n, "v", "PX", 500] for n in range(500)), ["DEL", 0], ["PERSIST", 1])
     wait_until(lambda: expired() == 498)
     send(client, ["CONFIG", "RESETSTAT"], *(["SET", n, "v", "PX", 1500] for n in range(20_000)))
-    time.sleep(1.7)
+    wait_until(lambda: client("DBSIZE") == 0 and expired() > 17_000)
     assert 17_000 < expired() < 23_000
 
 

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 from client import Client
-from servers import free_port, wait_until
+from servers import free_port, run_to_exit, server_command, wait_until
 
 MANUAL = pathlib.Path(__file__).parents[2] / "docs/man/ashlar-server.1"
 # Reserved for documentation: no machine has these, so even a broken guard cannot listen on them.
@@ -18,8 +18,7 @@ REMOTE_ADDRESSES = ["192.0.2.1", "2001:db8::1", "127.0.0.1,192.0.2.1", "::ffff:1
 
 
 def run(*flags, **variables):
-    return subprocess.run([os.environ["ASHLAR_SERVER"], *map(str, flags)], capture_output=True,
-                          text=True, timeout=60, env={**os.environ, **variables})
+    return run_to_exit(*flags, env={**os.environ, **variables})
 
 
 def setting(client, name):
@@ -43,8 +42,7 @@ def launch(tmp_path):
     def start(*flags):
         with log.open("w") as output:
             processes.append(subprocess.Popen(
-                [os.environ["ASHLAR_SERVER"], "--log-format", "json", "--admin-port", "0",
-                 *map(str, flags)],
+                server_command("--log-format", "json", "--admin-port", 0, *flags),
                 stderr=output, cwd=tmp_path))
         line = wait_until(lambda: re.search(r'.*"server ready".*\n', log.read_text()))
         return json.loads(line[0])

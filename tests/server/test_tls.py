@@ -14,7 +14,7 @@ import redis
 
 from certificates import Authority, Certificate, connect_with_tls, openssl
 from client import Client, encode
-from servers import free_port, wait_until
+from servers import free_port, run_to_exit, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -334,9 +334,8 @@ def test_client_certificates(start_server, ca, good, foreign, bad_files, connect
 
 def test_bad_files_are_named_at_the_start(bad_files, tmp_path):
     for name, (certificate, message) in bad_files.items():
-        result = subprocess.run(
-            [os.environ["ASHLAR_SERVER"], "--dir", tmp_path / "db", "--port", str(free_port()),
-             "--admin-port", "0", *certificate.flags()], capture_output=True, text=True, timeout=60)
+        result = run_to_exit("--dir", tmp_path / "db", "--port", free_port(), "--admin-port", 0,
+                             *certificate.flags())
         assert result.returncode > 0 and message in result.stderr, name
         assert str(certificate.cert.parent) in result.stderr, name
     assert not (tmp_path / "db").exists()

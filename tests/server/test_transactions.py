@@ -123,7 +123,7 @@ def test_disconnecting_rolls_back(server, client):
 def test_an_old_transaction_is_rolled_back_and_commits_nothing_afterwards(client):
     assert client("CONFIG", "SET", "transaction-time-limit", 100) == "OK"
     client.pipeline([["ASH.BEGIN"], ["SET", "a", 1]])
-    time.sleep(0.2)
+    wait_until(lambda: client("GET", "a") != b"1")
     assert client("SET", "b", 1).startswith("TXABORTED")
     assert client("ASH.COMMIT").startswith("TXABORTED")
     assert client("DBSIZE") == 0

@@ -1,12 +1,10 @@
 """Users: their rules, the users file, logins, and what each command may reveal or change."""
 import concurrent.futures
 import hashlib
-import os
 import random
 import signal
 import socket
 import struct
-import subprocess
 import time
 
 import pytest
@@ -15,7 +13,7 @@ from client import Client, Error, encode
 from differential import unordered
 from replicas import wait_for_error, wait_for_link
 from redis_versions import as_version_7, checks_key_permissions_again_in_exec
-from servers import wait_until
+from servers import run_to_exit, wait_until
 
 PASSWORD = "sesame"
 HASH = hashlib.sha256(PASSWORD.encode()).hexdigest()
@@ -56,8 +54,7 @@ def users_file(tmp_path):
 
 
 def check_config(folder, *flags):
-    result = subprocess.run([os.environ["ASHLAR_SERVER"], "--dir", folder / "db", "--check-config",
-                             *flags], capture_output=True, text=True, timeout=60)
+    result = run_to_exit("--dir", folder / "db", "--check-config", *flags)
     return result.returncode, result.stdout + result.stderr
 
 
