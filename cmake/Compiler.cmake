@@ -79,10 +79,10 @@ elseif(ASHLAR_SANITIZE)
   message(FATAL_ERROR "ASHLAR_SANITIZE is '${ASHLAR_SANITIZE}'; it may be address or thread")
 endif()
 
-# ashlar_optimize(TARGET [HOT|COLD] [PROGRAMS_ONLY]): sets how much a library is optimised, and gives
+# ashlar_optimize(TARGET [HOT|COLD|UNUSED] [PROGRAMS_ONLY]): sets how much a library is optimised, and gives
 # it the precompiled header for that setting. The options are those of ashlar_layer().
 function(ashlar_optimize target)
-  cmake_parse_arguments(CODE "HOT;COLD;PROGRAMS_ONLY" "" "" ${ARGN})
+  cmake_parse_arguments(CODE "HOT;COLD;UNUSED;PROGRAMS_ONLY" "" "" ${ARGN})
   set(option "")
   if(ASHLAR_SANITIZE)
     # Optimising this code takes longer than its tests run.
@@ -90,9 +90,14 @@ function(ashlar_optimize target)
       set(option $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
     endif()
   elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
-    if(CODE_COLD)
+    if(CODE_UNUSED)
+      target_compile_options(${target} PRIVATE -O0)
+      return()
+    elseif(CODE_COLD)
       set(option -O1)
-    elseif(CODE_HOT AND CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    elseif(NOT CODE_HOT)
+      set(option -O2)
+    elseif(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
       # g++ limits how much inlining may grow a large unit, which costs a get 14 % more instructions.
       set(option --param=inline-unit-growth=100)
     endif()

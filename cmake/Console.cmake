@@ -40,10 +40,11 @@ block()
     DEPENDS ${inputs} ${embed}
     COMMENT "Bundling the console"
     VERBATIM)
-  target_sources(ashlar_web PRIVATE ${generated})
-  # On its own it compiles in a second, so a change of the page does not recompile the layer.
-  set_source_files_properties(${generated} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
-    SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -Wno-overlength-strings)
+  # As a target of its own, it neither recompiles the layer nor makes that wait for the others.
+  add_library(ashlar_console OBJECT ${generated})
+  target_include_directories(ashlar_console PRIVATE ${PROJECT_BINARY_DIR}/include-roots/web)
+  target_compile_options(ashlar_console PRIVATE -Wno-overlength-strings)
+  target_sources(ashlar_web PRIVATE $<TARGET_OBJECTS:ashlar_console>)
 
   if(ASHLAR_TESTS AND ASHLAR_CONSOLE AND NOT ASHLAR_SANITIZE)
     add_test(NAME console-check COMMAND ${source}/test/check)

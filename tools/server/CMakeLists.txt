@@ -15,8 +15,13 @@ set_target_properties(ashlar_server_program PROPERTIES OUTPUT_NAME ashlar-server
 target_include_directories(ashlar_server_program PRIVATE ${root})
 target_include_directories(ashlar_server_program SYSTEM PRIVATE ${ASHLAR_TOML_INCLUDE})
 target_compile_definitions(ashlar_server_program PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
-target_link_libraries(ashlar_server_program PRIVATE ashlar_web ashlar_flags ashlar_dep_cli11
-  ashlar_dep_spdlog)
+# The linker keeps the first copy of an inline function, so the optimised layers come first.
+get_property(layers GLOBAL PROPERTY ASHLAR_LAYERS)
+list(REMOVE_ITEM layers web cluster raft simulation c)
+list(REVERSE layers)
+list(TRANSFORM layers PREPEND ashlar_)
+target_link_libraries(ashlar_server_program PRIVATE ${layers} ashlar_web ashlar_flags
+  ashlar_dep_cli11 ashlar_dep_spdlog)
 if(ASHLAR_HAS_BRIDGE)
   add_dependencies(ashlar_server_program ashlar_raft_bridge)
 endif()
