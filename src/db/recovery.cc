@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "base/mutants.h"
 #include "base/try.h"
 #include "version/file_names.h"
 #include "wal/log_segment.h"
@@ -102,6 +103,7 @@ Result<LogEnd> Recovery::replay() {
 
 // Its operations have been verified.
 Status Recovery::replay_commit(const LogFrame& frame) {
+  if (ASHLAR_MUTANT("replay-skips-commits") && frame.sequence % 100 == 0) return {};
   if (commits_.try_replay(frame)) return {};
   ASHLAR_TRY_ASSIGN(const bool in_tables, try_to_flush_active(frame.position));
   return commits_.replay_in_new_memtable(frame, !in_tables);

@@ -8,6 +8,7 @@
 #include "base/head_mark.h"
 #include "base/key_space.h"
 #include "base/limits.h"
+#include "base/mutants.h"
 #include "base/prefetch.h"
 #include "base/printable.h"
 #include "base/try.h"
@@ -106,7 +107,9 @@ Status PointReader::bring(const ReadView& view, std::string_view key, SequenceNu
                           const EntryView& entry, FoundEntry* found, uint64_t now_ms) const {
   if (entry.kind != EntryKind::kSet) return Status::no_such_key();
   if (entry.expires_at_ms != 0) {
-    if (!entry.is_live(now_ms != 0 ? now_ms : clock_.now_ms())) return Status::no_such_key();
+    if (!entry.is_live(now_ms != 0 ? now_ms : clock_.now_ms()) &&
+        !ASHLAR_MUTANT("get-ignores-expiry"))
+      return Status::no_such_key();
     if (marks_head(entry.expires_at_ms)) return bring_head(view, key, visible, entry, found);
   }
   return bring_unexpired(view, key, visible, entry, found->wants_value, found);

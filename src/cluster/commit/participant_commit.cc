@@ -146,7 +146,8 @@ Status Participant::finish_prepared(const Request& request) {
     ASHLAR_TRY(transaction_->get(key, &bytes, nullptr));
     const auto record = decode_fields<PrepareRecord>(bytes);
     if (!record) return Status::corruption("a prepare record is malformed");
-    ASHLAR_TRY(apply_operations(record->operations, transaction_, &shard_.ids));
+    if (!ASHLAR_MUTANT("prepared-writes-dropped"))
+      ASHLAR_TRY(apply_operations(record->operations, transaction_, &shard_.ids));
     ASHLAR_TRY(transaction_->settle_contested());
   }
   ASHLAR_TRY(transaction_->del(key));
