@@ -113,7 +113,7 @@ def substitute(value: Any, hook: EncodeHook | None, path: list[str | int], is_fi
         raise
     if replacement is value:
         raise refusal(value, path, "the `encode` hook returned it unchanged")
-    is_ordered = not ORDERING_OPERATORS.isdisjoint(path)
+    is_ordered = any(step in ORDERING_OPERATORS for step in path)
     if (is_filter or is_ordered) and (advice := comparison_advice(value, replacement, is_ordered)):
         warn(f"a value of type {type_name(value)}{describe_field(path)} is compared in its stored "
              f"form, a {type_name(replacement)}, so the result may be wrong; {advice}",

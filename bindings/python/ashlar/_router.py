@@ -63,7 +63,7 @@ def if_open(reference: weakref.ref[Transaction]) -> Transaction | None:
 
 
 class Owner:
-    """Stands for one thread, greenlet or task, and rolls back the transaction that it leaves open."""
+    """Stands for one thread, greenlet or task, and rolls back the transaction it leaves open."""
 
     def __init__(self, transaction: BoundTransaction) -> None:
         self.transaction = transaction

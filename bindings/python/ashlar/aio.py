@@ -10,6 +10,8 @@ from __future__ import annotations
 import asyncio
 import functools
 import pathlib
+import random
+import time
 from collections.abc import Awaitable, Callable
 from typing import Any, ParamSpec, TypeVar
 
@@ -29,6 +31,7 @@ TransactionT = TypeVar("TransactionT", bound="Transaction")
 
 # As many as the library keeps idle connections. Concurrent durable writes share a sync.
 THREADS_PER_DATABASE = 32
+SPREAD_SECONDS_PER_TASK = 0.02
 
 
 class Transaction(Documents):
@@ -163,8 +166,9 @@ class Database(Documents):
                        isolation: Isolation = "serializable", durability: Durability | None = None,
                        timeout: Duration | None = None) -> T:
         """Return `await body(transaction)` after committing. After a conflict, it runs again."""
-        conflicts = 0
+        conflicts, spread = 0, 0.0
         while True:
+            start = time.monotonic()
             self._transacting_tasks += 1
             try:
                 async with self._begin_after(conflicts, isolation, False, durability,
@@ -175,8 +179,10 @@ class Database(Documents):
                     raise
                 conflicts += 1
                 # Thousands of tasks may compete, so the pauses must grow with their number.
-                pause = self._blocking._pause_after(conflicts)
-                await asyncio.sleep(self._transacting_tasks * pause)
+                longest = (self._transacting_tasks - 1) * SPREAD_SECONDS_PER_TASK
+                spread = min(max(time.monotonic() - start, 2 * spread), longest)
+                await asyncio.sleep(self._blocking._pause_after(conflicts)
+                                    + random.SystemRandom().uniform(0, spread))
             finally:
                 self._transacting_tasks -= 1
 

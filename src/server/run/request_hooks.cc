@@ -201,8 +201,8 @@ void add_hook_commands(ServerState* state, std::function<void()> poke_parking) {
   state->hooks = std::make_shared<RequestHooks>(state);
   state->commands->add(
       "transactions",
-      {{"ash.turn", 3, kSlow | kBroadcasts | kNoMulti | kNoTransaction, "@write", kNoKeys,
-        std::bind_front(hook_commands::turn, state, poke_parking),
+      {{"ash.turn", 3, kSlow | kBroadcasts | kNoMulti | kNoTransaction, "@write",
+        all_keys(use::kRemove), std::bind_front(hook_commands::turn, state, poke_parking),
         "Briefly holds back other writes for a transaction that keeps conflicting."}});
   const auto unpause = [state, poke = std::move(poke_parking)](Call& call) {
     state->hooks->unpause();
