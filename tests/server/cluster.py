@@ -22,6 +22,9 @@ class Node(Ashlar):
     def cluster_address(self):
         return f"127.0.0.1:{self.cluster_port}"
 
+    def last_port(self):
+        return self.gateway_port if str(self.gateway_port) in self.flags else self.port
+
     def call(self, *arguments):
         """Runs one command on a connection of its own."""
         client = Client(self.port)

@@ -78,6 +78,10 @@ class Process:
     def command(self):
         raise NotImplementedError
 
+    def last_port(self):
+        """The port that it opens last."""
+        return self.port
+
     def start(self, **popen_options):
         with self.log.open("ab") as log:
             # A sanitized server has its own copy of the runtime that the binding's tests preload.
@@ -90,7 +94,7 @@ class Process:
     def _is_listening(self):
         assert self.process.poll() is None, self.log.read_text()
         try:
-            socket.create_connection(("127.0.0.1", self.port)).close()
+            socket.create_connection(("127.0.0.1", self.last_port())).close()
         except ConnectionRefusedError:
             return False
         return True
