@@ -211,7 +211,7 @@ std::vector<SettingSpec> startup_specs() {
       {"replica-announce-ip", "HOST", "the host by which the primary lists this replica",
        [](Text text, Configuration& to) {
          to.settings.announced_host = text;
-         return text.empty() ? Status() : net::Address::check_host(text);
+         return net::Address::check_host(text);
        }},
       {"durability", "WHEN", "when a write is acknowledged: disk or process (disk)",
        [](Text text, Configuration& to) {
