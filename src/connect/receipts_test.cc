@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "api/database_internals.h"
 #include "connect/session.h"
+#include "db/engine.h"
 #include "env/sim/sim_env.h"
 
 namespace ashlar::sharing {
@@ -41,6 +43,7 @@ TEST_F(Receipts, TellACommittedWriteFromOneThatNeverRan) {
 }
 
 TEST_F(Receipts, AreNotWrittenWhereAnOlderReplicaMayFollow) {
+  DatabaseInternals::engine(*db_).note_older_replica();
   ASSERT_TRUE(db_->changes().ok());
   EXPECT_TRUE(increment_and_lose_reply(true).status().is(StatusCode::kUncertain));
   EXPECT_EQ(*db_->get("n"), "1");

@@ -169,9 +169,11 @@ def small_lists_and_sets_are_listpacks(ask, *command):
 @correction("BITCOUNT BITPOS")
 def bit_ranges_are_checked_before_the_key(ask, *command):
     is_count = command[0].upper() == b"BITCOUNT"
-    bounds = b" ".join(command[2 if is_count else 3:])
-    valid = rb"(?i)|-?\d+ -?\d+( bit| byte)?" + (b"" if is_count else rb"|-?\d+")
-    if not re.fullmatch(valid, bounds) and ask("TYPE", command[1]) != "string":
+    bounds = b"".join(word + b"," for word in command[2 if is_count else 3:])
+    valid = rb"(?i)|N,N,(bit,|byte,)?" + (b"" if is_count else b"|N,")
+    valid = valid.replace(b"N", rb"(0|-?[1-9]\d*)")
+    fits = all(-2 ** 63 <= int(number) < 2 ** 63 for number in re.findall(rb"-?\d+", bounds))
+    if not (fits and re.fullmatch(valid, bounds)) and ask("TYPE", command[1]) != "string":
         raise Incomparable
     return ask(*command)
 

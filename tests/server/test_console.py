@@ -594,7 +594,9 @@ def test_the_licences_of_the_libraries_are_served(admin):
 def test_a_build_without_the_console_warns_and_gets_a_page(tmp_path):
     (tmp_path / "CMakeLists.txt").write_text(f"""
         cmake_minimum_required(VERSION 3.25)
-        project(probe NONE)
+        project(probe CXX)
+        set(CMAKE_CXX_STANDARD 20)
+        include_directories("{ROOT}/src")
         set(PROJECT_SOURCE_DIR "{ROOT}")
         add_library(ashlar_web INTERFACE)
         include("{ROOT}/cmake/Console.cmake")""")

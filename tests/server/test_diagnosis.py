@@ -206,9 +206,9 @@ def test_memory_statistics(client, keys):
     assert b"of 128 MiB" in client("MEMORY", "DOCTOR")
 
 
-def test_the_version_is_that_of_redis_7_2(client):
+def test_the_version_is_that_of_redis_7_4(client):
     assert client("EVAL", "return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}", 0) == [
-        client.info("server")["redis_version"].encode(), 0x070204]
+        client.info("server")["redis_version"].encode(), 0x070400]
     assert client("CLIENT", "NO-TOUCH", "on") == "OK"
     assert client("CLIENT", "NO-TOUCH", "maybe") == "ERR syntax error"
 

@@ -90,13 +90,12 @@ def test_payloads_pass_in_both_directions(server, client, redis_server):
     assert redis(*backwards) == client(*backwards)
 
 
-def test_payloads_keep_deadlines_and_need_their_format(client, start_server, start_replica):
+def test_payloads_keep_deadlines_and_need_their_format(client, start_server, old_server):
     fill(client, True)
     other = start_server().connect()
     copy_keys(client, other)
     assert content(other, True) == content(client, True)
-    old = start_server()
-    start_replica(old)
+    old = old_server
     for key in ["hash:small", "stream"]:
         assert "ASH.UPGRADE RAISE" in old.connect()("RESTORE", key, 0, client("DUMP", key))
     assert old.connect()("DBSIZE") == 0

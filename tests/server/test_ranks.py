@@ -138,7 +138,8 @@ def test_a_transaction_from_before_the_build_conflicts(server, client):
     expect_sound(server)
 
 
-def test_a_replica_gets_an_index_once_the_format_is_raised(server, client, replica):
+def test_a_replica_gets_an_index_once_the_format_is_raised(old_server, start_replica):
+    server, client, replica = old_server, old_server.connect(), start_replica(old_server)
     fill(client, "z", 0, 10_000)
     assert not reads_ranks_on_the_event_loop(client, "z", 10_000)
     expect_equal(server, replica)

@@ -190,7 +190,8 @@ def stream_line(*records):
     return lines({"key": "s", "type": "stream", "elements": [["1-0", "f", "v"], *records]})
 
 
-def test_a_target_that_cannot_raise_its_format_gets_the_entries(server, client, replica):
+def test_a_target_that_cannot_raise_its_format_gets_the_entries(old_server):
+    server, client = old_server, old_server.connect()
     line = stream_line({"group": "g", "last_id": "1-0", "entries_read": None})
     assert b"left out, consumer groups" in ashlar(url_of(server), "import", "-", stdin=line).stderr
     assert "ASH.UPGRADE RAISE" in client("XGROUP", "CREATE", "s", "g", 0)

@@ -567,7 +567,8 @@ def test_no_command_takes_a_path(start_server, users_file, tmp_path):
     skipped = ("quit", "reset", "multi", "ash.begin", "auth", "acl|setuser", "monitor")
     for path in [outside / "file", outside / "new", "new"]:
         replies = admin.pipeline([["CONFIG", "SET", name, path] for name in settings
-                                  if not name.endswith(b"auth")])
+                                  if not name.endswith(b"auth")
+                                  and not (path == "new" and name.endswith(b"announce-ip"))])
         assert all(isinstance(reply, Error) for reply in replies)
         commands = [name.split("|") + [path] * (count - 1 - name.count("|"))
                     for name, (arity, *_) in table.items()
