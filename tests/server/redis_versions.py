@@ -205,7 +205,8 @@ def the_last_id_may_not_precede_a_deleted_one(ask, *command):
     def numbers(text):
         return [*map(int, text.split(b"-")), 0][:2]
     info = ask("XINFO", "STREAM", *command[1:2])
-    if not isinstance(info, Error) and re.fullmatch(rb"\d+(-\d+)?", b"".join(command[2:3])):
+    is_id = re.fullmatch(rb" *\+?\d+(- *\+?\d+)?", b"".join(command[2:3]))
+    if is_id and not isinstance(info, Error):
         if numbers(command[2]) < numbers(fields_of(info)[b"max-deleted-entry-id"]):
             raise Incomparable
     return ask(*command)
