@@ -58,6 +58,8 @@ ashlar_layer(index DEPS txn filter)
 ashlar_layer(query DEPS index ONE_THREAD)
 ashlar_layer(types DEPS txn ONE_THREAD HOT)
 ashlar_layer(api DEPS query feed types HOT)
+# So that a static program without these calls links none of care, feed and types.
+ashlar_separate_unit(api collection_calls database_backup database_changes repair verify)
 ashlar_layer(resp DEPS base ONE_THREAD)
 include(cmake/Net.cmake)
 ashlar_layer(client DEPS resp net ONE_THREAD COLD)

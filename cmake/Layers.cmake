@@ -49,7 +49,8 @@ function(ashlar_layer name)
   endforeach()
   target_sources(ashlar_${name} PUBLIC FILE_SET private_headers TYPE HEADERS
     BASE_DIRS ${root} FILES ${headers})
-  set_target_properties(ashlar_${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
+  set_target_properties(ashlar_${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON
+    OPTIMIZE_DEPENDENCIES ON)
 
   set_property(GLOBAL APPEND PROPERTY ASHLAR_LAYERS ${name})
   set_property(GLOBAL PROPERTY ASHLAR_LAYER_${name}_PROGRAMS_ONLY ${LAYER_PROGRAMS_ONLY})
@@ -73,6 +74,16 @@ function(ashlar_layer name)
         ENVIRONMENT "GTEST_FILTER=-*Fault*:LogCrash*:TableDamageTest*:*TableShapeTest*:*Flipped*:EngineUpkeep*:FewLargeValues*:ScannedMemtable*:EarlyFlushes*")
     endif()
   endif()
+endfunction()
+
+# ashlar_separate_unit(NAME FILE...): a unity build compiles these sources of the layer, given without
+# .cc, as a second object.
+function(ashlar_separate_unit name)
+  get_target_property(sources ashlar_${name} SOURCES)
+  list(TRANSFORM ARGN REPLACE ".+" "${PROJECT_SOURCE_DIR}/src/${name}/\\0.cc")
+  set_target_properties(ashlar_${name} PROPERTIES UNITY_BUILD_MODE GROUP)
+  set_source_files_properties(${sources} PROPERTIES UNITY_GROUP main)
+  set_source_files_properties(${ARGN} PROPERTIES UNITY_GROUP rest)
 endfunction()
 
 # ashlar_sample_layer(NAME VARIABLE=VALUE...): the layer's unit tests inject only the sample of faults

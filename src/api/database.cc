@@ -18,7 +18,6 @@
 #include "base/key_space.h"
 #include "base/limits.h"
 #include "base/try.h"
-#include "care/backup.h"
 #include "db/begun_commit.h"
 #include "db/engine.h"
 #include "env/posix/posix_env.h"
@@ -629,16 +628,6 @@ Status Database::checkpoint(std::string_view destination) const {
   }
   ASHLAR_TRY(check_folder_path(destination, &engine_->env()).status());
   return engine_->checkpoint(std::string(destination));
-}
-
-Result<BackupInfo> Database::backup(std::string_view folder) const {
-  if (engine_ == nullptr) {
-    return parts_->delegate->ask<BackupInfo>({.method = Method::kBackup, .key = folder});
-  }
-  ASHLAR_TRY(check_folder_path(folder, &engine_->env()).status());
-  // Tables are copied once, the log with each backup. If that can't be flushed, it will do.
-  static_cast<void>(engine_->flush().ok());
-  return write_backup(*engine_, std::string(folder));
 }
 
 bool Database::is_outdated() const {
