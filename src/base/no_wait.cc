@@ -22,7 +22,14 @@ NoWaitScope::~NoWaitScope() {
 }
 
 bool NoWaitScope::is_active() {
-  return innermost_scope != nullptr;
+  const NoWaitScope* const scope = innermost_scope;
+  return scope != nullptr &&
+         (scope->was_refused_ || scope->end_ == std::chrono::steady_clock::time_point::max() ||
+          std::chrono::steady_clock::now() < scope->end_);
+}
+
+void NoWaitScope::end_now() {
+  if (innermost_scope != nullptr) innermost_scope->end_at(std::chrono::steady_clock::now());
 }
 
 Status NoWaitScope::refuse() {

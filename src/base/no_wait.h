@@ -1,6 +1,8 @@
 // Reads that fail instead of waiting for the disk, for threads such as a server's event loops.
 #pragma once
 
+#include <chrono>
+
 #include "ashlar/status.h"
 
 namespace ashlar {
@@ -35,15 +37,21 @@ class NoWaitScope {
   // the same, if it only tried to read ahead.
   bool was_refused() const { return was_refused_; }
   void reset() { was_refused_ = false; }
+  // Lets reads wait from this time on, unless one was refused before: repeating the work would
+  // then cost more than waiting.
+  void end_at(std::chrono::steady_clock::time_point time) { end_ = time; }
 
-  // Whether the calling thread has a scope.
+  // Whether the calling thread has a scope that has not ended.
   static bool is_active();
+  // Calls end_at() with the present time on the calling thread's scope, if it has one.
+  static void end_now();
   // Records a refusal in the calling thread's scope, and returns kBusy.
   static Status refuse();
 
  private:
   NoWaitScope* const outer_;
   bool was_refused_ = false;
+  std::chrono::steady_clock::time_point end_ = std::chrono::steady_clock::time_point::max();
 };
 
 }  // namespace ashlar

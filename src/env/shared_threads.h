@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "env/read_pool.h"
 #include "env/worker_pool.h"
 
 namespace ashlar {
@@ -20,6 +21,7 @@ struct SharedThreads {
   std::unique_ptr<Executor> new_executor();
 
   TimerThread timers;
+  ReadPool fetches{&timers};
   WorkerPool reads;       // the parallel disk reads of a multi-key lookup
   WorkerPool storage;     // the WAL, flushes and memtable preallocation
   WorkerPool background;  // compactions and maintenance, at a lower priority

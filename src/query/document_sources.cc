@@ -9,9 +9,11 @@
 
 #include "base/key_space.h"
 #include "base/try.h"
+#include "env/read_ahead.h"
 #include "index/stored_document.h"
 #include "query/limited_matcher.h"
 #include "query/row_source.h"
+#include "txn/read_probes.h"
 
 namespace ashlar {
 namespace {
@@ -55,14 +57,17 @@ class FetchSource : public RowSource {
   static constexpr std::size_t kMostBytesAhead = std::size_t{1} << 20;
 
   // Reads some documents at once, as they wait for memory together: more each time, but no more
-  // than will be asked for if all of them are wanted. One, where whatever is read counts.
+  // than will be asked for if all of them are wanted. One, where whatever is read counts, unless a
+  // server's request has met the disk.
   Status read_ahead() {
     most_ = moment_.notes_reads() ? 1 : std::clamp<std::size_t>(2 * most_, 1, kMostAhead);
+    const bool is_cold = ReadBuffer::is_cold();
+    if (is_cold) most_ = ReadPool::kMaximumReadsInFlight;
     const uint64_t wanted = spec_.skip + std::min(spec_.limit, UINT64_MAX - spec_.skip);
     const uint64_t left = wanted > actual_.documents ? wanted - actual_.documents : UINT64_MAX;
     ahead_.resize(std::min<uint64_t>(most_, left));
     for (Ahead& document : ahead_) document.found = Found::kLater;
-    next_ = 0;
+    next_ = prefetched_ = 0;
     std::size_t count = 0;
     while (!has_ended_ && count < ahead_.size()) {
       ASHLAR_TRY_ASSIGN(const bool found, child_->next(&ahead_[count].row));
@@ -70,7 +75,7 @@ class FetchSource : public RowSource {
       count += found ? 1 : 0;
     }
     ahead_.resize(count);
-    if (count == 0) return {};
+    if (count == 0 || is_cold) return {};
     std::vector<std::string_view> keys;
     for (const Ahead& document : ahead_) keys.push_back(document.row.key);
     std::size_t bytes = 0;
@@ -90,7 +95,13 @@ class FetchSource : public RowSource {
   }
 
   Status read_alone(Ahead* document) {
+    const uint64_t misses = ReadBuffer::thread_misses();
     const Status read = moment_.get(StoredKey(document->row.key), &document->row.text);
+    if (ReadBuffer::thread_misses() != misses && next_ >= prefetched_) {
+      prefetched_ = prefetch_items(next_, ahead_.size(), [this](std::size_t i) {
+        probe_key(moment_.engine(), moment_.sequence(), StoredKey(ahead_[i].row.key), true);
+      });
+    }
     document->found = read.ok() ? Found::kDocument : Found::kNothing;
     // Since its entry was read, the query's own transaction may have made the key a collection.
     return read.is(StatusCode::kNotFound) || read.is(StatusCode::kWrongType) ? Status() : read;
@@ -132,6 +143,7 @@ class FetchSource : public RowSource {
   WantedParts indexed_parts_;  // for is_first_entry()
   std::vector<Ahead> ahead_;
   std::size_t next_ = 0;                                        // of those
+  std::size_t prefetched_ = 0;                                  // of those
   std::size_t most_ = 1;                                        // that were read at once
   bool has_ended_ = false;                                      // child_
   std::unordered_map<std::string, std::string> first_entries_;  // their values, by document

@@ -6,6 +6,7 @@
 #include "base/key_space.h"
 #include "base/try.h"
 #include "document/json_text.h"
+#include "env/read_ahead.h"
 #include "query/distinct_cursor.h"
 #include "query/explain.h"
 #include "query/group_cursor.h"
@@ -13,6 +14,7 @@
 #include "query/update_text.h"
 #include "query/upsert.h"
 #include "txn/change_limit.h"
+#include "txn/read_probes.h"
 
 namespace ashlar {
 namespace {
@@ -86,7 +88,11 @@ Result<uint64_t> change_documents(TransactionState& transaction, std::string_vie
   const ChangeLimit limit(transaction);
   ASHLAR_TRY_ASSIGN(const auto keys, find_keys(transaction, prefix, filter, options, limit));
   const Status changed = transaction.all_or_nothing([&]() -> Status {
+    ReadAhead ahead(keys.size(), [&](std::size_t i) {
+      probe_key(transaction.engine(), transaction.sequence(), StoredKey(keys[i]), true);
+    });
     for (std::size_t i = 0; i < keys.size(); ++i) {
+      ahead.next();
       ASHLAR_TRY(change(keys[i]));
       ASHLAR_TRY(limit.check("changes", i + 1, transaction.commit_bytes(), kAdvice));
     }

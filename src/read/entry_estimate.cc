@@ -6,12 +6,12 @@
 
 #include "base/try.h"
 #include "compaction/liveness.h"
+#include "env/read_ahead.h"
 
 namespace ashlar {
 namespace {
 
-// For all SSTables together, and for each sorted run of a memtable.
-constexpr uint64_t kKeySamplesOfTables = 512;
+constexpr uint64_t kMaximumSampledTables = 64;
 constexpr uint64_t kKeySamplesOfSortedRun = 128;
 
 class LiveShare {
@@ -63,30 +63,57 @@ Result<uint64_t> live_keys_of_memtable(const Liveness& liveness, const Memtable&
   return keys;
 }
 
+// Each with the number of entries that it stands for.
+using WeightedTables = std::vector<std::pair<const Table*, uint64_t>>;
+
+// Picks one at random from each stretch of equally many entries, so that the reads do not grow with
+// the database.
+WeightedTables choose_sampled_tables(const WeightedTables& tables, uint64_t all) {
+  if (tables.size() <= kMaximumSampledTables) return tables;
+  WeightedTables chosen;
+  std::minstd_rand random(tables.size());
+  auto table = tables.begin();
+  uint64_t before = 0;
+  for (uint64_t i = 0; i < kMaximumSampledTables; ++i) {
+    const uint64_t begin = all * i / kMaximumSampledTables;
+    const uint64_t entries = all * (i + 1) / kMaximumSampledTables - begin;
+    const uint64_t picked = begin + random() % entries;
+    for (; before + table->second <= picked; ++table) before += table->second;
+    if (chosen.empty() || chosen.back().first != table->first) chosen.emplace_back(table->first, 0);
+    chosen.back().second += entries;
+  }
+  return chosen;
+}
+
 Result<uint64_t> live_keys_of_tables(const Liveness& liveness, std::string_view from,
-                                     std::string_view to) {
-  std::vector<std::pair<const Table*, uint64_t>> tables;
+                                     std::string_view to, uint64_t all_samples) {
+  WeightedTables tables;
   uint64_t all = 0;
   for (const auto& table : liveness.version()->all_tables()) {
     const TableSummary& summary = table->summary;
     if (!before_end(summary.smallest_key, to) || summary.largest_key < from) continue;
     if (liveness.hides_all_of(summary)) continue;
-    uint64_t entries = summary.entry_count;
-    if (summary.smallest_key < from || !before_end(summary.largest_key, to)) {
-      ASHLAR_TRY_ASSIGN(entries, table->reader->estimate_entries(from, to));
-    }
+    ASHLAR_TRY_ASSIGN(const uint64_t entries, table->reader->estimate_entries(from, to));
     if (entries > 0) tables.emplace_back(table->reader.get(), entries);
     all += entries;
   }
-  uint64_t keys = 0;
-  for (const auto& [table, entries] : tables) {
+  tables = choose_sampled_tables(tables, all);
+  const auto live_keys_of = [&](std::size_t i) -> Result<uint64_t> {
+    const auto& [table, entries] = tables[i];
     LiveShare share(liveness, table);
     const auto add = [&](const EntryView& entry, double weight) {
       return share.add(entry, weight);
     };
-    const auto samples = static_cast<uint32_t>(kKeySamplesOfTables * entries / all + 2);
+    const auto samples = static_cast<uint32_t>(all_samples * entries / all + 2);
     ASHLAR_TRY(table->sample(from, to, samples, add));
-    keys += share.of(entries);
+    return share.of(entries);
+  };
+  ReadAhead ahead(tables.size(), [&](std::size_t i) { static_cast<void>(live_keys_of(i).ok()); });
+  uint64_t keys = 0;
+  for (std::size_t i = 0; i < tables.size(); ++i) {
+    ahead.next();
+    ASHLAR_TRY_ASSIGN(const uint64_t more, live_keys_of(i));
+    keys += more;
   }
   return keys;
 }
@@ -103,9 +130,15 @@ Result<uint64_t> estimate_entries_in(const ReadView& view, std::string_view from
                                      std::string_view to) {
   uint64_t entries = view.active->estimate_keys(from, to);
   for (const auto& memtable : view.immutables) entries += memtable->estimate_keys(from, to);
-  for (const auto& table : view.version->all_tables()) {
-    const TableSummary& summary = table->summary;
-    if (!before_end(summary.smallest_key, to) || summary.largest_key < from) continue;
+  std::vector<std::shared_ptr<StoredTable>> tables = view.version->all_tables();
+  std::erase_if(tables, [&](const auto& table) {
+    return !before_end(table->summary.smallest_key, to) || table->summary.largest_key < from;
+  });
+  ReadAhead ahead(tables.size(), [&](std::size_t i) {
+    static_cast<void>(tables[i]->reader->estimate_entries(from, to).ok());
+  });
+  for (const auto& table : tables) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const uint64_t some, table->reader->estimate_entries(from, to));
     entries += some;
   }
@@ -113,9 +146,9 @@ Result<uint64_t> estimate_entries_in(const ReadView& view, std::string_view from
 }
 
 Result<uint64_t> estimate_live_keys_in(const ReadView& view, std::string_view from,
-                                       std::string_view to, uint64_t now_ms) {
+                                       std::string_view to, uint64_t now_ms, uint64_t samples) {
   const Liveness liveness(view.version, view.memtables(), kMaximumSequence, now_ms);
-  ASHLAR_TRY_ASSIGN(uint64_t keys, live_keys_of_tables(liveness, from, to));
+  ASHLAR_TRY_ASSIGN(uint64_t keys, live_keys_of_tables(liveness, from, to, samples));
   for (const auto& memtable : liveness.memtables()) {
     ASHLAR_TRY_ASSIGN(const uint64_t more, live_keys_of_memtable(liveness, *memtable, from, to));
     keys += more;

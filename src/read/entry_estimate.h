@@ -20,6 +20,7 @@ Result<uint64_t> estimate_entries_in(const ReadView& view, std::string_view from
 // About how many keys a reader sees in [from, to) at `now_ms`. Looks up a sample of a few hundred
 // entries to discount old versions, tombstones, and deleted and expired keys.
 Result<uint64_t> estimate_live_keys_in(const ReadView& view, std::string_view from,
-                                       std::string_view to, uint64_t now_ms);
+                                       std::string_view to, uint64_t now_ms,
+                                       uint64_t samples = 512);
 
 }  // namespace ashlar

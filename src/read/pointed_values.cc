@@ -5,6 +5,7 @@
 
 #include "base/limits.h"
 #include "base/try.h"
+#include "env/read_ahead.h"
 #include "read/value_reader.h"
 #include "read/value_size_limit.h"
 
@@ -38,6 +39,16 @@ const PointedValues::Place* PointedValues::find_place(uint64_t number) {
 }
 
 void PointedValues::read_ahead(std::span<const EntryView> entries) {
+  if (ReadBuffer::is_cold()) {
+    std::string value;
+    prefetch_items(0, entries.size(), [&](std::size_t i) {
+      if (prefetch(entries[i])) return;
+      ValuePointer pointer;
+      const ValueFile& file = *place_of(entries[i].value, &pointer)->file;
+      static_cast<void>(file.read(pointer, entries[i].key, &value).ok());
+    });
+    return;
+  }
   int cached = 0;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const EntryView& entry = entries[i];

@@ -62,9 +62,13 @@ Result<PagePin> pin_page(const TableFile& file, PageCache& cache, uint32_t numbe
     std::array<char, kCompressedGroupBytes> group;
     const PageRange pages = whole_groups(file.header(), {number, number + 1});
     Result<PagePin> read = read_into_cache(file, cache, pages, group.data(), number);
-    if (read.ok()) return read;  // else what is wrong may be with the neighbours
+    // Otherwise what is wrong may be with the neighbours.
+    if (read.ok() || read.status().is(StatusCode::kBusy)) return read;
   }
-  return read_page(file, cache, number);
+  Result<PagePin> read = read_page(file, cache, number);
+  if (read.status().is(StatusCode::kBusy))
+    cache.recent_groups().forget(file.header().file_number, group_of_page(number));
+  return read;
 }
 
 Result<const char*> CachedPageReader::page(uint32_t number) {

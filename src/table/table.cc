@@ -11,6 +11,7 @@
 #include "base/prefetch.h"
 #include "base/try.h"
 #include "base/value_pointer.h"
+#include "env/read_ahead.h"
 #include "table/cache/cache_miss.h"
 #include "table/paged_fences.h"
 #include "table/table_cursor.h"
@@ -259,6 +260,7 @@ Result<bool> Table::get_from_page(uint32_t number, std::string_view key, uint64_
                                   SequenceNumber visible, TableLookup* lookup) const {
   const CacheMiss miss;
   Result<PagePin> page = pin_page(*file_, *cache_, number);
+  if (page.status().is(StatusCode::kBusy)) return page.status();
   // A key that is not there need not fail for the damage of others.
   if (!page.ok()) return get_by_maplet(key, hash, visible, lookup);
   const LeafView leaf(page->data());
@@ -479,6 +481,9 @@ Result<uint64_t> Table::estimate_entries(std::string_view from, std::string_view
     uint32_t slot;
     uint32_t count;  // of the page
   };
+  const bool has_first = from <= summary_.smallest_key;
+  const bool has_last = before_end(summary_.largest_key, to);
+  if (has_first && has_last) return summary_.entry_count;
   const auto reader = new_reader();
   TableCursor cursor(*file_, *reader, *reader);
   const auto find = [&](std::string_view key) -> Result<Place> {
@@ -488,7 +493,7 @@ Result<uint64_t> Table::estimate_entries(std::string_view from, std::string_view
   };
   ASHLAR_TRY_ASSIGN(const Place first, find(from));
   Place last{data_page_count_ + 1, 0, 0};
-  if (!to.empty()) {
+  if (!has_last) {
     ASHLAR_TRY_ASSIGN(last, find(to));
   }
   if (last.page <= first.page) return last.slot > first.slot ? last.slot - first.slot : 0;
@@ -497,9 +502,14 @@ Result<uint64_t> Table::estimate_entries(std::string_view from, std::string_view
   const uint32_t whole_pages = last.page - first.page - 1;
   const uint32_t samples = std::min(whole_pages, kSampledPages);
   uint64_t sampled = 0;
+  const auto read_sample = [&](std::size_t sample) {
+    return reader->page(first.page + 1 + static_cast<uint32_t>(whole_pages * sample / samples));
+  };
+  ReadAhead ahead(samples,
+                  [&](std::size_t sample) { static_cast<void>(read_sample(sample).ok()); });
   for (uint32_t sample = 0; sample < samples; ++sample) {
-    const auto ahead = static_cast<uint32_t>(uint64_t{whole_pages} * sample / samples);
-    Result<const char*> page = reader->page(first.page + 1 + ahead);
+    ahead.next();
+    Result<const char*> page = read_sample(sample);
     ASHLAR_TRY(page.status());
     const LeafView leaf(*page);
     if (leaf.is_leaf()) sampled += leaf.count();
@@ -512,18 +522,30 @@ Status Table::sample(std::string_view from, std::string_view to, uint32_t count,
                      const VisitSample& visit) const {
   const auto reader = new_reader();
   TableCursor cursor(*file_, *reader, *reader);
-  ASHLAR_TRY(cursor.seek(from, kMaximumSequence));
-  if (!cursor.valid()) return {};
-  const uint32_t first = cursor.page();
+  uint32_t first = 1;
+  if (from > summary_.smallest_key || data_page_count_ == 0) {
+    ASHLAR_TRY(cursor.seek(from, kMaximumSequence));
+    if (!cursor.valid()) return {};
+    first = cursor.page();
+  }
+  if (before_end(summary_.largest_key, to)) to = {};
   if (!to.empty()) ASHLAR_TRY(cursor.seek(to, kMaximumSequence));
   const uint32_t last = !to.empty() && cursor.valid() ? cursor.page() : data_page_count_;
   const uint64_t pages = std::max(first, last) - first + 1;
   std::minstd_rand random(summary_.file_checksum);
-  std::string key;
+  std::vector<std::pair<uint32_t, uint32_t>> picks(count);  // a page, and a random number
   for (uint32_t i = 0; i < count; ++i) {
-    const auto ahead = static_cast<uint32_t>((pages * i + random() % pages) / count);
-    ASHLAR_TRY(cursor.seek_page(first + ahead));
-    cursor.skip(static_cast<uint32_t>(random() % cursor.count()));
+    picks[i].first = first + static_cast<uint32_t>((pages * i + random() % pages) / count);
+    picks[i].second = static_cast<uint32_t>(random());
+  }
+  ReadAhead ahead(resident() ? 0 : count, [&](std::size_t i) {
+    static_cast<void>(pin_page(*file_, *cache_, picks[i].first).ok());
+  });
+  std::string key;
+  for (const auto& [page, slot] : picks) {
+    ahead.next();
+    ASHLAR_TRY(cursor.seek_page(page));
+    cursor.skip(slot % cursor.count());
     key.assign(cursor.prefix()).append(cursor.record().suffix);
     if (key < from || !before_end(key, to)) continue;
     const double weight = static_cast<double>(pages) / count * cursor.count() / cursor.span();

@@ -6,6 +6,7 @@
 #include "base/key_space.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "env/read_ahead.h"
 #include "txn/write_set.h"
 
 namespace ashlar {
@@ -66,6 +67,8 @@ bool ReadSet::has_key(std::string_view key) const {
 void ReadSet::add_key(std::string_view key) {
   const Key sought{hash_key(key), key};
   if (contains(sought)) return;
+  if (key_bytes_ > key_limit_) [[unlikely]]
+    return widen_to(key);
   if (keys_.empty()) keys_.reserve(kFewKeys / 2);
   keys_.push_back({sought.hash, bytes_.keep(key)});
   key_bytes_ += key.size() + kBytesPerKey;
@@ -74,6 +77,14 @@ void ReadSet::add_key(std::string_view key) {
   } else if (keys_.size() == kFewKeys) {
     many_keys_ = std::make_unique<KeySet>(keys_.begin(), keys_.end());
   }
+}
+
+void ReadSet::widen_to(std::string_view key) {
+  ReadRange*& range = is_system_key(key) ? further_system_keys_ : further_user_keys_;
+  if (range == nullptr) range = add_range();
+  if (!range->touched || key < range->from) range->from = key;
+  if (key >= range->to) range->to.assign(key).push_back('\0');
+  range->touched = true;
 }
 
 KeyRanges ReadSet::joined_ranges() const {
@@ -86,7 +97,11 @@ KeyRanges ReadSet::joined_ranges() const {
 
 Status ReadSet::validate(const LatestState& latest, SequenceNumber since) const {
   if (!latest.has_commits_since(since)) return {};
+  ReadAhead ahead(keys_.size(), [&](std::size_t i) {
+    static_cast<void>(latest.changed(keys_[i].key, keys_[i].hash, since).ok());
+  });
   for (const Key& read : keys_) {
+    ahead.next();
     ASHLAR_TRY(check_unchanged(latest, read.key, read.hash, since));
   }
   if (ASHLAR_MUTANT("ranges-not-validated")) return {};

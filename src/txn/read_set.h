@@ -27,6 +27,8 @@ struct ReadRange {
 class ReadSet {
  public:
   void add_key(std::string_view key);
+  // Beyond this many bytes, further keys only widen a range, which can cause false conflicts.
+  void limit_keys(std::size_t bytes) { key_limit_ = bytes; }
   bool has_key(std::string_view key) const;
   // For a cursor to widen while it moves; stays valid as long as the set.
   // `bound_bytes`: of the cursor's bounds.
@@ -64,12 +66,16 @@ class ReadSet {
   using KeySet = std::unordered_set<Key, HashOfKey>;
 
   bool contains(const Key& key) const;
+  void widen_to(std::string_view key);
 
   ByteArena bytes_;                      // of the keys
   std::pmr::vector<Key> keys_{&bytes_};  // distinct
   std::unique_ptr<KeySet> many_keys_;    // the same, once they are many
   std::vector<std::unique_ptr<ReadRange>> ranges_;
   std::size_t key_bytes_ = 0;
+  std::size_t key_limit_ = SIZE_MAX;
+  ReadRange* further_user_keys_ = nullptr;
+  ReadRange* further_system_keys_ = nullptr;
 };
 
 // The kConflict for a stored key that has expired since the transaction began.

@@ -11,6 +11,8 @@
 #include "base/mutants.h"
 #include "base/try.h"
 #include "db/begun_commit.h"
+#include "env/read_ahead.h"
+#include "txn/read_probes.h"
 #include "txn/transaction_cursor.h"
 #include "txn/user_key_cursor.h"
 #include "txn/written_string.h"
@@ -377,7 +379,7 @@ Status TransactionState::join(TransactionState* group) {
   ASHLAR_CHECK(&group->engine_ == &engine_);
   Status status = validate_after(group);
   if (status.is(StatusCode::kConflict)) engine_.count_conflict();
-  if (status.ok()) group->writes_.borrow_all(writes_);
+  if (status.ok()) append_to(group);
   return status;
 }
 
@@ -386,7 +388,7 @@ Status TransactionState::validate_after(TransactionState* group) {
   BegunCommit empty(engine_, engine_.write_rules());
   ASHLAR_TRY(engine_.write_directly(this, &*empty));
   group->companion();
-  if (rules_ != group->rules_) {
+  if (rules_ && rules_ != group->rules_) {
     return Status::conflict("an index was created or dropped meanwhile; run the transaction again");
   }
   const WriteSet& earlier = group->writes_;
@@ -405,11 +407,32 @@ void TransactionState::rollback() {
 
 // [TXN-2]
 Status TransactionState::pass(const LatestState& latest, Commit*) {
-  ASHLAR_TRY(options_.isolation == Isolation::kSnapshot
-                 ? validate_writes(latest)
-                 : reads_.validate(latest, snapshot_->sequence()));
+  ASHLAR_TRY(validate(latest));
   ASHLAR_TRY(validate_expiry());
   return young();
+}
+
+Status TransactionState::validate(const LatestState& latest) const {
+  if (extent() == validated_extent_) ASHLAR_TRY(validated_outcome_);
+  const SequenceNumber since =
+      std::max(extent() == validated_extent_ ? validated_ : 0, snapshot_->sequence());
+  return options_.isolation == Isolation::kSnapshot ? validate_writes(latest, since)
+                                                    : reads_.validate(latest, since);
+}
+
+Status TransactionState::validate_flushed() {
+  ASHLAR_TRY(usable());
+  ASHLAR_TRY(settle_contested());
+  ASHLAR_TRY_ASSIGN(std::vector<Extension> extensions, find_extensions(now_ms()));
+  const std::shared_ptr<const ReadView> view = engine_.current_view();
+  const LatestState flushed(*view);
+  Status outcome = validate(flushed);
+  if (!outcome.is(StatusCode::kConflict)) ASHLAR_TRY(outcome);
+  validated_outcome_ = outcome;
+  validated_ = flushed.last_sequence();
+  validated_extent_ = extent();
+  validated_extensions_ = std::move(extensions);
+  return outcome;
 }
 
 // [TXN-5]
@@ -417,29 +440,47 @@ Status TransactionState::validate_expiry() const {
   if (!first_expiry_.exists()) return {};
   const uint64_t now_ms = engine_.now_ms();
   if (now_ms < first_expiry_.deadline_ms()) return {};
-  const KeyRanges scanned = reads_.joined_ranges();
-  for (const std::string_view key : writes_.keys_alive_at(now_ms)) {
-    if (!records_reads() || reads_.has_key(key) || scanned.around(key))
-      ASHLAR_TRY(check_unexpired(key, now_ms));
+  ASHLAR_TRY_ASSIGN(const std::vector<Extension> extensions, extent() == validated_extent_
+                                                                 ? validated_extensions_
+                                                                 : find_extensions(now_ms));
+  for (const auto& [key, old_expiry, new_expiry] : extensions) {
+    if (has_expired(old_expiry, now_ms) && !has_expired(new_expiry, now_ms))
+      return expiry_conflict(key);
   }
   return {};
 }
 
-Status TransactionState::check_unexpired(std::string_view key, uint64_t now_ms) const {
-  const EpochGuard guard;
-  FoundEntry found;
-  found.wants_value = false;
-  const Status sought = engine_.find(key, &*snapshot_, &found, hold_.clock_ms);
-  if (sought.is(StatusCode::kNotFound)) return {};
-  ASHLAR_TRY(sought);
-  return has_expired(found.expires_at_ms, now_ms) ? expiry_conflict(key) : Status();
+Result<std::vector<TransactionState::Extension>> TransactionState::find_extensions(
+    uint64_t now_ms) const {
+  std::vector<Extension> extensions;
+  if (!first_expiry_.exists()) return extensions;
+  const KeyRanges scanned = reads_.joined_ranges();
+  std::vector<std::string_view> keys = writes_.keys_alive_at(now_ms);
+  std::erase_if(keys, [&](std::string_view key) {
+    return records_reads() && !reads_.has_key(key) && !scanned.around(key);
+  });
+  ReadAhead ahead(keys.size(),
+                  [&](std::size_t i) { probe_key(engine_, sequence(), keys[i], false); });
+  for (const std::string_view key : keys) {
+    ahead.next();
+    const EpochGuard guard;
+    FoundEntry found;
+    found.wants_value = false;
+    const Status sought = engine_.find(key, &*snapshot_, &found, hold_.clock_ms);
+    if (sought.is(StatusCode::kNotFound)) continue;
+    ASHLAR_TRY(sought);
+    const uint64_t old_deadline_ms = deadline_of(found.expires_at_ms);
+    const uint64_t new_expiry = writes_.find(key)->expires_at_ms;
+    if (old_deadline_ms != 0 && !has_expired(new_expiry, old_deadline_ms))
+      extensions.push_back({key, found.expires_at_ms, new_expiry});
+  }
+  return extensions;
 }
 
 // First committer wins.
-Status TransactionState::validate_writes(const LatestState& latest) const {
+Status TransactionState::validate_writes(const LatestState& latest, SequenceNumber since) const {
   Status status;
   if (ASHLAR_MUTANT("writes-not-validated")) return status;
-  const SequenceNumber since = snapshot_->sequence();
   if (!latest.has_commits_since(since)) return status;
   writes_.for_each_written(
       [&](std::string_view key) {

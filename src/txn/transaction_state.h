@@ -1,6 +1,7 @@
 // An open transaction.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -8,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "ashlar/snapshot.h"
 #include "ashlar/transaction.h"
@@ -115,7 +117,14 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // About what the record of its reads takes.
   std::size_t read_bytes() const { return reads_.bytes(); }
   const WriteSet& writes() const { return writes_; }
-  std::size_t commit_limit() const { return ashlar::commit_limit(engine_.memory_budget().total()); }
+  std::size_t commit_limit() const {
+    return std::min(commit_share_, ashlar::commit_limit(engine_.memory_budget().total()));
+  }
+  // Lowers commit_limit(), and see ReadSet::limit_keys().
+  void limit_memory(std::size_t commit_bytes, std::size_t read_bytes) {
+    commit_share_ = commit_bytes;
+    reads_.limit_keys(read_bytes);
+  }
 
   virtual Status commit();
   // As commit(), but hands the commit to `relay`, unless that is null.
@@ -127,11 +136,18 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // can join another group if that one fails. It must outlive `group`, and no other commit may
   // happen while `group` is open.
   Status join(TransactionState* group);
+  // The two halves of join(). The first also validates a transaction without writes.
+  Status validate_after(TransactionState* group);
+  void append_to(TransactionState* group) const { group->writes_.borrow_all(writes_); }
+  // Validates against the commits that are in SSTables by now, without a lock, so that the commit
+  // need not read those. No cursor may be open.
+  Status validate_flushed();
   // Whether commit() appended to the WAL. If it failed nevertheless, the writes may take effect.
   bool was_logged() const { return was_logged_; }
   void rollback();
   bool is_open() const { return snapshot_.has_value(); }
   bool is_read_only() const { return options_.read_only; }
+  bool records_reads() const;
   // Ok if the transaction can still be used.
   Status usable() const;
   // [TTL-2] The time by which entries are expired, from beginning to end: the snapshot's.
@@ -165,14 +181,20 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   std::unique_ptr<UserCursor> open_whole_base(const CursorBounds& bounds) const;
   // Reads the snapshot; null if the transaction is too old.
   std::unique_ptr<UserCursor> open_base(const CursorBoundsView& bounds) const;
-  bool records_reads() const;
   Status pass(const LatestState& latest, Commit* commit) override;
   void committed(SequenceNumber) override { was_logged_ = true; }
-  Status validate_writes(const LatestState& latest) const;
-  Status validate_after(TransactionState* group);
+  // Grows with each new read and write.
+  uint64_t extent() const { return reads_.bytes() + writes_.changes(); }
+  Status validate(const LatestState& latest) const;
+  Status validate_writes(const LatestState& latest, SequenceNumber since) const;
   Status validate_expiry() const;
-  // kConflict if the snapshot shows the key, and it has expired by `now_ms`.
-  Status check_unexpired(std::string_view key, uint64_t now_ms) const;
+  // A key that it has read, and whose life it extends.
+  struct Extension {
+    std::string_view key;
+    uint64_t old_expiry;
+    uint64_t new_expiry;
+  };
+  Result<std::vector<Extension>> find_extensions(uint64_t now_ms) const;
   void end();
 
   Engine& engine_;
@@ -185,6 +207,12 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   WriteSet writes_;
   ReadSet reads_;
   FirstExpiry first_expiry_;
+  // No commit up to `validated_` conflicts, as long as extent() stays the same.
+  SequenceNumber validated_ = 0;
+  uint64_t validated_extent_ = UINT64_MAX;
+  Status validated_outcome_;  // unless this says so
+  std::vector<Extension> validated_extensions_;
+  std::size_t commit_share_ = SIZE_MAX;
   std::map<std::string, std::string, std::less<>> contested_;  // key, its first owner
   int open_changes_ = 0;                                       // nested calls of all_or_nothing()
   bool was_logged_ = false;

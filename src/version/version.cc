@@ -142,6 +142,17 @@ Result<bool> Version::get(std::string_view key, uint64_t hash, SequenceNumber vi
   return found;
 }
 
+Result<bool> Version::get_in_newer_tables(std::string_view key, uint64_t hash, SequenceNumber since,
+                                          TableLookup* lookup) const {
+  Result<bool> found = false;
+  look_in_tables(key, hash, [&](const Table& table) {
+    if (table.summary().largest_sequence <= since) return false;
+    found = table.get(key, hash, kMaximumSequence, lookup);
+    return found.value_or(true);
+  });
+  return found;
+}
+
 void Version::mark_dead(std::string_view key, uint64_t hash, SequenceNumber deletion) const {
   look_in_tables(key, hash, [&](const Table& table) {
     table.mark_dead(key, hash, deletion);

@@ -57,6 +57,9 @@ class Version {
   // the lookup is valid under it.
   Result<bool> get(std::string_view key, uint64_t hash, SequenceNumber visible,
                    TableLookup* lookup) const;
+  // The same for the newest entry, but only in the tables that have any entry after `since`.
+  Result<bool> get_in_newer_tables(std::string_view key, uint64_t hash, SequenceNumber since,
+                                   TableLookup* lookup) const;
 
   // Has every table mark what it has of the key; see Table::mark_dead(). Under an EpochGuard.
   void mark_dead(std::string_view key, uint64_t hash, SequenceNumber deletion) const;

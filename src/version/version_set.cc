@@ -7,6 +7,7 @@
 
 #include "base/huge_buffer.h"
 #include "base/try.h"
+#include "env/thread_pool.h"
 #include "version/current_file.h"
 #include "version/database_id.h"
 #include "version/file_names.h"
@@ -91,6 +92,26 @@ Status check_order(const Version& version) {
     }
     ASHLAR_TRY(check_partition(version, i));
   }
+  return {};
+}
+
+// Each file takes a few reads, so many are opened in parallel. The error is that of the first.
+template <typename Entries, typename Files, typename Open>
+Status open_each(Env& env, const Entries& by_number, Files* files, const Open& open) {
+  constexpr std::size_t kFilesPerThread = 64;
+  std::vector<const typename Entries::mapped_type*> entries;
+  entries.reserve(by_number.size());
+  for (const auto& [number, entry] : by_number) entries.push_back(&entry);
+  std::vector<Status> outcomes(entries.size());
+  files->resize(entries.size());
+  ThreadPool openers(
+      std::clamp<std::size_t>(entries.size() / kFilesPerThread, 1, env.reads_at_once()));
+  openers.run(entries.size(), [&](std::size_t i) {
+    auto file = open(*entries[i]);
+    outcomes[i] = file.status();
+    if (file.ok()) (*files)[i] = std::move(*file);
+  });
+  for (const Status& outcome : outcomes) ASHLAR_TRY(outcome);
   return {};
 }
 
@@ -348,15 +369,11 @@ Status VersionSet::recover(bool for_writing) {
 }
 
 Status VersionSet::open_all(const State& state, Opened* opened) {
-  for (const auto& [number, placement] : state.tables) {
-    ASHLAR_TRY_ASSIGN(auto table, open_table(placement.table, HugeBuffer()));
-    opened->tables.push_back(std::move(table));
-  }
-  for (const auto& [number, summary] : state.value_files) {
-    ASHLAR_TRY_ASSIGN(auto file, open_value_file(summary, HugeBuffer()));
-    opened->value_files.push_back(std::move(file));
-  }
-  return {};
+  ASHLAR_TRY(open_each(env_, state.tables, &opened->tables, [this](const auto& placement) {
+    return open_table(placement.table, HugeBuffer());
+  }));
+  return open_each(env_, state.value_files, &opened->value_files,
+                   [this](const auto& summary) { return open_value_file(summary, HugeBuffer()); });
 }
 
 Result<std::shared_ptr<StoredTable>> VersionSet::open_table(const TableSummary& summary,

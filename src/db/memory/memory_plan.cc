@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstdlib>
 #include <string>
 
 #include "ashlar/options.h"
@@ -52,6 +53,12 @@ std::size_t log_segment_bytes(std::size_t budget, std::size_t memtable_bytes) {
 // Of what the process may use.
 constexpr uint64_t kUsualShare = 4;
 constexpr std::size_t kUsualBudget = std::size_t{512} << 20;
+
+// For tests: even a small database is then read from its files.
+bool are_caches_off() {
+  static const bool is_set = secure_getenv("ASHLAR_TEST_WITHOUT_CACHES") != nullptr;
+  return is_set;
+}
 
 }  // namespace
 
@@ -108,6 +115,7 @@ std::size_t MemoryPlan::bytes_beside_writer(std::size_t of_memtables) const {
 }
 
 std::size_t MemoryPlan::bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const {
+  if (are_caches_off()) return 0;
   const std::size_t shared = bytes_beside_writer(of_memtables);
   const std::size_t for_all = shared - minimum_page_cache_bytes / kKeptCacheShare;
   // For each byte that has no room, the caches get one.
@@ -121,6 +129,7 @@ std::size_t MemoryPlan::bytes_for_images(const ImageBytes& wanted, std::size_t o
 }
 
 std::size_t MemoryPlan::bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const {
+  if (are_caches_off()) return 0;
   const std::size_t shared = bytes_for_files(of_memtables);
   return std::max(shared - std::min(shared, of_images), minimum_page_cache_bytes / kKeptCacheShare);
 }

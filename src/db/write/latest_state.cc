@@ -88,13 +88,13 @@ bool overlaps(const TableSummary& table, std::string_view from, std::string_view
 const ReadView& LatestState::view() const {
   if (view_ == nullptr) {
     guard_.emplace();
-    view_ = views_.pointer().load(std::memory_order_acquire);
+    view_ = views_->pointer().load(std::memory_order_acquire);
   }
   return *view_;
 }
 
 Status LatestState::find(std::string_view key, FoundEntry* found) const {
-  return reader_.find_in(view(), key, kMaximumSequence, found, 0);
+  return reader_->find_in(view(), key, kMaximumSequence, found, 0);
 }
 
 SequenceNumber LatestState::newest_tombstone_covering(std::string_view key) const {
@@ -107,6 +107,8 @@ SequenceNumber LatestState::newest_tombstone_covering(std::string_view key) cons
 }
 
 Result<bool> LatestState::changed(std::string_view key, uint64_t hash, SequenceNumber since) const {
+  std::optional<EpochGuard> guard;
+  if (!has_lock()) guard.emplace();
   if (newest_tombstone_covering(key) > since) return true;
   EntryView entry;
   if (view().active->get(key, hash, kMaximumSequence, &entry)) return is_newer(entry, since);
@@ -115,13 +117,15 @@ Result<bool> LatestState::changed(std::string_view key, uint64_t hash, SequenceN
   }
   if (view().version->largest_sequence() <= since) return false;
   TableLookup lookup;
-  ASHLAR_TRY_ASSIGN(const bool found, view().version->get(key, hash, kMaximumSequence, &lookup));
+  ASHLAR_TRY_ASSIGN(const bool found,
+                    view().version->get_in_newer_tables(key, hash, since, &lookup));
   return found && is_newer(lookup.entry, since);
 }
 
 Result<bool> LatestState::changed_within(std::string_view from, std::string_view to,
                                          SequenceNumber since, std::string* changed_key) const {
   const auto in_memtable = [&](const Memtable& memtable) -> Result<bool> {
+    if (!has_lock()) return false;
     for (const auto& layer : memtable.range_tombstones().layers()) {
       if (covered_by_newer(*layer, from, to, since, changed_key)) return true;
     }

@@ -16,7 +16,11 @@ namespace ashlar {
 class LatestState {
  public:
   LatestState(const ViewPublisher& views, const PointReader& reader, SequenceNumber last_sequence)
-      : views_(views), reader_(reader), last_sequence_(last_sequence) {}
+      : views_(&views), reader_(&reader), last_sequence_(last_sequence) {}
+  // The commits in the SSTables of a view that the caller holds; later ones may be overlooked. This
+  // needs no lock, so a validation can do its disk reads beforehand. It has no find().
+  explicit LatestState(const ReadView& flushed)
+      : last_sequence_(flushed.version->largest_sequence()), view_(&flushed) {}
 
   // kNotFound for no live entry.
   Status find(std::string_view key, FoundEntry* found) const;
@@ -32,13 +36,14 @@ class LatestState {
                               std::string* changed_key) const;
 
  private:
+  bool has_lock() const { return views_ != nullptr; }
   SequenceNumber newest_tombstone_covering(std::string_view key) const;
 
   // Taken when something is first looked at: most commits have nothing to compare.
   const ReadView& view() const;
 
-  const ViewPublisher& views_;
-  const PointReader& reader_;
+  const ViewPublisher* const views_ = nullptr;
+  const PointReader* const reader_ = nullptr;
   const SequenceNumber last_sequence_;
   mutable std::optional<EpochGuard> guard_;
   mutable const ReadView* view_ = nullptr;

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <climits>
 #include <optional>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "env/posix/posix_error.h"
 #include "env/posix/posix_file.h"
 #include "env/posix/posix_lock.h"
+#include "env/read_buffer.h"
 
 namespace ashlar {
 namespace {
@@ -30,17 +32,16 @@ class OneOfManyFile final : public File, private DescriptorPlace {
         bypass_(descriptor) {
     if (!take(descriptor)) close();
   }
-  ~OneOfManyFile() override { leave(); }
+  ~OneOfManyFile() override {
+    source_->close();
+    leave();
+  }
 
   Status read(uint64_t offset, char* to, std::size_t bytes) const override {
-    if (NoWaitScope::is_active()) return read_if_cached(offset, to, bytes);
-    const Use use(*this);
-    if (use.file() != nullptr) {
-      if (bypass_->read(offset, to, bytes, &process_cache_admission())) return {};
-      return use.file()->read(offset, to, bytes);
-    }
-    ASHLAR_TRY_ASSIGN(const auto file, open());
-    return file->read(offset, to, bytes);
+    if (ReadBuffer* const buffer = ReadBuffer::current())
+      return read_with(buffer, offset, to, bytes);
+    return NoWaitScope::is_active() ? read_if_cached(offset, to, bytes)
+                                    : read_and_wait(offset, to, bytes);
   }
   Status read_to_keep(uint64_t offset, char* to, std::size_t bytes) const override {
     if (NoWaitScope::is_active()) return read_if_cached(offset, to, bytes);
@@ -96,6 +97,8 @@ class OneOfManyFile final : public File, private DescriptorPlace {
     const bool is_open_;
   };
 
+  Status read_with(ReadBuffer* buffer, uint64_t offset, char* to, std::size_t bytes) const;
+  Status read_and_wait(uint64_t offset, char* to, std::size_t bytes) const;
   Status read_if_cached(uint64_t offset, char* to, std::size_t bytes) const;
   bool close_if_unused() override;
   bool close();
@@ -108,7 +111,33 @@ class OneOfManyFile final : public File, private DescriptorPlace {
   mutable std::atomic<int> users_{0};
   std::unique_ptr<File> file_;
   mutable std::optional<CacheBypass> bypass_;  // while there is a file_
+  const std::shared_ptr<ReadSource> source_ = std::make_shared<ReadSource>(this);
 };
+
+Status OneOfManyFile::read_with(ReadBuffer* buffer, uint64_t offset, char* to,
+                                std::size_t bytes) const {
+  if (std::optional<Status> known = buffer->find(source_, offset, to, bytes))
+    return std::move(*known);
+  if (NoWaitScope::is_active()) {
+    Status status = read_if_cached(offset, to, bytes);
+    if (!status.ok()) buffer->note_refusal(source_, offset, bytes);
+    return status;
+  }
+  const auto begun = std::chrono::steady_clock::now();
+  ASHLAR_TRY(read_and_wait(offset, to, bytes));
+  buffer->note_read(source_, offset, {to, bytes}, std::chrono::steady_clock::now() - begun);
+  return {};
+}
+
+Status OneOfManyFile::read_and_wait(uint64_t offset, char* to, std::size_t bytes) const {
+  const Use use(*this);
+  if (use.file() != nullptr) {
+    if (bypass_->read(offset, to, bytes, &process_cache_admission())) return {};
+    return use.file()->read(offset, to, bytes);
+  }
+  ASHLAR_TRY_ASSIGN(const auto file, open());
+  return file->read(offset, to, bytes);
+}
 
 // Every failure is a refusal: the read that may wait reports real errors. A file system without
 // RWF_NOWAIT refuses all reads.

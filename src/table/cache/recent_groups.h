@@ -22,11 +22,19 @@ class RecentGroups {
     if (group > 0) exchange(file_number, group - 1);
     return true;
   }
+  // After a refused read, whose repetition says nothing about order.
+  void forget(uint64_t file_number, uint32_t group) {
+    place_of(mark_of(file_number, group)).store(0, std::memory_order_relaxed);
+  }
 
  private:
+  static uint64_t mark_of(uint64_t file_number, uint32_t group) {
+    return ((file_number << 32) + group + 1) * 0x9e3779b97f4a7c15u;
+  }
+  std::atomic<uint64_t>& place_of(uint64_t mark) { return marks_[mark >> 32 & (kMarks - 1)]; }
   bool exchange(uint64_t file_number, uint32_t group) {
-    const uint64_t mark = ((file_number << 32) + group + 1) * 0x9e3779b97f4a7c15u;
-    std::atomic<uint64_t>& place = marks_[mark >> 32 & (kMarks - 1)];
+    const uint64_t mark = mark_of(file_number, group);
+    std::atomic<uint64_t>& place = place_of(mark);
     if (place.load(std::memory_order_relaxed) == mark) return true;
     place.store(mark, std::memory_order_relaxed);
     return false;
