@@ -66,6 +66,23 @@ if(TEST server-cluster_histories-long)
   set_tests_properties(server-cluster_histories-long server-gateway_histories-long
     PROPERTIES TIMEOUT 7200)
 endif()
+# Other files' tests once more, on servers without caches and with slow reads.
+function(add_cold_tests name selection)
+  list(TRANSFORM ARGN REPLACE ".+" "${CMAKE_CURRENT_SOURCE_DIR}/server/test_\\0.py")
+  foreach(entry ${name} ${name}-long)
+    ashlar_pytest(${entry} -p slow_reads -m "not long" -k "${selection}" ${ARGN})
+    set_tests_properties(${entry} PROPERTIES TIMEOUT 1800
+      ENVIRONMENT "${server_environment};PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/server")
+  endforeach()
+  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT ASHLAR_STEPS=300)
+  set_tests_properties(${name} PROPERTIES ASHLAR_PROGRAM ashlar_server_program)
+  set_tests_properties(${name}-long PROPERTIES LABELS long)
+  ashlar_sanitize(server ${name})
+endfunction()
+add_cold_tests(server-cold "(random_commands and not resp3) or test_transactions or follow_a_model"
+  hashes sets sorted_sets lists streams stream_groups queries transactions)
+add_cold_tests(server-cluster_cold "partitions or strictly_serializable"
+  cluster_histories gateway_histories)
 # It measures how long a page takes to open.
 set_tests_properties(server-console_tree-long PROPERTIES RUN_SERIAL ON)
 # The paths on which clients move between threads. `./test --all` runs the group ci under

@@ -89,6 +89,7 @@ struct Server::Parts {
   std::unique_ptr<Workers> readers;
   std::unique_ptr<Workers> scanners;
   std::unique_ptr<Workers> coordinators;
+  std::unique_ptr<OptimisticWorkers> updaters;
   // Either the first two, or the cluster.
   std::unique_ptr<Sweeper> sweeper;
   std::unique_ptr<Replication> replication;
@@ -140,6 +141,7 @@ Status Server::Parts::open() {
                                       kReaderThreads);
   scanners = std::make_unique<Workers>(&state.threads.timers, executor.get(), Place::kScanner,
                                        kScannerThreads);
+  updaters = std::make_unique<OptimisticWorkers>(&state, parking.get());
   connect_controls();
   if (cluster != nullptr) {
     coordinators = std::make_unique<Workers>(&state.threads.timers, executor.get(),
@@ -147,8 +149,8 @@ Status Server::Parts::open() {
   }
   for (unsigned i = 0; i < state.settings.threads; ++i) {
     loops.push_back(std::make_unique<ClientLoop>(
-        ClientLoop::Parts{state, *executor, *parking, *readers, *scanners, coordinators.get(),
-                          pubsub, *memory},
+        ClientLoop::Parts{state, *executor, *parking, *readers, *scanners, *updaters,
+                          coordinators.get(), pubsub, *memory},
         i));
   }
   if (cluster != nullptr) {
@@ -340,6 +342,7 @@ Status Server::Parts::stop() {
     }
   }
   for (const auto& loop : loops) loop->join();
+  state.threads.fetches.drain();
   if (cluster != nullptr) cluster->stop_calls();
   if (replication != nullptr) replication->stop();
   sweeper.reset();
@@ -348,6 +351,7 @@ Status Server::Parts::stop() {
   readers.reset();
   Status failure = cluster != nullptr ? cluster->stop() : Status();
   if (state.shard->writer != nullptr) state.shard->writer->stop();
+  updaters.reset();
   if (parking != nullptr) parking->stop();
   listeners.clear();
   loops.clear();

@@ -67,6 +67,10 @@ class Collection {
   // --- Members ---
   // False if there is none. `value` may be null.
   Result<bool> get_member(std::string_view name, std::string* value);
+  // For a ReadAhead.
+  void probe_member(std::string_view name) {
+    if (!is_inline()) store_->probe_record(member_key(name));
+  }
   // True if the member is new. Otherwise *old_value, unless null, gets the value that was replaced.
   Result<bool> put_member(std::string_view name, std::string_view value,
                           std::string* old_value = nullptr);

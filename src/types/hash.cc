@@ -161,7 +161,12 @@ Result<Hash> Hash::open(Collection&& collection) {
   Hash hash(std::move(collection));
   if (hash.collection_.metadata().empty()) return hash;
   ASHLAR_TRY_ASSIGN(hash.deadlines_, DeadlineSummary::decode(hash.collection_.metadata()));
-  hash.now_ms_ = hash.collection_.store().now_ms();
+  Store& store = hash.collection_.store();
+  hash.now_ms_ = store.now_ms();
+  if (store.records_deadlines()) {
+    ASHLAR_TRY_ASSIGN(const uint64_t next_ms, hash.first_deadline());
+    store.note_deadline(next_ms);
+  }
   return hash;
 }
 

@@ -14,7 +14,8 @@ namespace {
 // Narrows a set of stored ranges until it has few enough keys to choose from directly.
 class KeyChooser {
  public:
-  KeyChooser(Store& store, uint64_t (*random)()) : store_(store), random_(random) {}
+  KeyChooser(Store& store, const std::function<uint64_t()>& random)
+      : store_(store), random_(random) {}
 
   // A stored key; empty if the ranges have none.
   Result<std::string> choose(std::vector<StoredRange> ranges) {
@@ -105,13 +106,14 @@ class KeyChooser {
   }
 
   Store& store_;
-  uint64_t (*const random_)();
+  const std::function<uint64_t()>& random_;
   std::string chosen_;
 };
 
 }  // namespace
 
-Result<std::optional<std::string>> random_key(Store& store, int database, uint64_t (*random)()) {
+Result<std::optional<std::string>> random_key(Store& store, int database,
+                                              const std::function<uint64_t()>& random) {
   ASHLAR_TRY_ASSIGN(const std::string stored,
                     KeyChooser(store, random).choose(stored_ranges_of(database, "", "")));
   const std::optional<Key> key = stored.empty() ? std::nullopt : key_of_stored(stored);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/no_wait.h"
 #include "base/try.h"
 #include "txn/transaction_state.h"
 
@@ -48,6 +49,7 @@ void Staging::start() {
 
 Status Staging::commit() {
   if (transaction_->writes().empty()) return {};
+  NoWaitScope::end_now();  // another attempt would have to write all of it again
   const SequenceNumber before = transaction_->sequence();
   ASHLAR_TRY(transaction_->commit());
   has_committed_ = true;

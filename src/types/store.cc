@@ -8,6 +8,7 @@
 #include "base/head_mark.h"
 #include "base/limits.h"
 #include "base/try.h"
+#include "txn/read_probes.h"
 #include "txn/transaction_state.h"
 #include "types/format_record.h"
 #include "types/hash.h"
@@ -76,8 +77,9 @@ bool Store::has_writes() const {
   return is_local() ? !transaction_.writes().empty() : backend_->write_count() > 0;
 }
 
+// Not the transaction's, which may be lower: replies depend on it.
 std::size_t Store::commit_limit() const {
-  return transaction_.commit_limit();
+  return ashlar::commit_limit(transaction_.engine().memory_budget().total());
 }
 
 Status Store::all_or_nothing(const std::function<Status()>& change) {
@@ -116,6 +118,7 @@ Status Store::find(Key key, bool wants_string, Object* object) {
       }
       object->is_chunked = object->type == KeyType::kString;
     }
+    note_deadline(deadline_of(expiry));
   }
   return allowance_.spend(kStepsPerLookup + object->value.size() / kBytesPerStep);
 }
@@ -252,6 +255,21 @@ EntryRange Store::range(std::string from, std::string to, bool reverse, std::siz
 std::unique_ptr<Cursor> Store::new_cursor(CursorBounds bounds) {
   if (is_local()) return transaction_.new_cursor(std::move(bounds));
   return backend_->new_cursor(std::move(bounds));
+}
+
+void Store::probe(Key key, bool wants_string) {
+  if (!is_local() || key.name.size() > kMaximumKeyBytes) return;
+  probe_key(transaction_.engine(), transaction_.sequence(), stored_key(key, &key_buffer_),
+            wants_string);
+}
+
+void Store::probe_put(Key key, std::string_view value) {
+  if (!is_local() || key.name.size() > kMaximumKeyBytes) return;
+  probe_set(transaction_, stored_key(key, &key_buffer_), value);
+}
+
+void Store::probe_record(std::string_view stored) {
+  if (is_local()) probe_key(transaction_.engine(), transaction_.sequence(), stored, true);
 }
 
 void Store::check_recent_expiry(std::string_view stored) {

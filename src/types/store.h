@@ -76,7 +76,11 @@ class Store {
   void set_rank_requests(RankRequests* requests) { rank_requests_ = requests; }
   // Whether new collections may exceed one commit (types/staging.h). Only for the writer's batch,
   // on a thread that may block.
-  bool may_stage() const { return may_stage_; }
+  bool may_stage() {
+    wanted_staging_ = true;
+    return may_stage_;
+  }
+  bool wanted_staging() const { return wanted_staging_; }
   void allow_staging() { may_stage_ = true; }
 
   // A batch that began at `time_ms` may be open. It still sees the keys that have expired since,
@@ -86,6 +90,15 @@ class Store {
   bool has_met_recent_expiry() const { return has_met_recent_expiry_; }
   // The same for a part of a value that the caller has found expired.
   void note_expiry(uint64_t at_ms) { has_met_recent_expiry_ |= at_ms > doubted_after_ms_; }
+
+  // From now on, lowers *first_ms to the deadline of each key that is found, and of its fields.
+  void record_deadlines(uint64_t* first_ms) { first_deadline_ms_ = first_ms; }
+  bool records_deadlines() const { return first_deadline_ms_ != nullptr; }
+  // 0 means none.
+  void note_deadline(uint64_t at_ms) {
+    if (records_deadlines() && at_ms != 0 && at_ms < *first_deadline_ms_)
+      *first_deadline_ms_ = at_ms;
+  }
 
   // Those of load(), describe() and exists() since the last call.
   Lookups take_lookups() { return std::exchange(lookups_, {}); }
@@ -133,6 +146,11 @@ class Store {
   // As TransactionState::new_cursor(). It spends nothing from the allowance.
   std::unique_ptr<Cursor> new_cursor(CursorBounds bounds);
 
+  // --- For a ReadAhead; see txn/read_probes.h ---
+  void probe(Key key, bool wants_string);
+  void probe_put(Key key, std::string_view value);
+  void probe_record(std::string_view stored);
+
  private:
   Status find(Key key, bool wants_string, Object* object);
   Status put_entry(Key key, std::string_view value, uint64_t expiry);
@@ -146,6 +164,8 @@ class Store {
   StoreBackend* const backend_ = nullptr;
   RankRequests* rank_requests_ = nullptr;
   bool may_stage_ = false;
+  bool wanted_staging_ = false;
+  uint64_t* first_deadline_ms_ = nullptr;
   Allowance allowance_;
   std::string key_buffer_;
   uint64_t doubted_after_ms_ = UINT64_MAX;

@@ -6,6 +6,7 @@
 
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "env/read_ahead.h"
 #include "txn/transaction_state.h"
 #include "types/hash.h"
 #include "types/head.h"
@@ -79,7 +80,7 @@ Status remove_prefix(Store& store, const std::string& prefix) {
 
 Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t count) {
   OwnerSurvey survey;
-  Object object;
+  std::vector<std::pair<uint64_t, std::string>> owners;
   const EntryRange range =
       store.range(collection_prefix(kOwnerPrefix, first_id), end_of_prefix(kOwnerPrefix));
   for (const auto& [stored, record] : range) {
@@ -88,6 +89,15 @@ Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t c
       survey.next_id = id;
       break;
     }
+    owners.emplace_back(id, record);
+  }
+  ASHLAR_TRY(range.status());
+  ReadAhead ahead(owners.size(), [&](std::size_t i) {
+    if (const Result<Key> key = owner_key(owners[i].second); key.ok()) store.probe(*key, false);
+  });
+  Object object;
+  for (const auto& [id, record] : owners) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const Key key, owner_key(record));
     ASHLAR_TRY_ASSIGN(const bool is_owned, owns(store, key, id, &object));
     if (is_owned && lacks_rank_index(object)) survey.unranked.emplace_back(key.database, key.name);
@@ -102,7 +112,6 @@ Result<OwnerSurvey> survey_owners(Store& store, uint64_t first_id, std::size_t c
       survey.first_expiry_ms = std::min(survey.first_expiry_ms, object.expires_at_ms);
     }
   }
-  ASHLAR_TRY(range.status());
   return survey;
 }
 

@@ -7,8 +7,9 @@
 
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "env/read_buffer.h"
+#include "read/entry_estimate.h"
 #include "txn/transaction_state.h"
-#include "web/key_estimate.h"
 
 namespace ashlar::web::key_tree {
 namespace {
@@ -21,6 +22,8 @@ constexpr uint64_t kCountedKeys = 50'000;
 constexpr uint64_t kMinimumCountedKeys = 1000;
 constexpr uint64_t kSamples = 1024;
 constexpr uint64_t kMinimumSamples = 16;
+// After so many disk reads, each branch gets only its minimum.
+constexpr uint64_t kMissesOfCounting = 64;
 
 std::size_t shared_bytes(std::string_view first, std::string_view second) {
   return common_prefix_bytes(first, second, first.size());
@@ -115,7 +118,8 @@ class LevelReader {
     std::string rest;
     ASHLAR_TRY(for_each_visible(names, [&](std::string_view key) {
       branch->is_nested |= key.find(place_.separator, branch->name.size()) != std::string::npos;
-      if (++branch->keys <= limit || !may_estimate) return true;
+      const bool is_slow = ReadBuffer::thread_misses() > first_miss_ + kMissesOfCounting;
+      if (++branch->keys <= (is_slow ? kMinimumCountedKeys : limit) || !may_estimate) return true;
       branch->is_exact = false;
       rest.assign(key).push_back('\0');
       return false;
@@ -124,8 +128,8 @@ class LevelReader {
     const auto view = call_.store.transaction().engine().current_view();
     const uint64_t samples = std::max(kSamples / level_.branches.size(), kMinimumSamples);
     for (const StoredRange& range : redis::stored_ranges_of(call_.database, rest, names.to)) {
-      ASHLAR_TRY_ASSIGN(const uint64_t keys,
-                        estimate_keys(*view, range, call_.store.now_ms(), samples));
+      ASHLAR_TRY_ASSIGN(const uint64_t keys, estimate_live_keys_in(*view, range.from, range.to,
+                                                                   call_.store.now_ms(), samples));
       branch->keys += keys;
     }
     return {};
@@ -134,6 +138,7 @@ class LevelReader {
   const redis::Call& call_;
   const KeyTreePlace place_;
   const redis::KeyFilter filter_;
+  const uint64_t first_miss_ = ReadBuffer::thread_misses();
   KeyLevel level_;
 };
 

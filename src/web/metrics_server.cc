@@ -129,6 +129,25 @@ void add_commands(const ServerState& server, MetricSet* metrics) {
                      "Execution time of all commands together, without their commits.");
 }
 
+void add_waits(const ServerState& server, MetricSet* metrics) {
+  Durations requests;
+  requests.add(server.counters.request_latencies, server.counters.request_ns);
+  metrics->histogram(
+      "request_duration_seconds", requests,
+      "Time from a request's receipt to its reply, with queueing, reads and commit.");
+  const ReadPool::Counters& disk = server.threads.fetches.counters;
+  metrics->counter("disk_reads_total", disk.reads, "Reads for requests that went to the disk.");
+  metrics->counter("disk_read_seconds_total", static_cast<double>(disk.nanoseconds) / 1e9,
+                   "Time that those reads took.");
+  metrics->gauge("disk_reads_pending", disk.pending_reads, "Reads that are queued or in flight.");
+  metrics->counter("writer_disk_reads_total", disk.writer_reads,
+                   "Disk reads for which a writer waited.");
+  metrics->counter("optimistic_runs_total", server.counters.optimistic_runs,
+                   "Attempts to run a long write on a worker.");
+  metrics->counter("optimistic_conflicts_total", server.counters.optimistic_conflicts,
+                   "Such attempts that were discarded because their data had changed.");
+}
+
 void add_outcomes(const redis::ServerCounters& counters, MetricSet* metrics) {
   Durations commits;
   commits.add(counters.commit_latencies, counters.commit_ns);
@@ -151,6 +170,7 @@ void add_server_metrics(const redis::ServerState& server, MetricSet* metrics) {
   server_metrics::add_clients(server, metrics);
   server_metrics::add_security(server, metrics);
   server_metrics::add_commands(server, metrics);
+  server_metrics::add_waits(server, metrics);
   server_metrics::add_outcomes(server.counters, metrics);
 }
 

@@ -158,6 +158,8 @@ def test_commands_errors_and_clients_are_counted(admin):  # noqa: F811
     assert scrape("error_replies_total") == 3
     assert scrape("command_duration_seconds_count") == scrape("commands_total") == 12
     assert scrape("commit_duration_seconds_count") == scrape("written_keys_total") == 10
+    assert scrape("request_duration_seconds_count") == 14
+    assert scrape("request_duration_seconds_sum") > scrape("commit_duration_seconds_sum")
     assert scrape("commit_duration_seconds_sum") > 0 and scrape("connected_clients") >= 2
     assert scrape("network_received_bytes_total") > 400 and scrape("network_sent_bytes_total") > 50
     assert "secret" not in scrape.text.lower()

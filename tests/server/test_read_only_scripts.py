@@ -17,6 +17,12 @@ def calls_of(client, name):
     return int(statistics.split(",")[0][len("calls="):])
 
 
+def wait_for_last_run(client):
+    """Only the run without a limit on its steps gets this far."""
+    wait_until(lambda: calls_of(client, "pubsub|numsub") > 100_000, 120)
+    assert calls_of(client, "get") == 1
+
+
 @pytest.mark.parametrize("in_exec", [False, True])
 def test_writes_go_on_while_a_script_reads_its_snapshot(start_server, in_exec):
     server = start_server("--lua-time-limit", 0)
@@ -26,8 +32,7 @@ def test_writes_go_on_while_a_script_reads_its_snapshot(start_server, in_exec):
     if in_exec:
         reader.pipeline([["MULTI"], request])
     reader.send(*(["EXEC"] if in_exec else request))
-    # The second run is the one without a limit on its steps.
-    wait_until(lambda: calls_of(client, "get") == 2)
+    wait_for_last_run(client)
     assert client("SET", "k", "new") == client("SCRIPT", "FLUSH") == "OK"
     assert client("EVAL", "return server.call('get', 'k')", 0) == b"new"
     assert client("EVAL_RO", "return server == redis and redis.call('get', 'k')", 0) == b"new"
@@ -56,7 +61,7 @@ def test_a_reading_script_can_be_killed(start_server):
     server = start_server("--lua-time-limit", 0)
     client, reader = server.connect(), server.connect()
     reader.send("EVAL_RO", WAITING, 1, "k")
-    wait_until(lambda: calls_of(client, "get") == 2)
+    wait_for_last_run(client)
     assert client("SCRIPT", "KILL") == "OK"
     reply = reader.read()
     assert isinstance(reply, Error) and "killed" in reply

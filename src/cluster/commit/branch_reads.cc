@@ -8,7 +8,9 @@
 #include "base/try.h"
 #include "cluster/commit/operations.h"
 #include "db/begun_commit.h"
+#include "env/read_ahead.h"
 #include "index/index_set.h"
+#include "txn/read_probes.h"
 #include "txn/transaction_state.h"
 #include "txn/written_string.h"
 #include "types/key.h"
@@ -115,7 +117,8 @@ Status read_edited_string(std::string_view operations, std::string_view head, En
 
 Status find_claims(const Request& request, const IndexSet& indexes, TransactionState& transaction,
                    Response* response) {
-  return for_each_write(request.operations, [&](const WriteSet::Write& write) -> Status {
+  std::vector<StoredRow> entries;  // one for each row of the response
+  ASHLAR_TRY(for_each_write(request.operations, [&](const WriteSet::Write& write) -> Status {
     if (write.kind != EntryKind::kSet || !indexes.covers(write.key)) return {};
     StoredValue document{write.value, write.expires_at_ms};
     std::string whole;
@@ -127,21 +130,36 @@ Status find_claims(const Request& request, const IndexSet& indexes, TransactionS
     ASHLAR_TRY(indexes.upkeep().collect(write.key, nullptr, &document, &changes));
     for (const EntryChange& change : changes.changes()) {
       if (!change.exclusive) continue;
-      ASHLAR_TRY_ASSIGN(const StoredRow old, read_row(transaction, change.key, true));
+      entries.push_back({std::string(change.key), std::string(change.value), change.expires_at_ms});
       response->rows.push_back(
           {.key = std::string(write.key),
            .value = std::string(change.key.substr(kEntriesBeginBytes)),
-           .exists = is_new_claim(old, change.value, change.expires_at_ms),
            .index = change.index->name(),
            .label = change.index->describe_values(change.key.substr(kEntriesBeginBytes))});
     }
     return {};
+  }));
+  ReadAhead ahead(entries.size(), [&](std::size_t i) {
+    probe_key(transaction.engine(), transaction.sequence(), entries[i].key, true);
   });
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    ahead.next();
+    ASHLAR_TRY_ASSIGN(const StoredRow old, read_row(transaction, entries[i].key, true));
+    response->rows[i].exists = is_new_claim(old, entries[i].value, entries[i].expiry);
+  }
+  return {};
 }
 
 Status find_owners(const Request& request, const IndexSet& indexes, TransactionState& transaction,
                    Response* response) {
+  ReadAhead ahead(request.keys.size() / 2, [&](std::size_t pair) {
+    if (const ListedIndex* const listed = indexes.find(request.keys[2 * pair])) {
+      probe_key(transaction.engine(), transaction.sequence(),
+                listed->index->entries_begin() + request.keys[2 * pair + 1], true);
+    }
+  });
   for (std::size_t at = 0; at + 1 < request.keys.size(); at += 2) {
+    ahead.next();
     const ListedIndex* const listed = indexes.find(request.keys[at]);
     if (listed == nullptr || !is_enforced(*listed)) continue;
     const std::string key = listed->index->entries_begin() + request.keys[at + 1];
@@ -186,7 +204,11 @@ Result<Response> serve_read(const Request& request, TransactionState& transactio
   Response response;
   if (request.verb == Verb::kGet) {
     std::size_t bytes = 0;
+    ReadAhead ahead(request.keys.size(), [&](std::size_t i) {
+      probe_key(transaction.engine(), transaction.sequence(), request.keys[i], !request.keys_only);
+    });
     for (const std::string& key : request.keys) {
+      ahead.next();
       if (bytes > kMaximumScannedBytes) break;
       ASHLAR_TRY_ASSIGN(response.rows.emplace_back(),
                         read_row(transaction, key, !request.keys_only));
@@ -204,6 +226,36 @@ Result<Response> serve_read(const Request& request, TransactionState& transactio
     ASHLAR_TRY(scan_index(request, indexes.find(request.keys[0]), transaction, &response));
   }
   return response;
+}
+
+SequenceNumber check_flushed_reads(const Request& request, const Engine& engine,
+                                   SequenceNumber since) {
+  const std::shared_ptr<const ReadView> view = engine.current_view();
+  const LatestState flushed(*view);
+  const bool has_passed =
+      flushed.has_commits_since(since) && ReadCheck(request, since).pass(flushed, nullptr).ok();
+  return has_passed ? flushed.last_sequence() : 0;
+}
+
+void probe_keys_and_writes(const Request& request, const TransactionState& transaction) {
+  std::vector<WriteSet::Write> writes;
+  const auto add = [&](const WriteSet::Write& write) {
+    if (write.kind != EntryKind::kDeleteRange && !is_system_key(write.key)) writes.push_back(write);
+    return Status();
+  };
+  const bool has_indexes = transaction.engine().write_rules() % 2 != 0;  // [ENG-4]
+  if (has_indexes && !for_each_write(request.operations, add).ok()) return;
+  const ReadProbe probe = [&](std::size_t i) {
+    if (i < writes.size()) return probe_set(transaction, writes[i].key, writes[i].value);
+    probe_key(transaction.engine(), transaction.sequence(), request.keys[i - writes.size()],
+              request.verb == Verb::kLock);
+  };
+  // Further pages would only push the first ones out of the buffer.
+  const std::size_t count = writes.size() + request.keys.size();
+  for (std::size_t next = 0; next < count;) {
+    next = prefetch_items(next, count, probe);
+    if (next < count && !ReadBuffer::current()->has_room_for_fetch()) return;
+  }
 }
 
 // An empty commit passes its gate and writes nothing.

@@ -31,4 +31,11 @@ Result<Response> serve_read(const Request& request, TransactionState& transactio
 // must hold.
 Status check_reads(const Request& request, Engine& engine, SequenceNumber since);
 
+// The part of check_reads() that needs the disk. Returns the commit up to which it has passed, or
+// 0.
+SequenceNumber check_flushed_reads(const Request& request, const Engine& engine,
+                                   SequenceNumber since);
+// Makes the reads of the request's keys and operations, as far as the thread's ReadBuffer has room.
+void probe_keys_and_writes(const Request& request, const TransactionState& transaction);
+
 }  // namespace ashlar::cluster

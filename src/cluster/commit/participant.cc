@@ -6,6 +6,7 @@
 
 #include "api/database_internals.h"
 #include "base/mutants.h"
+#include "base/no_wait.h"
 #include "base/try.h"
 #include "cluster/commit/branch_reads.h"
 #include "cluster/commit/coordinator.h"
@@ -15,7 +16,8 @@
 namespace ashlar::cluster {
 namespace {
 
-// A grant returns keys up to this size. The coordinator asks for the others when it needs them.
+// A grant returns cached keys up to this size. The coordinator asks for the others when it needs
+// them.
 constexpr std::size_t kPrefetchedBytes = std::size_t{256} << 10;
 
 bool conflict(const LockSet& first, const LockSet& second) {
@@ -24,6 +26,7 @@ bool conflict(const LockSet& first, const LockSet& second) {
 }
 
 void prefetch_rows(const Request& request, TransactionState& transaction, Response* response) {
+  const NoWaitScope no_wait;
   const ValueSizeLimit limit(0);
   std::size_t bytes = 0;
   for (const std::string& key : request.keys) {
@@ -64,16 +67,29 @@ Participant::Participant(Env& env, redis::Shard* shard, Coordinator* coordinator
   inbox_->wake_writer = std::move(hooks.wake_writer);
 }
 
-void Participant::receive(Request request, Respond respond) {
+void Participant::receive(Request request, Respond respond, std::shared_ptr<ReadBuffer> reads,
+                          SequenceNumber validated) {
   if (request.verb == Verb::kRenew) snapshots.renew(request.tokens, env_.monotonic_ns());
   if (request.verb == Verb::kRelease) snapshots.release(request.tokens);
   const bool is_urgent =
       request.verb != Verb::kRenew && !(request.verb == Verb::kRelease && request.may_wait);
   if (request.verb == Verb::kRenew || request.verb == Verb::kRelease)
     std::exchange(respond, [](const Response& /*response*/) {})({});
-  const auto call = std::make_shared<Call>(Call{std::move(request), std::move(respond)});
+  const auto call = std::make_shared<Call>(
+      Call{std::move(request), std::move(respond), std::move(reads), validated});
   if (!serves_ || !inbox_->post([this, call] { take(std::move(*call)); }, is_urgent))
     call->respond({Outcome::kLost});
+}
+
+SequenceNumber Participant::probe(const Request& request) const {
+  const redis::Shard::Lease lease = shard_.try_lease();
+  if (!lease) return 0;
+  if (const std::shared_ptr<const PinnedSnapshot> pinned = snapshots.find(request.snapshot))
+    return check_flushed_reads(request, shard_.engine(), pinned->state.sequence());
+  const TransactionState latest(shard_.engine(), {.read_only = true},
+                                &DatabaseInternals::indexes(shard_.database()));
+  probe_keys_and_writes(request, latest);
+  return 0;
 }
 
 Response Participant::read(const Request& request) const {
@@ -226,7 +242,8 @@ void Participant::grant_waiting() {
     if (request.locks.mode == LockMode::kBarrier && ASHLAR_MUTANT("cut-skips-wait"))
       obstacle = Obstacle::kNone;
     if (obstacle == Obstacle::kNone) {
-      Result<Response> granted = grant(request);
+      const ReadBuffer::Scope buffered(call->reads.get(), ReadBuffer::Waits::kCountedForWriter);
+      Result<Response> granted = grant(request, call->validated);
       call->respond(granted.ok() ? std::move(*granted) : Response::failure(granted.status()));
     } else if (obstacle == Obstacle::kLasting && !request.may_wait) {
       call->respond({Outcome::kBusy});
@@ -245,7 +262,7 @@ void Participant::grant_waiting() {
   }
 }
 
-Result<Response> Participant::grant(const Request& request) {
+Result<Response> Participant::grant(const Request& request, SequenceNumber validated) {
   const auto indexes = DatabaseInternals::indexes(shard_.database()).shared_set();
   Response response{.token = request.branch != 0 ? request.branch : new_token(),
                     .now_ms = transaction_->now_ms(),
@@ -266,7 +283,7 @@ Result<Response> Participant::grant(const Request& request) {
     const auto pinned = snapshots.find(request.snapshot);
     Status unchanged =
         pinned != nullptr
-            ? check_reads(request, shard_.engine(), pinned->state.sequence())
+            ? check_reads(request, shard_.engine(), std::max(validated, pinned->state.sequence()))
             : Status::conflict("a shard's leader has changed; run the transaction again");
     if (!unchanged.is(StatusCode::kConflict)) ASHLAR_TRY(unchanged);
     response.has_changed = !unchanged.ok();

@@ -15,6 +15,7 @@
 #include "cluster/commit/pinned_snapshots.h"
 #include "cluster/commit/watchers.h"
 #include "env/env.h"
+#include "env/read_buffer.h"
 #include "server/state/batch_partner.h"
 
 namespace ashlar::cluster {
@@ -53,7 +54,12 @@ class Participant final : public redis::BatchPartner {
 
   // --- Any thread ---
   // Does not wait. The verb is one of those up to kRelease.
-  void receive(Request request, Respond respond);
+  // After probe(), `reads` has its pages, and `validated` is its result.
+  void receive(Request request, Respond respond, std::shared_ptr<ReadBuffer> reads = {},
+               SequenceNumber validated = 0);
+  // Makes the reads that the writer will need for the request. May wait for the disk.
+  // Returns a commit up to which the reads that it names are unchanged, or 0.
+  SequenceNumber probe(const Request& request) const;
   // For the verbs that read. May wait for the disk.
   Response read(const Request& request) const;
   void note_serving(bool serves);
@@ -75,6 +81,8 @@ class Participant final : public redis::BatchPartner {
   struct Call {
     Request request;
     Respond respond;
+    std::shared_ptr<ReadBuffer> reads{};
+    SequenceNumber validated = 0;
     uint64_t arrival = 0;  // of a call that waits for locks
     uint64_t arrival_ns = 0;
   };
@@ -100,6 +108,7 @@ class Participant final : public redis::BatchPartner {
     uint64_t limit_ns = UINT64_MAX;  // that renewals do not extend
     uint64_t prepared_ns = 0;
     BranchName home{};
+    std::shared_ptr<ReadBuffer> reads{};  // of its prepare, which its apply repeats
   };
   struct Decision {
     std::vector<BranchName> unapplied;
@@ -116,7 +125,7 @@ class Participant final : public redis::BatchPartner {
   void end_branch(Token token, SequenceNumber written = 0);
   Branch* open_branch(Token token);
   void grant_waiting();
-  Result<Response> grant(const Request& request);
+  Result<Response> grant(const Request& request, SequenceNumber validated);
   Response pin(const Request& request);
   void attend_to_branches();
   void schedule(bool has_changed);
@@ -125,6 +134,7 @@ class Participant final : public redis::BatchPartner {
   // participant_commit.cc
   Status load_records(TransactionState& transaction);
   void begin_steps();
+  void share_reads(Step* step);
   Status begin_step(const Request& request);
   Status prepare(const Request& request, Branch* branch);
   Status decide(const Request& request);

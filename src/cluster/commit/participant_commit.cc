@@ -67,10 +67,19 @@ void Participant::begin_steps() {
   while (!queued_steps_.empty() && transaction_->held_bytes() <= room) {
     Step step = std::move(queued_steps_.front());
     queued_steps_.pop_front();
+    share_reads(&step);
+    const ReadBuffer::Scope buffered(step.reads.get(), ReadBuffer::Waits::kCountedForWriter);
     const Status begun = transaction_->all_or_nothing([&] { return begin_step(step.request); });
     begun.ok() ? steps_.push_back(std::move(step)) : step.respond(Response::failure(begun));
     if (is_alone_) return;
   }
+}
+
+void Participant::share_reads(Step* step) {
+  const auto found = branches_.find(step->request.branch);
+  if (found == branches_.end()) return;
+  if (step->request.verb == Verb::kPrepare) found->second.reads = step->reads;
+  if (step->request.verb == Verb::kApply) step->reads = found->second.reads;
 }
 
 Status Participant::begin_step(const Request& request) {

@@ -39,11 +39,12 @@ Status check_nested_locks(redis::Client& client, LockSet added) {
   redis::Route::Running& running = client.route.running;
   const auto* const locks = static_cast<const LockTable*>(running.locks);
   added.mode = running.writes ? LockMode::kExclusive : LockMode::kShared;
+  // An optimistic run passes the locks afterwards.
+  if (added.covers_shard) client.route.findings().uses_whole_shard = true;
   if (locks != nullptr && (added.covers_shard || !added.ids.empty()) &&
       !locks->is_unused(running.sequence) &&
       locks->check(added, running.sequence, running.is_in_batch) != LockTable::Verdict::kFree) {
     redis::Route::Findings& found = client.route.findings();
-    found.uses_whole_shard = found.uses_whole_shard || added.covers_shard;
     for (const LockId id : added.ids) {
       const auto at = std::ranges::lower_bound(found.slots, static_cast<int>(id));
       if (at == found.slots.end() || *at != static_cast<int>(id))

@@ -347,10 +347,10 @@ void add_part_commands(redis::CommandTable* table) {
       redis::kPeersOnly | redis::kAdmin | redis::kNoMulti | redis::kNoScript;
   constexpr redis::CommandFlags kScan = kPart | redis::kRead | redis::kSlow;
   table->add("cluster",
-             {{"ash.part|rows", -7, kScan, "@ashlar", kNoKeys, run::rows,
+             {{"ash.part|rows", -7, kScan | redis::kQuery, "@ashlar", kNoKeys, run::rows,
                "Internal: returns a batch of a query's rows."},
-              {"ash.part|change", -6, kPart | redis::kWrite | redis::kSlow, "@ashlar", kNoKeys,
-               run::change, "Internal: updates or deletes chosen documents."},
+              {"ash.part|change", -6, kPart | redis::kWrite | redis::kSlow | redis::kQuery,
+               "@ashlar", kNoKeys, run::change, "Internal: updates or deletes chosen documents."},
               {"ash.part|slot", -3, kScan, "@ashlar", kNoKeys, run::slot_keys,
                "Internal: counts or lists the keys of a slot."},
               {"ash.part|backup", 2, kScan, "@ashlar", kNoKeys, with_view(run::backup),

@@ -363,9 +363,7 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
 void SlotRouter::confirm(redis::ClientPointer client) {
   const auto hand_back = [client](bool is_confirmed) {
     if (is_confirmed) client->route.confirmed.push_back(client->route.confirming);
-    client->destination = redis::Place::kLoop;
-    client->home->put(redis::return_notice(*client));
-    client->home->ring();
+    redis::return_to_loop(*client);
   };
   const std::shared_ptr<Replica> replica = view_.find(client->route.confirming);
   replica == nullptr ? hand_back(false) : replica->confirm_lead(hand_back);

@@ -4,22 +4,30 @@
 #include <utility>
 
 #include "base/no_wait.h"
+#include "cluster/commit/operations.h"
 #include "read/value_size_limit.h"
+#include "server/run/read_misses.h"
 
 namespace ashlar::cluster {
 namespace {
 
 constexpr std::size_t kCallThreads = 16;
 
-// Nullopt if that needs the disk or much memory.
-std::optional<Response> read_at_once(const Replica& replica, const Request& request) {
-  constexpr std::size_t kFewKeys = 16;
-  if (request.verb != Verb::kGet || request.keys.size() > kFewKeys) return std::nullopt;
-  const NoWaitScope no_wait;
-  const ValueSizeLimit limit(0);
-  Response response = replica.participant.read(request);
-  if (no_wait.was_refused() || limit.was_exceeded()) return std::nullopt;
-  return response;
+bool reads_in_writer(const Request& request) {
+  if (request.verb == Verb::kPrepare || request.verb == Verb::kDecide)
+    return !request.operations.empty();
+  return (request.verb == Verb::kLock || request.verb == Verb::kWatch) &&
+         (!request.keys.empty() || !request.ranges.empty());
+}
+
+// Whether an event loop has the time for its reads.
+bool is_small(const Request& request) {
+  constexpr std::size_t kFewKeys = 128;
+  constexpr std::size_t kFewOperationBytes = std::size_t{16} << 10;
+  if (request.keys.size() > kFewKeys || request.operations.size() > kFewOperationBytes)
+    return false;
+  return request.ranges.empty() || (request.verb == Verb::kScan && request.limit <= kFewKeys &&
+                                    is_collection_record(request.ranges[0].from));
 }
 
 }  // namespace
@@ -28,10 +36,10 @@ void CallService::open(const ClusterView* view, Dialer* dialer) {
   view_ = view;
   const redis::ServerParts& parts = view->context.parts;
   backups_ = std::make_unique<ShardBackups>(view);
-  pool_ = std::make_unique<WorkerPool>(
-      &parts.server.threads.timers,
-      WorkerPool::Options{
-          .thread_name = "ashlar-calls", .concurrency = 2, .maximum_threads = kCallThreads});
+  pool_ = std::make_unique<WorkerPool>(&parts.server.threads.timers,
+                                       WorkerPool::Options{.thread_name = "ashlar-calls",
+                                                           .concurrency = kCallThreads,
+                                                           .maximum_threads = kCallThreads});
   loops_.resize(parts.loops.size());
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     Loop& loop = loops_[i];
@@ -89,18 +97,58 @@ void CallService::serve(Loop& loop, const CallHub::Caller& from, std::string_vie
   Respond respond = [&carrier, answer](Response response) {
     carrier.post([answer, response = std::move(response)] { answer(response); });
   };
-  if (request->verb < Verb::kGet)
+  if (request->verb < Verb::kGet && !reads_in_writer(*request))
     return replica->participant.receive(std::move(*request), std::move(respond));
   if (request->verb >= Verb::kBeginBackup) return backups_->serve(replica, *request, respond);
-  if (const std::optional<Response> response = read_at_once(*replica, *request))
-    return answer(*response);
-  const auto read = [&loop, replica, asked = std::move(*request), respond = std::move(respond)] {
-    respond(replica->participant.read(asked));
+  const auto reading = std::make_shared<ReadingCall>(
+      ReadingCall{from, replica, std::move(*request), std::move(respond)});
+  is_small(reading->request) ? read_on_loop(loop, reading) : read_on_worker(loop, reading);
+}
+
+std::optional<Response> CallService::read(ReadingCall& call) const {
+  const bool is_probe = call.request.verb < Verb::kGet;
+  const ReadBuffer::Scope buffered(
+      &view_->context.server.threads.fetches, call.reads.get(),
+      is_probe ? ReadBuffer::Waits::kKept : ReadBuffer::Waits::kCounted);
+  if (!is_probe) return call.replica->participant.read(call.request);
+  call.validated = call.replica->participant.probe(call.request);
+  return std::nullopt;
+}
+
+void CallService::read_on_loop(Loop& loop, const std::shared_ptr<ReadingCall>& call) {
+  const uint64_t misses = ReadBuffer::thread_misses();
+  std::optional<Response> response;
+  bool is_large = false;
+  {
+    const NoWaitScope no_wait;
+    const ValueSizeLimit limit(0);
+    response = read(*call);
+    is_large = limit.was_exceeded();
+  }
+  if (!is_large && ReadBuffer::thread_misses() == misses) {
+    return response ? call->from.send(CallHub::Frame::kReply, response->encode())
+                    : call->send_to_writer();
+  }
+  if (is_large || call->reads->miss_count() == 0 || ++call->fetches > redis::kMaximumFetches)
+    return read_on_worker(loop, call);
+  call->reads->fetch([this, &loop, call] {
+    loop.hub->post([this, &loop, call] {
+      if (!loop.hub->is_stopped()) read_on_loop(loop, call);
+    });
+  });
+}
+
+void CallService::read_on_worker(Loop& loop, const std::shared_ptr<ReadingCall>& call) {
+  const auto task = [this, &loop, call] {
+    std::optional<Response> response = read(*call);
+    if (!response) return call->send_to_writer();
+    call->respond(std::move(*response));
     loop.hub->post([&loop] {
       if (!loop.hub->is_stopped()) loop.reads.release(ReplyPacer::kUnknown);
     });
   };
-  loop.reads.run(from, ReplyPacer::kUnknown, [this, read] { pool_->submit(read); });
+  if (call->request.verb < Verb::kGet) return pool_->submit(task);
+  loop.reads.run(call->from, ReplyPacer::kUnknown, [this, task] { pool_->submit(task); });
 }
 
 }  // namespace ashlar::cluster

@@ -34,7 +34,27 @@ class CallService final : public Messenger {
     ReplyPacer reads;
   };
 
+  // A call that reads, by itself or later in the writer.
+  struct ReadingCall {
+    void send_to_writer() {
+      replica->participant.receive(std::move(request), std::move(respond), std::move(reads),
+                                   validated);
+    }
+
+    CallHub::Caller from;
+    std::shared_ptr<Replica> replica;
+    Request request;
+    Respond respond;
+    std::shared_ptr<ReadBuffer> reads = std::make_shared<ReadBuffer>();
+    SequenceNumber validated = 0;
+    unsigned fetches = 0;
+  };
+
   void serve(Loop& loop, const CallHub::Caller& from, std::string_view payload);
+  void read_on_loop(Loop& loop, const std::shared_ptr<ReadingCall>& call);
+  void read_on_worker(Loop& loop, const std::shared_ptr<ReadingCall>& call);
+  // Nullopt for a call that goes on to the writer.
+  std::optional<Response> read(ReadingCall& call) const;
 
   const ClusterView* view_ = nullptr;
   std::vector<Loop> loops_;

@@ -226,6 +226,11 @@ bool GatewayRouter::has_copy_of(std::string_view name) const {
   });
 }
 
+void GatewayRouter::probe(const Client& client, redis::Store& store) const {
+  if (!client.route.is_forwarded || !client.route.running.is_wrapped) return;
+  store.probe_record(static_cast<const ForwardedClient&>(client).forwarded.id.receipt_key());
+}
+
 Status GatewayRouter::run(redis::Call& call, const std::function<bool()>& was_cut_short) {
   return WrappedRun(call, was_cut_short).run(view());
 }

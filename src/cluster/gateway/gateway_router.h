@@ -18,6 +18,7 @@ class GatewayRouter final : public SlotRouter {
   Status check_nested(redis::Session& session, const redis::Command& command,
                       redis::Arguments arguments) const override;
   Status run(redis::Call& call, const std::function<bool()>& was_cut_short) override;
+  void probe(const redis::Client& client, redis::Store& store) const override;
   bool has_copy_of(std::string_view name) const override;
   void serve(redis::ClientPointer client, std::size_t loop) override {
     gateway_.serve(std::move(client), loop);

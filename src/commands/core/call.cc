@@ -145,9 +145,11 @@ Status run_nested(const Call& outer, const Command& command, Arguments args, int
   if (status.ok() && outer.session.observer != nullptr) outer.session.observer->note_nested(call);
   if (status.ok()) status = run_atomically(call);
   outer.allowance().restore_memory_used(memory_used);
-  command.counters.calls.fetch_add(1, std::memory_order_relaxed);
+  // After kBusy the request runs again.
+  const bool counts = !status.is(StatusCode::kBusy) && outer.session.nested_calls.is_new();
+  if (counts) command.counters.calls.fetch_add(1, std::memory_order_relaxed);
   if (status.ok()) return {};
-  command.counters.failed.fetch_add(1, std::memory_order_relaxed);
+  if (counts) command.counters.failed.fetch_add(1, std::memory_order_relaxed);
   if (!is_command_error(status)) return status;
   const std::string text = outer.session.error_text(status);
   if (outer.session.nested_errors.size() < kMaximumNestedErrors) {

@@ -59,6 +59,9 @@ enum CommandFlag : CommandFlags {
   kCommitsAside = 1ULL << 19,  // changes data from a worker, outside the writer
   kAfterBatch = 1ULL << 20,    // outside MULTI, waits for the commit of the client's writes
   kOffLoop = 1ULL << 42,       // usually short, but starts on a worker instead of an event loop
+  // With kSlow: it may take microseconds or minutes. A long write leaves the writer, and a short
+  // read gives up its worker while it waits for the disk.
+  kQuery = 1ULL << 45,
 
   // Where it is allowed.
   kNoMulti = 1ULL << 21,          // is refused inside MULTI; implies kNoScript
@@ -168,6 +171,8 @@ struct Command : CommandSpec {
   Categories categories = 0;
   bool begins_with_key = false;  // its first argument is a key
   bool has_single_key = false;   // its first argument is its only key
+  // It works on the keys that it names and has no effect outside its Call, so it can be probed.
+  bool uses_only_store = false;
   bool is_subcommand = false;
   std::vector<const Command*> subcommands;
   Handler coordinator;  // see kFansOut

@@ -125,6 +125,10 @@ void CommandTable::declare(std::string_view group, CommandSpec spec) {
                             leading.search == KeySpec::Search::kRange && leading.first == 1;
   command.has_single_key =
       command.begins_with_key && leading.last == 1 && further.search == KeySpec::Search::kNone;
+  command.uses_only_store =
+      leading.resource == KeySpec::Resource::kKey && leading.search != KeySpec::Search::kPrefix &&
+      command.has(kRead | kWrite) &&
+      !command.has(kScript | kSlow | kAdmin | kWriterThread | kOffLoop | kUnsupported);
   if (command.is_subcommand) add_to_container(command);
 }
 

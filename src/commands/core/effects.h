@@ -51,6 +51,13 @@ struct Effects {
     messages.push_back({std::string(event), std::string(key.name), false, 0, type, key.database});
     bytes += messages.back().bytes();
   }
+  void append(const Effects& other) {
+    for (const Message& message : other.messages) {
+      messages.push_back(message);
+      bytes += message.bytes();
+    }
+    has_flush = has_flush || other.has_flush;
+  }
   // Discards all messages but the first `count`.
   void truncate(std::size_t count) {
     for (; messages.size() > count; messages.pop_back()) bytes -= messages.back().bytes();

@@ -19,9 +19,9 @@ class LatencyHistogram {
   // The bucket has the durations below this, and not below the bound of the one before.
   static constexpr uint64_t bound_ns(std::size_t bucket) { return uint64_t{1024} << bucket; }
 
-  void add(uint64_t duration_ns) {
+  void add(uint64_t duration_ns, uint64_t count = 1) {
     const std::size_t bucket = std::bit_width(duration_ns / bound_ns(0));
-    counts_[std::min(bucket, kBuckets - 1)].fetch_add(1, std::memory_order_relaxed);
+    counts_[std::min(bucket, kBuckets - 1)].fetch_add(count, std::memory_order_relaxed);
   }
   uint64_t count(std::size_t bucket) const {
     return counts_[bucket].load(std::memory_order_relaxed);

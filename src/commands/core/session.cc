@@ -32,6 +32,14 @@ std::string Session::error_text(const Status& status) const {
   return write_error(std::move(error));
 }
 
+// SplitMix64 (Steele et al., 2014).
+uint64_t Session::random() {
+  uint64_t bits = random_state += 0x9e3779b97f4a7c15;
+  bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
+  bits = (bits ^ (bits >> 27)) * 0x94d049bb133111eb;
+  return bits ^ (bits >> 31);
+}
+
 void Session::discard() {
   BatchState fresh;
   fresh.database = database;

@@ -132,6 +132,19 @@ class ReadTracker {
   virtual void note_read(const Call& call) = 0;
 };
 
+// Lets an effect that cannot be undone happen once, however often its request is attempted.
+struct OncePerRequest {
+  // False if an earlier attempt has come as far.
+  bool is_new() {
+    if (++in_attempt <= done) return false;
+    done = in_attempt;
+    return true;
+  }
+
+  uint64_t in_attempt = 0;
+  uint64_t done = 0;
+};
+
 enum class ReplyMode : unsigned char { kOn, kOff, kSkipNext, kSkipThis };
 
 // Threads: the one that runs the client's commands at the time.
@@ -157,6 +170,21 @@ struct Session : BatchState {
   const NestedGuard* guard = nullptr;        // null: none
   const AccessGuard* access = nullptr;       // null: none
   const NestedObserver* observer = nullptr;  // of the running request; null: none
+  OncePerRequest nested_calls;
+  OncePerRequest log_lines;
+  uint64_t request_seed = random_number();
+  uint64_t random_state = request_seed;
+
+  // Each attempt of a request gets the same numbers, so that it needs the same pages.
+  uint64_t random();
+  void begin_attempt() {
+    nested_calls.in_attempt = log_lines.in_attempt = 0;
+    random_state = request_seed;
+  }
+  void end_request() {
+    nested_calls = log_lines = {};
+    random_state = ++request_seed;
+  }
 
   bool is_in_multi() const { return queue != nullptr; }
   // The text of an error reply, without keys that its user may not read.

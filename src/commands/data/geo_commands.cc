@@ -5,6 +5,7 @@
 #include <charconv>
 #include <string>
 
+#include "commands/core/probes.h"
 #include "commands/data/families.h"
 #include "commands/data/sorted_set_commands.h"
 #include "resp/numbers.h"
@@ -45,7 +46,9 @@ template <bool kAsGeohash>
 Status locate_members(Call& call) {
   ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(call.store, call.key(1)));
   call.reply.array(call.args.size() - 2);
+  auto ahead = members_ahead(set.collection(), call.args.subspan(2));
   for (const std::string_view name : call.args.subspan(2)) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const std::optional<Point> point, point_of_member(set, name));
     if (kAsGeohash) {
       point ? call.reply.bulk(geohash_of(*point)) : call.reply.null();

@@ -7,6 +7,7 @@
 
 #include "commands/core/call.h"
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "commands/data/families.h"
 #include "commands/data/member_walks.h"
 #include "resp/numbers.h"
@@ -32,7 +33,9 @@ Result<int64_t> set_fields(const Call& call) {
   if (call.args.size() % 2 != 0) return arity_error(call.command.name);
   ASHLAR_TRY_ASSIGN(Hash hash, open_for_writing(call));
   int64_t added = 0;
+  auto ahead = members_ahead(hash.collection(), call.args.subspan(2), 2);
   for (std::size_t at = 2; at < call.args.size(); at += 2) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool is_new, hash.put_member(call.args[at], call.args[at + 1]));
     added += is_new ? 1 : 0;
   }
@@ -63,7 +66,9 @@ Status hsetnx(Call& call) {
 Status hget(Call& call) {
   ASHLAR_TRY_ASSIGN(Hash hash, open_hash(call));
   std::string value;
+  auto ahead = members_ahead(hash.collection(), call.args.subspan(2));
   for (const std::string_view field : call.args.subspan(2)) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(field, &value));
     found ? call.reply.bulk(value) : call.reply.null();
     ASHLAR_TRY(call.keep_going());
@@ -79,7 +84,9 @@ Status hmget(Call& call) {
 Status hdel(Call& call) {
   ASHLAR_TRY_ASSIGN(Hash hash, open_for_writing(call));
   int64_t removed = 0;
+  auto ahead = members_ahead(hash.collection(), call.args.subspan(2));
   for (const std::string_view field : call.args.subspan(2)) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool existed, hash.erase_member(field));
     removed += existed ? 1 : 0;
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "commands/data/deadlines.h"
 #include "commands/data/hash_commands.h"
 
@@ -147,7 +148,9 @@ Status hexpire(Call& call) {
   if (has_several) return command_error("ERR Multiple condition flags specified");
   DeadlineChange change(call, &hash, at_ms);
   call.reply.array(fields.size());
+  auto ahead = members_ahead(hash.collection(), fields);
   for (const std::string_view field : fields) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> current_ms, find_deadline(hash, field));
     if (!current_ms || !meets(condition, at_ms, *current_ms)) {
       call.reply.integer(current_ms ? kNotAllowed : kNoField);
@@ -164,7 +167,9 @@ Status hpersist(Call& call) {
   ASHLAR_TRY_ASSIGN(const Arguments fields, listed_fields(call));
   DeadlineChange change(call, &hash, 0);
   call.reply.array(fields.size());
+  auto ahead = members_ahead(hash.collection(), fields);
   for (const std::string_view field : fields) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(field, nullptr));
     ASHLAR_TRY_ASSIGN(const bool had_deadline, found ? change.apply(field) : false);
     call.reply.integer(had_deadline ? kChanged : (found ? kNoDeadline : kNoField));
@@ -178,7 +183,9 @@ Status httl(Call& call) {
   ASHLAR_TRY_ASSIGN(const Arguments fields, listed_fields(call));
   const uint64_t base_ms = kFormat.is_relative ? call.store.now_ms() : 0;
   call.reply.array(fields.size());
+  auto ahead = members_ahead(hash.collection(), fields);
   for (const std::string_view field : fields) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> at_ms, find_deadline(hash, field));
     if (!at_ms || *at_ms == 0) {
       call.reply.integer(at_ms ? kNoDeadline : kNoField);
@@ -195,7 +202,9 @@ Status get_and_change(Call& call, Hash& hash, Arguments fields, std::optional<ui
   DeadlineChange change(call, &hash, at_ms.value_or(0));
   std::string value;
   call.reply.array(fields.size());
+  auto ahead = members_ahead(hash.collection(), fields);
   for (const std::string_view field : fields) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(field, &value));
     found ? call.reply.bulk(value) : call.reply.null();
     if (found && at_ms) ASHLAR_TRY(change.apply(field).status());
@@ -257,7 +266,9 @@ Status hsetex(Call& call) {
   }
   const bool sets_deadline = at_ms.value_or(0) != 0;
   DeadlineChange change(call, &hash, at_ms.value_or(0));
+  auto ahead = members_ahead(hash.collection(), pairs, 2);
   for (std::size_t at = 0; at < pairs.size(); at += 2) {
+    ahead.next();
     ASHLAR_TRY(hash.put_member(pairs[at], pairs[at + 1], at_ms.has_value()).status());
     if (sets_deadline) ASHLAR_TRY(change.apply(pairs[at]).status());
   }

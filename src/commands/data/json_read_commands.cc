@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "commands/core/probes.h"
 #include "commands/data/json_commands.h"
 #include "commands/data/json_document.h"
 #include "commands/data/json_output.h"
@@ -104,7 +105,9 @@ Status get_many(Call& call) {
   Budget budget(call.allowance());
   ASHLAR_TRY_ASSIGN(const Path path, Path::parse(call.args.back(), &budget));
   call.reply.array(call.args.size() - 2);
+  auto ahead = keys_ahead(call, call.args.subspan(1, call.args.size() - 2), true);
   for (std::size_t at = 1; at + 1 < call.args.size(); ++at) {
+    ahead.next();
     const MemoryScope scope(call.allowance());
     Document document(call.store, call.key(at), &budget);
     Result<bool> found = document.load();

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "commands/data/json_commands.h"
 #include "commands/data/json_document.h"
 #include "document/json_merge.h"
@@ -101,7 +102,9 @@ Status merge(Call& call) {
 Status set_many(Call& call) {
   if (call.args.size() % 3 != 1) return arity_error(call.command.name);
   Budget budget(call.allowance());
+  auto ahead = keys_ahead(call, call.args.subspan(1), true, 3);
   for (std::size_t at = 1; at < call.args.size(); at += 3) {
+    ahead.next();
     const MemoryScope scope(call.allowance());
     ASHLAR_TRY(set_value(call, at, SetMode::kAlways, &budget).status());
     notify(call, kDocumentEvent, call.command.name, call.key(at));

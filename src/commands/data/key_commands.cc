@@ -3,6 +3,7 @@
 
 #include "commands/core/call.h"
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "commands/data/families.h"
 #include "types/collection.h"
 
@@ -11,7 +12,12 @@ namespace {
 
 Status del(Call& call) {
   int64_t deleted = 0;
+  ReadAhead ahead(call.args.size() - 1, [&](std::size_t i) {
+    call.store.probe(call.key(1 + i), false);
+    call.store.probe_put(call.key(1 + i), {});
+  });
   for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool found, call.store.exists(call.key(i)));
     if (!found) continue;
     ASHLAR_TRY(call.store.erase(call.key(i)));
@@ -24,7 +30,9 @@ Status del(Call& call) {
 
 Status exists(Call& call) {
   int64_t count = 0;
+  auto ahead = keys_ahead(call, call.args.subspan(1), false);
   for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool found, call.store.exists(call.key(i)));
     count += found;
   }

@@ -9,6 +9,7 @@
 
 #include "commands/core/call.h"
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "commands/data/key_commands.h"
 #include "types/hash.h"
 #include "types/list.h"
@@ -83,26 +84,32 @@ Status check_sort_in_cluster(Arguments args) {
 
 // The value that a pattern of BY or GET names: "#" is the element, "a*b" a string, and "a*b->f" a
 // field of a hash. Nullopt if it is absent or has another type.
-Result<std::optional<std::string>> look_up(const Call& call, std::string_view pattern,
+Result<std::optional<std::string>> look_up(Store& store, int database, std::string_view pattern,
                                            std::string_view element) {
   using Value = std::optional<std::string>;
   if (pattern == "#") return Value(element);
-  ASHLAR_TRY(call.allowance().spend(pattern.size() / kSortedBytesPerStep));
+  ASHLAR_TRY(store.allowance().spend(pattern.size() / kSortedBytesPerStep));
   const std::size_t star = pattern.find('*');
   if (star == std::string_view::npos) return Value();
   const std::size_t arrow = pattern.find("->", star);
   const bool has_field = arrow != std::string_view::npos && arrow + 2 < pattern.size();
   std::string name(has_field ? pattern.substr(0, arrow) : pattern);
-  const Key key{call.database, name.replace(star, 1, element)};
+  const Key key{database, name.replace(star, 1, element)};
   Object object;
-  ASHLAR_TRY(call.store.load(key, &object));
+  ASHLAR_TRY(store.load(key, &object));
   if (object.type != (has_field ? KeyType::kHash : KeyType::kString)) return Value();
   if (!has_field) return Value(std::move(object.value));
-  ASHLAR_TRY_ASSIGN(Collection fields, Collection::open(call.store, key, object));
+  ASHLAR_TRY_ASSIGN(Collection fields, Collection::open(store, key, object));
   ASHLAR_TRY_ASSIGN(Hash hash, Hash::open(std::move(fields)));
   std::string value;
   ASHLAR_TRY_ASSIGN(const bool found, hash.get_member(pattern.substr(arrow + 2), &value));
   return found ? Value(std::move(value)) : Value();
+}
+
+void probe_pattern(const Call& call, std::string_view pattern, std::string_view element) {
+  probe_with_trial(call.store, [&](Store& trial) {
+    static_cast<void>(look_up(trial, call.database, pattern, element).ok());
+  });
 }
 
 // The part of `size` elements that LIMIT selects.
@@ -160,7 +167,8 @@ Result<double> score_of(const std::string& text) {
 
 Status weigh(const Call& call, const SortOptions& options, Row* row) {
   if (options.alphabetic && !options.by) return {};
-  ASHLAR_TRY_ASSIGN(auto weight, look_up(call, options.by.value_or("#"), row->element));
+  ASHLAR_TRY_ASSIGN(auto weight,
+                    look_up(call.store, call.database, options.by.value_or("#"), row->element));
   if (!weight) return {};
   if (!options.alphabetic) {
     ASHLAR_TRY_ASSIGN(row->score, score_of(*weight));
@@ -171,9 +179,20 @@ Status weigh(const Call& call, const SortOptions& options, Row* row) {
   return {};
 }
 
+Status weigh_all(const Call& call, const SortOptions& options, std::span<Row> rows) {
+  ReadAhead ahead(rows.size(), [&](std::size_t i) {
+    probe_pattern(call, options.by.value_or("#"), rows[i].element);
+  });
+  for (Row& row : rows) {
+    ahead.next();
+    ASHLAR_TRY(weigh(call, options, &row));
+  }
+  return {};
+}
+
 // Sorts the rows, and keeps those in the window.
 Status sort_rows(const Call& call, const SortOptions& options, std::vector<Row>* rows) {
-  for (Row& row : *rows) ASHLAR_TRY(weigh(call, options, &row));
+  ASHLAR_TRY(weigh_all(call, options, *rows));
   ASHLAR_TRY(call.allowance().spend(rows->size() * std::bit_width(rows->size()) / 2));
   const auto is_less = [&](const Row& a, const Row& b) {
     if (options.alphabetic && options.by) return a.weight < b.weight;
@@ -213,9 +232,14 @@ Result<std::vector<Row>> select_rows(const Call& call, SortOptions options) {
 template <typename Emit>
 Status for_each_output(const Call& call, const SortOptions& options, const std::vector<Row>& rows,
                        const Emit& emit) {
+  ReadAhead ahead(rows.size(), [&](std::size_t i) {
+    for (const std::string_view pattern : options.gets)
+      probe_pattern(call, pattern, rows[i].element);
+  });
   for (const Row& row : rows) {
+    ahead.next();
     for (const std::string_view pattern : options.gets) {
-      ASHLAR_TRY_ASSIGN(const auto value, look_up(call, pattern, row.element));
+      ASHLAR_TRY_ASSIGN(const auto value, look_up(call.store, call.database, pattern, row.element));
       ASHLAR_TRY(emit(value));
       ASHLAR_TRY(call.keep_going());
     }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "resp/numbers.h"
 #include "types/hash.h"
 
@@ -32,7 +33,7 @@ Status visit_with_repeats(const Call& call, Members& collection, uint64_t count,
   if (count > call.reply.remaining() / kSmallestElementBytes) return refuse_count();
   if (count < collection.size()) {
     for (; count > 0; --count) {
-      ASHLAR_TRY(collection.random_member(random_number(), visit));
+      ASHLAR_TRY(collection.random_member(call.session.random(), visit));
       ASHLAR_TRY(call.keep_going());
     }
     return {};
@@ -43,7 +44,7 @@ Status visit_with_repeats(const Call& call, Members& collection, uint64_t count,
     return charge_string(call, name.size() + members.back().second.size());
   }));
   for (; count > 0; --count) {
-    const auto& [name, value] = members[random_number() % members.size()];
+    const auto& [name, value] = members[call.session.random() % members.size()];
     ASHLAR_TRY(visit(name, value));
     ASHLAR_TRY(call.keep_going());
   }
@@ -53,7 +54,7 @@ Status visit_with_repeats(const Call& call, Members& collection, uint64_t count,
 // `count` is at most the size.
 template <typename Members>
 Status visit_distinct(const Call& call, Members& collection, uint64_t count, const Visit& visit) {
-  if (count == 1) return collection.random_member(random_number(), visit);
+  if (count == 1) return collection.random_member(call.session.random(), visit);
   std::unordered_set<std::string> drawn;
   const Visit visit_if_new = [&](std::string_view name, std::string_view value) -> Status {
     if (!drawn.emplace(name).second) return {};
@@ -62,7 +63,7 @@ Status visit_distinct(const Call& call, Members& collection, uint64_t count, con
   };
   if (count <= collection.size() / kScannedPerDraw) {
     for (uint64_t draws = count * kDrawsPerMember; draws > 0 && drawn.size() < count; --draws) {
-      ASHLAR_TRY(collection.random_member(random_number(), visit_if_new));
+      ASHLAR_TRY(collection.random_member(call.session.random(), visit_if_new));
       ASHLAR_TRY(call.keep_going());
     }
   }
@@ -72,7 +73,7 @@ Status visit_distinct(const Call& call, Members& collection, uint64_t count, con
   uint64_t candidates = collection.size() - drawn.size();
   return visit_all(call, collection, [&](std::string_view name, std::string_view value) -> Status {
     if (wanted == 0 || (!drawn.empty() && drawn.contains(std::string(name)))) return {};
-    if (random_number() % candidates-- >= wanted) return {};
+    if (call.session.random() % candidates-- >= wanted) return {};
     --wanted;
     return visit(name, value);
   });
@@ -164,10 +165,47 @@ std::size_t MemberList::finish() {
   return count_;
 }
 
+Status visit_for_lookups(Collection& set, std::span<Collection* const> others,
+                         const VisitWhile& visit) {
+  constexpr std::size_t kProbedSets = 4;  // few members get further
+  constexpr std::size_t kFirstChunk = 128;
+  constexpr std::size_t kMaximumChunkBytes = std::size_t{256} << 10;
+  const EntryRange members = set.members();
+  std::vector<std::pair<std::string, std::string>> chunk;
+  auto at = members.begin();
+  for (std::size_t count = kFirstChunk; at != members.end();) {
+    if (others.empty() || !ReadBuffer::is_cold()) {
+      ASHLAR_TRY_ASSIGN(const bool goes_on, visit((*at).key, (*at).value));
+      if (!goes_on) return {};
+      ++at;
+      continue;
+    }
+    chunk.clear();
+    for (std::size_t bytes = 0;
+         at != members.end() && chunk.size() < count && bytes < kMaximumChunkBytes; ++at) {
+      chunk.emplace_back((*at).key, (*at).value);
+      bytes += sizeof(chunk[0]) + (*at).key.size();
+    }
+    count = 4 * chunk.size();
+    ReadAhead ahead(chunk.size(), [&](std::size_t i) {
+      for (Collection* const other : others.first(std::min(others.size(), kProbedSets)))
+        other->probe_member(chunk[i].first);
+    });
+    for (const auto& [name, value] : chunk) {
+      ahead.next();
+      ASHLAR_TRY_ASSIGN(const bool goes_on, visit(name, value));
+      if (!goes_on) return {};
+    }
+  }
+  return members.status();
+}
+
 Status remove_members(Call& call, KeyType type) {
   ASHLAR_TRY_ASSIGN(Collection collection, Collection::open(call.store, call.key(1), type));
   int64_t removed = 0;
+  auto ahead = members_ahead(collection, call.args.subspan(2));
   for (const std::string_view name : call.args.subspan(2)) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool existed, collection.erase_member(name));
     removed += existed ? 1 : 0;
   }
@@ -196,10 +234,11 @@ Status reply_random_member(const Call& call, Members& collection) {
     call.reply.null();
     return {};
   }
-  return collection.random_member(random_number(), [&](std::string_view name, std::string_view) {
-    call.reply.bulk(name);
-    return Status();
-  });
+  return collection.random_member(call.session.random(),
+                                  [&](std::string_view name, std::string_view) {
+                                    call.reply.bulk(name);
+                                    return Status();
+                                  });
 }
 
 Status pick_member(Call& call, KeyType type) {

@@ -66,4 +66,10 @@ Status pick_member(Call& call, KeyType type);
 // HSCAN and SSCAN.
 Status scan_page(Call& call, KeyType type);
 
+// Visits the members of `set` until `visit` returns false, and prefetches their records in
+// `others`.
+using VisitWhile = std::function<Result<bool>(std::string_view name, std::string_view value)>;
+Status visit_for_lookups(Collection& set, std::span<Collection* const> others,
+                         const VisitWhile& visit);
+
 }  // namespace ashlar::redis::member_walks

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "commands/core/probes.h"
 #include "commands/core/session.h"
 #include "commands/data/query_commands.h"
 #include "commands/data/query_kept_rows.h"
@@ -212,7 +213,9 @@ Status finish_upsert(const Call& call, const Query& query, const JsonUpdate& upd
 Status update_matches(const Call& call, Query& query) {
   ASHLAR_TRY_ASSIGN(const JsonUpdate update, parse_query_update(call, query));
   ASHLAR_TRY_ASSIGN(const std::vector<std::string> keys, matching_keys(call, query));
+  ReadAhead ahead(keys.size(), [&](std::size_t i) { call.store.probe({0, keys[i]}, true); });
   for (const std::string& key : keys) {
+    ahead.next();
     ASHLAR_TRY(update_document(call.store, {0, key}, update));
   }
   return query.query.upsert ? finish_upsert(call, query, update, keys.size())
@@ -272,7 +275,8 @@ CommandSpec query_spec(const QueryCommand& command) {
     if (has_kept_page(call, query)) return reply_kept_page(call, query);
     return run_query(call, query, [&] { return handler(call, query); });
   };
-  const CommandFlags flags = (command.key_flags == use::kRead ? kRead : kWrite) | kSlow | kFansOut;
+  const CommandFlags flags =
+      (command.key_flags == use::kRead ? kRead : kWrite) | kSlow | kQuery | kFansOut;
   const KeySpecs keys = keys_with_prefix(first_argument, command.key_flags);
   // parse_query() checks the arity, with an error that states the usage.
   return {command.name, -1, flags, command.acl_categories, keys, run, command.summary};

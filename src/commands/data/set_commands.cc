@@ -8,6 +8,7 @@
 
 #include "commands/core/call.h"
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "commands/data/families.h"
 #include "commands/data/member_walks.h"
 #include "types/collection.h"
@@ -31,7 +32,9 @@ Result<Collection> open_set(const Call& call, std::size_t position = 1) {
 Status sadd(Call& call) {
   ASHLAR_TRY_ASSIGN(Collection set, open_set(call));
   int64_t added = 0;
+  auto ahead = members_ahead(set, call.args.subspan(2));
   for (const std::string_view member : call.args.subspan(2)) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool is_new, set.put_member(member, {}));
     added += is_new ? 1 : 0;
   }
@@ -43,7 +46,9 @@ Status sadd(Call& call) {
 Status smismember(Call& call) {
   ASHLAR_TRY_ASSIGN(Collection set, open_set(call));
   call.reply.array(call.args.size() - 2);
+  auto ahead = members_ahead(set, call.args.subspan(2));
   for (const std::string_view member : call.args.subspan(2)) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const bool found, set.get_member(member, nullptr));
     call.reply.integer(found ? 1 : 0);
   }
@@ -153,7 +158,9 @@ Result<Operands> open_operands(const Call& call, Arguments keys) {
   std::ranges::sort(names);
   names.erase(std::unique(names.begin(), names.end()), names.end());
   Operands operands;
+  auto ahead = keys_ahead(call, names, false);
   for (const std::string_view name : names) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(Collection set,
                       Collection::open(call.store, {call.database, name}, KeyType::kSet));
     operands.has_absent |= !set.exists();
@@ -168,20 +175,20 @@ Result<Operands> open_operands(const Call& call, Arguments keys) {
 // Emits the members of `set` that are in all of `others` or, unless `are_in`, in none of them.
 Status emit_filtered(const Call& call, Collection& set, std::span<Collection> others, bool are_in,
                      const Emit& emit) {
-  const EntryRange members = set.members();
-  for (const Entry& member : members) {
-    ASHLAR_TRY(call.keep_going());
-    bool passes = true;
-    for (auto other = others.begin(); passes && other != others.end(); ++other) {
-      ASHLAR_TRY(call.allowance().spend());
-      ASHLAR_TRY_ASSIGN(const bool found, other->get_member(member.key, nullptr));
-      passes = found == are_in;
-    }
-    if (!passes) continue;
-    ASHLAR_TRY_ASSIGN(const bool wants_more, emit(member.key));
-    if (!wants_more) return {};
+  std::vector<Collection*> probed;
+  for (Collection& other : others) {
+    if (!other.is_inline()) probed.push_back(&other);
   }
-  return members.status();
+  const auto filter = [&](std::string_view member, std::string_view) -> Result<bool> {
+    ASHLAR_TRY(call.keep_going());
+    for (Collection& other : others) {
+      ASHLAR_TRY(call.allowance().spend());
+      ASHLAR_TRY_ASSIGN(const bool found, other.get_member(member, nullptr));
+      if (found != are_in) return true;
+    }
+    return emit(member);
+  };
+  return member_walks::visit_for_lookups(set, probed, filter);
 }
 
 Status intersect(const Call& call, Arguments keys, const Emit& emit) {

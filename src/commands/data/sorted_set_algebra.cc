@@ -6,6 +6,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "commands/core/probes.h"
 #include "commands/data/member_walks.h"
 #include "commands/data/sorted_set_commands.h"
 
@@ -93,7 +94,9 @@ Result<Formula> parse_formula(Call& call, Operation operation, Output output) {
   const auto key_count = static_cast<std::size_t>(numkeys);
   if (key_count >= arguments.size()) return syntax_error();
   Formula formula{operation};
+  auto ahead = keys_ahead(call, arguments.subspan(1, key_count), false);
   for (const std::string_view name : arguments.subspan(1, key_count)) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(Operand operand, open_operand(call, name));
     formula.operands.push_back(std::move(operand));
   }
@@ -174,16 +177,19 @@ Status visit_result(Call& call, Formula& formula, const SortedSet::Visit& visit)
   if (formula.operation == Operation::kUnion) return visit_union(call, formula, visit);
   Operand& first = formula.operands.front();
   int64_t found = 0;
-  const EntryRange members = first.members.members();
-  for (const auto& [name, value] : members) {
+  std::vector<Collection*> probed;
+  for (Operand& other : std::span(formula.operands).subspan(1)) {
+    if (!other.members.is_inline()) probed.push_back(&other.members);
+  }
+  const auto filter = [&](std::string_view name, std::string_view value) -> Result<bool> {
     ASHLAR_TRY_ASSIGN(double score, first.score_of(value));
     score = zero_if_nan(score * first.weight);
     ASHLAR_TRY_ASSIGN(const bool passes, passes_other_operands(formula, name, &score));
-    if (!passes) continue;
+    if (!passes) return true;
     ASHLAR_TRY(visit(name, score));
-    if (++found == formula.limit) break;
-  }
-  return members.status();
+    return ++found != formula.limit;
+  };
+  return member_walks::visit_for_lookups(first.members, probed, filter);
 }
 
 template <Operation kOperation>

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "commands/core/probes.h"
 #include "commands/data/families.h"
 #include "commands/data/member_walks.h"
 #include "resp/numbers.h"
@@ -77,7 +78,9 @@ Status add_with_options(Call& call, Arguments arguments, AddOptions options) {
   int64_t added = 0;
   int64_t changed = 0;
   std::optional<double> last_score;
+  auto ahead = members_ahead(set.collection(), pairs.subspan(1), 2);
   for (std::size_t at = 0; at < pairs.size(); at += 2) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(double score, double_argument(pairs[at]));
     ASHLAR_TRY_ASSIGN(const bool applies, apply_add_options(set, options, pairs[at + 1], &score));
     if (!applies) continue;
@@ -106,7 +109,11 @@ Status zincrby(Call& call) {
 Status zrem(Call& call) {
   ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(call.store, call.key(1)));
   const uint64_t before = set.size();
-  for (const std::string_view name : call.args.subspan(2)) ASHLAR_TRY(set.remove(name).status());
+  auto ahead = members_ahead(set.collection(), call.args.subspan(2));
+  for (const std::string_view name : call.args.subspan(2)) {
+    ahead.next();
+    ASHLAR_TRY(set.remove(name).status());
+  }
   call.reply.integer(static_cast<int64_t>(before - set.size()));
   if (set.size() == before) return {};
   notify_removal(call, kSortedSetEvent, call.command.name, call.key(1), set.size());
@@ -119,7 +126,9 @@ Status zcard(Call& call) {
 
 Status zscore(Call& call) {
   ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(call.store, call.key(1)));
+  auto ahead = members_ahead(set.collection(), call.args.subspan(2));
   for (const std::string_view name : call.args.subspan(2)) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(const std::optional<double> score, set.score(name));
     reply_score(call.reply, score);
   }

@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "commands/data/string_values.h"
 
 namespace ashlar::redis::string_commands {
@@ -166,7 +167,9 @@ template <typename Operation>
 Result<std::string> combine(const Call& call, Operation operation) {
   std::string result;
   const ScratchObject source;
+  auto ahead = keys_ahead(call, call.args.subspan(3), true);
   for (std::size_t i = 3; i < call.args.size(); ++i) {
+    ahead.next();
     ASHLAR_TRY(load_string(call, i, source.get()));
     const std::size_t bytes = std::max(result.size(), source->value.size());
     ASHLAR_TRY(call.allowance().charge(bytes - result.size()));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "commands/data/deadlines.h"
 #include "commands/data/families.h"
 #include "commands/data/string_values.h"
@@ -33,7 +34,9 @@ Status get(Call& call) {
 Status mget(Call& call) {
   const ScratchObject object;
   call.reply.array(call.args.size() - 1);
+  auto ahead = keys_ahead(call, call.args.subspan(1), true);
   for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ahead.next();
     ASHLAR_TRY(call.store.load(call.key(i), object.get()));
     reply_value(call, *object);
     ASHLAR_TRY(call.keep_going());
@@ -197,7 +200,11 @@ Status getex(Call& call) {
 }
 
 Status put_pairs(const Call& call) {
+  ReadAhead ahead(call.args.size() / 2, [&](std::size_t pair) {
+    call.store.probe_put(call.key(1 + 2 * pair), call.args[2 + 2 * pair]);
+  });
   for (std::size_t i = 1; i < call.args.size(); i += 2) {
+    ahead.next();
     ASHLAR_TRY(call.store.put_string(call.key(i), call.args[i + 1]));
     notify(call, kStringEvent, "set", call.key(i));
   }
@@ -213,7 +220,9 @@ Status mset(Call& call) {
 Status msetnx(Call& call) {
   if (call.args.size() % 2 == 0) return arity_error("msetnx");
   bool any_exists = false;
+  auto ahead = keys_ahead(call, call.args.subspan(1), false, 2);
   for (std::size_t i = 1; i < call.args.size() && !any_exists; i += 2) {
+    ahead.next();
     ASHLAR_TRY_ASSIGN(any_exists, call.store.exists(call.key(i)));
   }
   call.reply.integer(!any_exists);

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "commands/core/key_events.h"
+#include "commands/core/probes.h"
 #include "commands/data/string_values.h"
 #include "types/hyperloglog.h"
 
@@ -34,7 +35,9 @@ struct SketchUnion {
 // Of the keys from the argument at `first` on.
 Status unite_sketches(const Call& call, std::size_t first, SketchUnion* all) {
   const ScratchObject object;
+  auto ahead = keys_ahead(call, call.args.subspan(first), true);
   for (std::size_t i = first; i < call.args.size(); ++i) {
+    ahead.next();
     ASHLAR_TRY(load_sketch(call, i, object.get()));
     if (!object->exists()) continue;
     ASHLAR_TRY(call.allowance().spend(kStepsPerSketch));

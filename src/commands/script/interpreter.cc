@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "commands/core/session.h"
 #include "commands/script/conversion.h"
 #include "commands/script/library_loader.h"
 #include "commands/script/lua_support.h"
@@ -144,7 +145,7 @@ int execute_script(lua_State* lua) {
     vm.set_failure(is_function ? command_error(to_text(lua, -1)) : compile_error(to_text(lua, -1)));
     vm.stop();
   }
-  reset_sandbox(lua);
+  reset_sandbox(lua, run.call.session.random());
   push_array(lua, run.keys);
   push_array(lua, run.values);
   if (!is_function) {
@@ -155,7 +156,7 @@ int execute_script(lua_State* lua) {
   if (result == LUA_ERRMEM) vm.stop_for_memory();
   if (result == 0) {
     write_value(lua, run.protocol, &run.call.reply);
-  } else {
+  } else if (run.interruption.ok()) {
     // The message handler itself fails only for lack of stack.
     write_script_error(run, result == LUA_ERRRUN ? to_text(lua, -1) : "ERR stack overflow");
     run.call.command.counters.failed.fetch_add(1, std::memory_order_relaxed);
@@ -185,6 +186,7 @@ Status Interpreter::list_functions(ScriptRun* run) {
 
 Status Interpreter::execute(ScriptRun* run) {
   ASHLAR_TRY(run_killable(execute_script, run, &run->call.allowance()));
+  ASHLAR_TRY(run->interruption);
   return run->call.reply.overflowed() ? run->call.keep_going() : Status();
 }
 

@@ -9,6 +9,7 @@
 #include "commands/core/session.h"
 #include "commands/script/conversion.h"
 #include "commands/script/lua_support.h"
+#include "env/read_ahead.h"
 
 namespace ashlar::redis::script_commands {
 namespace {
@@ -68,13 +69,21 @@ const char* refusal_of(const Command* command, const ScriptRun& run) {
   return nullptr;
 }
 
+void prefetch_declared_keys(ScriptRun* run) {
+  run->prefetched_keys = prefetch_items(
+      run->prefetched_keys, run->keys.size(),
+      [run](std::size_t i) { run->call.store.probe({run->database, run->keys[i]}, true); });
+}
+
 // Leaves the reply in run->reply. False after Vm::set_failure(). Does not call Lua.
 bool run_script_command(Vm* vm, ScriptRun* run, const Command& command) {
   Status status;
   try {
     run->reply.clear();
     Reply reply(&run->reply, run->protocol, std::min(vm->memory_limit(), SIZE_MAX / 2));
+    const uint64_t misses = ReadBuffer::thread_misses();
     status = run_nested(run->call, command, run->arguments, &run->database, &reply);
+    if (ReadBuffer::thread_misses() != misses) prefetch_declared_keys(run);
     if (status.ok() && reply.overflowed()) {
       status = Status::aborted("a reply exceeds the memory of the script, which was rolled back");
     }
@@ -82,6 +91,7 @@ bool run_script_command(Vm* vm, ScriptRun* run, const Command& command) {
     // LuaJIT would turn the exception into an error that the script can catch.
     status = Status::out_of_memory("out of memory");
   }
+  if (status.is(StatusCode::kBusy)) run->interruption = std::exchange(status, {});
   if (status.ok()) return true;
   vm->set_failure(std::move(status));
   return false;
@@ -99,17 +109,23 @@ void hold_messages(lua_State* lua, const std::vector<Message>& messages, std::si
 bool call_from_script(lua_State* lua) {
   Vm& vm = Vm::of(lua);
   ScriptRun& run = ScriptRun::of(lua);
+  if (!run.interruption.ok()) {  // the script has caught it
+    vm.set_failure(run.interruption);
+    vm.stop();
+  }
   const char* error = collect_arguments(lua, &run);
   const Command* command = error == nullptr ? run.table.resolve(run.arguments) : nullptr;
   if (error == nullptr) error = refusal_of(command, run);
   if (error != nullptr) {
-    if (command != nullptr) command->counters.rejected.fetch_add(1, std::memory_order_relaxed);
+    if (command != nullptr && run.call.session.nested_calls.is_new())
+      command->counters.rejected.fetch_add(1, std::memory_order_relaxed);
     push_tagged_text(lua, "err", error);
     return true;
   }
   const std::size_t earlier_messages = run.call.effects.messages.size();
   if (!run_script_command(&vm, &run, *command)) vm.stop();
   lua_settop(lua, 0);  // the arguments may have filled the stack
+  if (!run.interruption.ok()) raise_reply(lua, "ERR the script is interrupted");
   hold_messages(lua, run.call.effects.messages, earlier_messages);
   vm.require(lua, run.reply.size());
   push_reply(lua, run.reply);
@@ -200,6 +216,7 @@ int redis_log(lua_State* lua) {
   ScriptRun& run = ScriptRun::of(lua);
   if (!run.log || run.log_lines == kMaxLogLines) return 0;
   ++run.log_lines;
+  if (!run.interruption.ok() || !run.call.session.log_lines.is_new()) return 0;
   TextBuilder line(lua);
   for (int i = 2; i <= count && line.size() < kMaxLogLineBytes; ++i) {
     if (lua_isstring(lua, i) == 0) continue;

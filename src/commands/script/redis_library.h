@@ -32,6 +32,10 @@ struct ScriptRun {
   int database = call.database;
   Protocol protocol = Protocol::kResp2;
   int log_lines = 0;
+  std::size_t prefetched_keys = 0;
+  // The kBusy after which the request runs again. It is raised as a Lua error, because Vm::stop()
+  // would discard the compiled scripts.
+  Status interruption{};
   // Of the command that is being called.
   std::vector<std::string_view> arguments{};
   std::string reply{};

@@ -392,8 +392,8 @@ void open_sandbox(lua_State* lua) {
   lua_replace(lua, LUA_GLOBALSINDEX);
 }
 
-void reset_sandbox(lua_State* lua) {
-  random_state(lua) = random_number();
+void reset_sandbox(lua_State* lua, uint64_t random_seed) {
+  random_state(lua) = random_seed;
   reset_cjson(lua);
 }
 

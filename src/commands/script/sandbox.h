@@ -1,6 +1,7 @@
 // The environment that scripts run in. Nothing in it can be changed, so no script affects the next.
 #pragma once
 
+#include <cstdint>
 #include <lua.hpp>
 #include <string_view>
 
@@ -9,7 +10,7 @@ namespace ashlar::redis::script_commands {
 // Creates the globals of a new state, except `redis`.
 void open_sandbox(lua_State* lua);
 // Resets the random numbers and the settings of libraries. Call it before each script.
-void reset_sandbox(lua_State* lua);
+void reset_sandbox(lua_State* lua, uint64_t random_seed);
 
 // Both pop a value and make it a global. A library is a table, which becomes read-only.
 void set_global(lua_State* lua, const char* name);

@@ -379,12 +379,26 @@ class Configuration {
 
 Status resetstat(ServerState& state, Call& call) {
   ServerCounters& totals = state.counters;
-  for (auto* counter :
-       {&totals.connections, &totals.rejected_connections, &totals.evicted_clients,
-        &totals.protocol_errors, &totals.error_replies, &totals.input_bytes, &totals.output_bytes,
-        &totals.batches, &totals.writes, &totals.worker_commands, &totals.transaction_conflicts,
-        &totals.swept_collections, &totals.rank_indexes_built, &totals.full_copies,
-        &totals.resumptions, &totals.refused_resumptions, &totals.commit_ns}) {
+  for (auto* counter : {&totals.connections,
+                        &totals.rejected_connections,
+                        &totals.evicted_clients,
+                        &totals.protocol_errors,
+                        &totals.error_replies,
+                        &totals.input_bytes,
+                        &totals.output_bytes,
+                        &totals.batches,
+                        &totals.writes,
+                        &totals.worker_commands,
+                        &totals.transaction_conflicts,
+                        &totals.swept_collections,
+                        &totals.rank_indexes_built,
+                        &totals.full_copies,
+                        &totals.resumptions,
+                        &totals.refused_resumptions,
+                        &totals.commit_ns,
+                        &totals.request_ns,
+                        &totals.optimistic_runs,
+                        &totals.optimistic_conflicts}) {
     *counter = 0;
   }
   totals.keyspace_hits = totals.keyspace_misses = totals.expired_keys = 0;
@@ -392,6 +406,7 @@ Status resetstat(ServerState& state, Call& call) {
   call.session.lookups = {};
   totals.errors.clear();
   totals.commit_latencies.clear();
+  totals.request_latencies.clear();
   for_each_command(*state.commands, [](const Command& command) {
     CommandCounters& own = command.counters;
     for (auto* counter : {&own.calls, &own.nanoseconds, &own.rejected, &own.failed}) *counter = 0;

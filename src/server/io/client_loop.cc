@@ -111,6 +111,9 @@ void ClientLoop::stop_connections() {
 void ClientLoop::dispatch(const ClientPointer& client) {
   if (client->destination == Place::kReader) return parts_.readers.submit(client);
   if (client->destination == Place::kScanner) return parts_.scanners.submit(client);
+  if (client->destination == Place::kFetching)
+    return client->reads.fetch([client] { return_to_loop(*client); });
+  if (client->destination == Place::kOptimistic) return parts_.updaters.submit(client);
   if (client->destination == Place::kParked) return parts_.parking.park(client);
   if (client->destination == Place::kCoordinator) return parts_.coordinators->submit(client);
   if (client->destination == Place::kConfirming) return parts_.server.router->confirm(client);

@@ -11,6 +11,7 @@
 #include "net/listener.h"
 #include "server/io/connection.h"
 #include "server/io/refusals.h"
+#include "server/run/optimistic_workers.h"
 #include "server/run/workers.h"
 
 namespace ashlar::redis {
@@ -25,6 +26,7 @@ class ClientLoop {
     Parking& parking;
     Workers& readers;
     Workers& scanners;
+    OptimisticWorkers& updaters;
     Workers* coordinators;  // of a cluster
     PubSub& pubsub;
     ClientMemory& memory;

@@ -43,6 +43,7 @@ Connection::Connection(const ConnectionContext& context, ClientPointer client,
 }
 
 void Connection::on_readable() {
+  const bool had_unparsed = input_.has_unparsed();
   is_reading_ = false;
   if (is_closed_) return;
   // Shared, so that an idle connection has no buffer.
@@ -58,7 +59,9 @@ void Connection::on_readable() {
   } else if (!is_lingering_) {
     input_.append({buffer.data(), received->bytes});
     context_.server.counters.input_bytes.fetch_add(received->bytes, std::memory_order_relaxed);
-    client_->record->active_ns.store(steady_ns(), std::memory_order_relaxed);
+    const uint64_t now_ns = steady_ns();
+    client_->record->active_ns.store(now_ns, std::memory_order_relaxed);
+    if (!had_unparsed) input_ns_ = now_ns;
   }
   advance();
 }
@@ -75,7 +78,10 @@ void Connection::receive(Notice& notice) {
     split_->receive(*notice.part);
     if (is_closed_ && !is_busy()) end();
   } else if (notice.kind == Notice::Kind::kReturned) {
-    if (is_waiting_) client_->record->active_ns.store(steady_ns(), std::memory_order_relaxed);
+    if (is_waiting_) {
+      input_ns_ = requests_ns_ = steady_ns();  // the client has asked for that wait
+      client_->record->active_ns.store(input_ns_, std::memory_order_relaxed);
+    }
     is_away_ = is_waiting_ = false;
     release_pushes();
     if (is_closed_) end();
@@ -142,6 +148,16 @@ void Connection::count_lookups() {
   if (lookups.expired_fields != 0) counters.expired_fields += lookups.expired_fields;
 }
 
+void Connection::count_replies() {
+  if (client_->next_request <= counted_requests_) return;
+  const std::size_t count =
+      client_->next_request - std::exchange(counted_requests_, client_->next_request);
+  const uint64_t duration_ns = steady_ns() - requests_ns_;
+  ServerCounters& counters = context_.server.counters;
+  counters.request_latencies.add(duration_ns, count);
+  counters.request_ns.fetch_add(count * duration_ns, std::memory_order_relaxed);
+}
+
 void Connection::advance() {
   if (is_closed_) return;
   if (!is_away_ && !is_lingering_) serve();
@@ -153,6 +169,7 @@ void Connection::advance() {
   if (is_closed_) return;
   if (!is_away_ && has_work()) {
     if (is_paused()) {
+      split_ != nullptr ? split_->drop_reads() : client_->drop_reads();
       watch_for_stall();
     } else if (!std::exchange(has_turn_posted_, true)) {
       context_.loop.post([self = shared_from_this()] {
@@ -189,6 +206,7 @@ void Connection::serve() {
   }
   describe_session();
   count_lookups();
+  count_replies();
   if (!is_away_) return;
   holds_pushes_ = client.destination != Place::kParked;
   // A few replies can go with those of the writer's batch, which saves a system call.
@@ -203,9 +221,9 @@ void Connection::serve() {
 bool Connection::try_split() {
   const Router* const router = context_.server.router;
   Client& client = *client_;
-  const bool awaits_round = client.destination == Place::kLoopWriter ||
-                            client.destination == Place::kWriter ||
-                            client.destination == Place::kConfirming;
+  const bool awaits_round =
+      client.destination == Place::kLoopWriter || client.destination == Place::kWriter ||
+      client.destination == Place::kFetching || client.destination == Place::kConfirming;
   if (router == nullptr || !awaits_round || client.next_request < planned_requests_ ||
       client.next_request + 1 == client.requests.size() ||
       context_.server.settings.cluster.acts_as_0_2) {
@@ -226,6 +244,7 @@ void Connection::serve_split() {
   split_->finish();
   split_.reset();
   count_lookups();
+  count_replies();
 }
 
 bool Connection::take_requests() {
@@ -238,7 +257,11 @@ bool Connection::take_requests() {
       std::min(limits.arguments, limits.request_bytes / (2 * sizeof(std::string_view)));
   limits.is_unauthenticated = !client.is_authenticated;
   client.route.confirmed.clear();
-  planned_requests_ = 0;
+  count_replies();
+  planned_requests_ = counted_requests_ = 0;
+  requests_ns_ = input_ns_;
+  // What is left after this is dated by the last receipt, so that an endless pipeline does not age.
+  input_ns_ = client.record->active_ns.load(std::memory_order_relaxed);
   input_.parse(*context_.server.commands, limits, &client);
   if (!client.has_request() && !input_.error().empty()) {
     ++context_.server.counters.protocol_errors;

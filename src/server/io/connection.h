@@ -68,6 +68,7 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   bool has_room_for_message();
   void release_pushes();
   void count_lookups();
+  void count_replies();
   void serve();
   bool try_split();
   void serve_split();
@@ -99,6 +100,10 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   bool holds_pushes_ = false;
   // In a cluster. The client stays on the loop, and its later requests wait.
   std::unique_ptr<SplitPipeline> split_;
+  // For request_latencies: when the first unparsed byte and the client's requests were received.
+  uint64_t input_ns_ = 0;
+  uint64_t requests_ns_ = 0;
+  std::size_t counted_requests_ = 0;
   std::size_t planned_requests_ = 0;  // those before it need not be considered for a split again
   // As of when the loop last held the client.
   std::size_t session_bytes_ = 0;

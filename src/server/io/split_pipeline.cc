@@ -64,9 +64,20 @@ SplitPipeline::SplitPipeline(Client* client, std::span<const uint32_t> shards) :
   // The first request may be the EXEC of an open MULTI.
   request_bytes_ += client_.queued_bytes;
   std::swap<BatchState>(client_, *parts_.front().client);
+  parts_.front().client->nested_calls = client_.nested_calls;
+  parts_.front().client->log_lines = client_.log_lines;
   client_.destination = Place::kLoop;
   client_.route.found.reset();
+  client_.drop_reads();
+  client_.retries = {};
+  client_.end_request();
   note_hang_up();
+}
+
+void SplitPipeline::drop_reads() {
+  for (const Part& part : parts_) {
+    if (!part.is_away) part.client->drop_reads();
+  }
 }
 
 void SplitPipeline::note_hang_up() {

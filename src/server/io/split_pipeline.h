@@ -36,6 +36,7 @@ class SplitPipeline {
   void receive(const Client& part);
   // Passes the client's `has_hung_up` and `is_cancelled` on to the parts.
   void note_hang_up();
+  void drop_reads();
 
   // Whether run() would make progress.
   bool has_work() const;

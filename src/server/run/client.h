@@ -17,6 +17,7 @@
 
 #include "commands/core/call.h"
 #include "commands/core/session.h"
+#include "env/read_buffer.h"
 #include "server/state/client_registry.h"
 #include "server/state/shard.h"
 
@@ -27,6 +28,7 @@ class Socket;
 namespace ashlar::redis {
 
 class Mailbox;
+class OptimisticRun;
 
 // Where requests run.
 enum class Place : unsigned char {
@@ -36,6 +38,8 @@ enum class Place : unsigned char {
   kLoopWriter,   // a small batch that runs inline (server/run/writer.h); limited like kLoop
   kWriter,       // the writer, on a thread that may block
   kCoordinator,  // a worker that may wait for other nodes
+  kFetching,     // nowhere, until the misses in its ReadBuffer are read
+  kOptimistic,   // a worker that runs a write ahead of its batch (server/run/optimistic_run.h)
   kConfirming,   // nowhere, until its shard's leadership is confirmed
   kParked,       // nowhere, until its Suspension ends
   kGateway,      // with the Router, which runs it on other nodes or across shards
@@ -65,10 +69,35 @@ struct Suspension {
   std::string memo;
 };
 
+// What has been tried for a request that needs the disk or is long (server/run/read_misses.h).
+struct Retries {
+  uint64_t begun_ns = 0;  // of its first miss
+  unsigned char fetches = 0;
+  unsigned char detours = 0;  // from the writer to a worker
+  bool may_hold_writer = false;
+};
+
+// The requests whose pages a client's ReadBuffer has.
+struct ProbedRequests {
+  std::size_t unsettled = 0;  // the first that may need more
+  std::size_t end = 0;
+};
+
+// Gives a run back to its worker.
+struct ReleaseRun {
+  void operator()(OptimisticRun* run) const;
+};
+using LentRun = std::unique_ptr<OptimisticRun, ReleaseRun>;
+
 // What a cluster's Router keeps about a client.
 struct Route {
   // What the commands inside the running request may use.
   struct Running {
+    // The router has found a key of another shard, or a locked one, inside the command.
+    bool has_strayed() const {
+      return is_interrupted || (slot >= 0 && (slot < first_slot || slot > last_slot));
+    }
+
     int slot = -1;  // once it is known
     int first_slot = 0;
     int last_slot = -1;
@@ -134,6 +163,11 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   Arguments arguments_of(const Request& of) const {
     return Arguments(arguments).subspan(of.first_argument, of.argument_count);
   }
+  void drop_reads() {
+    reads.clear();
+    probed = {};
+    if (destination == Place::kFetching) destination = Place::kLoop;
+  }
 
   // Constant.
   std::shared_ptr<ClientRecord> record;
@@ -152,10 +186,14 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   // Where the next request has to go.
   std::shared_ptr<Shard> shard;
   Place destination = Place::kLoop;
-  // A part's next write was undone because its share of the memory was too small.
+  // The next write was undone because its share of the memory was too small.
   bool needs_all_memory = false;
   std::string output;
   std::string monitor_lines;  // of the commands inside the running request
+  ReadBuffer reads;
+  ProbedRequests probed;
+  Retries retries;
+  LentRun optimistic_run;  // of the next request, on its way to the writer's batch
 
   uint64_t batch_number = 0;  // of the last batch that it took part in
   // ASH.COMMIT leaves its transaction here for the batch, which gives it back if it is undone.

@@ -78,6 +78,7 @@ void CommandBatch::join(const ClientPointer& client) {
   joined.wait_ticket = client->wait_ticket;
   joined.wait_deadline_ns = client->wait_deadline_ns;
   joined.was_waiting = client->is_waiting;
+  joined.had_optimistic_run = client->optimistic_run != nullptr;
   if (client->is_waiting) tell_tracker(*client, Notice::Kind::kServing);
 }
 
@@ -95,6 +96,8 @@ Executor::Step CommandBatch::step(Client& client) {
   }
   if (client.committing != nullptr)
     transactions_.emplace_back(&client, std::move(client.committing));
+  if (client.optimistic_run != nullptr)
+    optimistic_runs_.push_back(std::move(client.optimistic_run));
   state_.note_writes(venue_.transaction, write_count_);
   if (client.tracker != nullptr) [[unlikely]]
     state_.keys.note_writer(client, write_count_, venue_.transaction.writes().size());
@@ -200,6 +203,9 @@ void CommandBatch::roll_back() {
     client.reply_mode = participant.reply_mode;
     client.next_request = participant.next_request;
     client.destination = Place::kWriter;
+    // Only a batch of its own shows whether the failure was this request's.
+    client.retries = {.may_hold_writer = participant.had_optimistic_run};
+    client.nested_calls = client.log_lines = {};
     client.output.resize(participant.output_bytes);
     client.wait = std::move(participant.wait);
     client.wait_ticket = participant.wait_ticket;

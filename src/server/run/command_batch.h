@@ -62,6 +62,7 @@ class CommandBatch {
     uint64_t wait_ticket = 0;
     uint64_t wait_deadline_ns = 0;
     bool was_waiting = false;
+    bool had_optimistic_run = false;
   };
   // A reply that depends on the data.
   struct DataReply {
@@ -82,6 +83,7 @@ class CommandBatch {
   WriterState& state_;
   // Those that ASH.COMMIT has ended. The batch's writes refer to their bytes.
   std::vector<std::pair<Client*, std::unique_ptr<OpenTransaction>>> transactions_;
+  std::vector<LentRun> optimistic_runs_;  // the same
   Venue venue_;
   const std::size_t most_requests_;
   const std::size_t most_bytes_;

@@ -65,6 +65,7 @@ bool close_shard(ServerState& server, Shard& shard,
 
 Result<std::string> swap_database(ServerState& server, Shard& shard, const SwapRequest& request) {
   const auto keeps_waiting = [&](std::chrono::milliseconds waited) {
+    shard.writer->drop_optimistic_runs();
     return waited < kSwapAttemptTime && !request.is_cancelled();
   };
   while (!request.is_cancelled()) {

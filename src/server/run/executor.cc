@@ -5,82 +5,22 @@
 #include <optional>
 
 #include "api/database_internals.h"
-#include "base/no_wait.h"
-#include "read/value_size_limit.h"
 #include "server/run/command_memory.h"
+#include "server/run/optimistic_run.h"
+#include "server/run/placement.h"
+#include "server/run/read_misses.h"
 #include "server/run/router.h"
 #include "server/run/writer_state.h"
 
 namespace ashlar::redis {
 namespace {
 
-// Steps (types/allowance.h) of one command: about 0.2 ms on an event loop, 20 ms on a reader.
-constexpr uint64_t kLoopSteps = 1000;
-constexpr uint64_t kReaderSteps = 100'000;
 // After this long a client lets the others of its thread have a turn.
 constexpr uint64_t kTurnNs = 1'000'000;
 constexpr std::size_t kPrefetchedKeys = 64;
 // Many workers run at once, so each starts with this fraction of the memory that a command may use.
 constexpr std::size_t kReaderMemoryDivisor = 32;
 constexpr std::size_t kScannerMemoryDivisor = 8;
-constexpr CommandFlags kDataFlags = kRead | kWrite | kWriterThread;
-constexpr CommandFlags kNotInlineFlags = kWriterThread | kSlow | kOffLoop | kOwnCommit;
-
-// EXEC is routed like its commands. Only the writer can check watches.
-CommandFlags routing_flags(const Client& client, const Command& command) {
-  if (!client.is_in_multi() || !command.has(kRunsQueue)) return command.flags;
-  const CommandFlags queued = client.queued_flags & (kDataFlags | kSlow | kOffLoop);
-  return command.flags | queued | (client.watches.empty() ? CommandFlags{0} : kWrite);
-}
-
-bool is_for_long_commands(Place place) {
-  return place == Place::kScanner || place == Place::kCoordinator;
-}
-
-bool needs_batch(const Client& client, CommandFlags flags) {
-  return (flags & kOwnCommit) != 0 ||
-         (client.transaction == nullptr && (flags & (kWrite | kWriterThread)) != 0);
-}
-
-bool needs_solitude(const Client& client, CommandFlags flags) {
-  return client.transaction != nullptr && (flags & kWriterThread) != 0;
-}
-
-// Where a command has to go; nullopt if it can run at the venue.
-std::optional<Place> relocation(const Client& client, CommandFlags flags, const Venue& venue) {
-  const auto unless = [](bool is_there, Place place) {
-    return is_there ? std::nullopt : std::optional(place);
-  };
-  const bool is_on_writer = venue.place == Place::kWriter;
-  if ((flags & (kLoopThread | kAfterBatch)) != 0)
-    return unless(venue.place == Place::kLoop, Place::kLoop);
-  if ((flags & kCoordinates) != 0)
-    return unless(venue.place == Place::kCoordinator, Place::kCoordinator);
-  if (needs_solitude(client, flags)) return unless(is_on_writer && !venue.is_batch, Place::kWriter);
-  if (needs_batch(client, flags)) {
-    if ((flags & kNotInlineFlags) == 0) return unless(venue.is_batch, Place::kLoopWriter);
-    return unless(is_on_writer && venue.is_batch, Place::kWriter);
-  }
-  if ((flags & kSlow) != 0) return unless(venue.place == Place::kScanner, Place::kScanner);
-  if ((flags & kOffLoop) != 0 && (venue.place == Place::kLoop || venue.place == Place::kLoopWriter))
-    return Place::kReader;
-  return unless(client.transaction == nullptr || !venue.is_batch, Place::kLoop);
-}
-
-uint64_t step_limit(const Client& client, CommandFlags flags, Place place) {
-  if (place == Place::kReader) return kReaderSteps;
-  const bool must_run_here =
-      needs_batch(client, flags) || needs_solitude(client, flags) || !client.wait.keys.empty();
-  const bool is_last_resort =
-      is_for_long_commands(place) || (place == Place::kWriter && must_run_here);
-  return is_last_resort || (flags & kLoopThread) != 0 ? Allowance::kUnlimited : kLoopSteps;
-}
-
-// For a command that needs the disk or more steps than `place` allows.
-Place next_resort(const Client& client, CommandFlags flags, Place place) {
-  if (needs_batch(client, flags)) return Place::kWriter;
-  return place == Place::kReader ? Place::kScanner : Place::kReader;
-}
 
 // The parts of a split pipeline run at once, so each starts with a share of the memory.
 std::size_t memory_divisor_in_batch(const Client& client) {
@@ -95,22 +35,6 @@ void enqueue(Client& client, const Command& command, Arguments arguments) {
   for (const std::string_view argument : arguments) {
     client.queued_bytes += sizeof(std::string) + argument.size();
   }
-}
-
-void park(Client& client, std::function<bool()> is_over) {
-  client.suspension.is_over = std::move(is_over);
-  client.suspension.wake_ns = UINT64_MAX;
-  client.destination = Place::kParked;
-}
-
-// The router has found a key of another shard, or a locked one, inside the command.
-bool has_strayed(const Route::Running& running) {
-  return running.is_interrupted || (running.slot >= 0 && (running.slot < running.first_slot ||
-                                                          running.slot > running.last_slot));
-}
-
-void end_turn(const Client& client) {
-  if (client.route.found != nullptr) client.route.found->turn.reset();
 }
 
 bool is_refused_write(const Client& client, const Command& command) {
@@ -160,6 +84,9 @@ void finish_request(Client& client, std::size_t begin) {
   client.requests[client.next_request++].reply_bytes = client.output.size() - begin;
   client.destination = Place::kLoop;
   client.needs_all_memory = false;
+  client.retries = {};
+  client.end_request();
+  if (client.next_request >= client.probed.end) client.drop_reads();
 }
 
 }  // namespace
@@ -208,6 +135,12 @@ void Executor::collect_keys(const Client& client, std::size_t most,
 }
 
 void Executor::run(Client& client, Place place) {
+  run_on_shards(client, place);
+  if (client.destination == Place::kLoopWriter || client.destination == Place::kWriter)
+    probe_before_batch(state_, client);
+}
+
+void Executor::run_on_shards(Client& client, Place place) {
   // A write at the front needs no snapshot.
   if (const Command* const first = client.request().command;
       first != nullptr && state_.router == nullptr && client.is_authenticated &&
@@ -247,6 +180,8 @@ bool Executor::run_on_shard(Client& client, Place place) {
     }
     const Step result =
         place == Place::kScanner ? step_on_scanner(client, venue) : step(client, venue);
+    if (client.destination == Place::kFetching)
+      probe_requests(state_, client, venue, client.next_request + 1);
     if (result != Step::kDone)
       return place != Place::kLoop || client.destination != Place::kLoop || client.shard == shard;
     pubsub_.deliver(&venue.effects);
@@ -273,7 +208,8 @@ Executor::Step Executor::step_on_scanner(Client& client, Venue& venue) {
 
 bool Executor::runs_alone(const Client& client) {
   const Command* const command = client.request().command;
-  return command != nullptr && !client.is_in_multi() && needs_solitude(client, command->flags);
+  return command != nullptr && !client.is_in_multi() &&
+         needs_solitude(client, routing_flags(client, *command));
 }
 
 const Status* Executor::write_refusal(const Shard& shard) const {
@@ -381,23 +317,23 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   std::optional<BatchState> before_exec;
   if (client.is_in_multi()) before_exec = client;
   if (is_for_long_commands(venue.place)) end_turn(client);
-  bool must_move = false;
+  Obstacle obstacle = Obstacle::kNone;
   const std::size_t reply_begin = reply->position();
-  Status status = attempt(client, venue, flags, reply, &must_move);
+  Status status = attempt(client, venue, flags, reply, &obstacle);
+  const bool must_move = obstacle != Obstacle::kNone;
   if (must_move || !status.ok()) client.suspension.is_over = nullptr;
   if (must_move) {
     if (before_exec) static_cast<BatchState&>(client) = std::move(*before_exec);
-    if (venue.lacked_memory && needs_batch(client, flags)) client.needs_all_memory = true;
-    client.destination = venue.store.has_met_recent_expiry()
-                             ? Place::kWriter
-                             : next_resort(client, flags, venue.place);
-    if (client.route.running.is_interrupted) client.destination = Place::kLoop;
+    if (client.committing != nullptr) client.transaction = std::move(client.committing);
+    move_on(client, flags, venue, obstacle);
     return Step::kMoved;
   }
   if (status.ok() && !client.wait.keys.empty()) {
     end_turn(client);
     if (venue.place == Place::kWriter) {
       if (client.observer != nullptr) hooks_.after(client, 0);
+      client.drop_reads();
+      client.retries = {};
       return Step::kWaits;
     }
     client.destination = Place::kWriter;
@@ -422,11 +358,17 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
   return Step::kDone;
 }
 
-// *must_move: the command was undone because it needs the disk, more steps or memory, or another
-// shard.
 Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply* reply,
-                         bool* must_move) {
+                         Obstacle* obstacle) {
   const Command& command = *client.request().command;
+  const ReadBuffer::Scope buffered(&state_.threads.fetches, &client.reads,
+                                   venue.place == Place::kWriter
+                                       ? ReadBuffer::Waits::kCountedForWriter
+                                       : ReadBuffer::Waits::kCounted);
+  if (client.optimistic_run != nullptr && !client.optimistic_run->is_valid(client, venue)) {
+    ++state_.counters.optimistic_conflicts;
+    client.optimistic_run.reset();
+  }
   OpenTransaction* const open = client.transaction.get();
   std::optional<Store> own_store;
   if (open != nullptr && command.has(kDataFlags)) own_store.emplace(*open->state, venue.shard.ids);
@@ -438,36 +380,27 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
                 venue.is_batch ? nullptr : &client.is_cancelled);
   client.wait.keys.clear();
   client.nested_errors.clear();
+  client.begin_attempt();
   Call call{command, client.arguments_of(client.request()), *reply, store, client.database, client,
             // A command that ends the transaction must not refer to it.
             open != nullptr && !command.has(kNoMulti) ? open->effects : venue.effects,
             open == nullptr && command.has(kBlocking) ? &client.wait : nullptr};
   if (client.route.running.is_coordinator) call.replacement = &command.coordinator;
+  if (client.optimistic_run != nullptr) call.replacement = &client.optimistic_run->handler();
   if (venue.place != Place::kWriter) {
     call.concurrency =
         venue.memory_divisor > 1 ? Concurrency::kSharedWorker : Concurrency::kSoleWorker;
   }
 
-  std::optional<NoWaitScope> no_wait;
-  std::optional<ValueSizeLimit> value_limit;
-  if (venue.place == Place::kLoop || venue.place == Place::kLoopWriter) {
-    no_wait.emplace();
-    value_limit.emplace(0);
-  } else if (venue.memory_divisor > 1) {
-    value_limit.emplace(store.allowance().memory_limit());
-  }
-  const auto met_large_value = [&] { return value_limit && value_limit->was_exceeded(); };
-  // A handler may have swallowed the refusal of a read, so its result is not trusted after one.
-  const auto was_cut_short = [&] {
-    return store.allowance().is_exhausted() || store.has_met_recent_expiry() ||
-           (no_wait && no_wait->was_refused()) || met_large_value() ||
-           has_strayed(client.route.running);
-  };
+  AttemptLimits limits(client, flags, venue, store);
+  const auto was_cut_short = [&limits] { return limits.must_undo(); };
   Status status = client.route.running.is_wrapped ? state_.router->run(call, was_cut_short)
                                                   : run_atomically(call, was_cut_short);
-  venue.lacked_memory =
-      venue.memory_divisor > 1 && (kind_of(status) == ErrorKind::kTooLarge || met_large_value());
-  *must_move = was_cut_short() || venue.lacked_memory;
+  venue.lacked_memory = venue.memory_divisor > 1 &&
+                        (kind_of(status) == ErrorKind::kTooLarge || limits.met_large_value());
+  *obstacle = limits.obstacle();
+  if (venue.lacked_memory && (*obstacle == Obstacle::kNone || *obstacle == Obstacle::kDisk))
+    *obstacle = Obstacle::kLimit;
   if (!status.ok() && state_.router != nullptr && (flags & kRead) != 0 && !may_commit(flags))
     return retry_if_stopped(client, std::move(status));
   return status;
@@ -475,9 +408,11 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
 
 void Executor::account(const Client& client, Venue& venue, const Status& status) {
   const uint64_t begun_ns = std::exchange(venue.now_ns, steady_ns());
-  account(client, status, venue.now_ns - begun_ns);
+  const uint64_t missed_ns = client.retries.begun_ns;
+  account(client, status, venue.now_ns - (missed_ns != 0 ? missed_ns : begun_ns));
   if (!status.ok() && venue.shard.note_error) venue.shard.note_error(status);
-  if (venue.place == Place::kReader || venue.place == Place::kScanner) {
+  const bool was_fetched_read = missed_ns != 0 && !venue.is_batch;
+  if (venue.place == Place::kReader || venue.place == Place::kScanner || was_fetched_read) {
     state_.counters.worker_commands.fetch_add(1, std::memory_order_relaxed);
   }
 }

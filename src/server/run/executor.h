@@ -33,6 +33,17 @@ struct Venue {
   std::size_t memory_divisor = 1;
   bool needs_confirmation = false;  // it has read a cluster's shard
   bool lacked_memory = false;       // a command was undone because that fraction was too small
+  std::shared_ptr<const WriteFence> met_fence;  // with Obstacle::kFence
+};
+
+// Why an attempt was undone.
+enum class Obstacle : unsigned char {
+  kNone,
+  kDisk,
+  kLimit,  // of steps or memory
+  kRecentExpiry,
+  kRouting,
+  kFence,
 };
 
 // Threads: any, each with a client that it holds.
@@ -80,11 +91,13 @@ class Executor {
  private:
   Status admit(const Client& client, const Command* command, Arguments arguments) const;
   const Status* write_refusal(const Shard& shard) const;
+  void run_on_shards(Client& client, Place place);
   // False if the next request is for another shard.
   bool run_on_shard(Client& client, Place place);
   Step step_on_scanner(Client& client, Venue& venue);
   Step execute(Client& client, Venue& venue, const Command& command, Reply* reply);
-  Status attempt(Client& client, Venue& venue, CommandFlags flags, Reply* reply, bool* must_move);
+  Status attempt(Client& client, Venue& venue, CommandFlags flags, Reply* reply,
+                 Obstacle* obstacle);
   void account(const Client& client, Venue& venue, const Status& status);
   void reply_error(const Client& client, const Status& status, Reply* reply);
 

@@ -80,4 +80,11 @@ class Mailbox {
   bool has_rung_ ASHLAR_GUARDED_BY(mutex_) = false;
 };
 
+// Its event loop decides anew where the next request runs.
+inline void return_to_loop(Client& client) {
+  client.destination = Place::kLoop;
+  client.home->put(return_notice(client));
+  client.home->ring();
+}
+
 }  // namespace ashlar::redis

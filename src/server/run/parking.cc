@@ -23,6 +23,7 @@ void Parking::stop() {
 }
 
 void Parking::park(ClientPointer client) {
+  client->drop_reads();
   ++count_;
   {
     const Locked lock(mutex_);
@@ -74,10 +75,8 @@ uint64_t Parking::release_due(std::vector<ClientPointer>* clients) {
         return false;
       client->is_closing = true;
     }
-    client->destination = Place::kLoop;
     --count_;
-    client->home->put(return_notice(*client));
-    client->home->ring();
+    return_to_loop(*client);
     return true;
   });
   return deadline_ns;

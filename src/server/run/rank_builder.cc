@@ -1,11 +1,9 @@
 #include "server/run/rank_builder.h"
 
-#include <mutex>
 #include <optional>
 
-#include "api/database_internals.h"
 #include "base/format_version.h"
-#include "txn/transaction_state.h"
+#include "server/run/background_write.h"
 #include "types/sorted_set.h"
 
 namespace ashlar::redis {
@@ -41,27 +39,29 @@ void RankBuilder::step() {
 
 // Each step writes the head, so an open transaction that has changed the set conflicts with it.
 Result<bool> RankBuilder::extend(Key key) {
-  IndexCatalogue& indexes = DatabaseInternals::indexes(shard_.database());
-  const std::unique_lock turn(indexes.commit_turn());
-  if (!shard_.may_commit()) return false;
-  TransactionState transaction(
-      shard_.engine(), {.isolation = Isolation::kSnapshot, .durability = Durability::kProcess},
-      &indexes);
-  Store store(transaction, shard_.ids);
-  ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(store, key));
-  if (!set.can_extend_ranks()) return false;
-  static_assert(RankIndex::kFormatVersion <= kNewestFormatOfReads);  // [FMT-3]
-  ASHLAR_TRY_ASSIGN(const bool has_format, store.try_format(RankIndex::kFormatVersion));
-  if (!has_format) return false;
-  const uint64_t end_ns = steady_ns() + kRankStepNs;
-  int leaves = 0;
-  do {
-    ASHLAR_TRY(set.extend_ranks());
-  } while (set.can_extend_ranks() && ++leaves < kLeavesPerRankStep && steady_ns() < end_ns);
-  ASHLAR_TRY(set.save());
-  ASHLAR_TRY(transaction.commit());
-  if (!set.can_extend_ranks()) ++server_.counters.rank_indexes_built;
-  return set.can_extend_ranks();
+  int most_leaves = kLeavesPerRankStep;
+  bool goes_on = false;
+  bool is_built = false;
+  const auto extend_some = [&](Store& store) -> Status {
+    goes_on = is_built = false;
+    ASHLAR_TRY_ASSIGN(SortedSet set, SortedSet::open(store, key));
+    if (!set.can_extend_ranks()) return {};
+    static_assert(RankIndex::kFormatVersion <= kNewestFormatOfReads);  // [FMT-3]
+    ASHLAR_TRY_ASSIGN(const bool has_format, store.try_format(RankIndex::kFormatVersion));
+    if (!has_format) return {};
+    const uint64_t end_ns = steady_ns() + kRankStepNs;
+    int leaves = 0;
+    do {
+      ASHLAR_TRY(set.extend_ranks());
+    } while (++leaves < most_leaves && set.can_extend_ranks() && steady_ns() < end_ns);
+    most_leaves = leaves;  // a second run needs no further pages
+    goes_on = set.can_extend_ranks();
+    is_built = !goes_on;
+    return set.save();
+  };
+  ASHLAR_TRY(write_in_background(server_, shard_, extend_some,
+                                 [&] { server_.counters.rank_indexes_built += is_built ? 1 : 0; }));
+  return goes_on;
 }
 
 }  // namespace ashlar::redis

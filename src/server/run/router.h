@@ -40,6 +40,8 @@ class Router : public NestedGuard {
   virtual void serve(ClientPointer client, std::size_t loop) = 0;
   // Takes the place of run_atomically() if Route::Running::is_wrapped.
   virtual Status run(Call& call, const std::function<bool()>& was_cut_short) = 0;
+  // Probes what run() will read besides the command (env/read_ahead.h).
+  virtual void probe(const Client& client, Store& store) const = 0;
   // As ServerControls::end_wait, for a client of the gateway.
   virtual void end_wait(uint64_t client_id, bool with_error) = 0;
   // Ends the waits of those of them that the users' new rules refuse.

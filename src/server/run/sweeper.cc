@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/database_internals.h"
 #include "replication/clock_rewind.h"
+#include "server/run/background_write.h"
 #include "server/run/request_hooks.h"
 #include "server/run/writer.h"
 #include "types/sweep.h"
@@ -78,8 +78,10 @@ std::chrono::nanoseconds Sweeper::step() {
 }
 
 Result<bool> Sweeper::advance(Walk* walk) {
+  ReadBuffer reads;
   OwnerSurvey survey;
   {
+    const ReadBuffer::Scope buffered(&server_.threads.fetches, &reads);
     TransactionState snapshot(shard_.engine(), {.read_only = true});
     Store store(snapshot, shard_.ids);
     ASHLAR_TRY_ASSIGN(survey, survey_owners(store, walk->next_id, kOwnersPerSurvey));
@@ -88,16 +90,14 @@ Result<bool> Sweeper::advance(Walk* walk) {
   if (shard_.engine().has_history()) {
     for (const auto& [database, name] : survey.unranked) shard_.rank_requests.add({database, name});
   }
-  Status removed = remove(survey.orphans, false);
-  if (removed.is(StatusCode::kConflict)) removed = remove(survey.orphans, true);
+  Status removed = remove(survey.orphans);
   // After another conflict the next walk tries again.
   if (!removed.ok() && !removed.is(StatusCode::kConflict)) return removed;
   if (!removed.ok()) walk->sequence = UINT64_MAX;
   walk->first_expiry_ms = std::min(walk->first_expiry_ms, survey.first_expiry_ms);
   walk->next_id = survey.next_id;
   for (const uint64_t id : survey.due_hashes) {
-    Result<bool> has_more = sweep_fields(id, false);
-    if (has_more.status().is(StatusCode::kConflict)) has_more = sweep_fields(id, true);
+    Result<bool> has_more = sweep_fields(id);
     // On a full disk the walk must still reach the orphans.
     const bool is_postponed =
         has_more.status().is(StatusCode::kConflict) || has_more.status().is(StatusCode::kNoSpace);
@@ -110,44 +110,37 @@ Result<bool> Sweeper::advance(Walk* walk) {
   return !survey.orphans.empty() || !survey.due_hashes.empty();
 }
 
-// A pause may have begun since the step did.
-Status Sweeper::commit(TransactionState& transaction) const {
-  return server_.hooks->is_paused() ? Status::busy("clients are paused") : transaction.commit();
-}
-
-Result<bool> Sweeper::sweep_fields(uint64_t id, bool excludes_batches) {
-  IndexCatalogue& indexes = DatabaseInternals::indexes(shard_.database());
-  std::unique_lock turn(indexes.commit_turn(), std::defer_lock);
-  if (excludes_batches) turn.lock();
-  TransactionState transaction(shard_.engine(), {.durability = Durability::kProcess}, &indexes);
-  Store store(transaction, shard_.ids);
-  ASHLAR_TRY_ASSIGN(const SweptFields swept, remove_expired_fields(store, id));
-  if (!excludes_batches) turn.lock();
-  ASHLAR_TRY(commit(transaction));
-  server_.counters.expired_fields += swept.count;
-  if (swept.count > 0)
-    shard_.writer->state().keys.note_expired_fields({swept.database, swept.name});
+Result<bool> Sweeper::sweep_fields(uint64_t id) {
+  SweptFields swept;
+  const auto sweep = [&](Store& store) -> Status {
+    ASHLAR_TRY_ASSIGN(swept, remove_expired_fields(store, id));
+    return {};
+  };
+  ASHLAR_TRY(write_in_background(server_, shard_, sweep, [&] {
+    server_.counters.expired_fields += swept.count;
+    if (swept.count > 0)
+      shard_.writer->state().keys.note_expired_fields({swept.database, swept.name});
+  }));
   return swept.has_more;
 }
 
-Status Sweeper::remove(std::span<const uint64_t> orphans, bool excludes_batches) {
-  IndexCatalogue& indexes = DatabaseInternals::indexes(shard_.database());
-  while (!orphans.empty()) {
-    std::unique_lock turn(indexes.commit_turn(), std::defer_lock);
-    if (excludes_batches) turn.lock();
-    // A crash may undo it, and then it is done again.
-    TransactionState transaction(shard_.engine(), {.durability = Durability::kProcess}, &indexes);
-    Store store(transaction, shard_.ids);
-    uint64_t removed = 0;
-    while (!orphans.empty() && transaction.held_bytes() < kSweptBytesPerCommit) {
+Status Sweeper::remove(std::span<const uint64_t> orphans) {
+  std::size_t passed = 0;
+  uint64_t removed = 0;
+  const auto remove_some = [&](Store& store) -> Status {
+    const TransactionState& transaction = store.transaction();
+    passed = removed = 0;
+    while (passed < orphans.size() && transaction.held_bytes() < kSweptBytesPerCommit) {
       const uint64_t changes = transaction.changes();
-      ASHLAR_TRY_ASSIGN(const bool was_orphan, remove_orphan(store, orphans.front()));
+      ASHLAR_TRY_ASSIGN(const bool was_orphan, remove_orphan(store, orphans[passed]));
       if (was_orphan) ++removed;
-      if (was_orphan || transaction.changes() == changes) orphans = orphans.subspan(1);
+      if (was_orphan || transaction.changes() == changes) ++passed;
     }
-    if (!excludes_batches) turn.lock();
-    ASHLAR_TRY(commit(transaction));
-    server_.counters.swept_collections += removed;
+    return {};
+  };
+  for (; !orphans.empty(); orphans = orphans.subspan(passed)) {
+    ASHLAR_TRY(write_in_background(server_, shard_, remove_some,
+                                   [&] { server_.counters.swept_collections += removed; }));
   }
   return {};
 }

@@ -41,11 +41,9 @@ class Sweeper {
   bool is_due() const;
   // Surveys the next owner records. Returns whether it found work.
   Result<bool> advance(Walk* walk);
-  Status commit(TransactionState& transaction) const;
-  // `excludes_batches`: the writer waits while it reads, so that a busy key cannot starve it.
-  Status remove(std::span<const uint64_t> orphans, bool excludes_batches);
+  Status remove(std::span<const uint64_t> orphans);
   // One commit of remove_expired_fields(). Returns whether more may remain.
-  Result<bool> sweep_fields(uint64_t id, bool excludes_batches);
+  Result<bool> sweep_fields(uint64_t id);
 
   ServerState& server_;
   Shard& shard_;

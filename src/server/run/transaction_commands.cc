@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "commands/core/probes.h"
 #include "server/run/request_hooks.h"
 #include "server/run/router.h"
 #include "server/run/writer.h"
@@ -51,7 +52,11 @@ Status exec(Call& call) {
   call.reply.array(taken.queued_count);
   int database = call.database;
   std::vector<std::string_view> arguments;
+  ReadAhead ahead(taken.queue->size(), [&](std::size_t i) {
+    probe_queued(call.store, call.session, (*taken.queue)[i]);
+  });
   for (const QueuedCommand& queued : *taken.queue) {
+    ahead.next();
     arguments.assign(queued.arguments.begin(), queued.arguments.end());
     const Status status = run_nested(call, *queued.command, arguments, &database, &call.reply);
     if (!status.ok()) return aborted_exec(status);
@@ -64,11 +69,12 @@ WriterState& writer_of(const Call& call) {
   return client_of(call).shard->writer->state();
 }
 
-Status watch(Call& call) {
-  if (call.session.is_in_multi()) return command_error("ERR WATCH inside MULTI is not allowed");
+Status add_watches(Call& call) {
   std::string buffer;
   Object object;
+  auto ahead = keys_ahead(call, call.args.subspan(1), false);
   for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ahead.next();
     ASHLAR_TRY(call.allowance().charge(kBytesPerWatch + call.args[i].size()));
     ASHLAR_TRY(call.store.describe(call.key(i), &object));
     auto key = writer_of(call).watches.watch(stored_key(call.key(i), &buffer));
@@ -80,6 +86,19 @@ Status watch(Call& call) {
   }
   call.reply.ok();
   return {};
+}
+
+Status watch(Call& call) {
+  Session& session = call.session;
+  if (session.is_in_multi()) return command_error("ERR WATCH inside MULTI is not allowed");
+  const std::size_t count = session.watches.size();
+  const std::size_t bytes = session.queued_bytes;
+  Status status = add_watches(call);
+  if (status.is(StatusCode::kBusy)) {  // it runs again
+    session.watches.resize(count);
+    session.queued_bytes = bytes;
+  }
+  return status;
 }
 
 Status unwatch(Call& call) {
@@ -165,10 +184,7 @@ Status commit(ServerState* state, Call& call) {
   if (status.is(StatusCode::kConflict)) ++state->counters.transaction_conflicts;
   if (status.is(StatusCode::kAborted)) return open->check_age();
   if (!status.ok()) return status;
-  for (const Message& message : open->effects.messages) {
-    call.effects.messages.push_back(message);
-    call.effects.bytes += message.bytes();
-  }
+  call.effects.append(open->effects);
   call.reply.ok();
   return {};
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "server/run/optimistic_run.h"
 
 namespace ashlar::redis {
 namespace {
@@ -186,6 +187,12 @@ void Writer::end_waits(CommandFlags flags, const Status& error) {
   fail_waiters(clients, error);
 }
 
+void Writer::drop_optimistic_runs() {
+  for (const ClientPointer& client : queue_) client->optimistic_run.reset();
+  const Locked lock(mutex_);
+  for (const ClientPointer& client : arrivals_) client->optimistic_run.reset();
+}
+
 void Writer::note_new_database() {
   state_.watches.violate_all();
   state_.keys.open();
@@ -283,9 +290,8 @@ void Writer::redirect_if_due() {
 void Writer::send_back(const std::vector<ClientPointer>& clients) const {
   for (const ClientPointer& client : clients) {
     client->shard = server_.shard;
-    client->destination = Place::kLoop;
-    client->home->put(return_notice(*client));
-    client->home->ring();
+    client->optimistic_run.reset();
+    return_to_loop(*client);
   }
 }
 
@@ -326,6 +332,11 @@ Writer::Role Writer::run_batch(Place place) {
   return Role::kPassedOn;
 }
 
+bool Writer::next_needs_empty_batch() const {
+  const OptimisticRun* const run = queue_.empty() ? nullptr : queue_.front()->optimistic_run.get();
+  return run != nullptr && run->is_large();
+}
+
 void Writer::fill_batch(Place place) {
   const bool is_single = single_requests_ > 0;
   if (is_single) --single_requests_;
@@ -336,7 +347,7 @@ void Writer::fill_batch(Place place) {
   // Waiters that an earlier batch had no room for get a batch of their own, before any request.
   batch_only_serves_ = !state_.ready_keys.empty();
   if (place == Place::kWriter && !is_single && !batch_only_serves_ && has_partner_work() &&
-      !batch_->run_partner()) {
+      !next_needs_empty_batch() && !batch_->run_partner()) {
     return;
   }
   batch_->serve_waiters();
@@ -344,6 +355,7 @@ void Writer::fill_batch(Place place) {
     const Client& next = *queue_.front();
     if (place == Place::kWriter ? Executor::runs_alone(next) : next.destination == Place::kWriter)
       break;
+    if (batch_->write_count() > 0 && next_needs_empty_batch()) break;
     batch_->run(queue_.front());
     queue_.pop_front();
     if (is_single || batch_->is_full()) break;

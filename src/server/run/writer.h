@@ -54,6 +54,8 @@ class Writer {
   // For a shard that this node has stopped leading, or that was split: before the next batch, every
   // WATCH is violated and the waiting clients are routed anew. Does not wait.
   void redirect_clients();
+  // With the role, while the shard closes: ends the queued optimistic runs, which have leases.
+  void drop_optimistic_runs();
   // With the role, after the database was replaced: any key may have changed.
   void note_new_database();
 
@@ -98,6 +100,7 @@ class Writer {
   bool has_partner_work() const {
     return shard_.partner != nullptr && shard_.partner->has_work() && !shard_.is_closed();
   }
+  bool next_needs_empty_batch() const;
   void prefetch();
   Role commit_batch();
   void complete_batch();

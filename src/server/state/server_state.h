@@ -51,7 +51,12 @@ struct ServerCounters {
   std::atomic<uint64_t> writes{0};   // keys written or deleted by them
   std::atomic<uint64_t> commit_ns{0};
   LatencyHistogram commit_latencies;  // of the batches that wrote
+  // From the receipt of a request until its reply is ready to be sent.
+  std::atomic<uint64_t> request_ns{0};
+  LatencyHistogram request_latencies;
   std::atomic<uint64_t> worker_commands{0};
+  std::atomic<uint64_t> optimistic_runs{0};
+  std::atomic<uint64_t> optimistic_conflicts{0};
   std::atomic<uint64_t> transaction_conflicts{0};
   std::atomic<uint64_t> swept_collections{0};
   std::atomic<uint64_t> rank_indexes_built{0};

@@ -7,8 +7,10 @@
 #include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "ashlar/database.h"
+#include "base/mutex.h"
 #include "server/state/batch_partner.h"
 #include "server/state/proposer.h"
 #include "types/collection_ids.h"
@@ -16,6 +18,7 @@
 
 namespace ashlar::redis {
 
+class WriteFence;
 class Writer;
 
 // A standalone server has one, and a cluster's node one for each replica. A full copy replaces its
@@ -90,6 +93,10 @@ class Shard {
   std::atomic<bool> is_retired{false};
   // The engine's time at the last promotion or election of this copy.
   std::atomic<uint64_t> promoted_ms{0};
+  // A write has missed lately, so this many more are probed before they go to the writer.
+  std::atomic<int> writes_to_probe{0};
+  Mutex long_write_mutex;  // held by the one optimistic run that may fill a commit
+  std::vector<std::shared_ptr<const WriteFence>> fences;  // guarded by the commit turn
 
  private:
   std::unique_ptr<Database> database_;
