@@ -39,6 +39,7 @@ class Engine:
     """A server and its folder, which is kept across restarts."""
     title = ""
     program_name = ""
+    environment: dict[str, str] | None = None
 
     def __init__(self, setup: Setup, name: str, durability: str) -> None:
         self.setup = setup
@@ -68,7 +69,8 @@ class Engine:
         began = time.monotonic()
         with self.log.open("wb") as log:
             self.process = subprocess.Popen([self.program, *words], stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, start_new_session=True)
+                                            stdout=log, stderr=log, start_new_session=True,
+                                            env=self.environment)
         while self.process.poll() is None and time.monotonic() < began + START_SECONDS:
             try:
                 self.expect(self.ask("GET", key) == value, f"GET {key!r} after the start")
@@ -129,7 +131,7 @@ class Engine:
         result = subprocess.run(self.benchmark_command(*arguments), capture_output=True, text=True)
         if result.returncode != 0:
             raise Failure(f"valkey-benchmark failed on {self.title}: {result.stderr[-2000:]}")
-        return float(result.stdout.splitlines()[-1].split('","')[1])
+        return float(result.stdout.splitlines()[-1].split('","')[-7])
 
 
 class Ashlar(Engine):
@@ -162,10 +164,11 @@ class Kvrocks(Engine):
     """Its memory is divided between two memtables and the block cache."""
     title = "Kvrocks"
     program_name = "kvrocks"
+    workers = len(os.sched_getaffinity(0))
 
     def flags(self) -> dict[str, object]:
         memtable_mib = max(1, min(64, self.setup.memory_mib // 8))
-        return {"workers": len(os.sched_getaffinity(0)), "log-dir": "stdout",
+        return {"workers": self.workers, "log-dir": "stdout",
                 "rocksdb.write_options.sync": "yes" if self.is_synced else "no",
                 "rocksdb.write_buffer_size": memtable_mib, "rocksdb.max_write_buffer_number": 2,
                 "rocksdb.block_cache_size": self.setup.memory_mib - 2 * memtable_mib}
