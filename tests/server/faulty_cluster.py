@@ -69,11 +69,13 @@ class Flow:
 
 class Network:
     """`cuts` holds pairs of addresses: nothing that the first sends reaches the second. While
-    `is_unruly`, Raft messages and reports are lost, repeated, delayed, and so reordered."""
+    `is_unruly`, Raft messages and reports are lost, repeated, delayed, and so reordered.
+    Everything takes `delay` seconds in each direction."""
 
     def __init__(self):
         self.cuts = frozenset()
         self.is_unruly = False
+        self.delay = 0
         self.random = random.Random(1)
         self.servers = []
         self.tasks = set()
@@ -135,15 +137,22 @@ class Network:
                     continue
                 if self.dropping_text and self.dropping_text in data:
                     flow.is_dropped, self.dropping_text = True, None
-                writer.write(data)
+                self._write(writer, data)
                 await writer.drain()
+            await asyncio.sleep(self.delay)
+
+    def _write(self, writer, data):
+        if self.delay:
+            self.loop.call_later(self.delay, lambda: writer.is_closing() or writer.write(data))
+        else:
+            writer.write(data)
 
     async def _disturb(self, reader, writer, link):
         counts = itertools.count(1)
 
         def deliver(message):
             if link not in self.cuts and not writer.is_closing():
-                writer.write(numbered(message, next(counts)))
+                self._write(writer, numbered(message, next(counts)))
 
         with contextlib.suppress(OSError, EOFError), contextlib.closing(writer):
             while True:

@@ -3,12 +3,14 @@ import concurrent.futures
 import contextlib
 import json
 import shutil
+import socket
+import struct
 import time
 
 import pytest
 
-from client import NULL_ARRAY, Error
-from cluster import Cluster
+from client import NULL_ARRAY, Error, encode
+from faulty_cluster import FaultyCluster
 from gateways import keys_on_shards
 from replicas import expect_equal, repeating, send
 from servers import UNDER_TSAN, Ashlar, wait_until
@@ -273,9 +275,51 @@ def test_a_server_stops_while_clients_wait_for_the_disk(disk, server):
         assert server.stop() == 0
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory, disk):
-    cluster = Cluster(tmp_path_factory.mktemp("cluster"), shards=3, gateway=True)
+@pytest.mark.parametrize("ending", ["reset", "stop"])
+def test_writes_that_wait_for_the_disk_outlive_their_connection(disk, server, client, ending):
+    commands = [["INCR", "counter"], ["EVAL", SUM + "redis.call('INCR', 'counter')", 0],
+                ["MULTI"], ["HDEL", "hash", 7], ["INCR", "counter"], ["EXEC"]]
+    other = server.connect()
+    with disk.setting("round", 1):
+        begun = disk.gate.begun
+        client.socket.sendall(b"".join(encode(*command) for command in commands))
+        wait_until(lambda: disk.gate.begun != begun)
+        if ending == "stop":
+            server.process.terminate()
+            assert other.socket.recv(1) == b""
+        else:
+            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            client.close()
+            wait_until(lambda: other.info("clients")["connected_clients"] == "1")
+    if ending == "stop":
+        assert server.process.wait(60) == 0
+        other = server.start().connect()
+    wait_until(lambda: other("GET", "counter") == b"3", 10)
+
+
+@pytest.mark.parametrize("command, field", [
+    (["PEXPIRE", "set", 500], "ashlar_swept_collections"),
+    (["HPEXPIRE", "hash", 500, "FIELDS", 100, *SOME], "expired_subkeys")])
+def test_the_sweeper_reads_without_holding_up_writes(disk, server, client, command, field):
+    def has_swept():
+        send(other, ["SET", "hot", 1])
+        disk.gate.round += 1
+        return {**other.info("ashlar"), **other.info("stats")}[field] != "0"
+
+    other = server.connect(timeout=20)
+    send(client, command, ["ASH.FLUSH"])
+    with disk.setting("round", 1):
+        wait_until(has_swept, 120)
+    assert counter(server, "writer_disk_reads") == 0
+
+
+@pytest.fixture(scope="module",
+                params=[(3, 0), pytest.param((8, 0.001), marks=pytest.mark.long)], ids=str)
+def cluster(request, tmp_path_factory, disk):
+    shards, delay = request.param
+    cluster = FaultyCluster(tmp_path_factory.mktemp("cluster"), shards=shards, gateway=True)
+    request.addfinalizer(cluster.close)
+    cluster.network.delay = delay
     for node in cluster.nodes:
         node.start(env=disk.env)
     cluster.settle()

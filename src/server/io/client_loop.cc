@@ -33,7 +33,7 @@ ClientLoop::ClientLoop(const Parts& parts, std::size_t number)
 
 ClientLoop::~ClientLoop() {
   join();
-  for (const auto& connection : all()) connection->abort();
+  for (const auto& connection : all()) connection->discard();
 }
 
 void ClientLoop::start() {

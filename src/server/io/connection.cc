@@ -76,7 +76,7 @@ void Connection::on_writable() {
 void Connection::receive(Notice& notice) {
   if (notice.part != nullptr) {
     split_->receive(*notice.part);
-    if (is_closed_ && !is_busy()) end();
+    if (is_closed_) finish_closed();
   } else if (notice.kind == Notice::Kind::kReturned) {
     if (is_waiting_) {
       input_ns_ = requests_ns_ = steady_ns();  // the client has asked for that wait
@@ -84,7 +84,7 @@ void Connection::receive(Notice& notice) {
     }
     is_away_ = is_waiting_ = false;
     release_pushes();
-    if (is_closed_) end();
+    if (is_closed_) finish_closed();
   } else if (notice.kind == Notice::Kind::kWaiting) {
     is_waiting_ = true;
     output_.add(&notice.replies);
@@ -187,7 +187,7 @@ void Connection::advance() {
 
 bool Connection::has_work() const {
   if (split_ != nullptr) return split_->has_work();
-  if (client_->is_closing || is_stopping_) return false;
+  if (client_->is_closing || is_stopping_) return client_->must_finish_requests();
   return client_->has_request() || input_.has_unparsed() || !input_.error().empty();
 }
 
@@ -258,6 +258,7 @@ bool Connection::take_requests() {
   limits.is_unauthenticated = !client.is_authenticated;
   client.route.confirmed.clear();
   count_replies();
+  client.has_deferred_write = false;
   planned_requests_ = counted_requests_ = 0;
   requests_ns_ = input_ns_;
   // What is left after this is dated by the last receipt, so that an endless pipeline does not age.
@@ -393,14 +394,39 @@ void Connection::stop() {
   advance();
 }
 
-void Connection::abort() {
-  if (std::exchange(is_closed_, true)) return;
+void Connection::close() {
   socket_.close();
   output_.clear();
   client_->is_cancelled = true;
   note_hang_up();
   context_.server.clients.remove(client_->id);
   context_.memory.update(*client_->record, 0);
+}
+
+void Connection::abort() {
+  if (std::exchange(is_closed_, true)) return;
+  close();
+  finish_closed();
+}
+
+void Connection::finish_closed() {
+  Client& client = *client_;
+  while (split_ != nullptr && split_->must_finish_requests()) {
+    split_->run(context_.executor, context_.dispatch);
+    client.output.clear();
+  }
+  while (split_ == nullptr && !is_away_ && client.must_finish_requests()) {
+    client.output.clear();
+    if (client.destination == Place::kLoop) context_.executor.run(client, Place::kLoop);
+    is_away_ = client.destination != Place::kLoop;
+    if (is_away_) context_.dispatch(client_);
+  }
+  if (!is_busy()) end();
+}
+
+void Connection::discard() {
+  if (std::exchange(is_closed_, true)) return;
+  close();
   if (!is_busy()) end();
 }
 

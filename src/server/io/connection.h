@@ -58,6 +58,8 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   void stop();
   // Closes at once.
   void abort();
+  // The same after the loop has stopped: no further request runs.
+  void discard();
 
  private:
   void on_readable() override;
@@ -85,6 +87,8 @@ class Connection final : public net::SocketEvents, public std::enable_shared_fro
   void describe_session();
   void send_peer_heartbeat();
   void account();
+  void close();
+  void finish_closed();
   void end();
 
   const ConnectionContext& context_;

@@ -104,6 +104,12 @@ bool SplitPipeline::has_work() const {
   return std::ranges::any_of(parts_, [this](const Part& part) { return is_ready(part); });
 }
 
+bool SplitPipeline::must_finish_requests() const {
+  return std::ranges::any_of(parts_, [this](const Part& part) {
+    return is_ready(part) && part.client->must_finish_requests();
+  });
+}
+
 void SplitPipeline::run(Executor& executor, const Dispatch& dispatch) {
   for (Part& part : parts_) {
     Client& client = *part.client;

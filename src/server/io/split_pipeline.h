@@ -40,6 +40,8 @@ class SplitPipeline {
 
   // Whether run() would make progress.
   bool has_work() const;
+  // The same for a part that has to go on although the connection has ended.
+  bool must_finish_requests() const;
   bool has_parts_away() const { return away_count_ > 0; }
   // Whether all requests are answered, or the next one never will be because its part is closing.
   bool is_finished() const;

@@ -169,6 +169,13 @@ struct Client : Session, std::enable_shared_from_this<Client> {
     if (destination == Place::kFetching) destination = Place::kLoop;
   }
 
+  // The writer finishes the requests that it is given even if their connection ends. That must not
+  // depend on whether they need the disk.
+  bool must_finish_requests() const {
+    return has_deferred_write && has_request() && !is_closing && request().command != nullptr &&
+           !request().command->has(kLoopThread | kAfterBatch);
+  }
+
   // Constant.
   std::shared_ptr<ClientRecord> record;
   Mailbox* home = nullptr;
@@ -193,6 +200,8 @@ struct Client : Session, std::enable_shared_from_this<Client> {
   ReadBuffer reads;
   ProbedRequests probed;
   Retries retries;
+  // One of the present requests is a write that had to wait outside the writer.
+  bool has_deferred_write = false;
   LentRun optimistic_run;  // of the next request, on its way to the writer's batch
 
   uint64_t batch_number = 0;  // of the last batch that it took part in

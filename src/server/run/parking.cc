@@ -71,8 +71,8 @@ uint64_t Parking::release_due(std::vector<ClientPointer>* clients) {
     if (!suspension.is_over() && now_ns < end_ns) {
       deadline_ns = std::min(deadline_ns, end_ns);
       // A wait for a leader is short, and the client may have closed only its own direction.
-      if (!client->has_hung_up || (suspension.wake_ns != UINT64_MAX && !client->is_cancelled))
-        return false;
+      const bool is_wanted = !client->is_cancelled || client->must_finish_requests();
+      if (!client->has_hung_up || (suspension.wake_ns != UINT64_MAX && is_wanted)) return false;
       client->is_closing = true;
     }
     --count_;

@@ -151,6 +151,7 @@ bool AttemptLimits::must_undo() {
 
 void move_on(Client& client, CommandFlags flags, Venue& venue, Obstacle obstacle) {
   const uint64_t begun_ns = std::exchange(venue.now_ns, steady_ns());
+  if (venue.is_batch && obstacle != Obstacle::kRouting) client.has_deferred_write = true;
   if (obstacle == Obstacle::kFence) {
     park_behind(client, std::exchange(venue.met_fence, nullptr));
   } else if (obstacle == Obstacle::kDisk) {

@@ -91,7 +91,10 @@ void probe_before_batch(ServerState& server, Client& client) {
   if (!lease) return;
   Venue venue(shard, Place::kLoop, false);
   probe_requests(server, client, venue, client.next_request);
-  if (try_fetch(client)) return note_write_miss(shard);
+  if (try_fetch(client)) {
+    client.has_deferred_write = true;
+    return note_write_miss(shard);
+  }
   if (client.retries.fetches == 0) shard.writes_to_probe.fetch_sub(1, std::memory_order_relaxed);
 }
 

@@ -47,7 +47,7 @@ void WriteFence::add_range(int database, std::string_view from, std::string_view
   }
 }
 
-// With a time to wake, a client that has only closed its own direction keeps waiting.
+// With a time to wake, a client that has hung up keeps waiting.
 void park_behind(Client& client, std::shared_ptr<const WriteFence> fence) {
   constexpr uint64_t kFencePollNs = 1'000'000'000;
   client.suspension.is_over = [fence = std::move(fence)] { return fence->is_lifted(); };
