@@ -49,7 +49,7 @@ if(NOT ASHLAR_TOOLS)
 endif()
 foreach(file IN LISTS server_tests)
   string(REGEX REPLACE ".*/test_(.*)\\.py$" "server-\\1" name ${file})
-  if(NOT name MATCHES "server-(applications|gateway_applications|rolling_upgrade)")
+  if(NOT name MATCHES "server-(applications|gateway_applications|real_disk|rolling_upgrade)")
     ashlar_pytest(${name} ${file} -m "not long")
     set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${server_environment}"
       ASHLAR_PROGRAM ashlar_server_program)
@@ -83,8 +83,8 @@ add_cold_tests(server-cold "(random_commands and not resp3) or test_transactions
   hashes sets sorted_sets lists streams stream_groups queries transactions)
 add_cold_tests(server-cluster_cold "partitions or strictly_serializable"
   cluster_histories gateway_histories)
-# It measures how long a page takes to open.
-set_tests_properties(server-console_tree-long PROPERTIES RUN_SERIAL ON)
+# They measure how long a page takes to open.
+set_tests_properties(server-console_tree-long server-real_disk-long PROPERTIES RUN_SERIAL ON)
 # The paths on which clients move between threads. `./test --all` runs the group ci under
 # AddressSanitizer, and the group handoffs under ThreadSanitizer.
 foreach(group ci handoffs)

@@ -1,8 +1,7 @@
-"""Requests that need the disk: with 1 ms for each read, or on the real disk without its cache."""
+"""Requests that need the disk, with 1 ms for each read."""
 import collections
 import concurrent.futures
 import contextlib
-import functools
 import itertools
 import os
 import pathlib
@@ -77,12 +76,6 @@ def repeating(step: Callable[[], object], pause: float) -> Iterator[None]:
     finally:
         is_over.set()
         thread.join()
-
-
-def drop_from_page_cache(engine: Engine) -> None:
-    for path in engine.folder.rglob("*"):
-        with contextlib.suppress(OSError), path.open("rb") as file:
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def rate(engine: Engine, name: str, keys: int | None = None) -> float:
@@ -168,7 +161,7 @@ def measure_gateway(setup: Setup, environment: dict[str, str]) -> list[str]:
     return ["HINCRBY", f"{cold:,.0f}", f"{cached:,.0f}", f"{cold / cached:.2f}"]
 
 
-def report(setup: Setup, disk: str, figures: dict[Engine, Figures]) -> None:
+def report(setup: Setup, figures: dict[Engine, Figures]) -> None:
     medians = [{name: statistics.median(some) for name, some in each.items()}
                for each in figures.values()]
     titles = [engine.title for engine in figures]
@@ -178,7 +171,7 @@ def report(setup: Setup, disk: str, figures: dict[Engine, Figures]) -> None:
         return [name, *(f"{each[name]:,.{digits}f}" if name in each else "–" for each in medians)]
 
     print_table(f"Requests a second on 50 connections; {setup.keys:,} keys of {VALUE_BYTES} bytes, "
-                f"{setup.memory_mib} MiB, {disk} disk; medians of {setup.repetitions} runs",
+                f"{setup.memory_mib} MiB, slow disk; medians of {setup.repetitions} runs",
                 ["", *titles, "÷ SET"],
                 ([*cells(name, 0), f"{ours[name] / ours['SET']:.2f}"] for name in RATES))
     if ours is not theirs:
@@ -188,7 +181,7 @@ def report(setup: Setup, disk: str, figures: dict[Engine, Figures]) -> None:
                 (cells(name, 2) for name in ours if name not in RATES))
 
 
-def compare(setup: Setup, durability: str, environment: dict[str, str] | None) -> None:
+def compare(setup: Setup, durability: str, environment: dict[str, str]) -> None:
     figures: dict[Engine, Figures] = {}
     with contextlib.ExitStack() as stack:
         for name in setup.programs:
@@ -199,8 +192,6 @@ def compare(setup: Setup, durability: str, environment: dict[str, str] | None) -
             engine.settle(most_seconds=120)
             engine.stop()
             engine.environment = environment
-            if environment is None:
-                stack.enter_context(repeating(functools.partial(drop_from_page_cache, engine), 1))
             if isinstance(engine, Kvrocks):
                 choose_workers(engine)
             engine.start()
@@ -211,12 +202,10 @@ def compare(setup: Setup, durability: str, environment: dict[str, str] | None) -
                 figures[engine][name].append(rate(engine, name))
                 progress(f"{engine.title}, {name}: {figures[engine][name][-1]:.0f}")
                 engine.settle(most_seconds=5)
-    report(setup, "real" if environment is None else "slow", figures)
+    report(setup, figures)
 
 
-def run(setup: Setup, durability: str, is_real_disk: bool) -> None:
-    if is_real_disk:
-        return compare(setup, durability, None)
+def run(setup: Setup, durability: str) -> None:
     library = setup.folder / "slow_reads.so"
     source = ROOT / "tests/server/slow_reads.c"
     subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-o", library, source], check=True)
