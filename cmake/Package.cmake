@@ -83,7 +83,7 @@ replication, a Raft cluster, metrics, a web console and a systemd unit."
     libfmt-dev libspdlog-dev prometheus-cpp-dev)
 if(ASHLAR_HAS_BRIDGE)
   list(APPEND CPACK_ASHLAR_SERVER_BUNDLES golang-1.*-src golang-etcd-server-dev
-    golang-github-gogo-protobuf-dev golang-github-golang-protobuf-1-3-dev)
+    golang-github-gogo-protobuf-dev golang-github-golang-protobuf-1-*-dev golang-google-protobuf-dev)
 endif()
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "ashlar, ca-certificates")
