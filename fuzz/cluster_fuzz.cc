@@ -5,10 +5,12 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/checksum.h"
 #include "cluster/commit/operations.h"
 #include "cluster/control/greeting.h"
 #include "cluster/control/plan.h"
 #include "cluster/front/index_records.h"
+#include "cluster/front/shared_settings.h"
 #include "cluster/gateway/forwarding.h"
 #include "cluster/group/entry.h"
 #include "cluster/group/peer_flow.h"
@@ -110,6 +112,8 @@ void check_transactions(std::string_view bytes) {
   check_call<cluster::Response>(bytes);
   check_fields<cluster::PrepareRecord>(bytes);
   check_fields<cluster::Receipt>(bytes);
+  check_fields<cluster::CommandCall>(bytes);
+  check_fields<cluster::ContactList>(bytes);
   check_fields<cluster::ForwardedRequest>(bytes);
   check_fields<cluster::ForwardedReply>(bytes);
   std::string operations;
@@ -123,6 +127,9 @@ void check_transactions(std::string_view bytes) {
 }
 
 void check(std::string_view bytes) {
+  std::string with_checksum;
+  append_fixed(&with_checksum, crc32c(bytes));
+  check_round_trip<cluster::SharedRecord>(with_checksum.append(bytes));
   check_round_trip<cluster::Hello>(bytes);
   check_round_trip<cluster::NodeReport>(bytes);
   check_round_trip<cluster::NodeTable>(bytes);

@@ -8,7 +8,8 @@ endif()
 # that the simulation finds them.
 set(src ${PROJECT_SOURCE_DIR}/src)
 file(GLOB simulated_sources CONFIGURE_DEPENDS ${src}/raft/*.cc ${src}/cluster/model/*.cc
-  ${src}/cluster/commit/*.cc ${src}/cluster/group/*.cc ${src}/cluster/control/plan.cc ${src}/cluster/control/redundancy.cc
+  ${src}/cluster/commit/*.cc ${src}/cluster/span/*.cc ${src}/cluster/group/*.cc
+  ${src}/cluster/control/plan.cc ${src}/cluster/control/redundancy.cc
   ${src}/cluster/control/set_up.cc)
 list(FILTER simulated_sources EXCLUDE REGEX "_test\\.cc$")
 add_library(ashlar_simulated_groups OBJECT ${simulated_sources})

@@ -60,15 +60,55 @@ TEST(ClusterSimulation, EverySeedKeepsTheGuaranteesAndRepeats) {
 }
 
 TEST(TransactionSimulation, EverySeedIsStrictlySerializableAndRepeats) {
-  run_seeds(simulate_transactions, 50, "TransactionSimulation.Replay",
-            {"write", "read", "transaction", "query", "refused transaction",
-             "uncertain transaction", "power cut", "partition", "shard split"});
+  run_seeds(
+      simulate_transactions, 50, "TransactionSimulation.Replay",
+      {"write", "read", "transaction", "query", "refused transaction", "transaction at a cut",
+       "repeated transaction", "uncertain transaction", "power cut", "partition", "shard split"});
 }
 
 TEST(TransactionSimulation, Replay) {
   const uint64_t seed = environment_number("ASHLAR_SEED", 0);
   const Outcome outcome = simulate_transactions(seed, Focus::kNone, seed != 0);
   EXPECT_TRUE(outcome.failure.empty()) << outcome.failure;
+}
+
+TEST(LastingFaultSimulation, EverySeedMakesProgressAndRepeats) {
+  run_seeds(cluster_sim::simulate_lasting_fault, 30, "LastingFaultSimulation.Replay",
+            {"cut link", "dead node", "frozen node", "hung disk", "deaf node", "mute node",
+             "lost quorum"});
+}
+
+TEST(LastingFaultSimulation, Replay) {
+  const uint64_t seed = environment_number("ASHLAR_SEED", 0);
+  const Outcome outcome = cluster_sim::simulate_lasting_fault(seed, Focus::kNone, seed != 0);
+  EXPECT_TRUE(outcome.failure.empty()) << outcome.failure;
+}
+
+// [2PC-7]
+TEST(TransactionSimulation, ACutBehindALongTransactionDelaysNoOtherKeys) {
+  const auto script = [](cluster_sim::Cluster& nodes) {
+    cluster_sim::World& world = nodes.world;
+    world.run_for(2 * kSecond);
+    cluster_sim::Process& process = *nodes.process(1);
+    int ended = 0;
+    const auto start = [&](const std::function<Status()>& body) {
+      process.after(0, [&, body] {
+        process.tasks().start([&, body] { ended += world.expect(body(), "a request") ? 1 : 0; });
+      });
+      world.run_for(kSecond);
+    };
+    start([&] { return touch_keys(process, {"a", "c"}, 5 * kSecond); });
+    start([&] { return process.cuts().take(cluster::Patience(&process.coordinator())).status(); });
+    start([&] { return touch_keys(process, {"b", "d", "g"}); });
+    if (ended != 1) world.fail("other keys wait");
+    if (!world.run_until(5 * kSecond, [&] { return ended == 3; }))
+      world.fail("the cut is not taken");
+  };
+  planted_bug = "waits-for-old-branch";
+  const std::string failure = cluster_sim::run_script(1, 3, script, false, 3).failure;
+  planted_bug = {};
+  EXPECT_TRUE(failure.ends_with("other keys wait")) << failure;
+  EXPECT_EQ(cluster_sim::run_script(1, 3, script, false, 3).failure, "");
 }
 
 // [2PC-6] No call times out here, so a deadlock would last for seconds.
@@ -94,7 +134,9 @@ TEST(TransactionSimulation, OpposedTransactionsFinishWithoutTimeouts) {
       failures += cluster_sim::run_script(seed, 3, script, false, 3).failure.empty() ? 0 : 1;
     return failures;
   };
-  EXPECT_GT(count_failures("waits-out-of-order"), 0);
+  // [2PC-7] would end a deadlock too.
+  EXPECT_GT(count_failures("waits-for-old-branch waits-out-of-order"), 0);
+  EXPECT_EQ(count_failures("waits-for-old-branch"), 0);
   EXPECT_EQ(count_failures({}), 0);
 }
 
@@ -295,7 +337,7 @@ TEST(ClusterSimulation, Replay) {
 // Among all kinds of faults, these bugs can take over a hundred seeds.
 Focus focus_for(std::string_view bug, Focus usual) {
   if (bug == "node-uses-own-clock" || bug == "rewind-revives-keys") return Focus::kClocks;
-  if (bug == "read-without-read-index") return Focus::kPartitions;
+  if (bug == "read-without-read-index" || bug == "receipt-ignored") return Focus::kPartitions;
   return bug == "ack-before-sync" ? Focus::kPowerCuts : usual;
 }
 
@@ -332,6 +374,10 @@ TEST_P(PlantedBugOfTransactions, IsFound) {
   find_planted_bug(simulate_transactions, GetParam(), Focus::kHandovers);
 }
 
+TEST(LastingFaultSimulation, PlantedBugIsFound) {
+  find_planted_bug(cluster_sim::simulate_lasting_fault, "cut-link-unnoticed", Focus::kNone);
+}
+
 INSTANTIATE_TEST_SUITE_P(ClusterSimulation, PlantedBug,
                          testing::Values("raft-log-not-synced", "read-without-read-index",
                                          "reply-before-majority", "applied-index-apart",
@@ -343,12 +389,13 @@ INSTANTIATE_TEST_SUITE_P(TransactionSimulation, PlantedBugOfTransactions,
                                          "locks-not-rebuilt", "read-shard-not-confirmed",
                                          "read-passes-lock", "read-keeps-old-snapshot",
                                          "cut-skips-wait", "cut-skips-pause",
-                                         "apply-can-be-refused"),
+                                         "apply-can-be-refused", "receipt-ignored",
+                                         "cut-reads-not-checked"),
                          name_of_test);
 
 }  // namespace ashlar::cluster_simulation_test
 
 // This program has its own build of the group layer, whose planted bugs it switches at run time.
 bool ashlar::mutant_is_on(std::string_view name) {
-  return name == cluster_simulation_test::planted_bug;
+  return cluster_simulation_test::planted_bug.find(name) != std::string_view::npos;
 }

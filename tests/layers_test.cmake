@@ -87,7 +87,7 @@ folder_order(src/table format storage,cache values .)
 folder_order(src/db core memory log write background .)
 folder_order(src/commands core data,script)
 folder_order(src/raft bridge .)
-folder_order(src/cluster model link commit group driver control front gateway .)
+folder_order(src/cluster model link commit span group driver control front gateway .)
 folder_order(src/server state access run admin replica,io .)
 folder_order(tools io,server query,inspect,import,migrate,remote commands shell .)
 

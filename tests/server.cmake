@@ -102,5 +102,7 @@ if(ASHLAR_SANITIZE AND ASHLAR_TOOLS)
 endif()
 
 add_test(NAME server-redis_suite COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/server/redis_suite)
-set_tests_properties(server-redis_suite PROPERTIES TIMEOUT 3000 LABELS long
+add_test(NAME server-gateway_redis_suite
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/server/redis_suite --gateway)
+set_tests_properties(server-redis_suite server-gateway_redis_suite PROPERTIES TIMEOUT 7200 LABELS long
   ENVIRONMENT "${server_environment}")

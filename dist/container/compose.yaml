@@ -13,6 +13,7 @@ x-node: &node
     - --cluster-secret-file=/run/secrets/cluster-secret
     - --password-file=/run/secrets/password
     - --gateway-port=6379
+    - --cluster-shared-settings
     - --shards=1
     - --memory=1G
   secrets: [cluster-secret, password]

@@ -156,3 +156,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Shard {{ $labels.shard }} on {{ $labels.instance }} is over a minute behind."
+      - alert: AshlarTransactionInDoubt
+        expr: ashlar_cluster_oldest_prepared_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: "Keys on {{ $labels.instance }} are locked by a transaction that awaits another shard."
+      - alert: AshlarBackupFailed
+        expr: ashlar_backup_failed == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup that {{ $labels.instance }} knows of has failed."

@@ -55,9 +55,9 @@ bool is_stored_name(std::string_view name) {
 // One backup being taken.
 class BackupRun {
  public:
-  BackupRun(const Engine& engine, const std::string& folder, std::function<void()> on_moment)
+  BackupRun(const Engine& engine, const std::string& folder, BackupHooks hooks)
       : engine_(engine),
-        on_moment_(std::move(on_moment)),
+        hooks_(std::move(hooks)),
         env_(engine.env()),
         folder_(folder),
         shared_(join_path(folder, kSharedFolderName)) {}
@@ -71,7 +71,8 @@ class BackupRun {
     const uint64_t number = last_number_ + 1;
     ASHLAR_TRY_ASSIGN(const auto own, NewFolder::create(env_, backup_path(folder_, number), true));
     CheckpointInfo info;
-    info.on_moment = on_moment_;
+    info.on_moment = hooks_.on_moment;
+    if (hooks_.before_moment) ASHLAR_TRY(hooks_.before_moment());
     ASHLAR_TRY(engine_.write_checkpoint(
         own->path(), [&](const CheckpointFile& file) { return share(file, info.database_id); },
         &info));
@@ -192,7 +193,7 @@ class BackupRun {
   }
 
   const Engine& engine_;
-  const std::function<void()> on_moment_;
+  const BackupHooks hooks_;
   Env& env_;
   const std::string folder_;
   const std::string shared_;
@@ -236,8 +237,8 @@ Status verify_one(Env& env, const std::string& folder, uint64_t number, const Ba
 }  // namespace
 
 Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
-                                std::function<void()> on_moment) {
-  return BackupRun(engine, folder, std::move(on_moment)).run();
+                                BackupHooks hooks) {
+  return BackupRun(engine, folder, std::move(hooks)).run();
 }
 
 Result<std::vector<BackupInfo>> list_backups(std::string_view folder, Env* env,

@@ -9,14 +9,20 @@
 
 namespace ashlar {
 
+// For a caller that chooses the moment of a backup. The backup folder is not used between the two
+// calls. Each may be empty.
+struct BackupHooks {
+  std::function<Status()> before_moment;  // an error ends the backup
+  std::function<void()> on_moment;        // see CheckpointInfo
+};
+
 // Adds a backup of the engine's present state to the backup folder, which is created if need be.
 //   kBusy         another backup into the folder is under way; or as of Engine::checkpoint().
 //   kCorruption   the index of an earlier backup is damaged.
-// `on_moment` is CheckpointInfo's.
 //
 // [BACKUP-1] A backup appears under its number when everything that it names is on stable storage;
 //            what an earlier attempt left is removed or used again.
 Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
-                                std::function<void()> on_moment = {});
+                                BackupHooks hooks = {});
 
 }  // namespace ashlar

@@ -7,16 +7,15 @@
 #include <utility>
 
 #include "api/database_internals.h"
-#include "base/check.h"
 #include "cluster/control/balancer.h"
 #include "cluster/control/node_finder.h"
 #include "cluster/control/set_up.h"
 #include "cluster/driver/server_shard.h"
 #include "cluster/front/command_families.h"
 #include "cluster/front/index_keeper.h"
+#include "cluster/front/shared_settings.h"
 #include "cluster/gateway/gateway_commands.h"
 #include "cluster/gateway/gateway_router.h"
-#include "cluster/gateway/unique_values.h"
 #include "cluster/group/steward.h"
 #include "cluster/link/peer_listener.h"
 #include "cluster/peer_service.h"
@@ -84,6 +83,7 @@ class ClusterNode final : public redis::Clustering {
   std::unique_ptr<GatewayRouter> router_;
   std::unique_ptr<Steward> steward_;
   std::unique_ptr<RaftLoop> loop_;
+  std::unique_ptr<SharedSettings> shared_;  // null unless the settings ask for it
   std::unique_ptr<Formation> formation_;
   std::unique_ptr<PeerService> service_;
   std::unique_ptr<PeerListener> listener_;
@@ -154,8 +154,9 @@ void ClusterNode::attach(const redis::ServerParts& parts) {
       server.settings.cluster.secret, server.tls.get(), &identity_, directory_.get(),
       Dialer::Hooks{[this](Hello* hello) { complete_hello(hello); }, [this] { note_removal(); }});
   loop_ = std::make_unique<RaftLoop>(*context_, bridge_, dialer_.get());
-  client_ = std::make_unique<ShardClient>(dialer_.get(), directory_.get());
-  view_ = std::make_unique<ClusterView>(*context_, *client_);
+  client_ = std::make_unique<ShardClient>(std::bind_front(&CallService::hub_for, &calls_),
+                                          dialer_.get(), directory_.get(), &server.threads.timers);
+  view_ = std::make_unique<ClusterView>(*context_, *client_, loop_->publications());
   calls_.open(view_.get(), dialer_.get());
   router_ = std::make_unique<GatewayRouter>(view_.get(), &calls_);
   server.router = router_.get();
@@ -188,12 +189,17 @@ void ClusterNode::connect_controls() {
   controls.format_version = [this] { return directory_->format_version(); };
   controls.describe_replication = [this] { return describe_role(*view_); };
   context_->parts.pubsub.set_forwarder([this](const redis::Message& message) {
-    if (view_->self() != 0) loop_->publish(message);
+    if (view_->self() != 0) view_->publications.forward(message);
   });
 }
 
 Status ClusterNode::start() {
   const redis::Settings& settings = context_->server.settings;
+  if (settings.cluster.shares_settings) {
+    shared_ = std::make_unique<SharedSettings>(view_.get());
+    add_shared_clients(context_->server.commands.get());
+    ASHLAR_TRY(shared_->load());
+  }
   std::vector<Seed> seeds;
   if (identity_.cluster == 0) {
     ASHLAR_TRY_ASSIGN(const std::vector<GroupId> recorded, log_store_->groups());
@@ -254,14 +260,18 @@ Status ClusterNode::run_as(Identity identity) {
                   [this] {
                     steward_->tick();
                     coordinator_->tick();
+                    router_->sentinel().tick();
                   },
                   std::bind_front(serve_shard, context_->parts)});
   ASHLAR_TRY(loop_->start(host_.get()));
   ASHLAR_TRY(host_->open_all(eager));
   view_->host = host_.get();
   steward_->start(host_.get());
-  index_keeper_ =
-      std::make_unique<IndexKeeper>(view_.get(), std::bind_front(find_duplicate, view_.get()));
+  index_keeper_ = std::make_unique<IndexKeeper>(view_.get());
+  if (shared_ != nullptr) {
+    context_->server.clients.skip_ids(identity_.node * kClientIdsPerNode);
+    shared_->start();
+  }
   finder_ = std::make_unique<NodeFinder>(context_.get(), dialer_.get());
   auto balancer = std::make_unique<Balancer>(context_.get(), client_.get(), &view_->readiness);
   const Locked lock(balancer_mutex_);
@@ -329,6 +339,7 @@ Status ClusterNode::stop() {
   }
   balancer.reset();
   finder_.reset();
+  shared_.reset();
   index_keeper_.reset();
   steward_->stop();
   loop_->stop();
@@ -350,20 +361,18 @@ void add_cluster_commands(redis::CommandTable* table) {
   add_turn_broadcast(table);
   add_operator_commands(table);
   add_peer_commands(table);
-  add_wide_queries(table);
-  add_wide_changes(table);
-  add_wide_index_commands(table);
-  add_wide_key_commands(table);
-  add_wide_functions(table);
-  add_wide_maintenance(table);
+  add_fan_out_queries(table);
+  add_fan_out_changes(table);
+  add_fan_out_indexes(table);
+  add_fan_out_keys(table);
+  add_fan_out_functions(table);
+  add_fan_out_maintenance(table);
   add_part_commands(table);
   add_upgrade_commands(table);
   add_cut_backup(table);
   add_gateway_commands(table);
-  for (const redis::Command& command : table->all()) {
-    ASHLAR_CHECK(!command.has(redis::kFansOut | redis::kBroadcasts) ||
-                 command.coordinator != nullptr);
-  }
+  add_sentinel_commands(table);
+  add_shared_settings_commands(table);
 }
 
 }  // namespace ashlar::cluster

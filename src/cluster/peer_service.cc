@@ -26,7 +26,10 @@ Status PeerService::serve(Peer& peer, const Hello& hello, const net::Accepted& f
   }
   if (hello.purpose == Purpose::kGreet)
     return peer.out.send(Type::kAnswer, {formation_.greeting()});
-  if (view_.self() == 0) return Status::busy("that node is not part of a cluster yet");
+  if (view_.self() == 0) {
+    if (hello.cluster != 0) formation_.note_member(hello.address);
+    return Status::busy("that node is not part of a cluster yet");
+  }
   const NodeContext& context = view_.context;
   if (hello.purpose == Purpose::kJoin) {
     const std::string host = net::Address::parse(from.address).value_or(net::Address()).host;

@@ -11,8 +11,7 @@ namespace ashlar::cluster {
 // Threads: any, one for each connection.
 class PeerService {
  public:
-  PeerService(const ClusterView* view, const Formation* formation, RaftLoop* loop,
-              CallService* calls)
+  PeerService(const ClusterView* view, Formation* formation, RaftLoop* loop, CallService* calls)
       : view_(*view), formation_(*formation), loop_(*loop), calls_(*calls) {}
 
   // See PeerListener::Serve.
@@ -28,7 +27,7 @@ class PeerService {
   Status take_snapshot(Peer& peer, const Hello& hello) const;
 
   const ClusterView& view_;
-  const Formation& formation_;
+  Formation& formation_;
   RaftLoop& loop_;
   CallService& calls_;
 };

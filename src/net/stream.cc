@@ -116,13 +116,13 @@ std::string Address::to_string() const {
 
 Result<std::unique_ptr<Stream>> Stream::connect(const Address& address, Timeout timeout,
                                                 const std::function<bool()>& is_cancelled,
-                                                const TlsContext* tls) {
+                                                const TlsContext* tls, const char* resolved) {
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   const std::string failed = "cannot connect to " + address.to_string() + ": ";
-  const int unresolved =
-      ::getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &wanted, &found);
+  const int unresolved = ::getaddrinfo(resolved != nullptr ? resolved : address.host.c_str(),
+                                       std::to_string(address.port).c_str(), &wanted, &found);
   if (unresolved != 0) return Status::io_error(failed + ::gai_strerror(unresolved));
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
   int error = 0;

@@ -41,10 +41,11 @@ class Stream {
   // Gives up within 50 ms after `is_cancelled` becomes true, unless it is resolving a name.
   // With `tls`, the server's certificate must verify and name the address's host. The handshake has
   // the same timeout again, but at least 5 s. If the server refuses this side's certificate, the
-  // first read may be the call that fails.
+  // first read may be the call that fails. A `resolved` IP address is used instead of the host's.
   static Result<std::unique_ptr<Stream>> connect(const Address& address, Timeout timeout,
                                                  const std::function<bool()>& is_cancelled,
-                                                 const TlsContext* tls = nullptr);
+                                                 const TlsContext* tls = nullptr,
+                                                 const char* resolved = nullptr);
   // Takes over a nonblocking descriptor, and any TLS that is established on it.
   explicit Stream(int descriptor, std::shared_ptr<TlsSession> session = nullptr)
       : descriptor_(descriptor), session_(std::move(session)) {}

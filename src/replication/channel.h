@@ -43,6 +43,7 @@ enum class Type : unsigned char {
   kPart = 16,    // cluster/group/peer_flow.h
   kMark = 17,
   kEcho = 18,
+  kContacts = 19,  // cluster/group/contacts.h
 };
 
 inline constexpr std::size_t kChunkBytes = std::size_t{256} << 10;

@@ -33,7 +33,6 @@ namespace {
 
 constexpr std::size_t kReaderThreads = 16;
 constexpr std::size_t kScannerThreads = 4;
-constexpr std::size_t kCoordinatorThreads = 16;
 constexpr std::size_t kLeastClientMemory = std::size_t{64} << 20;
 constexpr std::size_t kMostClientMemory = std::size_t{2} << 30;
 // How long clients get to read their last replies when the server stops.
@@ -75,7 +74,7 @@ struct Server::Parts {
   void connect_controls();
   void connect_hooks();
   Status listen();
-  void accept(net::Accepted accepted, ClientLoop::Origin origin = ClientLoop::Origin::kClient);
+  void accept(net::Accepted accepted, Port port = Port::kClient);
   std::size_t connection_count() const;
   void request_stop();
   Status stop();
@@ -88,7 +87,6 @@ struct Server::Parts {
   std::unique_ptr<Executor> executor;
   std::unique_ptr<Workers> readers;
   std::unique_ptr<Workers> scanners;
-  std::unique_ptr<Workers> coordinators;
   std::unique_ptr<OptimisticWorkers> updaters;
   // Either the first two, or the cluster.
   std::unique_ptr<Sweeper> sweeper;
@@ -143,15 +141,11 @@ Status Server::Parts::open() {
                                        kScannerThreads);
   updaters = std::make_unique<OptimisticWorkers>(&state, parking.get());
   connect_controls();
-  if (cluster != nullptr) {
-    coordinators = std::make_unique<Workers>(&state.threads.timers, executor.get(),
-                                             Place::kCoordinator, kCoordinatorThreads);
-  }
   for (unsigned i = 0; i < state.settings.threads; ++i) {
-    loops.push_back(std::make_unique<ClientLoop>(
-        ClientLoop::Parts{state, *executor, *parking, *readers, *scanners, *updaters,
-                          coordinators.get(), pubsub, *memory},
-        i));
+    loops.push_back(
+        std::make_unique<ClientLoop>(ClientLoop::Parts{state, *executor, *parking, *readers,
+                                                       *scanners, *updaters, pubsub, *memory},
+                                     i));
   }
   if (cluster != nullptr) {
     attach_cluster();
@@ -177,7 +171,7 @@ Status Server::Parts::open() {
 void Server::Parts::attach_cluster() {
   const auto adopt_peer = [this](net::Accepted accepted) {
     const uint64_t id = state.clients.new_id();
-    loops[id % loops.size()]->adopt(std::move(accepted), id, ClientLoop::Origin::kPeer);
+    loops[id % loops.size()]->adopt(std::move(accepted), id, Port::kPeer);
   };
   std::vector<LoopAccess> access;
   access.reserve(loops.size());
@@ -204,7 +198,7 @@ void Server::Parts::add_commands() {
       table, [](const Call& call) -> Database& { return client_of(call).shard->database(); },
       [this](const Call& call) {
         // A peer only passes on an index that the cluster has accepted.
-        return client_of(call).route.is_peer ? Status() : state.controls.check_collated_index();
+        return client_of(call).route.is_peer() ? Status() : state.controls.check_collated_index();
       });
   add_change_commands(&state);
   add_replication_commands(&state, &replication);
@@ -290,9 +284,8 @@ Status Server::Parts::listen() {
     if (settings.cluster.gateway_port == 0) break;
     ASHLAR_TRY_ASSIGN(auto listener,
                       net::Listener::on_tcp(events, host, settings.cluster.gateway_port));
-    listener->start([this](net::Accepted accepted) {
-      accept(std::move(accepted), ClientLoop::Origin::kGatewayClient);
-    });
+    listener->start(
+        [this](net::Accepted accepted) { accept(std::move(accepted), Port::kGateway); });
     listeners.push_back(std::move(listener));
   }
   if (auto listener = claim.listen(state, events)) {
@@ -311,14 +304,14 @@ std::size_t Server::Parts::connection_count() const {
   return count;
 }
 
-void Server::Parts::accept(net::Accepted accepted, ClientLoop::Origin origin) {
+void Server::Parts::accept(net::Accepted accepted, Port port) {
   if (connection_count() >= std::min(state.tunables.max_clients.load(), client_descriptors)) {
     ++state.counters.rejected_connections;
     return loops.front()->refuser().refuse(accepted, "-ERR max number of clients reached\r\n");
   }
   ++state.counters.connections;
   const uint64_t id = state.clients.new_id();
-  loops[id % loops.size()]->adopt(std::move(accepted), id, origin);
+  loops[id % loops.size()]->adopt(std::move(accepted), id, port);
 }
 
 void Server::Parts::request_stop() {
@@ -346,7 +339,6 @@ Status Server::Parts::stop() {
   if (cluster != nullptr) cluster->stop_calls();
   if (replication != nullptr) replication->stop();
   sweeper.reset();
-  coordinators.reset();
   scanners.reset();
   readers.reset();
   Status failure = cluster != nullptr ? cluster->stop() : Status();
@@ -423,12 +415,13 @@ Status Server::reload(const Settings& settings, const Tuner& tune) {
   return {};
 }
 
-Result<int> Server::connect_locally(const std::string& address) {
+Result<int> Server::connect_locally(const std::string& address, bool as_gateway) {
   int ends[2];
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
     return Status::io_error("the server has no file descriptor left");
   }
-  parts_->accept({ends[0], address, kAdminPortAddress, true});
+  parts_->accept({ends[0], address, kAdminPortAddress, true},
+                 as_gateway ? Port::kGateway : Port::kClient);
   return ends[1];
 }
 

@@ -44,7 +44,7 @@ class Server {
   // Connects a client in this process, which has to log in like any other. `address` is its
   // "host:port" for CLIENT LIST and the log. Returns a nonblocking descriptor without TLS, which
   // the caller closes.
-  Result<int> connect_locally(const std::string& address);
+  Result<int> connect_locally(const std::string& address, bool as_gateway = false);
 
   void request_stop();
   // Returns after request_stop() or SHUTDOWN.

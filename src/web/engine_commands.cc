@@ -5,7 +5,6 @@
 #include <string>
 
 #include "api/approximate_size.h"
-#include "cluster/gateway/gateway_commands.h"
 #include "commands/core/call.h"
 #include "commands/core/session.h"
 #include "web/engine_json.h"
@@ -152,12 +151,14 @@ void add_engine_commands(redis::ServerState* server) {
         with_server(run::describe),
         "Describes the WAL, memtables, SSTables, flushes and compactions, as JSON."},
        {"ash.locate", 2, kFlags, "@read @dangerous @ashlar", redis::key_at(1, redis::use::kRead),
-        with_server(run::locate), "Tells where each version of a key is stored, as JSON."},
+        with_server(run::locate), "Tells where each version of a key is stored, as JSON.",
+        redis::cluster_role(redis::ClusterRole::kLocate)},
        {"ash.size", 3, kFlags, "@read @ashlar", redis::all_keys(redis::use::kRead),
-        with_server(run::estimate_size), "Estimates the stored bytes of a range of keys."},
+        with_server(run::estimate_size), "Estimates the stored bytes of a range of keys.",
+        redis::cluster_role(redis::ClusterRole::kSize)},
        {"ash.flush", 1, kFlags | redis::kAdmin, "@ashlar", redis::kNoKeys, with_server(run::flush),
-        "Writes the memtables to SSTables. It deletes nothing."}});
-  cluster::add_gateway_engine_commands(server->commands.get());
+        "Writes the memtables to SSTables. It deletes nothing.",
+        redis::cluster_role(redis::ClusterRole::kFlushMemtables)}});
   add_tree_command(server->commands.get());
 }
 

@@ -11,6 +11,7 @@
 #include "net/tls.h"
 #include "server/access/users.h"
 #include "server/admin/admin_families.h"
+#include "server/admin/backups.h"
 #include "web/metrics_sources.h"
 
 namespace ashlar::web::server_metrics {
@@ -148,6 +149,12 @@ void add_waits(const ServerState& server, MetricSet* metrics) {
                    "Such attempts that were discarded because their data had changed.");
 }
 
+void add_backups(const redis::Backups::Progress& backups, MetricSet* metrics) {
+  metrics->counter("backups_total", backups.completed, "Backups that have succeeded.");
+  metrics->counter("backup_failures_total", backups.failed, "Backups that have failed.");
+  metrics->gauge("backup_failed", backups.has_failed, "Whether the last backup has failed.");
+}
+
 void add_outcomes(const redis::ServerCounters& counters, MetricSet* metrics) {
   Durations commits;
   commits.add(counters.commit_latencies, counters.commit_ns);
@@ -171,6 +178,7 @@ void add_server_metrics(const redis::ServerState& server, MetricSet* metrics) {
   server_metrics::add_security(server, metrics);
   server_metrics::add_commands(server, metrics);
   server_metrics::add_waits(server, metrics);
+  server_metrics::add_backups(server.backups->progress(), metrics);
   server_metrics::add_outcomes(server.counters, metrics);
 }
 

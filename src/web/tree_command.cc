@@ -92,11 +92,12 @@ Status tree_of_all_shards(const cluster::ClusterView& view, Call& call) {
 namespace ashlar::web {
 
 void add_tree_command(redis::CommandTable* table) {
-  constexpr redis::CommandFlags kFlags =
-      redis::kRead | redis::kSlow | redis::kFansOut | redis::kNondeterministic;
+  constexpr redis::CommandFlags kFlags = redis::kRead | redis::kSlow | redis::kNondeterministic;
   table->add("ashlar", {{"ash.tree", -2, kFlags, "@keyspace @ashlar", redis::kNoKeys,
-                         tree_command::tree, "Counts the keys with a prefix by their next part."}});
-  table->set_coordinator("ash.tree", cluster::with_view(tree_command::tree_of_all_shards));
+                         tree_command::tree, "Counts the keys with a prefix by their next part.",
+                         redis::cluster_role(redis::ClusterRole::kKeyTree)}});
+  table->handlers_of(redis::ClusterRole::kKeyTree).coordinator =
+      cluster::with_view(tree_command::tree_of_all_shards);
 }
 
 }  // namespace ashlar::web

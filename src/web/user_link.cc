@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "cluster/commit/records.h"
 #include "server/run/router.h"
 
 namespace ashlar::web {
@@ -47,6 +48,37 @@ std::size_t count_transaction(std::span<const CommandLine> commands) {
   const auto last = std::ranges::find_if(commands, is_end);
   return last == commands.end() ? commands.size()
                                 : static_cast<std::size_t>(last - commands.begin()) + 1;
+}
+
+// Whether the node has a gateway, and its client port might refuse the commands for their keys.
+bool needs_gateway(const redis::ServerState& server, std::span<const CommandLine> commands) {
+  if (server.router == nullptr || server.settings.cluster.gateway_port == 0 ||
+      server.router->format_version() < cluster::kTransactionFormat)
+    return false;
+  bool is_refused = false;
+  bool has_script = false;
+  bool fans_out = false;
+  std::size_t in_transaction = 0;  // further commands
+  std::set<int> slots;             // of the transaction and its watches
+  for (; !commands.empty(); commands = commands.subspan(1)) {
+    in_transaction = in_transaction > 1 ? in_transaction - 1 : count_transaction(commands);
+    const std::vector<std::string_view> arguments(commands[0].begin(), commands[0].end());
+    const redis::Command* const command = server.commands->resolve(arguments);
+    if (command == nullptr || !command->accepts_count(arguments.size())) continue;
+    if (command->has(redis::kNotOnGateway)) return false;
+    std::set<int> own;
+    std::set<int>& used = in_transaction > 0 || command->has(redis::kWatches) ? slots : own;
+    for (const std::size_t position : command->key_positions(arguments))
+      used.insert(cluster::slot_of(arguments[position]));
+    const bool has_coordinator = command->in_cluster->coordinator != nullptr;
+    is_refused = is_refused || used.size() > 1 || (in_transaction > 0 && has_coordinator) ||
+                 (command->cluster.check != nullptr && !command->cluster.check(arguments).ok());
+    has_script = has_script || command->has(redis::kScript);
+    fans_out = fans_out || has_coordinator;
+    if (in_transaction == 1) slots.clear();
+  }
+  // DBSIZE and the like cover other keys there.
+  return is_refused || (has_script && !fans_out);
 }
 
 std::size_t memory_of_reply(const client::Reply& reply) {
@@ -159,7 +191,7 @@ Result<client::Reply> UserLink::connect(NodeNumber number) {
   const net::Address address = nodes_[number].address;
   std::unique_ptr<net::Stream> stream;
   if (number == kThisNode) {
-    ASHLAR_TRY_ASSIGN(const int descriptor, server_.connect_locally(address_));
+    ASHLAR_TRY_ASSIGN(const int descriptor, server_.connect_locally(address_, uses_gateway_));
     stream = std::make_unique<net::Stream>(descriptor);
   } else {
     ASHLAR_TRY_ASSIGN(stream, net::Stream::connect(address, kNodeConnectTime, is_cancelled_,
@@ -206,7 +238,9 @@ Result<client::Reply> UserLink::receive(NodeNumber node) {
 
 Result<std::vector<client::Reply>> UserLink::run(Commands commands) {
   std::vector<client::Reply> replies(commands.size());
-  if (server_.state().router != nullptr) {
+  const bool wants_gateway = needs_gateway(server_.state(), commands);
+  if (std::exchange(uses_gateway_, wants_gateway) != wants_gateway) nodes_[kThisNode] = {};
+  if (server_.state().router != nullptr && !uses_gateway_) {
     ASHLAR_TRY(run_in_cluster(commands, replies));
     return replies;
   }

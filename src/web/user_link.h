@@ -33,7 +33,8 @@ class UserLink {
 
   // Comes first. Returns the server's reply, which is an error if it refuses the user.
   Result<client::Reply> log_in();
-  // In a cluster it follows MOVED. Writes keep their order with all other commands.
+  // In a cluster it follows MOVED, or uses the gateway for what needs one. Writes keep their order
+  // with all other commands.
   Result<std::vector<client::Reply>> run(std::span<const CommandLine> commands);
 
  private:
@@ -68,6 +69,7 @@ class UserLink {
   std::vector<Node> nodes_;
   std::vector<CommandLine> modes_;  // such as READONLY, which every node must get
   std::optional<NodeNumber> watching_node_;
+  bool uses_gateway_ = false;
   std::size_t reply_bytes_ = 0;
 };
 

@@ -73,7 +73,6 @@ class Cluster {
   uint64_t call_timeout = 1500 * kMillisecond;
   bool delays_calls = false;
   bool delays_many_calls = false;  // then more often, and for less time
-  bool refuses_commits = false;    // so that the last reads see all transactions
   uint64_t last_call = 0;
   // Is called whenever a process has applied entries.
   std::function<void(Process&)> on_applied = [](Process& /*process*/) {};

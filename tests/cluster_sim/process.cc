@@ -80,11 +80,19 @@ Process::Process(Cluster* cluster, Machine* machine)
 
 Process::~Process() {
   has_stopped_ = true;
+  tasks_.crash();
   if (host_ != nullptr) host_->machine().stop();
   posted_.clear();
   events_.clear();
   calls_.clear();
   if (host_ != nullptr) static_cast<void>(host_->close_all().ok());
+}
+
+uint64_t Process::pick_wake_delay() {
+  Random& random = world_.random;
+  if (cluster_.delays_many_calls)
+    return random.below(random.one_in(4) ? 300 * kMillisecond : kMillisecond);
+  return random.below(cluster_.delays_calls && random.one_in(30) ? 2 * kSecond : 2 * kMillisecond);
 }
 
 Status Process::open_log() {
@@ -143,7 +151,8 @@ std::shared_ptr<Replica> Process::led_replica(GroupId group) const {
 
 void Process::greet(NodeId peer) {
   if (!greeted_.insert(peer).second) return;
-  world_.expect(directory_.learn_node(peer, address_of(peer), replication::Versions::own()),
+  world_.expect(directory_.learn_node(peer, address_of(peer), replication::Versions::own(),
+                                      {.protocol = cluster::kNewestProtocol}),
                 "a handshake");
 }
 

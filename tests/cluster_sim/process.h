@@ -7,7 +7,10 @@
 #include <set>
 
 #include "cluster/group/steward.h"
+#include "cluster/span/cuts.h"
+#include "cluster/span/receipts.h"
 #include "cluster_sim/cluster.h"
+#include "cluster_sim/tasks.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar::cluster_sim {
@@ -24,10 +27,13 @@ class Process final : public cluster::GroupDriver,
 
   NodeId id() const { return machine_.id(); }
   Machine& machine() const { return machine_; }
-  const Cluster& nodes() const { return cluster_; }
   cluster::Host& host() const { return *host_; }
   const cluster::GroupContext& context() const { return *context_; }
   cluster::Coordinator& coordinator() { return coordinator_; }
+  // What a gateway has.
+  Tasks& tasks() { return tasks_; }
+  cluster::Cuts& cuts() { return cuts_; }
+  cluster::Lanes& lanes() { return lanes_; }
   std::shared_ptr<const cluster::Topology> topology() const { return directory_.topology(); }
   // Null unless the replica here serves.
   std::shared_ptr<Replica> led_replica(GroupId group) const;
@@ -55,9 +61,11 @@ class Process final : public cluster::GroupDriver,
   void send_snapshot(std::shared_ptr<Replica> replica, const cluster::Envelope& envelope) override;
   void deliver_publication(std::string_view /*payload*/) override {}
   void call(NodeId node, const cluster::Request& request, cluster::Respond respond) override;
+  std::shared_ptr<cluster::Signal> new_signal() override { return tasks_.new_signal(); }
 
  private:
   Status open_log();
+  uint64_t pick_wake_delay();
   void set_clocks();
   void schedule(uint64_t delay, uint64_t number);
   void run_event(uint64_t number);
@@ -96,6 +104,10 @@ class Process final : public cluster::GroupDriver,
   std::set<GroupId> woken_writers_;
   uint64_t deadline_ns_ = UINT64_MAX;
   bool has_stopped_ = false;
+  cluster::Cuts cuts_;
+  cluster::Lanes lanes_{world_.random.next()};
+  Tasks tasks_{{[this] { return now_ns(); }, std::bind_front(&Process::after, this),
+                [this] { return pick_wake_delay(); }}};
 };
 
 }  // namespace ashlar::cluster_sim

@@ -24,7 +24,10 @@ class Simulation {
   void run() {
     inject_faults();
     await_rest();
-    cluster_.refuses_commits = true;
+    const auto is_idle = [](Process* process) { return process->tasks().empty(); };
+    if (!world_.run_until(kRecoveryTimeout,
+                          [&] { return std::ranges::all_of(cluster_.processes(), is_idle); }))
+      world_.fail("a request is never answered");
     if (!world_.run_until(kRecoveryTimeout, [this] { return !has_transaction_records(cluster_); }))
       world_.fail("a transaction's records or locks remain");
     if (!faults_.has_kept_time()) check_that_expiry_resumes();

@@ -18,5 +18,8 @@ Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool print
 Outcome simulate(uint64_t seed, Focus focus = Focus::kNone, bool prints_trace = false);
 // The same with several shards, and transactions and queries across them.
 Outcome simulate_transactions(uint64_t seed, Focus focus = Focus::kNone, bool prints_trace = false);
+// Injects one fault that never heals, and checks that whatever still has a quorum makes progress.
+Outcome simulate_lasting_fault(uint64_t seed, Focus focus = Focus::kNone,
+                               bool prints_trace = false);
 
 }  // namespace ashlar::cluster_sim

@@ -6,172 +6,180 @@
 #include <vector>
 
 #include "base/key_prefix.h"
-#include "cluster/commit/operations.h"
-#include "cluster/commit/records.h"
-#include "cluster/commit/span.h"
+#include "cluster/span/span_transaction.h"
 
 namespace ashlar::cluster_sim {
 namespace {
 
-using cluster::ByShard;
 using cluster::LockMode;
-using cluster::Responses;
-using cluster::Span;
+using cluster::SpanBackend;
 using Verdict = cluster::Outcome;
 
-constexpr int kSpanAttempts = 3;
+constexpr std::size_t kSpanMemory = std::size_t{1} << 20;
 
-// One client's request, from its first attempt to its answer.
-class SpanClient : public std::enable_shared_from_this<SpanClient> {
+Result<std::string> read_list(SpanBackend& backend, const std::string& key) {
+  std::string bytes;
+  uint64_t expiry = 0;
+  const Status found = backend.get_entry(key, true, &bytes, &expiry);
+  if (!found.is(StatusCode::kNotFound)) ASHLAR_TRY(found);
+  return bytes;
+}
+
+// One client's request. Its reply is the lists as it has read them.
+class SpanClient {
  public:
-  SpanClient(Process& process, World& world, LockMode mode, uint64_t* last_value,
-             ObservedTransaction* observed, SpanDone done)
+  // Most clients hang up soon, or the few lists would have an endless queue.
+  SpanClient(Process& process, World& world, ObservedTransaction* observed)
       : process_(process),
         world_(world),
-        mode_(mode),
-        last_value_(last_value),
         observed_(*observed),
-        done_(std::move(done)) {
+        has_hung_up_(
+            [&world, end = world.now() + (world.random.one_in(4) ? 4 * kSecond : kSecond / 2)] {
+              return world.now() > end;
+            }) {}
+
+  Verdict transact(uint64_t* last_value) {
     for (uint32_t list = 0; list < kLists; ++list) {
-      if (mode == LockMode::kBarrier || world.random.one_in(3)) lists_.push_back(list);
+      if (world_.random.one_in(3)) appended_[list] = 0;
     }
-    if (lists_.empty()) lists_ = {0, kLists - 1};
-    // As a script does, some learn of a key only while they run.
-    declared_ = mode != LockMode::kBarrier && lists_.size() > 1 && world.random.one_in(4)
-                    ? lists_.size() - 1
-                    : lists_.size();
+    if (appended_.empty()) appended_ = {{0, 0}, {kLists - 1, 0}};
+    for (auto& [list, value] : appended_) {
+      const bool is_last_chance = list == appended_.rbegin()->first && observed_.operations.empty();
+      if (last_value == nullptr || (world_.random.one_in(2) && !is_last_chance)) continue;
+      value = ++*last_value;
+      observed_.operations.push_back({ObservedOperation::Kind::kAppend, list, value, 0, {}});
+    }
+    is_refused_ = last_value != nullptr && world_.random.one_in(20);
+    if (world_.random.one_in(5)) return judge(run_at_cut(), "transaction at a cut");
+    return judge(run_under_locks(last_value != nullptr ? LockMode::kExclusive : LockMode::kShared),
+                 "transaction");
   }
 
-  void begin() {
-    span_ = std::make_unique<Span>(&process_.coordinator(), mode_);
-    if (!span_->topology()->is_complete()) return done_(Verdict::kLost);
-    values_.clear();
-    if (mode_ == LockMode::kBarrier)
-      return span_->lock(span_->locks_of_all_shards(), attempt_ > 0, then(&SpanClient::pin));
-    span_->lock(requests_for(0, declared_), attempt_ > 0, then(&SpanClient::extend));
+  Verdict query() {
+    for (uint32_t list = 0; list < kLists; ++list) appended_[list] = 0;
+    return judge(scan_at_cut(), "query");
   }
 
  private:
-  int shard_of(uint32_t list) const { return span_->shard_of(cluster::slot_of(list_key(list))); }
-
-  ByShard<cluster::Request> requests_for(std::size_t first, std::size_t end) const {
-    ByShard<cluster::Request> requests;
-    for (std::size_t at = first; at < end; ++at) {
-      cluster::Request& request = requests[shard_of(lists_[at])];
-      request.locks.add(cluster::slot_of(list_key(lists_[at])));
-      request.keys.push_back(list_key(lists_[at]));
-    }
-    return requests;
+  cluster::Patience patience() const {
+    return cluster::Patience(&process_.coordinator(), has_hung_up_);
   }
 
-  // A coordinator's thread may be slow to take the next step.
-  cluster::TakeResponses then(void (SpanClient::*next)()) {
-    return [self = shared_from_this(), next](const Responses& responses) {
-      if (!responses.ok()) return self->fail(responses.worst.outcome);
-      for (const auto& [shard, response] : responses.of_shard) {
-        for (const cluster::StoredRow& row : response.rows) self->values_[row.key] = row.value;
-      }
-      Random& random = self->world_.random;
-      const Cluster& nodes = self->process_.nodes();
-      uint64_t delay = nodes.delays_calls && random.one_in(30) ? 2 * kSecond : 2 * kMillisecond;
-      if (nodes.delays_many_calls) delay = random.one_in(4) ? 300 * kMillisecond : kMillisecond;
-      self->process_.after(random.below(delay), [self, next] { ((*self).*next)(); });
+  Status execute(SpanBackend& backend, std::string* reply) const {
+    for (const auto& [list, value] : appended_) {
+      ASHLAR_TRY_ASSIGN(std::string bytes, read_list(backend, list_key(list)));
+      append_prefixed(reply, bytes);
+      append_varint(&bytes, value);
+      if (value != 0) ASHLAR_TRY(backend.set(list_key(list), bytes, 0));
+    }
+    if (!is_refused_) return {};
+    return backend.set(
+        list_key(appended_.begin()->first) + std::string(kMaximumStoredKeyBytes, 'k'),
+        "no shard takes such a key", 0);
+  }
+
+  // As MULTI or a script, which may learn of a key only while it runs.
+  Result<std::string> run_under_locks(LockMode mode) {
+    cluster::SpanJob job{.locks = {mode}};
+    for (const auto& [list, value] : appended_) job.keys.push_back(list_key(list));
+    if (job.keys.size() > 1 && world_.random.one_in(4)) job.keys.pop_back();
+    for (const std::string& key : job.keys) job.locks.add(cluster::slot_of(key));
+    job.anchor = cluster::slot_of(world_.pick(job.keys));
+    job.body = [&](cluster::LockedAccess& access, cluster::SpanWork* work) {
+      work->backend = std::make_shared<SpanBackend>(&access, job.anchor, kSpanMemory);
+      return execute(*work->backend, &work->reply);
     };
+    cluster::WriteId id = process_.lanes().take();
+    const Result<cluster::SpanWork> work = run_span_job(&job, &id, patience());
+    if (!redis::is_uncertain(work.status())) process_.lanes().give_back(id);
+    ASHLAR_TRY(work.status());
+    if (id.attempt > 0) world_.note(process_.id(), "repeated transaction");
+    return work->reply;
   }
 
-  void fail(Verdict outcome) {
-    span_.reset();
-    if (outcome == Verdict::kFailed) world_.note(process_.id(), "refused transaction");
-    if (outcome != Verdict::kBusy || ++attempt_ == kSpanAttempts) return done_(outcome);
-    declared_ = lists_.size();
-    begin();
+  // As ASH.BEGIN.
+  Result<std::string> run_at_cut() {
+    ASHLAR_TRY_ASSIGN(const auto cut, process_.cuts().take(patience()));
+    cluster::GatewayTransaction transaction(
+        {process_.coordinator(), process_.lanes(), has_hung_up_, kSpanMemory}, {}, cut);
+    std::string reply;
+    ASHLAR_TRY(execute(transaction.backend(), &reply));
+    ASHLAR_TRY(transaction.commit());
+    return reply;
   }
 
-  void extend() {
-    span_->lock(requests_for(declared_, lists_.size()), false, then(&SpanClient::commit));
-  }
-
-  void commit() {
-    if (process_.nodes().refuses_commits) return fail(Verdict::kLost);
-    ByShard<std::string> operations;
-    int home = 0;
-    for (const uint32_t list : lists_) {
-      observe(list);
-      if (last_value_ == nullptr ||
-          (world_.random.one_in(2) && (list != lists_.back() || !operations.empty())))
-        continue;
-      observed_.operations.push_back(
-          {ObservedOperation::Kind::kAppend, list, ++*last_value_, 0, {}});
-      std::string& bytes = values_[list_key(list)];
-      append_varint(&bytes, *last_value_);
-      if (operations.empty() || world_.random.one_in(2)) home = shard_of(list);
-      cluster::append_operation(&operations[shard_of(list)],
-                                {EntryKind::kSet, list_key(list), bytes});
+  Result<std::string> scan_at_cut() {
+    ASHLAR_TRY_ASSIGN(const auto cut, process_.cuts().take(patience()));
+    cluster::CutAccess access(cut, &process_.coordinator(), false);
+    SpanBackend backend(&access, 0, kSpanMemory);
+    std::map<std::string, std::string> rows;
+    const auto cursor = backend.new_cursor({.from = "{", .to = end_of_prefix("{")});
+    for (; cursor->valid(); cursor->next()) {
+      if (!rows.empty() && cursor->entry().key <= rows.rbegin()->first)
+        world_.fail("a range is out of order");
+      rows.emplace(cursor->entry().key, cursor->entry().value);
     }
-    // No shard accepts the empty key.
-    if (!operations.empty() && world_.random.one_in(20))
-      cluster::append_operation(&operations.begin()->second, {EntryKind::kSet, "", "refused"});
-    span_->commit(
-        std::move(operations), home, [self = shared_from_this()](const Responses& responses) {
-          responses.ok() ? self->succeed("transaction") : self->fail(responses.worst.outcome);
-        });
+    ASHLAR_TRY(cursor->status());
+    std::string reply;
+    for (const auto& [list, value] : appended_) append_prefixed(&reply, rows[list_key(list)]);
+    return reply;
   }
 
-  void pin() { span_->pin(0, &cut_, then(&SpanClient::confirm)); }
-  void confirm() { span_->commit({}, 0, then(&SpanClient::read_at_cut)); }
-  void read_at_cut() {
-    std::vector<std::pair<cluster::Target, cluster::Request>> calls;
-    for (auto& [shard, request] : requests_for(0, lists_.size())) {
-      request.verb = cluster::Verb::kGet;
-      request.snapshot = cut_.snapshots.at(shard)->token;
-      calls.emplace_back(cut_.snapshots.at(shard)->target, std::move(request));
+  Verdict judge(const Result<std::string>& reply, std::string_view event) {
+    if (redis::is_uncertain(reply.status())) return Verdict::kUnknown;
+    if (!reply.ok()) {
+      if (redis::is_generic(redis::kind_of(reply.status())))
+        world_.note(process_.id(), "refused transaction");
+      return Verdict::kFailed;
     }
-    call_shards(process_.coordinator(), std::move(calls), then(&SpanClient::end_query));
-  }
-  void end_query() {
-    for (const uint32_t list : lists_) observe(list);
-    succeed("query");
-  }
-
-  void observe(uint32_t list) {
-    ObservedOperation& operation = observed_.operations.emplace_back();
-    operation.key = list;
-    for (ByteReader in(values_[list_key(list)]); in.left() > 0;)
-      operation.list.push_back(in.varint());
-  }
-
-  void succeed(std::string_view event) {
+    ByteReader lists(*reply);
+    for (const auto& [list, value] : appended_) {
+      ObservedOperation& read = *observed_.operations.emplace(observed_.operations.begin());
+      read.key = list;
+      for (ByteReader in(lists.prefixed()); in.left() > 0;) read.list.push_back(in.varint());
+    }
     world_.note(process_.id(), event);
-    done_(Verdict::kOk);
+    return Verdict::kOk;
   }
 
   Process& process_;
   World& world_;
-  const LockMode mode_;
-  uint64_t* const last_value_;
   ObservedTransaction& observed_;
-  const SpanDone done_;
-  std::vector<uint32_t> lists_;
-  std::size_t declared_ = 0;
-  int attempt_ = 0;
-  std::unique_ptr<Span> span_;
-  cluster::Cut cut_;
-  std::map<std::string, std::string> values_;
+  const std::function<bool()> has_hung_up_;
+  std::map<uint32_t, uint64_t> appended_;  // by list; 0: it is only read
+  bool is_refused_ = false;
 };
 
 }  // namespace
 
 void run_transaction(Process& process, World& world, uint64_t* last_value,
                      ObservedTransaction* observed, SpanDone done) {
-  const LockMode mode = last_value != nullptr ? LockMode::kExclusive : LockMode::kShared;
-  std::make_shared<SpanClient>(process, world, mode, last_value, observed, std::move(done))
-      ->begin();
+  process.tasks().start([&process, &world, last_value, observed, done = std::move(done)] {
+    done(SpanClient(process, world, observed).transact(last_value));
+  });
 }
 
 void run_query(Process& process, World& world, ObservedTransaction* observed, SpanDone done) {
-  std::make_shared<SpanClient>(process, world, LockMode::kBarrier, nullptr, observed,
-                               std::move(done))
-      ->begin();
+  process.tasks().start([&process, &world, observed, done = std::move(done)] {
+    done(SpanClient(process, world, observed).query());
+  });
+}
+
+Status touch_keys(Process& process, const std::vector<std::string>& keys, uint64_t duration) {
+  cluster::SpanJob job{
+      .locks = {LockMode::kExclusive}, .anchor = cluster::slot_of(keys[0]), .keys = keys};
+  for (const std::string& key : keys) job.locks.add(cluster::slot_of(key));
+  job.body = [&](cluster::LockedAccess& access, cluster::SpanWork* work) -> Status {
+    *work = {"OK", 0, std::make_shared<SpanBackend>(&access, job.anchor, kSpanMemory)};
+    process.new_signal()->wait_until(process.now_ns() + duration, cluster::WaitKind::kLong);
+    for (const std::string& key : keys) {
+      ASHLAR_TRY_ASSIGN(const std::string bytes, read_list(*work->backend, key));
+      ASHLAR_TRY(work->backend->set(key, bytes, 0));
+    }
+    return {};
+  };
+  cluster::WriteId id = process.lanes().take();
+  return run_span_job(&job, &id, cluster::Patience(&process.coordinator())).status();
 }
 
 bool has_transaction_records(const Cluster& cluster) {

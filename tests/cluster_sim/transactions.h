@@ -1,4 +1,4 @@
-// Transactions and queries across shards on the workload's lists, as a gateway coordinates them.
+// Transactions and queries across shards on the workload's lists, run by the gateway's own code.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +25,10 @@ void run_transaction(Process& process, World& world, uint64_t* last_value,
                      ObservedTransaction* observed, SpanDone done);
 // Reads all lists at a cut.
 void run_query(Process& process, World& world, ObservedTransaction* observed, SpanDone done);
+
+// Inside a task: reads the keys and writes them back in one transaction, which holds its locks for
+// `duration` in between.
+Status touch_keys(Process& process, const std::vector<std::string>& keys, uint64_t duration = 0);
 
 // Whether a leader holds a lock or has not loaded its locks, or has a prepare or decision record.
 bool has_transaction_records(const Cluster& cluster);

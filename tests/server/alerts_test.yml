@@ -148,3 +148,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="AshlarShardWithoutRedundancy", shard="bad"}', value: 1}
           - {labels: '{alertname="AshlarShardDependsOnOneZone", shard="bad"}', value: 1}
+  - name: transactions and backups
+    interval: 1m
+    input_series:
+      - {series: 'ashlar_cluster_oldest_prepared_seconds{instance="bad"}', values: 0+60x2}
+      - {series: 'ashlar_cluster_oldest_prepared_seconds{instance="good"}', values: 4x2}
+      - {series: 'ashlar_backup_failed{instance="bad"}', values: 0 1 1}
+      - {series: 'ashlar_backup_failed{instance="good"}', values: 1 0 0}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="AshlarTransactionInDoubt", instance="bad"}', value: 1}
+          - {labels: '{alertname="AshlarBackupFailed", instance="bad"}', value: 1}

@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import signal
 import time
 
 import pytest
@@ -155,6 +156,30 @@ class Cluster:
         codes = [(node.stop(), node) for node in self.running()]
         for code, node in codes:
             assert code == 0, node.log.read_text()
+
+
+class GatewayServer:
+    """A gateway of three nodes and 8 shards, in the place of one server."""
+
+    def __init__(self, folder, *flags):
+        self.cluster = Cluster(folder, "--cluster-shared-settings", *flags, gateway=True)
+        node = self.cluster.nodes[0]
+        self.folder, self.log, self.port = folder, node.log, node.gateway_port
+        self.connect = node.gateway
+
+    def start(self):
+        self.cluster.start()
+        return self
+
+    def stop(self, signal_number=signal.SIGTERM):
+        """Returns the worst exit code. `log` is then that node's."""
+        for node in self.cluster.running():
+            node.process.send_signal(signal_number)
+        code, self.log = max((abs(node.stop(signal_number)), node.log) for node in self.cluster.nodes)
+        return code
+
+    def kill(self):
+        self.stop(signal.SIGKILL)
 
 
 class RedirectedClient:

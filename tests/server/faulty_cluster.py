@@ -15,7 +15,7 @@ from servers import wait_until
 # See src/replication/channel.h and src/cluster/link/peer_handshake.h.
 HEADER_BYTES = 13
 RAFT_MESSAGE, REPORT = 14, 15
-FOR_RAFT, FOR_CALLS = 2, 4
+FOR_RAFT, FOR_CALLS = 2, 5
 
 
 def crc_of_byte(crc):
@@ -70,10 +70,10 @@ class Flow:
 class Network:
     """`cuts` holds pairs of addresses: nothing that the first sends reaches the second. While
     `is_unruly`, Raft messages and reports are lost, repeated, delayed, and so reordered.
-    Everything takes `delay` seconds in each direction."""
+    Everything takes `delay` seconds in each direction. The `muted` pairs lose only Raft messages."""
 
     def __init__(self):
-        self.cuts = frozenset()
+        self.cuts = self.muted = frozenset()
         self.is_unruly = False
         self.delay = 0
         self.random = random.Random(1)
@@ -81,6 +81,7 @@ class Network:
         self.tasks = set()
         self.calls = weakref.WeakSet()
         self.dropping_text = None
+        self.trigger = None
         self.loop = asyncio.new_event_loop()
         self.thread = threading.Thread(target=self.loop.run_forever, daemon=True)
         self.thread.start()
@@ -100,6 +101,15 @@ class Network:
             for flow in [] if after else self.calls:
                 flow.is_dropped = True
         asyncio.run_coroutine_threadsafe(drop(), self.loop).result()
+
+    def mute_after(self, text, links, seen_on=None):
+        """Mutes the links once a Raft message with those bytes has passed one of `seen_on`, or any."""
+        self.trigger = text, links, seen_on
+
+    def _check_trigger(self, message, link):
+        text, links, seen_on = self.trigger
+        if text in message and (seen_on is None or link in seen_on):
+            self.muted, self.trigger = links, None
 
     def close(self):
         async def end():
@@ -151,8 +161,12 @@ class Network:
         counts = itertools.count(1)
 
         def deliver(message):
+            if link in self.muted and message[0] == RAFT_MESSAGE:
+                return
             if link not in self.cuts and not writer.is_closing():
                 self._write(writer, numbered(message, next(counts)))
+                if self.trigger:
+                    self._check_trigger(message, link)
 
         with contextlib.suppress(OSError, EOFError), contextlib.closing(writer):
             while True:
@@ -208,9 +222,11 @@ class FaultyCluster(Cluster):
     def others(self, node):
         return [other for other in self.members() if other is not node]
 
+    def links(self, senders, receivers):
+        return set(itertools.product(map(self.address_of, senders), map(self.address_of, receivers)))
+
     def cut(self, senders, receivers):
-        self.network.cuts |= set(itertools.product(map(self.address_of, senders),
-                                                   map(self.address_of, receivers)))
+        self.network.cuts |= self.links(senders, receivers)
 
     def isolate(self, *nodes):
         rest = [node for node in self.nodes if node not in nodes]
@@ -218,7 +234,7 @@ class FaultyCluster(Cluster):
         self.cut(rest, nodes)
 
     def heal(self):
-        self.network.cuts = frozenset()
+        self.network.cuts = self.network.muted = frozenset()
         self.network.is_unruly = False
 
     @contextlib.contextmanager

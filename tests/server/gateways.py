@@ -3,11 +3,14 @@ import contextlib
 import itertools
 import random
 import threading
+import time
 
 import pytest
 
 from client import NULL_ARRAY, Client, Error
 from cluster import Cluster
+from replicas import repeating, send
+from servers import wait_until
 
 TRANSFER = """
 local amount = tonumber(ARGV[1])
@@ -41,6 +44,36 @@ def keys_on_shards(cluster, prefix="k"):
         names = (f"{prefix}{number}" for number in itertools.count())
         return [next(name for name in names if first <= client("CLUSTER", "KEYSLOT", name) <= last)
                 for first, last in ranges]
+
+
+def key_led_by(cluster, node):
+    return next(key for key in keys_on_shards(cluster) if cluster.leader_of(key) is node)
+
+
+class Bystander(contextlib.ExitStack):
+    """A client that keeps using its keys in several ways. `longest` is its longest wait."""
+
+    def __init__(self, node, keys):
+        super().__init__()
+        self.client, self.rounds, self.longest = node.gateway(), 0, 0
+        self.requests = [[["INCR", key] for key in keys], [["PUBLISH", "channel", 1]],
+                         [["WATCH", *keys], ["UNWATCH"]], [["INCR", keys[0]]], [["GET", keys[-1]]]]
+
+    def __enter__(self):
+        self.enter_context(repeating(self._round))
+        self.await_rounds(1)
+        return self
+
+    def await_rounds(self, count):
+        goal = self.rounds + count
+        wait_until(lambda: self.rounds >= goal)
+
+    def _round(self):
+        for commands in self.requests:
+            begun = time.monotonic()
+            send(self.client, *commands)
+            self.longest = max(self.longest, time.monotonic() - begun)
+        self.rounds += 1
 
 
 class Bank:

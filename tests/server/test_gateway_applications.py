@@ -11,6 +11,8 @@ import time
 import pytest
 import redis
 
+import test_applications
+from cluster import GatewayServer
 from programs import CLIENTS, bare_environment, run_node_script, run_program
 from servers import wait_until
 from test_applications import JOB_SECONDS, worker
@@ -40,8 +42,20 @@ def run_bullmq_jobs(cluster, node_folder, jobs, sentinels=()):
     run_node_script(node_folder, ports_of(cluster)[0], "use_bullmq_jobs.js", 2, jobs, *sentinels)
 
 
-def test_the_features_of_bullmq(cluster, node_folder):
-    run_node_script(node_folder, ports_of(cluster)[0], "use_bullmq.js")
+@pytest.mark.parametrize("script", ["use_bullmq.js", "use_redlock.js", "use_connect_redis.js",
+                                    "use_client_side_cache.js"])
+def test_the_features_of_an_application(cluster, node_folder, script):
+    run_node_script(node_folder, ports_of(cluster)[0], script)
+
+
+@pytest.mark.parametrize("name", ["redis_exporter", "rq", "celery"])
+def test_what_is_checked_on_one_server(tmp_path, redis_server, name):
+    server = GatewayServer(tmp_path / "cluster").start()
+    more = {"redis_exporter": [redis_server], "rq": [], "celery": [server.connect()]}[name]
+    try:
+        getattr(test_applications, f"test_{name}")(server, *more)
+    finally:
+        assert server.stop() == 0
 
 
 def test_the_processor_time_of_a_bullmq_job(cluster, node_folder):

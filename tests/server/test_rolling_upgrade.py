@@ -1,7 +1,7 @@
-"""The procedures of docs/UPGRADING.md under load, starting from the previous release's binaries.
+"""The procedures of docs/UPGRADING.md under load, starting from earlier releases' binaries.
 
-They are built from git history, unless ASHLAR_PREVIOUS_TOOLS names a folder that has that
-release's ashlar-server and libashlar_raft.so.
+They are built from git history, unless ASHLAR_PREVIOUS_TOOLS (0.2.0) or ASHLAR_GATEWAY_TOOLS (0.3.0)
+names a folder that has that release's ashlar-server and libashlar_raft.so.
 """
 import contextlib
 import os
@@ -18,25 +18,27 @@ from linearizability import check
 from recorded_load import Workload
 from replicas import ask, copies, expect_equal, info, repeating, wait_for_error, wait_for_link
 from servers import wait_until
+from transaction_load import TransactionLoad, find_anomaly
 from upgrades import (BASELINE, NEWEST, check_filled, expect_refusal, fill, format_of,
                       upgrade_status)
 
 pytestmark = pytest.mark.long
 
 PREVIOUS_COMMIT = "27ff404314e8222f099c4775a0f4f5c1d0f9ac2c"
+GATEWAY_COMMIT = "4f49dcfa3ed1992622ee9946388e39e96815146e"
 PREVIOUS_FORMAT = BASELINE
 RAISE = "ASH.UPGRADE", "RAISE"
 PASSING_ERRORS = {"MOVED", "TRYAGAIN", "CLUSTERDOWN", "UNCERTAIN", "BROKEN", "CONFLICT",
                   "TXCONFLICT", "TXABORTED"}
 
 
-def build_previous(folder):
+def build_release(commit, folder):
     git = ["git", "-C", pathlib.Path(__file__).parents[2]]
     if not shutil.which("git") or subprocess.run(
-            [*git, "cat-file", "-e", PREVIOUS_COMMIT], capture_output=True).returncode != 0:
-        pytest.skip(f"needs commit {PREVIOUS_COMMIT[:7]} in git history, or ASHLAR_PREVIOUS_TOOLS")
+            [*git, "cat-file", "-e", commit], capture_output=True).returncode != 0:
+        pytest.skip(f"needs commit {commit[:7]} in git history, or its binaries")
     folder.mkdir(exist_ok=True)
-    sources = subprocess.check_output([*git, "archive", PREVIOUS_COMMIT])
+    sources = subprocess.check_output([*git, "archive", commit])
     subprocess.run(["tar", "-x"], input=sources, cwd=folder, check=True)
     subprocess.run(["cmake", "--preset", "release", "-DASHLAR_EXAMPLES=OFF", "-DASHLAR_TOOLS=OFF",
                     "-DASHLAR_SERVER=ON", "-DASHLAR_INSTALL=OFF"], cwd=folder, check=True)
@@ -50,12 +52,16 @@ def new():
     return os.environ["ASHLAR_SERVER"]
 
 
+def server_of(commit, variable, new):
+    """The build stays in the build folder for the next run."""
+    tools = os.environ.get(variable) or build_release(
+        commit, pathlib.Path(new).resolve().parents[1] / f"release-{commit[:7]}")
+    return str(pathlib.Path(tools) / "ashlar-server")
+
+
 @pytest.fixture(scope="module")
 def old(new):
-    """The build stays in the build folder for the next run."""
-    tools = os.environ.get("ASHLAR_PREVIOUS_TOOLS") or build_previous(
-        pathlib.Path(new).resolve().parents[1] / f"release-{PREVIOUS_COMMIT[:7]}")
-    return str(pathlib.Path(tools) / "ashlar-server")
+    return server_of(PREVIOUS_COMMIT, "ASHLAR_PREVIOUS_TOOLS", new)
 
 
 def restart(server, program, kills=False):
@@ -172,6 +178,29 @@ def test_a_cluster_upgrades_node_by_node(tmp_path, old, new):
         assert set(workload.errors) <= PASSING_ERRORS
         cluster.check_replicas()
         assert not any("damaged" in node.log.read_text() for node in cluster.nodes)
+
+
+def test_gateways_upgrade_node_by_node(tmp_path, new):
+    earlier = server_of(GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS", new)
+    cluster = FaultyCluster(tmp_path, "--backup-dir", tmp_path / "backups", gateway=True)
+    first, second, third = cluster.nodes
+    first.program = second.program = third.program = earlier
+    with cluster:
+        fill(cluster.client())
+        with TransactionLoad(cluster, "upgrade") as load:
+            for step in [(first, new), (second, new, True), (first, earlier), (third, new),
+                         (first, new, True)]:
+                restart(*step)
+                check_through_each_node(cluster)
+                for node in cluster.nodes:
+                    check_filled(node.gateway())
+                    assert len(ask_until_executed(node, "ASH.CLUSTER", "BACKUP")) == 8
+                assert load.await_writes(60), cluster.status()
+        load.read_all()
+        print(len(load.history), "transactions")
+        assert find_anomaly(load.history, tmp_path / "history.txt") == ""
+        assert {error.split()[0] for error in load.errors} <= PASSING_ERRORS
+        cluster.check_replicas()
 
 
 def test_both_releases_found_join_and_exchange_snapshots_until_the_raise(tmp_path, old, new):

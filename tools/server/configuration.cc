@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cstdlib>
+#include <ctime>
 #include <optional>
 #include <sstream>
 
@@ -39,6 +40,15 @@ Status take_founders(const std::string& text, Configuration& configuration) {
   return {};
 }
 
+Status take_founding_deadline(const std::string& text, Configuration& configuration) {
+  std::tm parts{};
+  const char* const end = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%SZ", &parts);
+  if (end != text.c_str() + text.size())
+    return Status::invalid_argument("a time has the form 2027-01-31T12:00:00Z");
+  configuration.settings.cluster.founds_until_s = ::timegm(&parts);
+  return {};
+}
+
 Status check_announced_host(const std::string& host) {
   if (host.find(':') != std::string::npos && !is_loopback(host).has_value())
     return Status::invalid_argument("the port belongs in --cluster-announce-port");
@@ -50,8 +60,16 @@ Status check_announced_host(const std::string& host) {
 std::vector<SettingSpec> cluster_specs() {
   using Text = const std::string&;
   return {
-      {"cluster-init", "HOST:PORT,...", "found a cluster: the cluster ports of all founders",
-       take_founders, true},
+      {"cluster-init", "HOST:PORT,...",
+       "found or join a cluster: the cluster ports of all founders", take_founders, true},
+      {"cluster-init-until", "TIME",
+       "after this UTC time, --cluster-init only joins; as 2027-01-31T12:00:00Z",
+       take_founding_deadline},
+      {"cluster-shared-settings", "", "users, settings and a gateway's clients cover all nodes",
+       [](Text text, Configuration& to) {
+         return choose(text, {{"true", true}, {"false", false}, {"1", true}, {"0", false}},
+                       &to.settings.cluster.shares_settings);
+       }},
       {"cluster-join", "HOST:PORT", "join the cluster that has this cluster port",
        [](Text text, Configuration& to) { return take_address(text, &to.settings.cluster.join); }},
       {"cluster-port", "PORT", "TCP port for the other nodes (6481)",

@@ -69,6 +69,8 @@ class Coordinator {
       : messenger_(*messenger), directory_(*directory) {}
 
   std::shared_ptr<const Topology> topology() const { return directory_.topology(); }
+  uint64_t now_ns() const { return messenger_.now_ns(); }
+  std::shared_ptr<Signal> new_signal() const { return messenger_.new_signal(); }
   // As Messenger::call(). The outcome is kLost if no leader is known.
   void call(const Target& target, Request request, Respond respond) const;
   void call_leader(int slot, Request request, Respond respond) const;

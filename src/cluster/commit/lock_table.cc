@@ -127,16 +127,35 @@ LockTable::Obstacle LockTable::find_obstacle(Token branch, const LockSet& locks,
     if (given.expired() || !holds_up_command(locks, turn->locks)) continue;
     if (const uint64_t free_ns = turn->free_since_ns; free_ns != 0) {
       if (now_ns < free_ns + kTurnLifetimeNs) found = Obstacle::kPassing;
-    } else if (branch == 0 && turn->arrival < arrival) {
+    } else if (branch == 0 && turn->arrival < arrival && turn->blocker == 0) {
       return Obstacle::kLasting;
     }
   }
   return found;
 }
 
-void LockTable::hold(Token branch, const LockSet& locks, Phase phase) {
+Token LockTable::old_branch(Token branch, const LockSet& locks, uint64_t age_ms,
+                            uint64_t now_ns) const {
+  for (const auto& [token, holder] : holders_) {
+    const bool conflicts =
+        locks.mode == LockMode::kExclusive || holder.locks.mode == LockMode::kExclusive;
+    if (token != branch && conflicts && (now_ns - holder.since_ns) / 1'000'000 >= age_ms &&
+        holder.locks.overlaps(locks))
+      return token;
+  }
+  return 0;
+}
+
+Token LockTable::find_old_branch(Token branch, const LockSet& locks, uint64_t age_ms,
+                                 uint64_t now_ns) const {
   const Locked lock(mutex_);
-  holders_[branch] = {locks, phase};
+  return old_branch(branch, locks, age_ms, now_ns);
+}
+
+void LockTable::hold(Token branch, const LockSet& locks, Phase phase, uint64_t now_ns) {
+  const Locked lock(mutex_);
+  Holder& holder = holders_[branch];
+  holder = {locks, phase, holder.since_ns != 0 ? holder.since_ns : now_ns};
   count_obstacles();
 }
 
@@ -162,6 +181,9 @@ void LockTable::call_turns(uint64_t now_ns) {
   std::erase_if(turns_, [](const auto& each) { return each.second.expired(); });
   for (const auto& [turn, given] : turns_) {
     if (turn->free_since_ns == 0 && !blocks(turn->locks, false)) turn->free_since_ns = now_ns;
+    if (turn->free_since_ns != 0 || holders_.contains(turn->blocker)) continue;
+    if (turn->blocker != 0) turn->old_branch_ms *= 2;
+    turn->blocker = old_branch(0, turn->locks, turn->old_branch_ms, now_ns);
   }
 }
 

@@ -28,6 +28,10 @@ enum class LockMode : unsigned char {
   kBarrier,  // shared, but it does not hold up the shard's own commands
 };
 
+// A request does not stand in line behind a branch that is older than this. Each time, the age
+// doubles for that request, so that a series of slow branches cannot starve it [2PC-7].
+inline constexpr uint64_t kOldBranchMs = 100;
+
 struct LockSet {
   void add(LockId id);
   bool contains(LockId id) const;
@@ -59,6 +63,8 @@ class LockTable {
     LockSet locks;
     uint64_t arrival = 0;
     std::atomic<uint64_t> free_since_ns{0};  // 0 while its slots are locked
+    Token blocker = 0;                       // an old branch, until whose end later ones may pass
+    uint64_t old_branch_ms = kOldBranchMs;
   };
 
   // `turn_ended` must not wait.
@@ -84,7 +90,9 @@ class LockTable {
   // What keeps `branch`, or a new one if that is 0, from these locks.
   Obstacle find_obstacle(Token branch, const LockSet& locks, uint64_t arrival,
                          uint64_t now_ns) const;
-  void hold(Token branch, const LockSet& locks, Phase phase);
+  // Another branch that has kept these locks for `age_ms`; 0 if there is none.
+  Token find_old_branch(Token branch, const LockSet& locks, uint64_t age_ms, uint64_t now_ns) const;
+  void hold(Token branch, const LockSet& locks, Phase phase, uint64_t now_ns);
   void set_phase(Token branch, Phase phase);
   // `written` is the commit with its writes, or 0.
   void release(Token branch, SequenceNumber written);
@@ -100,8 +108,11 @@ class LockTable {
   struct Holder {
     LockSet locks;
     Phase phase = Phase::kOpen;
+    uint64_t since_ns = 0;
   };
 
+  Token old_branch(Token branch, const LockSet& locks, uint64_t age_ms, uint64_t now_ns) const
+      ASHLAR_REQUIRES(mutex_);
   bool blocks(const LockSet& locks, bool is_in_batch) const ASHLAR_REQUIRES(mutex_);
   void count_obstacles() ASHLAR_REQUIRES(mutex_) {
     obstacles_ = holders_.size() + (is_open_ ? 0 : 1);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/commit/lock_table.h"
+#include "cluster/link/signal.h"
 #include "cluster/model/shard_state.h"
 
 namespace ashlar::cluster {
@@ -23,6 +24,8 @@ struct BranchName {
 enum class Verb : unsigned char {
   // Opens a branch, or extends `branch`, with `locks`, and checks the watches in `tokens`. With
   // `snapshot` it checks whether `keys` or `ranges` have changed since. Without, it returns `keys`.
+  // Unless `limit` is 0, it does not wait for a branch that is older than so many milliseconds, but
+  // names that in a kBusy [2PC-7].
   kLock,
   // Takes a snapshot. A barrier also stops the shard's writes, for at most `limit` milliseconds.
   kPin,
@@ -32,7 +35,9 @@ enum class Verb : unsigned char {
   kDecide,
   kApply,  // commits what `branch` has prepared
   kAsk,    // whether `branch`, of the home shard, has committed; it cannot do so afterwards
-  kAwait,  // unlocks, and answers when one of `keys` has been written
+  // Unlocks, and answers when one of `keys` has been written. Without `branch`, it answers when the
+  // branch in `tokens` has ended, or with kBusy after `limit` milliseconds.
+  kAwait,
   // Returns a token for `keys`, once `locks` are free. `limit` is the races that its client has
   // lost.
   kWatch,
@@ -68,7 +73,8 @@ struct Request {
   LockSet locks{};
   // kLock: waiting cannot deadlock. kRelease: nothing waits for it.
   bool may_wait = false;
-  bool ends_with_key = false;  // kAwait also answers to a deletion
+  // kAwait also answers to a deletion. kLock: no later write of its keys shares its commit.
+  bool ends_with_key = false;
   bool reverse = false;
   bool keys_only = false;
   bool heads = false;
@@ -78,6 +84,10 @@ struct Request {
   std::vector<Token> tokens{};
   std::vector<BranchName> branches{};
   std::string operations{};  // see cluster/commit/operations.h
+
+  // Not sent.
+  uint64_t timeout_ns = UINT64_MAX;  // the caller's, if it is shorter than usual
+  std::shared_ptr<const std::atomic<bool>> is_caller_gone{};  // the callee's; may be null
 };
 
 enum class Outcome : unsigned char {
@@ -124,6 +134,9 @@ class Messenger {
   virtual ~Messenger() = default;
   // Calls `respond` once, within kTimeoutNs, on any thread. It may do so before it returns.
   virtual void call(NodeId node, const Request& request, Respond respond) = 0;
+  // The clock of the signals.
+  virtual uint64_t now_ns() = 0;
+  virtual std::shared_ptr<Signal> new_signal() = 0;
 };
 
 }  // namespace ashlar::cluster

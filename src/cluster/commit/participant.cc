@@ -25,6 +25,10 @@ bool conflict(const LockSet& first, const LockSet& second) {
          first.overlaps(second);
 }
 
+bool is_true(const std::shared_ptr<const std::atomic<bool>>& flag) {
+  return flag != nullptr && *flag;
+}
+
 void prefetch_rows(const Request& request, TransactionState& transaction, Response* response) {
   const NoWaitScope no_wait;
   const ValueSizeLimit limit(0);
@@ -134,6 +138,7 @@ void Participant::restart(TransactionState& transaction) {
   decisions_.clear();
   watchers_.release_expired(UINT64_MAX);
   for (const Call& call : std::exchange(waiting_, {})) call.respond({Outcome::kLost});
+  for (const auto& [token, call] : std::exchange(followers_, {})) call.respond({Outcome::kLost});
   for (const Step& step : std::exchange(queued_steps_, {})) step.respond({Outcome::kLost});
   const Status loaded = serves_ ? load_records(transaction) : redis::try_again("no leader");
   is_loaded_ = loaded.ok();
@@ -181,6 +186,7 @@ void Participant::take(Call call) {
     case Verb::kPin:
       return call.respond(pin(request));
     case Verb::kAwait:
+      if (request.branch == 0) return await_end(std::move(call));
       if (open_branch(request.branch) == nullptr) return call.respond({Outcome::kLost});
       watchers_.sleep(request, std::move(call.respond), *watches_, now_ns_);
       return end_branch(request.branch);
@@ -218,6 +224,15 @@ void Participant::end_branch(Token token, SequenceNumber written) {
   branches_.erase(token);
   locks.release(token, written);
   has_released_ = true;
+  while (const auto follower = followers_.extract(token)) end_wait(follower.mapped(), {});
+}
+
+void Participant::await_end(Call call) {
+  const Token token = call.request.tokens.empty() ? 0 : call.request.tokens[0];
+  if (!branches_.contains(token)) return call.respond({});
+  call.arrival_ns = now_ns_;
+  ++coordinator_.counters.lock_waits;
+  followers_.emplace(token, std::move(call));
 }
 
 Participant::Branch* Participant::open_branch(Token token) {
@@ -227,38 +242,51 @@ Participant::Branch* Participant::open_branch(Token token) {
 }
 
 // A call that must not wait does so all the same for what cannot be part of a deadlock.
-void Participant::grant_waiting() {
+std::optional<Response> Participant::try_grant(std::list<Call>::iterator call) {
   using Obstacle = LockTable::Obstacle;
+  constexpr uint64_t kOldBranchForWatchMs = 1000;
+  const Request& request = call->request;
+  if (is_true(request.is_caller_gone)) return Response{Outcome::kLost};
+  Obstacle obstacle = locks.find_obstacle(request.branch, request.locks, call->arrival, now_ns_);
+  const auto is_ahead = [&](const Call& other) {
+    return !other.is_passed && conflict(other.request.locks, request.locks);
+  };
+  if (obstacle != Obstacle::kLasting && request.branch == 0 &&
+      std::any_of(waiting_.begin(), call, is_ahead))
+    obstacle = Obstacle::kLasting;
+  if (request.locks.mode == LockMode::kBarrier && ASHLAR_MUTANT("cut-skips-wait"))
+    obstacle = Obstacle::kNone;
+  if (obstacle == Obstacle::kNone) {
+    const ReadBuffer::Scope buffered(call->reads.get(), ReadBuffer::Waits::kCountedForWriter);
+    Result<Response> granted = grant(request, call->validated);
+    return granted.ok() ? std::move(*granted) : Response::failure(granted.status());
+  }
+  if (request.verb == Verb::kWatch) {
+    call->is_passed = locks.find_old_branch(0, request.locks, kOldBranchForWatchMs, now_ns_) != 0;
+  } else if (request.limit != 0) {  // [2PC-7]
+    const Token old = locks.find_old_branch(request.branch, request.locks, request.limit, now_ns_);
+    if (old != 0) return Response{.outcome = Outcome::kBusy, .token = old};
+  }
+  if (obstacle == Obstacle::kLasting && !request.may_wait) return Response{Outcome::kBusy};
+  if (call->arrival_ns == 0) {
+    call->arrival_ns = now_ns_;
+    ++coordinator_.counters.lock_waits;
+  }
+  if (now_ns_ < call->arrival_ns + kLongestLockWaitNs) return std::nullopt;
+  ++coordinator_.counters.lock_timeouts;
+  return Response{Outcome::kBusy};
+}
+
+void Participant::end_wait(const Call& call, Response response) const {
+  if (call.arrival_ns != 0) coordinator_.counters.lock_wait_ns += now_ns_ - call.arrival_ns;
+  call.respond(std::move(response));
+}
+
+void Participant::grant_waiting() {
   for (auto next = waiting_.begin(); next != waiting_.end();) {
-    const auto call = next++;
-    const Request& request = call->request;
-    Obstacle obstacle = locks.find_obstacle(request.branch, request.locks, call->arrival, now_ns_);
-    const auto is_ahead = [&](const Call& other) {
-      return conflict(other.request.locks, request.locks);
-    };
-    if (obstacle != Obstacle::kLasting && request.branch == 0 &&
-        std::any_of(waiting_.begin(), call, is_ahead))
-      obstacle = Obstacle::kLasting;
-    if (request.locks.mode == LockMode::kBarrier && ASHLAR_MUTANT("cut-skips-wait"))
-      obstacle = Obstacle::kNone;
-    if (obstacle == Obstacle::kNone) {
-      const ReadBuffer::Scope buffered(call->reads.get(), ReadBuffer::Waits::kCountedForWriter);
-      Result<Response> granted = grant(request, call->validated);
-      call->respond(granted.ok() ? std::move(*granted) : Response::failure(granted.status()));
-    } else if (obstacle == Obstacle::kLasting && !request.may_wait) {
-      call->respond({Outcome::kBusy});
-    } else if (call->arrival_ns == 0) {
-      call->arrival_ns = now_ns_;
-      ++coordinator_.counters.lock_waits;
-      continue;
-    } else if (now_ns_ < call->arrival_ns + kLongestLockWaitNs) {
-      continue;
-    } else {
-      ++coordinator_.counters.lock_timeouts;
-      call->respond({Outcome::kBusy});
-    }
-    if (call->arrival_ns != 0) coordinator_.counters.lock_wait_ns += now_ns_ - call->arrival_ns;
-    waiting_.erase(call);
+    std::optional<Response> response = try_grant(next);
+    if (response) end_wait(*next, std::move(*response));
+    next = response ? waiting_.erase(next) : std::next(next);
   }
 }
 
@@ -294,7 +322,9 @@ Result<Response> Participant::grant(const Request& request, SequenceNumber valid
   branch.locks.covers_shard = branch.locks.covers_shard || request.locks.covers_shard;
   for (const LockId id : request.locks.ids) branch.locks.add(id);
   branch.expires_ns = std::min(now_ns_ + kBranchLeaseNs, branch.limit_ns);
-  locks.hold(response.token, branch.locks, LockTable::Phase::kOpen);
+  branch.is_caller_gone = request.is_caller_gone;
+  if (!request.ends_with_key) branch.last_phase = LockTable::Phase::kEnding;
+  locks.hold(response.token, branch.locks, LockTable::Phase::kOpen, now_ns_);
   return response;
 }
 
@@ -305,7 +335,7 @@ Response Participant::pin(const Request& request) {
     branch->locks.mode = LockMode::kShared;
     if (request.limit != 0) branch->limit_ns = now_ns_ + request.limit * 1'000'000;
     branch->expires_ns = std::min(branch->expires_ns, branch->limit_ns);
-    locks.hold(request.branch, branch->locks, LockTable::Phase::kCommitting);
+    locks.hold(request.branch, branch->locks, LockTable::Phase::kCommitting, now_ns_);
   }
   const Response response{
       .token = new_token(), .now_ms = transaction_->now_ms(), .sequence = transaction_->sequence()};
@@ -317,7 +347,8 @@ Response Participant::pin(const Request& request) {
 void Participant::attend_to_branches() {
   for (auto next = branches_.begin(); next != branches_.end();) {
     auto& [token, branch] = *next++;
-    if (now_ns_ < branch.expires_ns) continue;
+    const bool is_orphan = branch.state == Branch::State::kOpen && is_true(branch.is_caller_gone);
+    if (now_ns_ < branch.expires_ns && !is_orphan) continue;
     if (branch.state == Branch::State::kPrepared) {
       ask_home(token, &branch);
     } else if (branch.limit_ns == 0 ||
@@ -326,6 +357,13 @@ void Participant::attend_to_branches() {
       end_branch(token);
     }
   }
+  std::erase_if(followers_, [this](const auto& each) {
+    const Call& call = each.second;
+    const bool is_late = (now_ns_ - call.arrival_ns) / 1'000'000 >= call.request.limit;
+    if (is_late) ++coordinator_.counters.lock_timeouts;
+    if (is_late) end_wait(call, {Outcome::kBusy});
+    return is_late;
+  });
   for (auto& [token, decision] : decisions_) {
     if (decision.calls == 0 && now_ns_ >= decision.retry_ns) announce(token, &decision);
   }
@@ -356,7 +394,8 @@ void Participant::schedule(bool has_changed) {
     if (branch.prepared_ns != 0) prepared_ns = std::min(prepared_ns, branch.prepared_ns);
   }
   oldest_prepared_ns_ = prepared_ns == UINT64_MAX ? 0 : prepared_ns;
-  if (has_waiting || !decisions_.empty() || (serves_ && !is_loaded_)) due_ns = 0;
+  if (has_waiting || !followers_.empty() || !decisions_.empty() || (serves_ && !is_loaded_))
+    due_ns = 0;
   {
     const Locked lock(inbox_->mutex);
     inbox_->due_ns = std::min(inbox_->due_ns.load(), due_ns);

@@ -85,6 +85,7 @@ class Participant final : public redis::BatchPartner {
     SequenceNumber validated = 0;
     uint64_t arrival = 0;  // of a call that waits for locks
     uint64_t arrival_ns = 0;
+    bool is_passed = false;  // later calls do not wait for it
   };
   // Callbacks and turns may outlive the participant.
   struct Inbox {
@@ -109,6 +110,9 @@ class Participant final : public redis::BatchPartner {
     uint64_t prepared_ns = 0;
     BranchName home{};
     std::shared_ptr<ReadBuffer> reads{};  // of its prepare, which its apply repeats
+    std::shared_ptr<const std::atomic<bool>> is_caller_gone{};
+    // During its last batch. A prepare record does not tell, and so gets the stricter one.
+    LockTable::Phase last_phase = LockTable::Phase::kCommitting;
   };
   struct Decision {
     std::vector<BranchName> unapplied;
@@ -124,6 +128,10 @@ class Participant final : public redis::BatchPartner {
   void release(Token token);
   void end_branch(Token token, SequenceNumber written = 0);
   Branch* open_branch(Token token);
+  void end_wait(const Call& call, Response response) const;
+  void await_end(Call call);
+  // Nullopt if the call has to wait.
+  std::optional<Response> try_grant(std::list<Call>::iterator call);
   void grant_waiting();
   Result<Response> grant(const Request& request, SequenceNumber validated);
   Response pin(const Request& request);
@@ -166,9 +174,10 @@ class Participant final : public redis::BatchPartner {
   std::map<Token, Branch> branches_;
   std::map<Token, Decision> decisions_;
   Watchers watchers_;
-  std::list<Call> waiting_;        // for locks, in the order of their arrival
-  std::deque<Step> queued_steps_;  // for a batch with room
-  std::size_t single_steps_ = 0;   // so many batches take one step and nothing else
+  std::list<Call> waiting_;               // for locks, in the order of their arrival
+  std::multimap<Token, Call> followers_;  // that wait for the end of a branch
+  std::deque<Step> queued_steps_;         // for a batch with room
+  std::size_t single_steps_ = 0;          // so many batches take one step and nothing else
   // Of the open batch.
   TransactionState* transaction_ = nullptr;
   redis::WatchTable* watches_ = nullptr;

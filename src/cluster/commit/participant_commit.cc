@@ -49,7 +49,7 @@ Status Participant::load_records(TransactionState& transaction) {
                         .prepared_ns = now_ns_,
                         .home = record->home};
     if (!ASHLAR_MUTANT("locks-not-rebuilt"))
-      locks.hold(token, record->locks, LockTable::Phase::kCommitting);
+      locks.hold(token, record->locks, LockTable::Phase::kCommitting, now_ns_);
     return true;
   }));
   return for_each_record(transaction, kDecisionPrefix, [&](Token token, std::string_view bytes) {
@@ -102,8 +102,7 @@ Status Participant::begin_step(const Request& request) {
     return status;
   }
   branch->state = Branch::State::kInBatch;
-  locks.set_phase(request.branch,
-                  prepares ? LockTable::Phase::kCommitting : LockTable::Phase::kEnding);
+  locks.set_phase(request.branch, prepares ? LockTable::Phase::kCommitting : branch->last_phase);
   return {};
 }
 
@@ -161,7 +160,7 @@ Status Participant::finish_prepared(const Request& request) {
   }
   ASHLAR_TRY(transaction_->del(key));
   found->second.state = Branch::State::kInBatch;
-  locks.set_phase(request.branch, LockTable::Phase::kEnding);
+  locks.set_phase(request.branch, found->second.last_phase);
   return {};
 }
 

@@ -47,8 +47,11 @@ void call_shards(const Coordinator& coordinator, std::vector<std::pair<Target, R
   }
 }
 
-Span::Span(Coordinator* coordinator, LockMode mode)
-    : coordinator_(*coordinator), mode_(mode), topology_(coordinator->topology()) {}
+Span::Span(Coordinator* coordinator, LockMode mode, const Options& options)
+    : coordinator_(*coordinator),
+      mode_(mode),
+      options_(options),
+      topology_(coordinator->topology()) {}
 
 ByShard<Request> Span::locks_of_all_shards() const {
   ByShard<Request> requests;
@@ -62,8 +65,13 @@ const LockSet* Span::locks_on(int shard) const {
   return found == parts_.end() ? nullptr : &found->second.locks;
 }
 
+bool Span::has_leaders(const ByShard<Request>& requests) const {
+  return std::ranges::all_of(
+      requests, [this](const auto& each) { return topology_->of_slot(each.first)->leader != 0; });
+}
+
 void Span::lock(ByShard<Request> requests, bool in_order, TakeResponses done) {
-  if (!topology_->is_complete()) return done({{Outcome::kLost}, {}});
+  if (!topology_->is_complete() || !has_leaders(requests)) return done({{Outcome::kLost}, {}});
   in_order ? lock_in_order(std::move(requests), {}, std::move(done))
            : lock_some(std::move(requests), std::move(done));
 }
@@ -88,6 +96,10 @@ void Span::lock_some(ByShard<Request> requests, TakeResponses done) {
     const auto held = parts_.find(shard);
     request.branch = held == parts_.end() ? 0 : held->second.branch->token;
     request.locks.mode = mode_;
+    request.limit = ASHLAR_MUTANT("waits-for-old-branch") ? 0 : options_.old_branch_ms;
+    request.ends_with_key = options_.commits_alone;
+    request.timeout_ns =
+        options_.deadline_ns - std::min(options_.deadline_ns, coordinator_.now_ns());
     request.may_wait = (requests.size() == 1 && parts_.lower_bound(shard) == parts_.end()) ||
                        ASHLAR_MUTANT("waits-out-of-order");
     asked[shard] = request.locks;
@@ -96,6 +108,8 @@ void Span::lock_some(ByShard<Request> requests, TakeResponses done) {
   call_shards(coordinator_, std::move(calls),
               [this, asked = std::move(asked), done = std::move(done)](Responses responses) {
                 for (const auto& [shard, response] : responses.of_shard) {
+                  if (response.outcome == Outcome::kBusy && response.token != 0)
+                    blocker_ = {Target::leader_of(*topology_->of_slot(shard)), response.token};
                   if (response.outcome != Outcome::kOk) continue;
                   Part& part = parts_[shard];
                   if (part.branch == nullptr) {

@@ -41,12 +41,31 @@ struct Cut {
 //
 // [2PC-6] It waits for the locks of a shard only if all that it holds are on lower shards, so there
 //         is no deadlock. After kBusy the caller begins again with a new span, and `in_order`.
+// [2PC-7] It neither holds locks nor stands in line while it waits for an old branch, or for a
+//         shard without a leader. Otherwise it would pass that delay on to other keys.
 //
 // Ownership: it must live until `done` is called.
 // Threads:   one call at a time. `done` is called on any thread, maybe before the call returns.
 class Span {
  public:
-  Span(Coordinator* coordinator, LockMode mode);
+  struct Options {
+    uint64_t old_branch_ms = 0;         // 0: no branch counts as old
+    uint64_t deadline_ns = UINT64_MAX;  // for locking
+    bool commits_alone = false;         // see Request::ends_with_key
+  };
+  // An old branch that it has met.
+  struct Blocker {
+    Target target;
+    Token branch = 0;
+  };
+
+  Span(Coordinator* coordinator, LockMode mode, const Options& options);
+  Span(Coordinator* coordinator, LockMode mode) : Span(coordinator, mode, Options()) {}
+
+  const Coordinator& coordinator() const { return coordinator_; }
+  const std::optional<Blocker>& blocker() const { return blocker_; }
+  // The topology must be complete.
+  bool has_leaders(const ByShard<Request>& requests) const;
 
   const std::shared_ptr<const Topology>& topology() const { return topology_; }
   // The name of the slot's shard. The topology must be complete.
@@ -82,8 +101,10 @@ class Span {
 
   Coordinator& coordinator_;
   const LockMode mode_;
+  const Options options_;
   const std::shared_ptr<const Topology> topology_;
   ByShard<Part> parts_;
+  std::optional<Blocker> blocker_;
   bool has_unique_indexes_ = false;
 };
 

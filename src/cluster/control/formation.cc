@@ -12,6 +12,15 @@ namespace ashlar::cluster {
 namespace {
 
 constexpr int kUsualShards = 8;
+constexpr uint64_t kOwnNameWaitNs = 30'000'000'000;
+// Members dial a node that is down every 100 ms, or after the timeout of their last attempt.
+constexpr uint64_t kMemberWaitNs = 250'000'000;
+constexpr uint64_t kMemberMemoryNs = 10'000'000'000;
+
+bool has_seeds(const Founding& founding) {
+  return std::ranges::any_of(founding.founders,
+                             [](const Founder& each) { return !each.seeds.empty(); });
+}
 
 // What the founders have to agree on.
 std::string describe_terms(const redis::ClusterSettings& settings) {
@@ -51,6 +60,18 @@ void Formation::set_identity(const Identity& identity) {
   identity_ = identity;
 }
 
+void Formation::note_member(const net::Address& address) {
+  const Locked lock(mutex_);
+  member_ = address;
+  member_ns_ = redis::steady_ns();
+}
+
+std::optional<net::Address> Formation::calling_member() const {
+  const Locked lock(mutex_);
+  if (member_ns_ == 0 || redis::steady_ns() > member_ns_ + kMemberMemoryNs) return std::nullopt;
+  return member_;
+}
+
 std::string Formation::greeting() const {
   const Identity own = identity();
   Greeting greeting{own.cluster,
@@ -62,6 +83,7 @@ std::string Formation::greeting() const {
   for (const auto& [id, node] : topology->nodes) {
     if (node.is_alive) greeting.live_nodes[id] = node.entry.address;
   }
+  greeting.is_called = calling_member().has_value();
   return greeting.encode();
 }
 
@@ -100,6 +122,7 @@ Result<Identity> Formation::found() {
   std::optional<std::pair<net::Address, Greeting>> formed;
   uint64_t format = kNewestFormat;
   Status waiting;
+  bool is_any_called = false;
   for (const net::Address& address : addresses) {
     Result<Greeting> greeting = Greeting::fetch(dialer_, address);
     if (!greeting.ok()) {
@@ -117,18 +140,35 @@ Result<Identity> Formation::found() {
     }
     if (greeting->cluster != 0 && (!formed || formed->second.founding.founders.empty()))
       formed.emplace(address, *greeting);
+    is_any_called = is_any_called || greeting->is_called;
     format = std::min(format, greeting->format);
     greeting->node.address = address;
     identity.founding.founders.push_back(std::move(greeting->node));
   }
-  if (formed && identity.node != 0) return adopt(formed->second, formed->first, identity.address);
-  if (formed && settings_.cluster.advertised)
-    return adopt(formed->second, formed->first, own_address());
-  ASHLAR_TRY(waiting);
-  if (identity.node == 0) {
-    return Status::invalid_argument(
-        "none of the addresses in --cluster-init is this node's cluster port");
+  const bool has_reached_all = identity.founding.founders.size() == addresses.size();
+  // A founder's own name may resolve later than the others'.
+  const bool knows_itself = identity.node != 0 || settings_.cluster.advertised || has_reached_all ||
+                            redis::steady_ns() > begun_ns_ + kOwnNameWaitNs;
+  const net::Address own = identity.node != 0 ? identity.address : own_address();
+  if (formed && knows_itself) return adopt(formed->second, formed->first, own);
+  // Founders with data are restoring a cluster on purpose.
+  if (const std::optional<net::Address> member = calling_member();
+      member && !formed && has_reached_all && !has_seeds(identity.founding)) {
+    const Result<Greeting> greeting = Greeting::fetch(dialer_, *member);
+    if (!greeting.ok()) return while_waiting(*member, greeting.status());
+    const auto is_own = [&](const Founder& each) { return each.instance == identity.instance; };
+    return std::ranges::any_of(greeting->founding.founders, is_own) ? adopt(*greeting, *member, own)
+                                                                    : join(*member, own);
   }
+  ASHLAR_TRY(waiting);
+  if (identity.node == 0)
+    return Status::busy(
+        "--cluster-init does not name this node, which joins once the others have formed");
+  if (std::cmp_greater(context_.env.wall_clock_us() / 1'000'000, settings_.cluster.founds_until_s))
+    return Status::busy("no cluster was found, and the time of --cluster-init-until has passed");
+  if (redis::steady_ns() < begun_ns_ + kMemberWaitNs ||
+      (is_any_called && !has_seeds(identity.founding)))
+    return Status::busy("a cluster's members may still call");
   return complete_founding(std::move(identity), format);
 }
 
@@ -137,9 +177,8 @@ Result<Identity> Formation::complete_founding(Identity identity, uint64_t format
   if (format < kPlacementFormat) {
     for (Founder& founder : identity.founding.founders) founder.zone.clear();
   }
-  const auto has_seeds = [](const Founder& founder) { return !founder.seeds.empty(); };
   // Data that the founders bring is split only on request.
-  const int usual = std::ranges::any_of(identity.founding.founders, has_seeds) ? 1 : kUsualShards;
+  const int usual = has_seeds(identity.founding) ? 1 : kUsualShards;
   identity.founding.shards = settings_.cluster.shards == 0 ? usual : settings_.cluster.shards;
   ASHLAR_TRY(check_seeds(identity.founding));
   ASHLAR_TRY(context_.require_format(format));

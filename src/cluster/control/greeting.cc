@@ -17,6 +17,7 @@ std::string Greeting::encode() const {
     append_varint(&bytes, id);
     append_address(&bytes, address);
   }
+  append_varint(&bytes, is_called ? 1 : 0);
   return bytes;
 }
 
@@ -31,6 +32,7 @@ Result<Greeting> Greeting::decode(std::string_view bytes) {
     const auto id = static_cast<NodeId>(in.varint());
     greeting.live_nodes[id] = read_address(&in);
   }
+  greeting.is_called = in.left() > 0 && in.varint() != 0;
   if (!in.ok()) return replication::malformed("greeting");
   return greeting;
 }

@@ -22,6 +22,7 @@ struct Greeting {
   // The format version of its cluster; without one, the newest that the node supports.
   uint64_t format = kBaselineFormat;
   std::map<NodeId, net::Address> live_nodes{};
+  bool is_called = false;  // by a member of a cluster, although it belongs to none
 };
 
 }  // namespace ashlar::cluster

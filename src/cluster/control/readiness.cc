@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "cluster/control/plan.h"
 #include "cluster/control/redundancy.h"
+#include "cluster/group/contacts.h"
 #include "cluster/model/directory.h"
 
 namespace ashlar::cluster {
@@ -44,6 +45,8 @@ Status check_own_health(const Topology& topology, NodeId self) {
   if (!node->is_listed) return Status::busy("the node waits for the table of nodes");
   if (is_cut_off(topology))
     return Status::busy("the node is cut off from most nodes, and has no leader for any shard");
+  if (node->profile.gateway_port != 0 && misses_a_leader(topology, self))
+    return Status::busy("a cut link keeps the gateway from a shard's leader");
   return {};
 }
 
@@ -109,6 +112,13 @@ Status check_caught_up(const Topology& topology, NodeId self, uint64_t now_ns) {
 }
 
 }  // namespace
+
+bool misses_a_leader(const Topology& topology, NodeId self) {
+  if (topology.nodes.at(self).report.problem.find(kBrokenLink) == std::string::npos) return false;
+  return std::ranges::any_of(topology.shards, [&](const ShardView& shard) {
+    return shard.leader == 0 || !topology.nodes.at(shard.leader).is_up();
+  });
+}
 
 Status Readiness::check(const Topology& topology, NodeId self, uint64_t now_ns) const {
   if (Status health = check_own_health(topology, self); !health.ok()) {

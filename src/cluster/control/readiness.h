@@ -8,6 +8,9 @@
 
 namespace ashlar::cluster {
 
+// Whether a cut link may be what keeps this node from a shard's leader.
+bool misses_a_leader(const Topology& topology, NodeId self);
+
 // After its start, and after a fault of its own, a node is ready once all replicas that it should
 // have are caught up and vote. It then stays ready while it takes over further replicas, so the
 // failure of one node makes no other unready. A shard without a quorum counts against no node.

@@ -8,8 +8,12 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "cluster/commit/records.h"
 #include "cluster/control/redundancy.h"
+#include "cluster/control/set_up.h"
+#include "cluster/control/shared_record.h"
 #include "cluster/control/survivor.h"
+#include "cluster/control/transaction_audit.h"
 #include "cluster/group/host.h"
 #include "version/file_names.h"
 
@@ -57,6 +61,7 @@ class RecoveryBuilder {
       groups.emplace(sources.front().copy->state.shape.slots.first, group);
     for (const auto& [first_slot, group] : groups) ASHLAR_TRY(extract(sources_[group]));
     ASHLAR_TRY(cover_all_slots());
+    ASHLAR_TRY(audit_transactions());
     ASHLAR_TRY(write_node());
     std::string text = report();
     ASHLAR_TRY(env_.create_folder(join_path(staging_, kOldContentFolderName)));
@@ -77,6 +82,7 @@ class RecoveryBuilder {
     GroupId group = 0;
     ShardState state{};
     std::string note{};
+    const Source* source = nullptr;  // null if it has no log of its own
   };
 
   std::string folder_of(GroupId group) const { return join_path(staging_, folder_name_of(group)); }
@@ -96,15 +102,18 @@ class RecoveryBuilder {
   }
 
   // Every acknowledged write is on a quorum, so none is lost unless a whole quorum is missing.
-  static std::string describe_loss(const ShardCopy& newest, const std::vector<Source>& sources) {
+  static bool is_complete(const ShardCopy& newest, const std::vector<Source>& sources) {
     const std::vector<ReplicaId>& voters = newest.state.shape.members.voters;
     const auto missing =
         static_cast<std::size_t>(std::ranges::count_if(voters, [&](ReplicaId voter) {
           return std::ranges::none_of(
               sources, [&](const Source& each) { return each.copy->replica == voter; });
         }));
-    if (newest.replica != 0 && missing < quorum_of(voters.size()) && !newest.has_pending_members)
-      return "has every acknowledged write";
+    return newest.replica != 0 && missing < quorum_of(voters.size()) && !newest.has_pending_members;
+  }
+
+  static std::string describe_loss(const ShardCopy& newest, const std::vector<Source>& sources) {
+    if (is_complete(newest, sources)) return "has every acknowledged write";
     if (newest.last_commit_us == 0) return "later writes may be lost";
     return "writes after " + utc_text(newest.last_commit_us) + " may be lost";
   }
@@ -121,7 +130,7 @@ class RecoveryBuilder {
                         describe_loss(copy, sources)
                   : "; writes after its split from " + folder_name_of(copy.group) + " may be lost";
       last_group_ = std::max(last_group_, group);
-      ASHLAR_TRY(add({group, state, std::move(note)}));
+      ASHLAR_TRY(add({group, state, std::move(note), group == copy.group ? &newest : nullptr}));
     }
     return {};
   }
@@ -166,12 +175,43 @@ class RecoveryBuilder {
         "with --accept-lost-slots; --dry-run shows the details");
   }
 
+  Status audit_transactions() {
+    for (const auto& [first_slot, shard] : shards_) {
+      const ShardCopy* const copy = shard.source != nullptr ? shard.source->copy : nullptr;
+      if (copy != nullptr)
+        ASHLAR_TRY(shard.source->survivor->for_each_commit(
+            *copy, std::bind_front(&TransactionAudit::add_commit, &audit_, first_slot)));
+      const bool has_log = copy != nullptr && copy->replica != 0;
+      ASHLAR_TRY_ASSIGN(auto database,
+                        DatabaseInternals::open_follower(folder_of(shard.group), options_));
+      ASHLAR_TRY(audit_.add_shard(first_slot, *database,
+                                  has_log && is_complete(*copy, sources_.at(shard.group)),
+                                  has_log && copy->base_index <= kFirstIndex));
+      ASHLAR_TRY(Database::close(std::move(database)));
+    }
+    return {};
+  }
+
+  Status copy_newest_settings() {
+    uint64_t version = 0;
+    for (const auto& survivor : survivors_) {
+      const std::string path = join_path(survivor->folder(), kSharedSettingsFileName);
+      ASHLAR_TRY_ASSIGN(const SharedRecord record, read_shared_record(env_, path));
+      if (record.version <= version) continue;
+      version = record.version;
+      ASHLAR_TRY(copy_shared_settings(env_, path, join_path(staging_, kSharedSettingsFileName)));
+    }
+    return {};
+  }
+
   // The node's first start then sets the shards up like restored backups.
   Status write_node() {
+    ASHLAR_TRY(copy_newest_settings());
     Founder founder{old_.address, env_.random() | 1, {}};
     for (const auto& [first_slot, shard] : shards_) {
       ASHLAR_TRY_ASSIGN(auto database,
                         DatabaseInternals::open_follower(folder_of(shard.group), options_));
+      ASHLAR_TRY(audit_.restore_decisions(first_slot, *database));
       ASHLAR_TRY(shard.state.store(*database));
       format_version_ =
           std::max(format_version_, DatabaseInternals::engine(*database).format_version());
@@ -200,7 +240,8 @@ class RecoveryBuilder {
       text += folder_name_of(shard.group) + ", slots " + shard.state.shape.slots.to_string() +
               ": " + shard.note + "\n";
     }
-    return text + "Writes that were never acknowledged may have been kept.\n";
+    return text + "Writes that were never acknowledged may have been kept.\n" +
+           (format_version_ >= kTransactionFormat ? audit_.report() : "");
   }
 
   const RecoveryRequest& request_;
@@ -211,6 +252,7 @@ class RecoveryBuilder {
   std::vector<std::unique_ptr<Survivor>> survivors_;
   std::map<GroupId, std::vector<Source>> sources_;
   std::map<int, NewShard> shards_;  // by their first slot
+  TransactionAudit audit_;
   GroupId last_group_ = 0;
   uint64_t format_version_ = kBaselineFormat;
 };
@@ -220,7 +262,7 @@ Status move_node_content(Env& env, const std::string& from, const std::string& t
   for (const DirectoryEntry& entry : entries) {
     const std::string& name = entry.name;
     if (group_of_folder(name) || name == kIdentityFileName || name == kRaftLogFolderName ||
-        name == kReportFileName) {
+        name == kReportFileName || name == kSharedSettingsFileName) {
       ASHLAR_TRY(env.rename(join_path(from, name), join_path(to, name)));
     }
   }

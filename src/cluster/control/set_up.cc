@@ -14,8 +14,6 @@
 namespace ashlar::cluster {
 namespace {
 
-// Above 0, so that an empty replica always starts with a snapshot.
-constexpr uint64_t kFirstIndex = 10;
 constexpr uint64_t kFirstTerm = 1;
 constexpr GroupId kFirstShard = 1;
 constexpr char kAdoptionFolderName[] = "standalone.moving";

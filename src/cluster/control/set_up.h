@@ -7,6 +7,10 @@
 
 namespace ashlar::cluster {
 
+// The logs of a new cluster's groups begin after this entry. It is above 0, so that an empty
+// replica always starts with a snapshot.
+inline constexpr uint64_t kFirstIndex = 10;
+
 // The data that the folder of a new node holds: a standalone database, or restored shard-N folders.
 // kInvalidArgument if a cluster cannot serve it. A standalone database without keys and indexes,
 // such as a package's first start creates, is deleted.

@@ -131,6 +131,7 @@ Status Survivor::read_log(ShardCopy* copy) const {
   const ShardState& state = copy->state;
   if (!record || record->is_removed || record->base_index > state.applied_index) return {};
   copy->replica = record->replica;
+  copy->base_index = record->base_index;
   // After a crash during the installation of a snapshot, the log does not continue the database.
   bool continues =
       record->base_index == state.applied_index && record->base_term == state.applied_term;
@@ -149,6 +150,18 @@ Status Survivor::read_log(ShardCopy* copy) const {
         decode_operation_into(&first, data.body, &used, false).ok())
       copy->last_commit_us = first.timestamp_us;
     return Status();
+  });
+}
+
+Status Survivor::for_each_commit(const ShardCopy& copy,
+                                 const std::function<Status(std::string_view)>& visit) const {
+  if (copy.replica == 0) return {};
+  return log_->scan(copy.group, copy.base_index + 1, [&](const raft::LogEntry& entry) {
+    const EntryData data = data_of_entry(entry);
+    return data.kind == Proposed::kCommit && entry.index <= copy.last_index &&
+                   entry.term <= copy.last_term
+               ? visit(data.body)
+               : Status();
   });
 }
 

@@ -16,7 +16,8 @@ namespace ashlar::cluster {
 struct ShardCopy {
   GroupId group = 0;
   ShardState state{};
-  ReplicaId replica = 0;  // 0 if the copy has no Raft log, as a restored backup
+  ReplicaId replica = 0;    // 0 if the copy has no Raft log, as a restored backup
+  uint64_t base_index = 0;  // its log begins after this entry
   // Of its last entry, applied or not.
   uint64_t last_term = 0;
   uint64_t last_index = 0;
@@ -40,6 +41,9 @@ class Survivor {
   uint64_t format_version() const { return format_version_; }
   Result<NodeTable> node_table() const;
 
+  // Calls `visit` with the operations of each commit that the copy's log still has.
+  Status for_each_commit(const ShardCopy& copy,
+                         const std::function<Status(std::string_view)>& visit) const;
   // Creates the shard's folder in `destination`, and applies the rest of the log to it. That
   // includes entries that this node did not know to be committed, since the leader may have
   // acknowledged them. A split among the entries creates the new shard's folder too. Returns the

@@ -12,6 +12,9 @@ namespace {
 
 constexpr uint64_t kRequestRenewalNs = 1'000'000'000;
 constexpr uint64_t kRenewalsPerPeriod = 10;
+// No setting has this class, so an earlier release drops such an event.
+constexpr redis::EventClasses kMarkEvent = 1U << 30;
+constexpr std::size_t kKeptMarks = 1024;
 
 }  // namespace
 
@@ -26,9 +29,24 @@ void Publications::forward(const redis::Message& message) const {
             .encode());
 }
 
+void Publications::send_mark(std::string_view mark) const {
+  send_(replication::Publication{"mark", mark, false, kMarkEvent}.encode());
+}
+
+bool Publications::has_mark(std::string_view mark) const {
+  const Locked lock(mutex_);
+  return std::ranges::find(marks_, mark) != marks_.end();
+}
+
 void Publications::deliver(std::string_view payload) {
   const auto published = replication::Publication::decode(payload);
   if (!published.ok()) return;
+  if (published->event_class == kMarkEvent) {
+    const Locked lock(mutex_);
+    if (marks_.size() == kKeptMarks) marks_.pop_back();
+    marks_.emplace_front(published->text);
+    return context_.parts.parking.poke();
+  }
   if (published->event_class != 0 && published->channel.empty()) {
     requested_ |= published->event_class;
     return report_requested_events();

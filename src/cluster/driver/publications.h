@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -14,7 +15,7 @@ namespace ashlar::cluster {
 // As in Redis, a subscriber of the cluster port gets only its node's keyspace events. A gateway's
 // gets those of all nodes: its node asks for their classes with an event that has no name.
 //
-// Threads: the state machine's, except for forward().
+// Threads: the state machine's, except for forward() and the marks.
 class Publications {
  public:
   // `send` passes a replication::Publication to all other nodes, from any thread.
@@ -22,6 +23,9 @@ class Publications {
       : context_(context), send_(std::move(send)) {}
 
   void forward(const redis::Message& message) const;
+  // A node that has the mark has delivered all that its sender had published before.
+  void send_mark(std::string_view mark) const;
+  bool has_mark(std::string_view mark) const;
   void deliver(std::string_view payload);
   // Call it regularly, and after the node's setting has changed.
   void renew_requests(uint64_t now_ns);
@@ -37,6 +41,8 @@ class Publications {
   // By the other nodes, in this period and the one before it.
   redis::EventClasses requested_ = 0;
   redis::EventClasses requested_before_ = 0;
+  mutable Mutex mutex_;
+  std::deque<std::string> marks_ ASHLAR_GUARDED_BY(mutex_);  // the newest first
 };
 
 }  // namespace ashlar::cluster

@@ -33,8 +33,7 @@ class RaftLoop final : public GroupDriver {
   void stop();
   // Takes over a connection for Purpose::kRaft. `receive` runs as an event for each packet.
   void adopt(NodeId from, const std::shared_ptr<Peer>& peer, const Transport::Receive& receive);
-  // To the subscribers of the other nodes.
-  void publish(const redis::Message& message) const { publications_.forward(message); }
+  Publications& publications() { return publications_; }
   void note_new_settings() {
     post([this] { publications_.renew_requests(now_ns()); });
   }

@@ -6,9 +6,12 @@
 #include <vector>
 
 #include "cluster/control/readiness.h"
-#include "cluster/front/waiting.h"
+#include "cluster/driver/publications.h"
+#include "cluster/front/client_route.h"
 #include "cluster/group/host.h"
+#include "cluster/link/request_pool.h"
 #include "cluster/link/shard_client.h"
+#include "cluster/span/cuts.h"
 
 namespace ashlar::cluster {
 
@@ -31,10 +34,11 @@ struct ClusterView {
 
   const NodeContext& context;
   ShardClient& client;
+  Publications& publications;
   // Set once, after the identity.
   std::atomic<Host*> host{nullptr};
   Readiness readiness{};
-  mutable Cuts cuts{&context.coordinator};
+  mutable Cuts cuts{};
 };
 
 }  // namespace ashlar::cluster

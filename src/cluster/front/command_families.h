@@ -8,6 +8,8 @@
 
 namespace ashlar::cluster {
 
+using redis::ClusterRole;
+
 // CLUSTER, READONLY, ASH.SHARD, and what takes the place of ROLE, WAIT and REPLICAOF.
 void add_discovery_commands(redis::CommandTable* table);
 // The section Replication of INFO.
@@ -25,21 +27,21 @@ void add_upgrade_commands(redis::CommandTable* table);
 // The nodes that are not removed, with their versions.
 redis::UpgradeMembers upgrade_members(const ClusterView& view);
 
-// The commands that span shards.
+// The commands that fan out to several shards.
 // ASH.RANGE, ASH.FIND and the other queries.
-void add_wide_queries(redis::CommandTable* table);
+void add_fan_out_queries(redis::CommandTable* table);
 // ASH.UPDATE and ASH.DELETE.
-void add_wide_changes(redis::CommandTable* table);
+void add_fan_out_changes(redis::CommandTable* table);
 // The keys that an ASH.UPDATE or ASH.DELETE has to change.
 Result<std::vector<std::string>> choose_matches(const ClusterView& view, const redis::Call& call);
 // ASH.INDEX.
-void add_wide_index_commands(redis::CommandTable* table);
+void add_fan_out_indexes(redis::CommandTable* table);
 // DBSIZE, SCAN, FLUSHALL and the like.
-void add_wide_key_commands(redis::CommandTable* table);
+void add_fan_out_keys(redis::CommandTable* table);
 // FUNCTION.
-void add_wide_functions(redis::CommandTable* table);
-// ASH.VERIFY and ASH.COMPACT.
-void add_wide_maintenance(redis::CommandTable* table);
+void add_fan_out_functions(redis::CommandTable* table);
+// ASH.VERIFY, ASH.COMPACT and ASH.FLUSH.
+void add_fan_out_maintenance(redis::CommandTable* table);
 // ASH.CLUSTER BACKUP before format version 5, when there are no cuts, and one part of its reply.
 Status back_up_each_shard(const ClusterView& view, redis::Call& call);
 void reply_shard_backup(redis::Reply& reply, GroupId group, const SlotRange& slots,
@@ -52,10 +54,9 @@ void add_part_commands(redis::CommandTable* table);
 inline Result<std::unique_ptr<Span>> close_shard_to_branches(const ClusterView& view,
                                                              const SlotRange& slots) {
   if (view.context.directory.format_version() < kTransactionFormat) return std::unique_ptr<Span>();
-  const uint64_t end_ns = redis::steady_ns() + Participant::kBranchLeaseNs;
-  auto barrier =
-      raise_barrier(view.context.coordinator,
-                    Patience([end_ns] { return redis::steady_ns() > end_ns; }), slots.first);
+  Patience patience(&view.context.coordinator, {},
+                    redis::steady_ns() + Participant::kBranchLeaseNs);
+  auto barrier = raise_barrier(patience, slots.first);
   if (!barrier.ok()) return redis::try_again("the shard's transactions have not ended");
   return barrier;
 }
@@ -78,6 +79,13 @@ inline const ClusterView& view_of(const redis::Call& call) {
 // A handler that passes the view to `run`.
 inline redis::Handler with_view(Status (*run)(const ClusterView&, redis::Call&)) {
   return [run](redis::Call& call) { return run(view_of(call), call); };
+}
+
+// A ClusterHandlers::wrapper that never runs the command's own handler.
+inline auto instead(redis::Handler run) {
+  return [run = std::move(run)](const redis::Handler& /*own*/, redis::Call& call) {
+    return run(call);
+  };
 }
 
 }  // namespace ashlar::cluster

@@ -194,17 +194,18 @@ Status answer_ok(Call& call) {
 
 template <bool kReadsStale>
 Status set_read_mode(Call& call) {
-  redis::client_of(call).route.reads_stale = kReadsStale;
+  route_of(call).reads_stale = kReadsStale;
   return answer_ok(call);
 }
 
 Status choose_shard(Call& call) {
-  redis::Route& route = redis::client_of(call).route;
+  ClientRoute& route = route_of(call);
+  const bool is_peer = redis::client_of(call).route.is_peer();
   // A peer may add a database and a snapshot.
-  const bool has_moment = route.is_peer && call.args.size() == 6;
+  const bool has_moment = is_peer && call.args.size() == 6;
   if (call.args.size() != 2 && call.args.size() != 4 && !has_moment) return redis::syntax_error();
   route.forget_shard();
-  if (route.is_peer) call.database = 0;
+  if (is_peer) call.database = 0;
   if (has_moment) {
     ASHLAR_TRY_ASSIGN(call.database,
                       redis::integer_argument(call.args[4], 0, redis::kDatabaseCount - 1));
@@ -212,14 +213,13 @@ Status choose_shard(Call& call) {
   }
   if (redis::is_word(call.args[1], "none")) return answer_ok(call);
   ASHLAR_TRY_ASSIGN(const int64_t group,
-                    redis::integer_argument(call.args[1], route.is_peer ? 0 : 1, UINT32_MAX));
+                    redis::integer_argument(call.args[1], is_peer ? 0 : 1, UINT32_MAX));
   if (call.args.size() >= 4) {
     ASHLAR_TRY_ASSIGN(const int64_t first,
                       redis::integer_argument(call.args[2], 0, kSlotCount - 1));
     ASHLAR_TRY_ASSIGN(const int64_t last,
                       redis::integer_argument(call.args[3], first, kSlotCount - 1));
-    route.first_slot = static_cast<int>(first);
-    route.last_slot = static_cast<int>(last);
+    route.slots = {static_cast<int>(first), static_cast<int>(last)};
   }
   route.group = static_cast<GroupId>(group);
   return answer_ok(call);
@@ -230,7 +230,7 @@ Status role(const ClusterView& view, Call& call) {
   const auto topology = view.context.directory.topology();
   const Roles roles(*topology);
   Reply& reply = call.reply;
-  const bool is_gateway = redis::client_of(call).route.is_gateway;
+  const bool is_gateway = redis::client_of(call).route.is_gateway();
   if (const NodeId followed = roles.followed_by(view.self()); followed != 0 && !is_gateway) {
     const net::Address address = topology->node(followed)->announced_address();
     reply.array(5);
@@ -338,9 +338,9 @@ void add_discovery_commands(redis::CommandTable* table) {
       "cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget "
       "cluster|links cluster|meet cluster|replicate cluster|reset "
       "cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|slaves");
-  table->set_cluster_handler("role", with_view(run::role));
-  table->set_cluster_handler("wait", with_view(run::wait<false>));
-  table->set_cluster_handler("waitaof", with_view(run::wait<true>));
+  table->handlers_of(ClusterRole::kReplicationRole).wrapper = instead(with_view(run::role));
+  table->handlers_of(ClusterRole::kWaitForReplicas).wrapper = instead(with_view(run::wait<false>));
+  table->handlers_of(ClusterRole::kWaitForDisks).wrapper = instead(with_view(run::wait<true>));
   if (table->is_for_cluster()) return;
   for (const std::string_view name : {"cluster", "readonly", "readwrite", "asking"}) {
     table->set_refusal(name, run::refuse_cluster);

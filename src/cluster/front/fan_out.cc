@@ -1,11 +1,8 @@
 #include "cluster/front/fan_out.h"
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
-#include <future>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "cluster/front/roles.h"
@@ -14,9 +11,8 @@
 namespace ashlar::cluster {
 namespace {
 
-constexpr std::size_t kMostParallelParts = 8;
 // How long a command goes on trying after it has met a split.
-constexpr std::chrono::seconds kSplitPatience{4};
+constexpr uint64_t kSplitTimeoutNs = 4'000'000'000;
 constexpr std::chrono::milliseconds kFanOutPause{20};
 constexpr uint64_t kElectionWaitNs = 3'000'000'000;
 
@@ -24,11 +20,6 @@ std::size_t memory_of(const redis::ReplyValue& value) {
   std::size_t bytes = sizeof(value) + value.text.size();
   for (const redis::ReplyValue& item : value.items) bytes += memory_of(item);
   return bytes;
-}
-
-// Null unless the call reads at one.
-const Cut* cut_of(const redis::Call& call) {
-  return static_cast<const Cut*>(redis::client_of(call).route.cut);
 }
 
 bool has_changed(const FanOut::Answer& answer) {
@@ -40,71 +31,58 @@ bool has_changed(const FanOut::Answer& answer) {
 struct FanOut::Part {
   Answer answer;
   SlotRange shard_slots;
-  std::optional<Status> outcome{};  // nullopt: not sent, since another part had failed
+  Status outcome{};
 };
 
-void FanOut::ask(Part& part, const Words& command, bool is_repeatable,
-                 std::size_t most_bytes) const {
-  // Each thread has a copy of the allowance, from which it learns of a cancellation.
-  const auto keep_going = [allowance = call_.allowance()]() mutable { return allowance.spend(0); };
-  CallOptions options{.slots = part.shard_slots,
-                      .is_repeatable = is_repeatable,
-                      .most_reply_bytes = most_bytes,
-                      .keep_going = keep_going,
-                      .database = call_.database};
-  if (const Cut* const cut = cut_of(call_)) {
-    const Coordinator::Lease& snapshot = *cut->snapshots.at(part.shard_slots.first);
-    options.node = snapshot.target.node;
-    options.snapshot = snapshot.token;
-    options.patience = {};
-  }
-  Result<redis::ReplyValue> reply = view_.client.call(part.answer.group, command, options);
-  // A cancellation ends the wait, but not the shard's write.
-  const bool may_go_on = !is_repeatable && reply.status().is(StatusCode::kAborted);
-  part.outcome = may_go_on ? redis::uncertain_error(reply.status().message()) : reply.status();
-  if (reply.ok()) part.answer.reply = std::move(*reply);
-}
-
-void FanOut::run(std::vector<Part>& parts, const WordsOfShard& command, bool is_repeatable) const {
-  if (parts.empty()) return;
-  // A write's reply is small, and must not be lost.
-  const std::size_t share =
-      is_repeatable ? free_bytes() / parts.size() : CallOptions().most_reply_bytes;
-  std::atomic<std::size_t> next{0};
-  const auto work = [&] {
-    for (std::size_t at = next++; at < parts.size(); at = next++) {
-      ask(parts[at], command(parts[at].answer.slots), is_repeatable, share);
-      const Status status = parts[at].outcome.value_or(Status());
-      if (!status.ok() && !redis::is_try_again(status) && !status.is(StatusCode::kTooLarge))
-        next = parts.size();
+void FanOut::run(std::span<Part> parts, const WordsOfShard& command,
+                 const CallOptions& common) const {
+  std::vector<ShardCall> calls;
+  for (const Part& part : parts) {
+    CallOptions options = common;
+    options.slots = part.shard_slots;
+    // A write's reply is small, and must not be lost.
+    if (common.is_repeatable) options.most_reply_bytes = free_bytes() / parts.size();
+    if (const Cut* const cut = route_of(call_).cut) {
+      const Coordinator::Lease& snapshot = *cut->snapshots.at(part.shard_slots.first);
+      options.node = snapshot.target.node;
+      options.snapshot = snapshot.token;
+      options.patience = {};
     }
-  };
-  std::vector<std::future<void>> threads;
-  while (threads.size() + 1 < std::min(parts.size(), kMostParallelParts))
-    threads.push_back(std::async(work));
-  work();
-  for (std::future<void>& thread : threads) thread.get();
-
-  const auto charge = [&](Part& part) {
-    if (!is_repeatable || !part.outcome || !part.outcome->ok()) return;
+    calls.push_back({part.answer.group, command(part.answer.slots), std::move(options)});
+  }
+  auto replies =
+      view_.client.call_all(calls, call_.allowance().memory_used() + call_.reply.position());
+  for (std::size_t at = 0; at < parts.size(); ++at) {
+    Part& part = parts[at];
+    part.outcome = replies[at].status();
+    // A cancellation ends the wait, but not the shard's write.
+    if (!common.is_repeatable && part.outcome.is(StatusCode::kAborted))
+      part.outcome = redis::uncertain_error(part.outcome.message());
+    if (!part.outcome.ok()) continue;
+    part.answer.reply = std::move(*replies[at]);
+    if (!common.is_repeatable) continue;
     part.answer.bytes = memory_of(part.answer.reply);
     part.outcome = call_.allowance().charge(part.answer.bytes);
-  };
-  std::ranges::for_each(parts, charge);
+  }
   // A reply that exceeded its share gets what the others have left.
   for (Part& part : parts) {
-    if (parts.size() == 1 || !is_repeatable || !part.outcome ||
-        !part.outcome->is(StatusCode::kTooLarge))
-      continue;
-    ask(part, command(part.answer.slots), true, free_bytes());
-    charge(part);
+    if (parts.size() > 1 && common.is_repeatable && part.outcome.is(StatusCode::kTooLarge))
+      run({&part, 1}, command, common);
   }
 }
 
 Status FanOut::send(Ranges ranges, const WordsOfShard& command, bool is_repeatable,
                     std::vector<Answer>* answers) const {
-  std::optional<std::chrono::steady_clock::time_point> deadline;
-  const Cut* const cut = cut_of(call_);
+  const ClientRoute& route = route_of(call_);
+  const Cut* const cut = route.cut;
+  CallOptions options = repeatable_options();
+  options.is_repeatable = is_repeatable;
+  options.database = call_.database;
+  // A command that is still running at its deadline may wait again.
+  const uint64_t begun_ns = redis::steady_ns();
+  options.deadline_ns =
+      route.found.deadline_ns > begun_ns ? route.found.deadline_ns : begun_ns + kRequestTimeoutNs;
+  uint64_t end_ns = options.deadline_ns;
   while (true) {
     const auto topology = cut != nullptr ? cut->topology : view_.context.directory.topology();
     std::vector<Part> parts;
@@ -117,26 +95,25 @@ Status FanOut::send(Ranges ranges, const WordsOfShard& command, bool is_repeatab
       }
       if (!rest.empty()) ranges.push_back(rest);
     }
-    run(parts, command, is_repeatable);
+    run(parts, command, options);
     Status failure;
     Status delay = redis::command_error("CLUSTERDOWN Hash slot not served");
     for (Part& part : parts) {
-      if (!part.outcome) continue;
-      if (part.outcome->ok()) {
+      if (part.outcome.ok()) {
         answers->push_back(std::move(part.answer));
-      } else if (redis::is_try_again(*part.outcome)) {
+      } else if (redis::is_try_again(part.outcome)) {
         ranges.push_back(part.answer.slots);
-        delay = *part.outcome;
-      } else if (failure.ok() || redis::is_uncertain(*part.outcome)) {
-        failure = *part.outcome;
+        delay = part.outcome;
+      } else if (failure.ok() || redis::is_uncertain(part.outcome)) {
+        failure = part.outcome;
       }
     }
     if (!failure.ok() || ranges.empty()) return failure;
     if (cut != nullptr) return delay;
-    if (!deadline) deadline = std::chrono::steady_clock::now() + kSplitPatience;
-    if (std::chrono::steady_clock::now() > *deadline) return delay;
+    end_ns = std::min(end_ns, redis::steady_ns() + kSplitTimeoutNs);
+    if (redis::steady_ns() > end_ns) return delay;
     ASHLAR_TRY(call_.allowance().spend(0));
-    std::this_thread::sleep_for(kFanOutPause);
+    pause_request(kFanOutPause);
   }
 }
 
@@ -154,10 +131,9 @@ Result<std::vector<FanOut::Answer>> FanOut::read_each(const Ranges& ranges,
 
 Result<std::vector<FanOut::Answer>> FanOut::write(const Ranges& ranges,
                                                   const WordsOfShard& command) const {
-  // A shard that is down already then leaves the others unchanged.
-  if (ranges.size() > 1 || (ranges.size() == 1 && count_shards(ranges.front()) > 1)) {
-    ASHLAR_TRY(read(ranges, {"ASH.PART", "READY"}).status());
-  }
+  // A shard that is down already then leaves the others unchanged. A connection that was dropped is
+  // replaced.
+  ASHLAR_TRY(read(ranges, {"ASH.PART", "READY"}).status());
   std::vector<Answer> answers;
   const Status status = send(ranges, command, false, &answers);
   if (status.ok()) return answers;
@@ -183,7 +159,7 @@ std::size_t FanOut::count_shards(const SlotRange& range) const {
 }
 
 Result<FanOut::Ranges> FanOut::own_slots() const {
-  if (redis::client_of(call_).route.is_gateway) return Ranges{SlotRange::all()};
+  if (redis::client_of(call_).route.is_gateway()) return Ranges{SlotRange::all()};
   while (true) {
     const auto topology = view_.context.directory.topology();
     const uint64_t now_ns = redis::steady_ns();
@@ -195,11 +171,11 @@ Result<FanOut::Ranges> FanOut::own_slots() const {
     if (!waits) {
       const Roles roles(*topology);
       const NodeId followed = roles.followed_by(view_.self());
-      const bool is_replica_read = followed != 0 && redis::client_of(call_).route.reads_stale;
+      const bool is_replica_read = followed != 0 && route_of(call_).reads_stale;
       return roles.slots_of(is_replica_read ? followed : view_.self());
     }
     ASHLAR_TRY(call_.allowance().spend(0));
-    std::this_thread::sleep_for(kFanOutPause);
+    pause_request(kFanOutPause);
   }
 }
 

@@ -13,7 +13,7 @@ namespace ashlar::cluster {
 // A command runs on each shard that has some of the given slots. If a shard is split before it has
 // run its part, that goes to both halves, so every slot is covered exactly once.
 //
-// Threads: the command's own, which has the flag kCoordinates.
+// Threads: the command's own, of a RequestPool.
 class FanOut {
  public:
   using Ranges = std::vector<SlotRange>;
@@ -49,8 +49,8 @@ class FanOut {
 
   Status send(Ranges ranges, const WordsOfShard& command, bool is_repeatable,
               std::vector<Answer>* answers) const;
-  void run(std::vector<Part>& parts, const WordsOfShard& command, bool is_repeatable) const;
-  void ask(Part& part, const Words& command, bool is_repeatable, std::size_t most_bytes) const;
+  // `common` has the options of all parts.
+  void run(std::span<Part> parts, const WordsOfShard& command, const CallOptions& common) const;
   std::size_t free_bytes() const;
 
   const ClusterView& view_;

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "cluster/span/unique_values.h"
 #include "document/utf8.h"
 
 namespace ashlar::cluster {
@@ -22,11 +23,8 @@ bool is_same_definition(const IndexOptions& a, const IndexOptions& b) {
 
 }  // namespace
 
-IndexKeeper::IndexKeeper(const ClusterView* view, FindDuplicate find_duplicate)
-    : view_(*view),
-      find_duplicate_(std::move(find_duplicate)),
-      records_(&view->client, call_options({})),
-      thread_([this] { work(); }) {}
+IndexKeeper::IndexKeeper(const ClusterView* view)
+    : view_(*view), records_(&view->client, call_options({})), thread_([this] { work(); }) {}
 
 IndexKeeper::~IndexKeeper() {
   {
@@ -134,8 +132,11 @@ Result<bool> IndexKeeper::judge_unique(const Topology& topology, IndexRecord* re
     break;
   }
   if (verdict.ok()) {
-    verdict = find_duplicate_(record->name, [this] { return is_stopping_.load(); });
-    if (!verdict.is(StatusCode::kDuplicate)) ASHLAR_TRY(verdict);
+    Coordinator& coordinator = view_.context.coordinator;
+    ASHLAR_TRY_ASSIGN(const auto cut, view_.cuts.take(Patience(
+                                          &coordinator, [this] { return is_stopping_.load(); })));
+    ASHLAR_TRY_ASSIGN(const auto found, find_duplicates(coordinator, cut, record->name, 1));
+    if (!found.empty()) verdict = found.front();
   }
   if (!verdict.ok()) record->failure = utf8_or_printable(redis::error_text(verdict));
   return true;
@@ -149,10 +150,10 @@ Result<bool> IndexKeeper::align_shard(const ShardView& shard, const Records& rec
   bool is_aligned = true;
   for (const IndexInfo& index : indexes) {
     if (records.contains(index.name)) continue;
-    ASHLAR_TRY(
-        records_
-            .replace(0, IndexRecord::make(IndexRecord::Action::kCreate, index.name, index.options))
-            .status());
+    IndexRecord adopted =
+        IndexRecord::make(IndexRecord::Action::kCreate, index.name, index.options);
+    adopted.stamp *= 2;
+    ASHLAR_TRY(records_.replace(0, adopted).status());
     is_aligned = false;
   }
   // An index that the shard refuses must not hold up the others.

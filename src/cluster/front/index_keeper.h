@@ -22,11 +22,7 @@ namespace ashlar::cluster {
 // Threads: any.
 class IndexKeeper {
  public:
-  // Returns kDuplicate if documents of different shards have one value in the named index.
-  using FindDuplicate =
-      std::function<Status(const std::string& index, const std::function<bool()>& is_stopping)>;
-
-  IndexKeeper(const ClusterView* view, FindDuplicate find_duplicate);
+  explicit IndexKeeper(const ClusterView* view);
   ~IndexKeeper();
 
  private:
@@ -45,7 +41,6 @@ class IndexKeeper {
   CallOptions call_options(const SlotRange& slots) const;
 
   const ClusterView& view_;
-  const FindDuplicate find_duplicate_;
   const IndexRecords records_;
   // The stamps of unfinished rebuilds, and the shards that have begun them.
   std::set<std::pair<uint64_t, GroupId>> rebuilt_;

@@ -125,8 +125,7 @@ Result<bool> has_collated_index(const Database& meta) {
 }
 
 Status replace_index_record(redis::Call& call) {
-  if (!redis::client_of(call).route.running.is_meta)
-    return redis::command_error("ERR that needs the meta group");
+  if (!route_of(call).running.is_meta) return redis::command_error("ERR that needs the meta group");
   ASHLAR_TRY_ASSIGN(const IndexRecord record, IndexRecord::decode(call.args[3]));
   const std::string key = index_record_key(record.name);
   redis::Object stored;

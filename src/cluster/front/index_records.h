@@ -28,8 +28,10 @@ struct IndexRecord {
   static IndexRecord make(Action action, std::string_view name, IndexOptions options);
   static Result<IndexRecord> decode(std::string_view bytes);
   std::string encode() const;
+  // The index came with the shards, and was not asked for in this cluster.
+  bool is_adopted() const { return stamp % 2 == 0; }
 
-  uint64_t stamp = 0;  // random and not 0; tells one change from another
+  uint64_t stamp = 0;  // random and not 0, and even if it is adopted; tells one change from another
   Action action = Action::kCreate;
   bool is_done = false;  // every shard has taken the action
   std::string name;

@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "cluster/span/waiting.h"
+
 namespace ashlar::cluster {
 namespace {
 
@@ -11,45 +13,42 @@ constexpr uint64_t kLockPollNs = 200'000'000;
 
 }  // namespace
 
-bool pass_locks(redis::Client& client, const redis::Venue& venue, LockTable& locks,
-                const SlotUse& use) {
+Result<bool> pass_locks(redis::Client& client, const redis::Venue& venue, LockTable& locks,
+                        const SlotUse& use) {
+  ClientRoute::Findings& found = route_of(client).found;
+  const uint64_t since_ns = std::exchange(found.locked_since_ns, 0);
   const SequenceNumber snapshot = venue.transaction.sequence();
   if (locks.is_unused(snapshot)) return true;
-  LockSet wanted{use.writes ? LockMode::kExclusive : LockMode::kShared, use.covers_shard};
-  if (const auto& found = client.route.found) {
-    wanted.ids.assign(found->slots.begin(), found->slots.end());
-    wanted.covers_shard = wanted.covers_shard || found->uses_whole_shard;
-  }
+  LockSet wanted{use.writes ? LockMode::kExclusive : LockMode::kShared,
+                 use.covers_shard || found.uses_whole_shard};
+  wanted.ids.assign(found.slots.begin(), found.slots.end());
   if (use.slot >= 0) wanted.add(static_cast<LockId>(use.slot));
   if (!wanted.covers_shard && wanted.ids.empty()) return true;
   const LockTable::Verdict verdict = locks.check(wanted, snapshot, venue.is_batch);
   if (verdict == LockTable::Verdict::kFree) return true;
+  const uint64_t now_ns = redis::steady_ns();
+  found.locked_since_ns = since_ns != 0 ? since_ns : now_ns;
   client.destination = redis::Place::kLoop;
   if (verdict == LockTable::Verdict::kOldSnapshot) return false;
-  std::shared_ptr<void>& kept = client.route.findings().turn;
-  const auto turn = locks.line_up(wanted, std::static_pointer_cast<LockTable::Turn>(kept));
-  kept = turn;
-  client.suspension.wake_ns = redis::steady_ns() + kLockPollNs;
-  client.suspension.is_over = [turn] { return turn->free_since_ns != 0; };
+  if (now_ns - found.locked_since_ns > route_of(client).lock_timeout_ns)
+    return Patience::failure(Outcome::kBusy);
+  found.turn = locks.line_up(wanted, found.turn);
+  client.suspension.wake_ns = now_ns + kLockPollNs;
+  client.suspension.is_over = [turn = found.turn] { return turn->free_since_ns != 0; };
   client.destination = redis::Place::kParked;
   return false;
 }
 
 Status check_nested_locks(redis::Client& client, LockSet added) {
-  redis::Route::Running& running = client.route.running;
-  const auto* const locks = static_cast<const LockTable*>(running.locks);
+  ClientRoute::Running& running = route_of(client).running;
+  const LockTable* const locks = running.locks;
   added.mode = running.writes ? LockMode::kExclusive : LockMode::kShared;
   // An optimistic run passes the locks afterwards.
-  if (added.covers_shard) client.route.findings().uses_whole_shard = true;
+  if (added.covers_shard) route_of(client).found.uses_whole_shard = true;
   if (locks != nullptr && (added.covers_shard || !added.ids.empty()) &&
       !locks->is_unused(running.sequence) &&
       locks->check(added, running.sequence, running.is_in_batch) != LockTable::Verdict::kFree) {
-    redis::Route::Findings& found = client.route.findings();
-    for (const LockId id : added.ids) {
-      const auto at = std::ranges::lower_bound(found.slots, static_cast<int>(id));
-      if (at == found.slots.end() || *at != static_cast<int>(id))
-        found.slots.insert(at, static_cast<int>(id));
-    }
+    for (const LockId id : added.ids) route_of(client).add_slot(static_cast<int>(id));
     running.is_interrupted = true;
   }
   return running.is_interrupted ? Status::busy("the command has to be routed again") : Status();

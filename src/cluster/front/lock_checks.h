@@ -1,12 +1,12 @@
 // How a command of one shard gives way to the locks of transactions across shards [LOCK-1].
 #pragma once
 
-#include "cluster/commit/lock_table.h"
+#include "cluster/front/client_route.h"
 #include "server/run/executor.h"
 
 namespace ashlar::cluster {
 
-// Besides what the request's Route::Findings name.
+// Besides what the request's ClientRoute::Findings name.
 struct SlotUse {
   int slot = -1;
   bool covers_shard = false;
@@ -14,8 +14,9 @@ struct SlotUse {
 };
 
 // False if the client has to go to its destination first, to wait or to take a newer snapshot.
-bool pass_locks(redis::Client& client, const redis::Venue& venue, LockTable& locks,
-                const SlotUse& use);
+// TRYAGAIN after its lock timeout.
+Result<bool> pass_locks(redis::Client& client, const redis::Venue& venue, LockTable& locks,
+                        const SlotUse& use);
 // For what a command inside an EXEC or a script adds. Fails if the request is interrupted.
 Status check_nested_locks(redis::Client& client, LockSet added);
 

@@ -2,7 +2,6 @@
 // takes them. Moves go on in the background; STATUS shows how far they are.
 #include <algorithm>
 #include <chrono>
-#include <thread>
 
 #include "cluster/control/balancer.h"
 #include "cluster/control/safety_checks.h"
@@ -49,7 +48,7 @@ Result<bool> await_topology(const ClusterView& view, Call& call, std::chrono::se
   while (!condition(*view.context.directory.topology())) {
     if (std::chrono::steady_clock::now() >= deadline) return false;
     ASHLAR_TRY(call.allowance().spend(0));
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    pause_request(std::chrono::milliseconds(20));
   }
   return true;
 }

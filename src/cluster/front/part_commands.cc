@@ -23,7 +23,7 @@ namespace {
 using redis::Call;
 namespace steps = redis::query_commands;
 
-// Writes the batch that `src/cluster/front/merged_rows.h` describes.
+// Writes the batch that `src/cluster/front/query_rows.h` describes.
 class BatchWriter {
  public:
   BatchWriter(const Call& call, uint64_t most_rows, std::size_t most_bytes)
@@ -288,13 +288,13 @@ Status backup(const ClusterView& view, Call& call) {
   const redis::Client& client = redis::client_of(call);
   const redis::ServerState& server = view.context.server;
   ASHLAR_TRY_ASSIGN(const BackupInfo info, redis::back_up_shard(server, *client.shard));
-  const std::shared_ptr<Replica> replica = view.find(client.route.group.value_or(kMetaGroup));
+  const std::shared_ptr<Replica> replica = view.find(route_of(client).group.value_or(kMetaGroup));
   const auto topology = view.context.directory.topology();
   const NodeView* const self = topology->node(view.self());
   // After a split the backup may name only half of the slots.
   if (replica == nullptr || self == nullptr ||
       replica->slots() !=
-          SlotRange{client.route.running.first_slot, client.route.running.last_slot}) {
+          SlotRange{route_of(client).running.first_slot, route_of(client).running.last_slot}) {
     return redis::try_again("the shard was split or moved");
   }
   call.reply.array(3);

@@ -31,8 +31,7 @@ Status edit_table(const TableEdit& change, Call& call) {
   const redis::Key key{0, kNodeTableKey};
   redis::Object stored;
   ASHLAR_TRY(call.store.load(key, &stored));
-  if (!redis::client_of(call).route.running.is_meta)
-    return command_error("ERR that needs the meta group");
+  if (!route_of(call).running.is_meta) return command_error("ERR that needs the meta group");
   ASHLAR_TRY_ASSIGN(NodeTable table, NodeTable::decode(stored.value));
   ASHLAR_TRY_ASSIGN(const int64_t result, change(&table, call.args.subspan(2)));
   if (const std::string changed = table.encode(); changed != stored.value)

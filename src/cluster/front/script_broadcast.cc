@@ -9,14 +9,10 @@ namespace {
 
 Status run_everywhere(const ClusterView& view, redis::Call& call) {
   const Words command(call.args.begin(), call.args.end());
-  const auto topology = view.context.directory.topology();
   if (view.self() == 0) return redis::command_error("CLUSTERDOWN The cluster is down");
   ASHLAR_TRY_ASSIGN(const redis::ReplyValue own, view.client.call_node(view.self(), command));
-  for (const auto& [id, node] : topology->nodes) {
-    // A node that misses it answers NOSCRIPT later, as it does after a restart.
-    if (id != view.self() && node.is_alive)
-      static_cast<void>(view.client.call_node(id, command).ok());
-  }
+  // A node that misses it answers NOSCRIPT later, as it does after a restart.
+  view.client.call_nodes(command, view.self());
   own.write_to(call.reply);
   return {};
 }
@@ -28,8 +24,7 @@ namespace ashlar::cluster {
 
 void add_script_broadcast(redis::CommandTable* table) {
   const redis::Handler handler = with_view(script_broadcast::run_everywhere);
-  table->set_coordinator("script|load", handler);
-  table->set_coordinator("script|flush", handler);
+  table->handlers_of(ClusterRole::kChangeScripts).coordinator = handler;
 }
 
 }  // namespace ashlar::cluster

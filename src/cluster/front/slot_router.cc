@@ -40,24 +40,6 @@ Result<int> slot_of_keys(const Command& command, redis::Arguments arguments) {
   return slot;
 }
 
-// Refuses what the command's declaration does not allow this client in a cluster.
-Status check_policy(const Client& client, const Command& command, redis::Arguments arguments) {
-  if (command.has(redis::kPeersOnly) && !client.route.is_peer) {
-    return command_error("ERR only the cluster's nodes may send that");
-  }
-  if (command.has(redis::kGatewayOnly))
-    return redis::unknown_command(arguments[0], "; it is for the gateway port");
-  if (command.cluster.check != nullptr) ASHLAR_TRY(command.cluster.check(arguments));
-  if (!command.has(redis::kStandaloneOnly)) return {};
-  return redis::not_in_cluster("'" + std::string(command.name) + "'");
-}
-
-// Whether, lacking keys, it concerns a whole shard.
-bool uses_whole_shard(const Command& command) {
-  return command.has(redis::kRead | redis::kWrite | redis::kWholeShard) &&
-         !command.has(redis::kScript);
-}
-
 // A read that no node would run in this transaction leaves nothing of it undone.
 bool prevents_commit(const Command& command, const Status& refusal) {
   const bool only_reads = command.has(redis::kRead) && !command.has(kWriteFlags);
@@ -81,11 +63,11 @@ bool stay_or_move(Client& client, const redis::Venue& venue,
 }
 
 Status route_nested(Client& client, const Command& command, redis::Arguments arguments) {
-  redis::Route::Running& running = client.route.running;
+  ClientRoute::Running& running = route_of(client).running;
   if (running.is_meta) return {};
-  ASHLAR_TRY(check_policy(client, command, arguments));
+  ASHLAR_TRY(check_port(command, arguments, client.route.port));
   ASHLAR_TRY_ASSIGN(const int slot, slot_of_keys(command, arguments));
-  if (slot < 0 && !uses_whole_shard(command)) return {};
+  if (slot < 0 && !covers_all_keys(command)) return {};
   if (slot < 0) {
     if (!running.has_all) return refuse_several_shards(command);
     return check_nested_locks(client, {.covers_shard = true});
@@ -95,7 +77,7 @@ Status route_nested(Client& client, const Command& command, redis::Arguments arg
   }
   if (slot < running.first_slot || slot > running.last_slot) {
     // A script that declares no keys is undone, and routed again by the first key that it uses.
-    if (client.transaction == nullptr && !client.route.group && !client.suspension.has_begun) {
+    if (client.transaction == nullptr && !route_of(client).group && !client.suspension.has_begun) {
       client.suspension.begin(0);
       client.suspension.memo = arguments[command.key_positions(arguments).front()];
       running.slot = slot;
@@ -149,29 +131,22 @@ redis::Router::ShardLocator SlotRouter::shard_locator() const {
   };
 }
 
-Result<bool> SlotRouter::route(Client& client, redis::Venue& venue) {
-  Result<bool> runs_here = route_request(client, venue);
-  if (runs_here.ok() || client.transaction == nullptr) return runs_here;
-  if (prevents_commit(*client.request().command, runs_here.status()))
-    client.transaction->is_incomplete = true;
+void SlotRouter::note_refusal(Client& client, const Status& refusal) {
+  if (client.transaction == nullptr) return;
+  if (prevents_commit(*client.request().command, refusal)) client.transaction->is_incomplete = true;
   // A commit ends its transaction however it fails, or later writes would silently join that.
   if (client.request().command->has(redis::kOwnCommit)) client.roll_back();
-  return runs_here;
 }
 
-Result<bool> SlotRouter::route_request(Client& client, redis::Venue& venue) {
+Result<bool> SlotRouter::route_by_slot(Client& client, redis::Venue& venue) {
   const Command& command = *client.request().command;
   const redis::Arguments arguments = client.arguments_of(client.request());
-  client.route.running = {};
-  ASHLAR_TRY(check_policy(client, command, arguments));
   if (command.has(redis::kOwnCommit) && client.transaction != nullptr)
     ASHLAR_TRY(redis::check_complete(*client.transaction));
-  // These hold no shard while they wait for others.
-  if (command.has(redis::kCoordinates | redis::kOnNode)) return run_on_node(client, venue);
   const bool is_exec = command.has(redis::kRunsQueue) && client.is_in_multi();
   if (is_exec && client.queue_has_error) return true;
   Need need{.flags = is_exec ? client.queued_flags | command.flags : command.flags};
-  if (client.route.group == kMetaGroup) {
+  if (route_of(client).group == kMetaGroup) {
     if (!is_exec && !command.has(redis::kRead | kWriteFlags | redis::kWholeShard | redis::kWatches))
       return true;
     need.group = kMetaGroup;
@@ -199,18 +174,12 @@ Result<bool> SlotRouter::route_request(Client& client, redis::Venue& venue) {
 Result<bool> SlotRouter::route_without_keys(Client& client, redis::Venue& venue, Need need) {
   const Command& command = *client.request().command;
   const redis::OpenTransaction* const open = client.transaction.get();
-  const bool is_alone = open == nullptr && !client.is_in_multi();
   if (command.has(redis::kOwnCommit) && open != nullptr && open->group) {
     need.group = open->group;
     return route_to(client, venue, need);
   }
-  const bool is_passed_on = client.route.is_peer && command.has(redis::kBroadcasts);
-  if (command.coordinator && is_alone && !client.route.group && !is_passed_on) {
-    client.route.running.is_coordinator = true;
-    return run_on_node(client, venue);
-  }
-  need.group = client.route.group;
-  if (uses_whole_shard(command)) {
+  need.group = route_of(client).group;
+  if (covers_all_keys(command)) {
     const auto topology = view_.context.directory.topology();
     if (!need.group && topology->shards.size() > 1) return refuse_several_shards(command);
     if (!need.group) need.slot = 0;
@@ -231,7 +200,8 @@ Result<bool> SlotRouter::route_without_keys(Client& client, redis::Venue& venue,
 }
 
 Result<bool> SlotRouter::route_to(Client& client, redis::Venue& venue, const Need& need) {
-  if (client.route.snapshot != 0 && need.group) return run_at_snapshot(client, venue, *need.group);
+  if (route_of(client).snapshot != 0 && need.group)
+    return run_at_snapshot(client, venue, *need.group);
   const auto topology = view_.context.directory.topology();
   const ShardView* const shard =
       need.group ? topology->of_group(*need.group) : topology->of_slot(need.slot);
@@ -243,7 +213,7 @@ Result<bool> SlotRouter::route_to(Client& client, redis::Venue& venue, const Nee
     if (replica->leadership.serves()) return run_on(client, venue, need, *replica, false);
     const bool only_reads = (need.flags & kWriteFlags) == 0 && client.transaction == nullptr &&
                             client.watches.empty() && (need.flags & redis::kWatches) == 0;
-    if (client.route.reads_stale && only_reads && !replica->is_damaged() &&
+    if (route_of(client).reads_stale && only_reads && !replica->is_damaged() &&
         shard->shape.members.has_voter(replica->id) && replica->state().applied_index != 0) {
       return run_on(client, venue, need, *replica, true);
     }
@@ -275,14 +245,14 @@ Result<bool> SlotRouter::redirect(Client& client, const Topology& topology, cons
 Result<bool> SlotRouter::run_at_snapshot(Client& client, redis::Venue& venue, GroupId group) const {
   const std::shared_ptr<Replica> replica = view_.find(group);
   const auto pinned =
-      replica == nullptr ? nullptr : replica->participant.snapshots.find(client.route.snapshot);
+      replica == nullptr ? nullptr : replica->participant.snapshots.find(route_of(client).snapshot);
   if (pinned == nullptr || replica->shard->is_closed() || venue.is_batch) return snapshot_is_lost();
   if (!replica->is_clean_at(pinned->state.sequence()))
     return redis::try_again("the shard was split, and still has keys of its other half");
   if (!stay_or_move(client, venue, replica->shard)) return false;
   venue.transaction.read_like(pinned->state);
   venue.snapshot = pinned;
-  client.route.running = {-1, client.route.first_slot, client.route.last_slot, true};
+  route_of(client).running = {-1, route_of(client).slots.first, route_of(client).slots.last, true};
   return true;
 }
 
@@ -305,9 +275,9 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
   const bool reads = open == nullptr && !venue.is_batch && (need.flags & redis::kWrite) == 0 &&
                      (need.flags & redis::kRead) != 0;
   if ((begins || reads) && !is_stale &&
-      std::ranges::count(client.route.confirmed, replica.group) == 0 &&
+      std::ranges::count(route_of(client).confirmed, replica.group) == 0 &&
       !ASHLAR_MUTANT("read-without-read-index")) {
-    client.route.confirming = replica.group;
+    route_of(client).confirming = replica.group;
     client.destination = redis::Place::kConfirming;
     return false;
   }
@@ -317,11 +287,12 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
   const bool meets_locks =
       replica.group != kMetaGroup && !is_stale && !command.has(redis::kFiltersSlots);
   if (meets_locks && (open == nullptr || begins || commits)) {
-    const bool may_scan = open != nullptr && (need.slot < 0 || client.route.group ||
+    const bool may_scan = open != nullptr && (need.slot < 0 || route_of(client).group ||
                                               replica.slots() == SlotRange::all());
-    if (!pass_locks(client, venue, replica.participant.locks,
-                    {need.slot, need.reads_all || may_scan, writes}))
-      return false;
+    ASHLAR_TRY_ASSIGN(const bool is_free,
+                      pass_locks(client, venue, replica.participant.locks,
+                                 {need.slot, need.reads_all || may_scan, writes}));
+    if (!is_free) return false;
   }
   if (begins) {
     ASHLAR_TRY(redis::restart_transaction(view_.context.server, client));
@@ -330,8 +301,7 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
   const SlotRange slots = replica.slots();
   const bool is_clean =
       replica.is_clean_at(open != nullptr ? open->state->sequence() : venue.transaction.sequence());
-  if (need.group && client.route.first_slot >= 0 &&
-      slots != SlotRange{client.route.first_slot, client.route.last_slot}) {
+  if (need.group && !route_of(client).slots.empty() && slots != route_of(client).slots) {
     return redis::try_again("the shard was split");
   }
   const bool sees_foreign_keys = !is_clean && !command.has(redis::kFiltersSlots);
@@ -339,18 +309,18 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
     return redis::try_again("the shard was split, and still has keys of its other half");
   }
   if (replica.group == kMetaGroup) {
-    client.route.running = {
+    route_of(client).running = {
         .slot = -1, .first_slot = 0, .last_slot = kSlotCount - 1, .has_all = true, .is_meta = true};
   } else {
     const int slot = need.reads_all ? -1 : need.slot;
-    client.route.running = {slot, slots.first, slots.last,
-                            is_clean && (client.route.group || slots == SlotRange::all())};
-    redis::Route::Running& running = client.route.running;
+    route_of(client).running = {slot, slots.first, slots.last,
+                                is_clean && (route_of(client).group || slots == SlotRange::all())};
+    ClientRoute::Running& running = route_of(client).running;
     if (meets_locks && open == nullptr) running.locks = &replica.participant.locks;
     running.sequence = venue.transaction.sequence();
     running.writes = writes;
     running.is_in_batch = venue.is_batch;
-    running.is_wrapped = running.checks_unique_values =
+    client.route.is_wrapped = running.checks_unique_values =
         writes && venue.is_batch && slots != SlotRange::all() && enforces_uniqueness(venue.shard);
   }
   // An open transaction was confirmed before it took its snapshot.
@@ -362,10 +332,10 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
 
 void SlotRouter::confirm(redis::ClientPointer client) {
   const auto hand_back = [client](bool is_confirmed) {
-    if (is_confirmed) client->route.confirmed.push_back(client->route.confirming);
+    if (is_confirmed) route_of(*client).confirmed.push_back(route_of(*client).confirming);
     redis::return_to_loop(*client);
   };
-  const std::shared_ptr<Replica> replica = view_.find(client->route.confirming);
+  const std::shared_ptr<Replica> replica = view_.find(route_of(*client).confirming);
   replica == nullptr ? hand_back(false) : replica->confirm_lead(hand_back);
 }
 

@@ -19,7 +19,9 @@ class SlotRouter : public redis::Router {
   const ClusterView& view() const { return view_; }
 
   ShardLocator shard_locator() const override;
-  Result<bool> route(redis::Client& client, redis::Venue& venue) override;
+  std::unique_ptr<redis::RouterSession> new_session() const override {
+    return std::make_unique<ClientRoute>();
+  }
   void confirm(redis::ClientPointer client) override;
   std::optional<net::Address> internal_address(const net::Address& announced) const override;
   Result<redis::ShardSlots> slots_of(const redis::Shard& shard) const override;
@@ -36,13 +38,16 @@ class SlotRouter : public redis::Router {
     redis::CommandFlags flags = 0;
   };
 
+  // For RequestPlan::Way::kOnShard on the client port.
+  Result<bool> route_by_slot(redis::Client& client, redis::Venue& venue);
+  // Keeps the open transaction of such a client from committing without the refused request.
+  static void note_refusal(redis::Client& client, const Status& refusal);
   Result<bool> run_on(redis::Client& client, redis::Venue& venue, const Need& need,
                       Replica& replica, bool is_stale);
   bool run_on_node(redis::Client& client, const redis::Venue& venue) const;
 
  private:
   Result<bool> run_at_snapshot(redis::Client& client, redis::Venue& venue, GroupId group) const;
-  Result<bool> route_request(redis::Client& client, redis::Venue& venue);
   Result<bool> route_without_keys(redis::Client& client, redis::Venue& venue, Need need);
   Result<bool> route_to(redis::Client& client, redis::Venue& venue, const Need& need);
   Result<bool> redirect(redis::Client& client, const Topology& topology, const ShardView* shard,

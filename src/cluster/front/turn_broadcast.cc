@@ -33,7 +33,8 @@ Status take_everywhere(const ClusterView& view, redis::Call& call) {
 namespace ashlar::cluster {
 
 void add_turn_broadcast(redis::CommandTable* table) {
-  table->set_coordinator("ash.turn", with_view(turn_broadcast::take_everywhere));
+  table->handlers_of(ClusterRole::kWriteTurn).coordinator =
+      with_view(turn_broadcast::take_everywhere);
 }
 
 }  // namespace ashlar::cluster

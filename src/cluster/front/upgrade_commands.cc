@@ -121,9 +121,9 @@ void add_upgrade_commands(redis::CommandTable* table) {
   namespace run = upgrade_commands;
   using redis::kNoKeys;
   constexpr redis::CommandFlags kFlags = redis::kPeersOnly | redis::kAdmin | redis::kNoMulti;
-  table->set_cluster_handler("ash.upgrade|status", with_view(run::status));
-  table->set_cluster_handler("ash.upgrade|raise", run::refuse_one_shard);
-  table->set_coordinator("ash.upgrade|raise", with_view(run::raise));
+  table->handlers_of(ClusterRole::kUpgradeStatus).wrapper = instead(with_view(run::status));
+  table->handlers_of(ClusterRole::kUpgradeRaise).wrapper = instead(run::refuse_one_shard);
+  table->handlers_of(ClusterRole::kUpgradeRaise).coordinator = with_view(run::raise);
   table->add("cluster",
              {{"ash.raft|format", 3, kFlags | redis::kSlow | redis::kOnNode, "@ashlar", kNoKeys,
                with_view(run::raise_node), "Internal: makes this node require a format version."},

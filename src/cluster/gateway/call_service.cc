@@ -40,16 +40,19 @@ void CallService::open(const ClusterView* view, Dialer* dialer) {
                                        WorkerPool::Options{.thread_name = "ashlar-calls",
                                                            .concurrency = kCallThreads,
                                                            .maximum_threads = kCallThreads});
+  dialing_ = std::make_unique<WorkerPool>(&parts.server.threads.timers,
+                                          WorkerPool::Options{"ashlar-dialer", kCallThreads});
   loops_.resize(parts.loops.size());
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     Loop& loop = loops_[i];
     const auto receive = [this, &loop](CallHub::Frame frame, const CallHub::Caller& from,
                                        std::string_view payload) {
       if (frame == CallHub::Frame::kTransaction) return serve(loop, from, payload);
+      if (frame == CallHub::Frame::kCommand) return loop.forwarded->begin_command(from, payload);
       frame == CallHub::Frame::kForward ? loop.forwarded->begin(from, payload)
                                         : loop.forwarded->cancel(from, !payload.empty());
     };
-    loop.hub = std::make_unique<CallHub>(&parts.loops[i].events, dialer, pool_.get(),
+    loop.hub = std::make_unique<CallHub>(&parts.loops[i].events, dialer, dialing_.get(),
                                          CallHub::Hooks{[view] { return view->self(); }, receive,
                                                         [&loop](const CallHub::Link* link) {
                                                           loop.forwarded->hang_up(link);
@@ -67,6 +70,7 @@ void CallService::stop() {
   for (const Loop& loop : loops_) loop.hub->stop();
   backups_.reset();
   pool_.reset();
+  dialing_.reset();
 }
 
 void CallService::adopt(net::Accepted connection) {
@@ -74,15 +78,18 @@ void CallService::adopt(net::Accepted connection) {
 }
 
 void CallService::call(NodeId node, const Request& request, Respond respond) {
-  CallHub& carrier = hub(node % loops_.size());
-  carrier.post([&carrier, node, payload = request.encode(), respond = std::move(respond)] {
-    carrier.call(node, CallHub::Frame::kTransaction, payload, kTimeoutNs,
-                 [respond](CallHub::Event event, std::string_view reply) {
-                   if (event == CallHub::Event::kProgress) return;
-                   if (event == CallHub::Event::kNotSent) return respond({Outcome::kLost});
-                   respond(Response::decode(reply).value_or(Response{Outcome::kUnknown}));
-                 });
-  });
+  constexpr uint64_t kMinimumTimeoutNs = 1'000'000'000;
+  const uint64_t timeout_ns = std::clamp(request.timeout_ns, kMinimumTimeoutNs, kTimeoutNs);
+  CallHub& carrier = hub_for(node);
+  carrier.post(
+      [&carrier, node, timeout_ns, payload = request.encode(), respond = std::move(respond)] {
+        carrier.call(node, CallHub::Frame::kTransaction, payload, {timeout_ns},
+                     [respond](CallHub::Event event, std::string_view reply) {
+                       if (event == CallHub::Event::kProgress) return;
+                       if (event == CallHub::Event::kNotSent) return respond({Outcome::kLost});
+                       respond(Response::decode(reply).value_or(Response{Outcome::kUnknown}));
+                     });
+      });
 }
 
 void CallService::serve(Loop& loop, const CallHub::Caller& from, std::string_view payload) {
@@ -94,6 +101,7 @@ void CallService::serve(Loop& loop, const CallHub::Caller& from, std::string_vie
   if (!request) return answer({Outcome::kLost});
   const std::shared_ptr<Replica> replica = view_->find(request->group);
   if (replica == nullptr || replica->group == kMetaGroup) return answer({Outcome::kLost});
+  request->is_caller_gone = from.is_gone();
   Respond respond = [&carrier, answer](Response response) {
     carrier.post([answer, response = std::move(response)] { answer(response); });
   };

@@ -22,9 +22,12 @@ class CallService final : public Messenger {
   void stop();
 
   void call(NodeId node, const Request& request, Respond respond) override;
+  uint64_t now_ns() override { return redis::steady_ns(); }
+  std::shared_ptr<Signal> new_signal() override { return std::make_shared<ThreadSignal>(); }
   // Takes over a connection for Purpose::kCalls.
   void adopt(net::Accepted connection);
   CallHub& hub(std::size_t loop) const { return *loops_[loop].hub; }
+  CallHub& hub_for(NodeId node) const { return hub(node % loops_.size()); }
 
  private:
   struct Loop {
@@ -60,7 +63,8 @@ class CallService final : public Messenger {
   std::vector<Loop> loops_;
   std::atomic<std::size_t> adopted_{0};
   std::unique_ptr<ShardBackups> backups_;
-  std::unique_ptr<WorkerPool> pool_;  // dials, and reads what needs the disk
+  std::unique_ptr<WorkerPool> pool_;  // reads what needs the disk
+  std::unique_ptr<WorkerPool> dialing_;
 };
 
 }  // namespace ashlar::cluster

@@ -5,12 +5,12 @@
 #include <chrono>
 #include <ranges>
 #include <sstream>
-#include <thread>
 #include <utility>
 
 #include "ashlar/backup.h"
 #include "base/try.h"
 #include "cluster/commit/records.h"
+#include "cluster/control/shared_record.h"
 #include "cluster/front/command_families.h"
 #include "server/admin/backups.h"
 #include "server/run/client.h"
@@ -20,6 +20,8 @@ namespace {
 
 constexpr std::string_view kMarkPrefix = "cut-";
 constexpr std::chrono::milliseconds kBackupPoll{50};
+constexpr uint64_t kBackupPauseMs = 3000;
+constexpr uint64_t kOpeningTimeoutNs = 2 * kRequestTimeoutNs;
 
 std::string mark_name(uint64_t cut) {
   return std::string(kMarkPrefix) + std::to_string(cut);
@@ -37,27 +39,56 @@ Responses ask_leaders(const Coordinator& coordinator, const Topology& topology,
   calls.reserve(topology.shards.size());
   for (const ShardView& shard : topology.shards)
     calls.emplace_back(Target::leader_of(shard), request);
-  return wait_for(
-      [&](TakeResponses done) { call_shards(coordinator, std::move(calls), std::move(done)); });
+  return wait_for(coordinator, [&](TakeResponses done) {
+    call_shards(coordinator, std::move(calls), std::move(done));
+  });
 }
 
-// Returns the topology with the leaders that have begun.
-Result<std::shared_ptr<const Topology>> begin_backups(Coordinator& coordinator,
-                                                      const Patience& patience, uint64_t* cut,
-                                                      Env& env) {
-  ask_leaders(coordinator, *coordinator.topology(), {.verb = Verb::kBeginBackup});
+// Returns the highest cut in the leaders' folders.
+Result<uint64_t> open_backup_folders(Patience& patience) {
+  const Coordinator& coordinator = patience.coordinator();
   while (true) {
-    ASHLAR_TRY_ASSIGN(std::unique_ptr<Span> span, raise_barrier(coordinator, patience));
-    *cut = env.wall_clock_us();
+    const auto topology = coordinator.topology();
+    const Responses opened = ask_leaders(coordinator, *topology, {.verb = Verb::kBeginBackup});
+    if (opened.worst.outcome == Outcome::kFailed)
+      return redis::error_status(redis::read_error(opened.worst.error));
+    uint64_t highest = 0;
+    const ShardView* late = nullptr;
+    for (const auto& [shard, response] : opened.of_shard) {
+      highest = std::max(highest, response.sequence);
+      if (response.has_more) late = topology->of_slot(shard);
+    }
+    if (opened.ok() && late == nullptr) return highest;
+    const bool is_down =
+        !opened.ok() && coordinator.now_ns() + kRequestTimeoutNs > patience.deadline_ns();
+    if (!is_down && patience.try_again(Outcome::kLost)) continue;
+    if (is_down || late == nullptr) return Patience::failure(Outcome::kLost);
+    return redis::try_again("the backup folder of " +
+                            topology->node(late->leader)->client_address() +
+                            " does not respond, or an earlier backup is still running");
+  }
+}
+
+// Returns the topology with the leaders that have begun. Cuts are named by the majority's time.
+Result<std::shared_ptr<const Topology>> begin_backups(const ClusterClock& clock, Patience patience,
+                                                      uint64_t* cut) {
+  const Coordinator& coordinator = patience.coordinator();
+  while (true) {
+    ASHLAR_TRY_ASSIGN(const uint64_t highest, open_backup_folders(patience));
+    ASHLAR_TRY_ASSIGN(std::unique_ptr<Span> span, raise_barrier(patience));
+    *cut = std::max({clock.now_ms() * 1000, highest + 1, *cut + 1});
     Cut pinned;
-    Responses step = wait_for([&](TakeResponses done) { span->pin(0, &pinned, std::move(done)); });
+    Responses step = wait_for(coordinator, [&](TakeResponses done) {
+      span->pin(kBackupPauseMs, &pinned, std::move(done));
+    });
     if (step.ok()) {
-      step = wait_for([&](TakeResponses done) {
+      step = wait_for(coordinator, [&](TakeResponses done) {
         span->call(to_every_shard(*span, Verb::kBeginBackup, *cut), std::move(done));
       });
     }
     if (step.ok())
-      step = wait_for([&](TakeResponses done) { span->commit({}, 0, std::move(done)); });
+      step =
+          wait_for(coordinator, [&](TakeResponses done) { span->commit({}, 0, std::move(done)); });
     if (step.ok()) return span->topology();
     if (step.worst.outcome == Outcome::kFailed)
       return redis::error_status(redis::read_error(step.worst.error));
@@ -70,12 +101,15 @@ Status back_up_at_cut(const ClusterView& view, redis::Call& call) {
   if (view.context.directory.format_version() < kTransactionFormat)
     return back_up_each_shard(view, call);
   Coordinator& coordinator = view.context.coordinator;
-  const Patience patience([&] { return !call.allowance().spend(0).ok(); });
+  const auto is_cancelled = [&] { return !call.allowance().spend(0).ok(); };
   uint64_t cut = 0;
-  ASHLAR_TRY_ASSIGN(const auto topology,
-                    begin_backups(coordinator, patience, &cut, view.context.env));
+  ASHLAR_TRY_ASSIGN(
+      const auto topology,
+      begin_backups(view.context.clock,
+                    Patience(&coordinator, is_cancelled, redis::steady_ns() + kOpeningTimeoutNs),
+                    &cut));
   Responses ended;
-  for (bool is_running = true; is_running; std::this_thread::sleep_for(kBackupPoll)) {
+  for (bool is_running = true; is_running; pause_request(kBackupPoll)) {
     ASHLAR_TRY(call.allowance().spend(0));
     ended = ask_leaders(coordinator, *topology, {.verb = Verb::kFinishBackup, .limit = cut});
     if (ended.worst.outcome == Outcome::kFailed)
@@ -92,6 +126,27 @@ Status back_up_at_cut(const ClusterView& view, redis::Call& call) {
                        static_cast<int64_t>(backup.sequence));
   }
   return {};
+}
+
+// Every node that is up shows the outcome in INFO and its metrics.
+Status back_up_and_record(const ClusterView& view, redis::Call& call) {
+  const uint64_t begun_ns = redis::steady_ns();
+  Status status = back_up_at_cut(view, call);
+  view.client.call_nodes({"ASH.PART", "BACKEDUP", status.ok() ? "1" : "0",
+                          std::to_string((redis::steady_ns() - begun_ns) / 1'000'000'000)});
+  return status;
+}
+
+// 1 for a success, seconds
+Status record_backup(const ClusterView& view, redis::Call& call) {
+  ASHLAR_TRY_ASSIGN(const int64_t seconds, redis::count_argument(call.args[3]));
+  view.context.server.backups->note(call.args[2] == "1", seconds);
+  call.reply.ok();
+  return {};
+}
+
+std::string settings_of_cut(const std::string& shard_folder, uint64_t cut) {
+  return join_path(shard_folder, mark_name(cut) + ".settings");
 }
 
 struct MarkedBackup {
@@ -132,7 +187,8 @@ int first_missing_slot(const MarkedBackups& backups) {
   return next;
 }
 
-Status restore_shards(Env& env, const MarkedBackups& backups, const std::string& folder) {
+Status restore_shards(Env& env, uint64_t cut, const MarkedBackups& backups,
+                      const std::string& folder) {
   // Only a complete restore gets the name, so an interrupted one can be run again.
   const std::string unfinished = folder + ".restoring";
   ASHLAR_TRY(env.remove_tree(unfinished));
@@ -143,6 +199,9 @@ Status restore_shards(Env& env, const MarkedBackups& backups, const std::string&
                               {.number = backup.number, .env = &env})
                    .status());
   }
+  const MarkedBackup& first = backups.at(0);
+  ASHLAR_TRY(copy_shared_settings(env, settings_of_cut(join_path(first.folder, first.shard), cut),
+                                  join_path(unfinished, kSharedSettingsFileName)));
   ASHLAR_TRY(env.sync_folder(unfinished));
   if (env.is_name_taken(folder)) ASHLAR_TRY(env.remove_tree(folder));
   ASHLAR_TRY(env.rename(unfinished, folder));
@@ -152,7 +211,11 @@ Status restore_shards(Env& env, const MarkedBackups& backups, const std::string&
 }  // namespace
 
 struct ShardBackups::Running {
-  uint64_t cut = 0;
+  ThreadSignal opened;
+  ThreadSignal paused;
+  ThreadSignal begun;
+  uint64_t highest_cut = 0;  // once it is opened
+  std::atomic<uint64_t> cut{0};
   SlotRange slots;
   std::atomic<bool> is_over{false};
   // Once it is over.
@@ -165,40 +228,74 @@ ShardBackups::ShardBackups(const ClusterView* view)
       pool_(&view->context.server.threads.timers,
             {.thread_name = "ashlar-backup", .concurrency = kMostShards}) {}
 
-// Without a cut, kBeginBackup only flushes, which leaves little of the WAL to be copied.
-void ShardBackups::serve(const std::shared_ptr<Replica>& replica, const Request& request,
-                         const Respond& respond) {
-  if (request.verb == Verb::kFinishBackup)
-    return pool_.submit([this, replica, request, respond] { respond(finish(*replica, request)); });
-  if (request.limit == 0) {
-    return pool_.submit([replica, respond] {
-      if (const redis::Shard::Lease lease = replica->shard->try_lease())
-        static_cast<void>(replica->shard->engine().flush().ok());
-      respond({});
-    });
-  }
-  const Locked lock(mutex_);
-  std::shared_ptr<Running>& backup = newest_[replica->group];
-  if (backup != nullptr && !backup->is_over) return respond({Outcome::kBusy});
-  backup = std::make_shared<Running>();
-  backup->cut = request.limit;
-  backup->slots = request.slots;
-  pool_.submit([this, replica, backup, respond] { run(*replica, backup.get(), respond); });
+ShardBackups::~ShardBackups() {
+  is_stopping_ = true;
 }
 
-void ShardBackups::run(const Replica& replica, Running* backup, const Respond& respond) {
-  const redis::ServerState& server = view_.context.server;
-  bool has_begun = false;
-  backup->result = redis::try_again("the shard has moved");
-  if (const redis::Shard::Lease lease = replica.shard->try_lease()) {
-    backup->folder = redis::backup_folder_of(server, *replica.shard);
-    backup->result = redis::back_up_shard(server, *replica.shard, [&] {
-      has_begun = true;
-      respond({});
-    });
+void ShardBackups::serve(const std::shared_ptr<Replica>& replica, const Request& request,
+                         const Respond& respond) {
+  pool_.submit([this, replica, request, respond] {
+    respond(request.verb == Verb::kFinishBackup ? finish(*replica, request)
+                                                : begin(replica, request));
+  });
+}
+
+std::shared_ptr<ShardBackups::Running> ShardBackups::open(const std::shared_ptr<Replica>& replica) {
+  const Locked lock(mutex_);
+  std::shared_ptr<Running>& backup = newest_[replica->group];
+  if (backup != nullptr && !backup->is_over) return backup->cut == 0 ? backup : nullptr;
+  backup = std::make_shared<Running>();
+  pool_.submit([this, replica, backup] { run(*replica, backup.get()); });
+  return backup;
+}
+
+// A coordinator of an earlier release does not repeat its first request.
+Response ShardBackups::begin(const std::shared_ptr<Replica>& replica, const Request& request) {
+  const std::shared_ptr<Running> backup = open(replica);
+  const bool has_cut = request.limit != 0;
+  if (backup == nullptr) return has_cut ? Response{Outcome::kBusy} : Response{.has_more = true};
+  const uint64_t deadline_ns = redis::steady_ns() + Messenger::kTimeoutNs / 2;
+  if (uint64_t none = 0; has_cut && !backup->cut.compare_exchange_strong(none, request.limit))
+    return {Outcome::kBusy};
+  if (has_cut) {
+    backup->slots = request.slots;
+    backup->paused.set();
   }
-  if (!has_begun) respond(Response::failure(backup->result.status()));
+  if (!(has_cut ? backup->begun : backup->opened).wait_until(deadline_ns, WaitKind::kLong))
+    return has_cut ? Response{Outcome::kBusy} : Response{.has_more = true};
+  if (backup->is_over && !backup->result.ok()) return Response::failure(backup->result.status());
+  return {.sequence = backup->highest_cut};
+}
+
+void ShardBackups::run(const Replica& replica, Running* backup) {
+  const redis::ServerState& server = view_.context.server;
+  bool is_given_up = false;
+  const auto await_pause = [&] {
+    std::map<uint64_t, MarkedBackups> cuts;
+    static_cast<void>(read_marks(view_.context.env, server.settings.backup_dir, &cuts)
+                          .ok());  // a restore reports damage
+    if (!cuts.empty()) backup->highest_cut = cuts.rbegin()->first;
+    backup->opened.set();
+    const uint64_t end_ns = redis::steady_ns() + kOpeningTimeoutNs;
+    while (!is_given_up &&
+           !backup->paused.wait_until(redis::steady_ns() + kTickNs, WaitKind::kLong))
+      is_given_up = is_stopping_ || !replica.leadership.serves() || redis::steady_ns() > end_ns;
+    return is_given_up ? Status::aborted("the other shards were not ready") : Status();
+  };
+  const redis::Shard::Lease lease = replica.shard->try_lease();
+  if (lease) {
+    static_cast<void>(
+        replica.shard->engine().flush().ok());  // leaves little of the WAL to be copied
+    backup->folder = redis::backup_folder_of(server, *replica.shard);
+    backup->result =
+        redis::back_up_shard(server, *replica.shard, {await_pause, [&] { backup->begun.set(); }});
+  }
+  // In a shared backup folder, the former leader may still have the lock.
+  if (!lease || is_given_up || backup->result.status().is(StatusCode::kBusy))
+    backup->result = redis::try_again("the shard has moved");
   backup->is_over = true;
+  backup->opened.set();
+  backup->begun.set();
 }
 
 Response ShardBackups::finish(const Replica& replica, const Request& request) {
@@ -210,7 +307,12 @@ Response ShardBackups::finish(const Replica& replica, const Request& request) {
   if (!backup->result.ok()) return Response::failure(backup->result.status());
   Env& env = view_.context.env;
   const std::string mark = join_path(backup->folder, mark_name(backup->cut));
-  const auto write_mark = [&] {
+  const auto write_mark = [&]() -> Status {
+    if (backup->slots.first == 0) {
+      ASHLAR_TRY(copy_shared_settings(
+          env, join_path(view_.context.server.settings.dir, kSharedSettingsFileName),
+          settings_of_cut(backup->folder, backup->cut)));
+    }
     return replace_file(env, mark,
                         std::to_string(backup->slots.first) + " " +
                             std::to_string(backup->slots.last) + " " +
@@ -222,9 +324,13 @@ Response ShardBackups::finish(const Replica& replica, const Request& request) {
 }
 
 void add_cut_backup(redis::CommandTable* table) {
-  table->add("cluster", {{"ash.cluster|backup", 2, kCoordinatorFlags | redis::kAdmin, "@ashlar",
-                          redis::kNoKeys, with_view(back_up_at_cut),
-                          "Has each shard's leader add a backup, and tells where they are."}});
+  table->add(
+      "cluster",
+      {{"ash.cluster|backup", 2, kCoordinatorFlags | redis::kAdmin, "@ashlar", redis::kNoKeys,
+        with_view(back_up_and_record),
+        "Has each shard's leader add a backup, and tells where they are."},
+       {"ash.part|backedup", 4, redis::kPeersOnly | redis::kAdmin | redis::kNoScript, "@ashlar",
+        redis::kNoKeys, with_view(record_backup), "Internal: records the outcome of a backup."}});
 }
 
 Result<std::string> restore_cut(Env& env, const std::vector<std::string>& backup_folders,
@@ -249,7 +355,7 @@ Result<std::string> restore_cut(Env& env, const std::vector<std::string>& backup
     }
     return Status::not_found(text);
   }
-  ASHLAR_TRY(restore_shards(env, backups, folder));
+  ASHLAR_TRY(restore_shards(env, chosen, backups, folder));
   return "restored backup " + std::to_string(chosen) + " with " + std::to_string(backups.size()) +
          " shards into " + folder + "\n";
 }

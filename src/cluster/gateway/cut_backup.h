@@ -1,7 +1,8 @@
 // ASH.CLUSTER BACKUP at a cut, and the marks by which a restore finds the shards' backups of one
 // cut.
 //
-// While all shards are paused, kBeginBackup has each leader fix the moment of a backup. Once the
+// kBeginBackup without a cut has each leader open its backup folder, which may take any time. While
+// all shards are paused, a second one fixes the moment of the backup without that folder. Once the
 // cut is confirmed, kFinishBackup waits for the copying and writes the file shard-N/cut-CUT in the
 // leader's backup folder: "first slot, last slot, backup number", separated by spaces.
 #pragma once
@@ -24,20 +25,25 @@ namespace ashlar::cluster {
 class ShardBackups {
  public:
   explicit ShardBackups(const ClusterView* view);
+  ~ShardBackups();
 
-  // Does not wait. An answer to kFinishBackup has_more while the backup runs.
+  // Does not wait. An answer has_more if the request has to be repeated.
   void serve(const std::shared_ptr<Replica>& replica, const Request& request,
              const Respond& respond);
 
  private:
   struct Running;
 
-  void run(const Replica& replica, Running* backup, const Respond& respond);
+  // Null while an earlier backup is being copied.
+  std::shared_ptr<Running> open(const std::shared_ptr<Replica>& replica);
+  Response begin(const std::shared_ptr<Replica>& replica, const Request& request);
+  void run(const Replica& replica, Running* backup);
   Response finish(const Replica& replica, const Request& request);
 
   const ClusterView& view_;
   Mutex mutex_;
   std::map<GroupId, std::shared_ptr<Running>> newest_ ASHLAR_GUARDED_BY(mutex_);
+  std::atomic<bool> is_stopping_{false};
   WorkerPool pool_;
 };
 

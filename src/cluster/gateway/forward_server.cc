@@ -16,6 +16,19 @@ constexpr std::size_t kMaximumCachedUsers = 256;
 // Apart from the ids of connections.
 std::atomic<uint64_t> last_forwarded_id{uint64_t{1} << 62};
 
+// A shard that closes its database cancels the listed clients that still read it.
+void list_as_client(redis::ServerState& server, const redis::ClientPointer& client) {
+  const auto record = client->record = std::make_shared<redis::ClientRecord>();
+  record->id = server.clients.new_id();
+  record->address = record->local_address = "node:0";
+  record->active_ns = record->connected_ns = redis::steady_ns();
+  record->last_command = client->request().command;
+  record->kill = [watched = std::weak_ptr(client)] {
+    if (const redis::ClientPointer running = watched.lock()) running->is_cancelled = true;
+  };
+  server.clients.add(record);
+}
+
 std::vector<std::string_view> split_at_spaces(std::string_view text) {
   std::vector<std::string_view> words;
   while (!text.empty()) {
@@ -27,6 +40,13 @@ std::vector<std::string_view> split_at_spaces(std::string_view text) {
 
 }  // namespace
 
+void ForwardedClient::note_nested(const redis::Call& call) const {
+  redis::append_monitor_line(
+      call.command, call.args, call.database,
+      call.is_in_script ? "lua" : forwarded.details.value_or(RequestDetails()).monitored_as,
+      &redis::client_of(call).monitor_lines);
+}
+
 ForwardServer::ForwardServer(const ClusterView* view, const redis::LoopAccess* loop)
     : view_(*view),
       server_(view->context.server),
@@ -36,9 +56,43 @@ ForwardServer::ForwardServer(const ClusterView* view, const redis::LoopAccess* l
   record_->address = "gateway:0";
 }
 
-void ForwardServer::begin(const CallHub::Caller& from, std::string_view payload) {
-  const auto client = std::make_shared<ForwardedClient>();
+ForwardServer::Pointer ForwardServer::new_client(const CallHub::Caller& from, redis::Port port) {
+  auto client = std::make_shared<ForwardedClient>();
+  client->id = ++last_forwarded_id;
   client->caller = from;
+  client->record = record_;
+  client->home = &mailbox_;
+  client->guard = server_.router;
+  client->is_authenticated = true;
+  client->route.port = port;
+  client->route.session = server_.router->new_session();
+  return client;
+}
+
+void ForwardServer::begin_command(const CallHub::Caller& from, std::string_view payload) {
+  std::optional<CommandCall> decoded = decode_fields<CommandCall>(payload);
+  if (!decoded || decoded->words.empty() || decoded->database < 0 ||
+      decoded->database >= redis::kDatabaseCount)
+    return from.send(CallHub::Frame::kReply, "-ERR a node's call is malformed\r\n");
+  const Pointer client = new_client(from, redis::Port::kPeer);
+  const CommandCall& call = client->command_call = std::move(*decoded);
+  client->arguments.assign(call.words.begin(), call.words.end());
+  client->requests.push_back(
+      {server_.commands->resolve(client->arguments), 0, static_cast<uint32_t>(call.words.size())});
+  client->shard = server_.shard;
+  client->protocol = redis::Protocol::kResp3;
+  client->database = call.database;
+  ClientRoute& route = route_of(*client);
+  if (call.has_group) route.group = call.group;
+  route.slots = call.slots;
+  route.snapshot = call.snapshot;
+  route.lock_timeout_ns = call.lock_timeout_ms * 1'000'000;
+  clients_.emplace(client->id, client);
+  advance(client);
+}
+
+void ForwardServer::begin(const CallHub::Caller& from, std::string_view payload) {
+  const Pointer client = new_client(from, redis::Port::kForwarded);
   client->payload = payload;
   if (!set_up(*client)) return answer(*client, {});
   if (!has_scripts(client->forwarded)) return answer(*client, {ForwardedReply::Kind::kNoScript});
@@ -70,16 +124,13 @@ bool ForwardServer::set_up(ForwardedClient& client) {
   client.arguments = request.is_queue ? std::vector<std::string_view>{"EXEC"} : request.commands[0];
   client.requests.push_back({request.is_queue ? server_.commands->find("exec") : command, 0,
                              static_cast<uint32_t>(client.arguments.size())});
-  client.id = ++last_forwarded_id;
-  client.record = record_;
-  client.home = &mailbox_;
-  client.guard = server_.router;
   client.shard = replica->shard;
-  client.is_authenticated = true;
   client.protocol = request.protocol;
   client.database = request.database;
   client.wait.memo = request.memo;
-  client.route.is_forwarded = true;
+  if (!request.details) return true;
+  route_of(client).lock_timeout_ns = request.details->lock_timeout_ms * 1'000'000;
+  if (!request.details->monitored_as.empty()) client.observer = &client;
   return true;
 }
 
@@ -127,12 +178,30 @@ void ForwardServer::run_on_loop(const Pointer& client) {
   pass_on(client);
 }
 
+// Its caller has set aside the memory for the reply, so it takes no weight.
+void ForwardServer::pass_on_command(const Pointer& client) {
+  if (client->has_request() && !client->is_closing) {
+    if (client->destination == redis::Place::kLoop)
+      return loop_.events.post([this, client] { advance(client); });
+    if (client->destination == redis::Place::kScanner && client->record == record_)
+      list_as_client(server_, client);
+    client->record->shard = client->shard.get();
+    return loop_.dispatch(client);
+  }
+  if (client->has_request()) client->output = "-TRYAGAIN the call was cancelled\r\n";
+  if (client->output.size() > client->command_call.reply_bytes) client->output.clear();
+  client->caller.send(CallHub::Frame::kReply, client->output);
+  if (client->record != record_) server_.clients.remove(client->record->id);
+  clients_.erase(client->id);
+}
+
 void ForwardServer::pass_on(const Pointer& client) {
+  if (client->route.is_peer()) return pass_on_command(client);
   const redis::Place place = client->destination;
   if (!client->has_request()) {
     answer(*client, {ForwardedReply::Kind::kDone, client->output, client->database});
   } else if (client->is_closing || place == redis::Place::kGateway) {
-    const redis::Route::Findings& found = client->route.findings();
+    const ClientRoute::Findings& found = route_of(*client).found;
     answer(*client, {.slots = found.slots,
                      .uses_whole_shard = found.uses_whole_shard,
                      .spans_shards = found.spans_shards});
@@ -146,7 +215,13 @@ void ForwardServer::pass_on(const Pointer& client) {
   }
 }
 
-void ForwardServer::answer(const ForwardedClient& client, const ForwardedReply& reply) {
+void ForwardServer::answer(ForwardedClient& client, ForwardedReply reply) {
+  if (client.forwarded.details) {
+    ReplyDetails& details = reply.details.emplace(client.details);
+    details.lookups = client.lookups;
+    details.nested_errors = std::move(client.nested_errors);
+    details.monitor_lines = client.monitor_lines;
+  }
   client.caller.send(CallHub::Frame::kReply, encode_fields(reply));
   clients_.erase(client.id);
 }
@@ -179,8 +254,9 @@ void ForwardServer::end_wait(ForwardedClient& client, bool with_error) const {
 
 void ForwardServer::cancel(const CallHub::Caller& from, bool with_error) {
   for (const auto& [id, client] : clients_) {
-    if (client->caller.link == from.link && client->caller.number == from.number)
-      end_wait(*client, with_error);
+    if (client->caller.link != from.link || client->caller.number != from.number) continue;
+    if (client->route.is_peer()) client->has_hung_up = client->is_cancelled = true;
+    end_wait(*client, with_error);
   }
 }
 

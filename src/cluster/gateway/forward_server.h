@@ -1,4 +1,4 @@
-// Runs the requests that gateways have forwarded to this node, each as a client of its own.
+// Runs the requests and command calls that other nodes send here, each as a client of its own.
 #pragma once
 
 #include <map>
@@ -16,9 +16,13 @@
 namespace ashlar::cluster {
 
 // The router sends it back with the destination kGateway if it cannot run here.
-struct ForwardedClient : redis::Client {
+struct ForwardedClient : redis::Client, redis::NestedObserver {
+  void note_nested(const redis::Call& call) const override;
+
   std::string payload;
-  ForwardedRequest forwarded;
+  ForwardedRequest forwarded;  // with Port::kForwarded
+  CommandCall command_call;    // with Port::kPeer
+  ReplyDetails details;
   // The event loop's.
   CallHub::Caller caller;
   ReplyPacer::Weight weight = ReplyPacer::kOnLoop;  // that it has taken
@@ -36,7 +40,8 @@ class ForwardServer {
   ForwardServer(const ClusterView* view, const redis::LoopAccess* loop);
 
   void begin(const CallHub::Caller& from, std::string_view payload);
-  // Ends the wait of a blocking command, as its timeout does or with an error.
+  void begin_command(const CallHub::Caller& from, std::string_view payload);
+  // Ends a command call, or the wait of a blocking command, as its timeout does or with an error.
   void cancel(const CallHub::Caller& from, bool with_error);
   // The requests of that connection no longer wait.
   void hang_up(const CallHub::Link* link);
@@ -45,13 +50,15 @@ class ForwardServer {
  private:
   using Pointer = std::shared_ptr<ForwardedClient>;
 
+  Pointer new_client(const CallHub::Caller& from, redis::Port port);
   bool set_up(ForwardedClient& client);
   bool set_user(ForwardedClient& client);
   bool has_scripts(const ForwardedRequest& request) const;
   void advance(const Pointer& client);
   void run_on_loop(const Pointer& client);
   void pass_on(const Pointer& client);
-  void answer(const ForwardedClient& client, const ForwardedReply& reply);
+  void pass_on_command(const Pointer& client);
+  void answer(ForwardedClient& client, ForwardedReply reply);
   void read_mail();
   void end_wait(ForwardedClient& client, bool with_error) const;
 

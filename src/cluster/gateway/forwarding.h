@@ -5,8 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/gateway/receipts.h"
+#include "cluster/span/receipts.h"
 #include "resp/reply.h"
+#include "types/lookups.h"
 
 namespace ashlar::cluster {
 
@@ -15,6 +16,19 @@ struct ForwardedScript {
   std::string_view code;
   bool has_shebang = false;
   bool has_no_writes_flag = false;
+};
+
+// From kCommandCallProtocol on. The reply has details if the request has.
+struct RequestDetails {
+  uint64_t lock_timeout_ms = 0;
+  std::string_view monitored_as{};  // the client's address, while its gateway has monitors
+};
+struct ReplyDetails {
+  redis::Lookups lookups{};
+  std::vector<std::string> nested_errors{};
+  std::string_view monitor_lines{};
+  bool has_published = false;
+  bool is_busy = false;  // of kRefused: the shard has its leader
 };
 
 // The views point into the payload.
@@ -34,6 +48,7 @@ struct ForwardedRequest {
   std::vector<ForwardedScript> scripts;
   bool is_queue = false;  // the commands run as those of an EXEC
   std::vector<std::vector<std::string_view>> commands;
+  std::optional<RequestDetails> details;
 };
 
 struct ForwardedReply {
@@ -48,12 +63,24 @@ struct ForwardedReply {
   std::string_view text{};  // the reply, or the memo of kWaits
   int database = 0;
   uint64_t timeout_ms = 0;
-  // Of kRefused, as in Route::Findings.
+  // Of kRefused, as in ClientRoute::Findings.
   std::vector<int> slots{};
   bool uses_whole_shard = false;
   bool spans_shards = false;
+  std::optional<ReplyDetails> details{};
 };
 
+template <>
+struct Fields<RequestDetails> {
+  static void visit(auto& it, auto& each) { each(it.lock_timeout_ms, it.monitored_as); }
+};
+template <>
+struct Fields<ReplyDetails> {
+  static void visit(auto& it, auto& each) {
+    each(it.lookups.hits, it.lookups.misses, it.lookups.expired_fields, it.nested_errors,
+         it.monitor_lines, it.has_published, it.is_busy);
+  }
+};
 template <>
 struct Fields<ForwardedScript> {
   static void visit(auto& it, auto& each) {
@@ -66,7 +93,7 @@ struct Fields<ForwardedRequest> {
   static void visit(auto& it, auto& each) {
     each(it.group, it.protocol, it.database, it.user, it.id.lane, it.id.number, it.id.attempt,
          it.slots, it.scans_shard, it.scans_cluster, it.watches, it.memo, it.has_all_scripts,
-         it.scripts, it.is_queue, it.commands);
+         it.scripts, it.is_queue, it.commands, it.details);
   }
 };
 
@@ -74,7 +101,7 @@ template <>
 struct Fields<ForwardedReply> {
   static void visit(auto& it, auto& each) {
     each(it.kind, it.text, it.database, it.timeout_ms, it.slots, it.uses_whole_shard,
-         it.spans_shards);
+         it.spans_shards, it.details);
   }
 };
 

@@ -12,8 +12,8 @@ namespace {
 
 namespace scripts = redis::script_commands;
 
-constexpr std::size_t kGatewayThreads = 64;
-constexpr std::chrono::milliseconds kForwardPause{20};
+constexpr std::size_t kGatewayPlaces = 64;
+constexpr std::size_t kCoordinatorPlaces = 16;
 // A script may answer with that word itself.
 constexpr int kUncertainRepliesRepeated = 5;
 
@@ -38,10 +38,10 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
         client_(std::move(client)),
         loop_(loop),
         hub_(gateway->calls_.hub(loop)),
-        unit_(Unit::plan(*client_, executor_, *topology())),
-        is_taken_(gateway->runner_.takes(*client_)) {
-    if (unit_.writes() && !is_taken_) id_ = gateway_.lanes_.take();
-    deadline_ns_ = redis::steady_ns() + Patience::kLimitNs;
+        unit_(Unit::plan(*client_, gateway->view_.context.parts, *topology())),
+        route_(route_of(*client_)) {
+    if (unit_.writes()) id_ = gateway_.lanes_.take();
+    renew_deadline();
   }
 
   void attempt();
@@ -58,10 +58,16 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   void after(std::chrono::milliseconds delay, std::function<void()> task) const {
     gateway_.view_.context.parts.loops[loop_].events.post_after(delay, std::move(task));
   }
-  void forward(const ShardView& shard);
+  void renew_deadline() { route_.found.deadline_ns = redis::steady_ns() + kRequestTimeoutNs; }
+  uint64_t time_left_ns() const {
+    return route_.found.deadline_ns - std::min(route_.found.deadline_ns, redis::steady_ns());
+  }
+  void await_messages();
+  void forward(const ShardView& shard, bool with_details);
   void add_scripts(ForwardedRequest* request,
                    std::vector<std::shared_ptr<const scripts::Script>>* kept) const;
-  void take_answer(CallHub::Event event, std::string_view payload);
+  void take_details(NodeId leader, const ReplyDetails& details);
+  void take_answer(NodeId leader, CallHub::Event event, std::string_view payload);
   void learn(const ForwardedReply& refusal);
   void retry();
   void run_here();
@@ -80,13 +86,13 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   const std::size_t loop_;
   CallHub& hub_;
   Unit unit_;
-  const bool is_taken_;  // by the runner
+  ClientRoute& route_;
   WriteId id_;
-  uint64_t deadline_ns_ = 0;
   uint64_t call_ = 0;  // that is forwarded
   int uncertain_replies_ = 0;
   bool sends_scripts_ = false;
   bool is_uncertain_ = false;
+  bool is_busy_ = false;  // the last attempt has found a leader, but locked keys
 
   // Of a blocking command.
   bool is_waiting_ = false;
@@ -100,6 +106,7 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
 };
 
 void Gateway::Errand::attempt() {
+  if (hub_.is_stopped()) return;
   if (is_waiting_ && id_.attempt == 0 && !is_still_permitted()) return fail(refusal_);
   const auto known = topology();
   if (known->format_version < kTransactionFormat) {
@@ -108,10 +115,31 @@ void Gateway::Errand::attempt() {
     return fail(redis::command_error(
         "ERR the gateway needs format version 5; upgrade all servers, then run ASH.UPGRADE RAISE"));
   }
-  const ShardView* const shard = is_taken_ ? nullptr : unit_.only_shard(*known);
-  if (shard != nullptr) return shard->leader == 0 ? retry() : forward(*shard);
-  if (!known->is_complete() && !is_taken_) return retry();
-  if (!hub_.is_stopped()) gateway_.pool_->submit([self = shared_from_this()] { self->run_here(); });
+  const RequestPlan& plan = route_.plan;
+  const ShardView* const shard = plan.may_forward ? unit_.only_shard(*known) : nullptr;
+  // It waits for leaders here, without a thread. SCAN needs one shard at a time.
+  const bool needs_leaders =
+      plan.way == RequestPlan::Way::kTransaction || plan.way == RequestPlan::Way::kWatch ||
+      (plan.way == RequestPlan::Way::kAtCut && (unit_.flags & redis::kNondeterministic) == 0);
+  is_busy_ = false;
+  if (shard != nullptr ? shard->leader == 0 : needs_leaders && !unit_.has_leaders(*known))
+    return retry();
+  const NodeId runner = shard != nullptr ? shard->leader : gateway_.view_.self();
+  const bool may_publish =
+      (unit_.flags & (redis::kPublishes | redis::kScript | redis::kOwnCommit)) != 0;
+  if (may_publish && route_.publisher != 0 && route_.publisher != runner) return await_messages();
+  if (shard != nullptr) return forward(*shard, known->speaks(runner, kCommandCallProtocol));
+  gateway_.pool_->submit([self = shared_from_this()] { self->run_here(); });
+}
+
+// [GATE-2]
+void Gateway::Errand::await_messages() {
+  const Words words{"ASH.PART", "DELIVERED", std::to_string(std::exchange(route_.publisher, 0)),
+                    std::to_string(redis::random_number())};
+  gateway_.pool_->submit([self = shared_from_this(), words] {
+    self->gateway_.view_.client.call_nodes(words);
+    self->hub_.post([self] { self->attempt(); });
+  });
 }
 
 // The gateway keeps the scripts of its clients, and gives a leader those that it lacks.
@@ -132,7 +160,7 @@ void Gateway::Errand::add_scripts(ForwardedRequest* request,
   });
 }
 
-void Gateway::Errand::forward(const ShardView& shard) {
+void Gateway::Errand::forward(const ShardView& shard, bool with_details) {
   const redis::Client& client = *client_;
   const std::string user = client.is_restricted ? describe_rules(*client.user) : std::string();
   ForwardedRequest request;
@@ -156,11 +184,29 @@ void Gateway::Errand::forward(const ShardView& shard) {
   std::vector<std::shared_ptr<const scripts::Script>> kept;
   if ((unit_.flags & redis::kScript) != 0) add_scripts(&request, &kept);
   gateway_.view_.context.coordinator.counters.forwarded.fetch_add(1, std::memory_order_relaxed);
-  call_ = hub_.call(shard.leader, CallHub::Frame::kForward, encode_fields(request), 0,
-                    std::bind_front(&Errand::take_answer, shared_from_this()));
+  if (with_details) {
+    request.details = {time_left_ns() / 1'000'000, server_.hooks->has_monitors()
+                                                       ? std::string_view(client.record->address)
+                                                       : ""};
+  }
+  // The leader ends a wait for locks by itself, and a running command may take any time.
+  const auto still_leads = [this, group = shard.group, leader = shard.leader] {
+    const auto known = topology();
+    return known->of_group(group) != nullptr && known->of_group(group)->leader == leader;
+  };
+  call_ = hub_.call(shard.leader, CallHub::Frame::kForward, encode_fields(request),
+                    {time_left_ns(), still_leads},
+                    std::bind_front(&Errand::take_answer, shared_from_this(), shard.leader));
 }
 
-void Gateway::Errand::take_answer(CallHub::Event event, std::string_view payload) {
+void Gateway::Errand::take_details(NodeId leader, const ReplyDetails& details) {
+  client_->lookups.add(details.lookups);
+  client_->nested_errors = details.nested_errors;
+  client_->monitor_lines = details.monitor_lines;
+  if (details.has_published) route_.publisher = leader;
+}
+
+void Gateway::Errand::take_answer(NodeId leader, CallHub::Event event, std::string_view payload) {
   using Kind = ForwardedReply::Kind;
   const std::optional<ForwardedReply> reply = decode_fields<ForwardedReply>(payload);
   if (event == CallHub::Event::kProgress) {
@@ -172,8 +218,7 @@ void Gateway::Errand::take_answer(CallHub::Event event, std::string_view payload
     return;
   }
   call_ = 0;
-  if (is_waiting_ && std::exchange(has_waited_, false))
-    deadline_ns_ = redis::steady_ns() + Patience::kLimitNs;
+  if (is_waiting_ && std::exchange(has_waited_, false)) renew_deadline();
   const bool is_in_doubt =
       reply && reply->kind == Kind::kDone && reply->text.starts_with('-') &&
       redis::read_error(reply->text.substr(1)).kind == redis::ErrorKind::kUncertain;
@@ -192,6 +237,7 @@ void Gateway::Errand::take_answer(CallHub::Event event, std::string_view payload
   if (unit_.kind == Unit::Kind::kCommand && !unit_.writes() && !is_still_permitted())
     return fail(refusal_);
   client_->database = reply->database;
+  if (reply->details) take_details(leader, *reply->details);
   is_uncertain_ = is_in_doubt;
   finish(std::string(reply->text));
 }
@@ -202,15 +248,20 @@ void Gateway::Errand::learn(const ForwardedReply& refusal) {
   }
   unit_.slots.covers_shard = unit_.slots.covers_shard || refusal.uses_whole_shard;
   unit_.spans_shards = refusal.spans_shards;
+  is_busy_ = refusal.details && refusal.details->is_busy;
   const auto known = topology();
   unit_.only_shard(*known) == nullptr && known->is_complete() ? attempt() : retry();
 }
 
 void Gateway::Errand::retry() {
   if (hub_.is_stopped()) return;
-  if (redis::steady_ns() < deadline_ns_ && !client_->is_cancelled)
-    return after(kForwardPause, [self = shared_from_this()] { self->attempt(); });
-  fail(id_.attempt == 0 ? Patience::failure(Outcome::kLost)
+  if (const uint64_t left_ns = time_left_ns(); left_ns > 0 && !client_->is_cancelled) {
+    const std::chrono::nanoseconds pause(
+        std::min(left_ns, retry_pause_ns(kRequestTimeoutNs - left_ns)));
+    return after(std::chrono::ceil<std::chrono::milliseconds>(pause),
+                 [self = shared_from_this()] { self->attempt(); });
+  }
+  fail(id_.attempt == 0 ? Patience::failure(is_busy_ ? Outcome::kBusy : Outcome::kLost)
                         : redis::uncertain_error("the shard has stayed without a leader"));
 }
 
@@ -252,6 +303,7 @@ void Gateway::Errand::sleep(SpanWork work) {
     const std::shared_ptr<Errand> self = watched.lock();
     if (self == nullptr || self->sleeps_ != sleep || self->sleeping_ == nullptr) return;
     self->sleeping_.reset();
+    self->renew_deadline();
     self->attempt();
   };
   sleeping_->await(keys, client_->wait.ends_with_key, [&hub = hub_, wake] { hub.post(wake); });
@@ -302,11 +354,13 @@ void Gateway::Errand::finish_wait() {
 // A run that has failed for another reason is repeated one command at a time.
 void Gateway::Errand::fail(const Status& error) {
   is_uncertain_ = redis::is_uncertain(error);
+  client_->nested_errors.clear();
   std::string reply;
   redis::Reply(&reply, client_->protocol).error(client_->error_text(error));
   if (unit_.kind == Unit::Kind::kRun &&
       (is_uncertain_ || redis::is_retryable(redis::kind_of(error)))) {
     unit_.kind = Unit::Kind::kCommand;
+    client_->nested_errors.assign(unit_.requests, client_->error_text(error));
     for (std::size_t more = unit_.requests, bytes = reply.size(); more > 1; --more)
       reply.append(reply, 0, bytes);
   }
@@ -328,7 +382,7 @@ void Gateway::Errand::finish(std::string reply) {
   if (unit_.kind == Unit::Kind::kExec) {
     const bool has_lost = reply == "*-1\r\n" || reply == "_\r\n";
     if (!client.watches.empty())
-      client.route.lost_watches = has_lost ? client.route.lost_watches + 1 : 0;
+      route_of(client).lost_watches = has_lost ? route_of(client).lost_watches + 1 : 0;
     client.discard();
   }
   if (unit_.kind != Unit::Kind::kRun) {
@@ -336,7 +390,7 @@ void Gateway::Errand::finish(std::string reply) {
   } else if (reply.starts_with('*')) {
     executor_.finish(client, unit_.requests, reply.substr(reply.find('\n') + 1));
   } else {
-    client.route.single_requests = unit_.requests;
+    route_of(client).single_requests = unit_.requests;
     client.destination = redis::Place::kLoop;
   }
   client.home->put(redis::return_notice(client));
@@ -346,18 +400,24 @@ void Gateway::Errand::finish(std::string reply) {
 Gateway::Gateway(const ClusterView* view, CallService* calls)
     : view_(*view),
       calls_(*calls),
+      lanes_(redis::random_number()),
       runner_(view, &lanes_, [calls] { return calls->hub(0).is_stopped(); }),
       waiting_(view->context.parts.loops.size()),
       eval_(view->context.server.commands->find("eval")),
       eval_ro_(view->context.server.commands->find("eval_ro")),
-      pool_(std::make_unique<WorkerPool>(&view->context.server.threads.timers,
-                                         WorkerPool::Options{.thread_name = "ashlar-gateway",
-                                                             .concurrency = kGatewayThreads,
-                                                             .maximum_threads = kGatewayThreads})) {
-}
+      pool_(std::make_unique<RequestPool>(&view->context.server.threads.timers, "ashlar-gateway",
+                                          kGatewayPlaces)),
+      coordinators_(std::make_unique<RequestPool>(&view->context.server.threads.timers,
+                                                  "ashlar-fan-out", kCoordinatorPlaces)) {}
 
 void Gateway::serve(redis::ClientPointer client, std::size_t loop) {
-  std::make_shared<Errand>(this, std::move(client), loop)->attempt();
+  if (client->destination == redis::Place::kGateway)
+    return std::make_shared<Errand>(this, std::move(client), loop)->attempt();
+  coordinators_->submit([this, client = std::move(client)] {
+    view_.context.parts.executor.run(*client, redis::Place::kCoordinator);
+    client->home->put(redis::return_notice(*client));
+    client->home->ring();
+  });
 }
 
 void Gateway::end_wait(uint64_t client_id, bool with_error) {

@@ -15,13 +15,19 @@ namespace ashlar::cluster {
 // A unit that one shard can run is forwarded from the event loop. Any other goes to a thread.
 //
 // [GATE-1] A client has one unit under way, so its commands take effect in order.
+// [GATE-2] A message is sent by the node that runs its unit. Before another node may send a
+// client's
+//          next one, all nodes have delivered the earlier ones.
 //
 // Threads: any, unless a function says otherwise.
 class Gateway {
  public:
   Gateway(const ClusterView* view, CallService* calls);
   // Waits for the threads. The calls must have stopped.
-  void stop() { pool_.reset(); }
+  void stop() {
+    pool_.reset();
+    coordinators_.reset();
+  }
 
   // On the client's event loop. The client comes back through its mailbox.
   void serve(redis::ClientPointer client, std::size_t loop);
@@ -40,7 +46,8 @@ class Gateway {
   std::vector<std::unordered_map<uint64_t, std::shared_ptr<Errand>>> waiting_;
   const redis::Command* const eval_;
   const redis::Command* const eval_ro_;
-  std::unique_ptr<WorkerPool> pool_;
+  std::unique_ptr<RequestPool> pool_;
+  std::unique_ptr<RequestPool> coordinators_;  // for Place::kCoordinator, of both ports
 };
 
 }  // namespace ashlar::cluster

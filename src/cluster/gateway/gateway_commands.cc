@@ -14,115 +14,12 @@ namespace ashlar::cluster::gateway_commands {
 namespace {
 
 using redis::Call;
-using Fields = std::vector<std::pair<std::string_view, std::string>>;
-
-// --- Sentinel. Every gateway is a sentinel that names itself as the master. ---
-
-net::Address gateway_of(const NodeView& node) {
-  return {node.announced_address().host, node.profile.gateway_port};
-}
-
-std::vector<NodeId> other_gateways(const ClusterView& view, const Topology& topology) {
-  std::vector<NodeId> others;
-  for (const auto& [id, node] : topology.nodes) {
-    if (id != view.self() && node.is_active() && node.profile.gateway_port != 0)
-      others.push_back(id);
-  }
-  return others;
-}
-
-// A gateway that is cut off from the others sends its clients to the next sentinel.
-bool can_serve(const ClusterView& view, const Topology& topology) {
-  return topology.node(view.self()) != nullptr && !view.context.server.gauges.is_stopping &&
-         std::ranges::any_of(topology.shards, [](const auto& shard) { return shard.leader != 0; });
-}
-
-void reply_fields(redis::Reply& reply, const Fields& fields) {
-  reply.map(fields.size());
-  for (const auto& [name, value] : fields) {
-    reply.bulk(name);
-    reply.bulk(value);
-  }
-}
-
-Fields describe(const ClusterView& view, const Topology& topology, NodeId id, std::string name,
-                std::string flags) {
-  const net::Address address = gateway_of(*topology.node(id));
-  return {{"name", std::move(name)},
-          {"ip", address.host},
-          {"port", std::to_string(address.port)},
-          {"runid", view.name_of(id)},
-          {"flags", std::move(flags)}};
-}
-
-Status reply_master(const ClusterView& view, Call& call, std::string_view name) {
-  const auto topology = view.context.directory.topology();
-  if (topology->node(view.self()) == nullptr) return Patience::failure(Outcome::kLost);
-  Fields fields = describe(view, *topology, view.self(), std::string(name),
-                           can_serve(view, *topology) ? "master" : "master,s_down,o_down");
-  fields.insert(fields.end(),
-                {{"role-reported", "master"},
-                 {"num-slaves", "0"},
-                 {"num-other-sentinels", std::to_string(other_gateways(view, *topology).size())},
-                 {"quorum", "1"}});
-  reply_fields(call.reply, fields);
-  return {};
-}
-
-Status master(const ClusterView& view, Call& call) {
-  return reply_master(view, call, call.args[2]);
-}
-
-Status masters(const ClusterView& view, Call& call) {
-  call.reply.array(1);
-  return reply_master(view, call, view.context.server.settings.cluster.gateway_name);
-}
-
-Status master_address(const ClusterView& view, Call& call) {
-  const auto topology = view.context.directory.topology();
-  if (!can_serve(view, *topology)) {
-    call.reply.null_array();
-    return {};
-  }
-  const net::Address address = gateway_of(*topology->node(view.self()));
-  call.reply.array(2);
-  call.reply.bulk(address.host);
-  call.reply.bulk(std::to_string(address.port));
-  return {};
-}
-
-Status sentinels(const ClusterView& view, Call& call) {
-  const auto topology = view.context.directory.topology();
-  const std::vector<NodeId> others = other_gateways(view, *topology);
-  call.reply.array(others.size());
-  for (const NodeId id : others) {
-    reply_fields(call.reply,
-                 describe(view, *topology, id, view.name_of(id),
-                          topology->node(id)->is_up() ? "sentinel" : "s_down,sentinel"));
-  }
-  return {};
-}
-
-Status no_replicas(Call& call) {
-  call.reply.array(0);
-  return {};
-}
-
-Status my_id(const ClusterView& view, Call& call) {
-  call.reply.bulk(view.name_of(view.self()));
-  return {};
-}
-
-// --- Pub/sub ---
 
 // A node that does not answer has no subscribers that a message would reach.
 std::vector<redis::ReplyValue> ask_nodes(const ClusterView& view, const Words& command,
                                          bool asks_self) {
   std::vector<redis::ReplyValue> replies;
-  const auto topology = view.context.directory.topology();
-  for (const auto& [id, node] : topology->nodes) {
-    if (id == view.self() ? !asks_self : !node.is_up()) continue;
-    Result<redis::ReplyValue> reply = view.client.call_node(id, command, {.is_repeatable = true});
+  for (auto& [id, reply] : view.client.call_nodes(command, asks_self ? 0 : view.self())) {
     if (reply.ok()) replies.push_back(std::move(*reply));
   }
   return replies;
@@ -133,6 +30,22 @@ Status receivers(const ClusterView& view, Call& call) {
   redis::Message message{std::string(call.args[2]), {}, call.args[3] == "1"};
   ASHLAR_TRY_ASSIGN(const std::size_t count, view.context.parts.pubsub.count_receivers(&message));
   call.reply.integer(static_cast<int64_t>(count));
+  return {};
+}
+
+// [GATE-2] The sender, and a mark. All nodes get this at once. A mark can be lost like a message.
+Status await_delivery(const ClusterView& view, Call& call) {
+  constexpr uint64_t kMarkTimeoutMs = 1000;
+  redis::Suspension& suspension = redis::client_of(call).suspension;
+  const auto has_mark = [&view, mark = call.args[3]] { return view.publications.has_mark(mark); };
+  if (call.args[2] == std::to_string(view.self())) {
+    view.publications.send_mark(call.args[3]);
+  } else if (!has_mark() && !suspension.has_timed_out()) {
+    suspension.begin(kMarkTimeoutMs);
+    suspension.is_over = has_mark;
+    return {};
+  }
+  call.reply.ok();
   return {};
 }
 
@@ -191,7 +104,7 @@ namespace ashlar::cluster {
 
 Status refuse_on_gateway(const redis::Command& command) {
   const char* const advice =
-      command.coordinator || command.gateway
+      command.in_cluster->coordinator || command.in_cluster->gateway
           ? "' covers all shards; send it outside MULTI and scripts"
           : "' covers one shard; send it to a node's --port, after ASH.SHARD";
   return redis::command_error(redis::ErrorKind::kCrossShard,
@@ -201,33 +114,18 @@ Status refuse_on_gateway(const redis::Command& command) {
 void add_gateway_commands(redis::CommandTable* table) {
   namespace run = gateway_commands;
   using redis::kNoKeys;
-  constexpr redis::CommandFlags kFlags = redis::kGatewayOnly | redis::kNoScript;
+  constexpr redis::CommandFlags kPart = redis::kPeersOnly | redis::kAdmin | redis::kNoScript;
   table->add("cluster",
-             {{"sentinel|get-master-addr-by-name", 3, kFlags, "@connection", kNoKeys,
-               with_view(run::master_address), "Gives this gateway's address, for any name."},
-              {"sentinel|master", 3, kFlags, "@connection", kNoKeys, with_view(run::master),
-               "Describes this gateway as the master."},
-              {"sentinel|masters", 2, kFlags, "@connection", kNoKeys, with_view(run::masters),
-               "Lists this gateway as the one master."},
-              {"sentinel|sentinels", 3, kFlags, "@connection", kNoKeys, with_view(run::sentinels),
-               "Lists the other gateways."},
-              {"sentinel|replicas", 3, kFlags, "@connection", kNoKeys, run::no_replicas,
-               "Returns an empty list."},
-              {"sentinel|slaves", 3, kFlags, "@connection", kNoKeys, run::no_replicas,
-               "Returns an empty list."},
-              {"sentinel|myid", 2, kFlags, "@connection", kNoKeys, with_view(run::my_id),
-               "Gives this node's name."},
-              {"ash.part|receivers", 4, redis::kPeersOnly | redis::kAdmin | redis::kNoScript,
-               "@ashlar", kNoKeys, with_view(run::receivers),
-               "Internal: counts the subscribers that a message would reach."}});
-  for (const std::string_view name : {"publish", "spublish"})
-    table->set_gateway_handler(name, with_view(run::publish));
-  for (const std::string_view name : {"pubsub|channels", "pubsub|shardchannels"})
-    table->set_gateway_handler(name, with_view(run::channels));
-  for (const std::string_view name : {"pubsub|numsub", "pubsub|shardnumsub"})
-    table->set_gateway_handler(name, with_view(run::subscribers));
-  table->set_gateway_handler("pubsub|numpat", with_view(run::patterns));
+             {{"ash.part|receivers", 4, kPart, "@ashlar", kNoKeys, with_view(run::receivers),
+               "Internal: counts the subscribers that a message would reach."},
+              {"ash.part|delivered", 4, kPart, "@ashlar", kNoKeys, with_view(run::await_delivery),
+               "Internal: waits for the messages that a node has sent."}});
+  table->handlers_of(ClusterRole::kPublish).gateway = with_view(run::publish);
+  table->handlers_of(ClusterRole::kListChannels).gateway = with_view(run::channels);
+  table->handlers_of(ClusterRole::kCountSubscribers).gateway = with_view(run::subscribers);
+  table->handlers_of(ClusterRole::kCountPatterns).gateway = with_view(run::patterns);
   add_gateway_feed(table);
+  add_gateway_engine_commands(table);
 }
 
 }  // namespace ashlar::cluster

@@ -5,13 +5,17 @@
 
 namespace ashlar::cluster {
 
-// SENTINEL, and PUBLISH and PUBSUB with the subscribers of all nodes.
+// PUBLISH and PUBSUB with the subscribers of all nodes.
 void add_gateway_commands(redis::CommandTable* table);
 // ASH.CHANGES.
 void add_gateway_feed(redis::CommandTable* table);
-// INFO, ASH.STATS, ASH.SIZE, ASH.VERIFY and the like, which must all be declared before.
+// INFO, ASH.STATS, ASH.SIZE and the like.
 void add_gateway_engine_commands(redis::CommandTable* table);
 
+// CLIENT LIST, KILL and UNBLOCK, with --cluster-shared-settings.
+void add_shared_clients(redis::CommandTable* table);
+// With shared settings, an id names one connection in the whole cluster.
+inline constexpr uint64_t kClientIdsPerNode = 100'000'000'000;
 // The error for a command that a gateway runs only by itself, or not for several shards.
 Status refuse_on_gateway(const redis::Command& command);
 

@@ -11,7 +11,6 @@
 #include "cluster/front/command_families.h"
 #include "cluster/front/fan_out.h"
 #include "cluster/gateway/gateway_commands.h"
-#include "commands/data/query_steps.h"
 #include "server/admin/data_summary.h"
 #include "server/run/client.h"
 
@@ -28,7 +27,7 @@ constexpr std::size_t kNumbersPerDatabase = 3;
 
 bool is_for_gateway(const Call& call) {
   const redis::Route& route = redis::client_of(call).route;
-  return route.is_gateway || route.is_forwarded;
+  return route.is_gateway() || route.is_forwarded();
 }
 
 Result<Answers> ask_shards(const Call& call, const Words& command) {
@@ -108,9 +107,7 @@ Result<std::string> keyspace_lines(const Call& call, bool waits) {
                                 "a gateway gives INFO keyspace only outside MULTI and scripts");
   }
   const auto topology = view_of(call).context.directory.topology();
-  if (!waits && (!topology->is_complete() ||
-                 std::ranges::count(topology->shards, NodeId{0}, &ShardView::leader) > 0))
-    return Patience::failure(Outcome::kLost);
+  if (!waits && !topology->has_all_leaders()) return Patience::failure(Outcome::kLost);
   ASHLAR_TRY_ASSIGN(const Answers answers, ask_shards(call, {"ASH.PART", "KEYSPACE"}));
   std::string lines;
   for (std::size_t database = 0; std::cmp_less(database, redis::kDatabaseCount); ++database) {
@@ -141,59 +138,6 @@ Status info(const Handler& handler, Call& call) {
   return {};
 }
 
-// --- From every node, for its replicas ---
-
-// One node at a time, so that the others keep their speed.
-Status for_each_node(
-    const Call& call,
-    const std::function<Status(const NodeView&, const Result<ReplyValue>&)>& take) {
-  const ClusterView& view = view_of(call);
-  const auto topology = view.context.directory.topology();
-  if (topology->node(view.self()) == nullptr) return Patience::failure(Outcome::kLost);
-  for (const auto& [id, node] : topology->nodes) {
-    if (!node.is_active()) continue;
-    ASHLAR_TRY(call.allowance().spend(0));
-    ASHLAR_TRY(take(node, view.client.call_node(id, with_arguments({}, call.args),
-                                                FanOut(&view, &call).repeatable_options())));
-  }
-  return {};
-}
-
-// A node that cannot be reached is left out.
-Status run_on_all_nodes(Call& call) {
-  call.reply.ok();
-  return for_each_node(call, [](const NodeView& node, const Result<ReplyValue>& reply) {
-    return node.is_up() ? reply.status() : Status();
-  });
-}
-
-Status compact(const Handler& handler, Call& call) {
-  return is_for_gateway(call) ? run_on_all_nodes(call) : handler(call);
-}
-
-Status verify(const Handler& handler, Call& call) {
-  if (!is_for_gateway(call)) return handler(call);
-  VerifyReport sum;
-  ASHLAR_TRY(for_each_node(call, [&](const NodeView& node, const Result<ReplyValue>& reply) {
-    const std::string where = node.client_address() + ": ";
-    if (!reply.ok()) {
-      sum.problems.push_back(where + "not verified: " + std::string(reply.status().message()));
-      return Status();
-    }
-    for (const auto& [name, total] :
-         {std::pair{"files", &sum.files}, {"bytes", &sum.bytes}, {"entries", &sum.entries}}) {
-      if (const ReplyValue* const part = reply->find(name))
-        *total += static_cast<uint64_t>(part->number);
-    }
-    const ReplyValue* const problems = reply->find("problems");
-    if (problems == nullptr) return unexpected_reply();
-    for (const ReplyValue& problem : problems->items) sum.problems.push_back(where + problem.text);
-    return Status();
-  }));
-  redis::query_commands::reply_verified(call.reply, sum);
-  return {};
-}
-
 // --- Of one node ---
 
 Status save(const Handler& handler, Call& call) {
@@ -218,21 +162,15 @@ namespace ashlar::cluster {
 void add_gateway_engine_commands(redis::CommandTable* table) {
   namespace run = gateway_engines;
   using redis::kNoKeys;
-  const auto wrap = [table](std::string_view name, auto wrapper) -> const redis::Handler& {
-    table->set_cluster_handler(name, std::bind_front(wrapper, table->find(name)->handler));
-    return table->find(name)->handler;
+  // The wrappers can tell by Call::replacement that they may wait.
+  const redis::Handler through_wrapper = [](redis::Call& call) {
+    return call.command.handler(call);
   };
-  table->set_gateway_handler("info", wrap("info", run::info));
-  table->set_gateway_handler("ash.stats", wrap("ash.stats", run::statistics));
-  wrap("save", run::save);
-  wrap("bgsave", run::save);
-  table->set_coordinator("ash.verify",
-                         std::bind_front(run::verify, table->find("ash.verify")->coordinator));
-  table->set_coordinator("ash.compact",
-                         std::bind_front(run::compact, table->find("ash.compact")->coordinator));
-  table->set_gateway_handler("ash.size", run::size);
-  table->set_gateway_handler("ash.flush", run::run_on_all_nodes);
-  table->set_gateway_handler("ash.locate", run::locate);
+  table->handlers_of(ClusterRole::kInfo) = {{}, through_wrapper, run::info};
+  table->handlers_of(ClusterRole::kStatistics) = {{}, through_wrapper, run::statistics};
+  table->handlers_of(ClusterRole::kSave).wrapper = run::save;
+  table->handlers_of(ClusterRole::kSize).gateway = run::size;
+  table->handlers_of(ClusterRole::kLocate).gateway = run::locate;
   // They are estimates, and so wait neither for locks nor for the end of a split.
   constexpr redis::CommandFlags kPart = redis::kPeersOnly | redis::kAdmin | redis::kNoMulti |
                                         redis::kRead | redis::kSlow | redis::kFiltersSlots;

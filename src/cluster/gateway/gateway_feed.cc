@@ -228,7 +228,7 @@ Result<Merger> read_shards(const ClusterView& view, const Call& call, const Feed
 
 // The slots of each shard. Those without a known shard are a range too, for which FanOut waits.
 std::vector<SlotRange> shard_ranges(const ClusterView& view, const Call& call) {
-  const auto* const cut = static_cast<const Cut*>(redis::client_of(call).route.cut);
+  const Cut* const cut = route_of(call).cut;
   const auto topology = cut != nullptr ? cut->topology : view.context.directory.topology();
   std::vector<SlotRange> ranges;
   for (SlotRange rest = SlotRange::all(); !rest.empty(); rest.first = ranges.back().last + 1) {
@@ -265,15 +265,15 @@ Result<Merger> read_step(const ClusterView& view, const Call& call, const FeedRe
 // A feed starts at a cut, so that it shows no part of an earlier transaction.
 Result<Merger> start_feed(const ClusterView& view, const Call& call, const FeedRequest& request) {
   redis::Client& client = redis::client_of(call);
-  if (client.route.cut != nullptr) return read_shards(view, call, request);
+  if (route_of(client).cut != nullptr) return read_shards(view, call, request);
   const auto is_cancelled = [&] {
     return client.is_cancelled || view.context.server.gauges.is_stopping;
   };
-  for (const Patience patience(is_cancelled);;) {
-    ASHLAR_TRY_ASSIGN(const auto cut, view.cuts.take(Patience(is_cancelled)));
-    client.route.cut = cut.get();
+  for (Patience patience(&view.context.coordinator, is_cancelled);;) {
+    ASHLAR_TRY_ASSIGN(const auto cut, view.cuts.take(patience));
+    route_of(client).cut = cut.get();
     Result<Merger> merger = read_shards(view, call, request);
-    client.route.cut = nullptr;
+    route_of(client).cut = nullptr;
     const redis::ErrorKind kind = redis::kind_of(merger.status());
     const bool may_pass =
         redis::is_retryable(kind) || kind == redis::ErrorKind::kTransactionAborted;
@@ -341,7 +341,7 @@ Status changes(const ClusterView& view, Call& call) {
 namespace ashlar::cluster {
 
 void add_gateway_feed(redis::CommandTable* table) {
-  table->set_gateway_handler("ash.changes", with_view(gateway_feed::changes));
+  table->handlers_of(ClusterRole::kChangeFeed).gateway = with_view(gateway_feed::changes);
 }
 
 }  // namespace ashlar::cluster

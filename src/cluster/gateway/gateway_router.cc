@@ -7,7 +7,7 @@
 #include "base/try.h"
 #include "cluster/front/lock_checks.h"
 #include "cluster/gateway/gateway_commands.h"
-#include "cluster/gateway/unique_values.h"
+#include "cluster/span/unique_values.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -15,15 +15,16 @@ namespace {
 using redis::Client;
 using redis::Command;
 
-constexpr redis::CommandFlags kNeedsShards = redis::kRead | redis::kWrite | redis::kWholeShard;
-
-Status check_gateway_policy(const Command& command) {
-  if (command.has(redis::kNotOnGateway))
-    return redis::command_error("ERR This instance has cluster support disabled");
-  if (command.has(redis::kPeersOnly))
-    return redis::command_error("ERR only the cluster's nodes may send that");
-  if (!command.has(redis::kStandaloneOnly)) return {};
-  return redis::not_in_cluster("'" + std::string(command.name) + "'");
+RequestContext context_of(const Client& client, uint64_t format_version) {
+  RequestContext context{.port = client.route.port,
+                         .is_in_transaction = client.transaction != nullptr,
+                         .has_chosen_shard = route_of(client).group.has_value(),
+                         .has_transactions = format_version >= kTransactionFormat};
+  if (!client.is_in_multi()) return context;
+  const redis::CommandFlags watches =
+      client.watches.empty() ? redis::CommandFlags{0} : redis::kWatches;
+  context.queued = client.queue_has_error ? 0 : client.queued_flags | watches;
+  return context;
 }
 
 bool hand_to_gateway(Client& client) {
@@ -32,15 +33,14 @@ bool hand_to_gateway(Client& client) {
 }
 
 Status check_forwarded_nested(Client& client, const Command& command, redis::Arguments arguments) {
-  redis::Route::Running& running = client.route.running;
-  redis::Route::Findings& found = client.route.findings();
+  ClientRoute::Running& running = route_of(client).running;
+  ClientRoute::Findings& found = route_of(client).found;
   const std::vector<std::size_t> positions = command.key_positions(arguments);
+  if (command.has(redis::kPublishes)) as_forwarded(client).details.has_published = true;
   LockSet added;
   for (const std::size_t position : positions) {
     const int slot = slot_of(arguments[position]);
-    const auto at = std::ranges::lower_bound(found.slots, slot);
-    if (at != found.slots.end() && *at == slot) continue;
-    found.slots.insert(at, slot);
+    if (!route_of(client).add_slot(slot)) continue;
     added.add(static_cast<LockId>(slot));
     if (slot < running.first_slot || slot > running.last_slot) running.is_interrupted = true;
   }
@@ -54,13 +54,13 @@ Status check_forwarded_nested(Client& client, const Command& command, redis::Arg
 }
 
 Status return_to_gateway(Client& client) {
-  client.route.findings().spans_shards = client.route.running.is_interrupted = true;
+  route_of(client).found.spans_shards = route_of(client).running.is_interrupted = true;
   return Status::busy("the command must run across shards");
 }
 
 // A write that takes a unique value has to ask all shards.
 Status send_to_all_shards(Client& client) {
-  if (client.route.group || client.request().command->has(redis::kOwnCommit)) {
+  if (route_of(client).group || client.request().command->has(redis::kOwnCommit)) {
     return redis::command_error(redis::ErrorKind::kCrossShard,
                                 "a new value of a unique index concerns all shards; use the "
                                 "gateway port for this command");
@@ -75,7 +75,7 @@ class WrappedRun {
       : call_(call), client_(redis::client_of(call)), was_cut_short_(was_cut_short) {}
 
   Status run(const ClusterView& view) {
-    if (client_.route.is_forwarded) {
+    if (client_.route.is_forwarded()) {
       const ForwardedRequest& request = as_forwarded(client_).forwarded;
       id_ = &request.id;
       ASHLAR_TRY_ASSIGN(const bool has_run, replay());
@@ -94,8 +94,8 @@ class WrappedRun {
       if (!was_cut_short_()) own = complete(reply_begin);
       return !own.ok() || was_cut_short_();
     });
-    if (status.is(StatusCode::kDuplicate) && client_.route.running.checks_unique_values &&
-        !client_.route.group && !call_.command.has(redis::kOwnCommit)) {
+    if (status.is(StatusCode::kDuplicate) && route_of(client_).running.checks_unique_values &&
+        !route_of(client_).group && !call_.command.has(redis::kOwnCommit)) {
       return send_to_all_shards(client_);  // the other document may be about to go
     }
     return own.ok() ? status : own;
@@ -134,7 +134,7 @@ class WrappedRun {
   Status complete(std::size_t reply_begin) const {
     TransactionState& batch = call_.store.transaction();
     if (batch.writes().size() == first_write_ || call_.reply.overflowed()) return {};
-    if (client_.route.running.checks_unique_values) {
+    if (route_of(client_).running.checks_unique_values) {
       const auto indexes = DatabaseInternals::indexes(client_.shard->database()).shared_set();
       ASHLAR_TRY_ASSIGN(const bool takes_value, takes_unique_value(batch, first_write_, *indexes));
       if (takes_value) return send_to_all_shards(client_);
@@ -153,44 +153,37 @@ class WrappedRun {
 }  // namespace
 
 Result<bool> GatewayRouter::route(Client& client, redis::Venue& venue) {
-  if (client.route.is_gateway) return route_on_gateway(client, venue);
-  if (client.route.is_forwarded) return route_forwarded(client, venue);
-  if (client.route.found != nullptr && client.route.found->spans_shards)
-    return hand_to_gateway(client);
-  return SlotRouter::route(client, venue);
+  route_of(client).running = {};
+  client.route.is_wrapped = false;
+  client.route.coordinator = nullptr;
+  Result<bool> runs_here = follow_plan(client, venue);
+  if (!runs_here.ok() && !client.route.is_gateway()) note_refusal(client, runs_here.status());
+  return runs_here;
 }
 
-Result<bool> GatewayRouter::route_on_gateway(Client& client, redis::Venue& venue) {
-  const Command& command = *client.request().command;
-  client.route.running = {};
-  ASHLAR_TRY(check_gateway_policy(command));
-  const bool is_open = client.transaction != nullptr;
-  bool leaves_loop = false;
-  if (client.is_in_multi()) {
-    leaves_loop = command.has(redis::kRunsQueue) && !client.queue_has_error &&
-                  (!client.watches.empty() || (client.queued_flags & kNeedsShards) != 0);
-  } else if (command.coordinator && !is_open &&
-             (!command.has(redis::kRead | redis::kWrite) || command.has(redis::kBroadcasts))) {
-    client.route.running.is_coordinator = true;
-  } else {
-    leaves_loop =
-        command.has(kNeedsShards | redis::kWatches | redis::kOwnCommit | redis::kBegins) ||
-        (is_open && command.has(redis::kWriterThread)) ||
-        (command.gateway && format_version() >= kTransactionFormat &&
-         !(is_open && command.has(redis::kPublishes)));
-  }
-  return leaves_loop ? hand_to_gateway(client) : run_on_node(client, venue);
+Result<bool> GatewayRouter::follow_plan(Client& client, redis::Venue& venue) {
+  RequestPlan& plan = route_of(client).plan;
+  const redis::Request& request = client.request();
+  ASHLAR_TRY_ASSIGN(plan, plan_request(*request.command, client.arguments_of(request),
+                                       context_of(client, format_version())));
+  if (client.route.is_forwarded()) return route_forwarded(client, venue);
+  if (route_of(client).found.spans_shards)
+    plan = {RequestPlan::Way::kTransaction};  // see send_to_all_shards()
+  if (plan.is_for_gateway()) return hand_to_gateway(client);
+  if (plan.way == RequestPlan::Way::kOnShard) return route_by_slot(client, venue);
+  client.route.coordinator = plan.handler;
+  return run_on_node(client, venue);
 }
 
 bool GatewayRouter::route_forwarded(Client& client, redis::Venue& venue) {
   const ForwardedRequest& request = as_forwarded(client).forwarded;
-  redis::Route::Findings& found = client.route.findings();
+  ClientRoute::Findings& found = route_of(client).found;
   // A request that runs again, because its batch has failed, has lost its findings.
   if (found.slots.empty()) {
     found.slots = request.slots;
     found.uses_whole_shard = request.scans_cluster;
   }
-  client.route.running = {};
+  client.monitor_lines.clear();  // of an attempt that was undone
   const std::shared_ptr<Replica> replica = view().find(request.group);
   if (replica == nullptr || replica->shard->is_closed() || !replica->leadership.serves() ||
       found.spans_shards || !replica->owns(found.slots.front()) ||
@@ -202,8 +195,9 @@ bool GatewayRouter::route_forwarded(Client& client, redis::Venue& venue) {
                   .reads_all = request.scans_shard || found.uses_whole_shard,
                   .flags = client.request().command->flags | client.queued_flags};
   const Result<bool> runs_here = run_on(client, venue, need, *replica, false);
+  as_forwarded(client).details.is_busy = !runs_here.ok();
   if (!runs_here.ok()) return hand_to_gateway(client);
-  if (request.id.lane != 0) client.route.running.is_wrapped = true;
+  if (request.id.lane != 0) client.route.is_wrapped = true;
   return *runs_here;
 }
 
@@ -211,10 +205,10 @@ Status GatewayRouter::check_nested(redis::Session& session, const Command& comma
                                    redis::Arguments arguments) const {
   auto& client = static_cast<Client&>(session);
   const redis::Route& route = client.route;
-  if (!route.is_gateway && !route.is_forwarded && !route.running.spans_shards)
+  if (!route.is_gateway() && !route.is_forwarded() && !route_of(client).running.spans_shards)
     return SlotRouter::check_nested(session, command, arguments);
-  ASHLAR_TRY(check_gateway_policy(command));
-  if (route.is_forwarded) return check_forwarded_nested(client, command, arguments);
+  ASHLAR_TRY(check_port(command, arguments, redis::Port::kGateway));
+  if (route.is_forwarded()) return check_forwarded_nested(client, command, arguments);
   return command.has(redis::kWholeShard | redis::kFiltersSlots) ? refuse_on_gateway(command)
                                                                 : Status();
 }
@@ -227,7 +221,7 @@ bool GatewayRouter::has_copy_of(std::string_view name) const {
 }
 
 void GatewayRouter::probe(const Client& client, redis::Store& store) const {
-  if (!client.route.is_forwarded || !client.route.running.is_wrapped) return;
+  if (!client.route.is_forwarded() || !client.route.is_wrapped) return;
   store.probe_record(static_cast<const ForwardedClient&>(client).forwarded.id.receipt_key());
 }
 

@@ -1,8 +1,9 @@
-// Routes the clients of the gateway port and forwarded requests, and leaves the rest to SlotRouter.
+// Follows each request's plan, and leaves the search for a client port's shard to SlotRouter.
 #pragma once
 
 #include "cluster/front/slot_router.h"
 #include "cluster/gateway/gateway.h"
+#include "cluster/gateway/sentinel.h"
 
 namespace ashlar::cluster {
 
@@ -10,7 +11,9 @@ namespace ashlar::cluster {
 class GatewayRouter final : public SlotRouter {
  public:
   GatewayRouter(const ClusterView* view, CallService* calls)
-      : SlotRouter(view), gateway_(view, calls) {}
+      : SlotRouter(view), gateway_(view, calls), sentinel_(view) {}
+
+  Sentinel& sentinel() const { return sentinel_; }
 
   void stop() { gateway_.stop(); }
 
@@ -27,9 +30,9 @@ class GatewayRouter final : public SlotRouter {
   void end_wait(uint64_t client_id, bool with_error) override {
     gateway_.end_wait(client_id, with_error);
   }
-  Result<std::unique_ptr<redis::SpreadTransaction>> begin(
-      const redis::OpenTransaction& options) override {
-    return gateway_.runner().begin(options);
+  Result<std::unique_ptr<redis::SpanTransaction>> begin(
+      const redis::Client& client, const redis::OpenTransaction& options) override {
+    return gateway_.runner().begin(client, options);
   }
   Result<std::optional<std::vector<std::string>>> find_matches(
       const redis::Call& call) const override {
@@ -37,10 +40,11 @@ class GatewayRouter final : public SlotRouter {
   }
 
  private:
-  Result<bool> route_on_gateway(redis::Client& client, redis::Venue& venue);
+  Result<bool> follow_plan(redis::Client& client, redis::Venue& venue);
   bool route_forwarded(redis::Client& client, redis::Venue& venue);
 
   mutable Gateway gateway_;
+  mutable Sentinel sentinel_;
 };
 
 }  // namespace ashlar::cluster

@@ -53,7 +53,7 @@ void add_run(const redis::Client& client, const redis::Executor& executor, const
              Unit* unit) {
   const ShardView* only =
       add_command(*client.request().command, client.arguments_of(client.request()), topology, unit);
-  if (!client.route.is_gateway || client.reply_mode != redis::ReplyMode::kOn ||
+  if (!client.route.is_gateway() || client.reply_mode != redis::ReplyMode::kOn ||
       client.transaction != nullptr || client.has_caching_choice ||
       !may_join_run(*client.request().command)) {
     return;
@@ -78,9 +78,22 @@ void add_run(const redis::Client& client, const redis::Executor& executor, const
   }
 }
 
+// [TRACK-3] [TRACK-4] Only a unit that runs on the gateway tells which keys it has read or written.
+bool is_tracked(const Unit& unit, const redis::Client& client, const redis::Tracking& tracking) {
+  if ((unit.flags & (redis::kRead | redis::kScript)) != 0 && redis::may_cache_reply(client))
+    return true;
+  if (!unit.writes() || !tracking.has_clients()) return false;
+  bool is_cached = client.tracker != nullptr;
+  unit.for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
+    for (const std::size_t position : command.key_positions(arguments))
+      is_cached = is_cached || tracking.has_readers(arguments[position]);
+  });
+  return is_cached;
+}
+
 void narrow_to_prefix(const Command& command, redis::Arguments arguments, Unit* unit) {
   const redis::KeySpec& spec = command.keys[0];
-  if (spec.find_prefix == nullptr || !command.coordinator) return;
+  if (spec.find_prefix == nullptr || !command.in_cluster->coordinator) return;
   const SlotRange slots = slots_of_prefix(spec.find_prefix(arguments).value_or(""));
   if (slots.size() != 1) return;
   unit->slots.covers_shard = false;
@@ -90,16 +103,7 @@ void narrow_to_prefix(const Command& command, redis::Arguments arguments, Unit* 
 
 }  // namespace
 
-bool covers_all_keys(const Command& command) {
-  return command.has(kDataUse | redis::kWholeShard) && !command.has(redis::kScript);
-}
-
-bool has_hidden_keys(const Command& command, redis::Arguments arguments) {
-  return command.has(kDataUse) && command.cluster.check != nullptr &&
-         !command.cluster.check(arguments).ok();
-}
-
-Unit Unit::plan(redis::Client& client, const redis::Executor& executor, const Topology& topology) {
+Unit Unit::plan(redis::Client& client, const redis::ServerParts& parts, const Topology& topology) {
   Unit unit;
   const Command& first = *client.request().command;
   const redis::Arguments arguments = client.arguments_of(client.request());
@@ -109,17 +113,17 @@ Unit Unit::plan(redis::Client& client, const redis::Executor& executor, const To
       add_command(command, queued, topology, &unit);
     });
     for (const redis::Watch& watch : client.watches) {
-      if (!client.route.is_gateway) break;
+      if (!client.route.is_gateway()) break;
       for (const LockId slot : static_cast<const RemoteWatch&>(*watch.key).slots)
         unit.slots.add(slot);
     }
     if (client.slot >= 0) unit.slots.add(static_cast<LockId>(client.slot));
     if (!client.watches.empty()) unit.flags |= redis::kWrite;
-  } else if (client.route.single_requests > 0) {
-    --client.route.single_requests;
+  } else if (route_of(client).single_requests > 0) {
+    --route_of(client).single_requests;
     add_command(first, arguments, topology, &unit);
   } else {
-    add_run(client, executor, topology, &unit);
+    add_run(client, parts.executor, topology, &unit);
   }
   if (unit.kind == Kind::kCommand && unit.slots.covers_shard)
     narrow_to_prefix(first, arguments, &unit);
@@ -127,9 +131,8 @@ Unit Unit::plan(redis::Client& client, const redis::Executor& executor, const To
     unit.anchor = unit.slots.ids.empty() ? 0 : static_cast<int>(unit.slots.ids[0]);
   unit.slots.add(static_cast<LockId>(unit.anchor));
   if ((unit.flags & redis::kWrite) != 0) unit.slots.mode = LockMode::kExclusive;
-  const bool is_tracked =
-      (unit.flags & (redis::kRead | redis::kScript)) != 0 && redis::may_cache_reply(client);
-  unit.spans_shards = unit.spans_shards || !client.route.is_gateway || is_tracked;  // [TRACK-3]
+  unit.spans_shards = unit.spans_shards || !client.route.is_gateway() ||
+                      is_tracked(unit, client, *parts.server.tracking);
   return unit;
 }
 
@@ -145,6 +148,14 @@ void Unit::for_each_command(const redis::Client& client, const Visit& visit) con
     arguments.assign(queued.arguments.begin(), queued.arguments.end());
     visit(*queued.command, arguments);
   }
+}
+
+bool Unit::has_leaders(const Topology& topology) const {
+  if (topology.has_all_leaders()) return true;
+  return topology.is_complete() && !slots.covers_shard &&
+         std::ranges::all_of(slots.ids, [&](LockId slot) {
+           return topology.of_slot(static_cast<int>(slot))->leader != 0;
+         });
 }
 
 const ShardView* Unit::only_shard(const Topology& topology) const {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/commit/coordinator.h"
-#include "server/run/executor.h"
+#include "server/clustering.h"
 
 namespace ashlar::cluster {
 
@@ -23,26 +23,23 @@ struct Unit {
   using Visit = std::function<void(const redis::Command&, redis::Arguments)>;
 
   // Of the client's next requests.
-  static Unit plan(redis::Client& client, const redis::Executor& executor,
+  static Unit plan(redis::Client& client, const redis::ServerParts& parts,
                    const Topology& topology);
 
   void for_each_command(const redis::Client& client, const Visit& visit) const;
   // Null unless that shard can run it alone.
   const ShardView* only_shard(const Topology& topology) const;
+  // Whether each shard that it is known to need has a leader.
+  bool has_leaders(const Topology& topology) const;
   bool writes() const { return slots.mode == LockMode::kExclusive; }
 
   Kind kind = Kind::kCommand;
   std::size_t requests = 1;
   redis::CommandFlags flags = 0;  // of all its commands
   LockSet slots;                  // with covers_shard it needs all shards
-  int anchor = -1;                // see cluster/gateway/receipts.h
+  int anchor = -1;                // see cluster/span/receipts.h
   bool scans_shard = false;       // it has a prefix whose keys are all in the anchor
   bool spans_shards = false;      // it has to run on the gateway, whatever its slots are
 };
-
-// Whether, lacking keys, it concerns every shard.
-bool covers_all_keys(const redis::Command& command);
-// Whether it may use keys that its arguments do not name, outside any nested command.
-bool has_hidden_keys(const redis::Command& command, redis::Arguments arguments);
 
 }  // namespace ashlar::cluster

@@ -7,7 +7,8 @@
 #include "cluster/commit/branch_reads.h"
 #include "cluster/front/command_families.h"
 #include "cluster/gateway/gateway_commands.h"
-#include "cluster/gateway/spread_transaction.h"
+#include "cluster/gateway/tracked_writes.h"
+#include "cluster/span/span_transaction.h"
 #include "commands/data/query_steps.h"
 #include "server/run/writer.h"
 
@@ -55,21 +56,17 @@ Status read_ahead(const Client& client, const std::vector<std::string>& own, Spa
 // Sets the cut at which the client's FanOut reads.
 class AtCut {
  public:
-  AtCut(Client& client, const Cut* cut) : route_(client.route) { route_.cut = cut; }
+  AtCut(Client& client, const Cut* cut) : route_(route_of(client)) { route_.cut = cut; }
   ~AtCut() { route_.cut = nullptr; }
   AtCut(const AtCut&) = delete;
   AtCut& operator=(const AtCut&) = delete;
 
  private:
-  redis::Route& route_;
+  ClientRoute& route_;
 };
 
 GatewayTransaction& transaction_of(const Client& client) {
-  return static_cast<GatewayTransaction&>(*client.transaction->spread);
-}
-
-bool is_wide_read(const Command& command) {
-  return command.coordinator && command.has(redis::kRead) && !command.has(redis::kWrite);
+  return static_cast<GatewayTransaction&>(*client.transaction->span);
 }
 
 // As in the writer, a command that has waited runs again only for a key of its type.
@@ -99,49 +96,50 @@ UnitRunner::UnitRunner(const ClusterView* view, Lanes* lanes, std::function<bool
       is_stopping_(std::move(is_stopping)),
       command_bytes_(view->context.parts.executor.command_bytes()) {}
 
-bool UnitRunner::takes(const Client& client) const {
-  const Command& command = *client.request().command;
-  return client.transaction != nullptr || command.has(redis::kWatches) ||
-         !command.has(redis::kRead | redis::kWrite | redis::kRunsQueue | redis::kWholeShard) ||
-         (command.gateway && coordinator_.topology()->shards.size() > 1);
-}
-
 Patience UnitRunner::patience_for(const Client& client) const {
-  return Patience([this, &client] { return is_stopping_() || client.is_cancelled; });
+  return Patience(
+      &coordinator_, [this, &client] { return is_stopping_() || client.is_cancelled; },
+      route_of(client).found.deadline_ns);
 }
 
 UnitRunner::Ending UnitRunner::run(Client& client, const Unit& unit, WriteId* id) {
-  const Command& command = *client.request().command;
+  using enum RequestPlan::Way;
+  const RequestPlan plan =
+      unit.kind == Unit::Kind::kRun ? RequestPlan{kTransaction} : route_of(client).plan;
   redis::Effects effects;
+  const Frame frame{.client = client, .effects = effects, .handler = plan.handler};
   Ending ending;
-  if (command.has(redis::kWatches)) {
+  if (plan.way == kWatch) {
     ending.status = watch(client, &ending.work);
-  } else if (client.transaction != nullptr &&
-             command.has(redis::kRead | redis::kWrite | redis::kWholeShard)) {
+  } else if (plan.way == kInTransaction) {
     ending.status = run_in_transaction(client, &ending.work);
-  } else if (takes(client)) {
-    ending.status = call({.client = client,
-                          .effects = effects,
-                          .handler = command.gateway ? &command.gateway : nullptr},
-                         &ending.work);
+  } else if (plan.way == kWithoutKeys) {
+    ending.status = call(frame, &ending.work);
     client.committing.reset();
-  } else if (unit.kind == Unit::Kind::kCommand && is_wide_read(command)) {
-    ending.status = read_all_shards(client, effects, &ending.work);
+  } else if (plan.way == kAtCut) {
+    ending.status = read_all_shards(frame, &ending.work);
   } else {
-    Frame frame{.client = client, .effects = effects, .memory_divisor = kUnitMemoryDivisor};
-    bool lacks_memory = false;
-    Result<SpanWork> work = run_locked(frame, unit, id, &lacks_memory);
-    if (lacks_memory && redis::kind_of(work.status()) == redis::ErrorKind::kTooLarge) {
-      const Locked lock(large_unit_mutex_);
-      frame.memory_divisor = 1;
-      work = run_locked(frame, unit, id, &lacks_memory);
-    }
-    ending.status = work.status();
-    if (work.ok()) ending.work = std::move(*work);
-    if (work.ok()) client.database = ending.work.database;
+    ending.status = run_transaction(frame, unit, id, &ending.work);
   }
-  if (ending.status.ok()) view_.context.parts.pubsub.deliver(&effects);
+  if (!ending.status.ok()) return ending;
+  if (std::ranges::count(effects.messages, 0U, &redis::Message::event_class) > 0)
+    route_of(client).publisher = view_.self();
+  view_.context.parts.pubsub.deliver(&effects);
   return ending;
+}
+
+Status UnitRunner::run_transaction(Frame frame, const Unit& unit, WriteId* id,
+                                   SpanWork* work) const {
+  frame.memory_divisor = kUnitMemoryDivisor;
+  bool lacks_memory = false;
+  Result<SpanWork> result = run_locked(frame, unit, id, &lacks_memory);
+  if (lacks_memory && redis::kind_of(result.status()) == redis::ErrorKind::kTooLarge) {
+    frame.memory_divisor = 1;
+    result = run_locked(frame, unit, id, &lacks_memory);
+  }
+  ASHLAR_TRY_ASSIGN(*work, std::move(result));
+  frame.client.database = work->database;
+  return {};
 }
 
 Status UnitRunner::call(const Frame& frame, SpanWork* work) const {
@@ -154,9 +152,11 @@ Status UnitRunner::call(const Frame& frame, SpanWork* work) const {
   store.allowance() = redis::Allowance(redis::Allowance::kUnlimited, bytes, &client.is_cancelled);
   work->reply.clear();
   redis::Reply reply(&work->reply, client.protocol, bytes);
-  client.route.running = {.spans_shards = true, .backend = frame.backend};
+  route_of(client).running = {.spans_shards = true, .backend = frame.backend};
   client.wait.keys.clear();
   client.nested_errors.clear();
+  client.monitor_lines.clear();
+  client.begin_attempt();
   const bool may_wait = client.transaction == nullptr && command.has(redis::kBlocking);
   redis::Call running{
       command,       client.arguments_of(client.request()), reply, store, client.database, client,
@@ -170,18 +170,18 @@ Status UnitRunner::call(const Frame& frame, SpanWork* work) const {
     if (checked.ok() && frame.check) checked = frame.check();
     return !checked.ok();
   });
-  client.route.running = {};
+  route_of(client).running = {};
   work->database = client.database;
   if (frame.backend != nullptr) ASHLAR_TRY(frame.backend->access().failure());
   ASHLAR_TRY(checked);
   // A backend only buffers writes.
-  const bool has_no_effect = frame.backend != nullptr || is_wide_read(command);
+  const bool has_no_effect = frame.backend != nullptr || is_fan_out_read(command);
   return has_no_effect ? redis::retry_if_stopped(client, status) : status;
 }
 
 Status UnitRunner::watch(Client& client, SpanWork* work) const {
   const redis::Arguments names = client.arguments_of(client.request()).subspan(1);
-  const Patience patience = patience_for(client);
+  Patience patience = patience_for(client);
   for (Outcome outcome = Outcome::kLost;;) {
     const auto topology = coordinator_.topology();
     ByShard<std::pair<Target, Request>> by_shard;
@@ -191,14 +191,17 @@ Status UnitRunner::watch(Client& client, SpanWork* work) const {
       target = Target::leader_of(shard);
       request.verb = Verb::kWatch;
       request.may_wait = true;
-      request.limit = client.route.lost_watches;
+      request.timeout_ns =
+          patience.deadline_ns() - std::min(patience.deadline_ns(), redis::steady_ns());
+      request.limit = route_of(client).lost_watches;
       request.locks.add(static_cast<LockId>(slot_of(name)));
       request.keys.push_back(stored_key_of(client.database, name));
     }
     std::vector<std::pair<Target, Request>> calls;
     for (const auto& [shard, each] : by_shard) calls.push_back(each);
-    const Responses responses = wait_for(
-        [&](TakeResponses done) { call_shards(coordinator_, std::move(calls), std::move(done)); });
+    const Responses responses = wait_for(coordinator_, [&](TakeResponses done) {
+      call_shards(coordinator_, std::move(calls), std::move(done));
+    });
     if (responses.ok() && !by_shard.empty()) {
       for (auto& [shard, each] : by_shard) {
         auto watched = std::make_shared<RemoteWatch>();
@@ -219,14 +222,14 @@ Status UnitRunner::watch(Client& client, SpanWork* work) const {
   }
 }
 
-Status UnitRunner::read_all_shards(Client& client, redis::Effects& effects, SpanWork* work) {
+Status UnitRunner::read_all_shards(const Frame& frame, SpanWork* work) const {
+  Client& client = frame.client;
   const Command& command = *client.request().command;
-  const Frame frame{.client = client, .effects = effects, .handler = &command.coordinator};
-  for (const Patience patience = patience_for(client);;) {
+  for (Patience patience = patience_for(client);;) {
     std::shared_ptr<const Cut> cut;
     // SCAN and RANDOMKEY promise no snapshot.
     if (!command.has(redis::kNondeterministic)) {
-      ASHLAR_TRY_ASSIGN(cut, view_.cuts.take(Patience(is_stopping_)));
+      ASHLAR_TRY_ASSIGN(cut, view_.cuts.take(patience_for(client)));
     }
     const AtCut at_cut(client, cut.get());
     Status status = call(frame, work);
@@ -247,17 +250,17 @@ Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
   SpanBackend& backend = transaction.backend();
   Frame frame{.client = client, .effects = client.transaction->effects, .backend = &backend};
   if (command.has(redis::kWholeShard | redis::kFiltersSlots)) {
-    const AtCut at_cut(client, command.gateway ? &transaction.cut() : nullptr);
-    frame.handler = command.gateway ? &command.gateway : &command.coordinator;
-    return *frame.handler ? call(frame, work) : refuse_on_gateway(command);
+    const AtCut at_cut(client, command.in_cluster->gateway ? &transaction.cut() : nullptr);
+    frame.handler = route_of(client).plan.handler;
+    return frame.handler != nullptr ? call(frame, work) : refuse_on_gateway(command);
   }
   const Cut* cut = nullptr;
   if (const auto find_prefix = command.keys[0].find_prefix;
-      is_wide_read(command) && find_prefix != nullptr && !transaction.has_writes() &&
+      is_fan_out_read(command) && find_prefix != nullptr && !transaction.has_writes() &&
       (client.transaction->is_read_only ||
        (client.database == 0 && redis::query_commands::is_query(arguments)))) {
     ASHLAR_TRY_ASSIGN(cut, backend.access().cut_for_query(find_prefix(arguments).value_or("")));
-    frame.handler = &command.coordinator;
+    frame.handler = route_of(client).plan.handler;
   }
   const AtCut at_cut(client, cut);
   std::vector<std::string> keys;
@@ -274,6 +277,7 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
                                         bool* lacks_memory) const {
   Client& client = frame.client;
   const redis::BatchState before = client;
+  const redis::Lookups lookups = client.lookups;
   const redis::Wait waited = client.wait;
   SpanJob job{
       .locks = unit.slots, .anchor = unit.anchor, .is_pipeline = unit.kind == Unit::Kind::kRun};
@@ -282,7 +286,7 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
     add_keys(client, command, arguments, &job.keys);
   });
   job.add_checks = [&](const LockedAccess& access, ByShard<Request>* requests) {
-    if (unit.kind != Unit::Kind::kExec || !client.route.is_gateway) return;
+    if (unit.kind != Unit::Kind::kExec || !client.route.is_gateway()) return;
     for (const redis::Watch& each : before.watches) {
       const auto& watched = static_cast<const RemoteWatch&>(*each.key);
       (*requests)[access.shard_of(watched.slots[0])].tokens.push_back(watched.lease->token);
@@ -290,20 +294,29 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
   };
   job.body = [&](LockedAccess& access, SpanWork* work) {
     client.wait = waited;
+    client.lookups = lookups;
     frame.effects = {};
     Status status = run_body(frame, unit, access, work);
     *lacks_memory = access.failure().ok() && redis::kind_of(status) == redis::ErrorKind::kTooLarge;
     static_cast<redis::BatchState&>(client) = before;
     return status;
   };
-  Result<SpanWork> work = run_span_job(coordinator_, &job, id, patience_for(client));
+  job.observer = observe_tracked_writes(view_, *client.record);
+  if (frame.memory_divisor == 1) {
+    job.take_turn = [this] {
+      const RequestPool::Pause pause;
+      return std::unique_lock(large_unit_mutex_,
+                              std::chrono::system_clock::now() + std::chrono::seconds(1));
+    };
+  }
+  Result<SpanWork> work = run_span_job(&job, id, patience_for(client));
   if (!work.ok()) client.wait = waited;
   return work;
 }
 
 // Those of the client port are in the table of this node's writer.
 bool UnitRunner::has_intact_watches(const Client& client, const LockedAccess& access) const {
-  if (client.route.is_gateway || client.watches.empty()) return access.change().ok();
+  if (client.route.is_gateway() || client.watches.empty()) return access.change().ok();
   const ShardView& shard = *access.topology().of_slot(client.slot);
   const std::shared_ptr<Replica> replica = view_.find(shard.group);
   if (shard.leader != view_.self() || replica == nullptr) return false;
@@ -347,21 +360,25 @@ Status UnitRunner::run_body(Frame frame, const Unit& unit, LockedAccess& access,
   return {};
 }
 
-Result<std::unique_ptr<redis::SpreadTransaction>> UnitRunner::begin(
-    const redis::OpenTransaction& options) {
-  ASHLAR_TRY_ASSIGN(std::shared_ptr<const Cut> cut, view_.cuts.take(Patience(is_stopping_)));
+Result<std::unique_ptr<redis::SpanTransaction>> UnitRunner::begin(
+    const Client& client, const redis::OpenTransaction& options) {
+  ASHLAR_TRY_ASSIGN(std::shared_ptr<const Cut> cut, view_.cuts.take(patience_for(client)));
   const redis::Tunables& tunables = server_.tunables;
   GatewayTransaction::Parts parts{
-      coordinator_, lanes_, is_stopping_, command_bytes_,
-      options.is_read_only ? tunables.snapshot_age_ms : tunables.transaction_age_ms};
-  return std::unique_ptr<redis::SpreadTransaction>(
+      coordinator_,
+      lanes_,
+      is_stopping_,
+      command_bytes_,
+      options.is_read_only ? tunables.snapshot_age_ms : tunables.transaction_age_ms,
+      [this, writer = client.record] { return observe_tracked_writes(view_, *writer); }};
+  return std::unique_ptr<redis::SpanTransaction>(
       std::make_unique<GatewayTransaction>(std::move(parts), options, std::move(cut)));
 }
 
 Result<std::optional<std::vector<std::string>>> UnitRunner::find_matches(
     const redis::Call& running) const {
   Client& client = redis::client_of(running);
-  auto* const backend = static_cast<SpanBackend*>(client.route.running.backend);
+  SpanBackend* const backend = route_of(client).running.backend;
   if (backend->write_count() > 0) return std::optional<std::vector<std::string>>();
   ASHLAR_TRY_ASSIGN(const Cut* const cut, backend->access().cut_for_query(running.args[1]));
   const AtCut at_cut(client, cut);

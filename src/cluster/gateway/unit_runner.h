@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "cluster/front/cluster_view.h"
-#include "cluster/gateway/span_job.h"
 #include "cluster/gateway/unit.h"
+#include "cluster/span/span_job.h"
 
 namespace ashlar::cluster {
 
@@ -22,12 +22,11 @@ class UnitRunner {
 
   UnitRunner(const ClusterView* view, Lanes* lanes, std::function<bool()> is_stopping);
 
-  // Whether the client's next request runs here, even if one shard has all of its keys.
-  bool takes(const redis::Client& client) const;
   // Leaves the request unanswered. With SpanWork::awaited, client.wait says what it waits for.
   Ending run(redis::Client& client, const Unit& unit, WriteId* id);
 
-  Result<std::unique_ptr<redis::SpreadTransaction>> begin(const redis::OpenTransaction& options);
+  Result<std::unique_ptr<redis::SpanTransaction>> begin(const redis::Client& client,
+                                                        const redis::OpenTransaction& options);
   // As NestedGuard::find_matches().
   Result<std::optional<std::vector<std::string>>> find_matches(const redis::Call& call) const;
 
@@ -46,8 +45,9 @@ class UnitRunner {
   Patience patience_for(const redis::Client& client) const;
   Status call(const Frame& frame, SpanWork* work) const;
   Status watch(redis::Client& client, SpanWork* work) const;
-  Status read_all_shards(redis::Client& client, redis::Effects& effects, SpanWork* work);
+  Status read_all_shards(const Frame& frame, SpanWork* work) const;
   Status run_in_transaction(redis::Client& client, SpanWork* work) const;
+  Status run_transaction(Frame frame, const Unit& unit, WriteId* id, SpanWork* work) const;
   Result<SpanWork> run_locked(const Frame& frame, const Unit& unit, WriteId* id,
                               bool* lacks_memory) const;
   Status run_body(Frame frame, const Unit& unit, LockedAccess& access, SpanWork* work) const;
@@ -59,7 +59,7 @@ class UnitRunner {
   Lanes& lanes_;
   const std::function<bool()> is_stopping_;
   const std::size_t command_bytes_;
-  Mutex large_unit_mutex_;  // held by the one unit that may use all of them
+  mutable std::timed_mutex large_unit_mutex_;  // held by the one unit that may use all of them
 };
 
 }  // namespace ashlar::cluster

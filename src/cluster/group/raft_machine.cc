@@ -127,6 +127,9 @@ bool RaftMachine::receive(NodeId from, const replication::Packet& packet) {
     case Type::kEcho:
       peer(from).flow.take_echo(packet.payload);
       return true;
+    case Type::kContacts:
+      contacts_.take(from, packet.payload);
+      return true;
     case Type::kPublish:
       driver_.deliver_publication(packet.payload);
       return true;
@@ -173,6 +176,10 @@ void RaftMachine::tick() {
   const auto topology = context_.directory.topology();
   context_.clock.update(*topology);
   log_queue_.tick();
+  if (contacts_.tick(*topology, context_.identity.node) && !contacts_.problem().empty()) {
+    context_.server.log(LogLevel::kWarning, "a link is cut; this node hands its shards over",
+                        {{"reason", contacts_.problem()}});
+  }
   judge_node();
   for (auto& [node, state] : peers_) {
     state.flow.set_controlled(knows_flow_control(topology->node(node)));
@@ -210,7 +217,9 @@ void RaftMachine::judge_node() {
                         {});
   }
   Fitness fitness = Fitness::kFit;
-  if (is_slow || context_.clock.is_off() || context_.space.is_full()) fitness = Fitness::kReluctant;
+  if (is_slow || context_.clock.is_off() || context_.space.is_full() ||
+      !contacts_.problem().empty())
+    fitness = Fitness::kReluctant;
   if (is_resigning_) fitness = Fitness::kUnfit;
   if (!log_problem_.empty()) fitness = Fitness::kDown;
   if (std::exchange(fitness_, fitness) != fitness) report_soon();
@@ -270,10 +279,17 @@ void RaftMachine::send_report() {
     if (report.problem.empty() && !problem.ok())
       report.problem = folder_name_of(id) + ": " + problem.to_string();
   }
+  report.decline_leadership(contacts_.problem());
   report.decline_leadership(context_.clock.problem());
   if (has_slow_disk_) report.decline_leadership(kSlowDisk);
   const std::string payload = report.encode();
-  for (const NodeId node : other_nodes()) driver_.send(node, replication::Type::kReport, {payload});
+  const auto topology = context_.directory.topology();
+  const std::string contacts = contacts_.encode_own(*topology, context_.identity.node);
+  for (const NodeId node : other_nodes()) {
+    driver_.send(node, replication::Type::kReport, {payload});
+    if (topology->speaks(node, kCommandCallProtocol))
+      driver_.send(node, replication::Type::kContacts, {contacts});
+  }
   context_.directory.take_report(context_.identity.node, std::move(report));
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/group/contacts.h"
 #include "cluster/group/raft_group.h"
 
 namespace ashlar::cluster {
@@ -88,6 +89,7 @@ class RaftMachine {
   const Hooks hooks_;
   const uint64_t boot_;
   LogQueue log_queue_;
+  Contacts contacts_;
   std::map<NodeId, PeerState> peers_;
   std::map<GroupId, Running> groups_;
   std::vector<GroupId> touched_;

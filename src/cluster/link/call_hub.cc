@@ -68,12 +68,15 @@ class CallHub::Link final : public net::SocketEvents, public std::enable_shared_
   bool close() {
     if (socket_) socket_->close();
     socket_.reset();
+    *is_gone = true;
     return !std::exchange(is_closed_, true);
   }
   bool is_backlogged() const {
     return !is_closed_ && output_.size() - sent_ > kMaximumReplyBacklog;
   }
   bool was_connected() const { return was_connected_ || kind_ == Kind::kLocal; }
+
+  const std::shared_ptr<std::atomic<bool>> is_gone = std::make_shared<std::atomic<bool>>(false);
 
  private:
   void on_readable() override {
@@ -165,12 +168,16 @@ bool CallHub::Caller::is_backlogged() const {
   return link->is_backlogged();
 }
 
+std::shared_ptr<const std::atomic<bool>> CallHub::Caller::is_gone() const {
+  return link->is_gone;
+}
+
 CallHub::CallHub(net::EventLoop* loop, Dialer* dialer, WorkerPool* dialing, Hooks hooks)
     : loop_(*loop), dialer_(*dialer), dialing_(*dialing), hooks_(std::move(hooks)) {}
 
 CallHub::~CallHub() = default;
 
-uint64_t CallHub::call(NodeId node, Frame frame, std::string_view payload, uint64_t timeout_ns,
+uint64_t CallHub::call(NodeId node, Frame frame, std::string_view payload, Deadline deadline,
                        Listener listener) {
   if (is_stopped_) {
     listener(Event::kNotSent, {});
@@ -179,8 +186,8 @@ uint64_t CallHub::call(NodeId node, Frame frame, std::string_view payload, uint6
   const std::shared_ptr<Link>& link = link_to(node);
   link->send(frame, ++last_number_, payload);
   pending_.emplace_hint(pending_.end(), last_number_,
-                        Pending{link, std::move(listener),
-                                timeout_ns == 0 ? UINT64_MAX : redis::steady_ns() + timeout_ns});
+                        Pending{link, std::move(listener), redis::steady_ns() + deadline.timeout_ns,
+                                std::move(deadline.may_go_on)});
   return last_number_;
 }
 
@@ -224,7 +231,8 @@ void CallHub::adopt(net::Accepted connection) {
 }
 
 void CallHub::take_frame(Frame frame, const Caller& from, std::string_view payload) {
-  if (frame == Frame::kTransaction || frame == Frame::kForward || frame == Frame::kCancel)
+  if (frame == Frame::kTransaction || frame == Frame::kForward || frame == Frame::kCommand ||
+      frame == Frame::kCancel)
     return hooks_.receive(frame, from, payload);
   const auto found = pending_.find(from.number);
   if (found == pending_.end() || found->second.link != from.link) return;
@@ -253,8 +261,11 @@ void CallHub::tick() {
   const uint64_t now_ns = redis::steady_ns();
   std::vector<Listener> listeners;
   std::erase_if(pending_, [&](const auto& each) {
-    if (each.second.deadline_ns <= now_ns) listeners.push_back(each.second.listener);
-    return each.second.deadline_ns <= now_ns;
+    const Pending& late = each.second;
+    if (now_ns < late.deadline_ns || (late.may_go_on && late.may_go_on())) return false;
+    late.link->send(Frame::kCancel, each.first, {});
+    listeners.push_back(late.listener);
+    return true;
   });
   for (const Listener& listener : listeners) listener(Event::kNoAnswer, {});
   loop_.post_after(kCallTick, [this] { tick(); });

@@ -30,10 +30,19 @@ class CallHub {
     kCancel,       // from the caller, about a call
     kProgress,     // from the callee
     kReply,        // ends the call
+    kCommand,      // a call, from kCommandCallProtocol on
   };
   // kProgress may come any number of times before one of the others.
   enum class Event : unsigned char { kProgress, kReply, kNotSent, kNoAnswer };
   using Listener = std::function<void(Event event, std::string_view payload)>;
+
+  // At its timeout a call ends with kNoAnswer, and is cancelled. One that may take any time, such
+  // as a query or a blocking command, goes on while `may_go_on` finds that an answer can still
+  // come.
+  struct Deadline {
+    uint64_t timeout_ns = 0;
+    std::function<bool()> may_go_on{};
+  };
 
   class Link;
   // A call that has arrived. Its number is unique for its link.
@@ -41,6 +50,8 @@ class CallHub {
     void send(Frame frame, std::string_view payload) const;
     // Whether its link has much to send. Hooks::drained or Hooks::closed follows.
     bool is_backlogged() const;
+    // Becomes true when its link is closed. Any thread may read it.
+    std::shared_ptr<const std::atomic<bool>> is_gone() const;
     bool operator<(const Caller& other) const {
       return std::tie(link, number) < std::tie(other.link, other.number);
     }
@@ -50,7 +61,7 @@ class CallHub {
   };
   struct Hooks {
     std::function<NodeId()> self;
-    // For kTransaction, kForward and kCancel.
+    // For a call, and for kCancel.
     std::function<void(Frame, const Caller&, std::string_view payload)> receive;
     std::function<void(const Link*)> closed;
     std::function<void()> drained;
@@ -60,9 +71,8 @@ class CallHub {
   CallHub(net::EventLoop* loop, Dialer* dialer, WorkerPool* dialing, Hooks hooks);
   ~CallHub();
 
-  // A `timeout_ns` of 0 means none. The listener is not called before this returns, unless the hub
-  // has stopped.
-  uint64_t call(NodeId node, Frame frame, std::string_view payload, uint64_t timeout_ns,
+  // The listener is not called before this returns, unless the hub has stopped.
+  uint64_t call(NodeId node, Frame frame, std::string_view payload, Deadline deadline,
                 Listener listener);
   // Sends kCancel, unless the call has ended.
   void cancel(uint64_t number, std::string_view payload);
@@ -81,6 +91,7 @@ class CallHub {
     std::shared_ptr<Link> link;
     Listener listener;
     uint64_t deadline_ns = 0;
+    std::function<bool()> may_go_on;
   };
 
   const std::shared_ptr<Link>& link_to(NodeId node);

@@ -14,11 +14,21 @@ Dialer::Dialer(std::string secret, const net::TlsContext* tls, const Identity* i
       directory_(*directory),
       hooks_(std::move(hooks)) {}
 
-Result<Dialer::Connection> Dialer::dial(const net::Address& address, Hello hello) {
+Result<std::unique_ptr<net::Stream>> Dialer::connect(const net::Address& address) {
   constexpr std::chrono::milliseconds kConnectTimeout{1000};
-  ASHLAR_TRY_ASSIGN(
-      auto stream,
-      net::Stream::connect(address, kConnectTimeout, [this] { return is_stopped(); }, tls_));
+  const auto is_cancelled = [this] { return is_stopped(); };
+  const Result<std::vector<std::string>> resolved = names_.resolve(address.host, is_cancelled);
+  Result<std::unique_ptr<net::Stream>> stream = Status::io_error(
+      "cannot connect to " + address.to_string() + ": " + std::string(resolved.status().message()));
+  for (const std::string& each : resolved.ok() ? *resolved : std::vector<std::string>()) {
+    stream = net::Stream::connect(address, kConnectTimeout, is_cancelled, tls_, each.c_str());
+    if (stream.ok()) break;
+  }
+  return stream;
+}
+
+Result<Dialer::Connection> Dialer::dial(const net::Address& address, Hello hello) {
+  ASHLAR_TRY_ASSIGN(auto stream, connect(address));
   Connection connection{std::make_unique<Peer>(std::move(stream)), {}};
   {
     const Locked lock(mutex_);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "cluster/link/name_cache.h"
 #include "cluster/link/peer_handshake.h"
 #include "cluster/model/directory.h"
 #include "cluster/model/identity.h"
@@ -41,6 +42,9 @@ class Dialer {
   const std::string& secret() const { return secret_; }
 
  private:
+  Result<std::unique_ptr<net::Stream>> connect(const net::Address& address);
+
+  NameCache names_;
   const std::string secret_;
   const net::TlsContext* const tls_;
   const Identity& identity_;

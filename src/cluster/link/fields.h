@@ -1,5 +1,5 @@
 // The encoding of structs that list their fields: integers as varints, strings and vectors with
-// their lengths.
+// their lengths. Only the last field of a message may be optional.
 #pragma once
 
 #include <cstdint>
@@ -39,6 +39,10 @@ class FieldWriter {
     append_varint(&bytes, values.size());
     for (const Value& value : values) write(value);
   }
+  template <typename Value>
+  void write(const std::optional<Value>& value) {
+    if (value) write(*value);
+  }
 };
 
 // An enumerator may come out as any value of its underlying type.
@@ -63,6 +67,10 @@ class FieldReader {
   template <typename Value>
   void read(std::vector<Value>& values) {
     for (uint64_t left = in_.varint(); left > 0 && in_.ok(); --left) read(values.emplace_back());
+  }
+  template <typename Value>
+  void read(std::optional<Value>& value) {
+    if (in_.ok() && in_.left() > 0) read(value.emplace());
   }
 
   ByteReader in_;

@@ -27,8 +27,8 @@ enum class Purpose : unsigned char {
   kJoin,      // the caller wants a node id
   kRaft,      // the caller's Raft messages, reports and published messages follow
   kSnapshot,  // a checkpoint follows
-  kClient,    // commands of the Redis protocol follow
-  kCalls,     // the frames of call_hub.h follow; from format version 5 on
+  kClient,    // commands of the Redis protocol follow; see older_nodes.h
+  kCalls,     // the frames of call_hub.h follow
 };
 
 struct Hello {

@@ -8,12 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "client/connection.h"
-#include "cluster/link/dialer.h"
+#include "cluster/link/older_nodes.h"
+#include "cluster/link/signal.h"
 
 namespace ashlar::cluster {
-
-using Words = std::vector<std::string>;
 
 struct CallOptions {
   // If not empty, the call fails with TRYAGAIN unless the shard has exactly these slots.
@@ -29,39 +27,52 @@ struct CallOptions {
   // If set, the call reads at that snapshot of the shard, on that node instead of the leader.
   NodeId node = 0;
   uint64_t snapshot = 0;
+  // For all waiting, whether for a leader or for locks; 0: kRequestTimeoutNs from now. A command
+  // that is running may take longer, as long as its node is alive.
+  uint64_t deadline_ns = 0;
 };
 
-// It speaks RESP3 over cluster connections, which it keeps for later calls. An error reply becomes
-// an error_status() of the same kind. Without a leader that is CLUSTERDOWN, and if a command that
-// is not repeatable may have run, UNCERTAIN.
-//
-// A firewall may drop a connection without telling either end. A call replaces a kept connection
-// that does not answer, and a connection that falls silent during the call counts as broken.
+struct ShardCall {
+  std::optional<GroupId>
+      group;  // none: it runs on options.node, and does not wait for that to come up
+  Words command;
+  CallOptions options;
+};
+
+// Waits for command calls on the CallHub, and repeats them where that is safe. An error reply
+// becomes an error_status() of the same kind. Without a leader that is CLUSTERDOWN, and if a shard
+// may have run a command that is not repeatable, UNCERTAIN. A node that does not answer gives
+// kIoError.
 //
 // Threads: any but an event loop or a writer.
 class ShardClient {
  public:
-  ShardClient(Dialer* dialer, const Directory* directory);
+  using Reply = Result<redis::ReplyValue>;
 
-  Result<redis::ReplyValue> call(GroupId group, const Words& command,
-                                 const CallOptions& options = {});
-  // For a command that needs no shard. It does not wait for the node to come up.
-  Result<redis::ReplyValue> call_node(NodeId node, const Words& command,
-                                      const CallOptions& options = {});
+  ShardClient(std::function<CallHub&(NodeId)> hub_for, Dialer* dialer, const Directory* directory,
+              TimerThread* timers)
+      : hub_for_(std::move(hub_for)), directory_(*directory), older_(dialer, directory, timers) {}
+
+  // Sends all at once. They share the `keep_going` of the first. The caller has `held_bytes` in
+  // use.
+  std::vector<Reply> call_all(const std::vector<ShardCall>& calls, std::size_t held_bytes = 0);
+  Reply call(GroupId group, const Words& command, const CallOptions& options = {});
+  Reply call_node(NodeId node, const Words& command, CallOptions options = {});
+  // For a repeatable command: on every node that is up, but not on `except`.
+  std::map<NodeId, Reply> call_nodes(const Words& command, NodeId except = 0);
 
  private:
-  class Call;
+  struct Round;
 
-  // Null if none is kept.
-  std::unique_ptr<client::Connection> take_idle_connection(NodeId node);
-  void close_idle_connections(NodeId node);
-  Result<std::unique_ptr<client::Connection>> open_connection(NodeId node);
-  void return_connection(NodeId node, std::unique_ptr<client::Connection> connection);
+  Result<NodeId> find_node(const ShardCall& call) const;
+  void send(const std::shared_ptr<Round>& round, std::size_t place, const ShardCall& call,
+            uint64_t timeout_ns);
 
-  Dialer& dialer_;
+  const std::function<CallHub&(NodeId)> hub_for_;
   const Directory& directory_;
-  Mutex mutex_;
-  std::multimap<NodeId, std::unique_ptr<client::Connection>> idle_ ASHLAR_GUARDED_BY(mutex_);
+  const std::shared_ptr<std::atomic<std::size_t>> waiting_bytes_ =
+      std::make_shared<std::atomic<std::size_t>>(0);
+  OlderNodes older_;
 };
 
 }  // namespace ashlar::cluster

@@ -11,6 +11,7 @@ void NodeProfile::append_to(std::string* out) const {
   append_varint(out, announced.port);
   append_varint(out, replicas);
   append_varint(out, gateway_port);
+  append_varint(out, protocol);
 }
 
 NodeProfile NodeProfile::read(ByteReader* in) {
@@ -20,6 +21,7 @@ NodeProfile NodeProfile::read(ByteReader* in) {
   profile.announced.port = static_cast<uint16_t>(in->varint());
   if (const uint64_t count = in->varint(); is_replica_count(count)) profile.replicas = count;
   if (in->left() > 0) profile.gateway_port = static_cast<uint16_t>(in->varint());
+  if (in->left() > 0) profile.protocol = in->varint();
   return profile;
 }
 

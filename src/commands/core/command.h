@@ -12,6 +12,7 @@
 #include "ashlar/status.h"
 #include "commands/core/arguments.h"
 #include "commands/core/categories.h"
+#include "commands/core/cluster_role.h"
 #include "commands/core/key_spec.h"
 #include "commands/core/latency_histogram.h"
 
@@ -83,10 +84,8 @@ enum CommandFlag : CommandFlags {
   kWholeShard = 1ULL << 32,   // needs a shard, although it has neither kRead nor kWrite
   kOnNode = 1ULL << 33,       // runs without holding a shard
   kCoordinates = 1ULL << 34,  // like kOnNode, on a thread that may wait for other nodes
-  // With these two, Command::coordinator runs instead of the handler, unless the client has chosen
-  // a shard or is in a transaction.
-  kFansOut = 1ULL << 35,     // to several shards
-  kBroadcasts = 1ULL << 36,  // to every node
+  // Its role's coordinator sends it to every node, where its own handler runs.
+  kBroadcasts = 1ULL << 36,
   // It leaves out the keys of other slots, so it need not wait for their deletion after a split.
   kFiltersSlots = 1ULL << 37,
   kNotOnGateway = 1ULL << 38,  // is for cluster clients: a gateway answers as a single server does
@@ -114,6 +113,7 @@ struct ClusterPolicy {
   ResponsePolicy response = ResponsePolicy::kDefault;
   // Refuses arguments that name another database, or keys of any slot. The arity is checked first.
   Status (*check)(Arguments arguments) = nullptr;
+  ClusterRole role = ClusterRole::kNone;
 };
 
 constexpr ClusterPolicy cluster_tips(RequestPolicy request,
@@ -121,6 +121,11 @@ constexpr ClusterPolicy cluster_tips(RequestPolicy request,
   return {request, response};
 }
 
+constexpr ClusterPolicy cluster_role(ClusterRole role,
+                                     RequestPolicy request = RequestPolicy::kDefault,
+                                     ResponsePolicy response = ResponsePolicy::kDefault) {
+  return {request, response, nullptr, role};
+}
 constexpr ClusterPolicy cluster_check(Status (*check)(Arguments arguments)) {
   return {.check = check};
 }
@@ -175,8 +180,7 @@ struct Command : CommandSpec {
   bool uses_only_store = false;
   bool is_subcommand = false;
   std::vector<const Command*> subcommands;
-  Handler coordinator;  // see kFansOut
-  Handler gateway;      // replaces the handler on a gateway, on a thread that may wait
+  const ClusterHandlers* in_cluster = nullptr;  // of its role; never null in a table
   mutable CommandCounters counters;
 };
 

@@ -84,6 +84,7 @@ Command& CommandTable::insert(std::string_view name) {
   ASHLAR_CHECK(find(name) == nullptr);
   Command& command = all_.emplace_back();
   command.name = name;
+  command.in_cluster = &handlers_of(ClusterRole::kNone);
   command.arity = -2;
   command.flags = kUnsupported;
   command.index = all_.size() - 1;
@@ -118,6 +119,12 @@ void CommandTable::declare(std::string_view group, CommandSpec spec) {
   static_cast<CommandSpec&>(command) = std::move(spec);
   command.flags = with_implied_flags(command.flags, is_for_cluster());
   if (command.has(kClusterOnly) && !is_for_cluster()) command.handler = nullptr;
+  command.in_cluster = &handlers_of(command.cluster.role);
+  if (command.cluster.role != ClusterRole::kNone && is_for_cluster()) {
+    command.handler = [role = command.in_cluster, own = std::move(command.handler)](Call& call) {
+      return role->wrapper ? role->wrapper(own, call) : own(call);
+    };
+  }
   command.group = group;
   command.categories = with_implied_categories(command);
   const auto& [leading, further] = command.keys;
@@ -138,17 +145,6 @@ void CommandTable::add(std::string_view group, std::vector<CommandSpec> specs) {
 
 void CommandTable::reserve(std::string_view names) {
   for (const std::string_view name : split_words(names)) declare("", {name, -1, kUnsupported});
-}
-
-void CommandTable::set_coordinator(std::string_view name, Handler coordinator) {
-  Command& command = declared(name);
-  ASHLAR_CHECK(command.has(kFansOut | kBroadcasts));
-  command.coordinator = std::move(coordinator);
-}
-
-void CommandTable::set_cluster_handler(std::string_view name, Handler handler) {
-  Command& command = declared(name);
-  if (is_for_cluster()) command.handler = std::move(handler);
 }
 
 void CommandTable::set_refusal(std::string_view name, Handler refusal) {

@@ -1,6 +1,7 @@
 // All commands of a server, by name.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <deque>
 #include <string>
@@ -33,14 +34,8 @@ class CommandTable {
   // Declares names, separated by spaces, that ACL rules accept but that are unknown as commands.
   void reserve(std::string_view names);
 
-  // These give a declared command the code of a higher layer.
-  // For a command with kFansOut or kBroadcasts.
-  void set_coordinator(std::string_view name, Handler coordinator);
-  void set_gateway_handler(std::string_view name, Handler handler) {
-    declared(name).gateway = std::move(handler);
-  }
-  // Replaces the handler if the table is a cluster's.
-  void set_cluster_handler(std::string_view name, Handler handler);
+  // A cluster fills these in before it serves clients.
+  ClusterHandlers& handlers_of(ClusterRole role) { return roles_[static_cast<std::size_t>(role)]; }
   // Makes a command with kUnsupported answer this error, whatever its arguments are.
   void set_refusal(std::string_view name, Handler refusal);
 
@@ -61,6 +56,7 @@ class CommandTable {
   std::size_t slot_of(std::string_view name) const;
 
   const Mode mode_;
+  std::array<ClusterHandlers, static_cast<std::size_t>(ClusterRole::kEnd)> roles_;
   std::deque<Command> all_;
   std::deque<std::string> help_names_;
   std::vector<Command*> slots_;  // open addressing

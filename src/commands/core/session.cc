@@ -8,8 +8,7 @@
 namespace ashlar::redis {
 
 Status OpenTransaction::check_age() {
-  if (spread != nullptr ? !spread->is_too_old() : state != nullptr && state->usable().ok())
-    return {};
+  if (span != nullptr ? !span->is_too_old() : state != nullptr && state->usable().ok()) return {};
   kept_rows.reset();
   state.reset();  // before its lease
   *this = {};
@@ -20,7 +19,7 @@ Status OpenTransaction::check_age() {
 
 std::size_t OpenTransaction::memory_bytes() const {
   return (state == nullptr ? 0 : state->held_bytes() + state->read_bytes()) + effects.bytes +
-         (spread == nullptr ? 0 : spread->memory_bytes()) + savepoint_bytes;
+         (span == nullptr ? 0 : span->memory_bytes()) + savepoint_bytes;
 }
 
 std::string Session::error_text(const Status& status) const {

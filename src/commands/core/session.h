@@ -47,9 +47,9 @@ struct BatchState {
 };
 
 // The reads and writes of an ASH.BEGIN on a cluster's gateway, which may cover several shards.
-class SpreadTransaction {
+class SpanTransaction {
  public:
-  virtual ~SpreadTransaction() = default;
+  virtual ~SpanTransaction() = default;
   virtual bool is_too_old() const = 0;
   virtual bool has_writes() const = 0;
   virtual uint64_t changes() const = 0;  // writes that were made or undone
@@ -72,8 +72,8 @@ struct OpenTransaction {
   std::shared_ptr<const void> lease;        // keeps the database open for `state`
   std::shared_ptr<TransactionState> state;  // null once it was rolled back for its age
   const void* shard = nullptr;
-  std::unique_ptr<SpreadTransaction> spread;  // on a gateway, instead of those three
-  std::shared_ptr<KeptRows> kept_rows;        // see commands/data/query_kept_rows.h
+  std::unique_ptr<SpanTransaction> span;  // on a gateway, instead of those three
+  std::shared_ptr<KeptRows> kept_rows;    // see commands/data/query_kept_rows.h
   bool is_serializable = true;
   bool is_read_only = false;
   bool has_immediate_uniqueness = false;

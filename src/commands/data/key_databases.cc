@@ -230,29 +230,32 @@ void add_database_commands(CommandTable* table) {
   const auto dbsize_with_counter = [counters = std::make_shared<KeyCounters>()](Call& call) {
     return dbsize(call, *counters->of(call.store.transaction().engine()));
   };
+  table->add("generic", {
+                            {"keys", 2, kRead | kUnordered, "@keyspace @dangerous", kNoKeys, keys,
+                             "Returns all keys that match a pattern.",
+                             cluster_role(ClusterRole::kListKeys, RequestPolicy::kAllShards)},
+                            {"scan", -2, kRead | kNondeterministic, "@keyspace", kNoKeys,
+                             scan_with_cursors, "Returns the next page of keys.",
+                             cluster_role(ClusterRole::kScanKeys, RequestPolicy::kSpecial)},
+                            {"randomkey", 1, kRead | kNondeterministic, "@keyspace", kNoKeys,
+                             randomkey, "Returns a random key.",
+                             cluster_role(ClusterRole::kRandomKey, RequestPolicy::kAllShards)},
+                        });
   table->add(
-      "generic",
+      "server",
       {
-          {"keys", 2, kRead | kFansOut | kUnordered, "@keyspace @dangerous", kNoKeys, keys,
-           "Returns all keys that match a pattern.", cluster_tips(RequestPolicy::kAllShards)},
-          {"scan", -2, kRead | kFansOut | kNondeterministic, "@keyspace", kNoKeys,
-           scan_with_cursors, "Returns the next page of keys.",
-           cluster_tips(RequestPolicy::kSpecial)},
-          {"randomkey", 1, kRead | kFansOut | kNondeterministic, "@keyspace", kNoKeys, randomkey,
-           "Returns a random key.", cluster_tips(RequestPolicy::kAllShards)},
+          {"dbsize", 1, kRead, "@keyspace @fast", kNoKeys, dbsize_with_counter,
+           "Counts the keys of the database.",
+           cluster_role(ClusterRole::kCountKeys, RequestPolicy::kAllShards, ResponsePolicy::kSum)},
+          {"flushdb", -1, kWrite | kSlow, "@keyspace @dangerous", all_keys(use::kRemove),
+           flush<false>, "Deletes all keys of the database.",
+           cluster_role(ClusterRole::kFlushKeys, RequestPolicy::kAllShards,
+                        ResponsePolicy::kAllSucceeded)},
+          {"flushall", -1, kWrite | kSlow, "@keyspace @dangerous", all_keys(use::kRemove),
+           flush<true>, "Deletes all keys of all databases.",
+           cluster_role(ClusterRole::kFlushKeys, RequestPolicy::kAllShards,
+                        ResponsePolicy::kAllSucceeded)},
       });
-  table->add("server",
-             {
-                 {"dbsize", 1, kRead | kFansOut, "@keyspace @fast", kNoKeys, dbsize_with_counter,
-                  "Counts the keys of the database.",
-                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kSum)},
-                 {"flushdb", -1, kWrite | kSlow | kFansOut, "@keyspace @dangerous",
-                  all_keys(use::kRemove), flush<false>, "Deletes all keys of the database.",
-                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded)},
-                 {"flushall", -1, kWrite | kSlow | kFansOut, "@keyspace @dangerous",
-                  all_keys(use::kRemove), flush<true>, "Deletes all keys of all databases.",
-                  cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded)},
-             });
 }
 
 }  // namespace ashlar::redis::key_commands

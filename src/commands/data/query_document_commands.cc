@@ -236,6 +236,7 @@ Status delete_matches(const Call& call, Query& query) {
 struct QueryCommand {
   std::string_view name;
   QueryKind kind;
+  ClusterRole role;
   const QuerySyntax* syntax;
   KeyFlags key_flags;
   std::string_view acl_categories;
@@ -244,21 +245,22 @@ struct QueryCommand {
 };
 
 constexpr QueryCommand kQueryCommands[] = {
-    {"ash.find", QueryKind::kFind, &kFindSyntax, use::kRead, "@ashlar", find_page,
-     "Returns a page of the documents that match a filter."},
-    {"ash.count", QueryKind::kCount, &kCountSyntax, use::kRead, "@ashlar", count_matches,
-     "Counts the documents that match a filter."},
-    {"ash.explain", QueryKind::kExplain, &kExplainSyntax, use::kRead, "@ashlar", explain,
-     "Runs a query, and returns its plan and costs."},
-    {"ash.group", QueryKind::kGroup, &kGroupSyntax, use::kRead, "@ashlar", group_page,
-     "Groups the matching documents, and returns a page of aggregates."},
-    {"ash.distinct", QueryKind::kDistinct, &kDistinctSyntax, use::kRead, "@ashlar", distinct_page,
-     "Returns a page of the distinct values of a field."},
-    {"ash.update", QueryKind::kUpdate, &kUpdateSyntax, use::kReadUpdate, "@ashlar", update_matches,
-     "Changes the documents that match a filter, all or none."},
+    {"ash.find", QueryKind::kFind, ClusterRole::kFind, &kFindSyntax, use::kRead, "@ashlar",
+     find_page, "Returns a page of the documents that match a filter."},
+    {"ash.count", QueryKind::kCount, ClusterRole::kCount, &kCountSyntax, use::kRead, "@ashlar",
+     count_matches, "Counts the documents that match a filter."},
+    {"ash.explain", QueryKind::kExplain, ClusterRole::kExplain, &kExplainSyntax, use::kRead,
+     "@ashlar", explain, "Runs a query, and returns its plan and costs."},
+    {"ash.group", QueryKind::kGroup, ClusterRole::kGroup, &kGroupSyntax, use::kRead, "@ashlar",
+     group_page, "Groups the matching documents, and returns a page of aggregates."},
+    {"ash.distinct", QueryKind::kDistinct, ClusterRole::kDistinct, &kDistinctSyntax, use::kRead,
+     "@ashlar", distinct_page, "Returns a page of the distinct values of a field."},
+    {"ash.update", QueryKind::kUpdate, ClusterRole::kUpdate, &kUpdateSyntax, use::kReadUpdate,
+     "@ashlar", update_matches, "Changes the documents that match a filter, all or none."},
     // It deletes whole keys, so it has the categories of DEL.
-    {"ash.delete", QueryKind::kDelete, &kDeleteSyntax, use::kReadDelete, "@keyspace @ashlar",
-     delete_matches, "Deletes the documents that match a filter, all or none."},
+    {"ash.delete", QueryKind::kDelete, ClusterRole::kDelete, &kDeleteSyntax, use::kReadDelete,
+     "@keyspace @ashlar", delete_matches,
+     "Deletes the documents that match a filter, all or none."},
 };
 
 const QueryCommand* find_query_command(Arguments arguments) {
@@ -275,11 +277,11 @@ CommandSpec query_spec(const QueryCommand& command) {
     if (has_kept_page(call, query)) return reply_kept_page(call, query);
     return run_query(call, query, [&] { return handler(call, query); });
   };
-  const CommandFlags flags =
-      (command.key_flags == use::kRead ? kRead : kWrite) | kSlow | kQuery | kFansOut;
+  const CommandFlags flags = (command.key_flags == use::kRead ? kRead : kWrite) | kSlow | kQuery;
   const KeySpecs keys = keys_with_prefix(first_argument, command.key_flags);
   // parse_query() checks the arity, with an error that states the usage.
-  return {command.name, -1, flags, command.acl_categories, keys, run, command.summary};
+  return {command.name, -1,  flags,           command.acl_categories,
+          keys,         run, command.summary, cluster_role(command.role)};
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ bool may_keep_rows(const Call& call, const Query& query) {
 std::string identity_of(const Call& call, const Query& query) {
   const OpenTransaction& open = *call.session.transaction;
   std::string identity;
-  append_varint(&identity, open.spread != nullptr ? open.spread->changes() : open.state->changes());
+  append_varint(&identity, open.span != nullptr ? open.span->changes() : open.state->changes());
   for (const std::string_view part : {call.command.name, query.prefix, query.filter, query.operand})
     append_prefixed(&identity, part);
   return identity + query.shape;

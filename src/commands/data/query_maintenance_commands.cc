@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kLongestPoll{20};
 constexpr CommandFlags kMaintenanceFlags =
-    kSlow | kNoMulti | kNoScript | kNoTransaction | kAdmin | kWholeShard | kFansOut;
+    kSlow | kNoMulti | kNoScript | kNoTransaction | kAdmin | kWholeShard;
 
 constexpr Syntax kCreateSyntax{
     kIndex | kNoWait,
@@ -202,17 +202,21 @@ std::vector<CommandSpec> maintenance_specs(const DatabaseOfCall& database,
       {"ash.index|create", -2, kMaintenanceFlags | kCommitsAside, "@ashlar",
        keys_with_prefix(prefix_of_index, use::kReadUpdate),
        on_database(std::bind_front(create_index, check_collation)),
-       "Creates an index over fields of documents."},
+       "Creates an index over fields of documents.", cluster_role(ClusterRole::kCreateIndex)},
       {"ash.index|rebuild", -2, kMaintenanceFlags | kCommitsAside, "@ashlar",
-       all_keys(use::kReadUpdate), on_database(rebuild_index), "Builds an index again."},
+       all_keys(use::kReadUpdate), on_database(rebuild_index), "Builds an index again.",
+       cluster_role(ClusterRole::kRebuildIndex)},
       {"ash.index|drop", -2, kMaintenanceFlags | kCommitsAside, "@ashlar",
-       all_keys(use::kReadUpdate), on_database(drop_index), "Removes an index."},
-      {"ash.index|list", 2, kSlow | kWholeShard | kFansOut, "@read @ashlar", kNoKeys,
-       on_database(list_indexes), "Returns the definition and state of each index."},
+       all_keys(use::kReadUpdate), on_database(drop_index), "Removes an index.",
+       cluster_role(ClusterRole::kDropIndex)},
+      {"ash.index|list", 2, kSlow | kWholeShard, "@read @ashlar", kNoKeys,
+       on_database(list_indexes), "Returns the definition and state of each index.",
+       cluster_role(ClusterRole::kListIndexes)},
       {"ash.verify", 1, kMaintenanceFlags, "@ashlar", all_keys(use::kRead), on_database(verify),
-       "Checks every file, index and collection, and returns the problems found."},
+       "Checks every file, index and collection, and returns the problems found.",
+       cluster_role(ClusterRole::kVerify)},
       {"ash.compact", 1, kMaintenanceFlags, "@ashlar", kNoKeys, on_database(compact),
-       "Compacts the whole database."},
+       "Compacts the whole database.", cluster_role(ClusterRole::kCompact)},
   };
 }
 

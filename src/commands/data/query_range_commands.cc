@@ -165,16 +165,19 @@ Status scan_range(const Call& call, const RangeQuery& range, const VisitString& 
 // checked by the handlers, whose errors state the usage.
 std::vector<CommandSpec> range_specs() {
   return {
-      {"ash.range", -1, kRead | kSlow | kQuery | kFansOut, "@ashlar",
+      {"ash.range", -1, kRead | kSlow | kQuery, "@ashlar",
        keys_with_prefix(prefix_of_range, use::kRead), reply_range,
-       "Returns a page of the strings from one key up to another, in key order."},
-      {"ash.prefix", -1, kRead | kSlow | kQuery | kFansOut, "@ashlar",
+       "Returns a page of the strings from one key up to another, in key order.",
+       cluster_role(ClusterRole::kRange)},
+      {"ash.prefix", -1, kRead | kSlow | kQuery, "@ashlar",
        keys_with_prefix(first_argument, use::kRead), reply_range,
-       "Returns a page of the strings whose keys have a prefix, in key order."},
+       "Returns a page of the strings whose keys have a prefix, in key order.",
+       cluster_role(ClusterRole::kRange)},
       // It can empty the database, so it has the categories of FLUSHDB.
-      {"ash.delrange", 3, kWrite | kSlow | kQuery | kFansOut, "@keyspace @dangerous @ashlar",
+      {"ash.delrange", 3, kWrite | kSlow | kQuery, "@keyspace @dangerous @ashlar",
        keys_with_prefix(prefix_of_range, use::kRemove), delete_range,
-       "Deletes the keys of all types from one key up to another."},
+       "Deletes the keys of all types from one key up to another.",
+       cluster_role(ClusterRole::kDeleteRange)},
   };
 }
 

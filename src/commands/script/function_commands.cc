@@ -348,40 +348,43 @@ void add_functions(CommandTable* table, const std::shared_ptr<Scripting>& script
     return function_only_reads(*functions, arguments[1], store);
   };
   constexpr CommandFlags kChange = kUsesLua | kWrite | kNoTransaction | kBroadcasts | kFiltersSlots;
-  constexpr CommandFlags kListing = kNoScript | kWholeShard | kFansOut;
-  constexpr ClusterPolicy kEverywhere =
-      cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded);
-  table->add("scripting",
-             {{"fcall",
-               -3,
-               kUsesLua | kWrite | kScript,
-               "@scripting",
-               keys_counted_at(2, use::kReadUpdate),
-               bound(fcall),
-               "Runs a function.",
-               {},
-               0,
-               only_reads},
-              {"fcall_ro", -3, kReadingScript, "@scripting", keys_counted_at(2, use::kRead),
-               bound(fcall), "Runs a function that may not write."},
-              {"function|load", -3, kChange, "@scripting", kNoKeys, bound(function_load),
-               "Stores a library of functions.", kEverywhere, kFunctionFormat},
-              {"function|delete", 3, kChange, "@scripting", kNoKeys, bound(function_delete),
-               "Deletes a library.", kEverywhere},
-              {"function|flush", -2, kChange, "@scripting", kNoKeys, bound(function_flush),
-               "Deletes all libraries.", kEverywhere},
-              {"function|restore", -3, kChange, "@scripting", kNoKeys, bound(function_restore),
-               "Stores the libraries from FUNCTION DUMP.", kEverywhere, kFunctionFormat},
-              {"function|dump", 2, kListing, "@scripting", kNoKeys, bound(function_dump),
-               "Serializes all libraries in Redis's format."},
-              {"function|list", -2, kListing | kUnordered | kOffLoop, "@scripting", kNoKeys,
-               bound(function_list), "Describes the libraries."},
-              {"function|stats", 2, kNoScript | kNondeterministic | kOffLoop, "@scripting", kNoKeys,
-               bound(function_stats), "Shows the running function, and counts the libraries.",
-               cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kSpecial)},
-              {"function|kill", 2, kNoScript, "@scripting", kNoKeys, bound(function_kill),
-               "Stops the running function and undoes its writes.",
-               cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kOneSucceeded)}});
+  constexpr CommandFlags kListing = kNoScript | kWholeShard;
+  constexpr ClusterPolicy kEverywhere = cluster_role(
+      ClusterRole::kChangeFunctions, RequestPolicy::kAllShards, ResponsePolicy::kAllSucceeded);
+  table->add(
+      "scripting",
+      {{"fcall",
+        -3,
+        kUsesLua | kWrite | kScript,
+        "@scripting",
+        keys_counted_at(2, use::kReadUpdate),
+        bound(fcall),
+        "Runs a function.",
+        {},
+        0,
+        only_reads},
+       {"fcall_ro", -3, kReadingScript, "@scripting", keys_counted_at(2, use::kRead), bound(fcall),
+        "Runs a function that may not write."},
+       {"function|load", -3, kChange, "@scripting", kNoKeys, bound(function_load),
+        "Stores a library of functions.", kEverywhere, kFunctionFormat},
+       {"function|delete", 3, kChange, "@scripting", kNoKeys, bound(function_delete),
+        "Deletes a library.", kEverywhere},
+       {"function|flush", -2, kChange, "@scripting", kNoKeys, bound(function_flush),
+        "Deletes all libraries.", kEverywhere},
+       {"function|restore", -3, kChange, "@scripting", kNoKeys, bound(function_restore),
+        "Stores the libraries from FUNCTION DUMP.", kEverywhere, kFunctionFormat},
+       {"function|dump", 2, kListing, "@scripting", kNoKeys, bound(function_dump),
+        "Serializes all libraries in Redis's format.", cluster_role(ClusterRole::kListFunctions)},
+       {"function|list", -2, kListing | kUnordered | kOffLoop, "@scripting", kNoKeys,
+        bound(function_list), "Describes the libraries.",
+        cluster_role(ClusterRole::kListFunctions)},
+       {"function|stats", 2, kNoScript | kNondeterministic | kOffLoop, "@scripting", kNoKeys,
+        bound(function_stats), "Shows the running function, and counts the libraries.",
+        cluster_role(ClusterRole::kFunctionStatistics, RequestPolicy::kAllShards,
+                     ResponsePolicy::kSpecial)},
+       {"function|kill", 2, kNoScript, "@scripting", kNoKeys, bound(function_kill),
+        "Stops the running function and undoes its writes.",
+        cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kOneSucceeded)}});
 }
 
 }  // namespace ashlar::redis::script_commands

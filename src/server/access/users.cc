@@ -71,8 +71,13 @@ Status Users::read(const Source& source) {
   if (source.needs_passwords && user.is_open()) return refuse_open_user();
   listed = std::make_shared<const User>(std::move(user));
   const Locked lock(mutex_);
-  for (auto& [name, each] : users) each = succeed(*each, true);
+  local_names_.clear();
+  for (auto& [name, each] : users) {
+    each = succeed(*each, true);
+    if (source.password || !source.file.empty()) local_names_.insert(name);
+  }
   needs_passwords_ = source.needs_passwords;
+  add_shared(&users);
   publish(std::move(users));
   return {};
 }
@@ -90,8 +95,60 @@ Status Users::change_password(const Source& source) {
   const auto is_open = [](const auto& entry) { return entry.second->is_open(); };
   if (source.needs_passwords && std::ranges::any_of(users, is_open)) return refuse_open_user();
   needs_passwords_ = source.needs_passwords;
+  local_names_.clear();
+  if (source.password) local_names_.emplace(kDefaultUser);
+  add_shared(&users);
   publish(std::move(users));
   return {};
+}
+
+bool Users::is_local(std::string_view name) const {
+  const Locked lock(mutex_);
+  return local_names_.contains(name);
+}
+
+void Users::add_shared(UserMap* users) {
+  if (!shared_) return;
+  std::erase_if(*users, [&local = local_names_](const auto& each) {
+    return each.first != kDefaultUser && !local.contains(each.first);
+  });
+  for (const auto& [name, user] : *shared_) {
+    if (!local_names_.contains(name) && !(needs_passwords_ && user->is_open()))
+      (*users)[name] = succeed(*user, false);
+  }
+}
+
+Status Users::set_shared(std::string_view text) {
+  ASHLAR_TRY_ASSIGN(UserMap shared, parse_users(table_, text, "the shared users", false));
+  const Locked outer(file_mutex_);
+  {
+    const Locked lock(mutex_);
+    shared_ = std::move(shared);
+    UserMap users = *users_;
+    add_shared(&users);
+    publish(std::move(users));
+  }
+  if (listener_) listener_();
+  return {};
+}
+
+Result<std::string> Users::edit_shared(std::string_view text,
+                                       const std::function<Status(Users&)>& edit) const {
+  ASHLAR_TRY_ASSIGN(UserMap before, parse_users(table_, text, "the shared users", false));
+  before.emplace(kDefaultUser, std::make_shared<const User>(all_powerful_default(table_)));
+  Users draft(table_);
+  {
+    const Locked own(mutex_);
+    const Locked lock(draft.mutex_);
+    draft.needs_passwords_ = needs_passwords_;
+    draft.publish(std::move(before));
+  }
+  ASHLAR_TRY(edit(draft));
+  std::string edited;
+  const std::shared_ptr<const UserMap> after = draft.all();
+  for (const auto& [name, user] : *after) edited += user->describe() + "\n";
+  ASHLAR_TRY(parse_users(table_, edited, "the shared users", false).status());
+  return edited;
 }
 
 UserPointer Users::succeed(User user, bool ends_open_logins) {
@@ -158,6 +215,7 @@ Status Users::save_file() {
   const std::shared_ptr<const UserMap> users = all();
   std::string text;
   for (const auto& [name, user] : *users) {
+    if (const Locked inner(mutex_); shared_ && !local_names_.contains(name)) continue;
     User saved = *user;
     // Otherwise it would stay valid after the password file has changed.
     if (name == kDefaultUser && source_.password) std::erase(saved.passwords, *source_.password);

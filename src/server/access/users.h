@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -42,6 +43,16 @@ class Users {
   Status load_file();
   Status save_file();
 
+  // --- The users that a cluster shares, as the text of a users file ---
+  // Whether the users file or the password file defines it. A shared user of that name is ignored.
+  bool is_local(std::string_view name) const;
+  // Replaces the shared users, and then calls the listener. One without a password that needs one
+  // here is left out.
+  Status set_shared(std::string_view text);
+  // The text after `edit` has called set() or remove().
+  Result<std::string> edit_shared(std::string_view text,
+                                  const std::function<Status(Users&)>& edit) const;
+
   // Rises with every change. Read it before the users.
   uint64_t version() const { return version_.load(std::memory_order_acquire); }
   std::shared_ptr<const UserMap> all() const;
@@ -63,6 +74,8 @@ class Users {
   Status change_password(const Source& source) ASHLAR_REQUIRES(file_mutex_);
   // Gives the user the serial of its predecessor in `users_`, or a new one.
   UserPointer succeed(User user, bool ends_open_logins) ASHLAR_REQUIRES(mutex_);
+  // Replaces those that are not local.
+  void add_shared(UserMap* users) ASHLAR_REQUIRES(mutex_);
   void publish(UserMap users) ASHLAR_REQUIRES(mutex_);
 
   const CommandTable& table_;
@@ -75,6 +88,8 @@ class Users {
 
   mutable Mutex mutex_;
   std::shared_ptr<const UserMap> users_ ASHLAR_GUARDED_BY(mutex_) = std::make_shared<UserMap>();
+  std::optional<UserMap> shared_ ASHLAR_GUARDED_BY(mutex_);
+  std::set<std::string, std::less<>> local_names_ ASHLAR_GUARDED_BY(mutex_);
   bool needs_passwords_ ASHLAR_GUARDED_BY(mutex_) = false;
   uint64_t last_serial_ ASHLAR_GUARDED_BY(mutex_) = 0;
   // Every command reads it.

@@ -9,6 +9,7 @@ namespace ashlar::redis {
 
 void add_admin_commands(ServerState* state) {
   const auto backups = std::make_shared<Backups>(state);
+  state->backups = backups.get();
   add_connection_commands(state);
   add_acl_commands(state);
   add_client_commands(state);

@@ -7,7 +7,6 @@
 
 #include "base/background_thread.h"
 #include "base/try.h"
-#include "care/backup.h"
 #include "commands/core/errors.h"
 #include "db/engine.h"
 
@@ -15,15 +14,15 @@ namespace ashlar::redis {
 namespace {
 
 Result<BackupInfo> take_backup(const ServerState& state, const Shard& shard,
-                               const std::string& folder, const std::function<void()>& on_moment) {
+                               const std::string& folder, const BackupHooks& hooks) {
   try {
     if (const std::string& root = state.settings.backup_dir; folder != root) {
       Env& env = shard.engine().env();
       ASHLAR_TRY(env.create_folder(root));
       ASHLAR_TRY(env.sync_folder(std::string(parent_folder(root))));
     }
-    return on_moment ? write_backup(shard.engine(), folder, on_moment)
-                     : shard.database().backup(folder);
+    return hooks.on_moment ? write_backup(shard.engine(), folder, hooks)
+                           : shard.database().backup(folder);
   } catch (const std::bad_alloc&) {
     return Status::out_of_memory("no memory");
   }
@@ -57,10 +56,10 @@ std::string backup_folder_of(const ServerState& state, const Shard& shard) {
 }
 
 Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard,
-                                 const std::function<void()>& on_moment) {
+                                 const BackupHooks& hooks) {
   if (state.settings.backup_dir.empty()) return command_error("ERR no backup folder is set");
   const std::string folder = backup_folder_of(state, shard);
-  Result<BackupInfo> backup = take_backup(state, shard, folder, on_moment);
+  Result<BackupInfo> backup = take_backup(state, shard, folder, hooks);
   if (!backup.ok()) {
     const std::string error = backup.status().to_string();
     state.log(LogLevel::kError, "backup failed", {{"folder", folder}, {"error", error}});
@@ -129,14 +128,23 @@ Status Backups::run(const std::vector<std::shared_ptr<Shard>>& shards) {
   Status backup = back_up_all(state_, shards);
   const Locked lock(mutex_);
   progress_.is_running = false;
-  progress_.has_failed = !backup.ok();
-  progress_.last_duration_s =
-      static_cast<int64_t>((steady_ns() - progress_.started_ns) / 1'000'000'000);
-  if (!backup.ok()) return backup;
-  ++progress_.completed;
+  record(backup.ok(), static_cast<int64_t>((steady_ns() - progress_.started_ns) / 1'000'000'000),
+         writes);
+  return backup;
+}
+
+void Backups::note(bool has_succeeded, int64_t duration_s) {
+  const Locked lock(mutex_);
+  record(has_succeeded, duration_s, state_.counters.writes);
+}
+
+void Backups::record(bool has_succeeded, int64_t duration_s, uint64_t writes) {
+  progress_.has_failed = !has_succeeded;
+  progress_.last_duration_s = duration_s;
+  ++(has_succeeded ? progress_.completed : progress_.failed);
+  if (!has_succeeded) return;
   progress_.last_success_s = std::time(nullptr);
   progress_.writes = writes;
-  return {};
 }
 
 }  // namespace ashlar::redis

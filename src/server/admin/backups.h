@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "care/backup.h"
 #include "server/state/server_state.h"
 
 namespace ashlar::redis {
@@ -16,9 +17,9 @@ namespace ashlar::redis {
 // The backup folder; in a cluster, the shard's folder in it. The caller has a lease.
 std::string backup_folder_of(const ServerState& state, const Shard& shard);
 // Adds a backup to that folder, and logs the outcome. Errors are those of commands. With
-// `on_moment`, which is CheckpointInfo's, it does not flush first.
+// hooks it does not flush first.
 Result<BackupInfo> back_up_shard(const ServerState& state, const Shard& shard,
-                                 const std::function<void()>& on_moment = {});
+                                 const BackupHooks& hooks = {});
 
 // A cluster's node backs up the shards that it leads.
 //
@@ -29,6 +30,7 @@ class Backups {
   struct Progress {
     bool is_running = false;
     bool has_failed = false;       // the last one
+    uint64_t failed = 0;           // since the server started
     uint64_t completed = 0;        // since the server started
     int64_t last_success_s = 0;    // since 1970; at first the time when the server started
     int64_t last_duration_s = -1;  // -1: none has ended
@@ -44,10 +46,13 @@ class Backups {
   Status save();
   Status save_in_background();
 
+  // Records the outcome of a backup of the whole cluster.
+  void note(bool has_succeeded, int64_t duration_s);
   Progress progress() const;
 
  private:
   Status begin() ASHLAR_REQUIRES(mutex_);
+  void record(bool has_succeeded, int64_t duration_s, uint64_t writes) ASHLAR_REQUIRES(mutex_);
   Status run(const std::vector<std::shared_ptr<Shard>>& shards);
 
   const ServerState& state_;

@@ -79,7 +79,7 @@ void reply_greeting(const ServerState& state, Call& call) {
   reply.integer(static_cast<int>(reply.protocol()));
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(call.session.id));
-  const bool is_gateway = client_of(call).route.is_gateway;
+  const bool is_gateway = client_of(call).route.is_gateway();
   const char* const role = !is_gateway && is_replica(state) ? "replica" : "master";
   const char* const mode = state.router != nullptr && !is_gateway ? "cluster" : "standalone";
   for (const std::string_view text : {"mode", mode, "role", role, "modules"}) {

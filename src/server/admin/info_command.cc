@@ -277,7 +277,7 @@ class Report {
 
   // A gateway looks like a single server.
   bool is_gateway() const {
-    return client_of(call_).route.is_gateway || client_of(call_).route.is_forwarded;
+    return client_of(call_).route.is_gateway() || client_of(call_).route.is_forwarded();
   }
   bool shows_cluster() const { return state_.router != nullptr && !is_gateway(); }
 
@@ -425,12 +425,13 @@ void add_info_command(ServerState* state, std::shared_ptr<const Backups> backups
   const auto statistics = [state](Call& call) {
     return info_command::reply_statistics(*state, call);
   };
-  state->commands->add("server",
-                       {{"info", -1, kNondeterministic, "@dangerous", kNoKeys, info,
-                         "Reports the server's state and counters.",
-                         cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kSpecial)},
-                        {"ash.stats", 1, 0, "@dangerous @ashlar", kNoKeys, statistics,
-                         "Returns the statistics of each engine as JSON."}});
+  state->commands->add(
+      "server",
+      {{"info", -1, kNondeterministic, "@dangerous", kNoKeys, info,
+        "Reports the server's state and counters.",
+        cluster_role(ClusterRole::kInfo, RequestPolicy::kAllShards, ResponsePolicy::kSpecial)},
+       {"ash.stats", 1, 0, "@dangerous @ashlar", kNoKeys, statistics,
+        "Returns the statistics of each engine as JSON.", cluster_role(ClusterRole::kStatistics)}});
 }
 
 }  // namespace ashlar::redis

@@ -62,8 +62,8 @@ std::vector<std::shared_ptr<Connection>> ClientLoop::all() const {
   return connections;
 }
 
-void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, Origin origin) {
-  const bool is_peer = origin == Origin::kPeer;
+void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, Port port) {
+  const bool is_peer = port == Port::kPeer;
   auto record = std::make_shared<ClientRecord>();
   record->id = client_id;
   record->address = std::move(accepted.address);
@@ -80,8 +80,9 @@ void ClientLoop::adopt(net::Accepted accepted, uint64_t client_id, Origin origin
   auto client = std::make_shared<Client>();
   client->id = client_id;
   client->is_authenticated = is_peer || parts_.server.users->is_open();
-  client->route.is_peer = is_peer;
-  client->route.is_gateway = origin == Origin::kGatewayClient;
+  client->route.port = port;
+  if (const Router* const router = parts_.server.router)
+    client->route.session = router->new_session();
   if (is_peer) client->protocol = Protocol::kResp3;
   client->guard = parts_.server.router;
   client->record = std::move(record);
@@ -115,9 +116,9 @@ void ClientLoop::dispatch(const ClientPointer& client) {
     return client->reads.fetch([client] { return_to_loop(*client); });
   if (client->destination == Place::kOptimistic) return parts_.updaters.submit(client);
   if (client->destination == Place::kParked) return parts_.parking.park(client);
-  if (client->destination == Place::kCoordinator) return parts_.coordinators->submit(client);
   if (client->destination == Place::kConfirming) return parts_.server.router->confirm(client);
-  if (client->destination == Place::kGateway) return parts_.server.router->serve(client, number_);
+  if (client->destination == Place::kGateway || client->destination == Place::kCoordinator)
+    return parts_.server.router->serve(client, number_);
   if (writes_.empty()) events_.post([this] { submit_writes(); });
   writes_.push_back(client);
 }

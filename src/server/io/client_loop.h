@@ -27,12 +27,9 @@ class ClientLoop {
     Workers& readers;
     Workers& scanners;
     OptimisticWorkers& updaters;
-    Workers* coordinators;  // of a cluster
     PubSub& pubsub;
     ClientMemory& memory;
   };
-
-  enum class Origin : unsigned char { kClient, kGatewayClient, kPeer };
 
   ClientLoop(const Parts& parts, std::size_t number);
   // No other thread may hold one of its clients any more.
@@ -42,7 +39,7 @@ class ClientLoop {
   void start();
 
   // The connection counts at once, and is served soon.
-  void adopt(net::Accepted accepted, uint64_t client_id, Origin origin);
+  void adopt(net::Accepted accepted, uint64_t client_id, Port port);
   // Sends a client that this loop holds to its destination. On this loop only.
   void dispatch(const ClientPointer& client);
   Refuser& refuser() { return refuser_; }

@@ -37,7 +37,7 @@ Connection::Connection(const ConnectionContext& context, ClientPointer client,
                        std::shared_ptr<net::TlsSession> session)
     : context_(context),
       client_(std::move(client)),
-      is_peer_(client_->route.is_peer),
+      is_peer_(client_->route.is_peer()),
       socket_(socket_for(context, *client_->record, std::move(session))) {
   client_->socket = &socket_;
 }
@@ -106,7 +106,7 @@ void Connection::receive(Notice& notice) {
             : !client_->subscriptions[notice.delivery->kind].contains(notice.delivery->topic)) {
       return;
     }
-    if (!is_for_monitor && notice.delivery->is_for_gateway && !client_->route.is_gateway) return;
+    if (!is_for_monitor && notice.delivery->is_for_gateway && !client_->route.is_gateway()) return;
     // Replies come first: the one to SUBSCRIBE may be among them.
     if (!is_away_) output_.add(&client_->output);
     if (!has_room_for_message()) return;
@@ -256,7 +256,7 @@ bool Connection::take_requests() {
   limits.arguments =
       std::min(limits.arguments, limits.request_bytes / (2 * sizeof(std::string_view)));
   limits.is_unauthenticated = !client.is_authenticated;
-  client.route.confirmed.clear();
+  if (client.route.session != nullptr) client.route.session->begin_requests();
   count_replies();
   client.has_deferred_write = false;
   planned_requests_ = counted_requests_ = 0;

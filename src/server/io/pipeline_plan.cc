@@ -7,7 +7,7 @@ namespace ashlar::redis {
 namespace {
 
 constexpr CommandFlags kBarrierFlags = kBlocking | kWatches | kNotQueued | kNoMulti | kAfterBatch |
-                                       kCommitsAside | kOnNode | kCoordinates | kFansOut;
+                                       kCommitsAside | kOnNode | kCoordinates;
 
 // Finds the shard of one unit after another. A unit is a command, or the commands of a MULTI.
 class UnitLocator {
@@ -47,9 +47,9 @@ class UnitLocator {
 // Whether each request gets exactly one reply, and is routed by its own keys alone.
 bool has_plain_session(const Client& client) {
   return client.transaction == nullptr && client.reply_mode == ReplyMode::kOn &&
-         client.subscription_count == 0 && client.tracker == nullptr && !client.route.group &&
-         !client.route.is_peer && !client.suspension.has_begun &&
-         (client.is_in_multi() || client.watches.empty());
+         client.subscription_count == 0 && client.tracker == nullptr &&
+         client.route.session->may_split() && !client.route.is_peer() &&
+         !client.suspension.has_begun && (client.is_in_multi() || client.watches.empty());
 }
 
 }  // namespace

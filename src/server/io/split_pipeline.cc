@@ -30,8 +30,8 @@ ClientPointer new_part_of(const Client& client) {
   part->guard = client.guard;
   part->protocol = client.protocol;
   part->database = client.database;
-  part->route = client.route;
-  part->route.found.reset();
+  part->route.port = client.route.port;
+  part->route.session = client.route.session->fork();
   part->shard = client.shard;
   copy_login(client, part.get());
   return part;
@@ -67,7 +67,7 @@ SplitPipeline::SplitPipeline(Client* client, std::span<const uint32_t> shards) :
   parts_.front().client->nested_calls = client_.nested_calls;
   parts_.front().client->log_lines = client_.log_lines;
   client_.destination = Place::kLoop;
-  client_.route.found.reset();
+  client_.route.session->end_request();
   client_.drop_reads();
   client_.retries = {};
   client_.end_request();
@@ -172,15 +172,12 @@ bool SplitPipeline::is_finished() const {
 }
 
 void SplitPipeline::finish() {
-  std::vector<uint32_t>& confirmed = client_.route.confirmed;
   for (const Part& part : parts_) {
     const Client& from = *part.client;
     if (from.users_version > client_.users_version) copy_login(from, &client_);
     client_.lookups.add(from.lookups);
     client_.is_closing = client_.is_closing || from.is_closing;
-    for (const uint32_t group : from.route.confirmed) {
-      if (std::ranges::count(confirmed, group) == 0) confirmed.push_back(group);
-    }
+    client_.route.session->join(*from.route.session);
   }
 }
 

@@ -239,13 +239,15 @@ void add_replication_commands(ServerState* state, const std::unique_ptr<Replicat
        {"failover", -1, kFollow, "", all_keys(use::kReadUpdate), bound(run::failover),
         "Swaps roles with a replica, without losing a write."},
        {"role", 1, kNoScript, "@admin @fast @dangerous", kNoKeys, bound(run::role),
-        "Tells the role and the replicas."},
+        "Tells the role and the replicas.", cluster_role(ClusterRole::kReplicationRole)},
        {"wait", 3, kAfterBatch, "@connection", kNoKeys, bound(run::wait),
         "Waits until replicas have applied this client's writes.",
-        cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kMinimum)},
+        cluster_role(ClusterRole::kWaitForReplicas, RequestPolicy::kAllShards,
+                     ResponsePolicy::kMinimum)},
        {"waitaof", 4, kSlow, "@connection", kNoKeys, bound(run::waitaof),
         "Waits until this client's writes are on disk here and on replicas.",
-        cluster_tips(RequestPolicy::kAllShards, ResponsePolicy::kMinimum)},
+        cluster_role(ClusterRole::kWaitForDisks, RequestPolicy::kAllShards,
+                     ResponsePolicy::kMinimum)},
        {"ash.sync", -2,
         kAdmin | kLoopThread | kNoMulti | kNoScript | kNoTransaction | kNeedsConnection |
             kStandaloneOnly | kIgnoresPause,
@@ -256,10 +258,12 @@ void add_replication_commands(ServerState* state, const std::unique_ptr<Replicat
   constexpr CommandFlags kUpgrade = kAdmin | kNoMulti | kNoTransaction;
   state->commands->add(
       "server", {{"ash.upgrade|status", 2, kUpgrade, "@ashlar", kNoKeys, bound(run::upgrade_status),
-                  "Shows the format version, and the versions of each replica or node."},
-                 {"ash.upgrade|raise", -2, kUpgrade | kSlow | kCommitsAside | kFansOut, "@ashlar",
+                  "Shows the format version, and the versions of each replica or node.",
+                  cluster_role(ClusterRole::kUpgradeStatus)},
+                 {"ash.upgrade|raise", -2, kUpgrade | kSlow | kCommitsAside, "@ashlar",
                   all_keys(use::kReadUpdate), bound(run::upgrade_raise),
-                  "Raises the format version; older releases are then refused."}});
+                  "Raises the format version; older releases are then refused.",
+                  cluster_role(ClusterRole::kUpgradeRaise)}});
   state->replica_command = state->commands->find("ash.sync");
 }
 

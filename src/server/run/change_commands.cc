@@ -174,7 +174,7 @@ Status require_retention(const ServerState& server, const Client& client, Engine
 
 Status read_changes(const ServerState& server, Call& call, Framing framing) {
   Client& client = client_of(call);
-  ASHLAR_TRY_ASSIGN(Request request, parse_request(call.args.subspan(1), client.route.is_peer));
+  ASHLAR_TRY_ASSIGN(Request request, parse_request(call.args.subspan(1), client.route.is_peer()));
   TransactionState& transaction = call.store.transaction();
   Engine& engine = transaction.engine();
   if (client.transaction == nullptr && !transaction.writes().empty()) {
@@ -258,7 +258,8 @@ void add_change_commands(ServerState* state) {
       {{"ash.changes", -1, kRead | kSlow | kNoScript | kFiltersSlots, "@ashlar",
         keys_with_prefix(change_commands::prefix_of_feed, use::kRead),
         std::bind_front(change_commands::changes, state),
-        "Returns the commits after a token, or waits for one."},
+        "Returns the commits after a token, or waits for one.",
+        cluster_role(ClusterRole::kChangeFeed)},
        {"ash.digest", 1, kSlow | kWholeShard | kAdmin | kNoMulti | kNoScript | kNoTransaction,
         "@ashlar", all_keys(use::kRead), change_commands::digest,
         "Hashes all data, to compare it with a replica's."}});

@@ -18,6 +18,7 @@
 #include "commands/core/call.h"
 #include "commands/core/session.h"
 #include "env/read_buffer.h"
+#include "server/run/route.h"
 #include "server/state/client_registry.h"
 #include "server/state/shard.h"
 
@@ -88,70 +89,6 @@ struct ReleaseRun {
   void operator()(OptimisticRun* run) const;
 };
 using LentRun = std::unique_ptr<OptimisticRun, ReleaseRun>;
-
-// What a cluster's Router keeps about a client.
-struct Route {
-  // What the commands inside the running request may use.
-  struct Running {
-    // The router has found a key of another shard, or a locked one, inside the command.
-    bool has_strayed() const {
-      return is_interrupted || (slot >= 0 && (slot < first_slot || slot > last_slot));
-    }
-
-    int slot = -1;  // once it is known
-    int first_slot = 0;
-    int last_slot = -1;
-    bool has_all = false;  // commands without keys
-    bool is_meta = false;
-    bool is_coordinator = false;  // the request runs Command::coordinator
-    bool is_wrapped = false;      // it runs through Router::run()
-    bool checks_unique_values = false;
-    bool spans_shards = false;    // it runs on the gateway
-    void* backend = nullptr;      // of its Store there
-    bool is_interrupted = false;  // it has to be undone, and routed again
-    // For checking the slots of the commands inside against the locks of the shard.
-    const void* locks = nullptr;
-    uint64_t sequence = 0;
-    bool writes = false;
-    bool is_in_batch = false;
-  };
-  // What the router has found out about a request, until that is answered.
-  struct Findings {
-    std::vector<int> slots;  // that it uses
-    bool uses_whole_shard = false;
-    bool spans_shards = false;
-    std::shared_ptr<void> turn;  // its place in the line for locked slots
-  };
-
-  Findings& findings() {
-    return found != nullptr ? *found : *(found = std::make_shared<Findings>());
-  }
-
-  // Ends ASH.SHARD.
-  void forget_shard() {
-    group.reset();
-    first_slot = last_slot = -1;
-    snapshot = 0;
-  }
-
-  bool is_peer = false;             // another node
-  bool reads_stale = false;         // READONLY
-  bool is_gateway = false;          // a client of the gateway port
-  bool is_forwarded = false;        // it stands for a client of a gateway, for one request
-  std::size_t single_requests = 0;  // of a gateway's pipeline: so many are not run together
-  uint64_t lost_watches = 0;  // of a gateway's client: its EXECs in a row that WATCH has ended
-  // ASH.SHARD: the group for commands without keys, and the slots that it must have, or -1.
-  std::optional<uint32_t> group;
-  int first_slot = -1;
-  int last_slot = -1;
-  uint64_t snapshot = 0;      // ASH.SHARD of a peer: the shard's snapshot to read at
-  const void* cut = nullptr;  // at which the running request reads all shards
-  // The groups whose leadership was confirmed after the present requests had arrived.
-  std::vector<uint32_t> confirmed;
-  uint32_t confirming = 0;
-  Running running;
-  std::shared_ptr<Findings> found;
-};
 
 enum SubscriptionKind : unsigned char { kChannel, kPattern, kShardChannel, kSubscriptionKinds };
 

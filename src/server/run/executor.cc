@@ -80,7 +80,7 @@ void finish_request(Client& client, std::size_t begin) {
     client.wait_ticket = 0;
   }
   if (client.suspension.has_begun) client.suspension = {};
-  if (client.route.found != nullptr) client.route.found.reset();
+  if (client.route.session != nullptr) client.route.session->end_request();
   client.requests[client.next_request++].reply_bytes = client.output.size() - begin;
   client.destination = Place::kLoop;
   client.needs_all_memory = false;
@@ -228,7 +228,7 @@ Status Executor::admit(const Client& client, const Command* command, Arguments a
   if (!client.is_authenticated && !command->has(kNoAuth)) {
     return command_error("NOAUTH Authentication required.");
   }
-  if (client.is_restricted && !command->has(kNoAuth) && !client.route.is_forwarded) {
+  if (client.is_restricted && !command->has(kNoAuth) && !client.route.is_forwarded()) {
     ASHLAR_TRY(gatekeeper_.check(client, *command, arguments));
   }
   if (client.subscription_count > 0 && client.protocol == Protocol::kResp2 &&
@@ -250,7 +250,7 @@ Status Executor::admit(const Client& client, const Command* command, Arguments a
 
 void Executor::reply_error(const Client& client, const Status& status, Reply* reply) {
   const std::string text = client.error_text(status);
-  count_error(state_, text);
+  if (!client.route.is_internal()) count_error(state_, text);
   reply->error(text);
 }
 
@@ -304,7 +304,7 @@ Executor::Step Executor::step(Client& client, Venue& venue) {
 
 Executor::Step Executor::execute(Client& client, Venue& venue, const Command& command,
                                  Reply* reply) {
-  const CommandFlags flags = client.route.running.is_coordinator ? CommandFlags{kCoordinates}
+  const CommandFlags flags = client.route.coordinator != nullptr ? CommandFlags{kCoordinates}
                                                                  : routing_flags(client, command);
   if (venue.shard.is_paused && may_commit(flags)) {
     park(client, [shard = client.shard] { return !shard->is_paused; });
@@ -348,7 +348,7 @@ Executor::Step Executor::execute(Client& client, Venue& venue, const Command& co
     status = confirm_with_replicas(state_, client.written_sequence);
     if (!status.ok()) reply->truncate(reply_begin);
   }
-  if (status.ok() && command.has(kScript | kRunsQueue)) {
+  if (status.ok() && command.has(kScript | kRunsQueue) && !client.route.is_internal()) {
     count_inner_errors(state_, client, std::string_view(client.output).substr(reply_begin));
   }
   if (!status.ok()) reply_error(client, status, reply);
@@ -385,7 +385,7 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
             // A command that ends the transaction must not refer to it.
             open != nullptr && !command.has(kNoMulti) ? open->effects : venue.effects,
             open == nullptr && command.has(kBlocking) ? &client.wait : nullptr};
-  if (client.route.running.is_coordinator) call.replacement = &command.coordinator;
+  call.replacement = client.route.coordinator;
   if (client.optimistic_run != nullptr) call.replacement = &client.optimistic_run->handler();
   if (venue.place != Place::kWriter) {
     call.concurrency =
@@ -394,8 +394,8 @@ Status Executor::attempt(Client& client, Venue& venue, CommandFlags flags, Reply
 
   AttemptLimits limits(client, flags, venue, store);
   const auto was_cut_short = [&limits] { return limits.must_undo(); };
-  Status status = client.route.running.is_wrapped ? state_.router->run(call, was_cut_short)
-                                                  : run_atomically(call, was_cut_short);
+  Status status = client.route.is_wrapped ? state_.router->run(call, was_cut_short)
+                                          : run_atomically(call, was_cut_short);
   venue.lacked_memory = venue.memory_divisor > 1 &&
                         (kind_of(status) == ErrorKind::kTooLarge || limits.met_large_value());
   *obstacle = limits.obstacle();
@@ -451,7 +451,8 @@ Status Executor::check_rules(Client& client) const {
 
 void Executor::finish(Client& client, std::size_t count, std::string replies) {
   std::size_t begin = client.output.size();
-  count_inner_errors(state_, client, replies);
+  // The errors of several commands are all among the nested ones.
+  count_inner_errors(state_, client, count == 1 ? std::string_view(replies) : "");
   begin == 0 ? client.output.swap(replies) : static_cast<void>(client.output.append(replies));
   if (client.observer != nullptr) hooks_.after(client, 0);
   for (; count > 0; --count, begin = client.output.size()) finish_request(client, begin);

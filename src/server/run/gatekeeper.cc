@@ -96,9 +96,8 @@ Gatekeeper::Gatekeeper(ServerState* state, PubSub* pubsub)
   };
   controls.log_out = [this](const Call& call) {
     Client& client = client_of(call);
-    client.route.reads_stale = false;
-    client.route.forget_shard();
-    if (client.route.is_peer) return;
+    if (client.route.session != nullptr) client.route.session->reset();
+    if (client.route.is_peer()) return;
     assign(client, nullptr);
     look_up_user(client);
   };
@@ -129,7 +128,7 @@ void Gatekeeper::assign(Client& client, UserPointer user) const {
 
 void Gatekeeper::look_up_user(Client& client) const {
   client.users_version = users_.version();
-  if (client.route.is_peer || client.route.is_forwarded) return;
+  if (client.route.is_internal()) return;
   if (client.user == nullptr) {
     if (client.record->local_address == kFolderAddress && !client.is_closing)
       return assign(client, folder_user_);

@@ -34,8 +34,8 @@ OptimisticRun::Conditions::Conditions(const Client& client)
       promoted_ms(shard->promoted_ms),
       users_version(client.users_version),
       write_refusal(client.write_refusal),
-      first_slot(client.route.running.first_slot),
-      last_slot(client.route.running.last_slot) {}
+      slots(client.route.session != nullptr ? client.route.session->usable_slots()
+                                            : std::pair(0, 0)) {}
 
 OptimisticRun::OptimisticRun(const Client& client, bool has_fence)
     : conditions_(client),
@@ -59,13 +59,11 @@ OptimisticRun::Outcome OptimisticRun::execute(Client& client, std::size_t memory
   // A query meets many deadlines, so it has only a transaction's rule [TXN-5].
   if (!client.request().command->has(kQuery)) store.record_deadlines(&first_deadline_ms_);
   const ValueSizeLimit value_limit(is_shared ? memory_bytes : UINT64_MAX);
-  Route::Running& running = client.route.running;
-  running.locks = nullptr;  // they are checked in the batch
+  RouterSession* const routing = client.route.session.get();
+  if (routing != nullptr) routing->begin_optimistic_run();
   call_handler(client, store, is_shared);
-
-  if (running.has_strayed()) return Outcome::kNeedsRouting;
-  if (running.slot >= 0 && !client.route.is_forwarded)
-    client.route.findings().slots = {running.slot};
+  if (routing != nullptr && routing->must_route_again()) return Outcome::kNeedsRouting;
+  if (routing != nullptr) routing->end_optimistic_run();
   if (kind_of(status_) == ErrorKind::kTooLarge || value_limit.was_exceeded()) {
     if (is_shared) return Outcome::kNeedsMemory;
     if (store.wanted_staging() || transaction_.read_bytes() > memory_bytes)

@@ -54,8 +54,7 @@ class OptimisticRun {
     uint64_t promoted_ms;  // another leader may have given away the same collection ids
     uint64_t users_version;
     const Status* write_refusal;
-    int first_slot;
-    int last_slot;
+    std::pair<int, int> slots;
   };
 
   void call_handler(Client& client, Store& store, bool is_shared);

@@ -137,7 +137,8 @@ bool AttemptLimits::meets_fence() {
 }
 
 Obstacle AttemptLimits::obstacle() const {
-  if (client_.route.running.has_strayed()) return Obstacle::kRouting;
+  if (client_.route.session != nullptr && client_.route.session->must_route_again())
+    return Obstacle::kRouting;
   if (store_.has_met_recent_expiry()) return Obstacle::kRecentExpiry;
   if (store_.allowance().is_exhausted() || met_large_value()) return Obstacle::kLimit;
   if (no_wait_ && no_wait_->was_refused()) return Obstacle::kDisk;

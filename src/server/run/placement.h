@@ -63,7 +63,7 @@ class AttemptLimits {
 void park(Client& client, std::function<bool()> is_over);
 // Gives up its place in the line for a cluster's locked slots.
 inline void end_turn(const Client& client) {
-  if (client.route.found != nullptr) client.route.found->turn.reset();
+  if (client.route.session != nullptr) client.route.session->end_turn();
 }
 
 }  // namespace ashlar::redis

@@ -113,19 +113,21 @@ void add(CommandTable* table, PubSub* pubsub) {
        {"sunsubscribe", -1, kOwn, "", left_channels, with(unsubscribe, kShardChannel),
         "Leaves shard channels."},
        {"publish", 3, kPubSub | kPublishes, "@fast", channel_range(1, 1), with(publish, kChannel),
-        "Sends a message to a channel."},
+        "Sends a message to a channel.", cluster_role(ClusterRole::kPublish)},
        {"spublish", 3, kPubSub | kPublishes, "@fast", channel_range(1, 1, kNotKey),
-        with(publish, kShardChannel), "Sends a message to a shard channel."},
+        with(publish, kShardChannel), "Sends a message to a shard channel.",
+        cluster_role(ClusterRole::kPublish)},
        {"pubsub|channels", -2, kPubSub, "", kNoKeys, with(list_channels, kChannel),
-        "Lists the channels that have subscribers."},
+        "Lists the channels that have subscribers.", cluster_role(ClusterRole::kListChannels)},
        {"pubsub|shardchannels", -2, kPubSub, "", kNoKeys, with(list_channels, kShardChannel),
-        "Lists the shard channels that have subscribers."},
+        "Lists the shard channels that have subscribers.",
+        cluster_role(ClusterRole::kListChannels)},
        {"pubsub|numsub", -2, kPubSub, "", kNoKeys, with(count_subscribers, kChannel),
-        "Counts the subscribers of channels."},
+        "Counts the subscribers of channels.", cluster_role(ClusterRole::kCountSubscribers)},
        {"pubsub|shardnumsub", -2, kPubSub, "", kNoKeys, with(count_subscribers, kShardChannel),
-        "Counts the subscribers of shard channels."},
+        "Counts the subscribers of shard channels.", cluster_role(ClusterRole::kCountSubscribers)},
        {"pubsub|numpat", 2, kPubSub, "", kNoKeys, with(count_patterns, kPattern),
-        "Counts the patterns that have subscribers."}});
+        "Counts the patterns that have subscribers.", cluster_role(ClusterRole::kCountPatterns)}});
 }
 
 }  // namespace

@@ -154,7 +154,7 @@ bool RequestHooks::parks_for_turn(Client& client, Shard& shard) {
 }
 
 Result<bool> RequestHooks::before(Client& client, Shard& shard) {
-  if (client.route.is_peer || client.route.is_forwarded) return true;
+  if (client.route.is_internal()) return true;
   const Command& command = *client.request().command;
   const CommandFlags queued = command.has(kRunsQueue) ? client.queued_flags : 0;
   const CommandFlags flags = command.flags | (queued & ~CommandFlags{kIgnoresPause});
@@ -183,6 +183,7 @@ void RequestHooks::note_nested(const Call& call) const {
 
 void RequestHooks::after(Client& client, uint64_t duration_ns) {
   static const Categories kFast = parse_categories("@fast");
+  if (client.route.is_forwarded()) return;  // its gateway shows it
   client.observer = nullptr;
   const Command& command = *client.request().command;
   state_.latency_log.add((command.categories & kFast) != 0 ? "fast-command" : "command",
@@ -203,7 +204,8 @@ void add_hook_commands(ServerState* state, std::function<void()> poke_parking) {
       "transactions",
       {{"ash.turn", 3, kSlow | kBroadcasts | kNoMulti | kNoTransaction, "@write",
         all_keys(use::kRemove), std::bind_front(hook_commands::turn, state, poke_parking),
-        "Briefly holds back other writes for a transaction that keeps conflicting."}});
+        "Briefly holds back other writes for a transaction that keeps conflicting.",
+        cluster_role(ClusterRole::kWriteTurn)}});
   const auto unpause = [state, poke = std::move(poke_parking)](Call& call) {
     state->hooks->unpause();
     poke();

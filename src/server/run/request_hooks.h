@@ -33,6 +33,7 @@ class RequestHooks final : public NestedObserver {
 
   // Call it at the start, and after the tunables have changed.
   void update();
+  bool has_monitors() const { return has(kMonitor); }
   void add_monitor(const Client& client);
   // A pause that is in effect gets neither shorter nor less strict.
   void pause(uint64_t duration_ms, bool holds_reads);

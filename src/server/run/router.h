@@ -29,16 +29,17 @@ class Router : public NestedGuard {
   // Gives the shard of a command's keys; none if it has no keys, or keys of several slots.
   using ShardLocator = std::function<std::optional<uint32_t>(const Command&, Arguments)>;
 
+  virtual std::unique_ptr<RouterSession> new_session() const = 0;
   // The locator keeps the present slot map, so it always gives the same shard for a key.
   virtual ShardLocator shard_locator() const = 0;
   // Is called before each request. True if it may run at the venue; false if the client has to go
-  // to its `destination` first. An error is the reply. It sets Route::running.
+  // to its `destination` first. An error is the reply.
   virtual Result<bool> route(Client& client, Venue& venue) = 0;
   // Takes a client whose destination is kConfirming. It comes back through its mailbox.
   virtual void confirm(ClientPointer client) = 0;
-  // The same for kGateway, on the client's event loop, which has that number.
+  // The same for kGateway and kCoordinator, on the client's event loop, which has that number.
   virtual void serve(ClientPointer client, std::size_t loop) = 0;
-  // Takes the place of run_atomically() if Route::Running::is_wrapped.
+  // Takes the place of run_atomically() if Route::is_wrapped.
   virtual Status run(Call& call, const std::function<bool()>& was_cut_short) = 0;
   // Probes what run() will read besides the command (env/read_ahead.h).
   virtual void probe(const Client& client, Store& store) const = 0;
@@ -47,7 +48,8 @@ class Router : public NestedGuard {
   // Ends the waits of those of them that the users' new rules refuse.
   virtual void note_new_rules() = 0;
   // For the ASH.BEGIN of such a client. Waits for the shards.
-  virtual Result<std::unique_ptr<SpreadTransaction>> begin(const OpenTransaction& options) = 0;
+  virtual Result<std::unique_ptr<SpanTransaction>> begin(const Client& client,
+                                                         const OpenTransaction& options) = 0;
   // Whether this node applies the key's changes.
   virtual bool has_copy_of(std::string_view name) const = 0;
   // Where other nodes reach the client port of the node that MOVED names by this address. Nullopt

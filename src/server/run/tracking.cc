@@ -106,17 +106,20 @@ bool may_cache_reply(const Client& client) {
 void Tracking::note_read(const Call& call) {
   const Client& client = client_of(call);
   if (!may_cache_reply(client)) return;
-  if (client.route.running.spans_shards) return note_gateway_read(call);
-  if (tracks_prefixes(client)) return;
+  if (!call.store.is_local()) return note_gateway_read(call);
+  const bool has_prefixes = tracks_prefixes(client);
+  if (has_prefixes && server_.router == nullptr) return;
   ChangeStamps& stamps = client.shard->writer->state().keys.stamps();
   const std::vector<std::size_t> positions = call.command.key_positions(call.args);
   const Locked lock(mutex_);
   for (const std::size_t position : positions) {
     const std::string_view name = call.args[position];
     if (name.size() > kMaximumKeyBytes) continue;  // it can never be written
-    if (may_have_changed(call.store, &stamps, name)) {
+    // [TRACK-4] The write may have been announced before this replica has it.
+    if (expected_.contains(name) ||
+        (!has_prefixes && may_have_changed(call.store, &stamps, name))) {
       send(trackers_[client.id], {&name, 1});
-    } else {
+    } else if (!has_prefixes) {
       remember(name, client.id);
       evict();
     }
@@ -168,9 +171,66 @@ void Tracking::note_changes(std::span<const Change> changes, ChangeStamps::Stamp
   for (const Change& change : changes) {
     ChangeStamps::Stamp& own = stamp_of(stamps, change.name);
     own = {std::max(own.sequence, stamp.sequence), std::max(own.deadline_ms, stamp.deadline_ms)};
-    invalidate(change);
   }
+  expected_.empty() || stamp.sequence == 0 ? announce(changes) : announce(match_expected(changes));
+}
+
+void Tracking::announce(std::span<const Change> changes) {
+  for (const Change& change : changes) invalidate(change);
   if (!prefixes_.empty()) broadcast(changes);
+}
+
+// [TRACK-4]
+std::vector<Tracking::Change> Tracking::match_expected(std::span<const Change> changes) {
+  std::vector<Change> unannounced;
+  for (const Change& change : changes) {
+    const auto oldest = expected_.lower_bound(change.name);
+    if (oldest == expected_.end() || oldest->first != change.name) {
+      unannounced.push_back(change);
+      continue;
+    }
+    if (!oldest->second.is_announced)
+      unannounced.push_back({change.name, oldest->second.writer_id});
+    expected_.erase(oldest);
+  }
+  return unannounced;
+}
+
+bool Tracking::has_readers(std::string_view name) const {
+  const Locked lock(mutex_);
+  return table_.contains(name);
+}
+
+// A replica that has fallen behind takes no entries out.
+uint64_t Tracking::expect_write(std::span<const Change> changes) {
+  constexpr std::size_t kMaximumExpectedKeys = 16384;
+  const Locked lock(mutex_);
+  if (trackers_.empty() || expected_.size() + changes.size() > kMaximumExpectedKeys) return 0;
+  ++last_write_;
+  for (const Change& change : changes)
+    expected_.emplace(change.name, ExpectedWrite{last_write_, change.writer_id});
+  return last_write_;
+}
+
+void Tracking::finish_write(std::span<const Change> changes, uint64_t number, bool is_certain) {
+  const Locked lock(mutex_);
+  std::vector<Change> unannounced;
+  for (const Change& change : changes) {
+    const auto [first, end] = expected_.equal_range(change.name);
+    const auto own =
+        std::find_if(first, end, [&](const auto& each) { return each.second.number == number; });
+    if (own != end) own->second.is_announced = true;
+    // An entry of a failed write may have been matched with somebody else's change.
+    if (own != end || !is_certain || number <= forgotten_write_)
+      unannounced.push_back({change.name, is_certain ? change.writer_id : 0});
+    if (own != end && !is_certain) expected_.erase(own);
+  }
+  announce(unannounced);
+}
+
+void Tracking::invalidate_all() {
+  ChangeStamps unused;
+  note_flush(0, false, &unused);
 }
 
 void Tracking::invalidate(const Change& change) {
@@ -242,6 +302,8 @@ void Tracking::note_flush(uint64_t sequence, bool is_new_database, ChangeStamps*
 }
 
 void Tracking::clear_table() {
+  expected_.clear();
+  forgotten_write_ = last_write_;
   table_ = Table();
   item_count_ = name_bytes_ = 0;
 }

@@ -48,6 +48,9 @@ struct ChangeStamps {
 // [TRACK-2] An invalidation follows the replies that the connection had when it arrived.
 // [TRACK-3] A gateway records a read while the key is locked, and learns of changes from its node's
 //           replica. Without that lock or that replica, the key is invalidated at once.
+// [TRACK-4] That replica may apply a write before or after the gateway answers it. The first of the
+//           two invalidates the key, and the other does nothing. If the replica's next change of
+//           the key is an older one, the write's own still follows.
 //
 // Threads: any.
 class Tracking final : public ReadTracker {
@@ -79,6 +82,14 @@ class Tracking final : public ReadTracker {
                     ChangeStamps* stamps);
   // Invalidates all keys. `is_new_database`: sequences and times begin anew.
   void note_flush(uint64_t sequence, bool is_new_database, ChangeStamps* stamps);
+  // Whether a client without BCAST may have cached the key.
+  bool has_readers(std::string_view name) const;
+  // [TRACK-4] For a gateway that has locked these keys, before a commit that no later write of them
+  // shares. finish_write() must follow with the returned number.
+  uint64_t expect_write(std::span<const Change> changes);
+  // `is_certain`: the write has committed. Otherwise it may have.
+  void finish_write(std::span<const Change> changes, uint64_t number, bool is_certain);
+  void invalidate_all();
   // Invalidates keys until the table is within its limits.
   void enforce_limits();
 
@@ -94,6 +105,14 @@ class Tracking final : public ReadTracker {
   using Table = std::unordered_map<std::string, std::vector<uint64_t>, NameHash, std::equal_to<>>;
   using Names = std::span<const std::string_view>;
 
+  struct ExpectedWrite {
+    uint64_t number = 0;
+    uint64_t writer_id = 0;
+    bool is_announced = false;
+  };
+
+  std::vector<Change> match_expected(std::span<const Change> changes) ASHLAR_REQUIRES(mutex_);
+  void announce(std::span<const Change> changes) ASHLAR_REQUIRES(mutex_);
   void note_gateway_read(const Call& call);
   void remember(std::string_view name, uint64_t client_id) ASHLAR_REQUIRES(mutex_);
   void invalidate(const Change& change) ASHLAR_REQUIRES(mutex_);
@@ -112,6 +131,9 @@ class Tracking final : public ReadTracker {
   std::size_t item_count_ ASHLAR_GUARDED_BY(mutex_) = 0;
   std::size_t name_bytes_ ASHLAR_GUARDED_BY(mutex_) = 0;
   std::size_t evicted_bucket_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  std::multimap<std::string, ExpectedWrite, std::less<>> expected_ ASHLAR_GUARDED_BY(mutex_);
+  uint64_t last_write_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  uint64_t forgotten_write_ ASHLAR_GUARDED_BY(mutex_) = 0;  // those up to it are not in expected_
   // For BCAST: the clients of each prefix, by the prefix's length.
   std::map<std::size_t, std::map<std::string, std::set<uint64_t>, std::less<>>> prefixes_
       ASHLAR_GUARDED_BY(mutex_);

@@ -147,13 +147,13 @@ Status begin(const ServerState* state, Call& call) {
           "[TURN id]");
     }
   }
-  if (client_of(call).route.is_gateway) {
-    ASHLAR_TRY_ASSIGN(open->spread, state->router->begin(*open));
+  if (client_of(call).route.is_gateway()) {
+    ASHLAR_TRY_ASSIGN(open->span, state->router->begin(client_of(call), *open));
   } else {
     open_state(*state, client_of(call), open.get());
   }
-  const auto sequence = static_cast<int64_t>(open->spread != nullptr ? open->spread->sequence()
-                                                                     : open->state->sequence());
+  const auto sequence = static_cast<int64_t>(open->span != nullptr ? open->span->sequence()
+                                                                   : open->state->sequence());
   call.session.transaction = std::move(open);
   replies_sequence ? call.reply.integer(sequence) : call.reply.ok();
   return {};
@@ -170,7 +170,7 @@ Status commit(ServerState* state, Call& call) {
   open = std::move(call.session.transaction);
   ASHLAR_TRY(open->check_age());
   const bool has_writes =
-      open->spread != nullptr ? open->spread->has_writes() : !open->state->writes().empty();
+      open->span != nullptr ? open->span->has_writes() : !open->state->writes().empty();
   if (open->has_outdated_permissions && (has_writes || !open->effects.messages.empty())) {
     return command_error(
         "NOPERM the transaction was rolled back, because the user's rules changed while it was "
@@ -179,8 +179,8 @@ Status commit(ServerState* state, Call& call) {
   const Status* const refusal = call.session.write_refusal;
   if (refusal != nullptr && has_writes) return *refusal;
   ASHLAR_TRY(check_complete(*open));
-  Status status = open->spread != nullptr ? open->spread->commit()
-                                          : open->state->join(&call.store.transaction());
+  Status status =
+      open->span != nullptr ? open->span->commit() : open->state->join(&call.store.transaction());
   if (status.is(StatusCode::kConflict)) ++state->counters.transaction_conflicts;
   if (status.is(StatusCode::kAborted)) return open->check_age();
   if (!status.ok()) return status;
@@ -193,10 +193,10 @@ Status savepoint(Call& call) {
   ASHLAR_TRY(require_transaction(call));
   OpenTransaction& open = *call.session.transaction;
   ASHLAR_TRY(open.check_age());
-  if (open.spread == nullptr) {
+  if (open.span == nullptr) {
     ASHLAR_TRY(open.state->savepoint(call.args[1]));
   } else {
-    open.spread->savepoint(call.args[1]);
+    open.span->savepoint(call.args[1]);
   }
   open.savepoints.emplace_back(call.args[1], open.effects.messages.size());
   open.savepoint_bytes += kBytesPerSavepoint + 2 * call.args[1].size();
@@ -211,10 +211,10 @@ Status roll_back_to(OpenTransaction& open, std::string_view name) {
   if (found == open.savepoints.rend()) {
     return command_error(ErrorKind::kNotFound, "no savepoint '" + excerpt(name) + "'");
   }
-  if (open.spread == nullptr) {
+  if (open.span == nullptr) {
     ASHLAR_TRY(open.state->rollback_to(name));
   } else {
-    open.spread->rollback_to(name);
+    open.span->rollback_to(name);
   }
   open.effects.truncate(found->second);
   open.savepoints.erase(found.base(), open.savepoints.end());

@@ -9,7 +9,7 @@ void Waiters::add(const ClientPointer& client) {
     client->wait_deadline_ns = timeout_ms == 0 ? 0 : steady_ns() + timeout_ms * 1'000'000;
   }
   client->is_waiting = true;
-  if (by_id_.emplace(client->id, client).second && client->route.is_forwarded) ++forwarded_count_;
+  if (by_id_.emplace(client->id, client).second && client->route.is_forwarded()) ++forwarded_count_;
   if (client->wait_deadline_ns != 0) deadlines_.emplace(client->wait_deadline_ns, client->id);
   std::string buffer;
   for (const std::string_view name : client->wait.keys) {
@@ -31,7 +31,7 @@ void Waiters::remove(Client& client) {
   }
   deadlines_.erase({client.wait_deadline_ns, client.id});
   client.is_waiting = false;
-  const bool is_forwarded = client.route.is_forwarded;
+  const bool is_forwarded = client.route.is_forwarded();
   if (by_id_.erase(client.id) > 0 && is_forwarded) --forwarded_count_;
 }
 

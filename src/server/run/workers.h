@@ -13,7 +13,7 @@ namespace ashlar::redis {
 // Threads: any.
 class Workers {
  public:
-  // `place` is kReader, kScanner or kCoordinator.
+  // `place` is kReader or kScanner.
   Workers(TimerThread* timers, Executor* executor, Place place, std::size_t most_threads);
 
   // The client comes back through its mailbox.

@@ -89,6 +89,7 @@ uint64_t steady_ns();
 class ClientRegistry {
  public:
   uint64_t new_id() { return ++last_id_; }
+  void skip_ids(uint64_t count) { last_id_ += count; }
   void add(std::shared_ptr<ClientRecord> client);
   void remove(uint64_t id);
   // Null if it is gone.

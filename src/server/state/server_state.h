@@ -24,6 +24,7 @@
 
 namespace ashlar::redis {
 
+class Backups;
 class RequestHooks;
 class Router;
 class Tracking;
@@ -139,6 +140,7 @@ struct ServerState {
   std::shared_ptr<script_commands::ScriptCache> scripts;
   const Command* replica_command = nullptr;  // what the user of a replica must be permitted
   const Command* monitor_command = nullptr;  // and that of a monitor
+  Backups* backups = nullptr;                // owned by `commands`
   Router* router = nullptr;                  // of a cluster
   ClientRegistry clients;
   SlowLog slow_log;

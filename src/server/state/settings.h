@@ -25,6 +25,8 @@ struct ClusterSettings {
   // One of these two. A member of a cluster uses them only to find nodes that have moved.
   std::vector<net::Address> founders{};
   std::optional<net::Address> join{};
+  int64_t founds_until_s = INT64_MAX;  // since 1970; after that `founders` serve only to join
+  bool shares_settings = false;
   int shards = 0;            // 0: the usual number
   std::size_t replicas = 0;  // of each shard; 0: the cluster's present number
   std::string zone{};

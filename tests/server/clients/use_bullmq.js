@@ -3,6 +3,8 @@ import { FlowProducer, Queue, QueueEvents, Worker } from "bullmq";
 import { address, crash, runSteps, waitUntil } from "./support.js";
 
 const options = { connection: address };
+// The workers may use another gateway of the same cluster.
+const connection = { ...address, port: Number(process.argv[4] ?? address.port) };
 
 // Runs body({ queue, events, work }) and closes them. work(processor, options) starts a worker.
 async function withQueue(name, body) {
@@ -10,7 +12,7 @@ async function withQueue(name, body) {
   const events = new QueueEvents(name, { ...options, lastEventId: "0" }).on("error", crash);
   const workers = [];
   const work = (processor, more) => {
-    workers.push(new Worker(name, processor, { ...options, ...more }).on("error", crash));
+    workers.push(new Worker(name, processor, { connection, ...more }).on("error", crash));
     return workers.at(-1);
   };
   await body({ queue, events, work });

@@ -25,6 +25,14 @@ async function writesInvalidate() {
   await waitUntil(async () => (await cached.hGet("hash", "field")) === "value");
 }
 
+async function ownWritesAreSeenAtOnce() {
+  for (let round = 0; round < 50; round++) {
+    assert.equal(await cached.get(`own${round}`), null);
+    await cached.set(`own${round}`, "new");
+    assert.equal(await cached.get(`own${round}`), "new");
+  }
+}
+
 async function concurrentWritesLeaveNothingStale() {
   for (let round = 1; round <= 300; round++) {
     await Promise.all([cached.get("counter"), other.incr("counter"), cached.get("counter")]);
@@ -44,6 +52,7 @@ async function expiryAndFlushInvalidate() {
 await runSteps(
   repeatedReadsStayLocal,
   writesInvalidate,
+  ownWritesAreSeenAtOnce,
   concurrentWritesLeaveNothingStale,
   expiryAndFlushInvalidate,
 );

@@ -1,0 +1,242 @@
+#include "cluster/span/shard_access.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/key_prefix.h"
+#include "base/try.h"
+#include "cluster/commit/branch_reads.h"
+#include "cluster/commit/operations.h"
+#include "commands/core/errors.h"
+#include "types/key.h"
+
+namespace ashlar::cluster {
+namespace {
+
+constexpr uint64_t kFirstBatchRows = 16;
+constexpr uint64_t kLargestBatchRows = 4096;
+constexpr std::size_t kBytesPerRecordedRead = 96;
+
+// What is left of a scan's range after its batch.
+void pass_batch(const Response& batch, Request* scan) {
+  const std::string& last = batch.rows.back().key;
+  KeyRange& range = scan->ranges[0];
+  scan->reverse ? range.to = last : range.from = last + '\0';
+}
+
+}  // namespace
+
+std::vector<int> ShardAccess::all_shards() const {
+  std::vector<int> shards;
+  for (const ShardView& shard : topology().shards) shards.push_back(shard.shape.slots.first);
+  return shards;
+}
+
+Status ShardAccess::note(const Responses& responses) {
+  for (const auto& [shard, response] : responses.of_shard) {
+    for (const StoredRow& row : response.rows) received_bytes_ += row.key.size() + row.value.size();
+  }
+  if (failure_.ok() && !responses.ok()) failure_ = describe(responses.worst);
+  return failure_;
+}
+
+Result<ByShard<Response>> ShardAccess::read(ByShard<Request> requests) {
+  ASHLAR_TRY(failure_);
+  Responses responses = send(std::move(requests));
+  ASHLAR_TRY(note(responses));
+  return std::move(responses.of_shard);
+}
+
+// --- LockedAccess ---
+
+// A value of a unique index is locked on every shard.
+ByShard<Request> LockedAccess::plan(const LockSet& locks,
+                                    const std::vector<std::string>& keys) const {
+  ByShard<Request> requests;
+  const auto ask = [&](int shard, std::optional<LockId> id) {
+    const LockSet* const held = span_.locks_on(shard);
+    if (!id) {
+      if (held == nullptr || !held->covers_shard) requests[shard].locks.covers_shard = true;
+    } else if (held == nullptr ||
+               (*id < kSlotCount ? !held->contains(*id)
+                                 : !std::ranges::binary_search(held->ids, *id))) {
+      requests[shard].locks.add(*id);
+    }
+  };
+  for (const ShardView& shard : topology().shards) {
+    const SlotRange slots = shard.shape.slots;
+    if (locks.covers_shard) ask(slots.first, std::nullopt);
+    for (auto id = std::ranges::lower_bound(locks.ids, static_cast<LockId>(slots.first));
+         !locks.covers_shard && id != locks.ids.end() && slots.contains(static_cast<int>(*id));
+         ++id)
+      ask(slots.first, *id);
+    for (auto id = std::ranges::lower_bound(locks.ids, LockId{kSlotCount}); id != locks.ids.end();
+         ++id)
+      ask(slots.first, *id);
+  }
+  for (const std::string& key : keys) {
+    if (const auto found = requests.find(shard_of(slot_of_stored(key))); found != requests.end())
+      found->second.keys.push_back(key);
+  }
+  return requests;
+}
+
+Responses LockedAccess::wait(const std::function<void(TakeResponses)>& begin) {
+  Responses responses = wait_for(span_.coordinator(), begin, wait_holding(received_bytes_));
+  if (outcome_ == Outcome::kOk) outcome_ = responses.worst.outcome;
+  return responses;
+}
+
+Status LockedAccess::lock(ByShard<Request> requests, bool in_order) {
+  ASHLAR_TRY(failure_);
+  Responses responses =
+      wait([&](TakeResponses done) { span_.lock(std::move(requests), in_order, std::move(done)); });
+  ASHLAR_TRY(note(responses));
+  if (responses.worst.has_changed) {
+    change_ = responses.worst.error.empty()
+                  ? Status::conflict("a watched key has changed")
+                  : Status::conflict(redis::read_error(responses.worst.error).message);
+  }
+  for (auto& [shard, response] : responses.of_shard) {
+    if (locked_ns_ == 0) now_ms_ = std::min(now_ms_, response.now_ms);
+    for (StoredRow& row : response.rows) {
+      std::string key = row.key;
+      known.try_emplace(std::move(key), KnownRow{std::move(row)});
+    }
+  }
+  if (locked_ns_ == 0) locked_ns_ = span_.coordinator().now_ns();
+  return {};
+}
+
+Status LockedAccess::claim(const LockSet& locks, const std::vector<std::string>& keys) {
+  ByShard<Request> requests = plan(locks, keys);
+  if (requests.empty()) return failure_;
+  wanted_.covers_shard = wanted_.covers_shard || locks.covers_shard;
+  for (const LockId id : locks.ids) wanted_.add(id);
+  return lock(std::move(requests), false);
+}
+
+bool LockedAccess::has_claimed(LockId id) const {
+  const LockSet* const held = span_.locks_on(shard_of(id));
+  return held != nullptr && held->contains(id);
+}
+
+Result<const Cut*> LockedAccess::cut_for_query(std::string_view /*prefix*/) {
+  ASHLAR_TRY(claim({.covers_shard = true}, {}));
+  if (cut_) return &*cut_;
+  Cut* const cut = &cut_.emplace();
+  ASHLAR_TRY(note(wait([&](TakeResponses done) { span_.pin(0, cut, std::move(done)); })));
+  return cut;
+}
+
+Responses LockedAccess::send(ByShard<Request> requests) {
+  return wait([&](TakeResponses done) {
+    if (span_.coordinator().now_ns() <= locked_ns_ + kLongestHoldNs)
+      return span_.call(std::move(requests), std::move(done));
+    done({Response::failure(
+              Status::too_large("a transaction across shards may hold its locks for 10 seconds")),
+          {}});
+  });
+}
+
+// It is no error of the command, so that an EXEC or a script ends.
+Status LockedAccess::describe(const Response& failed) const {
+  return Status::aborted(failed.error);
+}
+
+// --- CutAccess ---
+
+Status CutAccess::claim(const LockSet& locks, const std::vector<std::string>& /*keys*/) {
+  claimed_.covers_shard = claimed_.covers_shard || locks.covers_shard;
+  for (const LockId id : locks.ids) {
+    if (id < kSlotCount) claimed_.add(id);
+  }
+  return failure_;
+}
+
+Result<const Cut*> CutAccess::cut_for_query(std::string_view prefix) {
+  if (!records_reads_) return cut_.get();
+  claimed_.covers_shard = true;
+  for (StoredRange& range : redis::stored_ranges_of(0, prefix, end_of_prefix(prefix))) {
+    for (const int shard : all_shards()) {
+      reads_[shard].ranges.push_back({range.from, range.to});
+      read_bytes_ += kBytesPerRecordedRead + range.from.size() + range.to.size();
+    }
+  }
+  return cut_.get();
+}
+
+std::shared_ptr<KeyRange> CutAccess::track_scan(const KeyRange& bounds) {
+  if (!records_reads_) return nullptr;
+  read_bytes_ += kBytesPerRecordedRead + bounds.from.size() + bounds.to.size();
+  return scans_.emplace_back(std::make_shared<KeyRange>(bounds));
+}
+
+Responses CutAccess::send(ByShard<Request> requests) {
+  std::vector<std::pair<Target, Request>> calls;
+  for (auto& [shard, request] : requests) {
+    const Coordinator::Lease& snapshot = *cut_->snapshots.at(shard);
+    request.snapshot = snapshot.token;
+    calls.emplace_back(snapshot.target, request);
+  }
+  Responses responses = wait_for(
+      coordinator_,
+      [&](TakeResponses done) { call_shards(coordinator_, std::move(calls), std::move(done)); },
+      wait_holding(received_bytes_));
+  for (auto& [shard, request] : requests) {
+    if (records_reads_ && responses.ok())
+      record(shard, std::move(request), responses.of_shard.at(shard));
+  }
+  return responses;
+}
+
+void CutAccess::record(int shard, Request request, const Response& response) {
+  if (request.verb == Verb::kGet) {
+    for (const std::string& key : request.keys) {
+      if (reads_[shard].keys.insert(key).second) read_bytes_ += kBytesPerRecordedRead + key.size();
+    }
+  } else if (request.verb == Verb::kScan &&
+             (!request.keys.empty() || is_collection_record(request.ranges[0].from))) {
+    // The cursors of other scans use track_scan().
+    KeyRange seen = request.ranges[0];
+    if (response.has_more) {
+      pass_batch(response, &request);
+      request.reverse ? seen.from = request.ranges[0].to : seen.to = request.ranges[0].from;
+    }
+    read_bytes_ += kBytesPerRecordedRead + seen.from.size() + seen.to.size();
+    reads_[shard].ranges.push_back(std::move(seen));
+  }
+}
+
+Status CutAccess::describe(const Response& failed) const {
+  return failed.outcome == Outcome::kFailed ? redis::error_status(redis::read_error(failed.error))
+                                            : snapshot_is_lost();
+}
+
+// --- Scans ---
+
+RowMerger<ScanBatch> scan_shards(ShardAccess* access, ByShard<Request> requests) {
+  RowMerger<ScanBatch> rows(
+      [access](std::vector<ScanBatch> batches) -> Result<std::vector<ScanBatch>> {
+        std::erase_if(batches, [](const ScanBatch& each) { return !each.response.has_more; });
+        if (batches.empty()) return batches;
+        ByShard<Request> scans;
+        for (const ScanBatch& batch : batches) scans[batch.shard] = batch.rest;
+        ASHLAR_TRY_ASSIGN(ByShard<Response> responses, access->read(std::move(scans)));
+        for (ScanBatch& batch : batches) {
+          Response& response = batch.response = std::move(responses[batch.shard]);
+          response.has_more = response.has_more && !response.rows.empty();
+          if (response.has_more) pass_batch(response, &batch.rest);
+          batch.rest.limit = std::min(kLargestBatchRows, 4 * batch.rest.limit);
+          batch.next = 0;
+        }
+        return batches;
+      });
+  for (auto& [shard, request] : requests) {
+    request.limit = std::min(request.limit, kFirstBatchRows);
+    rows.batches.push_back({shard, std::move(request)});
+  }
+  return rows;
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,113 @@
+#include "cluster/span/span_transaction.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/head_mark.h"
+#include "base/mutants.h"
+#include "base/try.h"
+#include "cluster/commit/operations.h"
+#include "cluster/span/unique_values.h"
+#include "txn/read_set.h"
+
+namespace ashlar::cluster {
+
+GatewayTransaction::GatewayTransaction(Parts parts, const redis::OpenTransaction& options,
+                                       std::shared_ptr<const Cut> cut)
+    : parts_(std::move(parts)),
+      is_serializable_(options.is_serializable),
+      is_read_only_(options.is_read_only),
+      has_immediate_uniqueness_(options.has_immediate_uniqueness),
+      begun_ns_(parts_.coordinator.now_ns()),
+      access_(std::move(cut), &parts_.coordinator, is_serializable_ && !is_read_only_),
+      backend_(std::make_shared<SpanBackend>(&access_, 0, parts_.memory_limit)) {}
+
+bool GatewayTransaction::is_too_old() const {
+  return parts_.age_limit_ms != 0 &&
+         (parts_.coordinator.now_ns() - begun_ns_) / 1'000'000 >= parts_.age_limit_ms;
+}
+
+Status GatewayTransaction::check_writes(std::size_t count_before) {
+  if (access_.memory_bytes() > parts_.memory_limit)
+    return Status::too_large("the transaction has read too many keys for half of client-memory");
+  if (backend_->write_count() == count_before) return {};
+  if (is_read_only_) return Status::invalid_argument("the transaction is read-only");
+  if (!has_immediate_uniqueness_ || !access_.has_unique_indexes()) return {};
+  ByShard<std::string> operations = backend_->operations();
+  return check_unique_values(access_, backend_->writes(), false, &operations);
+}
+
+void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>* requests) const {
+  if (locked.all_shards() != access_.all_shards()) return;  // check_cut() fails
+  const auto check_on = [&](int shard) -> Request& {
+    Request& request = (*requests)[shard];
+    request.snapshot = access_.cut().snapshots.at(shard)->token;
+    return request;
+  };
+  for (const auto& [shard, reads] : access_.reads()) {
+    check_on(shard).keys.assign(reads.keys.begin(), reads.keys.end());
+    check_on(shard).ranges = reads.ranges;
+  }
+  for (const auto& scan : access_.scans()) {
+    for (const int shard : access_.all_shards()) check_on(shard).ranges.push_back(*scan);
+  }
+  if (is_serializable_) return;
+  backend_->for_each_operation([&](int shard, const WriteSet::Write& write) {
+    if (write.kind != EntryKind::kDeleteRange)
+      return check_on(shard).keys.push_back(std::string(write.key));
+    check_on(shard).ranges.push_back({std::string(write.key), std::string(write.value)});
+  });
+}
+
+// Ranges and queries do not record deadlines, which check_cut() needs for the keys written there.
+Status GatewayTransaction::fetch_scanned_deadlines() {
+  KeyRanges scanned;
+  for (const auto& scan : access_.scans()) scanned.add(scan->from, scan->to);
+  for (const auto& [shard, reads] : access_.reads()) {
+    for (const KeyRange& range : reads.ranges) scanned.add(range.from, range.to);
+  }
+  if (scanned.empty()) return {};
+  std::vector<std::string> keys;
+  for (const std::string_view key : backend_->writes().keys_alive_at(access_.now_ms())) {
+    if (redis::key_of_stored(key) && scanned.around(key)) keys.emplace_back(key);
+  }
+  return backend_->prefetch(keys, false);
+}
+
+// [TXN-5]
+Status GatewayTransaction::check_cut(const LockedAccess& locked) const {
+  if (locked.all_shards() != access_.all_shards())
+    return Status::conflict("a shard was split; run the transaction again");
+  if (!ASHLAR_MUTANT("cut-reads-not-checked")) ASHLAR_TRY(locked.change());
+  for (const std::string_view key : backend_->writes().keys_alive_at(locked.now_ms())) {
+    const auto read = access_.known.find(key);
+    if (read != access_.known.end() && read->second.exists &&
+        has_expired(read->second.expiry, locked.now_ms())) {
+      return expiry_conflict(key);
+    }
+  }
+  return {};
+}
+
+// Reads alone are those of the cut.
+Status GatewayTransaction::commit() {
+  ASHLAR_TRY(access_.failure());
+  if (!has_writes()) return {};
+  ASHLAR_TRY(fetch_scanned_deadlines());
+  SpanJob job{.locks = access_.claimed()};
+  job.anchor = job.locks.ids.empty() ? 0 : static_cast<int>(job.locks.ids.front());
+  job.add_checks = std::bind_front(&GatewayTransaction::add_checks, this);
+  job.body = [this](const LockedAccess& locked, SpanWork* work) {
+    *work = {"+OK\r\n", 0, backend_};
+    return check_cut(locked);
+  };
+  if (parts_.new_observer) job.observer = parts_.new_observer();
+  WriteId id = parts_.lanes.take();
+  Status status =
+      run_span_job(&job, &id, Patience(&parts_.coordinator, parts_.is_stopping)).status();
+  if (!redis::is_uncertain(status)) parts_.lanes.give_back(id);
+  if (status.is(StatusCode::kConflict)) ++parts_.coordinator.counters.conflicts;
+  return status;
+}
+
+}  // namespace ashlar::cluster
