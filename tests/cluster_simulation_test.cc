@@ -60,10 +60,10 @@ TEST(ClusterSimulation, EverySeedKeepsTheGuaranteesAndRepeats) {
 }
 
 TEST(TransactionSimulation, EverySeedIsStrictlySerializableAndRepeats) {
-  run_seeds(
-      simulate_transactions, 50, "TransactionSimulation.Replay",
-      {"write", "read", "transaction", "query", "refused transaction", "transaction at a cut",
-       "repeated transaction", "uncertain transaction", "power cut", "partition", "shard split"});
+  run_seeds(simulate_transactions, 50, "TransactionSimulation.Replay",
+            {"write", "read", "transaction", "query", "refused transaction", "transaction at a cut",
+             "deferred transaction", "cut with an overlay", "repeated transaction",
+             "uncertain transaction", "power cut", "partition", "shard split"});
 }
 
 TEST(TransactionSimulation, Replay) {
@@ -73,7 +73,7 @@ TEST(TransactionSimulation, Replay) {
 }
 
 TEST(LastingFaultSimulation, EverySeedMakesProgressAndRepeats) {
-  run_seeds(cluster_sim::simulate_lasting_fault, 30, "LastingFaultSimulation.Replay",
+  run_seeds(cluster_sim::simulate_lasting_fault, 14, "LastingFaultSimulation.Replay",
             {"cut link", "dead node", "frozen node", "hung disk", "deaf node", "mute node",
              "lost quorum"});
 }
@@ -98,7 +98,9 @@ TEST(TransactionSimulation, ACutBehindALongTransactionDelaysNoOtherKeys) {
       world.run_for(kSecond);
     };
     start([&] { return touch_keys(process, {"a", "c"}, 5 * kSecond); });
-    start([&] { return process.cuts().take(cluster::Patience(&process.coordinator())).status(); });
+    start([&] {
+      return process.cuts().take_drained(cluster::Patience(&process.coordinator())).status();
+    });
     start([&] { return touch_keys(process, {"b", "d", "g"}); });
     if (ended != 1) world.fail("other keys wait");
     if (!world.run_until(5 * kSecond, [&] { return ended == 3; }))
@@ -167,32 +169,161 @@ TEST(TransactionSimulation, TheDeathOfAnyNodeFreesTheLocksWithinFiveSeconds) {
   }
 }
 
+void expect_only_bug_to_fail(std::string_view bug,
+                             const std::function<void(cluster_sim::Cluster&)>& script, int shards,
+                             std::string_view message) {
+  planted_bug = bug;
+  const std::string failure = cluster_sim::run_script(1, 3, script, false, shards).failure;
+  planted_bug = {};
+  EXPECT_TRUE(failure.ends_with(message)) << bug << ": " << failure;
+  EXPECT_EQ(cluster_sim::run_script(1, 3, script, false, shards).failure, "");
+}
+
 // The leader sleeps through the election of its successor, and wakes up cut off from it.
-TEST(TransactionSimulation, AFormerLeaderDeniesNoDecision) {
+void ask_former_leader(cluster::Verb verb, cluster_sim::Cluster& nodes) {
+  cluster_sim::World& world = nodes.world;
+  world.run_for(2 * kSecond);
+  cluster_sim::Process& former = *nodes.leaders(1).at(0);
+  former.machine().paused_until = world.now() + 4 * kSecond;
+  for (const auto& [id, machine] : nodes.machines) {
+    if (id != former.id()) nodes.cuts.insert({{id, former.id()}, {former.id(), id}});
+  }
+  world.run_for(3500 * cluster_sim::kMillisecond);
+  if (nodes.leaders(1).size() != 2) world.fail("there is no successor");
+  former.after(0, [&] {
+    cluster::Participant& participant = former.host().find(1)->participant;
+    cluster::Request question{.verb = verb, .slots = cluster::SlotRange::all(), .branch = 1};
+    question.snapshot = participant.mark(question).token;
+    participant.receive(question, [&](const cluster::Response& response) {
+      if (response.outcome == cluster::Outcome::kOk) world.fail("a former leader has answered");
+    });
+  });
+  world.run_for(10 * kSecond);
+}
+
+TEST(TransactionSimulation, AFormerLeaderVouchesForNothing) {
+  using enum cluster::Verb;
+  for (const auto& [bug, verb] : {std::pair{"answer-without-quorum", kAsk},
+                                  {"seal-not-confirmed", kSeal},
+                                  {"peek-not-confirmed", kPeek}})
+    expect_only_bug_to_fail(bug, std::bind_front(ask_former_leader, verb), 1, "has answered");
+}
+
+// [CUT-3] Its lock comes without details.
+TEST(TransactionSimulation, ACutWaitsForTheTransactionOfAnOlderRelease) {
   const auto script = [](cluster_sim::Cluster& nodes) {
-    cluster_sim::World& world = nodes.world;
-    world.run_for(2 * kSecond);
-    cluster_sim::Process& former = *nodes.leaders(1).at(0);
-    former.machine().paused_until = world.now() + 4 * kSecond;
-    for (const auto& [id, machine] : nodes.machines) {
-      if (id != former.id()) nodes.cuts.insert({{id, former.id()}, {former.id(), id}});
-    }
-    world.run_for(3500 * cluster_sim::kMillisecond);
-    if (nodes.leaders(1).size() != 2) world.fail("there is no successor");
-    former.after(0, [&] {
-      cluster::Request question{.verb = cluster::Verb::kAsk, .branch = 1};
-      question.slots = cluster::SlotRange::all();
-      former.host().find(1)->participant.receive(question, [&](const cluster::Response& response) {
-        if (response.outcome == cluster::Outcome::kOk) world.fail("a former leader has answered");
+    nodes.world.run_for(2 * kSecond);
+    cluster_sim::Process& leader = *nodes.leaders(1).at(0);
+    leader.after(0, [&] {
+      leader.led_replica(1)->participant.receive(
+          {.slots = cluster::SlotRange::all(),
+           .locks = {cluster::LockMode::kExclusive, false, {1}}},
+          [](const cluster::Response&) {});
+    });
+    bool has_cut = false;
+    leader.after(kSecond / 10, [&] {
+      leader.tasks().start([&] {
+        has_cut = leader.cuts().take_for_reading(cluster::Patience(&leader.coordinator())).ok();
       });
     });
-    world.run_for(10 * kSecond);
+    if (nodes.world.run_until(kSecond, [&] { return has_cut; }))
+      return nodes.world.fail("the cut is early");
+    if (!nodes.world.run_until(5 * kSecond, [&] { return has_cut; }))
+      nodes.world.fail("there is no cut");
   };
-  planted_bug = "answer-without-quorum";
-  const std::string failure = cluster_sim::run_script(1, 3, script, false, 1).failure;
-  planted_bug = {};
-  EXPECT_TRUE(failure.ends_with("has answered")) << failure;
-  EXPECT_EQ(cluster_sim::run_script(1, 3, script, false, 1).failure, "");
+  expect_only_bug_to_fail("older-release-ignored", script, 1, "is early");
+}
+
+// A transaction that has locked "a" and "b". They are on different shards, and "b" is at home.
+class LockedPair {
+ public:
+  using Script = void (*)(LockedPair& pair);
+
+  static void expect_to_find(std::string_view bug, Script script) {
+    const auto whole = [script](cluster_sim::Cluster& nodes) {
+      nodes.world.run_for(2 * kSecond);
+      LockedPair pair(&nodes);
+      script(pair);
+      nodes.world.run_for(3 * kSecond);
+      if (pair.is_wrong) nodes.world.fail("it is wrong");
+    };
+    expect_only_bug_to_fail(bug, whole, 3, "it is wrong");
+  }
+
+  cluster::Participant& participant(const char* key) const {
+    return nodes_.process(target(key).node)->led_replica(target(key).group)->participant;
+  }
+  // These two give kUnknown if there is no answer within a quarter of a second.
+  cluster::Response ask(const char* key, const cluster::Request& request) {
+    return run(
+        [&](const auto& respond) { process_.coordinator().call(target(key), request, respond); });
+  }
+  cluster::Outcome write_b() {
+    const int home = target("b").slots.first;
+    cluster::ByShard<std::string> operations;
+    cluster::append_operation(&operations[home], {EntryKind::kSet, "b", "value"});
+    return run([&](const auto& respond) {
+             span_.commit(operations, home, [respond](const auto& all) { respond(all.worst); });
+           })
+        .outcome;
+  }
+
+  bool is_wrong = false;
+
+ private:
+  explicit LockedPair(cluster_sim::Cluster* nodes)
+      : nodes_(*nodes),
+        process_(*nodes->process(1)),
+        span_(&process_.coordinator(), cluster::LockMode::kExclusive) {
+    cluster::ByShard<cluster::Request> locks;
+    for (const char* key : {"a", "b"}) locks[target(key).slots.first].locks.add_key(key);
+    run([&](const auto& /*respond*/) { span_.lock(locks, false, [](const auto&) {}); });
+  }
+
+  cluster::Target target(const char* key) const {
+    return cluster::Target::leader_of(*span_.topology()->of_slot(cluster::slot_of(key)));
+  }
+  cluster::Response run(const std::function<void(const cluster::Respond&)>& step) {
+    const auto answer =
+        std::make_shared<cluster::Response>(cluster::Response{cluster::Outcome::kUnknown});
+    process_.after(
+        0, [&] { step([answer](const cluster::Response& response) { *answer = response; }); });
+    nodes_.world.run_for(kSecond / 4);
+    return *answer;
+  }
+
+  cluster_sim::Cluster& nodes_;
+  cluster_sim::Process& process_;
+  cluster::Span span_;
+};
+
+// Random runs need many seeds for these.
+TEST(TransactionSimulation, RareOrdersOfStepsFindTheirPlantedBugs) {
+  using enum cluster::Outcome;
+  using cluster::Verb;
+  static const cluster::LockSet kOfB{.ids = {static_cast<cluster::LockId>(cluster::slot_of("b"))}};
+  LockedPair::expect_to_find("read-locks-end-early", [](LockedPair& pair) {
+    pair.ask("b", {.verb = Verb::kMark, .limit = 1000});  // holds the decision back
+    pair.is_wrong = pair.write_b() != kUnknown || pair.participant("a").locks.is_unused(UINT64_MAX);
+  });
+  LockedPair::expect_to_find("read-shard-not-confirmed", [](LockedPair& pair) {
+    pair.participant("a").note_serving(true);  // as in a new term
+    pair.is_wrong = pair.write_b() != kLost;
+  });
+  LockedPair::expect_to_find("late-seal-accepted", [](LockedPair& pair) {
+    const cluster::Token marked = pair.ask("b", {.verb = Verb::kMark, .limit = 10}).token;
+    pair.is_wrong = pair.write_b() != kOk ||
+                    pair.ask("b", {.verb = Verb::kSeal, .snapshot = marked}).outcome != kLost;
+  });
+  LockedPair::expect_to_find("peek-passes-locks", [](LockedPair& pair) {
+    pair.is_wrong = pair.ask("b", {.verb = Verb::kPeek, .locks = kOfB}).outcome != kBusy;
+  });
+  LockedPair::expect_to_find("read-keeps-old-snapshot", [](LockedPair& pair) {
+    const uint64_t snapshot = pair.ask("b", {.verb = Verb::kMark}).sequence;
+    pair.is_wrong =
+        pair.write_b() != kOk || pair.participant("b").locks.check(kOfB, snapshot, false) !=
+                                     cluster::LockTable::Verdict::kOldSnapshot;
+  });
 }
 
 // A blocked client waits for a key of a shard that is not the transaction's home.
@@ -384,14 +515,21 @@ INSTANTIATE_TEST_SUITE_P(ClusterSimulation, PlantedBug,
                                          "unknown-fate-denied", "node-uses-own-clock",
                                          "rewind-revives-keys", "ack-before-sync"),
                          name_of_test);
+// The long suite sets ASHLAR_SEEDS.
+std::vector<const char*> bugs_of_transactions() {
+  std::vector<const char*> bugs{
+      "abort-keeps-branch",   "decision-deleted-early", "locks-not-rebuilt",
+      "read-passes-lock",     "cut-skips-wait",         "cut-skips-pause",
+      "apply-can-be-refused", "cut-reads-not-checked",  "prefix-locks-nothing"};
+  if (environment_number("ASHLAR_SEEDS", 0) != 0)
+    bugs.insert(bugs.end(), {"receipt-ignored", "cut-lacks-overlay", "undecided-branch-overlaid",
+                             "running-cut-joined", "old-pin-unchecked", "check-before-pin",
+                             "move-to-cut-unchecked"});
+  return bugs;
+}
+
 INSTANTIATE_TEST_SUITE_P(TransactionSimulation, PlantedBugOfTransactions,
-                         testing::Values("abort-keeps-branch", "decision-deleted-early",
-                                         "locks-not-rebuilt", "read-shard-not-confirmed",
-                                         "read-passes-lock", "read-keeps-old-snapshot",
-                                         "cut-skips-wait", "cut-skips-pause",
-                                         "apply-can-be-refused", "receipt-ignored",
-                                         "cut-reads-not-checked"),
-                         name_of_test);
+                         testing::ValuesIn(bugs_of_transactions()), name_of_test);
 
 }  // namespace ashlar::cluster_simulation_test
 

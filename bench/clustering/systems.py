@@ -168,7 +168,7 @@ class Etcd(System):
             "name": node.port, "data-dir": node.folder,
             "listen-client-urls": f"http://{node.address}",
             "advertise-client-urls": f"http://{node.address}",
-            "listen-peer-urls": f"http://{node.peer_address}",
+            "listen-peer-urls": f"http://{HOST}:{node.peer_port}",
             "initial-advertise-peer-urls": f"http://{node.peer_address}",
             "initial-cluster": ",".join(f"{each.port}=http://{each.peer_address}"
                                         for each in self.nodes)})

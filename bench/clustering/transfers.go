@@ -79,7 +79,8 @@ func (e etcdBank) transfer(source, target string) bool {
 		clientv3.OpPut(target, plus(old[1], 1))).Succeeded
 }
 
-// The way is "watch", "script" or "begin". A script takes one round trip, and the others two.
+// The way is "script" (one round trip), "watch" or "begin" (two), or "transact", which sends what
+// the library does, one command at a time.
 type gatewayBank struct {
 	way        string
 	connection net.Conn
@@ -149,10 +150,22 @@ func (g gatewayBank) transfer(source, target string) bool {
 	case "watch":
 		old := g.pipeline(command("WATCH", source, target), read)
 		return g.pipeline("MULTI", write(old), "EXEC") != nil
+	case "transact":
+		return g.transact(source, target)
 	case "begin":
 		return g.pipeline(write(g.pipeline("ASH.BEGIN", read)), "ASH.COMMIT") != nil
 	}
 	return g.pipeline(command("EVAL", transferScript, "2", source, target)) != nil
+}
+
+func (g gatewayBank) transact(source, target string) bool {
+	g.pipeline(command("ASH.BEGIN", "DEFERRED"))
+	old := append(g.pipeline(command("GET", source)), g.pipeline(command("GET", target))...)
+	if len(old) == 2 {
+		g.pipeline(command("SET", source, plus(old[0], -1)))
+		g.pipeline(command("SET", target, plus(old[1], 1)))
+	}
+	return g.pipeline("ASH.COMMIT") != nil
 }
 
 func connectBank(system, way, address string) bank {

@@ -1,6 +1,7 @@
 """A small RESP2 client for checking answers."""
 import socket
 import ssl
+from collections.abc import Sequence
 from typing import TypeAlias
 
 Answer: TypeAlias = "bytes | int | None | list[Answer]"
@@ -25,24 +26,45 @@ def connect(port: int, tls: ssl.SSLContext | None = None) -> socket.socket:
     return tls.wrap_socket(connection, server_hostname="127.0.0.1") if tls else connection
 
 
+class Connection:
+    """connection("GET", "k") returns the answer. As a context manager, it closes."""
+
+    def __init__(self, port: int, tls: ssl.SSLContext | None = None) -> None:
+        self.socket = connect(port, tls)
+        self.file = self.socket.makefile("rb")
+
+    def __enter__(self) -> "Connection":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.file.close()
+        self.socket.close()
+
+    def __call__(self, *arguments: bytes | str | int) -> Answer:
+        return self.pipeline([arguments])[0]
+
+    def pipeline(self, commands: Sequence[Sequence[bytes | str | int]]) -> list[Answer]:
+        self.socket.sendall(b"".join(encode(*command) for command in commands))
+        return [self._read() for _ in commands]
+
+    def _read(self) -> Answer:
+        line = self.file.readline()
+        kind, text = line[:1], line[1:-2]
+        if not line:
+            raise ConnectionError("the server closed the connection")
+        if kind == b"-":
+            raise ErrorReply(text.decode(errors="replace"))
+        if kind == b"+":
+            return text
+        if kind == b":":
+            return int(text)
+        if int(text) < 0:
+            return None
+        return self.file.read(int(text) + 2)[:-2] if kind == b"$" else [
+            self._read() for _ in range(int(text))]
+
+
 def ask(port: int, *arguments: bytes | str | int, tls: ssl.SSLContext | None = None) -> Answer:
     """Sends one command over a new connection."""
-    with connect(port, tls) as connection, connection.makefile("rb") as file:
-        def read() -> Answer:
-            line = file.readline()
-            kind, text = line[:1], line[1:-2]
-            if not line:
-                raise ConnectionError("the server closed the connection")
-            if kind == b"-":
-                raise ErrorReply(text.decode(errors="replace"))
-            if kind == b"+":
-                return text
-            if kind == b":":
-                return int(text)
-            if int(text) < 0:
-                return None
-            return file.read(int(text) + 2)[:-2] if kind == b"$" else [
-                read() for _ in range(int(text))]
-
-        connection.sendall(encode(*arguments))
-        return read()
+    with Connection(port, tls) as connection:
+        return connection(*arguments)

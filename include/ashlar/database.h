@@ -211,7 +211,9 @@ class Database {
 
   // The steps of transact(), for a body that cannot be a blocking function. After `conflicts`
   // failed attempts in a row, wait for pause_after(), and begin the next with begin_after(). From
-  // the fifth conflict on, other writes may wait until that transaction ends, for up to 512 ms.
+  // the fifth conflict on, other writes may wait until that transaction ends, for up to 512 ms. On
+  // a gateway, reads of the first two attempts may fail with kConflict. -1 makes it a plain
+  // begin().
   static std::chrono::microseconds pause_after(int conflicts);
   Transaction begin_after(int conflicts, const TransactionOptions& options = {});
 

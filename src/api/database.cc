@@ -472,7 +472,7 @@ Status Database::expire(std::string_view key, std::chrono::system_clock::time_po
 
 Transaction Database::begin(const TransactionOptions& options) {
   if (engine_ == nullptr) [[unlikely]]
-    return parts_->delegate->begin(options, 0);
+    return parts_->delegate->begin(options, -1);
   return parts_->bypass_check.begin(*engine_, options, parts_->indexes.get());
 }
 
@@ -482,8 +482,8 @@ std::chrono::microseconds Database::pause_after(int conflicts) {
 
 Transaction Database::begin_after(int conflicts, const TransactionOptions& options) {
   const std::chrono::milliseconds turn = turn_after(conflicts);
+  if (engine_ == nullptr && !options.read_only) return parts_->delegate->begin(options, conflicts);
   if (turn.count() == 0 || options.read_only) return begin(options);
-  if (engine_ == nullptr) return parts_->delegate->begin(options, conflicts);
   if (!engine_->is_inherited()) engine_->go_first(turn);
   Transaction transaction = begin(options);
   DatabaseInternals::state(transaction)->adopt_turn();
@@ -494,7 +494,7 @@ Status Database::begin_transaction(const TransactionOptions& options) {
   ASHLAR_TRY(require_unbound());
   ASHLAR_TRY_ASSIGN(Transaction begun, engine_ != nullptr
                                            ? Result<Transaction>(begin(options))
-                                           : parts_->delegate->try_begin(options, 0));
+                                           : parts_->delegate->try_begin(options, -1));
   parts_->thread_transactions().bind(std::move(begun), options);
   return {};
 }

@@ -125,7 +125,7 @@ Result<Transaction> ConnectedDatabase::try_begin(const TransactionOptions& optio
   if (!is_read_only_) return process().endpoint->begin(options, conflicts);
   TransactionOptions reading = options;
   reading.read_only = true;
-  return process().endpoint->begin(reading, 0);
+  return process().endpoint->begin(reading, -1);
 }
 
 Transaction ConnectedDatabase::begin(const TransactionOptions& options, int conflicts) {

@@ -190,7 +190,7 @@ Result<Transaction> Guest::begin(const TransactionOptions& options, int conflict
   sent.durability = options.durability.value_or(durability_);
   auto transaction =
       std::make_shared<GuestTransaction>(link_, slots_, remote::code_of_loss(options));
-  ASHLAR_TRY(transaction->begin(sent, conflicts));
+  ASHLAR_TRY(transaction->begin(sent, std::max(conflicts, 0)));
   return remote::make_transaction(std::move(transaction), options);
 }
 

@@ -23,6 +23,10 @@ bool is_refused(const ReadProbe& probe, std::size_t item) {
 }  // namespace
 
 std::size_t prefetch_items(std::size_t first, std::size_t end, const ReadProbe& probe) {
+  if (RemoteReads::is_active()) {
+    for (end = std::min(end, first + kProbesOnWorker); first < end; ++first) probe(first);
+    return end;
+  }
   ReadBuffer* const buffer = ReadBuffer::current();
   if (buffer == nullptr || first >= end) return end;
   const bool may_wait = !NoWaitScope::is_active();

@@ -19,6 +19,21 @@ using ReadProbe = std::function<void(std::size_t item)>;
 // out. Does nothing on a thread without a buffer.
 std::size_t prefetch_items(std::size_t first, std::size_t end, const ReadProbe& probe);
 
+// While it lives, the thread's data is on other nodes. A probe then only announces its keys, which
+// the next miss fetches along with its own.
+class RemoteReads {
+ public:
+  RemoteReads() { is_active_ = true; }
+  ~RemoteReads() { is_active_ = false; }
+  RemoteReads(const RemoteReads&) = delete;
+  RemoteReads& operator=(const RemoteReads&) = delete;
+
+  static bool is_active() { return is_active_; }
+
+ private:
+  static inline constinit thread_local bool is_active_ = false;
+};
+
 // For a loop over `count` items: once one of them has missed, the following ones are prefetched.
 // Until then it costs one comparison for each item.
 //

@@ -63,6 +63,8 @@ class ReadBuffer {
   static ReadBuffer* current() { return current_; }
   // How many reads of the calling thread were refused or have waited, while it had a buffer.
   static uint64_t thread_misses() { return thread_misses_; }
+  // A read from another node counts too; see RemoteReads.
+  static void note_remote_miss() { ++thread_misses_; }
   // Whether the thread's buffer has had such a read since it was cleared.
   static bool is_cold() { return current_ != nullptr && current_->has_missed_; }
 

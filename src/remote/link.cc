@@ -166,7 +166,8 @@ Status Link::check_writable() const {
 }
 
 Status Link::status_of(const Reply& reply) const {
-  if (transaction_ && client::is_worth_retrying(reply)) return shard_has_moved();
+  // A gateway has waited for the new leader itself.
+  if (transaction_ && !is_gateway_ && client::is_worth_retrying(reply)) return shard_has_moved();
   if (is_gateway_ && transaction_ && transaction_->options.read_only &&
       client::error_kind(reply) == client::ErrorKind::kTransactionAborted)
     return {code_of_lost(*transaction_),
@@ -312,6 +313,8 @@ Result<std::vector<Reply>> Link::run_in(OpenTransaction& open, std::span<const R
   }
   if (replies.ok() && leave_replica(*replies))
     return lose(open, StatusCode::kConflict, "the primary has changed");
+  if (replies.ok() && leave_gateway({}, *replies))
+    return lose(open, StatusCode::kConflict, "the gateway is cut off");
   if (replies.ok()) {
     const std::string& command = requests.front().words.front();
     open.has_key = open.has_key || (command != "ASH.SAVEPOINT" && command != "ASH.ROLLBACK");
@@ -350,7 +353,7 @@ Result<Reply> Link::send_begin(const Words& words) {
   }
 }
 
-Status Link::begin(const TransactionOptions& options, uint64_t* sequence) {
+Status Link::begin(const TransactionOptions& options, Reads reads, uint64_t* sequence) {
   Words words = {"ASH.BEGIN"};
   if (options.isolation == Isolation::kSnapshot) words.emplace_back("SNAPSHOT");
   if (options.immediate_uniqueness) words.emplace_back("IMMEDIATE");
@@ -358,8 +361,15 @@ Status Link::begin(const TransactionOptions& options, uint64_t* sequence) {
   if (!turn_id_.empty()) words.insert(words.end(), {"TURN", turn_id_});
   if (options.read_only && (takes_snapshots() || is_gateway_)) words.emplace_back("READONLY");
   if (sequence != nullptr) words.emplace_back("SEQUENCE");
+  const bool has_choice = is_gateway_ && reads != Reads::kWithFeed;
+  if (has_choice) words.emplace_back(reads == Reads::kDeferred ? "DEFERRED" : "NOFEED");
   Result<Reply> reply = send_begin(words);
-  // A server of release 0.2.0 lacks the last three options.
+  // A gateway of release 0.3.0 has neither.
+  if (has_choice && reply.ok() && is_untagged(status_of(*reply))) {
+    words.pop_back();
+    reply = send_begin(words);
+  }
+  // A server of release 0.2.0 also lacks the last three options.
   if (reply.ok() && words.size() > required && is_untagged(status_of(*reply))) {
     words.resize(required);
     reply = send_begin(words);
@@ -388,7 +398,9 @@ Status Link::begin_after(int conflicts, const TransactionOptions& options) {
     turn_id_ = std::to_string(1 + real_env()->random() % INT64_MAX);
     if (!request_turn(turn)) turn_id_.clear();
   }
-  Status status = begin(options);
+  // The reads of a deferred transaction can conflict, so it might never get to its end.
+  Status status =
+      begin(options, conflicts == 0 || conflicts == 1 ? Reads::kDeferred : Reads::kAtCut);
   if (!status.ok()) end_turn();
   return status;
 }
@@ -414,6 +426,9 @@ Status Link::send_commit() {
   if (!reply.ok() || client::error_kind(*reply) != client::ErrorKind::kConflict) pinned_.reset();
   if (reply.ok() && leave_replica({&*reply, 1}))
     return Status::conflict("the primary has changed; run the transaction again");
+  // Without reads, this was its first request that needed the cluster.
+  if (reply.ok() && client::error_kind(*reply) == client::ErrorKind::kClusterDown)
+    leave_gateway({}, {&*reply, 1});
   if (reply.ok()) return client::is_worth_retrying(*reply) ? shard_has_moved() : status_of(*reply);
   const std::string cause(reply.status().message());
   if (!ended.has_written) return {code_of_lost(ended), cause};

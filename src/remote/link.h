@@ -36,6 +36,8 @@ Request long_write(Words words);
 class Link {
  public:
   enum class Scope : unsigned char { kTransaction, kOutside };
+  // What a gateway has to provide: ASH.BEGIN without an option, with NOFEED, or with DEFERRED.
+  enum class Reads : unsigned char { kWithFeed, kAtCut, kDeferred };
 
   // kUnsupported if the server is not ashlar-server.
   static Result<std::unique_ptr<Link>> open(Settings settings);
@@ -69,7 +71,7 @@ class Link {
 
   // As in Database. In a cluster a transaction lives on the node of its first key.
   // *sequence gets that of its snapshot, or 0 from a server of release 0.2.0.
-  Status begin(const TransactionOptions& options, uint64_t* sequence = nullptr);
+  Status begin(const TransactionOptions& options, Reads reads, uint64_t* sequence = nullptr);
   Status begin_after(int conflicts, const TransactionOptions& options);
   Status commit();
   Status rollback();

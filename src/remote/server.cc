@@ -113,8 +113,15 @@ Result<Answer> Server::run(const Call& call) {
 
 rpc::Scan Server::scan(const Call& call) {
   ASHLAR_TRY_ASSIGN(auto link, lease());
+  // A prefix with a hash tag needs only its shard.
+  if (link->takes_snapshots() && link->is_gateway() &&
+      call.key.find('}') != std::string_view::npos) {
+    ASHLAR_TRY(link->begin(snapshot_options(), Link::Reads::kDeferred));
+    rpc::Scan rows = std::make_shared<ServerTransaction>(link)->scan(call);
+    if (!rows.status().is(StatusCode::kConflict)) return rows;
+  }
   if (link->takes_snapshots()) {
-    ASHLAR_TRY(link->begin(snapshot_options()));
+    ASHLAR_TRY(link->begin(snapshot_options(), Link::Reads::kAtCut));
     return std::make_shared<ServerTransaction>(std::move(link))->scan(call);
   }
   link.reset();
@@ -137,7 +144,7 @@ Result<Snapshot> Server::snapshot() {
   ASHLAR_TRY_ASSIGN(auto link, lease());
   if (link->is_cluster()) return Status::unsupported("a cluster has no snapshot of all its shards");
   uint64_t sequence = 0;
-  ASHLAR_TRY(link->begin(snapshot_options(), &sequence));
+  ASHLAR_TRY(link->begin(snapshot_options(), Link::Reads::kWithFeed, &sequence));
   return make_snapshot(std::make_shared<ServerTransaction>(std::move(link)), sequence);
 }
 

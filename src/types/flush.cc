@@ -24,8 +24,10 @@ Status erase_one_by_one(Store& store, const std::vector<std::string>& keys) {
 Status flush_range(Store& store, const StoredRange& range) {
   std::vector<std::string> keys;
   std::size_t bytes = 0;
+  // The keys of other slots go too, or they might lose their records.
+  const CursorBounds bounds{.from = range.from, .to = range.to, .keys_only = true, .heads = true};
   const auto cursor =
-      store.new_cursor({.from = range.from, .to = range.to, .keys_only = true, .heads = true});
+      store.is_local() ? store.transaction().new_cursor(bounds) : store.new_cursor(bounds);
   for (; cursor->valid(); cursor->next()) {
     bytes += cursor->entry().key.size();
     if (keys.size() == kMaximumFlushedKeys || bytes > kMaximumFlushedKeyBytes) {

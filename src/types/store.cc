@@ -253,14 +253,22 @@ EntryRange Store::range(std::string from, std::string to, bool reverse, std::siz
 }
 
 std::unique_ptr<Cursor> Store::new_cursor(CursorBounds bounds) {
-  if (is_local()) return transaction_.new_cursor(std::move(bounds));
-  return backend_->new_cursor(std::move(bounds));
+  if (!is_local()) return backend_->new_cursor(std::move(bounds));
+  const bool has_records = !bounds.user_keys && bounds.from >= kMemberPrefix &&
+                           bounds.from.compare(0, kOwnerPrefix.size(), kOwnerPrefix) <= 0;
+  if (is_whole() || has_records) return transaction_.new_cursor(std::move(bounds));
+  const uint64_t limit = std::exchange(bounds.limit, UINT64_MAX);
+  const auto shows = [slots = own_slots_, are_names = bounds.user_keys](const Entry& entry) {
+    return are_names ? slots.has_name(entry.key) : slots.has_stored(entry.key);
+  };
+  return std::make_unique<FilteredCursor>(transaction_.new_cursor(std::move(bounds)), limit, shows);
 }
 
 void Store::probe(Key key, bool wants_string) {
-  if (!is_local() || key.name.size() > kMaximumKeyBytes) return;
-  probe_key(transaction_.engine(), transaction_.sequence(), stored_key(key, &key_buffer_),
-            wants_string);
+  if (key.name.size() > kMaximumKeyBytes) return;
+  const std::string_view stored = stored_key(key, &key_buffer_);
+  if (!is_local()) return backend_->announce(stored, wants_string);
+  probe_key(transaction_.engine(), transaction_.sequence(), stored, wants_string);
 }
 
 void Store::probe_put(Key key, std::string_view value) {
@@ -269,7 +277,8 @@ void Store::probe_put(Key key, std::string_view value) {
 }
 
 void Store::probe_record(std::string_view stored) {
-  if (is_local()) probe_key(transaction_.engine(), transaction_.sequence(), stored, true);
+  if (!is_local()) return backend_->announce(stored, true);
+  probe_key(transaction_.engine(), transaction_.sequence(), stored, true);
 }
 
 void Store::check_recent_expiry(std::string_view stored) {

@@ -15,6 +15,7 @@
 #include "types/collection_ids.h"
 #include "types/key.h"
 #include "types/lookups.h"
+#include "types/own_slots.h"
 #include "types/store_backend.h"
 
 namespace ashlar {
@@ -56,6 +57,10 @@ class Store {
   Allowance& allowance() { return allowance_; }
   // Whether the data is in transaction(), and not in a StoreBackend.
   bool is_local() const { return backend_ == nullptr; }
+  // Cursors over keys keep to these slots.
+  OwnSlots& own_slots() { return own_slots_; }
+  // Whether its keys are exactly those of transaction().
+  bool is_whole() const { return is_local() && own_slots_.has_all(); }
   TransactionState& transaction() { return transaction_; }
   uint64_t new_collection_id(Key owner) {
     return is_local() ? ids_.take() : backend_->new_collection_id(owner);
@@ -166,6 +171,7 @@ class Store {
   bool may_stage_ = false;
   bool wanted_staging_ = false;
   uint64_t* first_deadline_ms_ = nullptr;
+  OwnSlots own_slots_;
   Allowance allowance_;
   std::string key_buffer_;
   uint64_t doubted_after_ms_ = UINT64_MAX;

@@ -38,6 +38,8 @@ class StoreBackend {
   // `value` may be null.
   virtual Status get_entry(std::string_view key, bool wants_plain, std::string* value,
                            uint64_t* expiry) = 0;
+  // get_entry() is likely to follow.
+  virtual void announce(std::string_view key, bool wants_plain) = 0;
   virtual std::unique_ptr<Cursor> new_cursor(CursorBounds bounds) = 0;
   virtual Status set(std::string_view key, std::string_view value, uint64_t expiry) = 0;
   virtual Status del(std::string_view key) = 0;

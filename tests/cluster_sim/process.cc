@@ -355,7 +355,7 @@ void Process::serve_call(NodeId from, uint64_t number, const std::string& payloa
   };
   const std::shared_ptr<Replica> replica = host_->find(request->group);
   if (replica == nullptr) return respond({cluster::Outcome::kLost});
-  if (request->verb >= cluster::Verb::kGet) return respond(replica->participant.read(*request));
+  if (cluster::is_read(request->verb)) return respond(replica->participant.read(*request));
   // The network is too even for a step of the protocol to be overtaken by a whole recovery.
   const bool is_often = cluster_.delays_many_calls;
   const uint64_t delay =

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/key_prefix.h"
+#include "cluster/span/deferred_access.h"
 #include "cluster/span/span_transaction.h"
 
 namespace ashlar::cluster_sim {
@@ -50,6 +51,9 @@ class SpanClient {
       observed_.operations.push_back({ObservedOperation::Kind::kAppend, list, value, 0, {}});
     }
     is_refused_ = last_value != nullptr && world_.random.one_in(20);
+    scans_ = world_.random.one_in(10);
+    if (world_.random.one_in(last_value != nullptr ? 5 : 2))
+      return judge(run_deferred(last_value == nullptr), "deferred transaction");
     if (world_.random.one_in(5)) return judge(run_at_cut(), "transaction at a cut");
     return judge(run_under_locks(last_value != nullptr ? LockMode::kExclusive : LockMode::kShared),
                  "transaction");
@@ -57,6 +61,8 @@ class SpanClient {
 
   Verdict query() {
     for (uint32_t list = 0; list < kLists; ++list) appended_[list] = 0;
+    scans_ = world_.random.one_in(3);
+    if (world_.random.one_in(4)) return judge(run_deferred(true), "deferred transaction");
     return judge(scan_at_cut(), "query");
   }
 
@@ -67,7 +73,13 @@ class SpanClient {
 
   Status execute(SpanBackend& backend, std::string* reply) const {
     for (const auto& [list, value] : appended_) {
-      ASHLAR_TRY_ASSIGN(std::string bytes, read_list(backend, list_key(list)));
+      std::string bytes;
+      if (scans_ && list == appended_.rbegin()->first) {
+        ASHLAR_TRY_ASSIGN(auto rows, scan_lists(backend));
+        bytes = rows[list_key(list)];
+      } else {
+        ASHLAR_TRY_ASSIGN(bytes, read_list(backend, list_key(list)));
+      }
       append_prefixed(reply, bytes);
       append_varint(&bytes, value);
       if (value != 0) ASHLAR_TRY(backend.set(list_key(list), bytes, 0));
@@ -82,8 +94,8 @@ class SpanClient {
   Result<std::string> run_under_locks(LockMode mode) {
     cluster::SpanJob job{.locks = {mode}};
     for (const auto& [list, value] : appended_) job.keys.push_back(list_key(list));
-    if (job.keys.size() > 1 && world_.random.one_in(4)) job.keys.pop_back();
-    for (const std::string& key : job.keys) job.locks.add(cluster::slot_of(key));
+    if (job.keys.size() > 1 && (scans_ || world_.random.one_in(4))) job.keys.pop_back();
+    for (const std::string& key : job.keys) job.locks.add_key(key);
     job.anchor = cluster::slot_of(world_.pick(job.keys));
     job.body = [&](cluster::LockedAccess& access, cluster::SpanWork* work) {
       work->backend = std::make_shared<SpanBackend>(&access, job.anchor, kSpanMemory);
@@ -98,20 +110,34 @@ class SpanClient {
   }
 
   // As ASH.BEGIN.
-  Result<std::string> run_at_cut() {
-    ASHLAR_TRY_ASSIGN(const auto cut, process_.cuts().take(patience()));
+  Result<std::string> run_with(std::unique_ptr<cluster::CutAccess> access) {
     cluster::GatewayTransaction transaction(
-        {process_.coordinator(), process_.lanes(), has_hung_up_, kSpanMemory}, {}, cut);
+        {process_.coordinator(), process_.lanes(), has_hung_up_, kSpanMemory}, {},
+        std::move(access));
     std::string reply;
     ASHLAR_TRY(execute(transaction.backend(), &reply));
     ASHLAR_TRY(transaction.commit());
     return reply;
   }
 
-  Result<std::string> scan_at_cut() {
-    ASHLAR_TRY_ASSIGN(const auto cut, process_.cuts().take(patience()));
-    cluster::CutAccess access(cut, &process_.coordinator(), false);
-    SpanBackend backend(&access, 0, kSpanMemory);
+  Result<std::string> run_at_cut() {
+    ASHLAR_TRY_ASSIGN(const auto cut, world_.random.one_in(2)
+                                          ? process_.cuts().take_drained(patience())
+                                          : process_.cuts().take_for_writing(patience()));
+    return run_with(std::make_unique<cluster::CutAccess>(cut, &process_.coordinator(), true));
+  }
+
+  // One without writes commits unchecked, so it shows what the body of an aborted one can see.
+  Result<std::string> run_deferred(bool is_read_only) {
+    const auto topology = process_.coordinator().topology();
+    if (!topology->is_complete()) return cluster::not_leader();
+    return run_with(std::make_unique<cluster::DeferredAccess>(
+        cluster::DeferredAccess::Parts{process_.coordinator(), process_.cuts(), has_hung_up_, 0,
+                                       is_read_only},
+        topology));
+  }
+
+  Result<std::map<std::string, std::string>> scan_lists(SpanBackend& backend) const {
     std::map<std::string, std::string> rows;
     const auto cursor = backend.new_cursor({.from = "{", .to = end_of_prefix("{")});
     for (; cursor->valid(); cursor->next()) {
@@ -120,6 +146,17 @@ class SpanClient {
       rows.emplace(cursor->entry().key, cursor->entry().value);
     }
     ASHLAR_TRY(cursor->status());
+    return rows;
+  }
+
+  Result<std::string> scan_at_cut() {
+    ASHLAR_TRY_ASSIGN(const auto cut, world_.random.one_in(3)
+                                          ? process_.cuts().take_drained(patience())
+                                          : process_.cuts().take_for_reading(patience()));
+    if (!cut->overlays.empty()) world_.note(process_.id(), "cut with an overlay");
+    cluster::CutAccess access(cut, &process_.coordinator(), false);
+    SpanBackend backend(&access, 0, kSpanMemory);
+    ASHLAR_TRY_ASSIGN(auto rows, scan_lists(backend));
     std::string reply;
     for (const auto& [list, value] : appended_) append_prefixed(&reply, rows[list_key(list)]);
     return reply;
@@ -147,6 +184,7 @@ class SpanClient {
   ObservedTransaction& observed_;
   const std::function<bool()> has_hung_up_;
   std::map<uint32_t, uint64_t> appended_;  // by list; 0: it is only read
+  bool scans_ = false;                     // for its last list
   bool is_refused_ = false;
 };
 

@@ -44,7 +44,7 @@ void Workload::send_span() {
   const std::vector<Process*> running = cluster_.processes();
   if (running.empty()) return;
   Process* const process = world_.pick(running);
-  const bool is_query = world_.random.one_in(4);
+  const bool is_query = world_.random.one_in(3);
   Request& request = requests_.emplace_back(
       Request{.writes = !is_query && !world_.random.one_in(5), .spans = true});
   request.observed.begin_ns = world_.now();
@@ -76,7 +76,7 @@ Status Workload::check_locks(const Replica& replica, const Request& request,
   cluster::LockSet slots{request.writes ? cluster::LockMode::kExclusive
                                         : cluster::LockMode::kShared};
   for (const ObservedOperation& operation : request.observed.operations)
-    slots.add(cluster::slot_of(list_key(operation.key)));
+    slots.add_key(list_key(operation.key));
   const bool is_free =
       !spans_ || replica.participant.locks.check(slots, snapshot, request.writes) ==
                      cluster::LockTable::Verdict::kFree;

@@ -9,6 +9,7 @@ import pytest
 
 from client import NULL_ARRAY, Client, Error
 from cluster import Cluster
+from faulty_cluster import number_of
 from replicas import repeating, send
 from servers import wait_until
 
@@ -48,6 +49,19 @@ def keys_on_shards(cluster, prefix="k"):
 
 def key_led_by(cluster, node):
     return next(key for key in keys_on_shards(cluster) if cluster.leader_of(key) is node)
+
+
+def lose_a_quorum(cluster):
+    """Kills two of five nodes. Returns a key without a quorum, and one of each shard that has it."""
+    rows = sorted(cluster.shards(), key=lambda row: int(row[1].split("-")[0]))
+    voters = {key: set(row[3].split(",")) for key, row in zip(keys_on_shards(cluster), rows)}
+    down = next(iter(voters))
+    victims = set(sorted(voters[down])[:2])
+    healthy = [key for key in voters if not victims <= voters[key]]
+    for node in [node for node in cluster.nodes if str(number_of(node)) in victims]:
+        node.kill()
+    assert cluster.running()[0].gateway()("EXISTS", *healthy) == 0
+    return down, healthy
 
 
 class Bystander(contextlib.ExitStack):

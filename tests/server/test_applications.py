@@ -80,7 +80,7 @@ def exported_metrics(server):
     return dict(line.rsplit(" ", 1) for line in lines if line.startswith("redis_"))
 
 
-def test_redis_exporter(server, redis_server):
+def test_redis_exporter(server, redis_server, left_out=()):
     for each in server, redis_server:
         client = each.connect()
         client.pipeline([["SET", "a", 1], ["SET", "b", 1, "PX", 50], ["GET", "a"], ["GET", "c"],
@@ -89,7 +89,7 @@ def test_redis_exporter(server, redis_server):
     ours, theirs = exported_metrics(server), exported_metrics(redis_server)
     for name in ["up", "keyspace_hits_total", "keyspace_misses_total", "expired_keys_total",
                  'db_keys{db="db0"}', 'errors_total{err="WRONGTYPE"}', 'commands_total{cmd="get"}']:
-        assert ours["redis_" + name] == theirs["redis_" + name] != "0", name
+        assert name in left_out or ours["redis_" + name] == theirs["redis_" + name] != "0", name
     names, wanted = ({name.split("{")[0] for name in metrics} for metrics in (ours, theirs))
     print(len(names & wanted), "of", len(wanted), "metrics; missing:", sorted(wanted - names))
     assert len(names & wanted) >= 0.75 * len(wanted)

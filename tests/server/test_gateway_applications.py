@@ -51,7 +51,8 @@ def test_the_features_of_an_application(cluster, node_folder, script):
 @pytest.mark.parametrize("name", ["redis_exporter", "rq", "celery"])
 def test_what_is_checked_on_one_server(tmp_path, redis_server, name):
     server = GatewayServer(tmp_path / "cluster").start()
-    more = {"redis_exporter": [redis_server], "rq": [], "celery": [server.connect()]}[name]
+    by_leader = ['commands_total{cmd="get"}']
+    more = {"redis_exporter": [redis_server, by_leader], "rq": [], "celery": [server.connect()]}[name]
     try:
         getattr(test_applications, f"test_{name}")(server, *more)
     finally:

@@ -13,7 +13,7 @@ from admin_port import add_admin_ports
 from client import Error
 from clocks import Clock, needs_preloading
 from faulty_cluster import FaultyCluster, number_of
-from gateways import Bystander, key_led_by, keys_on_shards
+from gateways import Bystander, key_led_by, keys_on_shards, lose_a_quorum
 from replicas import repeating
 from servers import run_to_exit, wait_until
 from test_cluster_operations import recover
@@ -53,15 +53,8 @@ def test_all_gateways_serve_all_keys_while_one_link_is_cut(tmp_path, delay):
 def test_clients_that_wait_for_a_quorum_delay_no_others(make_cluster):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     cluster = make_cluster(nodes=5, gateway=True).start()
-    rows = sorted(cluster.shards(), key=lambda row: int(row[1].split("-")[0]))
-    voters = {key: set(row[3].split(",")) for key, row in zip(keys_on_shards(cluster), rows)}
-    down = next(iter(voters))
-    victims = set(sorted(voters[down])[:2])
-    healthy = [key for key in voters if not victims <= voters[key]]
-    for node in [node for node in cluster.nodes if str(number_of(node)) in victims]:
-        node.kill()
+    down, healthy = lose_a_quorum(cluster)
     node = cluster.running()[0]
-    assert node.gateway()("EXISTS", *healthy) == 0
     commands = [["GET", down], ["MSET", down, 1, healthy[0], 1], ["WATCH", down], ["SCAN", 0],
                 ["DBSIZE"], ["EVAL", "return redis.call('INCR', ARGV[1])", 1, healthy[0], down],
                 ["ASH.INDEX", "LIST"]]

@@ -262,9 +262,15 @@ class Worker:
         self.commit(self.begin(), steps, [["EVAL", RUN_COMMANDS, len(declared), *declared,
                                            *(json.dumps(step.command) for step in steps)]])
 
+    def send_begin(self, *options):
+        """Release 0.3.0 has only the plain form."""
+        more = self.random.choice([[], ["NOFEED"], ["DEFERRED"]])
+        if not more or self.connection()("ASH.BEGIN", *options, *more) != "OK":
+            self.call("ASH.BEGIN", *options)
+
     def by_begin(self):
         transaction = self.begin()
-        self.call("ASH.BEGIN")
+        self.send_begin()
         for step in self.steps.some(1, 3):
             self.take(transaction, step)
         if self.random.random() < 0.1:
@@ -274,7 +280,7 @@ class Worker:
 
     def by_snapshot(self):
         transaction = self.begin()
-        self.call("ASH.BEGIN", "READONLY")
+        self.send_begin("READONLY")
         for _ in range(2):
             self.take(transaction, self.steps.any_read())
         self.commit(transaction, [], [["ASH.COMMIT"]], lambda reply: [])

@@ -114,7 +114,7 @@ class AshlarLevel extends Store {
   }
 
   begin(options) {
-    return this.#beginAfter(0, options);
+    return this.#beginAfter(-1, options);
   }
 
   async transaction(body, options) {

@@ -22,7 +22,8 @@ class Retries {
     try {
       for (let conflicts = 0; ; conflicts++) {
         try {
-          return await attempt(conflicts);
+          // On a gateway the reads of attempts 0 and 1 may conflict, which the last one must not.
+          return await attempt(conflicts === retries && conflicts < 2 ? -1 : conflicts);
         } catch (error) {
           if (error?.code !== "ASHLAR_CONFLICT" || conflicts === retries) throw error;
         }

@@ -144,7 +144,12 @@ class Database(Documents):
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Transaction:
         """Begin a transaction. Only calls on the returned object are part of it."""
-        return self._begin_after(0, isolation, read_only, durability, timeout)
+        return self._begin_after(-1, isolation, read_only, durability, timeout)
+
+    @staticmethod
+    def _attempt_number(conflicts: int, retries: int) -> int:
+        """On a gateway the reads of attempts 0 and 1 may conflict, which the last one must not."""
+        return -1 if retries <= conflicts < 2 else conflicts
 
     def _begin_after(self, conflicts: int, isolation: Isolation, read_only: bool,
                      durability: Durability | None, timeout: Duration | None) -> Transaction:
@@ -162,7 +167,8 @@ class Database(Documents):
         conflicts = 0
         while True:
             try:
-                with self._begin_after(conflicts, isolation, False, durability, timeout) as attempt:
+                with self._begin_after(self._attempt_number(conflicts, retries), isolation, False,
+                                       durability, timeout) as attempt:
                     return body(attempt)
             except ConflictError:
                 if conflicts >= retries:

@@ -146,13 +146,13 @@ class Database(Documents):
                     durability: Durability | None = None,
                     timeout: Duration | None = None) -> Opening[Transaction]:
         """Begin a transaction. Only calls on the returned object are part of it."""
-        return self._begin_after(0, isolation, read_only, durability, timeout)
+        return self._begin_after(-1, isolation, read_only, durability, timeout)
 
     def _begin_after(self, conflicts: int, isolation: Isolation, read_only: bool,
                      durability: Durability | None,
                      timeout: Duration | None) -> Opening[Transaction]:
         async def begin() -> Transaction:
-            runner = self._retry_runner if conflicts else self._runner
+            runner = self._retry_runner if conflicts > 0 else self._runner
             transaction = await runner.run(lambda: Transaction(
                 self._blocking._begin_after(conflicts, isolation, read_only, durability, timeout),
                 SerialQueue(runner), read_only))
@@ -171,8 +171,8 @@ class Database(Documents):
             start = time.monotonic()
             self._transacting_tasks += 1
             try:
-                async with self._begin_after(conflicts, isolation, False, durability,
-                                             timeout) as transaction:
+                async with self._begin_after(self._blocking._attempt_number(conflicts, retries),
+                                             isolation, False, durability, timeout) as transaction:
                     return await body(transaction)
             except ConflictError:
                 if conflicts >= retries:

@@ -136,7 +136,7 @@ Ref become_raw_view(PyObject* self, PyObject* arguments) {
 Ref begin_transaction(PyObject* self, PyObject* arguments) {
   PyObject *parent, *durability, *timeout;
   const char* isolation;
-  int read_only, binds, conflicts = 0;
+  int read_only, binds, conflicts = -1;
   parse(arguments, "O!spOOp|i:transaction", handle_type, &parent, &isolation, &read_only,
         &durability, &timeout, &binds, &conflicts);
   const TransactionOptions options{.isolation = to_isolation(isolation),

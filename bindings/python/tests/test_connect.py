@@ -13,6 +13,7 @@ from support import BUILD, TIMEOUT_SECONDS, in_threads, python_command, run, run
 # support.py finds these in tests/server.
 from certificates import Authority
 from cluster import Cluster
+from gateways import lose_a_quorum
 from servers import wait_until
 
 PROGRAM = BUILD / "tools/ashlar"
@@ -404,6 +405,24 @@ def test_a_cluster_redirects(tmp_path):
                 db.update({"a": 1, "b": 2})
     finally:
         cluster.stop()
+
+
+def test_calls_on_a_few_keys_need_only_their_shards(tmp_path):
+    cluster = Cluster(tmp_path / "cluster", nodes=5, gateway=True)
+    try:
+        _, (first, second, *_) = lose_a_quorum(cluster.start())
+        with ashlar.connect(f"redis://127.0.0.1:{cluster.running()[0].gateway_port}") as db:
+            db.update({first: 100, second: 0}, ttl=1000)
+            assert db.transact(lambda tx: (tx.increment(first, -1), tx.increment(second))) == (99, 1)
+            tagged = f"{{{first}}}document"
+            assert db.setdefault(tagged, {"a": 1}) == {"a": 1}
+            db.patch(tagged, {"b": 2})
+            assert db.compare_and_set(second, 1, 2)
+            assert list(db.keys(f"{{{first}}}")) == [tagged]
+            assert db.pop(tagged) == {"a": 1, "b": 2}
+    finally:
+        for node in cluster.running():
+            node.kill()
 
 
 def test_calls_go_to_another_gateway_when_a_node_dies_or_hangs(tmp_path):

@@ -176,8 +176,12 @@ Status find_owners(const Request& request, const IndexSet& indexes, TransactionS
 
 }  // namespace
 
+std::string_view name_of_stored(std::string_view key) {
+  return redis::key_of_stored(key).value_or(redis::Key()).name;
+}
+
 LockId slot_of_stored(std::string_view key) {
-  return static_cast<LockId>(slot_of(redis::key_of_stored(key).value_or(redis::Key()).name));
+  return static_cast<LockId>(slot_of(name_of_stored(key)));
 }
 
 Result<StoredRow> read_row(TransactionState& transaction, std::string_view key, bool wants_plain) {
@@ -248,7 +252,7 @@ void probe_keys_and_writes(const Request& request, const TransactionState& trans
   const ReadProbe probe = [&](std::size_t i) {
     if (i < writes.size()) return probe_set(transaction, writes[i].key, writes[i].value);
     probe_key(transaction.engine(), transaction.sequence(), request.keys[i - writes.size()],
-              request.verb == Verb::kLock);
+              request.verb != Verb::kWatch);
   };
   // Further pages would only push the first ones out of the buffer.
   const std::size_t count = writes.size() + request.keys.size();

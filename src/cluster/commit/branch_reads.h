@@ -13,7 +13,8 @@ class TransactionState;
 
 namespace ashlar::cluster {
 
-// The slot of a stored key that is not a system key of another kind.
+// The name and slot of a stored key that is not a system key of another kind.
+std::string_view name_of_stored(std::string_view key);
 LockId slot_of_stored(std::string_view key);
 // A head is always read, and a plain value only if `wants_plain`.
 Result<StoredRow> read_row(TransactionState& transaction, std::string_view key, bool wants_plain);

@@ -51,6 +51,7 @@ bool needs_no_space(const Engine& engine, const Commit& commit) {
   if (ends_prepared_branch(commit)) return true;
   Commit data;
   const auto add = [&](const WriteSet::Write& write) {
+    if (write.key.starts_with(kReceiptPrefix)) return Status();  // [2PC-8]
     write.kind == EntryKind::kSet ? data.set(write.key, write.value, write.expires_at_ms, false)
                                   : data.del(write.key);
     return Status();

@@ -3,19 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/hash.h"
 #include "base/mutants.h"
 #include "cluster/model/slots.h"
 
 namespace ashlar::cluster {
 namespace {
 
-constexpr uint64_t kUniqueValueLocks = uint64_t{1} << 30;
 // A command that has not used its turn by then no longer holds up branches.
 constexpr uint64_t kTurnLifetimeNs = 100'000'000;
-// What a binary search costs, in steps of a merge.
-constexpr std::size_t kSearchSteps = 8;
-
 bool holds_up_command(const LockSet& branch, const LockSet& command) {
   const bool conflicts = branch.mode == LockMode::kExclusive ||
                          (branch.mode == LockMode::kShared && command.mode == LockMode::kExclusive);
@@ -23,33 +18,6 @@ bool holds_up_command(const LockSet& branch, const LockSet& command) {
 }
 
 }  // namespace
-
-LockId lock_of_unique_value(std::string_view values) {
-  return static_cast<LockId>(kSlotCount + hash_key(values) % kUniqueValueLocks);
-}
-
-void LockSet::add(LockId id) {
-  if (ids.empty() || ids.back() < id) return ids.push_back(id);
-  const auto at = std::ranges::lower_bound(ids, id);
-  if (*at != id) ids.insert(at, id);
-}
-
-bool LockSet::contains(LockId id) const {
-  return covers_shard || std::ranges::binary_search(ids, id);
-}
-
-bool LockSet::overlaps(const LockSet& other) const {
-  if (covers_shard || other.covers_shard) return true;
-  const auto [fewer, more] =
-      ids.size() < other.ids.size() ? std::pair(this, &other) : std::pair(&other, this);
-  if (fewer->ids.size() < more->ids.size() / kSearchSteps)
-    return std::ranges::any_of(fewer->ids, std::bind_front(&LockSet::contains, more));
-  for (auto a = ids.begin(), b = other.ids.begin(); a != ids.end() && b != other.ids.end();) {
-    if (*a == *b) return true;
-    *a < *b ? ++a : ++b;
-  }
-  return false;
-}
 
 bool LockTable::blocks(const LockSet& locks, bool is_in_batch) const {
   return !is_open_ || std::ranges::any_of(holders_, [&](const auto& holder) {
@@ -155,7 +123,9 @@ Token LockTable::find_old_branch(Token branch, const LockSet& locks, uint64_t ag
 void LockTable::hold(Token branch, const LockSet& locks, Phase phase, uint64_t now_ns) {
   const Locked lock(mutex_);
   Holder& holder = holders_[branch];
-  holder = {locks, phase, holder.since_ns != 0 ? holder.since_ns : now_ns};
+  holder.locks = locks;
+  holder.phase = phase;
+  if (holder.since_ns == 0) holder.since_ns = now_ns;
   count_obstacles();
 }
 
@@ -165,11 +135,40 @@ void LockTable::set_phase(Token branch, Phase phase) {
     found->second.phase = phase;
 }
 
+void LockTable::note_prepared(const PreparedBranch& branch) {
+  const Locked lock(mutex_);
+  if (const auto found = holders_.find(branch.token); found != holders_.end())
+    found->second.prepared = branch;
+}
+
+void LockTable::note_older_release(Token branch) {
+  const Locked lock(mutex_);
+  if (const auto found = holders_.find(branch); found != holders_.end())
+    found->second.is_of_older_release = true;
+}
+
+std::optional<std::vector<PreparedBranch>> LockTable::prepared() const {
+  const Locked lock(mutex_);
+  if (!is_open_) return std::nullopt;
+  std::vector<PreparedBranch> branches;
+  for (const auto& [token, holder] : holders_) {
+    if (holder.prepared.token != 0) branches.push_back(holder.prepared);
+  }
+  return branches;
+}
+
+bool LockTable::has_older_release() const {
+  const Locked lock(mutex_);
+  return !is_open_ || std::ranges::any_of(holders_, [](const auto& each) {
+    return each.second.is_of_older_release;
+  });
+}
+
 void LockTable::release(Token branch, SequenceNumber written) {
   const Locked lock(mutex_);
   const auto holder = holders_.extract(branch);
   if (holder && written != 0) {
-    if (holder.mapped().locks.covers_shard) releases_.fill(written);
+    if (holder.mapped().locks.needs_all_slots()) releases_.fill(written);
     for (const LockId id : holder.mapped().locks.ids) releases_[id % kStripes] = written;
     last_release_ = written;
   }

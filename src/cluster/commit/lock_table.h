@@ -7,39 +7,32 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
 #include "base/entry.h"
 #include "base/mutex.h"
+#include "cluster/commit/lock_set.h"
 
 namespace ashlar::cluster {
 
 // Names a branch, a watch or a snapshot. The shard's leader draws it at random; 0 is none.
 using Token = uint64_t;
-// A hash slot, or above those a value of a unique index.
-using LockId = uint32_t;
-
-LockId lock_of_unique_value(std::string_view values);
-
-enum class LockMode : unsigned char {
-  kShared,
-  kExclusive,
-  kBarrier,  // shared, but it does not hold up the shard's own commands
-};
-
 // A request does not stand in line behind a branch that is older than this. Each time, the age
 // doubles for that request, so that a series of slow branches cannot starve it [2PC-7].
 inline constexpr uint64_t kOldBranchMs = 100;
 
-struct LockSet {
-  void add(LockId id);
-  bool contains(LockId id) const;
-  bool overlaps(const LockSet& other) const;
+// A shard is named by its first slot, which it keeps when it is split.
+struct BranchName {
+  int first_slot = 0;
+  Token token = 0;
+};
 
-  LockMode mode = LockMode::kShared;
-  bool covers_shard = false;
-  std::vector<LockId> ids{};  // ascending
+struct PreparedBranch {
+  Token token = 0;
+  BranchName home{};
+  uint64_t bytes = 0;  // of its writes
 };
 
 // Commands of one shard take no lock. They check their slots, in kShared mode if they only read.
@@ -85,6 +78,13 @@ class LockTable {
   bool holds(Token branch) const;
   bool has_committing() const;
 
+  // --- Cuts ---
+
+  // At least the branches that have a prepare record. Nullopt until those are loaded.
+  std::optional<std::vector<PreparedBranch>> prepared() const;
+  // Whether a writing branch may have a coordinator that does not follow [2PC-8].
+  bool has_older_release() const;
+
   // --- The participant ---
   uint64_t next_arrival() { return ++arrivals_; }
   // What keeps `branch`, or a new one if that is 0, from these locks.
@@ -94,6 +94,8 @@ class LockTable {
   Token find_old_branch(Token branch, const LockSet& locks, uint64_t age_ms, uint64_t now_ns) const;
   void hold(Token branch, const LockSet& locks, Phase phase, uint64_t now_ns);
   void set_phase(Token branch, Phase phase);
+  void note_prepared(const PreparedBranch& branch);
+  void note_older_release(Token branch);
   // `written` is the commit with its writes, or 0.
   void release(Token branch, SequenceNumber written);
   // Marks the turns whose slots are free.
@@ -109,6 +111,8 @@ class LockTable {
     LockSet locks;
     Phase phase = Phase::kOpen;
     uint64_t since_ns = 0;
+    PreparedBranch prepared;
+    bool is_of_older_release = false;
   };
 
   Token old_branch(Token branch, const LockSet& locks, uint64_t age_ms, uint64_t now_ns) const

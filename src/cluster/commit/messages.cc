@@ -13,11 +13,18 @@ struct Fields<KeyRange> {
 };
 
 template <>
+struct Fields<LockDetails> {
+  static void visit(auto& it, auto& each) {
+    each(it.names.prefixes, it.names.is_listed, it.names.keys, it.wait_ms);
+  }
+};
+
+template <>
 struct Fields<Request> {
   static void visit(auto& it, auto& each) {
     each(it.verb, it.group, it.slots.first, it.slots.last, it.branch, it.snapshot, it.locks,
          it.may_wait, it.ends_with_key, it.reverse, it.keys_only, it.heads, it.limit, it.keys,
-         it.ranges, it.tokens, it.branches, it.operations);
+         it.ranges, it.tokens, it.branches, it.operations, it.details);
   }
 };
 
@@ -42,10 +49,11 @@ std::string Request::encode() const {
 
 std::optional<Request> Request::decode(std::string_view bytes) {
   std::optional<Request> request = decode_fields<Request>(bytes);
-  if (request && (request->verb > Verb::kFinishBackup || request->locks.mode > LockMode::kBarrier ||
+  if (request && (request->verb > Verb::kSeal || request->locks.mode > LockMode::kBarrier ||
                   !std::ranges::is_sorted(request->locks.ids))) {
     request.reset();
   }
+  if (request && request->details) request->locks.names = request->details->names;
   return request;
 }
 

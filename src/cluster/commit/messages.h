@@ -14,12 +14,6 @@
 
 namespace ashlar::cluster {
 
-// A shard is named by its first slot, which it keeps when it is split.
-struct BranchName {
-  int first_slot = 0;
-  Token token = 0;
-};
-
 // Each verb is listed with the fields of a Request that it uses besides the shard's.
 enum class Verb : unsigned char {
   // Opens a branch, or extends `branch`, with `locks`, and checks the watches in `tokens`. With
@@ -45,7 +39,8 @@ enum class Verb : unsigned char {
   kRelease,  // ends `tokens`
   kAbort,    // never sent: drops what `branch` has prepared
   kForget,   // never sent: deletes the decision of `branch`
-  // The others read, outside the writer: under the locks of `branch`, or at `snapshot`.
+  // The others read, outside the writer: under the locks of `branch`, or at `snapshot` with
+  // the writes of the prepared branches in `tokens`.
   kGet,     // `keys`; the answer may leave out all but the first
   kScan,    // up to `limit` entries of the first of `ranges`, or of the index named in `keys`
   kClaims,  // the unique values of the documents that `operations` write
@@ -53,6 +48,30 @@ enum class Verb : unsigned char {
   // See cluster/gateway/cut_backup.h.
   kBeginBackup,
   kFinishBackup,
+  // These need kCommandCallProtocol.
+  //
+  // Once `locks` are free, takes a snapshot, or checks whether `keys` or `ranges` have changed
+  // since `snapshot`. Unless `keys_only`, it returns `keys` as kLock does. It confirms the leader.
+  kPeek,
+  // Takes a snapshot, and holds back commits for `limit` milliseconds. Each row's value is a
+  // PreparedBranch. See cluster/span/cuts.h.
+  kMark,
+  // Ends the mark of `snapshot`, checks that nothing was applied since, and confirms the
+  // leader. The answer's `sequence` is the nanoseconds for which a commit has waited.
+  kSeal,
+};
+
+constexpr bool is_read(Verb verb) {
+  return verb >= Verb::kGet && verb <= Verb::kProbe;
+}
+constexpr bool waits_for_locks(Verb verb) {
+  return verb == Verb::kLock || verb == Verb::kWatch || verb == Verb::kPeek;
+}
+
+// What a verb that waits for locks has from kCommandCallProtocol on.
+struct LockDetails {
+  LockedNames names;  // of Request::locks, while it travels
+  uint64_t wait_ms = 0;
 };
 
 struct KeyRange {
@@ -84,6 +103,7 @@ struct Request {
   std::vector<Token> tokens{};
   std::vector<BranchName> branches{};
   std::string operations{};  // see cluster/commit/operations.h
+  std::optional<LockDetails> details{};
 
   // Not sent.
   uint64_t timeout_ns = UINT64_MAX;  // the caller's, if it is shorter than usual

@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "cluster/commit/branch_reads.h"
 #include "cluster/commit/coordinator.h"
+#include "cluster/commit/records.h"
 #include "commands/core/errors.h"
 #include "read/value_size_limit.h"
 
@@ -66,6 +67,7 @@ Participant::Participant(Env& env, redis::Shard* shard, Coordinator* coordinator
       shard_(*shard),
       coordinator_(*coordinator),
       slots_(std::move(hooks.slots)),
+      pass_mark_(std::move(hooks.pass_mark)),
       locks([inbox = inbox_] { inbox->wake(); }) {
   const Locked lock(inbox_->wake_mutex);
   inbox_->wake_writer = std::move(hooks.wake_writer);
@@ -73,6 +75,8 @@ Participant::Participant(Env& env, redis::Shard* shard, Coordinator* coordinator
 
 void Participant::receive(Request request, Respond respond, std::shared_ptr<ReadBuffer> reads,
                           SequenceNumber validated) {
+  if (request.verb == Verb::kMark || request.verb == Verb::kSeal)
+    return pass_mark_(std::move(request), std::move(respond));
   if (request.verb == Verb::kRenew) snapshots.renew(request.tokens, env_.monotonic_ns());
   if (request.verb == Verb::kRelease) snapshots.release(request.tokens);
   const bool is_urgent =
@@ -100,14 +104,51 @@ Response Participant::read(const Request& request) const {
   const redis::Shard::Lease lease = shard_.try_lease();
   const std::shared_ptr<const PinnedSnapshot> pinned = snapshots.find(request.snapshot);
   if (!lease || (request.snapshot != 0 && pinned == nullptr)) return {Outcome::kLost};
-  TransactionState transaction(shard_.engine(), {.read_only = true});
-  if (pinned != nullptr) transaction.read_like(pinned->state);
+  const IndexCatalogue& indexes = DatabaseInternals::indexes(shard_.database());
+  TransactionState transaction(shard_.engine(), {.isolation = Isolation::kSnapshot}, &indexes);
+  const Status shown = pinned != nullptr ? pinned->show({request.tokens}, &transaction) : Status();
   Result<Response> response =
-      serve_read(request, transaction, *DatabaseInternals::indexes(shard_.database()).shared_set());
+      shown.ok() ? serve_read(request, transaction, *indexes.shared_set()) : shown;
   if (pinned == nullptr && !locks.holds(request.branch)) return {Outcome::kLost};
   if (response.ok()) return std::move(*response);
   if (shard_.note_error) shard_.note_error(response.status());
   return Response::failure(response.status());
+}
+
+Response Participant::take_snapshot(uint64_t now_ns) {
+  const auto pinned = std::make_shared<PinnedSnapshot>(shard_);
+  const Token token = new_token();
+  snapshots.add(token, pinned, now_ns);
+  return {.token = token,
+          .now_ms = pinned->state.now_ms(),
+          .sequence = pinned->state.sequence(),
+          .has_unique_indexes =
+              has_unique_index(*DatabaseInternals::indexes(shard_.database()).shared_set())};
+}
+
+// Every read at the snapshot repeats the prepared writes, so large ones get a barrier instead.
+Response Participant::mark(const Request& request) {
+  constexpr uint64_t kMaximumOverlayBytes = uint64_t{256} << 10;
+  const redis::Shard::Lease lease = shard_.try_lease();
+  const std::optional<std::vector<PreparedBranch>> prepared = locks.prepared();
+  if (!lease || !serves_ || !prepared || slots_() != request.slots) return {Outcome::kLost};
+  uint64_t bytes = 0;
+  for (const PreparedBranch& branch : *prepared) bytes += branch.bytes;
+  if (bytes > kMaximumOverlayBytes) return {Outcome::kBusy};
+  Response response = take_snapshot(env_.monotonic_ns());
+  for (const PreparedBranch& branch : *prepared)
+    response.rows.push_back({.value = encode_fields(branch)});
+  return response;
+}
+
+// In this order, since a branch ends after its commit [CUT-1] [CUT-3].
+Outcome Participant::check_mark(const Request& request) const {
+  if (locks.has_older_release() && !ASHLAR_MUTANT("older-release-ignored")) return Outcome::kBusy;
+  const std::shared_ptr<const PinnedSnapshot> pinned = snapshots.find(request.snapshot);
+  const bool is_current =
+      pinned != nullptr && (pinned->state.sequence() == pinned->state.engine().last_visible() ||
+                            ASHLAR_MUTANT("late-seal-accepted"));
+  return is_current ? Outcome::kOk : Outcome::kLost;
 }
 
 // [2PC-1]
@@ -180,6 +221,7 @@ void Participant::take(Call call) {
   switch (request.verb) {
     case Verb::kLock:
     case Verb::kWatch:
+    case Verb::kPeek:
       call.arrival = locks.next_arrival();
       waiting_.push_back(std::move(call));
       return;
@@ -256,12 +298,13 @@ std::optional<Response> Participant::try_grant(std::list<Call>::iterator call) {
     obstacle = Obstacle::kLasting;
   if (request.locks.mode == LockMode::kBarrier && ASHLAR_MUTANT("cut-skips-wait"))
     obstacle = Obstacle::kNone;
+  if (request.verb == Verb::kPeek && ASHLAR_MUTANT("peek-passes-locks")) obstacle = Obstacle::kNone;
   if (obstacle == Obstacle::kNone) {
     const ReadBuffer::Scope buffered(call->reads.get(), ReadBuffer::Waits::kCountedForWriter);
     Result<Response> granted = grant(request, call->validated);
     return granted.ok() ? std::move(*granted) : Response::failure(granted.status());
   }
-  if (request.verb == Verb::kWatch) {
+  if (request.verb != Verb::kLock) {
     call->is_passed = locks.find_old_branch(0, request.locks, kOldBranchForWatchMs, now_ns_) != 0;
   } else if (request.limit != 0) {  // [2PC-7]
     const Token old = locks.find_old_branch(request.branch, request.locks, request.limit, now_ns_);
@@ -272,7 +315,10 @@ std::optional<Response> Participant::try_grant(std::list<Call>::iterator call) {
     call->arrival_ns = now_ns_;
     ++coordinator_.counters.lock_waits;
   }
-  if (now_ns_ < call->arrival_ns + kLongestLockWaitNs) return std::nullopt;
+  const uint64_t waited_ns = now_ns_ - call->arrival_ns;
+  if (waited_ns < kLongestLockWaitNs &&
+      (!request.details || waited_ns / 1'000'000 < request.details->wait_ms))
+    return std::nullopt;
   ++coordinator_.counters.lock_timeouts;
   return Response{Outcome::kBusy};
 }
@@ -282,15 +328,48 @@ void Participant::end_wait(const Call& call, Response response) const {
   call.respond(std::move(response));
 }
 
+// [2PC-5]
+void Participant::answer_when_confirmed(Call call, Response response) {
+  if (call.arrival_ns != 0) coordinator_.counters.lock_wait_ns += now_ns_ - call.arrival_ns;
+  steps_.push_back(
+      {{.verb = Verb::kPeek},
+       [respond = std::move(call.respond), response = std::move(response)](const Response& batch) {
+         respond(batch.outcome == Outcome::kOk ? response : Response{Outcome::kLost});
+       }});
+}
+
 void Participant::grant_waiting() {
   for (auto next = waiting_.begin(); next != waiting_.end();) {
     std::optional<Response> response = try_grant(next);
-    if (response) end_wait(*next, std::move(*response));
+    if (response && next->request.verb == Verb::kPeek && !ASHLAR_MUTANT("peek-not-confirmed")) {
+      answer_when_confirmed(std::move(*next), std::move(*response));
+    } else if (response) {
+      end_wait(*next, std::move(*response));
+    }
     next = response ? waiting_.erase(next) : std::next(next);
   }
 }
 
+Status Participant::check_unchanged(const Request& request, SequenceNumber validated,
+                                    Response* response) const {
+  const auto pinned = snapshots.find(request.snapshot);
+  Status unchanged =
+      pinned != nullptr
+          ? check_reads(request, shard_.engine(), std::max(validated, pinned->state.sequence()))
+          : Status::conflict("a shard's leader has changed; run the transaction again");
+  response->has_changed = unchanged.is(StatusCode::kConflict);
+  if (!response->has_changed) return unchanged;
+  response->error = redis::error_text(unchanged);
+  return {};
+}
+
 Result<Response> Participant::grant(const Request& request, SequenceNumber validated) {
+  if (request.verb == Verb::kPeek) {
+    Response peeked = request.snapshot == 0 ? take_snapshot(now_ns_) : Response();
+    if (request.snapshot != 0) ASHLAR_TRY(check_unchanged(request, validated, &peeked));
+    if (!request.keys_only) prefetch_rows(request, *transaction_, &peeked);
+    return peeked;
+  }
   const auto indexes = DatabaseInternals::indexes(shard_.database()).shared_set();
   Response response{.token = request.branch != 0 ? request.branch : new_token(),
                     .now_ms = transaction_->now_ms(),
@@ -308,23 +387,17 @@ Result<Response> Participant::grant(const Request& request, SequenceNumber valid
   if (request.snapshot == 0) {
     prefetch_rows(request, *transaction_, &response);
   } else {
-    const auto pinned = snapshots.find(request.snapshot);
-    Status unchanged =
-        pinned != nullptr
-            ? check_reads(request, shard_.engine(), std::max(validated, pinned->state.sequence()))
-            : Status::conflict("a shard's leader has changed; run the transaction again");
-    if (!unchanged.is(StatusCode::kConflict)) ASHLAR_TRY(unchanged);
-    response.has_changed = !unchanged.ok();
-    if (!unchanged.ok()) response.error = redis::error_text(unchanged);
+    ASHLAR_TRY(check_unchanged(request, validated, &response));
   }
   Branch& branch = branches_[response.token];
   branch.locks.mode = request.locks.mode;
-  branch.locks.covers_shard = branch.locks.covers_shard || request.locks.covers_shard;
-  for (const LockId id : request.locks.ids) branch.locks.add(id);
+  branch.locks.merge(request.locks);
   branch.expires_ns = std::min(now_ns_ + kBranchLeaseNs, branch.limit_ns);
   branch.is_caller_gone = request.is_caller_gone;
   if (!request.ends_with_key) branch.last_phase = LockTable::Phase::kEnding;
   locks.hold(response.token, branch.locks, LockTable::Phase::kOpen, now_ns_);
+  if (!request.details && request.locks.mode == LockMode::kExclusive)
+    locks.note_older_release(response.token);
   return response;
 }
 
@@ -337,10 +410,7 @@ Response Participant::pin(const Request& request) {
     branch->expires_ns = std::min(branch->expires_ns, branch->limit_ns);
     locks.hold(request.branch, branch->locks, LockTable::Phase::kCommitting, now_ns_);
   }
-  const Response response{
-      .token = new_token(), .now_ms = transaction_->now_ms(), .sequence = transaction_->sequence()};
-  snapshots.add(response.token, std::make_shared<PinnedSnapshot>(shard_), now_ns_);
-  return response;
+  return take_snapshot(now_ns_);
 }
 
 // A step that has arrived in time counts, also if the writer comes to it late.

@@ -48,12 +48,13 @@ class Participant final : public redis::BatchPartner {
   struct Hooks {
     std::function<SlotRange()> slots;
     std::function<void()> wake_writer;
+    std::function<void(Request, Respond)> pass_mark;  // gives a kMark or kSeal to the state machine
   };
 
   Participant(Env& env, redis::Shard* shard, Coordinator* coordinator, Hooks hooks);
 
   // --- Any thread ---
-  // Does not wait. The verb is one of those up to kRelease.
+  // Does not wait. For the verbs that neither read nor back up.
   // After probe(), `reads` has its pages, and `validated` is its result.
   void receive(Request request, Respond respond, std::shared_ptr<ReadBuffer> reads = {},
                SequenceNumber validated = 0);
@@ -62,6 +63,9 @@ class Participant final : public redis::BatchPartner {
   SequenceNumber probe(const Request& request) const;
   // For the verbs that read. May wait for the disk.
   Response read(const Request& request) const;
+  // For kMark, while no entry is being applied, and for kSeal, without the confirmation.
+  Response mark(const Request& request);
+  Outcome check_mark(const Request& request) const;
   void note_serving(bool serves);
   // A few times a second.
   void tick();
@@ -134,6 +138,10 @@ class Participant final : public redis::BatchPartner {
   std::optional<Response> try_grant(std::list<Call>::iterator call);
   void grant_waiting();
   Result<Response> grant(const Request& request, SequenceNumber validated);
+  Status check_unchanged(const Request& request, SequenceNumber validated,
+                         Response* response) const;
+  void answer_when_confirmed(Call call, Response response);
+  Response take_snapshot(uint64_t now_ns);
   Response pin(const Request& request);
   void attend_to_branches();
   void schedule(bool has_changed);
@@ -159,6 +167,7 @@ class Participant final : public redis::BatchPartner {
   redis::Shard& shard_;
   Coordinator& coordinator_;
   const std::function<SlotRange()> slots_;
+  const std::function<void(Request, Respond)> pass_mark_;
   const std::shared_ptr<Inbox> inbox_ = std::make_shared<Inbox>();
   std::atomic<bool> serves_{false};
   std::atomic<uint64_t> oldest_prepared_ns_{0};

@@ -50,6 +50,7 @@ Status Participant::load_records(TransactionState& transaction) {
                         .home = record->home};
     if (!ASHLAR_MUTANT("locks-not-rebuilt"))
       locks.hold(token, record->locks, LockTable::Phase::kCommitting, now_ns_);
+    locks.note_prepared({token, record->home, record->operations.size()});
     return true;
   }));
   return for_each_record(transaction, kDecisionPrefix, [&](Token token, std::string_view bytes) {
@@ -128,9 +129,11 @@ Status Participant::prepare(const Request& request, Branch* branch) {
   if (request.branches.size() != 1) return Status::invalid_argument("the home is not named");
   if (!ASHLAR_MUTANT("apply-can-be-refused")) ASHLAR_TRY(apply_checked(request.operations, true));
   branch->home = request.branches[0];
-  return transaction_->set_until(
-      record_key(kPreparePrefix, request.branch),
-      encode_fields(PrepareRecord{branch->home, branch->locks, request.operations}), 0);
+  locks.note_prepared({request.branch, branch->home, request.operations.size()});
+  PrepareRecord record{branch->home, branch->locks, request.operations};
+  record.locks.forget_names();
+  return transaction_->set_until(record_key(kPreparePrefix, request.branch), encode_fields(record),
+                                 0);
 }
 
 // [2PC-2]
@@ -175,7 +178,7 @@ void Participant::complete_step(const Step& step) {
     Branch& branch = branches_[request.branch];
     branch.state = Branch::State::kPrepared;
     branch.prepared_ns = now_ns_;
-  } else {
+  } else if (request.verb != Verb::kPeek) {
     const bool has_written = request.verb == Verb::kDecide || request.verb == Verb::kApply;
     end_branch(request.branch, has_written ? shard_.engine().last_visible() : 0);
   }

@@ -8,6 +8,7 @@
 
 #include "base/mutex.h"
 #include "cluster/commit/lock_table.h"
+#include "cluster/link/command_call.h"
 #include "server/state/shard.h"
 #include "txn/transaction_state.h"
 
@@ -17,8 +18,12 @@ struct PinnedSnapshot {
   explicit PinnedSnapshot(redis::Shard& shard)
       : lease(shard.share()), state(shard.engine(), {.read_only = true}) {}
 
+  // Makes a transaction read here. The overlay becomes its writes, which must never be committed.
+  // They get index entries, and the same collection ids each time. May wait for the disk.
+  Status show(const Overlay& overlay, TransactionState* reader) const;
+
   redis::Shard::Lease lease;
-  TransactionState state;  // only for TransactionState::read_like()
+  TransactionState state;
 };
 
 // A snapshot outlives the replica's leadership, but not the closing of its database.

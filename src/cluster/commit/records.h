@@ -50,6 +50,11 @@ struct Fields<BranchName> {
 };
 
 template <>
+struct Fields<PreparedBranch> {
+  static void visit(auto& it, auto& each) { each(it.token, it.home, it.bytes); }
+};
+
+template <>
 struct Fields<LockSet> {
   static void visit(auto& locks, auto& each) { each(locks.mode, locks.covers_shard, locks.ids); }
 };

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/mutants.h"
+#include "cluster/commit/operations.h"
+#include "cluster/commit/records.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -45,6 +47,15 @@ void call_shards(const Coordinator& coordinator, std::vector<std::pair<Target, R
       std::exchange(gathering->done, nullptr)(std::move(all));
     });
   }
+}
+
+void Cut::add(Coordinator* coordinator, const Target& target, const Response& pinned) {
+  if (pinned.outcome != Outcome::kOk) return;
+  snapshots[target.slots.first] =
+      std::make_shared<Coordinator::Lease>(coordinator, target, pinned.token, false);
+  now_ms = std::min(now_ms, pinned.now_ms);
+  sequence += pinned.sequence;
+  has_unique_indexes = has_unique_indexes || pinned.has_unique_indexes;
 }
 
 Span::Span(Coordinator* coordinator, LockMode mode, const Options& options)
@@ -117,8 +128,7 @@ void Span::lock_some(ByShard<Request> requests, TakeResponses done) {
                         &coordinator_, Target::leader_of(*topology_->of_slot(shard)),
                         response.token, true);
                   }
-                  part.locks.covers_shard = part.locks.covers_shard || asked.at(shard).covers_shard;
-                  for (const LockId id : asked.at(shard).ids) part.locks.add(id);
+                  part.locks.merge(asked.at(shard));
                   has_unique_indexes_ = has_unique_indexes_ || response.has_unique_indexes;
                 }
                 done(as_not_committed(std::move(responses)));
@@ -142,11 +152,7 @@ void Span::pin(uint64_t limit_ms, Cut* cut, TakeResponses done) {
   call(std::move(requests), [this, cut, done = std::move(done)](Responses responses) {
     *cut = {.topology = topology_, .snapshots = {}, .has_unique_indexes = has_unique_indexes_};
     for (const auto& [shard, response] : responses.of_shard) {
-      if (response.outcome != Outcome::kOk) continue;
-      cut->snapshots[shard] = std::make_shared<Coordinator::Lease>(
-          &coordinator_, parts_.at(shard).branch->target, response.token, false);
-      cut->now_ms = std::min(cut->now_ms, response.now_ms);
-      cut->sequence += response.sequence;
+      cut->add(&coordinator_, parts_.at(shard).branch->target, response);
     }
     done(as_not_committed(std::move(responses)));
   });
@@ -158,6 +164,10 @@ void Span::commit(ByShard<std::string> operations, int home, TakeResponses done)
   ByShard<Request> requests;
   for (const auto& [shard, part] : parts_) {
     std::string& own = operations[shard];
+    // [2PC-8] No lane has that receipt. Home holds the locks of unique values too.
+    if (writes && own.empty() && (part.locks.has_slots() || part.locks.needs_all_slots()) &&
+        !ASHLAR_MUTANT("read-locks-end-early") && !ASHLAR_MUTANT("read-shard-not-confirmed"))
+      append_operation(&own, {EntryKind::kDelete, record_key(kReceiptPrefix, 0), {}});
     if (writes && shard == home) {
       decision.operations = std::move(own);
     } else if (!own.empty()) {

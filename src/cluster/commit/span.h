@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/commit/coordinator.h"
+#include "cluster/link/command_call.h"
 
 namespace ashlar::cluster {
 
@@ -29,11 +30,15 @@ void call_shards(const Coordinator& coordinator, std::vector<std::pair<Target, R
 
 // A snapshot of all shards at one moment. It has no part of any transaction without the rest.
 struct Cut {
+  // `pinned` is the answer with which the shard has taken a snapshot.
+  void add(Coordinator* coordinator, const Target& target, const Response& pinned);
+
   std::shared_ptr<const Topology> topology;
-  ByShard<std::shared_ptr<Coordinator::Lease>> snapshots;
+  ByShard<std::shared_ptr<Coordinator::Lease>> snapshots{};
   uint64_t now_ms = UINT64_MAX;  // the earliest of the shards'
   uint64_t sequence = 0;         // the sum of theirs
   bool has_unique_indexes = false;
+  ByShard<Overlay> overlays{};
 };
 
 // It keeps to the topology that it began with. Destroying it aborts the transaction, unless that
@@ -43,6 +48,8 @@ struct Cut {
 //         is no deadlock. After kBusy the caller begins again with a new span, and `in_order`.
 // [2PC-7] It neither holds locks nor stands in line while it waits for an old branch, or for a
 //         shard without a leader. Otherwise it would pass that delay on to other keys.
+// [2PC-8] If it writes, it keeps the locks of all keys until its decision, also on shards that it
+//         has only read. So it takes effect at the moment when home applies the decision.
 //
 // Ownership: it must live until `done` is called.
 // Threads:   one call at a time. `done` is called on any thread, maybe before the call returns.
@@ -79,8 +86,8 @@ class Span {
   void lock(ByShard<Request> requests, bool in_order, TakeResponses done);
   // On shards where it has branches.
   void call(ByShard<Request> requests, TakeResponses done) const;
-  // It must hold all shards. A barrier pauses them until the commit, or for `limit_ms` unless that
-  // is 0. The cut is valid once the commit has succeeded.
+  // On the shards where it has branches. A barrier pauses them until the commit, or for `limit_ms`
+  // unless that is 0. The cut is valid once the commit has succeeded.
   void pin(uint64_t limit_ms, Cut* cut, TakeResponses done);
   // `home` is one of the shards in `operations`, unless there are none. The outcome is kUnknown
   // only if the transaction may have committed.

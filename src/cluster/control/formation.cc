@@ -62,6 +62,7 @@ void Formation::set_identity(const Identity& identity) {
 
 void Formation::note_member(const net::Address& address) {
   const Locked lock(mutex_);
+  if (strangers_.contains(address)) return;
   member_ = address;
   member_ns_ = redis::steady_ns();
 }
@@ -156,6 +157,13 @@ Result<Identity> Formation::found() {
       member && !formed && has_reached_all && !has_seeds(identity.founding)) {
     const Result<Greeting> greeting = Greeting::fetch(dialer_, *member);
     if (!greeting.ok()) return while_waiting(*member, greeting.status());
+    // With another command line, the operator may mean another cluster.
+    if (greeting->terms != describe_terms(settings_.cluster)) {
+      const Locked lock(mutex_);
+      strangers_.insert(*member);
+      member_ns_ = 0;
+      return Status::busy(member->to_string() + " belongs to another cluster");
+    }
     const auto is_own = [&](const Founder& each) { return each.instance == identity.instance; };
     return std::ranges::any_of(greeting->founding.founders, is_own) ? adopt(*greeting, *member, own)
                                                                     : join(*member, own);

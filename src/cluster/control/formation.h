@@ -1,6 +1,7 @@
 // How a node without a cluster founds one with others, or joins one.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -60,6 +61,7 @@ class Formation {
   const uint64_t begun_ns_ = redis::steady_ns();
   mutable Mutex mutex_;
   net::Address member_ ASHLAR_GUARDED_BY(mutex_);
+  std::set<net::Address> strangers_ ASHLAR_GUARDED_BY(mutex_);
   uint64_t member_ns_ ASHLAR_GUARDED_BY(mutex_) = 0;
   Identity identity_ ASHLAR_GUARDED_BY(mutex_);
 };

@@ -308,6 +308,8 @@ class Planner {
     const ShardView& widest = *std::ranges::max_element(
         topology_.shards, {}, [](const ShardView& shard) { return shard.shape.slots.size(); });
     const std::vector<ReplicaId>& voters = widest.shape.members.voters;
+    // Otherwise every part would copy and delete the keys of all others.
+    if (widest.shape.has_foreign_keys) return std::nullopt;
     // A replica that misses the split needs two snapshots.
     const bool is_ready = std::ranges::all_of(
         voters, [&](ReplicaId voter) { return has_caught_up(topology_, widest, voter); });

@@ -36,6 +36,7 @@ struct ClientRoute final : redis::RouterSession {
   struct Findings {
     std::vector<int> slots;  // that it uses, in ascending order
     bool uses_whole_shard = false;
+    bool has_remote_watches = false;
     bool spans_shards = false;
     std::shared_ptr<LockTable::Turn> turn;  // its place in the line for locked slots
     uint64_t locked_since_ns = 0;
@@ -66,6 +67,7 @@ struct ClientRoute final : redis::RouterSession {
   std::optional<GroupId> group;
   SlotRange slots;
   uint64_t snapshot = 0;  // of a peer: the shard's snapshot to read at
+  const Overlay* overlay = nullptr;
   uint64_t lock_timeout_ns = kRequestTimeoutNs;
   // The groups whose leadership was confirmed after the present requests had arrived.
   std::vector<GroupId> confirmed;
@@ -88,5 +90,19 @@ inline ClientRoute& route_of(const redis::Client& client) {
 inline ClientRoute& route_of(const redis::Call& call) {
   return route_of(redis::client_of(call));
 }
+
+// Sets the cut at which the client's FanOut reads.
+class AtCut {
+ public:
+  AtCut(const redis::Client& client, const Cut* cut) : route_(route_of(client)) {
+    route_.cut = cut;
+  }
+  ~AtCut() { route_.cut = nullptr; }
+  AtCut(const AtCut&) = delete;
+  AtCut& operator=(const AtCut&) = delete;
+
+ private:
+  ClientRoute& route_;
+};
 
 }  // namespace ashlar::cluster

@@ -47,6 +47,8 @@ void FanOut::run(std::span<Part> parts, const WordsOfShard& command,
       options.node = snapshot.target.node;
       options.snapshot = snapshot.token;
       options.patience = {};
+      if (const auto own = cut->overlays.find(part.shard_slots.first); own != cut->overlays.end())
+        options.overlay = own->second;
     }
     calls.push_back({part.answer.group, command(part.answer.slots), std::move(options)});
   }
@@ -194,13 +196,6 @@ Words with_visible_keys(const redis::Call& call, Words command) {
   if (!filter.shows_all())
     command.insert(command.begin(), {"ASH.PART", "VISIBLE", filter.encode()});
   return command;
-}
-
-SlotRange slots_of_prefix(std::string_view prefix) {
-  const std::size_t open = prefix.find('{');
-  const std::size_t close = prefix.find('}', open);
-  if (close == std::string_view::npos || close == open + 1) return SlotRange::all();
-  return {slot_of(prefix), slot_of(prefix)};
 }
 
 int64_t sum_of_numbers(const std::vector<FanOut::Answer>& answers) {

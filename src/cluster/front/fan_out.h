@@ -61,8 +61,6 @@ class FanOut {
 Words with_arguments(Words words, redis::Arguments arguments);
 // The command, in a form that makes a shard keep to the keys that the call's user may read.
 Words with_visible_keys(const redis::Call& call, Words command);
-// One slot if the prefix holds a whole hash tag, and otherwise all.
-SlotRange slots_of_prefix(std::string_view prefix);
 int64_t sum_of_numbers(const std::vector<FanOut::Answer>& answers);
 Status unexpected_reply();
 

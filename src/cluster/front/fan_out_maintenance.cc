@@ -119,9 +119,9 @@ Status verify_unique_indexes(const ClusterView& view, const Call& call, VerifyRe
   Coordinator& coordinator = view.context.coordinator;
   for (const IndexInfo& index : indexes) {
     if (!index.options.unique || index.state != IndexState::kReady) continue;
-    ASHLAR_TRY_ASSIGN(
-        const auto cut,
-        view.cuts.take(Patience(&coordinator, [&] { return !call.allowance().spend(0).ok(); })));
+    ASHLAR_TRY_ASSIGN(const auto cut, view.cuts.take_drained(Patience(&coordinator, [&] {
+      return !call.allowance().spend(0).ok();
+    })));
     ASHLAR_TRY_ASSIGN(const auto found,
                       find_duplicates(coordinator, cut, index.name, kReportedDuplicates));
     for (const Status& duplicate : found) report->problems.emplace_back(duplicate.message());

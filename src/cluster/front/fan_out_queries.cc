@@ -53,7 +53,7 @@ Status reply_entries(const ClusterView& view, const Call& call, const steps::Que
 
 Status range(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const steps::RangeQuery query, steps::parse_range(call.args));
-  const SlotRange slots = query.is_prefix ? slots_of_prefix(query.from) : SlotRange::all();
+  const SlotRange slots = slots_of_prefix(call.command.keys[0].find_prefix(call.args).value_or(""));
   if (!query.counts_only) return reply_entries(view, call, steps::Query{query}, slots);
   ASHLAR_TRY_ASSIGN(const auto answers,
                     FanOut(&view, &call).read({slots}, with_arguments({}, call.args)));

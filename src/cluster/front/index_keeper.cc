@@ -133,7 +133,7 @@ Result<bool> IndexKeeper::judge_unique(const Topology& topology, IndexRecord* re
   }
   if (verdict.ok()) {
     Coordinator& coordinator = view_.context.coordinator;
-    ASHLAR_TRY_ASSIGN(const auto cut, view_.cuts.take(Patience(
+    ASHLAR_TRY_ASSIGN(const auto cut, view_.cuts.take_drained(Patience(
                                           &coordinator, [this] { return is_stopping_.load(); })));
     ASHLAR_TRY_ASSIGN(const auto found, find_duplicates(coordinator, cut, record->name, 1));
     if (!found.empty()) verdict = found.front();

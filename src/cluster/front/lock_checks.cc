@@ -11,6 +11,30 @@ namespace {
 
 constexpr uint64_t kLockPollNs = 200'000'000;
 
+// [LOCK-3] False if the request may use keys that its arguments do not name.
+bool name_keys(const redis::Client& client, LockSet* wanted) {
+  if (wanted->covers_shard || client.transaction != nullptr || !client.watches.empty() ||
+      route_of(client).found.has_remote_watches)
+    return false;
+  LockSet named{wanted->mode};
+  for (const LockId slot : wanted->ids) named.add_anchor(slot);
+  const auto add = [&](const redis::Command& command, redis::Arguments arguments) {
+    const std::vector<std::size_t> positions = command.key_positions(arguments);
+    for (const std::size_t position : positions) named.add_key(arguments[position]);
+    return !command.has(redis::kScript) && !has_hidden_keys(command, arguments) &&
+           !(positions.empty() && covers_all_keys(command));
+  };
+  if (!add(*client.request().command, client.arguments_of(client.request()))) return false;
+  for (std::size_t at = 0; client.is_in_multi() && at < client.queued_count; ++at) {
+    const redis::QueuedCommand& queued = (*client.queue)[at];
+    if (!add(*queued.command,
+             std::vector<std::string_view>(queued.arguments.begin(), queued.arguments.end())))
+      return false;
+  }
+  *wanted = std::move(named);
+  return true;
+}
+
 }  // namespace
 
 Result<bool> pass_locks(redis::Client& client, const redis::Venue& venue, LockTable& locks,
@@ -24,7 +48,9 @@ Result<bool> pass_locks(redis::Client& client, const redis::Venue& venue, LockTa
   wanted.ids.assign(found.slots.begin(), found.slots.end());
   if (use.slot >= 0) wanted.add(static_cast<LockId>(use.slot));
   if (!wanted.covers_shard && wanted.ids.empty()) return true;
-  const LockTable::Verdict verdict = locks.check(wanted, snapshot, venue.is_batch);
+  LockTable::Verdict verdict = locks.check(wanted, snapshot, venue.is_batch);
+  if (verdict == LockTable::Verdict::kLocked && name_keys(client, &wanted))
+    verdict = locks.check(wanted, snapshot, venue.is_batch);
   if (verdict == LockTable::Verdict::kFree) return true;
   const uint64_t now_ns = redis::steady_ns();
   found.locked_since_ns = since_ns != 0 ? since_ns : now_ns;

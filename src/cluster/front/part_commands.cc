@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "cluster/front/command_families.h"
 #include "commands/data/query_steps.h"
+#include "commands/data/store_moment.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
 #include "index/stored_document.h"
@@ -67,7 +68,7 @@ class BatchWriter {
 };
 
 QueryMoment moment_of(const Call& call) {
-  return QueryMoment::of(call.store.transaction());
+  return redis::query_moment_of(call.store);
 }
 
 Status range_rows(const Call& call, const steps::RangeQuery& range, BatchWriter& batch) {

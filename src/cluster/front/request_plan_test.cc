@@ -10,7 +10,9 @@ class RequestPlanTest : public ::testing::Test {
   using enum RequestPlan::Way;
 
   Result<RequestPlan> plan(redis::CommandFlags flags, const RequestContext& context) const {
-    redis::Command command{"example", 1, flags, "", redis::kNoKeys, {}, ""};
+    redis::Command command{};
+    command.name = "example";
+    command.flags = flags;
     command.in_cluster = &handlers_;
     return plan_request(command, {&command.name, 1}, context);
   }

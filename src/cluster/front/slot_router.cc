@@ -247,11 +247,18 @@ Result<bool> SlotRouter::run_at_snapshot(Client& client, redis::Venue& venue, Gr
   const auto pinned =
       replica == nullptr ? nullptr : replica->participant.snapshots.find(route_of(client).snapshot);
   if (pinned == nullptr || replica->shard->is_closed() || venue.is_batch) return snapshot_is_lost();
-  if (!replica->is_clean_at(pinned->state.sequence()))
-    return redis::try_again("the shard was split, and still has keys of its other half");
   if (!stay_or_move(client, venue, replica->shard)) return false;
-  venue.transaction.read_like(pinned->state);
+  const ClientRoute& route = route_of(client);
+  if (route.overlay != nullptr && venue.place != redis::Place::kScanner) {
+    client.destination = redis::Place::kScanner;
+    return false;
+  }
+  if (route.overlay != nullptr) venue.allow_trial_writes();
   venue.snapshot = pinned;
+  ASHLAR_TRY(
+      pinned->show(route.overlay != nullptr ? *route.overlay : Overlay(), &venue.transaction));
+  if (!replica->is_clean_at(pinned->state.sequence()))
+    client.own_slots = {slot_of, route.slots.first, route.slots.last};
   route_of(client).running = {-1, route_of(client).slots.first, route_of(client).slots.last, true};
   return true;
 }
@@ -304,17 +311,16 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
   if (need.group && !route_of(client).slots.empty() && slots != route_of(client).slots) {
     return redis::try_again("the shard was split");
   }
-  const bool sees_foreign_keys = !is_clean && !command.has(redis::kFiltersSlots);
-  if (need.reads_all && (sees_foreign_keys || (!need.group && slots != SlotRange::all()))) {
-    return redis::try_again("the shard was split, and still has keys of its other half");
-  }
+  if (need.reads_all && !need.group && slots != SlotRange::all())
+    return redis::try_again("the shard was split");
+  if (!is_clean) client.own_slots = {slot_of, slots.first, slots.last};
   if (replica.group == kMetaGroup) {
     route_of(client).running = {
         .slot = -1, .first_slot = 0, .last_slot = kSlotCount - 1, .has_all = true, .is_meta = true};
   } else {
     const int slot = need.reads_all ? -1 : need.slot;
     route_of(client).running = {slot, slots.first, slots.last,
-                                is_clean && (route_of(client).group || slots == SlotRange::all())};
+                                route_of(client).group || slots == SlotRange::all()};
     ClientRoute::Running& running = route_of(client).running;
     if (meets_locks && open == nullptr) running.locks = &replica.participant.locks;
     running.sequence = venue.transaction.sequence();

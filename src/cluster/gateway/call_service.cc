@@ -16,15 +16,16 @@ constexpr std::size_t kCallThreads = 16;
 bool reads_in_writer(const Request& request) {
   if (request.verb == Verb::kPrepare || request.verb == Verb::kDecide)
     return !request.operations.empty();
-  return (request.verb == Verb::kLock || request.verb == Verb::kWatch) &&
-         (!request.keys.empty() || !request.ranges.empty());
+  return waits_for_locks(request.verb) && (!request.keys.empty() || !request.ranges.empty());
 }
 
 // Whether an event loop has the time for its reads.
 bool is_small(const Request& request) {
   constexpr std::size_t kFewKeys = 128;
   constexpr std::size_t kFewOperationBytes = std::size_t{16} << 10;
-  if (request.keys.size() > kFewKeys || request.operations.size() > kFewOperationBytes)
+  const bool has_overlay = is_read(request.verb) && !request.tokens.empty();
+  if (has_overlay || request.keys.size() > kFewKeys ||
+      request.operations.size() > kFewOperationBytes)
     return false;
   return request.ranges.empty() || (request.verb == Verb::kScan && request.limit <= kFewKeys &&
                                     is_collection_record(request.ranges[0].from));
@@ -105,16 +106,17 @@ void CallService::serve(Loop& loop, const CallHub::Caller& from, std::string_vie
   Respond respond = [&carrier, answer](Response response) {
     carrier.post([answer, response = std::move(response)] { answer(response); });
   };
-  if (request->verb < Verb::kGet && !reads_in_writer(*request))
+  if (request->verb == Verb::kBeginBackup || request->verb == Verb::kFinishBackup)
+    return backups_->serve(replica, *request, respond);
+  if (!is_read(request->verb) && !reads_in_writer(*request))
     return replica->participant.receive(std::move(*request), std::move(respond));
-  if (request->verb >= Verb::kBeginBackup) return backups_->serve(replica, *request, respond);
   const auto reading = std::make_shared<ReadingCall>(
       ReadingCall{from, replica, std::move(*request), std::move(respond)});
   is_small(reading->request) ? read_on_loop(loop, reading) : read_on_worker(loop, reading);
 }
 
 std::optional<Response> CallService::read(ReadingCall& call) const {
-  const bool is_probe = call.request.verb < Verb::kGet;
+  const bool is_probe = !is_read(call.request.verb);
   const ReadBuffer::Scope buffered(
       &view_->context.server.threads.fetches, call.reads.get(),
       is_probe ? ReadBuffer::Waits::kKept : ReadBuffer::Waits::kCounted);
@@ -155,7 +157,7 @@ void CallService::read_on_worker(Loop& loop, const std::shared_ptr<ReadingCall>&
       if (!loop.hub->is_stopped()) loop.reads.release(ReplyPacer::kUnknown);
     });
   };
-  if (call->request.verb < Verb::kGet) return pool_->submit(task);
+  if (!is_read(call->request.verb)) return pool_->submit(task);
   loop.reads.run(call->from, ReplyPacer::kUnknown, [this, task] { pool_->submit(task); });
 }
 

@@ -39,9 +39,7 @@ Responses ask_leaders(const Coordinator& coordinator, const Topology& topology,
   calls.reserve(topology.shards.size());
   for (const ShardView& shard : topology.shards)
     calls.emplace_back(Target::leader_of(shard), request);
-  return wait_for(coordinator, [&](TakeResponses done) {
-    call_shards(coordinator, std::move(calls), std::move(done));
-  });
+  return ask_shards(coordinator, std::move(calls));
 }
 
 // Returns the highest cut in the leaders' folders.

@@ -86,6 +86,7 @@ void ForwardServer::begin_command(const CallHub::Caller& from, std::string_view 
   if (call.has_group) route.group = call.group;
   route.slots = call.slots;
   route.snapshot = call.snapshot;
+  if (!call.overlay.empty()) route.overlay = &call.overlay;
   route.lock_timeout_ns = call.lock_timeout_ms * 1'000'000;
   clients_.emplace(client->id, client);
   advance(client);

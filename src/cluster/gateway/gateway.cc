@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "cluster/commit/branch_reads.h"
 #include "commands/script/script_cache.h"
 
 namespace ashlar::cluster {
@@ -28,7 +27,7 @@ std::string describe_rules(const redis::User& user) {
 
 // One unit of one client, from its first attempt to its reply.
 //
-// Threads: the client's event loop, except for run_here().
+// Threads: the client's event loop, except while it runs in the pool.
 class Gateway::Errand : public std::enable_shared_from_this<Errand> {
  public:
   Errand(Gateway* gateway, redis::ClientPointer client, std::size_t loop)
@@ -70,9 +69,14 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   void take_answer(NodeId leader, CallHub::Event event, std::string_view payload);
   void learn(const ForwardedReply& refusal);
   void retry();
+  void join_line();
+  // These four run in the pool.
+  static void serve_line(Gateway& gateway, const std::vector<LockId>& slots);
+  static void run_together(Gateway& gateway, const std::vector<std::shared_ptr<Errand>>& group);
   void run_here();
+  void conclude(UnitRunner::Ending result, uint64_t begun_ns);
   void park() const;
-  void sleep(SpanWork work);
+  void sleep(std::shared_ptr<Sleep> shared);
   void note_wait(uint64_t timeout_ms, bool needs_timer);
   bool is_still_permitted();
   void finish_wait();
@@ -102,7 +106,9 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   uint64_t wait_ends_ns_ = 0;  // 0: never
   std::optional<bool> ends_with_error_;
   Status refusal_;  // by rules that have changed since it began
-  std::unique_ptr<Span> sleeping_;
+  std::shared_ptr<Sleep> sleeping_;
+  const uint64_t arrival_ns_ = redis::steady_ns();
+  bool runs_alone_ = false;
 };
 
 void Gateway::Errand::attempt() {
@@ -129,6 +135,12 @@ void Gateway::Errand::attempt() {
       (unit_.flags & (redis::kPublishes | redis::kScript | redis::kOwnCommit)) != 0;
   if (may_publish && route_.publisher != 0 && route_.publisher != runner) return await_messages();
   if (shard != nullptr) return forward(*shard, known->speaks(runner, kCommandCallProtocol));
+  const bool pops = plan.way == RequestPlan::Way::kTransaction &&
+                    unit_.kind == Unit::Kind::kCommand && unit_.writes() &&
+                    (unit_.flags & redis::kBlocking) != 0;
+  if (pops && !runs_alone_ && id_.attempt == 0 && client_->tracker == nullptr &&
+      client_->watches.empty())
+    return join_line();
   gateway_.pool_->submit([self = shared_from_this()] { self->run_here(); });
 }
 
@@ -265,14 +277,70 @@ void Gateway::Errand::retry() {
                         : redis::uncertain_error("the shard has stayed without a leader"));
 }
 
+void Gateway::Errand::join_line() {
+  const Locked lock(gateway_.lines_mutex_);
+  const auto [line, is_new] = gateway_.lines_.try_emplace(unit_.slots.ids);
+  line->second.emplace(arrival_ns_, shared_from_this());
+  if (is_new)
+    gateway_.pool_->submit(
+        [&gateway = gateway_, slots = line->first] { serve_line(gateway, slots); });
+}
+
+void Gateway::Errand::serve_line(Gateway& gateway, const std::vector<LockId>& slots) {
+  constexpr std::size_t kLargestGroup = 128;
+  std::vector<std::shared_ptr<Errand>> group;
+  {
+    const Locked lock(gateway.lines_mutex_);
+    for (auto& line = gateway.lines_.at(slots); !line.empty() && group.size() < kLargestGroup;)
+      group.push_back(std::move(line.extract(line.begin()).mapped()));
+  }
+  group.size() == 1 ? group[0]->run_here() : run_together(gateway, group);
+  const Locked lock(gateway.lines_mutex_);
+  if (gateway.lines_.at(slots).empty() || group[0]->hub_.is_stopped()) {
+    gateway.lines_.erase(slots);
+  } else {
+    group[0]->hub_.post([&gateway, slots, &hub = group[0]->hub_] {
+      if (!hub.is_stopped())
+        gateway.pool_->submit([&gateway, slots] { serve_line(gateway, slots); });
+    });
+  }
+}
+
+void Gateway::Errand::run_together(Gateway& gateway,
+                                   const std::vector<std::shared_ptr<Errand>>& group) {
+  const uint64_t begun_ns = redis::steady_ns();
+  std::vector<UnitRunner::Member> members;
+  members.reserve(group.size());
+  for (const auto& errand : group) members.push_back({*errand->client_, errand->unit_});
+  std::vector<std::optional<UnitRunner::Ending>> endings(group.size());
+  try {
+    endings = gateway.runner_.run_group(members);
+  } catch (const std::bad_alloc&) {
+    for (auto& ending : endings) ending = {redis::uncertain_error("the server ran out of memory")};
+  }
+  for (std::size_t at = 0; at < group.size(); ++at) {
+    if (std::optional<UnitRunner::Ending>& ending = endings[at]) {
+      group[at]->conclude(std::move(*ending), begun_ns);
+    } else {
+      group[at]->runs_alone_ = true;
+      group[at]->hub_.post([errand = group[at]] { errand->attempt(); });
+    }
+  }
+}
+
 void Gateway::Errand::run_here() {
   const uint64_t begun_ns = redis::steady_ns();
-  const auto ending = std::make_shared<UnitRunner::Ending>();
+  UnitRunner::Ending ending;
   try {
-    *ending = gateway_.runner_.run(*client_, unit_, &id_);
+    ending = gateway_.runner_.run(*client_, unit_, &id_);
   } catch (const std::bad_alloc&) {
-    ending->status = redis::uncertain_error("the server ran out of memory");
+    ending.status = redis::uncertain_error("the server ran out of memory");
   }
+  conclude(std::move(ending), begun_ns);
+}
+
+void Gateway::Errand::conclude(UnitRunner::Ending result, uint64_t begun_ns) {
+  const auto ending = std::make_shared<UnitRunner::Ending>(std::move(result));
   const bool waits = !ending->work.awaited.empty();
   const bool parks = ending->status.ok() && client_->suspension.is_over;
   if (!waits && !parks && unit_.kind != Unit::Kind::kRun)
@@ -280,7 +348,7 @@ void Gateway::Errand::run_here() {
   hub_.post([self = shared_from_this(), ending, waits, parks] {
     if (self->hub_.is_stopped()) return;
     if (parks) return self->park();
-    if (waits) return self->sleep(std::move(ending->work));
+    if (waits) return self->sleep(std::move(ending->sleep));
     ending->status.ok() ? self->finish(std::move(ending->work.reply)) : self->fail(ending->status);
   });
 }
@@ -292,13 +360,14 @@ void Gateway::Errand::park() const {
   client_->home->ring();
 }
 
-void Gateway::Errand::sleep(SpanWork work) {
+void Gateway::Errand::sleep(std::shared_ptr<Sleep> shared) {
   note_wait(client_->wait.timeout_ms, true);
   if (ends_with_error_) return finish_wait();
-  sleeping_ = std::move(work.span);
-  ByShard<std::vector<std::string>> keys;
-  for (std::string& key : work.awaited)
-    keys[sleeping_->shard_of(static_cast<int>(slot_of_stored(key)))].push_back(std::move(key));
+  sleeping_ = std::move(shared);
+  if (sleeping_ == nullptr) {
+    renew_deadline();
+    return attempt();
+  }
   const auto wake = [watched = weak_from_this(), sleep = ++sleeps_] {
     const std::shared_ptr<Errand> self = watched.lock();
     if (self == nullptr || self->sleeps_ != sleep || self->sleeping_ == nullptr) return;
@@ -306,7 +375,7 @@ void Gateway::Errand::sleep(SpanWork work) {
     self->renew_deadline();
     self->attempt();
   };
-  sleeping_->await(keys, client_->wait.ends_with_key, [&hub = hub_, wake] { hub.post(wake); });
+  sleeping_->on_end([&hub = hub_, wake] { hub.post(wake); });
 }
 
 void Gateway::Errand::note_wait(uint64_t timeout_ms, bool needs_timer) {

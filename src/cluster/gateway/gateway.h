@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <unordered_map>
@@ -16,8 +17,7 @@ namespace ashlar::cluster {
 //
 // [GATE-1] A client has one unit under way, so its commands take effect in order.
 // [GATE-2] A message is sent by the node that runs its unit. Before another node may send a
-// client's
-//          next one, all nodes have delivered the earlier ones.
+//          client's next one, all nodes have delivered the earlier ones.
 //
 // Threads: any, unless a function says otherwise.
 class Gateway {
@@ -44,6 +44,11 @@ class Gateway {
   UnitRunner runner_;
   // For each event loop, its clients in blocking commands.
   std::vector<std::unordered_map<uint64_t, std::shared_ptr<Errand>>> waiting_;
+  // The blocking commands that run next, by their slots and arrival. A line exists while it is
+  // served.
+  Mutex lines_mutex_;
+  std::map<std::vector<LockId>, std::multimap<uint64_t, std::shared_ptr<Errand>>> lines_
+      ASHLAR_GUARDED_BY(lines_mutex_);
   const redis::Command* const eval_;
   const redis::Command* const eval_ro_;
   std::unique_ptr<RequestPool> pool_;

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "cluster/front/command_families.h"
 #include "cluster/front/fan_out.h"
+#include "cluster/gateway/transaction_queries.h"
 
 namespace ashlar::cluster::gateway_commands {
 namespace {
@@ -125,6 +126,7 @@ void add_gateway_commands(redis::CommandTable* table) {
   table->handlers_of(ClusterRole::kCountSubscribers).gateway = with_view(run::subscribers);
   table->handlers_of(ClusterRole::kCountPatterns).gateway = with_view(run::patterns);
   add_gateway_feed(table);
+  add_transaction_queries(table);
   add_gateway_engine_commands(table);
 }
 

@@ -270,7 +270,7 @@ Result<Merger> start_feed(const ClusterView& view, const Call& call, const FeedR
     return client.is_cancelled || view.context.server.gauges.is_stopping;
   };
   for (Patience patience(&view.context.coordinator, is_cancelled);;) {
-    ASHLAR_TRY_ASSIGN(const auto cut, view.cuts.take(patience));
+    ASHLAR_TRY_ASSIGN(const auto cut, view.cuts.take_drained(patience));
     route_of(client).cut = cut.get();
     Result<Merger> merger = read_shards(view, call, request);
     route_of(client).cut = nullptr;

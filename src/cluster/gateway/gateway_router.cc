@@ -154,6 +154,7 @@ class WrappedRun {
 
 Result<bool> GatewayRouter::route(Client& client, redis::Venue& venue) {
   route_of(client).running = {};
+  client.own_slots = {};
   client.route.is_wrapped = false;
   client.route.coordinator = nullptr;
   Result<bool> runs_here = follow_plan(client, venue);
@@ -183,6 +184,7 @@ bool GatewayRouter::route_forwarded(Client& client, redis::Venue& venue) {
     found.slots = request.slots;
     found.uses_whole_shard = request.scans_cluster;
   }
+  found.has_remote_watches = !request.watches.empty();
   client.monitor_lines.clear();  // of an attempt that was undone
   const std::shared_ptr<Replica> replica = view().find(request.group);
   if (replica == nullptr || replica->shard->is_closed() || !replica->leadership.serves() ||

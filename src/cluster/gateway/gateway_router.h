@@ -4,6 +4,7 @@
 #include "cluster/front/slot_router.h"
 #include "cluster/gateway/gateway.h"
 #include "cluster/gateway/sentinel.h"
+#include "cluster/gateway/transaction_queries.h"
 
 namespace ashlar::cluster {
 
@@ -36,7 +37,7 @@ class GatewayRouter final : public SlotRouter {
   }
   Result<std::optional<std::vector<std::string>>> find_matches(
       const redis::Call& call) const override {
-    return gateway_.runner().find_matches(call);
+    return find_matches_on_shards(call);
   }
 
  private:

@@ -150,6 +150,21 @@ void Unit::for_each_command(const redis::Client& client, const Visit& visit) con
   }
 }
 
+LockSet Unit::locks(const redis::Client& client) const {
+  LockSet wanted{slots.mode};
+  const bool has_unnamed_keys =
+      (flags & redis::kScript) != 0 || (kind == Kind::kExec && !client.watches.empty());
+  for (const LockId slot : slots.ids) has_unnamed_keys ? wanted.add(slot) : wanted.add_anchor(slot);
+  for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
+    const std::vector<std::size_t> positions = command.key_positions(arguments);
+    for (const std::size_t position : positions) wanted.add_key(arguments[position]);
+    if (!positions.empty() || !covers_all_keys(command)) return;
+    const auto find_prefix = command.keys[0].find_prefix;
+    wanted.add_prefix(find_prefix != nullptr ? find_prefix(arguments).value_or("") : "");
+  });
+  return wanted;
+}
+
 bool Unit::has_leaders(const Topology& topology) const {
   if (topology.has_all_leaders()) return true;
   return topology.is_complete() && !slots.covers_shard &&

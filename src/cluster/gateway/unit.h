@@ -27,6 +27,8 @@ struct Unit {
                    const Topology& topology);
 
   void for_each_command(const redis::Client& client, const Visit& visit) const;
+  // What it locks first if it runs on the gateway. Unlike `slots`, that has names and prefixes.
+  LockSet locks(const redis::Client& client) const;
   // Null unless that shard can run it alone.
   const ShardView* only_shard(const Topology& topology) const;
   // Whether each shard that it is known to need has a leader.

@@ -8,8 +8,10 @@
 #include "cluster/front/command_families.h"
 #include "cluster/gateway/gateway_commands.h"
 #include "cluster/gateway/tracked_writes.h"
+#include "cluster/span/deferred_access.h"
 #include "cluster/span/span_transaction.h"
-#include "commands/data/query_steps.h"
+#include "commands/script/script_cache.h"
+#include "env/read_ahead.h"
 #include "server/run/writer.h"
 
 namespace ashlar::cluster {
@@ -18,8 +20,6 @@ namespace {
 using redis::Client;
 using redis::Command;
 
-// Many units run at once, so each starts with this fraction of the memory of one command.
-constexpr std::size_t kUnitMemoryDivisor = 32;
 constexpr std::size_t kBytesPerWatchedKey = 64;
 constexpr std::size_t kKeysReadAhead = 256;
 
@@ -40,7 +40,7 @@ void add_keys(const Client& client, const Command& command, redis::Arguments arg
 // For a read-only transaction, such as an export, which may read any number of keys. If the next
 // command needs a shard, the keys of the pipeline are fetched with it, without strings' values.
 Status read_ahead(const Client& client, const std::vector<std::string>& own, SpanBackend& backend) {
-  if (own.size() != 1 || backend.access().known.contains(own[0])) return {};
+  if (own.size() != 1 || backend.access().find_fetched(own[0]) != nullptr) return {};
   backend.limit_remembered();
   std::vector<std::string> keys;
   for (const redis::Request& request : std::span(client.requests).subspan(client.next_request)) {
@@ -53,18 +53,6 @@ Status read_ahead(const Client& client, const std::vector<std::string>& own, Spa
   return keys.size() > 1 ? backend.prefetch(keys, false) : Status();
 }
 
-// Sets the cut at which the client's FanOut reads.
-class AtCut {
- public:
-  AtCut(Client& client, const Cut* cut) : route_(route_of(client)) { route_.cut = cut; }
-  ~AtCut() { route_.cut = nullptr; }
-  AtCut(const AtCut&) = delete;
-  AtCut& operator=(const AtCut&) = delete;
-
- private:
-  ClientRoute& route_;
-};
-
 GatewayTransaction& transaction_of(const Client& client) {
   return static_cast<GatewayTransaction&>(*client.transaction->span);
 }
@@ -72,6 +60,7 @@ GatewayTransaction& transaction_of(const Client& client) {
 // As in the writer, a command that has waited runs again only for a key of its type.
 Result<bool> finds_ready_key(Client& client, SpanBackend& backend) {
   redis::Wait& wait = client.wait;
+  if (!wait.keys.empty() && client.has_hung_up) return false;
   if (wait.keys.empty() || wait.ends_with_key) return true;
   for (const std::string_view name : wait.keys) {
     std::string head;
@@ -122,6 +111,8 @@ UnitRunner::Ending UnitRunner::run(Client& client, const Unit& unit, WriteId* id
     ending.status = run_transaction(frame, unit, id, &ending.work);
   }
   if (!ending.status.ok()) return ending;
+  if (ending.work.span != nullptr)
+    ending.sleep = Sleep::begin(&ending.work, client.wait.ends_with_key);
   if (std::ranges::count(effects.messages, 0U, &redis::Message::event_class) > 0)
     route_of(client).publisher = view_.self();
   view_.context.parts.pubsub.deliver(&effects);
@@ -164,6 +155,7 @@ Status UnitRunner::call(const Frame& frame, SpanWork* work) const {
   running.concurrency = frame.memory_divisor > 1 ? redis::Concurrency::kSharedWorker
                                                  : redis::Concurrency::kSoleWorker;
   running.replacement = frame.handler;
+  const RemoteReads remote;
   Status checked;
   const Status status = redis::run_atomically(running, [&] {
     if (frame.backend != nullptr) checked = frame.backend->access().failure();
@@ -191,17 +183,14 @@ Status UnitRunner::watch(Client& client, SpanWork* work) const {
       target = Target::leader_of(shard);
       request.verb = Verb::kWatch;
       request.may_wait = true;
-      request.timeout_ns =
-          patience.deadline_ns() - std::min(patience.deadline_ns(), redis::steady_ns());
+      request.timeout_ns = patience.time_left_ns();
       request.limit = route_of(client).lost_watches;
-      request.locks.add(static_cast<LockId>(slot_of(name)));
+      request.locks.add_key(name);
       request.keys.push_back(stored_key_of(client.database, name));
     }
     std::vector<std::pair<Target, Request>> calls;
     for (const auto& [shard, each] : by_shard) calls.push_back(each);
-    const Responses responses = wait_for(coordinator_, [&](TakeResponses done) {
-      call_shards(coordinator_, std::move(calls), std::move(done));
-    });
+    const Responses responses = ask_shards(coordinator_, std::move(calls));
     if (responses.ok() && !by_shard.empty()) {
       for (auto& [shard, each] : by_shard) {
         auto watched = std::make_shared<RemoteWatch>();
@@ -229,7 +218,7 @@ Status UnitRunner::read_all_shards(const Frame& frame, SpanWork* work) const {
     std::shared_ptr<const Cut> cut;
     // SCAN and RANDOMKEY promise no snapshot.
     if (!command.has(redis::kNondeterministic)) {
-      ASHLAR_TRY_ASSIGN(cut, view_.cuts.take(patience_for(client)));
+      ASHLAR_TRY_ASSIGN(cut, view_.cuts.take_for_reading(patience_for(client)));
     }
     const AtCut at_cut(client, cut.get());
     Status status = call(frame, work);
@@ -240,8 +229,6 @@ Status UnitRunner::read_all_shards(const Frame& frame, SpanWork* work) const {
   }
 }
 
-// A query uses the shards' indexes as long as the transaction has written nothing, and reads its
-// whole prefix. A range reads through the backend, which notes how far it has got.
 Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
   const Command& command = *client.request().command;
   const redis::Arguments arguments = client.arguments_of(client.request());
@@ -250,27 +237,33 @@ Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
   SpanBackend& backend = transaction.backend();
   Frame frame{.client = client, .effects = client.transaction->effects, .backend = &backend};
   if (command.has(redis::kWholeShard | redis::kFiltersSlots)) {
+    if (command.in_cluster->gateway && !client.transaction->has_feed)
+      return redis::command_error("ERR '" + std::string(command.name) +
+                                  "' is not allowed after NOFEED or DEFERRED");
     const AtCut at_cut(client, command.in_cluster->gateway ? &transaction.cut() : nullptr);
     frame.handler = route_of(client).plan.handler;
     return frame.handler != nullptr ? call(frame, work) : refuse_on_gateway(command);
   }
-  const Cut* cut = nullptr;
-  if (const auto find_prefix = command.keys[0].find_prefix;
-      is_fan_out_read(command) && find_prefix != nullptr && !transaction.has_writes() &&
-      (client.transaction->is_read_only ||
-       (client.database == 0 && redis::query_commands::is_query(arguments)))) {
-    ASHLAR_TRY_ASSIGN(cut, backend.access().cut_for_query(find_prefix(arguments).value_or("")));
-    frame.handler = route_of(client).plan.handler;
-  }
-  const AtCut at_cut(client, cut);
+  backend.fetcher().forget_announced();
   std::vector<std::string> keys;
   add_keys(client, command, arguments, &keys);
   if (client.transaction->is_read_only) ASHLAR_TRY(read_ahead(client, keys, backend));
   if (keys.size() > 1) ASHLAR_TRY(backend.prefetch(keys));
   frame.check =
       std::bind_front(&GatewayTransaction::check_writes, &transaction, backend.write_count());
-  const Status status = call(frame, work);
-  return redis::is_retryable(redis::kind_of(status)) ? snapshot_is_lost() : status;
+  Status status = call(frame, work);
+  if (backend.access().fetched.recent_bytes() > command_bytes_ / 4) backend.access().fetched.trim();
+  return status;
+}
+
+SpanJob UnitRunner::job_for(const Client& client, const Unit& unit) {
+  SpanJob job{.locks = unit.locks(client),
+              .anchor = unit.anchor,
+              .is_pipeline = unit.kind == Unit::Kind::kRun};
+  unit.for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
+    add_keys(client, command, arguments, &job.keys);
+  });
+  return job;
 }
 
 Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, WriteId* id,
@@ -279,12 +272,7 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
   const redis::BatchState before = client;
   const redis::Lookups lookups = client.lookups;
   const redis::Wait waited = client.wait;
-  SpanJob job{
-      .locks = unit.slots, .anchor = unit.anchor, .is_pipeline = unit.kind == Unit::Kind::kRun};
-  job.locks.covers_shard = job.locks.covers_shard || unit.scans_shard;
-  unit.for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
-    add_keys(client, command, arguments, &job.keys);
-  });
+  SpanJob job = job_for(client, unit);
   job.add_checks = [&](const LockedAccess& access, ByShard<Request>* requests) {
     if (unit.kind != Unit::Kind::kExec || !client.route.is_gateway()) return;
     for (const redis::Watch& each : before.watches) {
@@ -293,12 +281,16 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
     }
   };
   job.body = [&](LockedAccess& access, SpanWork* work) {
-    client.wait = waited;
-    client.lookups = lookups;
-    frame.effects = {};
-    Status status = run_body(frame, unit, access, work);
+    const auto run_once = [&] {
+      client.wait = waited;
+      client.lookups = lookups;
+      frame.effects = {};
+      Status ran = run_body(frame, unit, access, work);
+      static_cast<redis::BatchState&>(client) = before;
+      return ran;
+    };
+    Status status = run_until_exact(frame, unit, access, work, run_once);
     *lacks_memory = access.failure().ok() && redis::kind_of(status) == redis::ErrorKind::kTooLarge;
-    static_cast<redis::BatchState&>(client) = before;
     return status;
   };
   job.observer = observe_tracked_writes(view_, *client.record);
@@ -312,6 +304,40 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
   Result<SpanWork> work = run_span_job(&job, id, patience_for(client));
   if (!work.ok()) client.wait = waited;
   return work;
+}
+
+// See RowFetcher. Guessing begins later each time that it has gained little.
+Status UnitRunner::run_until_exact(const Frame& frame, const Unit& unit, LockedAccess& access,
+                                   SpanWork* work, const std::function<Status()>& run_once) const {
+  constexpr int kMaximumGuessingRuns = 12;
+  redis::OncePerRequest& log_lines = frame.client.log_lines;
+  const redis::Request& first = frame.client.request();
+  const bool is_opaque = unit.kind != Unit::Kind::kCommand || (unit.flags & redis::kScript) != 0 ||
+                         has_hidden_keys(*first.command, frame.client.arguments_of(first));
+  int runs_left = is_opaque ? kMaximumGuessingRuns : 0;
+  for (std::size_t exact_misses = 8;; --runs_left) {
+    *work = {
+        {},
+        0,
+        std::make_shared<SpanBackend>(&access, unit.anchor, command_bytes_ / frame.memory_divisor)};
+    RowFetcher& fetcher = work->backend->fetcher();
+    uint64_t logged = 0;
+    if (runs_left > 0)
+      fetcher.guess_after(exact_misses,
+                          [&] { logged = std::exchange(log_lines.done, UINT64_MAX); });
+    Status status = run_once();
+    if (fetcher.guesses() == 0) return status;
+    log_lines.done = logged;
+    // Any other error, even a timeout, may be due to a wrong guess.
+    if (status.message().ends_with(redis::script_commands::kScriptKilled)) return status;
+    ASHLAR_TRY_ASSIGN(const bool has_all, fetcher.fetch_announced());
+    const bool fits =
+        has_all && access.fetched.recent_bytes() <= command_bytes_ / frame.memory_divisor / 4;
+    if (!fits && frame.memory_divisor > 1)
+      return Status::too_large("the request needs more memory");
+    if (!fits) runs_left = 0;
+    if (fetcher.guesses() < exact_misses) exact_misses *= 4;
+  }
 }
 
 // Those of the client port are in the table of this node's writer.
@@ -349,8 +375,6 @@ Status UnitRunner::run_body(Frame frame, const Unit& unit, LockedAccess& access,
   }
   const Command& first = *client.request().command;
   if (first.has(redis::kWholeShard | redis::kFiltersSlots)) return refuse_on_gateway(first);
-  work->backend =
-      std::make_shared<SpanBackend>(&access, unit.anchor, command_bytes_ / frame.memory_divisor);
   frame.backend = work->backend.get();
   ASHLAR_TRY_ASSIGN(const bool is_ready, finds_ready_key(client, *frame.backend));
   if (is_ready) ASHLAR_TRY(call(frame, work));
@@ -360,9 +384,33 @@ Status UnitRunner::run_body(Frame frame, const Unit& unit, LockedAccess& access,
   return {};
 }
 
+// Snapshot isolation checks no reads, so it would not notice that it builds on an overlay.
+Result<std::unique_ptr<CutAccess>> UnitRunner::open_access(
+    const Client& client, const redis::OpenTransaction& options) const {
+  const bool needs_barrier =
+      options.has_feed || (!options.is_serializable && !options.is_read_only);
+  const auto topology = coordinator_.topology();
+  const auto can_peek = [&](const ShardView& shard) {
+    return shard.leader == 0 || topology->speaks(shard.leader, kCommandCallProtocol);
+  };
+  if (options.is_deferred && !needs_barrier && !options.has_immediate_uniqueness &&
+      topology->is_complete() && std::ranges::all_of(topology->shards, can_peek)) {
+    return std::unique_ptr<CutAccess>(std::make_unique<DeferredAccess>(
+        DeferredAccess::Parts{coordinator_, view_.cuts, is_stopping_, view_.context.clock.now_ms(),
+                              options.is_read_only},
+        topology));
+  }
+  const auto take = needs_barrier          ? &Cuts::take_drained
+                    : options.is_read_only ? &Cuts::take_for_reading
+                                           : &Cuts::take_for_writing;
+  ASHLAR_TRY_ASSIGN(auto cut, (view_.cuts.*take)(patience_for(client)));
+  return std::make_unique<CutAccess>(std::move(cut), &coordinator_,
+                                     options.is_serializable && !options.is_read_only);
+}
+
 Result<std::unique_ptr<redis::SpanTransaction>> UnitRunner::begin(
     const Client& client, const redis::OpenTransaction& options) {
-  ASHLAR_TRY_ASSIGN(std::shared_ptr<const Cut> cut, view_.cuts.take(patience_for(client)));
+  ASHLAR_TRY_ASSIGN(std::unique_ptr<CutAccess> access, open_access(client, options));
   const redis::Tunables& tunables = server_.tunables;
   GatewayTransaction::Parts parts{
       coordinator_,
@@ -372,22 +420,7 @@ Result<std::unique_ptr<redis::SpanTransaction>> UnitRunner::begin(
       options.is_read_only ? tunables.snapshot_age_ms : tunables.transaction_age_ms,
       [this, writer = client.record] { return observe_tracked_writes(view_, *writer); }};
   return std::unique_ptr<redis::SpanTransaction>(
-      std::make_unique<GatewayTransaction>(std::move(parts), options, std::move(cut)));
-}
-
-Result<std::optional<std::vector<std::string>>> UnitRunner::find_matches(
-    const redis::Call& running) const {
-  Client& client = redis::client_of(running);
-  SpanBackend* const backend = route_of(client).running.backend;
-  if (backend->write_count() > 0) return std::optional<std::vector<std::string>>();
-  ASHLAR_TRY_ASSIGN(const Cut* const cut, backend->access().cut_for_query(running.args[1]));
-  const AtCut at_cut(client, cut);
-  ASHLAR_TRY_ASSIGN(std::vector<std::string> names, choose_matches(view_, running));
-  std::vector<std::string> keys;
-  keys.reserve(names.size());
-  for (const std::string& name : names) keys.push_back(stored_key_of(0, name));
-  if (running.command.keys[0].flags == redis::use::kReadUpdate) ASHLAR_TRY(backend->prefetch(keys));
-  return std::optional(std::move(names));
+      std::make_unique<GatewayTransaction>(std::move(parts), options, std::move(access)));
 }
 
 }  // namespace ashlar::cluster

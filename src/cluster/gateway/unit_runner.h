@@ -8,7 +8,7 @@
 
 #include "cluster/front/cluster_view.h"
 #include "cluster/gateway/unit.h"
-#include "cluster/span/span_job.h"
+#include "cluster/span/sleep.h"
 
 namespace ashlar::cluster {
 
@@ -18,6 +18,11 @@ class UnitRunner {
   struct Ending {
     Status status;  // an error is the reply
     SpanWork work{};
+    std::shared_ptr<Sleep> sleep{};  // with SpanWork::awaited; null if it has to look again at once
+  };
+  struct Member {
+    redis::Client& client;
+    const Unit& unit;
   };
 
   UnitRunner(const ClusterView* view, Lanes* lanes, std::function<bool()> is_stopping);
@@ -25,12 +30,17 @@ class UnitRunner {
   // Leaves the request unanswered. With SpanWork::awaited, client.wait says what it waits for.
   Ending run(redis::Client& client, const Unit& unit, WriteId* id);
 
+  // Runs blocking commands that have the same slots in one transaction, in their order. One without
+  // an ending has had no effect, and has to run alone. It is in unit_groups.cc.
+  std::vector<std::optional<Ending>> run_group(std::span<const Member> members);
   Result<std::unique_ptr<redis::SpanTransaction>> begin(const redis::Client& client,
                                                         const redis::OpenTransaction& options);
-  // As NestedGuard::find_matches().
-  Result<std::optional<std::vector<std::string>>> find_matches(const redis::Call& call) const;
 
  private:
+  class Group;
+  // Many units run at once, so each starts with this fraction of the memory of one command.
+  static constexpr std::size_t kUnitMemoryDivisor = 32;
+
   // How a handler is called.
   struct Frame {
     redis::Client& client;
@@ -50,6 +60,11 @@ class UnitRunner {
   Status run_transaction(Frame frame, const Unit& unit, WriteId* id, SpanWork* work) const;
   Result<SpanWork> run_locked(const Frame& frame, const Unit& unit, WriteId* id,
                               bool* lacks_memory) const;
+  Status run_until_exact(const Frame& frame, const Unit& unit, LockedAccess& access, SpanWork* work,
+                         const std::function<Status()>& run_once) const;
+  Result<std::unique_ptr<CutAccess>> open_access(const redis::Client& client,
+                                                 const redis::OpenTransaction& options) const;
+  static SpanJob job_for(const redis::Client& client, const Unit& unit);
   Status run_body(Frame frame, const Unit& unit, LockedAccess& access, SpanWork* work) const;
   bool has_intact_watches(const redis::Client& client, const LockedAccess& access) const;
 

@@ -132,7 +132,12 @@ Replica::Hooks Host::hooks_for(GroupId group, ReplicaId id) {
     if (!driver_.post([this, reply] { driver_.run({Job::Kind::kReply, true, reply, [] {}}); }))
       reply();
   };
-  return {has_proposal, confirm_lead, changed, defer, hooks_.make_service};
+  const auto pass_mark = [this, group, id](const Request& request, const Respond& respond) {
+    post(group, id, [request, respond](RaftGroup* running) {
+      running == nullptr ? respond({Outcome::kLost}) : running->take_mark(request, respond);
+    });
+  };
+  return {has_proposal, confirm_lead, changed, defer, hooks_.make_service, pass_mark};
 }
 
 // For a folder that a founding or a split has made.

@@ -9,7 +9,7 @@
 namespace ashlar::cluster {
 namespace {
 
-constexpr int kKeysPerPurge = 4000;
+constexpr int kKeysPerPurge = 2000;
 constexpr std::size_t kBytesPerPurge = std::size_t{256} << 10;
 
 class PurgeRelay final : public CommitRelay {

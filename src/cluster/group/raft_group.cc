@@ -58,6 +58,7 @@ void RaftGroup::stop() {
   applies_.stop();
   grant();
   replica_->leadership.suspend(Status::aborted("the node stopped serving the shard"));
+  marks_.advance(0, false, false);
   if (snapshot_done_) std::exchange(snapshot_done_, nullptr)(true);
 }
 
@@ -276,10 +277,12 @@ uint64_t RaftGroup::advance(uint64_t now_ns) {
   // apply.
   const bool writes_first = !leads() && awaits_log() && parts_.log_queue.can_start() &&
                             gate_.commit() == applies_.applied_index() + 1;
-  if (!writes_first) applies_.advance(gate_.commit());
+  const uint64_t held_ns =
+      marks_.advance(now_ns, applies_.is_busy(), gate_.commit() > applies_.applied_index());
+  if (!writes_first && held_ns == 0) applies_.advance(gate_.commit());
   evict_entries();
   const bool has_committed = std::exchange(announced_commit_, gate_.commit()) != gate_.commit();
-  uint64_t deadline_ns = reads_.next_ns();
+  uint64_t deadline_ns = std::min(reads_.next_ns(), held_ns != 0 ? held_ns : UINT64_MAX);
   for (const auto& [member, stream] : streams_) {
     if (has_committed) stream->announce();
     deadline_ns = std::min(deadline_ns, stream->check_deadline(now_ns));

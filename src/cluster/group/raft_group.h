@@ -9,6 +9,7 @@
 
 #include "cluster/group/append_stream.h"
 #include "cluster/group/apply_queue.h"
+#include "cluster/group/cut_marks.h"
 #include "cluster/group/log_queue.h"
 #include "cluster/group/read_rounds.h"
 #include "cluster/group/sync_gate.h"
@@ -68,6 +69,9 @@ class RaftGroup {
   void offer_snapshot(const Envelope& envelope, const ShardState& state, SnapshotDone done);
   void snapshot_sent(ReplicaId to, bool has_arrived);
   void take_proposal();
+  void take_mark(Request request, Respond respond) {
+    marks_.take(std::move(request), std::move(respond), parts_.context.env.monotonic_ns());
+  }
   void confirm_lead(Replica::ReadCallback callback);
   // `target` is a node for kAdd, and a replica otherwise. It only begins the change, and only if
   // the members are still those of `members_index`. Errors are those of commands.
@@ -114,6 +118,7 @@ class RaftGroup {
   raft::GroupLog log_;
   SyncGate gate_;
   ApplyQueue applies_;
+  CutMarks marks_{replica_.get()};
   ReadRounds reads_;
   std::unique_ptr<raft::RaftNode> node_;  // null if the replica takes no part
 

@@ -77,8 +77,9 @@ Replica::Replica(const GroupContext& context, GroupId group_id, ReplicaId replic
     : group(group_id),
       id(replica_id),
       service(hooks.make_service(shard.get())),
-      participant(context.env, shard.get(), &context.coordinator,
-                  {[this] { return slots(); }, [this] { service->wake_writer(); }}),
+      participant(
+          context.env, shard.get(), &context.coordinator,
+          {[this] { return slots(); }, [this] { service->wake_writer(); }, hooks.pass_mark}),
       leadership({[this](bool serves) { note_serving(serves); }, hooks.has_proposal, hooks.defer}),
       clock(context.clock),
       context_(context),

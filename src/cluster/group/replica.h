@@ -35,6 +35,7 @@ class Replica final : public CommitRelay, public redis::Proposer {
     std::function<void()> changed;                     // something that the node's report shows
     std::function<void(std::function<void()>)> defer;  // see Leadership::Hooks
     MakeService make_service;
+    std::function<void(Request, Respond)> pass_mark;
   };
   // For monitoring. The state machine writes it.
   struct RaftProgress {

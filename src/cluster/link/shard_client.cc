@@ -112,14 +112,9 @@ void ShardClient::send(const std::shared_ptr<Round>& round, std::size_t place,
   if (!found.ok()) return round->take(place, {.unsent = found.status()});
   const NodeId node = *found;
   const CallOptions& options = call.options;
-  CommandCall command{call.group.has_value(),
-                      call.group.value_or(0),
-                      options.slots,
-                      options.database,
-                      options.snapshot,
-                      timeout_ns / 1'000'000,
-                      options.most_reply_bytes,
-                      call.command};
+  CommandCall command{call.group.has_value(),   call.group.value_or(0), options.slots,
+                      options.database,         options.snapshot,       timeout_ns / 1'000'000,
+                      options.most_reply_bytes, call.command,           options.overlay};
   CallHub& hub = hub_for_(node);
   const uint64_t protocol =
       directory_.topology()->speaks(node, kCommandCallProtocol) ? kCommandCallProtocol : 0;

@@ -30,6 +30,7 @@ struct CallOptions {
   // For all waiting, whether for a leader or for locks; 0: kRequestTimeoutNs from now. A command
   // that is running may take longer, as long as its node is alive.
   uint64_t deadline_ns = 0;
+  Overlay overlay{};  // of the snapshot
 };
 
 struct ShardCall {

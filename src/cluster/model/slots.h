@@ -37,4 +37,7 @@ struct SlotRange {
   int last = -1;
 };
 
+// One slot if the prefix holds a whole hash tag, and otherwise all.
+SlotRange slots_of_prefix(std::string_view prefix);
+
 }  // namespace ashlar::cluster

@@ -12,28 +12,51 @@ namespace ashlar::cluster {
 // `slot` it closes only that slot's shard.
 Result<std::unique_ptr<Span>> raise_barrier(Patience& patience, int slot = -1);
 
-// Takes the cuts of one node. Callers that wait at the same time share one. After a cut the shards
-// are left alone for as long as it took, up to 20 ms.
+// Takes the cuts of one node. Each has all commits that were acknowledged before the call. Callers
+// that wait at the same time share one. After a cut that has delayed writes, the node rests.
+//
+// A cut is taken behind a barrier, or with two messages to each leader (docs/decisions/0081):
+//
+// [CUT-1] Each takes a snapshot at the *mark*. The *seal* is sent when all have done so, and checks
+//         that the shard has applied nothing since, and has no other leader. So the snapshots are
+//         the states of all shards at the moment when the seals were sent.
+// [CUT-2] A prepared branch counts exactly if its decision is in home's snapshot.
+// [CUT-3] That needs [2PC-8]. While a transaction of an older release runs, the barrier is used.
 //
 // Threads: any that may wait.
 class Cuts {
  public:
-  // One that has all commits that were acknowledged before the call.
-  Result<std::shared_ptr<const Cut>> take(Patience patience);
+  using Taken = Result<std::shared_ptr<const Cut>>;
+
+  // Has no overlays, so a change feed can start there. It waits for transactions across shards, and
+  // pauses all writes.
+  Taken take_drained(Patience patience) { return take(drained_, patience); }
+  Taken take_for_reading(Patience patience) { return take(sealed_, patience); }
+  // A transaction that reads an overlay conflicts with it. This cut has none of commits that were
+  // acknowledged before the call.
+  Taken take_for_writing(Patience patience);
 
  private:
   struct Round {
     std::shared_ptr<Signal> ended;
-    // Once it has ended.
-    Result<std::shared_ptr<const Cut>> cut = Patience::failure(Outcome::kBusy);
+    Taken cut = Patience::failure(Outcome::kBusy);  // once it has ended
+  };
+  // Its pointers need the mutex.
+  struct Line {
+    std::shared_ptr<Round> next;         // that has not begun
+    std::shared_ptr<Signal> last_ended;  // of the last one that has
+    std::atomic<uint64_t> rest_until_ns{0};
   };
 
-  void lead(const std::shared_ptr<Round>& round, Patience& patience);
+  Taken take(Line& line, Patience& patience);
+  void lead(Line& line, const std::shared_ptr<Round>& round, Patience& patience);
+  Taken drain(Patience& patience);
+  Taken mark_and_seal(Patience& patience);
 
   Mutex mutex_;
-  std::shared_ptr<Round> next_ ASHLAR_GUARDED_BY(mutex_);         // that has not begun
-  std::shared_ptr<Signal> last_ended_ ASHLAR_GUARDED_BY(mutex_);  // of the last one that has
-  std::atomic<uint64_t> rest_until_ns_{0};
+  Line drained_;
+  Line sealed_;
+  std::atomic<uint64_t> marking_ms_{0};  // that the last sealed cut has taken
 };
 
 }  // namespace ashlar::cluster

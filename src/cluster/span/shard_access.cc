@@ -24,18 +24,41 @@ void pass_batch(const Response& batch, Request* scan) {
   scan->reverse ? range.to = last : range.from = last + '\0';
 }
 
+// A script may look at one end of a collection again and again.
+Result<ByShard<Response>> read_batches(ShardAccess& access, ByShard<Request> scans) {
+  constexpr uint64_t kLargestKeptBatch = 1024;
+  constexpr std::size_t kMaximumKeptBytes = std::size_t{1} << 20;
+  const auto& [shard, scan] = *scans.begin();
+  if (!scan.keys.empty() || !is_collection_record(scan.ranges[0].from) ||
+      scan.limit > kLargestKeptBatch)
+    return access.read(std::move(scans));
+  if (const Response* const kept = access.fetched.find_batch(shard, scan))
+    return ByShard<Response>{{shard, *kept}};
+  ASHLAR_TRY_ASSIGN(ByShard<Response> responses, access.read(scans));
+  if (access.fetched.bytes() < kMaximumKeptBytes)
+    access.fetched.add_batch(shard, scan, responses[shard]);
+  return responses;
+}
+
 }  // namespace
 
-std::vector<int> ShardAccess::all_shards() const {
+std::vector<int> ShardAccess::shards_of(SlotRange slots) const {
   std::vector<int> shards;
-  for (const ShardView& shard : topology().shards) shards.push_back(shard.shape.slots.first);
+  for (const ShardView& shard : topology().shards) {
+    if (shard.shape.slots.overlaps(slots)) shards.push_back(shard.shape.slots.first);
+  }
   return shards;
+}
+
+const FetchedRows::Row* ShardAccess::find_fetched(std::string_view key) const {
+  return is_collection_record(key) ? nullptr : fetched.find(shard_of(slot_of_stored(key)), key);
 }
 
 Status ShardAccess::note(const Responses& responses) {
   for (const auto& [shard, response] : responses.of_shard) {
     for (const StoredRow& row : response.rows) received_bytes_ += row.key.size() + row.value.size();
   }
+  if (outcome_ == Outcome::kOk) outcome_ = responses.worst.outcome;
   if (failure_.ok() && !responses.ok()) failure_ = describe(responses.worst);
   return failure_;
 }
@@ -47,32 +70,22 @@ Result<ByShard<Response>> ShardAccess::read(ByShard<Request> requests) {
   return std::move(responses.of_shard);
 }
 
+Status ShardAccess::claim_prefix(std::string_view prefix) {
+  LockSet locks;
+  locks.add_prefix(prefix);
+  return claim(locks);
+}
+
 // --- LockedAccess ---
 
-// A value of a unique index is locked on every shard.
 ByShard<Request> LockedAccess::plan(const LockSet& locks,
                                     const std::vector<std::string>& keys) const {
   ByShard<Request> requests;
-  const auto ask = [&](int shard, std::optional<LockId> id) {
-    const LockSet* const held = span_.locks_on(shard);
-    if (!id) {
-      if (held == nullptr || !held->covers_shard) requests[shard].locks.covers_shard = true;
-    } else if (held == nullptr ||
-               (*id < kSlotCount ? !held->contains(*id)
-                                 : !std::ranges::binary_search(held->ids, *id))) {
-      requests[shard].locks.add(*id);
-    }
-  };
   for (const ShardView& shard : topology().shards) {
-    const SlotRange slots = shard.shape.slots;
-    if (locks.covers_shard) ask(slots.first, std::nullopt);
-    for (auto id = std::ranges::lower_bound(locks.ids, static_cast<LockId>(slots.first));
-         !locks.covers_shard && id != locks.ids.end() && slots.contains(static_cast<int>(*id));
-         ++id)
-      ask(slots.first, *id);
-    for (auto id = std::ranges::lower_bound(locks.ids, LockId{kSlotCount}); id != locks.ids.end();
-         ++id)
-      ask(slots.first, *id);
+    LockSet part = locks.part_for(shard.shape.slots);
+    const LockSet* const held = span_.locks_on(shard.shape.slots.first);
+    if (held == nullptr ? !part.empty() : !held->includes(part))
+      requests[shard.shape.slots.first].locks = std::move(part);
   }
   for (const std::string& key : keys) {
     if (const auto found = requests.find(shard_of(slot_of_stored(key))); found != requests.end())
@@ -82,9 +95,7 @@ ByShard<Request> LockedAccess::plan(const LockSet& locks,
 }
 
 Responses LockedAccess::wait(const std::function<void(TakeResponses)>& begin) {
-  Responses responses = wait_for(span_.coordinator(), begin, wait_holding(received_bytes_));
-  if (outcome_ == Outcome::kOk) outcome_ = responses.worst.outcome;
-  return responses;
+  return wait_for(span_.coordinator(), begin, wait_holding(received_bytes_));
 }
 
 Status LockedAccess::lock(ByShard<Request> requests, bool in_order) {
@@ -99,11 +110,9 @@ Status LockedAccess::lock(ByShard<Request> requests, bool in_order) {
   }
   for (auto& [shard, response] : responses.of_shard) {
     if (locked_ns_ == 0) now_ms_ = std::min(now_ms_, response.now_ms);
-    for (StoredRow& row : response.rows) {
-      std::string key = row.key;
-      known.try_emplace(std::move(key), KnownRow{std::move(row)});
-    }
+    for (StoredRow& row : response.rows) fetched.add(shard, std::move(row), true);
   }
+  cut_.reset();  // it may be older than the new locks
   if (locked_ns_ == 0) locked_ns_ = span_.coordinator().now_ns();
   return {};
 }
@@ -111,18 +120,17 @@ Status LockedAccess::lock(ByShard<Request> requests, bool in_order) {
 Status LockedAccess::claim(const LockSet& locks, const std::vector<std::string>& keys) {
   ByShard<Request> requests = plan(locks, keys);
   if (requests.empty()) return failure_;
-  wanted_.covers_shard = wanted_.covers_shard || locks.covers_shard;
-  for (const LockId id : locks.ids) wanted_.add(id);
+  wanted_.merge(locks);
   return lock(std::move(requests), false);
 }
 
-bool LockedAccess::has_claimed(LockId id) const {
-  const LockSet* const held = span_.locks_on(shard_of(id));
-  return held != nullptr && held->contains(id);
+bool LockedAccess::has_claimed(std::string_view name) const {
+  const LockSet* const held = span_.locks_on(shard_of(slot_of(name)));
+  return held != nullptr && held->has_key(name);
 }
 
-Result<const Cut*> LockedAccess::cut_for_query(std::string_view /*prefix*/) {
-  ASHLAR_TRY(claim({.covers_shard = true}, {}));
+Result<const Cut*> LockedAccess::cut_for_query(std::string_view prefix) {
+  ASHLAR_TRY(claim_prefix(prefix));
   if (cut_) return &*cut_;
   Cut* const cut = &cut_.emplace();
   ASHLAR_TRY(note(wait([&](TakeResponses done) { span_.pin(0, cut, std::move(done)); })));
@@ -147,18 +155,17 @@ Status LockedAccess::describe(const Response& failed) const {
 // --- CutAccess ---
 
 Status CutAccess::claim(const LockSet& locks, const std::vector<std::string>& /*keys*/) {
-  claimed_.covers_shard = claimed_.covers_shard || locks.covers_shard;
-  for (const LockId id : locks.ids) {
-    if (id < kSlotCount) claimed_.add(id);
-  }
+  claimed_.merge(locks);
+  claimed_.ids.erase(std::ranges::lower_bound(claimed_.ids, LockId{kSlotCount}),
+                     claimed_.ids.end());
   return failure_;
 }
 
 Result<const Cut*> CutAccess::cut_for_query(std::string_view prefix) {
+  ASHLAR_TRY(claim_prefix(prefix));
   if (!records_reads_) return cut_.get();
-  claimed_.covers_shard = true;
   for (StoredRange& range : redis::stored_ranges_of(0, prefix, end_of_prefix(prefix))) {
-    for (const int shard : all_shards()) {
+    for (const int shard : shards_of(slots_of_prefix(prefix))) {
       reads_[shard].ranges.push_back({range.from, range.to});
       read_bytes_ += kBytesPerRecordedRead + range.from.size() + range.to.size();
     }
@@ -166,10 +173,10 @@ Result<const Cut*> CutAccess::cut_for_query(std::string_view prefix) {
   return cut_.get();
 }
 
-std::shared_ptr<KeyRange> CutAccess::track_scan(const KeyRange& bounds) {
+std::shared_ptr<KeyRange> CutAccess::track_scan(const KeyRange& bounds, SlotRange slots) {
   if (!records_reads_) return nullptr;
   read_bytes_ += kBytesPerRecordedRead + bounds.from.size() + bounds.to.size();
-  return scans_.emplace_back(std::make_shared<KeyRange>(bounds));
+  return scans_.emplace_back(std::make_shared<KeyRange>(bounds), slots).first;
 }
 
 Responses CutAccess::send(ByShard<Request> requests) {
@@ -177,20 +184,19 @@ Responses CutAccess::send(ByShard<Request> requests) {
   for (auto& [shard, request] : requests) {
     const Coordinator::Lease& snapshot = *cut_->snapshots.at(shard);
     request.snapshot = snapshot.token;
+    if (const auto own = cut_->overlays.find(shard); own != cut_->overlays.end())
+      request.tokens = own->second.branches;
     calls.emplace_back(snapshot.target, request);
   }
-  Responses responses = wait_for(
-      coordinator_,
-      [&](TakeResponses done) { call_shards(coordinator_, std::move(calls), std::move(done)); },
-      wait_holding(received_bytes_));
+  Responses responses = ask_shards(coordinator_, std::move(calls), wait_holding(received_bytes_));
   for (auto& [shard, request] : requests) {
-    if (records_reads_ && responses.ok())
-      record(shard, std::move(request), responses.of_shard.at(shard));
+    if (responses.ok()) record(shard, std::move(request), responses.of_shard.at(shard));
   }
   return responses;
 }
 
 void CutAccess::record(int shard, Request request, const Response& response) {
+  if (!records_reads_) return;
   if (request.verb == Verb::kGet) {
     for (const std::string& key : request.keys) {
       if (reads_[shard].keys.insert(key).second) read_bytes_ += kBytesPerRecordedRead + key.size();
@@ -222,7 +228,7 @@ RowMerger<ScanBatch> scan_shards(ShardAccess* access, ByShard<Request> requests)
         if (batches.empty()) return batches;
         ByShard<Request> scans;
         for (const ScanBatch& batch : batches) scans[batch.shard] = batch.rest;
-        ASHLAR_TRY_ASSIGN(ByShard<Response> responses, access->read(std::move(scans)));
+        ASHLAR_TRY_ASSIGN(ByShard<Response> responses, read_batches(*access, std::move(scans)));
         for (ScanBatch& batch : batches) {
           Response& response = batch.response = std::move(responses[batch.shard]);
           response.has_more = response.has_more && !response.rows.empty();

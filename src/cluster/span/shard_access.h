@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cluster/commit/span.h"
+#include "cluster/span/fetched_rows.h"
 #include "cluster/span/row_merger.h"
 #include "cluster/span/waiting.h"
 
@@ -27,28 +28,35 @@ class ShardAccess {
   int shard_of(LockId slot) const {
     return topology().of_slot(static_cast<int>(slot))->shape.slots.first;
   }
-  std::vector<int> all_shards() const;
+  std::vector<int> shards_of(SlotRange slots) const;
+  std::vector<int> all_shards() const { return shards_of(SlotRange::all()); }
   virtual uint64_t now_ms() const = 0;
   virtual bool has_unique_indexes() const = 0;
 
   // Before a key of these slots is read or written. `keys` are likely to be read.
   virtual Status claim(const LockSet& locks, const std::vector<std::string>& keys = {}) = 0;
-  virtual bool has_claimed(LockId id) const = 0;
+  Status claim_prefix(std::string_view prefix);
+  virtual bool has_claimed(std::string_view name) const = 0;
   Result<ByShard<Response>> read(ByShard<Request> requests);
-  // A snapshot of all shards without the command's writes, for a query over that prefix.
+  // Snapshots of the shards that have keys of that prefix, without the transaction's writes.
   virtual Result<const Cut*> cut_for_query(std::string_view prefix) = 0;
 
-  // For a cursor over all shards, which sets the range to the keys that it has passed.
-  virtual std::shared_ptr<KeyRange> track_scan(const KeyRange& /*bounds*/) { return nullptr; }
+  // For a cursor over these slots, which sets the range to the keys that it has passed.
+  virtual std::shared_ptr<KeyRange> track_scan(const KeyRange& /*bounds*/, SlotRange /*slots*/) {
+    return nullptr;
+  }
 
   const Status& failure() const { return failure_; }
   std::size_t received_bytes() const { return received_bytes_; }
 
-  // Keys that are no records of collections, as they were first read. A string may lack its value.
-  struct KnownRow : StoredRow {
-    bool has_value = true;
-  };
-  std::map<std::string, KnownRow, std::less<>> known;
+  // A read through a cut of cut_for_query() has found a snapshot gone.
+  Status note_loss() { return note({{Outcome::kLost}, {}}); }
+  // Of the first failure, or kOk.
+  Outcome outcome() const { return outcome_; }
+  // Null unless that stored key of a client was fetched.
+  const FetchedRows::Row* find_fetched(std::string_view key) const;
+
+  FetchedRows fetched;
 
  protected:
   virtual Responses send(ByShard<Request> requests) = 0;
@@ -56,6 +64,7 @@ class ShardAccess {
   Status note(const Responses& responses);
 
   Status failure_;
+  Outcome outcome_ = Outcome::kOk;
   std::size_t received_bytes_ = 0;
 };
 
@@ -70,8 +79,6 @@ class LockedAccess final : public ShardAccess {
 
   ByShard<Request> plan(const LockSet& locks, const std::vector<std::string>& keys) const;
   Status lock(ByShard<Request> requests, bool in_order);
-  // Of the first failure, or kOk.
-  Outcome outcome() const { return outcome_; }
   // Not ok if a watched or read key has changed.
   const Status& change() const { return change_; }
 
@@ -79,7 +86,7 @@ class LockedAccess final : public ShardAccess {
   uint64_t now_ms() const override { return now_ms_; }
   bool has_unique_indexes() const override { return span_.has_unique_indexes(); }
   Status claim(const LockSet& locks, const std::vector<std::string>& keys) override;
-  bool has_claimed(LockId id) const override;
+  bool has_claimed(std::string_view name) const override;
   Result<const Cut*> cut_for_query(std::string_view prefix) override;
 
  private:
@@ -91,26 +98,25 @@ class LockedAccess final : public ShardAccess {
   LockSet& wanted_;
   uint64_t now_ms_ = UINT64_MAX;
   uint64_t locked_ns_ = 0;
-  Outcome outcome_ = Outcome::kOk;
   Status change_;
   std::optional<Cut> cut_;
 };
 
 // Takes no lock, and records what it has read.
-class CutAccess final : public ShardAccess {
+class CutAccess : public ShardAccess {
  public:
   struct Reads {
     std::set<std::string> keys;
     std::vector<KeyRange> ranges;
   };
+  using Scan = std::pair<std::shared_ptr<KeyRange>, SlotRange>;
 
   CutAccess(std::shared_ptr<const Cut> cut, const Coordinator* coordinator, bool records_reads)
       : cut_(std::move(cut)), coordinator_(*coordinator), records_reads_(records_reads) {}
 
   const Cut& cut() const { return *cut_; }
   const ByShard<Reads>& reads() const { return reads_; }
-  // Of all shards.
-  const std::vector<std::shared_ptr<KeyRange>>& scans() const { return scans_; }
+  const std::vector<Scan>& scans() const { return scans_; }
   // Those that a commit needs for what was read and written.
   const LockSet& claimed() const { return claimed_; }
   std::size_t memory_bytes() const { return read_bytes_; }
@@ -119,20 +125,23 @@ class CutAccess final : public ShardAccess {
   uint64_t now_ms() const override { return cut_->now_ms; }
   bool has_unique_indexes() const override { return cut_->has_unique_indexes; }
   Status claim(const LockSet& locks, const std::vector<std::string>& keys) override;
-  bool has_claimed(LockId /*id*/) const override { return true; }
+  bool has_claimed(std::string_view name) const override { return claimed_.has_key(name); }
   Result<const Cut*> cut_for_query(std::string_view prefix) override;
-  std::shared_ptr<KeyRange> track_scan(const KeyRange& bounds) override;
+  std::shared_ptr<KeyRange> track_scan(const KeyRange& bounds, SlotRange slots) override;
 
- private:
+ protected:
   Responses send(ByShard<Request> requests) override;
-  Status describe(const Response& failed) const override;
   void record(int shard, Request request, const Response& response);
 
-  const std::shared_ptr<const Cut> cut_;
+  std::shared_ptr<const Cut> cut_;
+
+ private:
+  Status describe(const Response& failed) const override;
+
   const Coordinator& coordinator_;
   const bool records_reads_;
   ByShard<Reads> reads_;
-  std::vector<std::shared_ptr<KeyRange>> scans_;
+  std::vector<Scan> scans_;
   LockSet claimed_{LockMode::kExclusive};
   std::size_t read_bytes_ = 0;
 };

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/head_mark.h"
+#include "base/key_prefix.h"
 #include "base/try.h"
 #include "cluster/commit/branch_reads.h"
 #include "cluster/commit/operations.h"
@@ -14,8 +15,16 @@
 namespace ashlar::cluster {
 namespace {
 
-constexpr std::size_t kBytesPerKnownRow = 192;
-constexpr std::size_t kKeysPerPrefetch = 256;
+// What the names of all keys in a range of stored keys begin with.
+std::string_view prefix_of_names(std::string_view from, std::string_view to) {
+  std::size_t length = common_prefix_bytes(from, to, from.size());
+  if (length < from.size() && end_of_prefix(from.substr(0, length + 1)) == to) ++length;
+  const std::string_view name = name_of_stored(from);
+  // The names that begin with FF are stored around the system keys.
+  return name.starts_with('\xff')
+             ? ""
+             : name.substr(0, name.size() - std::min(name.size(), from.size() - length));
+}
 
 bool is_provisional(uint64_t id) {
   return (id & kProvisionalId) != 0;
@@ -33,7 +42,8 @@ class SpanBackend::SpanCursor final : public Cursor {
         status_(std::move(status)),
         key_(bounds_.reverse ? bounds_.to : bounds_.from) {
     if (bounds_.limit > 0 && !is_collection_record(bounds_.from))
-      passed_ = backend->access_.track_scan({bounds_.from, bounds_.to});
+      passed_ = backend->access_.track_scan(
+          {bounds_.from, bounds_.to}, slots_of_prefix(prefix_of_names(bounds_.from, bounds_.to)));
     advance();
   }
   void next() override { advance(); }
@@ -141,74 +151,45 @@ bool SpanBackend::shares_shard(redis::Key first, redis::Key second) const {
   return access_.shard_of(slot_of(first.name)) == access_.shard_of(slot_of(second.name));
 }
 
-Result<StoredRow> SpanBackend::fetch(int shard, std::string key, bool wants_plain) {
-  ByShard<Request> requests;
-  requests[shard] = {.verb = Verb::kGet, .keys_only = !wants_plain, .keys = {std::move(key)}};
-  ASHLAR_TRY_ASSIGN(ByShard<Response> responses, access_.read(std::move(requests)));
-  std::vector<StoredRow>& rows = responses[shard].rows;
-  if (rows.size() != 1) return Status::corruption("a shard's answer is malformed");
-  return std::move(rows[0]);
-}
-
-// Beyond a quarter of the memory, only heads are kept: they must not seem to expire later.
-void SpanBackend::remember(StoredRow row, bool has_value) {
-  const bool is_plain = row.exists && !marks_head(row.expiry);
-  if (known_bytes_ + row.value.size() > memory_limit_ / 4 && is_plain) {
-    if (row.expiry == 0) return;
-    row.value = std::string();
-    has_value = false;
-  }
-  known_bytes_ += kBytesPerKnownRow + 2 * row.key.size() + row.value.size();
-  const std::string key = row.key;
-  access_.known[key] = {std::move(row), has_value || !is_plain};
-}
-
 void SpanBackend::limit_remembered() {
-  if (known_bytes_ < memory_limit_ / 8) return;
-  access_.known.clear();
-  known_bytes_ = 0;
+  if (access_.fetched.bytes() < memory_limit_ / 8) return;
+  access_.fetched.clear();
   ids_.clear();
   collections_.clear();
 }
 
 Status SpanBackend::prefetch(const std::vector<std::string>& keys, bool wants_plain) {
-  for (std::size_t at = 0; at < keys.size() && known_bytes_ < memory_limit_ / 4;) {
-    ByShard<Request> requests;
-    LockSet slots;
-    for (const std::size_t end = std::min(keys.size(), at + kKeysPerPrefetch); at < end; ++at) {
-      if (access_.known.contains(keys[at])) continue;
-      slots.add(slot_of_stored(keys[at]));
-      Request& request = requests[access_.shard_of(slot_of_stored(keys[at]))];
-      request.verb = Verb::kGet;
-      request.keys_only = !wants_plain;
-      request.keys.push_back(keys[at]);
-    }
-    ASHLAR_TRY(access_.claim(slots));
-    ASHLAR_TRY_ASSIGN(ByShard<Response> responses, access_.read(std::move(requests)));
-    for (auto& [shard, response] : responses) {
-      for (StoredRow& row : response.rows) remember(std::move(row), wants_plain);
-    }
-  }
-  return {};
+  for (const std::string& key : keys)
+    fetcher_.announce({access_.shard_of(slot_of_stored(key)), key}, wants_plain);
+  return fetcher_.fetch_announced().status();
 }
 
-Result<const StoredRow*> SpanBackend::find_key(std::string_view key, bool wants_plain,
-                                               StoredRow* scratch) {
-  if (!access_.known.contains(key))
-    ASHLAR_TRY(access_.claim({.ids = {slot_of_stored(key)}}, {std::string(key)}));
-  const auto found = access_.known.find(key);
-  if (found != access_.known.end() && (found->second.has_value || !wants_plain))
-    return &found->second;
-  ASHLAR_TRY_ASSIGN(*scratch,
-                    fetch(access_.shard_of(slot_of_stored(key)), std::string(key), wants_plain));
-  remember(*scratch, wants_plain);
-  return scratch;
+void SpanBackend::announce(std::string_view key, bool wants_plain) {
+  if (writes_.find(key) != nullptr) return;
+  if (redis::key_of_stored(key))
+    return fetcher_.announce({access_.shard_of(slot_of_stored(key)), std::string(key)},
+                             wants_plain);
+  if (!is_collection_record(key)) return;
+  const auto [shard, id] = collection_of(key);
+  if (!is_provisional(id)) fetcher_.announce({shard, with_collection_id(key, id)}, wants_plain);
+}
+
+Result<const StoredRow*> SpanBackend::find_stored(std::string_view key, bool wants_plain) {
+  if (is_collection_record(key)) {
+    const auto [shard, id] = collection_of(key);
+    if (is_provisional(id)) return Status::no_such_key();
+    return fetcher_.get(shard, with_collection_id(key, id), wants_plain);
+  }
+  if (redis::key_of_stored(key))
+    return fetcher_.get(access_.shard_of(slot_of_stored(key)), key, wants_plain);
+  LockSet anchor;
+  anchor.add_anchor(anchor_);
+  ASHLAR_TRY(access_.claim(anchor));
+  return fetcher_.get(access_.shard_of(anchor_), key, wants_plain);
 }
 
 Status SpanBackend::get_entry(std::string_view key, bool wants_plain, std::string* value,
                               uint64_t* expiry) {
-  StoredRow scratch{.exists = false};
-  const StoredRow* row = &scratch;
   if (const WriteSet::Write* const own = writes_.find(key)) {
     if (own->kind != EntryKind::kSet || has_expired(own->expires_at_ms, now_ms()))
       return Status::no_such_key();
@@ -217,16 +198,7 @@ Status SpanBackend::get_entry(std::string_view key, bool wants_plain, std::strin
     return {};
   }
   if (writes_.deletes(key)) return Status::no_such_key();
-  if (is_collection_record(key)) {
-    const auto [shard, id] = collection_of(key);
-    if (is_provisional(id)) return Status::no_such_key();
-    ASHLAR_TRY_ASSIGN(scratch, fetch(shard, with_collection_id(key, id), wants_plain));
-  } else if (redis::key_of_stored(key)) {
-    ASHLAR_TRY_ASSIGN(row, find_key(key, wants_plain, &scratch));
-  } else {
-    ASHLAR_TRY(access_.claim({.ids = {anchor_}}));
-    ASHLAR_TRY_ASSIGN(scratch, fetch(access_.shard_of(anchor_), std::string(key), wants_plain));
-  }
+  ASHLAR_TRY_ASSIGN(const StoredRow* const row, find_stored(key, wants_plain));
   if (!row->exists || has_expired(row->expiry, now_ms())) return Status::no_such_key();
   *expiry = row->expiry;
   if (value != nullptr && marks_head(row->expiry)) {
@@ -250,8 +222,9 @@ std::unique_ptr<Cursor> SpanBackend::new_stored_cursor(CursorBounds bounds) {
   if (!bounds.to.empty() && bounds.from >= bounds.to) {
     bounds.limit = 0;
   } else if (!is_collection_record(bounds.from)) {
-    status = access_.claim({.covers_shard = true});
-    for (const int shard : access_.all_shards()) scans[shard] = scan;
+    const std::string_view prefix = prefix_of_names(bounds.from, bounds.to);
+    status = access_.claim_prefix(prefix);
+    for (const int shard : access_.shards_of(slots_of_prefix(prefix))) scans[shard] = scan;
   } else if (const auto [shard, id] = collection_of(bounds.from); !is_provisional(id)) {
     scan.ranges[0] = with_collection_id(scan.ranges[0], id);
     scans[shard] = std::move(scan);
@@ -285,8 +258,8 @@ Status SpanBackend::before_write(std::string_view key, bool is_range, std::size_
   if (is_range) return access_.claim({.covers_shard = true});
   if (!redis::key_of_stored(key))
     return Status::unsupported("that cannot be changed in a transaction across shards");
-  const LockId slot = slot_of_stored(key);
-  return access_.known.contains(key) ? Status() : access_.claim({.ids = {slot}});
+  if (!access_.has_claimed(name_of_stored(key))) unclaimed_.add_key(name_of_stored(key));
+  return {};
 }
 
 Status SpanBackend::set(std::string_view key, std::string_view value, uint64_t expiry) {
@@ -333,6 +306,22 @@ void SpanBackend::for_each_operation(
       visit(access_.shard_of(slot_of_stored(write.key)), write);
     }
   }
+}
+
+ByShard<std::string> SpanBackend::operations_under(std::string_view prefix) const {
+  const auto is_under = [prefix](const WriteSet::Write& write) {
+    return !is_collection_record(write.key) &&
+           (write.kind == EntryKind::kDeleteRange || name_of_stored(write.key).starts_with(prefix));
+  };
+  const bool needs_chunks =
+      std::ranges::any_of(writes_.journal(), [&](const WriteSet::Write& write) {
+        return is_chunked_head(write.value, write.expires_at_ms) && is_under(write);
+      });
+  ByShard<std::string> operations;
+  for_each_operation([&](int shard, const WriteSet::Write& write) {
+    if (needs_chunks || is_under(write)) append_operation(&operations[shard], write);
+  });
+  return operations;
 }
 
 ByShard<std::string> SpanBackend::operations() const {

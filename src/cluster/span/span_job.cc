@@ -88,6 +88,7 @@ Outcome SpanAttempt::run(bool in_order, bool* is_fenced) {
 
   has_run_body = true;
   status = job_.body(access_, &work);
+  if (status.ok() && work.backend != nullptr) status = work.backend->claim_written();
   ByShard<std::string> operations;
   if (status.ok() && work.backend != nullptr) operations = work.backend->operations();
   if (!operations.empty()) {

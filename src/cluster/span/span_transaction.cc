@@ -13,14 +13,14 @@
 namespace ashlar::cluster {
 
 GatewayTransaction::GatewayTransaction(Parts parts, const redis::OpenTransaction& options,
-                                       std::shared_ptr<const Cut> cut)
+                                       std::unique_ptr<CutAccess> access)
     : parts_(std::move(parts)),
       is_serializable_(options.is_serializable),
       is_read_only_(options.is_read_only),
       has_immediate_uniqueness_(options.has_immediate_uniqueness),
       begun_ns_(parts_.coordinator.now_ns()),
-      access_(std::move(cut), &parts_.coordinator, is_serializable_ && !is_read_only_),
-      backend_(std::make_shared<SpanBackend>(&access_, 0, parts_.memory_limit)) {}
+      access_(std::move(access)),
+      backend_(std::make_shared<SpanBackend>(access_.get(), 0, parts_.memory_limit)) {}
 
 bool GatewayTransaction::is_too_old() const {
   return parts_.age_limit_ms != 0 &&
@@ -28,28 +28,28 @@ bool GatewayTransaction::is_too_old() const {
 }
 
 Status GatewayTransaction::check_writes(std::size_t count_before) {
-  if (access_.memory_bytes() > parts_.memory_limit)
+  if (access_->memory_bytes() > parts_.memory_limit)
     return Status::too_large("the transaction has read too many keys for half of client-memory");
   if (backend_->write_count() == count_before) return {};
   if (is_read_only_) return Status::invalid_argument("the transaction is read-only");
-  if (!has_immediate_uniqueness_ || !access_.has_unique_indexes()) return {};
+  if (!has_immediate_uniqueness_ || !access_->has_unique_indexes()) return {};
   ByShard<std::string> operations = backend_->operations();
-  return check_unique_values(access_, backend_->writes(), false, &operations);
+  return check_unique_values(*access_, backend_->writes(), false, &operations);
 }
 
 void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>* requests) const {
-  if (locked.all_shards() != access_.all_shards()) return;  // check_cut() fails
+  if (locked.all_shards() != access_->all_shards()) return;  // check_cut() fails
   const auto check_on = [&](int shard) -> Request& {
     Request& request = (*requests)[shard];
-    request.snapshot = access_.cut().snapshots.at(shard)->token;
+    request.snapshot = access_->cut().snapshots.at(shard)->token;
     return request;
   };
-  for (const auto& [shard, reads] : access_.reads()) {
+  for (const auto& [shard, reads] : access_->reads()) {
     check_on(shard).keys.assign(reads.keys.begin(), reads.keys.end());
     check_on(shard).ranges = reads.ranges;
   }
-  for (const auto& scan : access_.scans()) {
-    for (const int shard : access_.all_shards()) check_on(shard).ranges.push_back(*scan);
+  for (const auto& [scan, slots] : access_->scans()) {
+    for (const int shard : access_->shards_of(slots)) check_on(shard).ranges.push_back(*scan);
   }
   if (is_serializable_) return;
   backend_->for_each_operation([&](int shard, const WriteSet::Write& write) {
@@ -62,13 +62,13 @@ void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>
 // Ranges and queries do not record deadlines, which check_cut() needs for the keys written there.
 Status GatewayTransaction::fetch_scanned_deadlines() {
   KeyRanges scanned;
-  for (const auto& scan : access_.scans()) scanned.add(scan->from, scan->to);
-  for (const auto& [shard, reads] : access_.reads()) {
+  for (const auto& [scan, slots] : access_->scans()) scanned.add(scan->from, scan->to);
+  for (const auto& [shard, reads] : access_->reads()) {
     for (const KeyRange& range : reads.ranges) scanned.add(range.from, range.to);
   }
   if (scanned.empty()) return {};
   std::vector<std::string> keys;
-  for (const std::string_view key : backend_->writes().keys_alive_at(access_.now_ms())) {
+  for (const std::string_view key : backend_->writes().keys_alive_at(access_->now_ms())) {
     if (redis::key_of_stored(key) && scanned.around(key)) keys.emplace_back(key);
   }
   return backend_->prefetch(keys, false);
@@ -76,13 +76,12 @@ Status GatewayTransaction::fetch_scanned_deadlines() {
 
 // [TXN-5]
 Status GatewayTransaction::check_cut(const LockedAccess& locked) const {
-  if (locked.all_shards() != access_.all_shards())
+  if (locked.all_shards() != access_->all_shards())
     return Status::conflict("a shard was split; run the transaction again");
   if (!ASHLAR_MUTANT("cut-reads-not-checked")) ASHLAR_TRY(locked.change());
   for (const std::string_view key : backend_->writes().keys_alive_at(locked.now_ms())) {
-    const auto read = access_.known.find(key);
-    if (read != access_.known.end() && read->second.exists &&
-        has_expired(read->second.expiry, locked.now_ms())) {
+    const StoredRow* const read = access_->find_fetched(key);
+    if (read != nullptr && read->exists && has_expired(read->expiry, locked.now_ms())) {
       return expiry_conflict(key);
     }
   }
@@ -91,11 +90,13 @@ Status GatewayTransaction::check_cut(const LockedAccess& locked) const {
 
 // Reads alone are those of the cut.
 Status GatewayTransaction::commit() {
-  ASHLAR_TRY(access_.failure());
+  ASHLAR_TRY(access_->failure());
   if (!has_writes()) return {};
   ASHLAR_TRY(fetch_scanned_deadlines());
-  SpanJob job{.locks = access_.claimed()};
+  ASHLAR_TRY(backend_->claim_written());
+  SpanJob job{.locks = access_->claimed()};
   job.anchor = job.locks.ids.empty() ? 0 : static_cast<int>(job.locks.ids.front());
+  job.locks.add_anchor(job.anchor);
   job.add_checks = std::bind_front(&GatewayTransaction::add_checks, this);
   job.body = [this](const LockedAccess& locked, SpanWork* work) {
     *work = {"+OK\r\n", 0, backend_};

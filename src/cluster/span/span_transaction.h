@@ -23,10 +23,10 @@ class GatewayTransaction final : public redis::SpanTransaction {
   };
 
   GatewayTransaction(Parts parts, const redis::OpenTransaction& options,
-                     std::shared_ptr<const Cut> cut);
+                     std::unique_ptr<CutAccess> access);
 
   SpanBackend& backend() { return *backend_; }
-  const Cut& cut() const { return access_.cut(); }
+  const Cut& cut() const { return access_->cut(); }
   // After each command. An error undoes the command.
   Status check_writes(std::size_t count_before);
 
@@ -34,9 +34,9 @@ class GatewayTransaction final : public redis::SpanTransaction {
   bool has_writes() const override { return backend_->write_count() > 0; }
   uint64_t changes() const override { return backend_->writes().changes(); }
   std::size_t memory_bytes() const override {
-    return backend_->memory_bytes() + access_.memory_bytes();
+    return backend_->memory_bytes() + access_->memory_bytes();
   }
-  uint64_t sequence() const override { return access_.cut().sequence; }
+  uint64_t sequence() const override { return access_->cut().sequence; }
   void savepoint(std::string_view name) override { backend_->writes().mark(name); }
   void rollback_to(std::string_view name) override { backend_->writes().rollback_to(name); }
   Status commit() override;
@@ -51,7 +51,7 @@ class GatewayTransaction final : public redis::SpanTransaction {
   const bool is_read_only_;
   const bool has_immediate_uniqueness_;
   const uint64_t begun_ns_;
-  CutAccess access_;
+  const std::unique_ptr<CutAccess> access_;
   const std::shared_ptr<SpanBackend> backend_;
 };
 

@@ -100,8 +100,8 @@ Status check_unique_values(ShardAccess& access, const WriteSet& writes, bool is_
         } else if (is_pipeline && owner.key != claim.key) {
           return duplicate_of(claim, owner.key);
         } else if (writes.find(owner.key) == nullptr && !writes.deletes(owner.key)) {
-          if (access.has_claimed(slot_of_stored(owner.key))) return duplicate_of(claim, owner.key);
-          locks.add(slot_of_stored(owner.key));
+          if (access.has_claimed(name_of_stored(owner.key))) return duplicate_of(claim, owner.key);
+          locks.add_key(name_of_stored(owner.key));
         }
       }
     }

@@ -18,6 +18,13 @@ Responses wait_for(const Coordinator& coordinator, const std::function<void(Take
   return std::move(*result);
 }
 
+Responses ask_shards(const Coordinator& coordinator, ShardCalls calls, WaitKind kind) {
+  return wait_for(
+      coordinator,
+      [&](TakeResponses done) { call_shards(coordinator, std::move(calls), std::move(done)); },
+      kind);
+}
+
 Status snapshot_is_lost() {
   return redis::command_error(
       "TXABORTED the node with a shard's snapshot has failed, or the shard was split or moved; run "
@@ -45,15 +52,11 @@ void Patience::await_end(const Span::Blocker& blocker) {
   constexpr uint64_t kLongestAwaitMs = 5000;
   Outcome outcome = Outcome::kBusy;
   while (outcome == Outcome::kBusy && has_time()) {
-    const uint64_t left_ms =
-        (deadline_ns_ - std::min(deadline_ns_, coordinator_.now_ns())) / 1'000'000 + 1;
+    const uint64_t left_ms = time_left_ns() / 1'000'000 + 1;
     const Request request{.verb = Verb::kAwait,
                           .limit = std::min(left_ms, kLongestAwaitMs),
                           .tokens = {blocker.branch}};
-    const auto send = [&](TakeResponses done) {
-      call_shards(coordinator_, {{blocker.target, request}}, std::move(done));
-    };
-    outcome = wait_for(coordinator_, send, WaitKind::kLong).worst.outcome;
+    outcome = ask_shards(coordinator_, {{blocker.target, request}}, WaitKind::kLong).worst.outcome;
   }
   if (outcome == Outcome::kOk) old_branch_ms_ *= 2;
 }

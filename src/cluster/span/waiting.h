@@ -12,6 +12,10 @@ namespace ashlar::cluster {
 Responses wait_for(const Coordinator& coordinator, const std::function<void(TakeResponses)>& begin,
                    WaitKind kind = WaitKind::kRoundTrip);
 
+using ShardCalls = std::vector<std::pair<Target, Request>>;
+Responses ask_shards(const Coordinator& coordinator, ShardCalls calls,
+                     WaitKind kind = WaitKind::kRoundTrip);
+
 // TXABORTED.
 Status snapshot_is_lost();
 
@@ -24,6 +28,9 @@ class Patience {
 
   Coordinator& coordinator() const { return coordinator_; }
   uint64_t deadline_ns() const { return deadline_ns_; }
+  uint64_t time_left_ns() const {
+    return deadline_ns_ - std::min(deadline_ns_, coordinator_.now_ns());
+  }
   std::unique_ptr<Span> new_span(LockMode mode, bool commits_alone = false) const;
   // After an attempt with this outcome, whose span has ended: false if it was the last. It waits
   // for the blocker, or else for a moment unless the outcome is kBusy.

@@ -105,6 +105,7 @@ Status run_atomically(Call& call, const std::function<bool()>& was_cut_short) {
   const std::size_t position = call.reply.position();
   const std::size_t messages = call.effects.messages.size();
   const Lookups earlier_lookups = call.session.lookups;
+  call.store.own_slots() = call.session.own_slots;
   // With a third capture, the std::function would allocate.
   Status status = call.store.all_or_nothing([&call, &was_cut_short]() -> Status {
     const Session& session = call.session;

@@ -18,6 +18,7 @@
 #include "commands/core/watch_table.h"
 #include "resp/reply.h"
 #include "types/lookups.h"
+#include "types/own_slots.h"
 
 namespace ashlar {
 class TransactionState;
@@ -77,6 +78,9 @@ struct OpenTransaction {
   bool is_serializable = true;
   bool is_read_only = false;
   bool has_immediate_uniqueness = false;
+  // Only a gateway heeds these two.
+  bool has_feed = true;
+  bool is_deferred = false;
   uint64_t turn_id = 0;  // of the ASH.TURN during which it may commit
   // In a cluster, from its first key on.
   std::optional<uint32_t> group;
@@ -167,6 +171,7 @@ struct Session : BatchState {
   std::unique_ptr<OpenTransaction> transaction;
   // The error of any command that writes, as of the running request; null if it may.
   const Status* write_refusal = nullptr;
+  OwnSlots own_slots;                        // of the running request
   const NestedGuard* guard = nullptr;        // null: none
   const AccessGuard* access = nullptr;       // null: none
   const NestedObserver* observer = nullptr;  // of the running request; null: none

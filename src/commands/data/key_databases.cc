@@ -165,7 +165,7 @@ Result<uint64_t> count_visible_keys(const Call& call) {
 Status randomkey(Call& call) {
   ASHLAR_TRY_ASSIGN(
       const std::optional<std::string> name,
-      call.store.is_local() && call.visible_keys().shows_all()
+      call.store.is_whole() && call.visible_keys().shows_all()
           ? random_key(call.store, call.database, [&] { return call.session.random(); })
           : random_visible_key(call));
   name ? call.reply.bulk(*name) : call.reply.null();
@@ -201,7 +201,7 @@ Status dbsize(const Call& call, KeyCounter& counter) {
   const bool validates_reads =
       call.session.transaction != nullptr || call.store.transaction().records_reads();
   ASHLAR_TRY_ASSIGN(const uint64_t count,
-                    call.store.is_local() && call.visible_keys().shows_all()
+                    call.store.is_whole() && call.visible_keys().shows_all()
                         ? counter.count(call.store, call.database, validates_reads)
                         : count_visible_keys(call));
   call.reply.integer(static_cast<int64_t>(count));

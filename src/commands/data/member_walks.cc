@@ -174,7 +174,7 @@ Status visit_for_lookups(Collection& set, std::span<Collection* const> others,
   std::vector<std::pair<std::string, std::string>> chunk;
   auto at = members.begin();
   for (std::size_t count = kFirstChunk; at != members.end();) {
-    if (others.empty() || !ReadBuffer::is_cold()) {
+    if (others.empty() || !(ReadBuffer::is_cold() || RemoteReads::is_active())) {
       ASHLAR_TRY_ASSIGN(const bool goes_on, visit((*at).key, (*at).value));
       if (!goes_on) return {};
       ++at;

@@ -223,7 +223,7 @@ Status update_matches(const Call& call, Query& query) {
 }
 
 Status delete_matches(const Call& call, Query& query) {
-  if (call.store.is_local()) {
+  if (call.store.is_whole()) {
     return reply_count(
         call, delete_documents(call.store.transaction(), query.prefix, query.filter, query.query));
   }

@@ -127,8 +127,7 @@ Result<RangeQuery> parse_range(Arguments arguments) {
   if (is_word(arguments[0], "ash.prefix")) {
     if (arguments.size() < 2) return usage_error(kPrefixSyntax, "the prefix is missing");
     ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(arguments.subspan(2), kPrefixSyntax));
-    return RangeQuery{std::move(clauses), std::string(arguments[1]), end_of_prefix(arguments[1]),
-                      true};
+    return RangeQuery{std::move(clauses), std::string(arguments[1]), end_of_prefix(arguments[1])};
   }
   if (arguments.size() < 3) return usage_error(kRangeSyntax, "a bound is missing");
   ASHLAR_TRY_ASSIGN(Clauses clauses, parse_clauses(arguments.subspan(3), kRangeSyntax));

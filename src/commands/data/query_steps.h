@@ -18,7 +18,6 @@ namespace ashlar::redis::query_commands {
 struct RangeQuery : Clauses {
   std::string from;
   std::string to;  // empty: no end
-  bool is_prefix = false;
 };
 
 // `arguments` is a whole ASH.RANGE or ASH.PREFIX.

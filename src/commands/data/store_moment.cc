@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "index/index_keys.h"
 
 namespace ashlar::redis {
 namespace {
@@ -44,12 +45,48 @@ class BackendMoment final : public ReadMoment {
   Store& store_;
 };
 
+// Leaves out the documents of other slots, and their index entries.
+class OwnSlotsMoment final : public ReadMoment {
+ public:
+  explicit OwnSlotsMoment(Store* store) : store_(*store), all_(store->transaction()) {}
+
+  Status get(std::string_view key, std::string* value) override {
+    return store_.own_slots().has_stored(key) ? all_.get(key, value) : Status::no_such_key();
+  }
+  Status get_many(std::span<const std::string_view> keys, const VisitValue& visit) override {
+    return all_.get_many(keys, [&](std::size_t i, const std::string_view* value, uint64_t expiry) {
+      visit(i, store_.own_slots().has_stored(keys[i]) ? value : nullptr, expiry);
+    });
+  }
+  std::unique_ptr<Cursor> new_cursor(CursorBounds bounds) override {
+    if (bounds.user_keys || !id_of_entry_key(bounds.from).ok())
+      return store_.new_cursor(std::move(bounds));
+    const uint64_t limit = std::exchange(bounds.limit, UINT64_MAX);
+    const auto shows = [slots = store_.own_slots()](const Entry& entry) {
+      const Result<IndexEntry> parts = split_entry(entry.key, entry.value);
+      return !parts.ok() || slots.has_stored(parts->key);  // the reader reports damage
+    };
+    return std::make_unique<FilteredCursor>(all_.new_cursor(std::move(bounds)), limit, shows);
+  }
+  SequenceNumber sequence() const override { return all_.sequence(); }
+  Engine& engine() override { return all_.engine(); }
+  bool notes_reads() const override { return all_.notes_reads(); }
+  uint64_t own_changes() const override { return all_.own_changes(); }
+
+ private:
+  Store& store_;
+  TransactionMoment all_;
+};
+
 }  // namespace
 
 QueryMoment query_moment_of(Store& store) {
-  if (store.is_local()) return QueryMoment::of(store.transaction());
-  QueryMoment moment;
-  moment.reads = std::make_unique<BackendMoment>(&store);
+  QueryMoment moment = store.is_local() ? QueryMoment::of(store.transaction()) : QueryMoment();
+  if (!store.is_local()) {
+    moment.reads = std::make_unique<BackendMoment>(&store);
+  } else if (!store.is_whole()) {
+    moment.reads = std::make_unique<OwnSlotsMoment>(&store);
+  }
   return moment;
 }
 

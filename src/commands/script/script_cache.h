@@ -14,6 +14,8 @@
 
 namespace ashlar::redis::script_commands {
 
+inline constexpr char kScriptKilled[] = "Script killed by user with SCRIPT KILL, and rolled back";
+
 enum class Origin : unsigned char { kEval, kLoad };
 
 // Evicts the least recently used scripts, first those that came by EVAL. A script that comes by

@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "commands/script/script_cache.h"
+
 namespace ashlar::redis::script_commands {
 namespace {
 
@@ -179,7 +181,7 @@ void Vm::hook(lua_State* lua, lua_Debug* event) {
 
 bool Vm::must_stop() {
   if (budget_.killed != nullptr && budget_.killed->load(std::memory_order_relaxed)) {
-    failure_ = Status::aborted("Script killed by user with SCRIPT KILL, and rolled back");
+    failure_ = Status::aborted(kScriptKilled);
   } else if (budget_.time_ms != 0 && coarse_clock_ms() - start_ms_ > budget_.time_ms) {
     failure_ = Status::aborted("the script ran longer than " + std::to_string(budget_.time_ms) +
                                " ms and was rolled back");

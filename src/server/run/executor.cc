@@ -108,6 +108,13 @@ Venue::Venue(Shard& of, Place at, bool may_write)
   if (is_batch && place == Place::kWriter) store.allow_staging();
 }
 
+void Venue::allow_trial_writes() {
+  const WriteCompanionSource* const indexes = transaction.source();
+  std::destroy_at(&transaction);
+  std::construct_at(&transaction, shard.engine(),
+                    TransactionOptions{.isolation = Isolation::kSnapshot}, indexes);
+}
+
 Executor::Executor(ServerState* state, PubSub* pubsub)
     : state_(*state),
       pubsub_(*pubsub),

@@ -20,6 +20,9 @@ namespace ashlar::redis {
 struct Venue {
   Venue(Shard& of, Place at, bool may_write);
 
+  // Replaces an unused read-only transaction with one that takes writes, and never commits them.
+  void allow_trial_writes();
+
   Shard& shard;
   const Place place;
   const bool is_batch;

@@ -139,12 +139,15 @@ Status begin(const ServerState* state, Call& call) {
       open->is_read_only = true;
     } else if (is_word(option, "sequence")) {
       replies_sequence = true;
+    } else if (is_word(option, "nofeed") || is_word(option, "deferred")) {
+      open->has_feed = false;
+      open->is_deferred = open->is_deferred || is_word(option, "deferred");
     } else if (is_word(option, "turn") && ++at < call.args.size()) {
       ASHLAR_TRY_ASSIGN(open->turn_id, parse_turn_id(call.args[at]));
     } else {
       return command_error(
           "ERR syntax error; the usage is ASH.BEGIN [SNAPSHOT] [READONLY] [IMMEDIATE] [SEQUENCE] "
-          "[TURN id]");
+          "[TURN id] [NOFEED] [DEFERRED]");
     }
   }
   if (client_of(call).route.is_gateway()) {

@@ -6,15 +6,17 @@ import { address, crash, runSteps, waitUntil } from "./support.js";
 const [count, ...sentinelPorts] = process.argv.slice(4).map(Number);
 const sentinels = sentinelPorts.map((port) => ({ host: address.host, port }));
 const connection = sentinels.length > 0 ? { sentinels, name: "mymaster" } : address;
+const prefix = process.env.BULLMQ_PREFIX ?? "bull";
 // In Sentinel mode the test breaks the connections.
 const onError = sentinels.length > 0 ? (error) => console.log(error.message) : crash;
 
 async function noJobIsLost() {
   const done = new Set();
-  const queue = new Queue("jobs", { connection }).on("error", onError);
+  const queue = new Queue("jobs", { connection, prefix }).on("error", onError);
   // A job whose fetch lost its reply comes back as stalled.
-  const options = { connection, concurrency: 8, lockDuration: 10_000, stalledInterval: 2000 };
-  const worker = new Worker("jobs", async (job) => done.add(job.data).size, options);
+  const options = { concurrency: 8, lockDuration: 10_000, stalledInterval: 2000 };
+  const work = async (job) => done.add(job.data).size;
+  const worker = new Worker("jobs", work, { connection, prefix, ...options });
   worker.on("error", onError);
   for (let number = 0; number < count; number++) {
     await queue.add("job", number, { jobId: `job${number}` });

@@ -1,0 +1,69 @@
+#include "cluster/gateway/transaction_queries.h"
+
+#include "base/try.h"
+#include "cluster/front/command_families.h"
+#include "cluster/span/span_backend.h"
+#include "commands/data/query_steps.h"
+
+namespace ashlar::cluster {
+namespace {
+
+// False if the shards cannot run the query, because a node of an older release would need an
+// overlay.
+Result<bool> query_shards(const redis::Call& call, std::string_view prefix,
+                          const std::function<Status()>& query) {
+  SpanBackend& backend = *route_of(call).running.backend;
+  ShardAccess& access = backend.access();
+  ASHLAR_TRY_ASSIGN(const Cut* const pinned, access.cut_for_query(prefix));
+  Cut cut = *pinned;
+  for (auto& [shard, operations] : backend.operations_under(prefix)) {
+    if (!cut.snapshots.contains(shard)) continue;
+    if (!cut.topology->speaks(cut.snapshots.at(shard)->target.node, kCommandCallProtocol))
+      return false;
+    cut.overlays[shard].operations = std::move(operations);
+  }
+  const AtCut at_cut(redis::client_of(call), &cut);
+  const Status status = query();
+  const redis::ErrorKind kind = redis::kind_of(status);
+  ASHLAR_TRY(redis::is_retryable(kind) || kind == redis::ErrorKind::kTransactionAborted
+                 ? access.note_loss()
+                 : status);
+  return true;
+}
+
+// A range in a writing ASH.BEGIN reads through the backend, which notes how far it has got.
+bool suits_shards(const redis::Call& call) {
+  if (redis::query_commands::is_query(call.args)) return call.database == 0;
+  if (call.session.transaction != nullptr) return call.session.transaction->is_read_only;
+  const auto range = redis::query_commands::parse_range(call.args);
+  return range.ok() && range->counts_only;
+}
+
+Status run_transaction_query(const redis::Handler& own, redis::Call& call) {
+  if (call.store.is_local() || !suits_shards(call)) return own(call);
+  ASHLAR_TRY_ASSIGN(const bool has_run,
+                    query_shards(call, call.command.keys[0].find_prefix(call.args).value_or(""),
+                                 [&] { return call.command.in_cluster->coordinator(call); }));
+  return has_run ? Status() : own(call);
+}
+
+}  // namespace
+
+void add_transaction_queries(redis::CommandTable* table) {
+  for (const ClusterRole role :
+       {ClusterRole::kRange, ClusterRole::kFind, ClusterRole::kCount, ClusterRole::kGroup,
+        ClusterRole::kDistinct, ClusterRole::kExplain})
+    table->handlers_of(role).wrapper = run_transaction_query;
+}
+
+Result<std::optional<std::vector<std::string>>> find_matches_on_shards(const redis::Call& call) {
+  std::optional<std::vector<std::string>> names;
+  const auto choose = [&]() -> Status {
+    ASHLAR_TRY_ASSIGN(names, choose_matches(view_of(call), call));
+    return {};
+  };
+  ASHLAR_TRY(query_shards(call, call.args[1], choose).status());
+  return names;
+}
+
+}  // namespace ashlar::cluster

@@ -1,0 +1,111 @@
+// Workers that wait for the same queues would take turns at their locks, with three Raft rounds for
+// each job. So one transaction serves all of them.
+#include <algorithm>
+
+#include "base/try.h"
+#include "cluster/gateway/tracked_writes.h"
+#include "cluster/gateway/unit_runner.h"
+
+namespace ashlar::cluster {
+
+// The transaction's reply holds those of the members, so that its receipt does too.
+class UnitRunner::Group {
+ public:
+  Group(const UnitRunner* runner, std::span<const Member> members) : runner_(*runner) {
+    for (const Member& member : members)
+      parts_.push_back({member, member.client.wait, member.client.lookups});
+  }
+
+  std::vector<std::optional<Ending>> run() {
+    const Member& first = parts_.front().member;
+    SpanJob job = job_for(first.client, first.unit);
+    for (const Part& part : parts_) job.locks.merge(part.member.unit.locks(part.member.client));
+    job.body = std::bind_front(&Group::run_members, this);
+    job.observer = observe_tracked_writes(runner_.view_, *first.client.record);
+    WriteId id = runner_.lanes_.take();
+    Result<SpanWork> work = run_span_job(&job, &id,
+                                         Patience(&runner_.coordinator_, runner_.is_stopping_,
+                                                  route_of(first.client).found.deadline_ns));
+    if (!redis::is_uncertain(work.status())) runner_.lanes_.give_back(id);
+    return work.ok() ? share_out(&*work) : give_up(work.status());
+  }
+
+ private:
+  struct Part {
+    void reset() {
+      member.client.wait = waited;
+      member.client.lookups = lookups;
+      effects = {};
+      awaited.clear();
+    }
+
+    Member member;
+    redis::Wait waited;
+    redis::Lookups lookups;
+    redis::Effects effects{};
+    std::vector<std::string> awaited{};
+  };
+
+  Status run_members(LockedAccess& access, SpanWork* work) {
+    work->backend = std::make_shared<SpanBackend>(&access, parts_.front().member.unit.anchor,
+                                                  runner_.command_bytes_ / kUnitMemoryDivisor);
+    for (Part& part : parts_) {
+      part.reset();
+      SpanWork own{{}, 0, work->backend};
+      const Frame frame{.client = part.member.client,
+                        .effects = part.effects,
+                        .memory_divisor = kUnitMemoryDivisor};
+      const bool has_run = work->reply.size() < Receipt::kMaximumReplyBytes / 2 &&
+                           runner_.run_body(frame, part.member.unit, access, &own).ok();
+      ASHLAR_TRY(access.failure());
+      part.awaited = std::move(own.awaited);
+      append_prefixed(&work->reply, has_run && part.awaited.empty() ? own.reply : "");
+    }
+    // Any reply needs a commit, after which the others look again.
+    if (work->reply.size() > parts_.size()) return {};
+    for (const Part& part : parts_)
+      work->awaited.insert(work->awaited.end(), part.awaited.begin(), part.awaited.end());
+    return {};
+  }
+
+  std::vector<std::optional<Ending>> share_out(SpanWork* work) {
+    const bool ends_with_key = std::ranges::any_of(
+        parts_, [](const Part& part) { return part.member.client.wait.ends_with_key; });
+    const auto sleep = work->span != nullptr ? Sleep::begin(work, ends_with_key) : nullptr;
+    std::vector<std::optional<Ending>> endings;
+    ByteReader replies(work->reply);
+    for (Part& part : parts_) {
+      std::optional<Ending>& ending = endings.emplace_back();
+      if (const std::string_view reply = replies.prefixed(); !reply.empty()) {
+        part.member.client.wait.keys.clear();
+        runner_.view_.context.parts.pubsub.deliver(&part.effects);
+        ending = {{}, {std::string(reply)}};
+      } else if (!part.awaited.empty()) {
+        ending = {{}, {.reply = {}, .awaited = std::move(part.awaited)}, sleep};
+      } else {
+        part.reset();
+      }
+    }
+    return endings;
+  }
+
+  std::vector<std::optional<Ending>> give_up(const Status& failure) {
+    std::vector<std::optional<Ending>> endings;
+    for (Part& part : parts_) {
+      part.reset();
+      endings.push_back(redis::is_uncertain(failure) ? std::optional(Ending{failure})
+                                                     : std::nullopt);
+    }
+    return endings;
+  }
+
+  const UnitRunner& runner_;
+  std::vector<Part> parts_;
+};
+
+std::vector<std::optional<UnitRunner::Ending>> UnitRunner::run_group(
+    std::span<const Member> members) {
+  return Group(this, members).run();
+}
+
+}  // namespace ashlar::cluster
