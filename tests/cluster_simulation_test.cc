@@ -63,7 +63,8 @@ TEST(TransactionSimulation, EverySeedIsStrictlySerializableAndRepeats) {
   run_seeds(simulate_transactions, 50, "TransactionSimulation.Replay",
             {"write", "read", "transaction", "query", "refused transaction", "transaction at a cut",
              "deferred transaction", "cut with an overlay", "repeated transaction",
-             "uncertain transaction", "power cut", "partition", "shard split"});
+             "uncertain transaction", "unique value taken", "duplicate refused", "power cut",
+             "partition", "shard split"});
 }
 
 TEST(TransactionSimulation, Replay) {
@@ -318,6 +319,15 @@ TEST(TransactionSimulation, RareOrdersOfStepsFindTheirPlantedBugs) {
   LockedPair::expect_to_find("peek-passes-locks", [](LockedPair& pair) {
     pair.is_wrong = pair.ask("b", {.verb = Verb::kPeek, .locks = kOfB}).outcome != kBusy;
   });
+  LockedPair::expect_to_find("wider-lock-unchecked", [](LockedPair& pair) {
+    cluster::Request many{.verb = Verb::kLock};
+    for (int number = 10; number < 42; ++number) many.locks.add_prefix(std::to_string(number));
+    many.details.emplace();
+    cluster::Request further = many;
+    further.branch = pair.ask("b", many).token;
+    further.locks.names.prefixes = {"one too many"};
+    pair.is_wrong = further.branch == 0 || pair.ask("b", further).outcome != kBusy;
+  });
   LockedPair::expect_to_find("read-keeps-old-snapshot", [](LockedPair& pair) {
     const uint64_t snapshot = pair.ask("b", {.verb = Verb::kMark}).sequence;
     pair.is_wrong =
@@ -469,6 +479,7 @@ TEST(ClusterSimulation, Replay) {
 Focus focus_for(std::string_view bug, Focus usual) {
   if (bug == "node-uses-own-clock" || bug == "rewind-revives-keys") return Focus::kClocks;
   if (bug == "read-without-read-index" || bug == "receipt-ignored") return Focus::kPartitions;
+  if (bug == "unique-value-not-locked") return Focus::kNone;
   return bug == "ack-before-sync" ? Focus::kPowerCuts : usual;
 }
 
@@ -517,14 +528,14 @@ INSTANTIATE_TEST_SUITE_P(ClusterSimulation, PlantedBug,
                          name_of_test);
 // The long suite sets ASHLAR_SEEDS.
 std::vector<const char*> bugs_of_transactions() {
-  std::vector<const char*> bugs{
-      "abort-keeps-branch",   "decision-deleted-early", "locks-not-rebuilt",
-      "read-passes-lock",     "cut-skips-wait",         "cut-skips-pause",
-      "apply-can-be-refused", "cut-reads-not-checked",  "prefix-locks-nothing"};
+  std::vector<const char*> bugs{"abort-keeps-branch",   "decision-deleted-early",
+                                "locks-not-rebuilt",    "read-passes-lock",
+                                "apply-can-be-refused", "cut-reads-not-checked",
+                                "prefix-locks-nothing", "unique-value-not-locked"};
   if (environment_number("ASHLAR_SEEDS", 0) != 0)
-    bugs.insert(bugs.end(), {"receipt-ignored", "cut-lacks-overlay", "undecided-branch-overlaid",
-                             "running-cut-joined", "old-pin-unchecked", "check-before-pin",
-                             "move-to-cut-unchecked"});
+    bugs.insert(bugs.end(), {"receipt-ignored", "cut-skips-wait", "cut-skips-pause",
+                             "cut-lacks-overlay", "undecided-branch-overlaid", "running-cut-joined",
+                             "old-pin-unchecked", "check-before-pin", "move-to-cut-unchecked"});
   return bugs;
 }
 

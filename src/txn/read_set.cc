@@ -41,9 +41,9 @@ Status check_unchanged(const LatestState& latest, std::string_view key, uint64_t
 }
 
 Status check_range_unchanged(const LatestState& latest, std::string_view from, std::string_view to,
-                             SequenceNumber since) {
+                             SequenceNumber since, const LatestState::IsIgnored& is_ignored) {
   std::string key;
-  ASHLAR_TRY_ASSIGN(const bool changed, latest.changed_within(from, to, since, &key));
+  ASHLAR_TRY_ASSIGN(const bool changed, latest.changed_within(from, to, since, &key, is_ignored));
   return changed ? conflict_on(key) : Status();
 }
 

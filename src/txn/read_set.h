@@ -86,7 +86,7 @@ Status expiry_conflict(std::string_view key);
 Status check_unchanged(const LatestState& latest, std::string_view key, uint64_t hash,
                        SequenceNumber since);
 Status check_range_unchanged(const LatestState& latest, std::string_view from, std::string_view to,
-                             SequenceNumber since);
+                             SequenceNumber since, const LatestState::IsIgnored& is_ignored = {});
 
 // kConflict if one of the uncommitted `writes` changes the key, or one in the range.
 Status check_unwritten(const WriteSet& writes, std::string_view key);

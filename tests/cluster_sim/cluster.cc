@@ -11,10 +11,12 @@ net::Address address_of(NodeId id) {
   return {"node" + std::to_string(id), 1};
 }
 
-Cluster::Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes, int shards)
+Cluster::Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes, int shards,
+                 bool with_unique_index)
     : world(simulated),
       bridge(library),
       raft_log_bytes(world.pick(std::array<uint64_t, 3>{4 << 10, 16 << 10, 1 << 20})),
+      has_unique_index(with_unique_index),
       latency_(world.pick(std::array{200 * kMicrosecond, 2 * kMillisecond, 20 * kMillisecond})) {
   cluster::Founding founding;
   founding.shards = world.random.one_in(4) ? 2 : 1;

@@ -42,7 +42,8 @@ class Cluster {
   using Delivery = std::function<void(Process&)>;
 
   // Draws the settings, and the number of shards unless that is given, and starts the founders.
-  Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes, int shards = 0);
+  Cluster(World& simulated, const raft::BridgeLibrary& library, NodeId nodes, int shards = 0,
+          bool with_unique_index = false);
   ~Cluster();
 
   // Adds the machine of a node that the table of nodes has got.
@@ -65,6 +66,7 @@ class Cluster {
   const raft::BridgeLibrary& bridge;
   std::map<NodeId, Machine> machines;
   const uint64_t raft_log_bytes;
+  const bool has_unique_index;  // see unique_claims.h
   // Nothing that the first node sends reaches the second.
   std::set<std::pair<NodeId, NodeId>> cuts;
   // Until then packets are lost, duplicated and reordered.

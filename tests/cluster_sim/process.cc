@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "cluster/control/set_up.h"
 #include "cluster_sim/snapshot_transfer.h"
+#include "cluster_sim/unique_claims.h"
 
 namespace ashlar::cluster_sim {
 namespace {
@@ -129,6 +130,7 @@ Status Process::start() {
   std::vector<GroupId> eager;
   if (!std::exchange(machine_.identity.is_set_up, true)) {
     ASHLAR_TRY_ASSIGN(eager, cluster::set_up_founder(*context_));
+    if (cluster_.has_unique_index) ASHLAR_TRY(create_unique_index(*context_));
   }
   greet(id());
   host_ = std::make_unique<cluster::Host>(

@@ -2,6 +2,7 @@
 
 #include "cluster_sim/replica_checks.h"
 #include "cluster_sim/transactions.h"
+#include "cluster_sim/unique_claims.h"
 #include "cluster_sim/workload.h"
 
 namespace ashlar::cluster_sim {
@@ -41,6 +42,7 @@ class Simulation {
  private:
   void inject_faults() {
     world_.run_for(kFaultsBegin);
+    if (cluster_.has_unique_index) claim_unique_values(cluster_, kFaultsEnd);
     while (world_.now() < kFaultsEnd && !world_.has_failed()) {
       faults_.inject();
       if (!faults_.has_kept_time()) workload_.distrust_leases_before(UINT64_MAX);
@@ -80,13 +82,13 @@ class Simulation {
 
 }  // namespace
 
-Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool prints_trace,
-                   int shards) {
+Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool prints_trace, int shards,
+                   bool with_unique_index) {
   static const Result<raft::BridgeLibrary> bridge = raft::BridgeLibrary::load();
   World world(seed, prints_trace);
   if (world.expect(bridge.status(), "loading the Raft library")) {
     bridge->run_on_go_thread([&] {
-      Cluster cluster(world, *bridge, nodes, shards);
+      Cluster cluster(world, *bridge, nodes, shards, with_unique_index);
       script(cluster);
     });
   }
@@ -108,7 +110,7 @@ Outcome simulate_transactions(uint64_t seed, Focus focus, bool prints_trace) {
     Simulation(cluster, chosen, true).run();
   };
   return run_script(seed, seed % 7 == 0 ? 5 : 3, script, prints_trace,
-                    2 + static_cast<int>(seed % 2));
+                    2 + static_cast<int>(seed % 2), focus == Focus::kNone && seed % 3 != 0);
 }
 
 }  // namespace ashlar::cluster_sim

@@ -12,7 +12,7 @@ using Script = std::function<void(Cluster&)>;
 
 // Founds a cluster without clients, balancer or faults, for a test of one chosen course of events.
 Outcome run_script(uint64_t seed, NodeId nodes, const Script& script, bool prints_trace = false,
-                   int shards = 0);
+                   int shards = 0, bool with_unique_index = false);
 
 // Founds a cluster, injects faults under load, heals it, and checks what clients and replicas have.
 Outcome simulate(uint64_t seed, Focus focus = Focus::kNone, bool prints_trace = false);

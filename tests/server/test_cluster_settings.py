@@ -32,6 +32,10 @@ def test_users_settings_and_clients_cover_the_cluster(make_cluster):
     assert not any(logs_in(node, "user0") for node in cluster.nodes)
     with pytest.raises(ConnectionError):
         third("PING")
+    own = cluster.nodes[1].gateway()
+    assert own("AUTH", "user1", "secret") == "OK" and own("ACL", "DELUSER", "user1") == 1
+    with pytest.raises(ConnectionError):
+        own("PING")
     assert isinstance(first("ACL", "SETUSER", "bad", "nonsense"), Error)
     assert "outside MULTI" in first.pipeline([["MULTI"], ["ACL", "DELUSER", "x"], ["EXEC"]])[2][0]
 

@@ -2,6 +2,7 @@
 import functools
 import json
 import random
+import re
 import subprocess
 import time
 
@@ -102,6 +103,15 @@ def test_a_deferred_transaction_takes_no_cut_and_shows_no_mixed_state(cluster, c
             "TXCONFLICT"] * 2
 
 
+@pytest.mark.parametrize("read", [["GET", "{t}lease"], ["ASH.COUNT", "{t}"]])
+def test_a_deferred_transaction_notices_an_expiry(cluster, client, read):
+    other = cluster.nodes[1].gateway()
+    send(client, ["SET", "{t}lease", "{}", "PX", 1000], ["ASH.BEGIN", "DEFERRED"])
+    was_alive = bool(client(*read))
+    wait_until(lambda: other("EXISTS", "{t}lease") == 0)
+    assert ("TXCONFLICT" in client("MGET", *keys_on_shards(cluster))) == was_alive
+
+
 def test_a_deferred_transaction_works_while_another_shard_is_down(make_cluster):
     cluster = make_cluster(nodes=5, gateway=True).start()
     _, healthy = lose_a_quorum(cluster)
@@ -126,6 +136,9 @@ def test_elements_are_fetched_in_batches(cluster, client, size):
           sum = sum + redis.call('DEL', 'weight:' .. i)
         end
         return sum""", 3, *sets) == 20_000
+    assert client("EVAL", """local sum = 0
+        for i = 1, 5000 do sum = sum + redis.call('RPOP', 'list') - redis.call('LPOP', 'list') end
+        return sum""", 3, *sets) == 5000 * 5000
 
 
 def test_a_script_that_needs_each_value_gets_them_in_batches(client):
@@ -154,6 +167,15 @@ def test_scripts_with_many_undeclared_keys_match_one_server(cluster, client, ser
             k=chance.randrange(4), m=chance.randrange(500)).split() for _ in range(200)])
         assert client("EVAL", script, 0, commands) == single("EVAL", script, 0, commands)
     assert "flag is false" not in cluster.nodes[0].log.read_text()
+
+
+def test_trial_runs_leave_no_trace(client):
+    send(client, ["MSET", *[part for number in range(20) for part in (f"n:{number}", 1)]],
+         ["CONFIG", "RESETSTAT"], ["ACL", "SETUSER", "gone"])
+    count = "EVAL", "local i = 0 while redis.call('EXISTS', 'n:' .. i) == 1 do i = i + 1 end", 0
+    assert client(*count) is None
+    assert int(re.search(rb"cmdstat_exists:calls=(\d+)", client("INFO", "commandstats"))[1]) < 30
+    assert client.pipeline([["MULTI"], count, ["ACL", "DELUSER", "gone"], ["EXEC"]])[-1] == [None, 1]
 
 
 def test_workers_on_several_queues_get_each_job_once_across_a_failover(make_cluster):
@@ -206,6 +228,17 @@ class Queries:
         self.expect(11, "ASH.PREFIX", f"doc:{self.count // 10 - 1}", "COUNTONLY")
         self.expect([b"doc:0", b"doc:1", b"doc:10"], "ASH.PREFIX", "doc:", "KEYSONLY", "LIMIT", 3)
         self.expect("OK", "SET", f"other:{low}", 1)
+
+
+def test_the_purge_after_a_split_causes_no_conflict(make_cluster):
+    cluster = make_cluster(shards=1, gateway=True).start()
+    client = cluster.nodes[0].gateway()
+    add_documents(client, 100_000)
+    assert not isinstance(cluster.client()("ASH.CLUSTER", "SPLIT", 1), Error)
+    for _ in range(20):
+        replies = client.pipeline([["ASH.BEGIN", "NOFEED"], ["ASH.COUNT", "doc:", "n = 1"],
+                                   ["SET", "other", 1], ["ASH.COMMIT"]])
+        assert "another commit changed" not in replies[-1]
 
 
 def disk_bytes(folder):

@@ -21,6 +21,11 @@ namespace {
 constexpr std::size_t kMaximumScannedBytes = std::size_t{256} << 10;
 constexpr std::size_t kBytesPerRow = 64;
 
+bool is_foreign(const Request& request, std::string_view key) {
+  const std::optional<redis::Key> named = redis::key_of_stored(key);
+  return named && !request.slots.contains(slot_of(named->name));
+}
+
 class ReadCheck final : public CommitGate {
  public:
   ReadCheck(const Request& request, SequenceNumber since) : request_(request), since_(since) {}
@@ -28,8 +33,9 @@ class ReadCheck final : public CommitGate {
   Status pass(const LatestState& latest, Commit* /*commit*/) override {
     for (const std::string& key : request_.keys)
       ASHLAR_TRY(check_unchanged(latest, key, hash_key(key), since_));
+    const auto is_purged = [this](std::string_view key) { return is_foreign(request_, key); };
     for (const auto& [from, to] : request_.ranges)
-      ASHLAR_TRY(check_range_unchanged(latest, from, to, since_));
+      ASHLAR_TRY(check_range_unchanged(latest, from, to, since_, is_purged));
     return {};
   }
 
@@ -40,11 +46,6 @@ class ReadCheck final : public CommitGate {
 
 bool is_enforced(const ListedIndex& listed) {
   return listed.kept_up() && listed.index->options().unique;
-}
-
-bool is_foreign(const Request& request, std::string_view key) {
-  const std::optional<redis::Key> named = redis::key_of_stored(key);
-  return named && !request.slots.contains(slot_of(named->name));
 }
 
 // Calls add(cursor) for each entry, until the response is full.
@@ -263,6 +264,28 @@ void probe_keys_and_writes(const Request& request, const TransactionState& trans
 }
 
 // An empty commit passes its gate and writes nothing.
+Status check_unexpired(const Request& request, TransactionState& earlier, uint64_t now_ms) {
+  for (const std::string& key : request.keys) {
+    if (is_collection_record(key)) continue;
+    ASHLAR_TRY_ASSIGN(const StoredRow row, read_row(earlier, key, false));
+    if (row.exists && has_expired(row.expiry, now_ms)) return expiry_conflict(key);
+  }
+  int keys_left = 10'000;  // the writer waits meanwhile
+  for (const auto& [from, to] : request.ranges) {
+    if (is_collection_record(from)) continue;
+    const auto cursor =
+        earlier.new_cursor({.from = from, .to = to, .keys_only = true, .heads = true});
+    for (; cursor->valid(); cursor->next()) {
+      if (has_expired(TransactionState::expiry_at(*cursor), now_ms))
+        return expiry_conflict(cursor->entry().key);
+      if (--keys_left == 0)
+        return Status::conflict("a range is too large; run the transaction without DEFERRED");
+    }
+    ASHLAR_TRY(cursor->status());
+  }
+  return {};
+}
+
 Status check_reads(const Request& request, Engine& engine, SequenceNumber since) {
   ReadCheck check(request, since);
   BegunCommit empty(engine, engine.write_rules());

@@ -31,6 +31,9 @@ Result<Response> serve_read(const Request& request, TransactionState& transactio
 // kConflict if one of the request's keys or ranges has changed since that commit, which a snapshot
 // must hold.
 Status check_reads(const Request& request, Engine& engine, SequenceNumber since);
+// kConflict if a client's key among those reads has expired since `earlier`, or if they are too
+// many to tell.
+Status check_unexpired(const Request& request, TransactionState& earlier, uint64_t now_ms);
 
 // The part of check_reads() that needs the disk. Returns the commit up to which it has passed, or
 // 0.

@@ -98,6 +98,13 @@ void LockSet::merge(const LockSet& other) {
   for (const LockId id : other.ids) insert_sorted(&ids, id);
 }
 
+void LockSet::widen_for(const LockSet& held) {
+  if (names.prefixes.size() + held.names.prefixes.size() > kMaximumLockedPrefixes)
+    covers_shard = true;
+  if (has_slots() && names.keys.size() + held.names.keys.size() > kMaximumLockedNames)
+    unlist_names(&names);
+}
+
 LockSet LockSet::part_for(const SlotRange& slots) const {
   LockSet part{mode, covers_shard, {}, {names.prefixes, names.is_listed, {}}};
   const auto from = [this](int id) {

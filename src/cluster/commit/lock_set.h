@@ -36,8 +36,10 @@ struct LockSet {
   void add_anchor(LockId slot);
   void add_key(std::string_view name);
   void add_prefix(std::string_view prefix);
-  // Keeps its own mode.
+  // Keeps its own mode. With many names or prefixes, the result stands for more than both.
   void merge(const LockSet& other);
+  // Adds whatever a merge into `held` would lock beyond the two.
+  void widen_for(const LockSet& held);
   // The ids of unique values belong to every shard.
   LockSet part_for(const SlotRange& slots) const;
   // For a record or a node that knows only ids.

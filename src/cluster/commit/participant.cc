@@ -289,6 +289,9 @@ std::optional<Response> Participant::try_grant(std::list<Call>::iterator call) {
   constexpr uint64_t kOldBranchForWatchMs = 1000;
   const Request& request = call->request;
   if (is_true(request.is_caller_gone)) return Response{Outcome::kLost};
+  const Branch* const branch = open_branch(request.branch);
+  if (branch != nullptr && !ASHLAR_MUTANT("wider-lock-unchecked"))
+    call->request.locks.widen_for(branch->locks);
   Obstacle obstacle = locks.find_obstacle(request.branch, request.locks, call->arrival, now_ns_);
   const auto is_ahead = [&](const Call& other) {
     return !other.is_passed && conflict(other.request.locks, request.locks);
@@ -357,6 +360,11 @@ Status Participant::check_unchanged(const Request& request, SequenceNumber valid
       pinned != nullptr
           ? check_reads(request, shard_.engine(), std::max(validated, pinned->state.sequence()))
           : Status::conflict("a shard's leader has changed; run the transaction again");
+  if (unchanged.ok() && request.verb == Verb::kPeek) {  // [DEFER-4]
+    TransactionState earlier(shard_.engine(), {.isolation = Isolation::kSnapshot});
+    ASHLAR_TRY(pinned->show({}, &earlier));
+    unchanged = check_unexpired(request, earlier, transaction_->now_ms());
+  }
   response->has_changed = unchanged.is(StatusCode::kConflict);
   if (!response->has_changed) return unchanged;
   response->error = redis::error_text(unchanged);

@@ -197,7 +197,12 @@ Status SharedSettings::change_users(redis::Call& call) {
     if (record->encode().size() < redis::kMostUsersFileBytes / 4) return {};
     return Status::too_large("the shared users may take 1 MiB");
   };
-  ASHLAR_TRY_ASSIGN(const std::string missed, change(call, edit));
+  redis::ClientRecord& caller = *redis::client_of(call).record;
+  caller.is_changing_users = true;
+  Result<std::string> changed = change(call, edit);
+  caller.is_changing_users = false;
+  server_.controls.enforce_rules(call);
+  ASHLAR_TRY_ASSIGN(const std::string missed, std::move(changed));
   if (!missed.empty())
     return redis::command_error("UNCERTAIN the change is stored, but has not reached " + missed +
                                 ", where it applies after reconnecting");

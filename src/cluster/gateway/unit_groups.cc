@@ -52,11 +52,14 @@ class UnitRunner::Group {
     for (Part& part : parts_) {
       part.reset();
       SpanWork own{{}, 0, work->backend};
-      const Frame frame{.client = part.member.client,
-                        .effects = part.effects,
-                        .memory_divisor = kUnitMemoryDivisor};
-      const bool has_run = work->reply.size() < Receipt::kMaximumReplyBytes / 2 &&
-                           runner_.run_body(frame, part.member.unit, access, &own).ok();
+      Frame frame{.client = part.member.client,
+                  .effects = part.effects,
+                  .memory_divisor = kUnitMemoryDivisor};
+      frame.check = [&] {
+        const bool fits = work->reply.size() + own.reply.size() < Receipt::kMaximumReplyBytes / 2;
+        return fits ? Status() : Status::busy("the member has to run alone");
+      };
+      const bool has_run = runner_.run_body(frame, part.member.unit, access, &own).ok();
       ASHLAR_TRY(access.failure());
       part.awaited = std::move(own.awaited);
       append_prefixed(&work->reply, has_run && part.awaited.empty() ? own.reply : "");

@@ -309,25 +309,30 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
 // See RowFetcher. Guessing begins later each time that it has gained little.
 Status UnitRunner::run_until_exact(const Frame& frame, const Unit& unit, LockedAccess& access,
                                    SpanWork* work, const std::function<Status()>& run_once) const {
-  constexpr int kMaximumGuessingRuns = 12;
+  constexpr int kMaximumGuessingRuns = 24;
   redis::OncePerRequest& log_lines = frame.client.log_lines;
+  redis::OncePerRequest& calls = frame.client.nested_calls;
   const redis::Request& first = frame.client.request();
   const bool is_opaque = unit.kind != Unit::Kind::kCommand || (unit.flags & redis::kScript) != 0 ||
                          has_hidden_keys(*first.command, frame.client.arguments_of(first));
   int runs_left = is_opaque ? kMaximumGuessingRuns : 0;
+  unit.for_each_command(frame.client, [&](const Command& command, redis::Arguments /*arguments*/) {
+    const bool has_lasting_effect =
+        command.has(redis::kNoScript | redis::kAdmin) && !command.has(redis::kScript);
+    if (has_lasting_effect) runs_left = 0;
+  });
   for (std::size_t exact_misses = 8;; --runs_left) {
     *work = {
         {},
         0,
         std::make_shared<SpanBackend>(&access, unit.anchor, command_bytes_ / frame.memory_divisor)};
     RowFetcher& fetcher = work->backend->fetcher();
-    uint64_t logged = 0;
+    std::pair<uint64_t, uint64_t> unmuted;
     if (runs_left > 0)
-      fetcher.guess_after(exact_misses,
-                          [&] { logged = std::exchange(log_lines.done, UINT64_MAX); });
+      fetcher.guess_after(exact_misses, [&] { unmuted = {log_lines.mute(), calls.mute()}; });
     Status status = run_once();
     if (fetcher.guesses() == 0) return status;
-    log_lines.done = logged;
+    std::tie(log_lines.done, calls.done) = unmuted;
     // Any other error, even a timeout, may be due to a wrong guess.
     if (status.message().ends_with(redis::script_commands::kScriptKilled)) return status;
     ASHLAR_TRY_ASSIGN(const bool has_all, fetcher.fetch_announced());

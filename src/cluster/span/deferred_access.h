@@ -12,6 +12,7 @@ namespace ashlar::cluster {
 // [DEFER-1] After it has taken a snapshot, it checks that its earlier reads are unchanged.
 // [DEFER-2] At an older snapshot it reads only what is unchanged since.
 // [DEFER-3] Both wait for the locks of those keys, and confirm the leader.
+// [DEFER-4] A key that has expired since, by its shard's clock, counts as changed.
 //
 // For a prefix without a hash tag, or after many calls, it moves to a cut in the same way.
 class DeferredAccess final : public CutAccess {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "base/coding.h"
 #include "base/head_mark.h"
 #include "base/try.h"
 #include "cluster/commit/branch_reads.h"
@@ -17,6 +18,8 @@ constexpr std::size_t kKeysPerFetch = 2048;
 constexpr std::size_t kKeyBytesPerFetch = std::size_t{256} << 10;
 // A wrong guess may send a script into an endless loop.
 constexpr std::size_t kMaximumGuessingLookups = 200'000;
+// Guessed keys are locked, also the wrong ones.
+constexpr std::size_t kGuessesPerExactLookup = 16;
 constexpr std::size_t kBytesPerGuess = 256;
 constexpr std::size_t kMaximumExamples = 64;
 
@@ -52,6 +55,28 @@ const StoredRow* RowFetcher::find(int shard, std::string_view key, bool wants_pl
 void RowFetcher::announce(Address address, bool wants_plain) {
   if (guessed_.empty() && find(address.first, address.second, wants_plain) == nullptr)
     announced_.push_back({std::move(address), wants_plain});
+}
+
+// Pops from a list read the items of consecutive positions (types/list.h). The longer the run that
+// has led to this one, the more follow it.
+void RowFetcher::announce_next_items(int shard, std::string_view key) {
+  constexpr std::size_t kPositionAt = redis::kItemPrefix.size() + sizeof(uint64_t);
+  constexpr uint64_t kLongestRun = 16;
+  constexpr uint64_t kItemsPerFetchedItem = 32;
+  if (!key.starts_with(redis::kItemPrefix) || key.size() < kPositionAt + sizeof(uint64_t)) return;
+  const uint64_t position = __builtin_bswap64(load<uint64_t>(key.data() + kPositionAt));
+  const auto key_at = [&](uint64_t other) {
+    std::string moved(key);
+    store(moved.data() + kPositionAt, __builtin_bswap64(other));
+    return moved;
+  };
+  for (const uint64_t step : {uint64_t{1}, ~uint64_t{0}}) {
+    uint64_t run = 0;
+    while (run < kLongestRun && find(shard, key_at(position - (run + 1) * step), true) != nullptr)
+      ++run;
+    for (uint64_t ahead = 1; ahead <= run * kItemsPerFetchedItem; ++ahead)
+      announced_.push_back({{shard, key_at(position + ahead * step)}, true});
+  }
 }
 
 // A shard answers at least the first of its keys. The others stay announced.
@@ -110,19 +135,22 @@ Result<bool> RowFetcher::fetch_announced() {
 Result<const StoredRow*> RowFetcher::guess(Wanted wanted) {
   static const StoredRow kAbsent{.exists = false};
   if (guessed_.empty()) guessing_begins_();
-  if (guessed_.size() * (kBytesPerGuess + wanted.address.second.size()) > cache_bytes_)
+  if (guessed_.size() > kGuessesPerExactLookup * exact_lookups_ ||
+      guessed_.size() * (kBytesPerGuess + wanted.address.second.size()) > cache_bytes_)
     guessing_lookups_ = kMaximumGuessingLookups;
   const auto example = examples_.find(pattern_of(wanted.address.first, wanted.address.second));
-  if (guessed_.insert(wanted.address).second) announced_.push_back(std::move(wanted));
+  if (guessed_.insert(wanted.address).second && has_leader(wanted.address.first))
+    announced_.push_back(std::move(wanted));
   return example != examples_.end() ? &example->second : &kAbsent;
 }
 
 Result<const StoredRow*> RowFetcher::get(int shard, std::string_view key, bool wants_plain) {
+  if (guessed_.empty()) ++exact_lookups_;
   if (!guessed_.empty() && ++guessing_lookups_ > kMaximumGuessingLookups)
     return Status::aborted("the request has to run again");
   if (const StoredRow* const row = find(shard, key, wants_plain)) return row;
-  const bool may_guess =
-      guessing_begins_ && (redis::key_of_stored(key) || key.starts_with(redis::kMemberPrefix));
+  const bool may_guess = guessing_begins_ && (has_leader(shard) || !guessed_.empty()) &&
+                         (redis::key_of_stored(key) || key.starts_with(redis::kMemberPrefix));
   if (may_guess) {
     if (exact_misses_ == 0) return guess({{shard, std::string(key)}, true});
     // A handler that announces its reads needs no guesses.
@@ -133,6 +161,7 @@ Result<const StoredRow*> RowFetcher::get(int shard, std::string_view key, bool w
   // A guess stays the same until the run ends.
   std::deque<Wanted> guesses =
       guessed_.empty() ? std::deque<Wanted>() : std::exchange(announced_, {});
+  if (announced_.empty()) announce_next_items(shard, key);
   if (!announced_.empty() && announced_.front().address == wanted.address) announced_.pop_front();
   announced_.push_front(std::move(wanted));
   ReadBuffer::note_remote_miss();

@@ -46,6 +46,8 @@ class RowFetcher {
 
   const StoredRow* find(int shard, std::string_view key, bool wants_plain) const;
   Result<const StoredRow*> guess(Wanted wanted);
+  bool has_leader(int shard) const { return access_.topology().of_slot(shard)->leader != 0; }
+  void announce_next_items(int shard, std::string_view key);
   Status fetch_batch();
 
   ShardAccess& access_;
@@ -55,6 +57,7 @@ class RowFetcher {
   std::function<void()> guessing_begins_;
   std::map<Address, StoredRow> examples_;  // by pattern
   std::set<Address> guessed_;
+  std::size_t exact_lookups_ = 0;  // before the first guess
   std::size_t guessing_lookups_ = 0;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/chunked_string.h"
+#include "base/mutants.h"
 #include "base/try.h"
 #include "cluster/commit/branch_reads.h"
 #include "cluster/commit/operations.h"
@@ -82,7 +83,8 @@ Status check_unique_values(ShardAccess& access, const WriteSet& writes, bool is_
   LockSet locks;
   Request probe{.verb = Verb::kProbe};
   for (const auto& [name, claim] : claims) {
-    locks.add(lock_of_unique_value(claim.value));
+    locks.add(
+        lock_of_unique_value(ASHLAR_MUTANT("unique-value-not-locked") ? claim.key : claim.value));
     probe.keys.insert(probe.keys.end(), {claim.index, claim.value});
   }
   // An owner counts only once its slot is locked, since its deletion may be prepared.

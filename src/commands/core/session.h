@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ashlar/result.h"
@@ -144,6 +145,9 @@ struct OncePerRequest {
     done = in_attempt;
     return true;
   }
+  // For an attempt whose result is discarded. Returns the `done` to restore.
+  uint64_t mute() { return std::exchange(done, UINT64_MAX); }
+  bool is_muted() const { return done == UINT64_MAX; }
 
   uint64_t in_attempt = 0;
   uint64_t done = 0;

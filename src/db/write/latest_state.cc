@@ -9,15 +9,20 @@
 namespace ashlar {
 namespace {
 
-bool is_newer(const EntryView& entry, SequenceNumber since) {
+struct Since {
+  SequenceNumber sequence;
+  const LatestState::IsIgnored& is_ignored;
+};
+
+bool is_newer(const EntryView& entry, Since since) {
   if (ASHLAR_MUTANT("tombstones-not-validated") && entry.kind == EntryKind::kDelete) return false;
-  return entry.sequence > since;
+  return entry.sequence > since.sequence && !(since.is_ignored && since.is_ignored(entry.key));
 }
 
 // The first entry in [from, to) that is newer than `since`; false if there is none. Nothing if
 // `limit` entries did not tell.
 Result<std::optional<bool>> find_newer(EntryIterator& entries, std::string_view from,
-                                       std::string_view to, SequenceNumber since, uint64_t limit,
+                                       std::string_view to, Since since, uint64_t limit,
                                        std::string* key) {
   for (entries.seek(from, kMaximumSequence); entries.valid(); entries.next()) {
     if (!before_end(entries.entry().key, to)) return std::optional(false);
@@ -33,7 +38,7 @@ Result<std::optional<bool>> find_newer(EntryIterator& entries, std::string_view 
 
 // The same of a memtable, by a look at all that was added since.
 bool find_added(const Memtable& memtable, std::size_t place, std::string_view from,
-                std::string_view to, SequenceNumber since, std::string* key) {
+                std::string_view to, Since since, std::string* key) {
   const std::size_t end = memtable.complete_end();
   EntryView entry;
   for (RecordNumber at = memtable.first_record_from(place, end); at != 0;
@@ -49,9 +54,9 @@ bool find_added(const Memtable& memtable, std::size_t place, std::string_view fr
 // Takes no longer than twice the shorter way: of what the range holds, which has to be sorted, and
 // of what was added since.
 Result<bool> find_newer_in_memtable(const Memtable& memtable, std::string_view from,
-                                    std::string_view to, SequenceNumber since, std::string* key) {
+                                    std::string_view to, Since since, std::string* key) {
   constexpr std::size_t kFewBytes = std::size_t{64} << 10;
-  const std::size_t place = memtable.place_behind(since);
+  const std::size_t place = memtable.place_behind(since.sequence);
   const std::size_t added_bytes = memtable.used_bytes() - place;
   if (added_bytes > kFewBytes) {
     const uint64_t added = memtable.entry_count() * added_bytes / memtable.used_bytes();
@@ -111,26 +116,27 @@ Result<bool> LatestState::changed(std::string_view key, uint64_t hash, SequenceN
   if (!has_lock()) guard.emplace();
   if (newest_tombstone_covering(key) > since) return true;
   EntryView entry;
-  if (view().active->get(key, hash, kMaximumSequence, &entry)) return is_newer(entry, since);
+  if (view().active->get(key, hash, kMaximumSequence, &entry)) return is_newer(entry, {since, {}});
   for (const auto& memtable : view().immutables) {
-    if (memtable->get(key, hash, kMaximumSequence, &entry)) return is_newer(entry, since);
+    if (memtable->get(key, hash, kMaximumSequence, &entry)) return is_newer(entry, {since, {}});
   }
   if (view().version->largest_sequence() <= since) return false;
   TableLookup lookup;
   ASHLAR_TRY_ASSIGN(const bool found,
                     view().version->get_in_newer_tables(key, hash, since, &lookup));
-  return found && is_newer(lookup.entry, since);
+  return found && is_newer(lookup.entry, {since, {}});
 }
 
 Result<bool> LatestState::changed_within(std::string_view from, std::string_view to,
-                                         SequenceNumber since, std::string* changed_key) const {
+                                         SequenceNumber since, std::string* changed_key,
+                                         const IsIgnored& is_ignored) const {
   const auto in_memtable = [&](const Memtable& memtable) -> Result<bool> {
     if (!has_lock()) return false;
     for (const auto& layer : memtable.range_tombstones().layers()) {
       if (covered_by_newer(*layer, from, to, since, changed_key)) return true;
     }
     if (memtable.largest_sequence() <= since || memtable.entry_count() == 0) return false;
-    return find_newer_in_memtable(memtable, from, to, since, changed_key);
+    return find_newer_in_memtable(memtable, from, to, {since, is_ignored}, changed_key);
   };
   ASHLAR_TRY_ASSIGN(bool changed, in_memtable(*view().active));
   for (auto it = view().immutables.begin(); !changed && it != view().immutables.end(); ++it) {
@@ -143,9 +149,9 @@ Result<bool> LatestState::changed_within(std::string_view from, std::string_view
   for (const auto& table : view().version->all_tables()) {
     const TableSummary& summary = table->summary;
     if (summary.largest_sequence <= since || !overlaps(summary, from, to)) continue;
-    ASHLAR_TRY_ASSIGN(
-        const std::optional<bool> found,
-        find_newer(*table->reader->new_iterator(), from, to, since, UINT64_MAX, changed_key));
+    ASHLAR_TRY_ASSIGN(const std::optional<bool> found,
+                      find_newer(*table->reader->new_iterator(), from, to, {since, is_ignored},
+                                 UINT64_MAX, changed_key));
     if (found.value_or(false)) return true;
   }
   return false;

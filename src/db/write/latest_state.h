@@ -1,6 +1,7 @@
 // The newest state of the database, as the holder of the commit lock sees it.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,8 @@ namespace ashlar {
 // no other commit can happen.
 class LatestState {
  public:
+  using IsIgnored = std::function<bool(std::string_view key)>;
+
   LatestState(const ViewPublisher& views, const PointReader& reader, SequenceNumber last_sequence)
       : views_(&views), reader_(&reader), last_sequence_(last_sequence) {}
   // The commits in the SSTables of a view that the caller holds; later ones may be overlooked. This
@@ -33,7 +36,7 @@ class LatestState {
   Result<bool> changed(std::string_view key, uint64_t hash, SequenceNumber since) const;
   // The same for any key in [from, to) (empty: no end); *changed_key gets one of them.
   Result<bool> changed_within(std::string_view from, std::string_view to, SequenceNumber since,
-                              std::string* changed_key) const;
+                              std::string* changed_key, const IsIgnored& is_ignored = {}) const;
 
  private:
   bool has_lock() const { return views_ != nullptr; }

@@ -189,7 +189,7 @@ Status Gatekeeper::check_nested(const Call& outer, const Command& command,
   const std::optional<Denial> denial = find_denial(*client.user, command, arguments);
   if (!denial) return {};
   const bool is_exec = outer.command.has(kRunsQueue);
-  log_denial(client, *denial, is_exec ? "multi" : "lua");
+  if (!client.nested_calls.is_muted()) log_denial(client, *denial, is_exec ? "multi" : "lua");
   if (!is_exec) {
     return command_error("ERR The user executing the script can't " +
                          std::string(texts_of(*denial).in_script));
@@ -216,7 +216,7 @@ KeyFilter Gatekeeper::visible_keys(const Call& call) const {
 void Gatekeeper::enforce_rules(Client* caller) const {
   const auto close = [&](const ClientRecord& record) {
     // The caller gets its reply first.
-    if (caller == nullptr || record.id != caller->id) record.kill();
+    if (!record.is_changing_users && (caller == nullptr || record.id != caller->id)) record.kill();
   };
   for (const auto& record : state_.clients.all()) {
     if (!is_still_permitted(*record)) close(*record);

@@ -55,6 +55,8 @@ struct ClientRecord {
   // Closes the connection soon, without sending what is still pending.
   std::function<void()> kill;
   Mailbox* home = nullptr;  // of its event loop; null for a link of replication
+  // It changes the users of all nodes, and gets the reply before the new rules can close it.
+  std::atomic<bool> is_changing_users{false};
 
   // Copies of the session's state, as of the end of its last command.
   std::atomic<uint64_t> active_ns{0};
