@@ -322,7 +322,6 @@ TEST(TransactionSimulation, RareOrdersOfStepsFindTheirPlantedBugs) {
   LockedPair::expect_to_find("wider-lock-unchecked", [](LockedPair& pair) {
     cluster::Request many{.verb = Verb::kLock};
     for (int number = 10; number < 42; ++number) many.locks.add_prefix(std::to_string(number));
-    many.details.emplace();
     cluster::Request further = many;
     further.branch = pair.ask("b", many).token;
     further.locks.names.prefixes = {"one too many"};

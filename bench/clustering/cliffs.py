@@ -63,8 +63,8 @@ def add_documents(system: System) -> None:
     with gateway(system) as connection:
         connection("ASH.INDEX", "CREATE", "group", "PREFIX", "doc:", "FIELD", "group")
         for first in range(0, DOCUMENTS, 5000):
-            connection("MSET", *[part for number in range(first, first + 5000)
-                                 for part in (f"doc:{number}", json.dumps({"group": number // 10}))])
+            connection("MSET", *[part for number in range(first, first + 5000) for part in
+                                 (f"doc:{number}", json.dumps({"group": number // 10}))])
 
 
 def transfers(system: System, way: str, clients: int) -> Measure:
@@ -103,7 +103,8 @@ def rows_of_queries(cluster: System) -> Iterator[Row]:
             raise Failure("a count is wrong")
 
     add_documents(cluster)
-    yield kept_rate("GETs and SETs beside a loop of ASH.UPDATE ÷ alone", "≥ 0.5", cluster, get_and_set,
+    yield kept_rate("GETs and SETs beside a loop of ASH.UPDATE ÷ alone", "≥ 0.5", cluster,
+                    get_and_set,
                     [lambda db: db("ASH.UPDATE", "doc:", "group = 7", f'{{"at": {time.time()}}}')])
     yield kept_rate("the same beside ASH.COUNT in MULTI", "≥ 0.5", cluster, get_and_set, [
         lambda db: db.pipeline([["MULTI"], ["ASH.COUNT", "doc:", "group = 7"], ["EXEC"]])])

@@ -175,7 +175,8 @@ class GatewayServer:
         """Returns the worst exit code. `log` is then that node's."""
         for node in self.cluster.running():
             node.process.send_signal(signal_number)
-        code, self.log = max((abs(node.stop(signal_number)), node.log) for node in self.cluster.nodes)
+        code, self.log = max((abs(node.stop(signal_number)), node.log)
+                             for node in self.cluster.nodes)
         return code
 
     def kill(self):

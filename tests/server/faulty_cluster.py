@@ -70,7 +70,7 @@ class Flow:
 class Network:
     """`cuts` holds pairs of addresses: nothing that the first sends reaches the second. While
     `is_unruly`, Raft messages and reports are lost, repeated, delayed, and so reordered.
-    Everything takes `delay` seconds in each direction. The `muted` pairs lose only Raft messages."""
+    Everything takes `delay` seconds each way. The `muted` pairs lose only Raft messages."""
 
     def __init__(self):
         self.cuts = self.muted = frozenset()
@@ -103,7 +103,7 @@ class Network:
         asyncio.run_coroutine_threadsafe(drop(), self.loop).result()
 
     def mute_after(self, text, links, seen_on=None):
-        """Mutes the links once a Raft message with those bytes has passed one of `seen_on`, or any."""
+        """Mutes the links once a Raft message with `text` has passed one of `seen_on`, or any."""
         self.trigger = text, links, seen_on
 
     def _check_trigger(self, message, link):
@@ -223,7 +223,8 @@ class FaultyCluster(Cluster):
         return [other for other in self.members() if other is not node]
 
     def links(self, senders, receivers):
-        return set(itertools.product(map(self.address_of, senders), map(self.address_of, receivers)))
+        return set(itertools.product(map(self.address_of, senders),
+                                     map(self.address_of, receivers)))
 
     def cut(self, senders, receivers):
         self.network.cuts |= self.links(senders, receivers)

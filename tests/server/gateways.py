@@ -52,7 +52,7 @@ def key_led_by(cluster, node):
 
 
 def lose_a_quorum(cluster):
-    """Kills two of five nodes. Returns a key without a quorum, and one of each shard that has it."""
+    """Kills two of five nodes. Returns a key without a quorum, and one of each healthy shard."""
     rows = sorted(cluster.shards(), key=lambda row: int(row[1].split("-")[0]))
     voters = {key: set(row[3].split(",")) for key, row in zip(keys_on_shards(cluster), rows)}
     down = next(iter(voters))

@@ -1,6 +1,6 @@
 // Preloaded into a server. Host names in .test mean loopback. While the file that ASHLAR_HANGS
 // names exists, their lookups hang, and so does the listing or creation of a folder in "hanging/".
-#define _GNU_SOURCE
+#define _GNU_SOURCE  // NOLINT(bugprone-reserved-identifier)
 #include <dirent.h>
 #include <dlfcn.h>
 #include <netdb.h>

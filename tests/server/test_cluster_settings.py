@@ -82,7 +82,7 @@ def test_shared_settings_outlast_crashes_and_reach_late_nodes(make_cluster, tmp_
 
 def test_a_recovery_takes_the_newest_users(make_cluster):
     first, *others = make_cluster(SHARED, shards=1, gateway=True).start().nodes
-    assert first.gateway().pipeline([["ACL", "SETUSER", name, *RULES] for name in "ab"]) == ["OK"] * 2
+    assert all(first.gateway()("ACL", "SETUSER", name, *RULES) == "OK" for name in "ab")
     assert first.stop() == 0
     assert others[0].gateway()("ACL", "DELUSER", "b").startswith("UNCERTAIN the change is stored")
     for node in others:

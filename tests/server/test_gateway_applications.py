@@ -52,7 +52,8 @@ def test_the_features_of_an_application(cluster, node_folder, script):
 def test_what_is_checked_on_one_server(tmp_path, redis_server, name):
     server = GatewayServer(tmp_path / "cluster").start()
     by_leader = ['commands_total{cmd="get"}']
-    more = {"redis_exporter": [redis_server, by_leader], "rq": [], "celery": [server.connect()]}[name]
+    more = {"redis_exporter": [redis_server, by_leader], "rq": [],
+            "celery": [server.connect()]}[name]
     try:
         getattr(test_applications, f"test_{name}")(server, *more)
     finally:

@@ -40,7 +40,8 @@ def add_documents(client, count, text_bytes=0):
     for first in range(0, count, 1000):
         send(client, ["MSET", *[
             part for number in range(first, first + 1000) for part in
-            (f"doc:{number}", '{"n": %d, "t": "%s"}' % (number, random.randbytes(text_bytes // 2).hex()))]])
+            (f"doc:{number}",
+             '{"n": %d, "t": "%s"}' % (number, random.randbytes(text_bytes // 2).hex()))]])
 
 
 def test_a_query_in_a_transaction_sees_its_writes_through_the_index(client):
@@ -92,8 +93,8 @@ def test_a_deferred_transaction_takes_no_cut_and_shows_no_mixed_state(cluster, c
     first, second, *_ = keys_on_shards(cluster)
     client("MSET", first, 1, second, 1, "{t}a", "{}")
     cuts = Scrape(cluster.admin)("cluster_cuts_total")
-    send(client, ["ASH.BEGIN", "DEFERRED"], ["INCR", first], ["DECR", second], ["ASH.PREFIX", "{t}"],
-         ["ASH.UPDATE", "{t}", "", '{"a": 1}'], ["ASH.COMMIT"])
+    send(client, ["ASH.BEGIN", "DEFERRED"], ["INCR", first], ["DECR", second],
+         ["ASH.PREFIX", "{t}"], ["ASH.UPDATE", "{t}", "", '{"a": 1}'], ["ASH.COMMIT"])
     assert Scrape(cluster.admin)("cluster_cuts_total") == cuts
     for later in ["GET", second], ["GET", f"{{{first}}}near"], ["ASH.PREFIX", "k"]:
         send(client, ["ASH.BEGIN", "DEFERRED"], ["GET", first])
@@ -175,7 +176,8 @@ def test_trial_runs_leave_no_trace(client):
     count = "EVAL", "local i = 0 while redis.call('EXISTS', 'n:' .. i) == 1 do i = i + 1 end", 0
     assert client(*count) is None
     assert int(re.search(rb"cmdstat_exists:calls=(\d+)", client("INFO", "commandstats"))[1]) < 30
-    assert client.pipeline([["MULTI"], count, ["ACL", "DELUSER", "gone"], ["EXEC"]])[-1] == [None, 1]
+    replies = client.pipeline([["MULTI"], count, ["ACL", "DELUSER", "gone"], ["EXEC"]])
+    assert replies[-1] == [None, 1]
 
 
 def test_workers_on_several_queues_get_each_job_once_across_a_failover(make_cluster):

@@ -34,7 +34,8 @@ def test_all_gateways_serve_all_keys_while_one_link_is_cut(tmp_path, delay):
     admins = add_admin_ports(cluster)
     with cluster:
         first, second, third = cluster.nodes
-        keys, pair = keys_on_shards(cluster), [key_led_by(cluster, each) for each in (first, second)]
+        keys = keys_on_shards(cluster)
+        pair = [key_led_by(cluster, each) for each in (first, second)]
         cluster.network.delay = delay
         cut_link(cluster, first, second)
         assert third.gateway()("MSET", pair[0], 1, pair[1], 1) == "OK"
@@ -128,7 +129,8 @@ class Hangs:
         library, self.file = folder / "hanging_calls.so", folder / "hangs"
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library,
                         pathlib.Path(__file__).with_name("hanging_calls.c")], check=True)
-        self.environment = {**os.environ, "LD_PRELOAD": str(library), "ASHLAR_HANGS": str(self.file)}
+        self.environment = {**os.environ, "LD_PRELOAD": str(library),
+                            "ASHLAR_HANGS": str(self.file)}
 
     def __enter__(self):
         self.file.touch()

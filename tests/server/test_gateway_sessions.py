@@ -1,4 +1,4 @@
-"""What a connection observes through a gateway besides replies: invalidations, messages, counters."""
+"""What a connection sees through a gateway besides replies: invalidations, messages, counters."""
 import pytest
 
 from admin_port import add_admin_ports

@@ -413,7 +413,8 @@ def test_calls_on_a_few_keys_need_only_their_shards(tmp_path):
         _, (first, second, *_) = lose_a_quorum(cluster.start())
         with ashlar.connect(f"redis://127.0.0.1:{cluster.running()[0].gateway_port}") as db:
             db.update({first: 100, second: 0}, ttl=1000)
-            assert db.transact(lambda tx: (tx.increment(first, -1), tx.increment(second))) == (99, 1)
+            moved = db.transact(lambda tx: (tx.increment(first, -1), tx.increment(second)))
+            assert moved == (99, 1)
             tagged = f"{{{first}}}document"
             assert db.setdefault(tagged, {"a": 1}) == {"a": 1}
             db.patch(tagged, {"b": 2})

@@ -96,6 +96,7 @@ void Balancer::work() {
     static_cast<void>(readiness_.check(*topology, self, redis::steady_ns()).ok());
     const std::optional<Step> step =
         topology->meta.leader == self ? next_step(context_, *topology) : std::nullopt;
+    const uint64_t begun_ns = redis::steady_ns();
     const Status taken = step ? take(*step, *topology) : Status();
     if (step) {
       context_.server.log(taken.ok() ? LogLevel::kInfo : LogLevel::kWarning, "balancing",
@@ -110,6 +111,12 @@ void Balancer::work() {
                         return step ? has_effect(*step, *topology, *directory_.topology())
                                     : directory_.version() != topology->version;
                       });
+    // A query needs all shards at once, so it would wait for a whole series of splits.
+    if (awaits_effect && step->action == Step::Action::kSplit) {
+      const std::chrono::nanoseconds rest(3 * (redis::steady_ns() - begun_ns));
+      changed_.wait_for(lock.native(), std::min<std::chrono::nanoseconds>(rest, kEffectTime),
+                        [this]() ASHLAR_REQUIRES(mutex_) { return is_stopping_; });
+    }
   }
 }
 
