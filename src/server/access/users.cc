@@ -109,9 +109,10 @@ bool Users::is_local(std::string_view name) const {
 
 void Users::add_shared(UserMap* users) {
   if (!shared_) return;
-  std::erase_if(*users, [&local = local_names_](const auto& each) {
-    return each.first != kDefaultUser && !local.contains(each.first);
-  });
+  for (auto each = users->begin(); each != users->end();) {
+    const bool stays = each->first == kDefaultUser || local_names_.contains(each->first);
+    each = stays ? std::next(each) : users->erase(each);
+  }
   for (const auto& [name, user] : *shared_) {
     if (!local_names_.contains(name) && !(needs_passwords_ && user->is_open()))
       (*users)[name] = succeed(*user, false);
