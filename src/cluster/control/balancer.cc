@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kPlanInterval{500};
 constexpr std::chrono::milliseconds kEffectTime{2500};
+constexpr std::chrono::milliseconds kFlushTime{5000};
 
 // Whether the topology shows what the step has begun.
 bool has_effect(const Step& step, const Topology& before, const Topology& now) {
@@ -42,6 +43,22 @@ Words table_edit_for(const Step& step, const Topology& topology) {
           topology.format_version >= kPlacementFormat ? entry.zone : ""};
 }
 
+// A shard pauses while its replicas copy and replay their unflushed WAL for a split, so they flush
+// first. A node that fails to, or is too slow, only has a longer pause.
+void flush_replicas(ShardClient& client, const ShardView& shard) {
+  const auto keep_going = [end = std::chrono::steady_clock::now() + kFlushTime] {
+    return std::chrono::steady_clock::now() < end ? Status() : redis::try_again("a slow flush");
+  };
+  std::vector<ShardCall> calls;
+  calls.reserve(shard.shape.members.voters.size());
+  for (const ReplicaId voter : shard.shape.members.voters) {
+    calls.push_back({std::nullopt,
+                     {"ASH.RAFT", "FLUSH", std::to_string(shard.group)},
+                     {.keep_going = keep_going, .node = node_of(voter)}});
+  }
+  client.call_all(calls);
+}
+
 }  // namespace
 
 std::optional<Step> next_step(const NodeContext& context, const Topology& topology) {
@@ -51,6 +68,7 @@ std::optional<Step> next_step(const NodeContext& context, const Topology& topolo
 
 Result<GroupId> split_shard(ShardClient& client, const ShardView& shard, int first_slot) {
   if (shard.leader == 0) return redis::try_again("the shard has no leader");
+  flush_replicas(client, shard);
   ASHLAR_TRY_ASSIGN(const redis::ReplyValue child,
                     client.call(kMetaGroup, {"ASH.META", "NEWGROUP"}, {.is_repeatable = true}));
   const Result<redis::ReplyValue> split =

@@ -149,6 +149,18 @@ Status change_members(MemberChange change, Call& call) {
   return {};
 }
 
+// group
+Status flush(const ClusterView& view, Call& call) {
+  ASHLAR_TRY_ASSIGN(const uint64_t id, number_argument(call.args[2]));
+  const std::shared_ptr<Replica> replica = view.find(static_cast<GroupId>(id));
+  if (replica != nullptr) {
+    if (const redis::Shard::Lease lease = replica->shard->try_lease())
+      ASHLAR_TRY(replica->shard->engine().flush());
+  }
+  call.reply.ok();
+  return {};
+}
+
 // group, slots_index, the new group, its first slot
 Status split(const ClusterView& view, Call& call) {
   ASHLAR_TRY_ASSIGN(const auto replica, led_replica(view, call.args[2]));
@@ -222,6 +234,8 @@ void add_peer_commands(redis::CommandTable* table) {
                           members(MemberChange::kRemove), "Internal: removes a member."},
                          {"ash.raft|transfer", 5, kRaft, "@ashlar", kNoKeys,
                           members(MemberChange::kTransfer), "Internal: hands leadership over."},
+                         {"ash.raft|flush", 3, kRaft, "@ashlar", kNoKeys, with_view(run::flush),
+                          "Internal: flushes a replica's memtables."},
                          {"ash.raft|split", 6, kRaft, "@ashlar", kNoKeys, with_view(run::split),
                           "Internal: splits a shard."}});
 }

@@ -1,5 +1,6 @@
 #include "cluster/group/purge.h"
 
+#include <new>
 #include <utility>
 
 #include "api/database_internals.h"
@@ -47,35 +48,62 @@ Result<std::string> erase_foreign_keys(const Replica& replica, std::string_view 
   return next_key;
 }
 
+// Calls `done` unless it fails. It reads the old documents before it takes the commit turn, so
+// that no writer waits for those disk reads. Only the sweeper can conflict with it.
+Status begin_step(Replica& replica, PurgeProgress* progress, const Replica::Done& done) {
+  const uint64_t term = replica.leadership.serving_term();
+  const Shape shape = replica.state().shape;
+  if (std::exchange(progress->slots_index, shape.slots_index) != shape.slots_index) {
+    progress->next_key.clear();
+    progress->has_seen_all = false;
+  }
+  TransactionState transaction(replica.shard->engine(), {.isolation = Isolation::kSnapshot},
+                               &DatabaseInternals::indexes(replica.shard->database()));
+  std::string next_key;
+  if (!progress->has_seen_all) {
+    ASHLAR_TRY_ASSIGN(next_key, erase_foreign_keys(replica, progress->next_key, &transaction));
+  }
+  const std::shared_ptr<void> turn = replica.take_turn();
+  if (turn == nullptr || term == 0 || replica.leadership.serving_term() != term ||
+      !shape.has_foreign_keys || replica.state().shape != shape) {
+    return redis::try_again("the shard is busy or has changed");
+  }
+  const auto end_step = [turn, progress, next_key, done](const Status& outcome) {
+    if (outcome.ok()) {
+      progress->next_key = next_key;
+      progress->has_seen_all = next_key.empty();
+    }
+    done(outcome);
+  };
+  if (progress->has_seen_all) {
+    std::string body;
+    append_varint(&body, shape.slots_index);
+    return replica.propose(Proposed::kPurged, body, end_step);
+  }
+  if (transaction.writes().empty()) {
+    end_step({});
+    return {};
+  }
+  PurgeRelay relay(&replica, end_step);
+  return transaction.commit_to(&relay);
+}
+
 }  // namespace
 
 Status purge_some(Replica& replica, const std::shared_ptr<PurgeProgress>& progress,
                   const std::function<void()>& advanced) {
-  const std::shared_ptr<void> turn = replica.take_turn();
-  const Shape shape = replica.state().shape;
-  if (turn == nullptr || !replica.leadership.serves() || !shape.has_foreign_keys) return {};
-  if (progress->slots_index != shape.slots_index) *progress = {shape.slots_index, {}};
-  if (progress->has_seen_all) {
-    std::string body;
-    append_varint(&body, shape.slots_index);
-    return replica.propose(Proposed::kPurged, body, [turn](const Status& /*outcome*/) {});
+  if (progress->is_in_step.exchange(true)) return {};
+  Status begun;
+  try {
+    begun = begin_step(replica, progress.get(), [progress, advanced](const Status& outcome) {
+      progress->is_in_step = false;
+      if (outcome.ok()) advanced();
+    });
+  } catch (const std::bad_alloc& error) {
+    begun = Status::out_of_memory(error.what());
   }
-  TransactionState transaction(replica.shard->engine(), {.isolation = Isolation::kSnapshot},
-                               &DatabaseInternals::indexes(replica.shard->database()));
-  ASHLAR_TRY_ASSIGN(const std::string next_key,
-                    erase_foreign_keys(replica, progress->next_key, &transaction));
-  const auto done = [turn, progress, next_key, advanced](const Status& outcome) {
-    if (!outcome.ok()) return;
-    progress->next_key = next_key;
-    progress->has_seen_all = next_key.empty();
-    advanced();
-  };
-  if (transaction.writes().empty()) {
-    done({});
-    return {};
-  }
-  PurgeRelay relay(&replica, done);
-  return transaction.commit_to(&relay);
+  if (!begun.ok()) progress->is_in_step = false;
+  return begun.is(StatusCode::kConflict) ? Status() : begun;
 }
 
 }  // namespace ashlar::cluster
