@@ -201,9 +201,10 @@ Result<bool> Engine::claim_folder() {
 
 void Engine::start_background_work() {
   memory_.update_cache_capacity();
-  memory_.schedule_loading();
+  if (!hosting().is_brief) memory_.schedule_loading();
   if (read_only()) return;
   scheduler_.schedule_flush();
+  if (hosting().is_brief) return;
   scheduler_.schedule_merge();
   // Nobody may write any more, and the last closing cut tidying short.
   triggers_.schedule_idle_check();

@@ -141,9 +141,12 @@ Replica::Hooks Host::hooks_for(GroupId group, ReplicaId id) {
 }
 
 // For a folder that a founding or a split has made.
-Result<raft::LogRecord> Host::make_record(GroupId group) {
-  ASHLAR_TRY_ASSIGN(const auto database, context_.open_provisionally(context_.folder_of(group)));
-  ASHLAR_TRY_ASSIGN(const ShardState state, ShardState::load(*database));
+Result<raft::LogRecord> Host::make_record(GroupId group, const ShardState* known) {
+  ShardState state = known != nullptr ? *known : ShardState();
+  if (known == nullptr) {
+    ASHLAR_TRY_ASSIGN(const auto database, context_.open_provisionally(context_.folder_of(group)));
+    ASHLAR_TRY_ASSIGN(state, ShardState::load(*database));
+  }
   const raft::LogRecord record{.replica = state.shape.members.on_node(context_.identity.node),
                                .term = state.applied_term,
                                .commit = state.applied_index,
@@ -173,14 +176,14 @@ Status Host::fit_log(const ShardState& state, raft::GroupLog* log) {
   return context_.log_store.write(&batch);
 }
 
-Status Host::open(GroupId group, bool is_eager) {
+Status Host::open(GroupId group, bool is_eager, const ShardState* known) {
   ASHLAR_TRY_ASSIGN(const std::optional<raft::LogRecord> stored, context_.log_store.record(group));
   if (stored && stored->is_removed) return context_.env.remove_tree(context_.folder_of(group));
-  ASHLAR_TRY_ASSIGN(const raft::LogRecord record, stored ? *stored : make_record(group));
+  ASHLAR_TRY_ASSIGN(const raft::LogRecord record, stored ? *stored : make_record(group, known));
   const auto replica =
       std::make_shared<Replica>(context_, group, record.replica, hooks_for(group, record.replica));
   raft::GroupLog log(group, record);
-  Status opened = replica->open();
+  Status opened = replica->open(known != nullptr ? &known->shape.slots : nullptr);
   if (opened.ok()) opened = fit_log(replica->state(), &log);
   if (opened.is(StatusCode::kCorruption)) {
     replica->mark_damaged(opened);
@@ -230,7 +233,7 @@ Status Host::create_child(Replica& parent, GroupId child, const ShardState& stat
                  {"new_shard", std::to_string(child)});
   }
   ASHLAR_TRY(context_.env.sync_folder(context_.server.settings.dir));
-  return open(child, is_leader);
+  return open(child, is_leader, !old && !exists ? &state : nullptr);
 }
 
 void Host::remove(const std::shared_ptr<Replica>& replica) {

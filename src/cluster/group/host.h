@@ -56,8 +56,10 @@ class Host {
 
  private:
   Result<std::vector<GroupId>> list_groups();
-  Status open(GroupId group, bool is_eager) ASHLAR_REQUIRES(change_mutex_);
-  Result<raft::LogRecord> make_record(GroupId group);
+  // `known` is the state that was just written to the folder.
+  Status open(GroupId group, bool is_eager, const ShardState* known = nullptr)
+      ASHLAR_REQUIRES(change_mutex_);
+  Result<raft::LogRecord> make_record(GroupId group, const ShardState* known);
   Status fit_log(const ShardState& state, raft::GroupLog* log);
   Replica::Hooks hooks_for(GroupId group, ReplicaId id);
   Status create_child(Replica& parent, GroupId child, const ShardState& state, bool is_leader);

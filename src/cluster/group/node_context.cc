@@ -53,7 +53,9 @@ Result<std::unique_ptr<Database>> GroupContext::open_provisionally(
     const std::string& folder) const {
   Options options = options_for({});
   options.log_retention = server.tunables.backlog_bytes;
-  return DatabaseInternals::open_follower(folder, options, hosting);
+  EngineHosting brief = hosting;
+  brief.is_brief = true;
+  return DatabaseInternals::open_follower(folder, options, brief);
 }
 
 void GroupContext::log(LogLevel level, std::string_view event, GroupId group,

@@ -125,8 +125,12 @@ Result<std::unique_ptr<Database>> Replica::open_database() {
                                           context_.hosting);
 }
 
-Status Replica::open() {
-  Result<std::unique_ptr<Database>> database = open_database();
+Status Replica::open(const SlotRange* known_slots) {
+  Result<std::unique_ptr<Database>> database =
+      known_slots == nullptr
+          ? open_database()
+          : DatabaseInternals::open_follower(context_.folder_of(group), options_for(*known_slots),
+                                             context_.hosting);
   if (database.status().is(StatusCode::kCorruption)) mark_damaged(database.status());
   ASHLAR_TRY(database.status());
   DatabaseInternals::engine(**database).set_relay(this);

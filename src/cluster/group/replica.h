@@ -49,7 +49,8 @@ class Replica final : public CommitRelay, public redis::Proposer {
 
   // Opens the database, or creates an empty one that waits for a snapshot. kCorruption leaves the
   // replica damaged and without a database.
-  Status open();
+  // Given its stored slots, it need not open the database twice.
+  Status open(const SlotRange* known_slots = nullptr);
   // Stops serving, sends its clients elsewhere, and closes the database. The applier has stopped.
   Status close();
 

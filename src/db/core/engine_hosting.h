@@ -13,6 +13,8 @@ struct EngineHosting {
   bool has_external_log = false;
   // The engine sizes its memtables, WAL and backlog as if the volume were so many times smaller.
   unsigned volume_share = 1;
+  // It is about to be closed again, so opening starts no loading or compaction.
+  bool is_brief = false;
 };
 
 }  // namespace ashlar
