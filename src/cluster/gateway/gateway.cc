@@ -72,7 +72,8 @@ class Gateway::Errand : public std::enable_shared_from_this<Errand> {
   void join_line();
   // These four run in the pool.
   static void serve_line(Gateway& gateway, const std::vector<LockId>& slots);
-  static void run_together(Gateway& gateway, const std::vector<std::shared_ptr<Errand>>& group);
+  static std::vector<std::shared_ptr<Errand>> run_together(Gateway& gateway,
+                                                           const std::vector<LockId>& slots);
   void run_here();
   void conclude(UnitRunner::Ending result, uint64_t begun_ns);
   void park() const;
@@ -287,14 +288,7 @@ void Gateway::Errand::join_line() {
 }
 
 void Gateway::Errand::serve_line(Gateway& gateway, const std::vector<LockId>& slots) {
-  constexpr std::size_t kLargestGroup = 128;
-  std::vector<std::shared_ptr<Errand>> group;
-  {
-    const Locked lock(gateway.lines_mutex_);
-    for (auto& line = gateway.lines_.at(slots); !line.empty() && group.size() < kLargestGroup;)
-      group.push_back(std::move(line.extract(line.begin()).mapped()));
-  }
-  group.size() == 1 ? group[0]->run_here() : run_together(gateway, group);
+  const std::vector<std::shared_ptr<Errand>> group = run_together(gateway, slots);
   const Locked lock(gateway.lines_mutex_);
   if (gateway.lines_.at(slots).empty() || group[0]->hub_.is_stopped()) {
     gateway.lines_.erase(slots);
@@ -306,16 +300,29 @@ void Gateway::Errand::serve_line(Gateway& gateway, const std::vector<LockId>& sl
   }
 }
 
-void Gateway::Errand::run_together(Gateway& gateway,
-                                   const std::vector<std::shared_ptr<Errand>>& group) {
+// Returns the errands that it has taken from the line.
+std::vector<std::shared_ptr<Gateway::Errand>> Gateway::Errand::run_together(
+    Gateway& gateway, const std::vector<LockId>& slots) {
+  constexpr std::size_t kLargestGroup = 128;
   const uint64_t begun_ns = redis::steady_ns();
-  std::vector<UnitRunner::Member> members;
-  members.reserve(group.size());
-  for (const auto& errand : group) members.push_back({*errand->client_, errand->unit_});
-  std::vector<std::optional<UnitRunner::Ending>> endings(group.size());
+  std::vector<std::shared_ptr<Errand>> group;
+  group.reserve(kLargestGroup);
+  const auto take_members = [&](const LockSet* held) {
+    std::vector<UnitRunner::Member> members;
+    const Locked lock(gateway.lines_mutex_);
+    for (auto& line = gateway.lines_.at(slots); !line.empty() && group.size() < kLargestGroup;) {
+      const Errand& next = *line.begin()->second;
+      if (held != nullptr && !held->includes(next.unit_.locks(*next.client_))) break;
+      group.push_back(std::move(line.extract(line.begin()).mapped()));
+      members.push_back({*next.client_, next.unit_});
+    }
+    return members;
+  };
+  std::vector<std::optional<UnitRunner::Ending>> endings;
   try {
-    endings = gateway.runner_.run_group(members);
+    endings = gateway.runner_.run_group(take_members);
   } catch (const std::bad_alloc&) {
+    endings.resize(group.size());
     for (auto& ending : endings) ending = {redis::uncertain_error("the server ran out of memory")};
   }
   for (std::size_t at = 0; at < group.size(); ++at) {
@@ -326,6 +333,7 @@ void Gateway::Errand::run_together(Gateway& gateway,
       group[at]->hub_.post([errand = group[at]] { errand->attempt(); });
     }
   }
+  return group;
 }
 
 void Gateway::Errand::run_here() {

@@ -11,16 +11,20 @@ namespace ashlar::cluster {
 // The transaction's reply holds those of the members, so that its receipt does too.
 class UnitRunner::Group {
  public:
-  Group(const UnitRunner* runner, std::span<const Member> members) : runner_(*runner) {
-    for (const Member& member : members)
-      parts_.push_back({member, member.client.wait, member.client.lookups});
+  Group(const UnitRunner* runner, TakeMembers take_members)
+      : runner_(*runner), take_members_(std::move(take_members)) {
+    add(take_members_(nullptr));
   }
 
   std::vector<std::optional<Ending>> run() {
-    const Member& first = parts_.front().member;
+    const Member first = parts_.front().member;
     SpanJob job = job_for(first.client, first.unit);
     for (const Part& part : parts_) job.locks.merge(part.member.unit.locks(part.member.client));
-    job.body = std::bind_front(&Group::run_members, this);
+    job.body = [this, held = job.locks](LockedAccess& access, SpanWork* work) {
+      // Only before the first commit, whose receipt fixes the members.
+      if (const TakeMembers take = std::exchange(take_members_, nullptr)) add(take(&held));
+      return run_members(access, work);
+    };
     job.observer = observe_tracked_writes(runner_.view_, *first.client.record);
     WriteId id = runner_.lanes_.take();
     Result<SpanWork> work = run_span_job(&job, &id,
@@ -45,6 +49,11 @@ class UnitRunner::Group {
     redis::Effects effects{};
     std::vector<std::string> awaited{};
   };
+
+  void add(const std::vector<Member>& members) {
+    for (const Member& member : members)
+      parts_.push_back({member, member.client.wait, member.client.lookups});
+  }
 
   Status run_members(LockedAccess& access, SpanWork* work) {
     work->backend = std::make_shared<SpanBackend>(&access, parts_.front().member.unit.anchor,
@@ -103,12 +112,12 @@ class UnitRunner::Group {
   }
 
   const UnitRunner& runner_;
+  TakeMembers take_members_;
   std::vector<Part> parts_;
 };
 
-std::vector<std::optional<UnitRunner::Ending>> UnitRunner::run_group(
-    std::span<const Member> members) {
-  return Group(this, members).run();
+std::vector<std::optional<UnitRunner::Ending>> UnitRunner::run_group(TakeMembers take_members) {
+  return Group(this, std::move(take_members)).run();
 }
 
 }  // namespace ashlar::cluster

@@ -32,7 +32,9 @@ class UnitRunner {
 
   // Runs blocking commands that have the same slots in one transaction, in their order. One without
   // an ending has had no effect, and has to run alone. It is in unit_groups.cc.
-  std::vector<std::optional<Ending>> run_group(std::span<const Member> members);
+  // `take_members` is called with null, and once the locks are held for those that have come since.
+  using TakeMembers = std::function<std::vector<Member>(const LockSet* held)>;
+  std::vector<std::optional<Ending>> run_group(TakeMembers take_members);
   Result<std::unique_ptr<redis::SpanTransaction>> begin(const redis::Client& client,
                                                         const redis::OpenTransaction& options);
 
