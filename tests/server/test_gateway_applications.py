@@ -51,6 +51,9 @@ def test_the_features_of_an_application(cluster, node_folder, script):
 @pytest.mark.parametrize("name", ["redis_exporter", "rq", "celery"])
 def test_what_is_checked_on_one_server(tmp_path, redis_server, name):
     server = GatewayServer(tmp_path / "cluster").start()
+    # An expired key counts on its leader.
+    leader = server.cluster.leader_of("b")
+    server.port, server.connect = leader.gateway_port, leader.gateway
     by_leader = ['commands_total{cmd="get"}']
     more = {"redis_exporter": [redis_server, by_leader], "rq": [],
             "celery": [server.connect()]}[name]

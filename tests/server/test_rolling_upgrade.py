@@ -18,6 +18,8 @@ from linearizability import check
 from recorded_load import Workload
 from replicas import ask, copies, expect_equal, info, repeating, wait_for_error, wait_for_link
 from servers import wait_until
+from test_cluster_histories import Nemesis, make_faulty_cluster
+from test_gateway_histories import check_nodes, run_history
 from transaction_load import TransactionLoad, find_anomaly
 from upgrades import (BASELINE, NEWEST, check_filled, expect_refusal, fill, format_of,
                       upgrade_status)
@@ -201,6 +203,17 @@ def test_gateways_upgrade_node_by_node(tmp_path, new):
         assert find_anomaly(load.history, tmp_path / "history.txt") == ""
         assert {error.split()[0] for error in load.errors} <= PASSING_ERRORS
         cluster.check_replicas()
+
+
+@pytest.mark.parametrize("older_nodes", [1, 2])
+def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, new, older_nodes):
+    cluster = make_faulty_cluster(tmp_path, shards=4, gateway=True)
+    for node in cluster.nodes[:older_nodes]:
+        node.program = server_of(GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS", new)
+    with cluster:
+        for seed, fault in enumerate([*Nemesis.FAULTS, "split"]):
+            run_history(cluster, 100 * older_nodes + seed, [fault])
+        check_nodes(cluster)
 
 
 def test_both_releases_found_join_and_exchange_snapshots_until_the_raise(tmp_path, old, new):
