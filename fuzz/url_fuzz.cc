@@ -16,6 +16,7 @@ void check_url(std::string_view text) {
   ASHLAR_CHECK(client::is_url(text));
   const Result<client::Url> again = client::Url::parse(url->to_string(), client::kRedisPort);
   url->password.reset();
+  url->options = {};
   ASHLAR_CHECK(again.ok() && *again == *url);
 }
 
@@ -27,6 +28,8 @@ void check_password(std::string_view text) {
   const Result<client::Url> parsed = client::Url::parse(url, client::kAshlarPort);
   ASHLAR_CHECK(parsed.status().message().find(kSecret) == std::string_view::npos);
   ASHLAR_CHECK(client::hide_passwords(url).find(kSecret) == std::string::npos);
+  const std::string query = "redis://h:1?password=" + std::string(kSecret) + std::string(text);
+  ASHLAR_CHECK(client::hide_passwords(query).find(kSecret) == std::string::npos);
 }
 
 void check_redirection(std::string_view text) {

@@ -86,7 +86,7 @@ foreach(mode guest server gateway)
 endforeach()
 
 # More examples and rounds, more web servers, and packaging from source.
-foreach(name applications asyncio json model processes packaging)
+foreach(name applications asyncio json model processes packaging same_everywhere)
   ashlar_pytest(python-${name}-long ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_${name}.py)
   set_tests_properties(python-${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${environment};ASHLAR_SCALE=20")

@@ -6,8 +6,8 @@
 //
 // The first process that connects to a folder holds its engine, and serves the others. When that
 // holder ends, another process takes over. Open transactions then fail with kConflict, and
-// snapshots and ranges with kAborted; other calls only pause. A write whose outcome cannot be
-// learned fails with kUncertain, and is never repeated.
+// snapshots with kAborted, as do ranges if the holder was killed; other calls only pause. A write
+// whose outcome cannot be learned fails with kUncertain, and is never repeated.
 //
 // After fork() the child may use the Database, but not the parent's transactions, snapshots and
 // ranges. docs/CONNECT.md lists the calls that need a folder.

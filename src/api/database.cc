@@ -130,7 +130,8 @@ const std::string& Database::path() const {
 
 Status Database::set(std::string_view key, std::string_view value, const WriteOptions& options) {
   if (engine_ == nullptr) [[unlikely]] {
-    if (Database* local = parts_->delegate->direct_writer()) return local->set(key, value, options);
+    if (const auto local = parts_->delegate->direct_writer())
+      return local->set(key, value, options);
     return parts_->delegate->perform(
         {.method = Method::kSet, .key = key, .value = value, .write = options});
   }
@@ -150,7 +151,7 @@ Status Database::set(std::string_view key, std::string_view value, const WriteOp
 
 Status Database::get(std::string_view key, std::string* value, const ReadOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
-    if (const Database* local = parts_->delegate->direct_reader(options.snapshot)) {
+    if (const auto local = parts_->delegate->direct_reader(options.snapshot)) {
       return local->get(key, value);
     }
     return parts_->delegate->ask({.method = Method::kGet, .key = key, .snapshot = options.snapshot},
@@ -182,8 +183,12 @@ Result<std::string> Database::get(std::string_view key, const ReadOptions& optio
 
 Result<PinnedValue> Database::get_pinned(std::string_view key, const ReadOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
-    if (const Database* local = parts_->delegate->direct_reader(options.snapshot)) {
-      return local->get_pinned(key);
+    if (auto local = parts_->delegate->direct_reader(options.snapshot)) {
+      Result<PinnedValue> value = local->get_pinned(key);
+      if (!value.ok() || value->size() < kLargeValueBytes) return value;  // a copy
+      const auto pin = std::make_shared<std::pair<rpc::DirectGate::Use, PinnedValue>>(
+          std::move(local), *std::move(value));
+      return PinnedValue(pin->second.view(), pin);
     }
   }
   if (engine_ == nullptr || reading_transaction(options.snapshot) != nullptr) {
@@ -265,8 +270,8 @@ Result<std::vector<std::optional<std::string>>> Database::get_many(
 EntryRange Database::range(std::string_view from, std::string_view to,
                            const RangeOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
-    if (const Database* local = parts_->delegate->direct_reader(options.snapshot)) {
-      return local->range(from, to, options);
+    if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
+      return rpc::DirectCursor<EntryRange>::wrap(local->range(from, to, options), &local);
     }
     return parts_->delegate->open<EntryRange>({.method = Method::kRange,
                                                .key = from,
@@ -288,8 +293,8 @@ EntryRange Database::prefix(std::string_view prefix, const RangeOptions& options
 
 KeyRange Database::keys(std::string_view prefix, const RangeOptions& options) const {
   if (engine_ == nullptr) [[unlikely]] {
-    if (const Database* local = parts_->delegate->direct_reader(options.snapshot)) {
-      return local->keys(prefix, options);
+    if (auto local = parts_->delegate->direct_scanner(options.snapshot)) {
+      return rpc::DirectCursor<KeyRange>::wrap(local->keys(prefix, options), &local);
     }
     return parts_->delegate->open<KeyRange>({.method = Method::kKeys,
                                              .key = prefix,

@@ -1,6 +1,7 @@
 // What a Database from connect() has in place of an engine. The layer `connect` implements it.
 #pragma once
 
+#include "api/direct_gate.h"
 #include "api/thread_transactions.h"
 #include "txn/delegate.h"
 
@@ -11,9 +12,10 @@ namespace ashlar::rpc {
 // Threads: any.
 class DatabaseDelegate : public Delegate {
  public:
-  // The database in this process on which such a call can run directly; otherwise null.
-  virtual Database* direct_reader(const Snapshot* snapshot) = 0;
-  virtual Database* direct_writer() = 0;
+  // The database in this process on which such a call can run directly, if there is one.
+  virtual DirectGate::Use direct_reader(const Snapshot* snapshot) = 0;
+  virtual DirectGate::Use direct_scanner(const Snapshot* snapshot) = 0;
+  virtual DirectGate::Use direct_writer() = 0;
   virtual ThreadTransactions& bound() = 0;
 
   // These mean the same as in Database. A transaction or snapshot that could not be opened returns

@@ -12,6 +12,8 @@
 #include "base/printable.h"
 #include "base/status_subcode.h"
 #include "base/try.h"
+#include "base/wait_limit.h"
+#include "client/address_book.h"
 #include "resp/reply.h"
 
 namespace ashlar::client {
@@ -20,9 +22,6 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr Timeout kCancelPoll{50};
-// So that an unreachable address leaves time for the others.
-constexpr Timeout kFallbackConnectTimeout{3000};
-constexpr Timeout kPrimarySearchInterval{250};
 constexpr Timeout kFullSocketPoll{1};
 constexpr std::size_t kReadAheadBytes = std::size_t{16} << 10;
 constexpr std::size_t kMostLoginReplyBytes = std::size_t{1} << 20;
@@ -48,17 +47,28 @@ Result<std::unique_ptr<net::Stream>> connect_socket(const std::string& path) {
   return stream;
 }
 
-Result<std::unique_ptr<net::Stream>> connect_stream(const Url& url,
+void avoid(const Url& url, const net::Address& ip, const ConnectionOptions& options) {
+  if (options.addresses == nullptr) return;
+  options.addresses->note_failure(url.address);
+  options.addresses->note_failure(ip);
+}
+
+Result<std::unique_ptr<net::Stream>> connect_stream(const Url& url, const net::Address& ip,
                                                     const ConnectionOptions& options) {
   if (!url.socket_path.empty()) return connect_socket(url.socket_path);
   if (url.uses_tls && options.tls == nullptr) return Status::invalid_argument("TLS is not set up");
-  const auto is_cancelled = [&, begin = Clock::now()] {
-    return options.is_cancelled(time_since(begin));
+  Status wait;
+  const auto gives_up = [&, begin = Clock::now()] {
+    wait =
+        options.is_cancelled(time_since(begin)) ? Status::aborted("cancelled") : WaitLimit::check();
+    return !wait.ok();
   };
-  auto stream = net::Stream::connect(url.address, options.connect_timeout, is_cancelled,
-                                     url.uses_tls ? options.tls : nullptr);
-  if (!stream.ok() && is_cancelled()) return Status::aborted("cancelled");
-  return stream;
+  auto stream = net::Stream::connect(url.address, options.connect_timeout, gives_up,
+                                     url.uses_tls ? options.tls : nullptr, ip.host.c_str());
+  if (stream.ok() || wait.ok()) return stream;
+  if (wait.is(StatusCode::kAborted)) return wait;
+  avoid(url, ip, options);
+  return Status::io_error("cannot connect to " + url.place() + ": " + std::string(wait.message()));
 }
 
 // Ok unless the reply means that the connection cannot be used.
@@ -67,7 +77,9 @@ Status check_login_reply(const Url& url, std::string_view command, const Reply& 
   // Redis before version 6 has no HELLO.
   const bool lacks_hello = command == "HELLO" &&
                            (kind == ErrorKind::kNoPermission || kind == ErrorKind::kUnknownCommand);
-  if (!is_error(reply) || lacks_hello) return {};
+  // As in redis-py, an empty password stands for none. HELLO then tells whether one is needed.
+  const bool is_optional = command == "AUTH" && url.user.empty() && url.password == "";
+  if (!is_error(reply) || lacks_hello || is_optional) return {};
   if (kind == ErrorKind::kNoAuth) {
     return {StatusCode::kInvalidArgument, StatusSubcode::kPasswordRequired,
             url.place() + " needs a password"};
@@ -95,39 +107,18 @@ Reply error_reply(ErrorKind kind, std::string message) {
   return reply;
 }
 
-Result<std::unique_ptr<Connection>> Connection::open(const Url& url,
-                                                     const ConnectionOptions& options) {
-  if (url.fallbacks.empty()) return open_address(url, options);
-  ConnectionOptions hurried = options;
-  hurried.connect_timeout = std::min(options.connect_timeout, kFallbackConnectTimeout);
-  std::unique_ptr<Connection> replica;
-  std::string failures;
-  const Clock::time_point begin = Clock::now();
-  Url candidate = url;
-  for (std::size_t i = 0; i <= url.fallbacks.size(); ++i) {
-    if (i > 0) candidate.address = url.fallbacks[i - 1];
-    auto opened = open_address(candidate, hurried);
-    if (opened.status().is(StatusCode::kIoError)) {
-      failures.append(failures.empty() ? "" : "; ").append(opened.status().message());
-    } else if (!opened.ok() || !(*opened)->is_replica()) {
-      return opened;
-    } else if (replica == nullptr) {
-      replica = *std::move(opened);
-    }
-  }
-  if (replica == nullptr) return Status::io_error(std::move(failures));
-  // The search takes at most a tenth of the caller's time.
-  replica->outdated_at_ = Clock::now() + std::max(kPrimarySearchInterval, 10 * time_since(begin));
-  return replica;
-}
-
-Result<std::unique_ptr<Connection>> Connection::open_address(const Url& url,
+Result<std::unique_ptr<Connection>> Connection::open_address(const Url& url, const net::Address& ip,
                                                              const ConnectionOptions& options) {
-  ASHLAR_TRY_ASSIGN(auto stream, connect_stream(url, options));
+  ASHLAR_TRY_ASSIGN(auto stream, connect_stream(url, ip, options));
   auto connection = std::make_unique<Connection>(std::move(stream), url.place(), options);
+  connection->ip_ = ip;
   Status status = connection->log_in(url);
   if (status.ok() && options.check_server) status = options.check_server(*connection);
-  if (status.ok()) return connection;
+  if (status.ok()) {
+    connection->opened_at_ = Clock::now();
+    if (!connection->is_replica()) options.addresses->expects_primary = true;
+    return connection;
+  }
   const bool may_need_tls = !url.uses_tls && url.socket_path.empty();
   if (!may_need_tls || !connection->failure_.is(StatusCode::kIoError)) return status;
   return Status::io_error(std::string(status.message()) + "; a port with TLS needs rediss://");
@@ -185,6 +176,7 @@ Status Connection::flush() {
     if (const std::size_t sent = stream_->write_some(left); sent > 0) {
       left.remove_prefix(sent);
       since = Clock::now();
+      if (sent < output.size()) WaitLimit::renew();
       continue;
     }
     // The server may take no more until its replies are read. Reading also reveals a failure.
@@ -217,28 +209,62 @@ Result<std::size_t> Connection::read(std::span<char> buffer) {
     return bytes;
   }
   const Clock::time_point since = Clock::now();
-  for (Clock::time_point probed = since; !stream_->has_input(kCancelPoll);) {
+  // A short timeout must leave room for the probes.
+  const Timeout poll = std::clamp(WaitLimit::left() / 4, Timeout(1), kCancelPoll);
+  for (Clock::time_point probed = since; !stream_->has_input(poll);) {
     ASHLAR_TRY(check_wait(since));
-    const bool probes = options_.probes_server && timeout_ != options_.reply_timeout &&
-                        timeout_ == net::Stream::kNoTimeout;
-    if (!probes || time_since(probed) < options_.reply_timeout) continue;
-    ASHLAR_TRY(probe_server());
+    const bool probes = options_.probes_server && opened_at_ && options_.reply_timeout.count() > 0;
+    if (!probes || time_since(probed) < options_.reply_timeout / 3) continue;
+    ASHLAR_TRY(watch_server());
     probed = Clock::now();
   }
-  return stream_->read(options_.reads_exactly ? buffer.first(1) : buffer, timeout_);
+  auto bytes = stream_->read(options_.reads_exactly ? buffer.first(1) : buffer, timeout_);
+  if (bytes.ok()) WaitLimit::renew();
+  return bytes;
 }
 
 // Any reply will do, also the refusal of a client that has not logged in.
-Status Connection::probe_server() const {
-  ASHLAR_TRY_ASSIGN(auto stream, connect_stream(url_, options_));
-  return Connection(std::move(stream), "a second connection", options_).call({"PING"}).status();
+Status Connection::probe_server(Timeout timeout) const {
+  const WaitLimit limit(timeout);
+  ConnectionOptions options = options_;
+  options.is_cancelled = [this](Timeout waited) {
+    return stream_->has_input(Timeout(0)) || options_.is_cancelled(waited);
+  };
+  ASHLAR_TRY_ASSIGN(auto stream, connect_stream(url_, ip_, options));
+  return Connection(std::move(stream), "a second connection", options).call({"PING"}).status();
+}
+
+// Fails if the reply is no longer worth waiting for.
+Status Connection::watch_server() const {
+  const bool is_slow = timeout_ == net::Stream::kNoTimeout;
+  const bool has_others = has_alternatives_ || is_cluster_;
+  if (!is_slow && !has_others) return {};
+  const bool leaves = has_others && options_.may_leave();
+  Status probed = probe_server(options_.reply_timeout / (leaves || !is_slow ? 6 : 1));
+  if (probed.ok() && is_slow) WaitLimit::renew();
+  if (probed.ok() || stream_->has_input(Timeout(0))) return {};
+  if (probed.is(StatusCode::kAborted)) return probed;
+  avoid_address();
+  return leaves || is_slow ? probed : Status();
 }
 
 Status Connection::check_wait(Clock::time_point since) const {
   const Timeout waited = time_since(since);
   if (options_.is_cancelled(waited)) return Status::aborted("cancelled");
-  if (timeout_ == net::Stream::kNoTimeout || waited < timeout_) return {};
-  return Status::io_error("no answer for " + std::to_string(timeout_.count()) + " ms");
+  Status status = WaitLimit::check();
+  if (status.ok() && timeout_ != net::Stream::kNoTimeout && waited >= timeout_)
+    status = Status::io_error("no answer for " + std::to_string(timeout_.count()) + " ms");
+  if (status.is(StatusCode::kIoError)) avoid_address();
+  return status;
+}
+
+void Connection::avoid_address() const {
+  avoid(url_, ip_, options_);
+}
+
+bool Connection::is_outdated() const {
+  if (Clock::now() >= outdated_at_) return true;
+  return options_.addresses != nullptr && options_.addresses->failed_at(ip_) > opened_at_;
 }
 
 Status Connection::fail(const Status& cause) {

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -35,6 +36,7 @@ inline bool is_error(const Reply& reply) {
 ErrorKind error_kind(const Reply& reply);
 Reply error_reply(ErrorKind kind, std::string message);
 
+class AddressBook;
 class Connection;
 
 struct ConnectionOptions {
@@ -51,17 +53,22 @@ struct ConnectionOptions {
   bool uses_resp3 = false;
   // Takes no byte beyond a reply from the stream, on which another protocol follows. This is slow.
   bool reads_exactly = false;
-  // While a slow reply is due, a second connection checks after each `reply_timeout` that the
-  // server still answers.
+  // After each third of `reply_timeout`, a second connection checks that the server still answers.
+  // That is done while a slow reply is due, or if there are other servers to go to.
   bool probes_server = false;
   // Runs after each login. Its failure is that of Connection::open().
   std::function<Status(Connection& connection)> check_server{};
+  // Whether the present request can go to another server if that check fails.
+  std::function<bool()> may_leave = [] { return false; };
+  // Shared by a client's connections; may be null.
+  std::shared_ptr<AddressBook> addresses{};
 };
 
 // An error reply is a Reply, not a failure. After a failure the connection is of no more use.
 //   kIoError   it broke, timed out, or did not carry the protocol. The message names the server.
 //   kTooLarge  a reply exceeds `most_reply_bytes`, or the server has refused a huge request unread.
 //   kAborted   cancelled.
+// The thread's WaitLimit also ends each wait.
 //
 // Threads: one at a time.
 class Connection {
@@ -91,15 +98,21 @@ class Connection {
   // What the server said during open().
   bool is_cluster() const { return is_cluster_; }
   bool is_replica() const { return is_replica_ && !is_cluster_; }
-  // Whether open() settled for a replica, and it is time to look for a primary again.
-  bool is_outdated() const { return std::chrono::steady_clock::now() >= outdated_at_; }
+  // Whether its address has failed since, or open() settled for a replica and it is time to look
+  // for a primary again.
+  bool is_outdated() const;
+  // Makes all of the client's connections to this address outdated.
+  void avoid_address() const;
   // The address that open() has chosen.
   const net::Address& address() const { return url_.address; }
 
  private:
-  static Result<std::unique_ptr<Connection>> open_address(const Url& url,
+  class Search;
+
+  static Result<std::unique_ptr<Connection>> open_address(const Url& url, const net::Address& ip,
                                                           const ConnectionOptions& options);
-  Status probe_server() const;
+  Status probe_server(Timeout timeout) const;
+  Status watch_server() const;
   Status log_in(const Url& url);
   Result<std::size_t> read(std::span<char> buffer);
   Status read_ahead();
@@ -120,7 +133,11 @@ class Connection {
   bool is_cluster_ = false;
   bool is_replica_ = false;
   bool is_receiving_ = false;
+  bool has_alternatives_ = false;  // open() had other addresses to choose from
   Url url_;
+  net::Address ip_;
+  // Set after the login.
+  std::optional<std::chrono::steady_clock::time_point> opened_at_;
   std::chrono::steady_clock::time_point outdated_at_ = std::chrono::steady_clock::time_point::max();
 };
 

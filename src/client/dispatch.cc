@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "base/wait_limit.h"
 #include "resp/hash_slot.h"
 #include "resp/numbers.h"
 
@@ -29,7 +30,7 @@ class Dispatcher {
     if (!policy_.times_first_round) begin = std::chrono::steady_clock::now();
     for (int retries = 0; !pending_.empty(); ++retries) {
       const auto waited = std::chrono::steady_clock::now() - begin;
-      if (waited >= policy_.timeout) break;
+      if (waited >= policy_.timeout || WaitLimit::left().count() <= 0) break;
       if (std::exchange(has_lost_node_, false) || retries >= policy_.retries_without_pause) {
         std::this_thread::sleep_for(policy_.pause);
         ASHLAR_TRY(exchange_.refresh(retries, std::chrono::duration_cast<Timeout>(waited)));

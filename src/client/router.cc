@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "base/wait_limit.h"
 
 namespace ashlar::client {
 namespace {
@@ -99,7 +100,8 @@ class Router::Pipeline final : public Exchange {
   }
 
   Status refresh(int retries, Timeout waited) override {
-    if (router_.options_.is_cancelled(waited)) return Status::aborted("cancelled");
+    if (router_.options_.is_cancelled(waited) || CallScope::is_interrupted())
+      return Status::aborted("cancelled");
     router_.learn_slots(static_cast<std::size_t>(retries));
     return {};
   }
@@ -154,7 +156,10 @@ Result<Connection*> Router::connect(NodeNumber number) {
   node.connection.reset();
   node.spare.reset();
   ConnectionOptions options = options_;
-  if (is_cluster_) options.connect_timeout = std::min(options.connect_timeout, kNodeConnectTimeout);
+  if (is_cluster_) {
+    const Timeout share = std::clamp(WaitLimit::left() / 2, Timeout(1), kNodeConnectTimeout);
+    options.connect_timeout = std::min(options.connect_timeout, share);
+  }
   ASHLAR_TRY_ASSIGN(node.connection, Connection::open(node.url, options));
   return node.connection.get();
 }
@@ -224,8 +229,12 @@ void Router::give_back(std::unique_ptr<Connection> connection) {
   if (node != nodes_.end()) node->spare = std::move(connection);
 }
 
+void Router::avoid_server() {
+  if (const Connection* const seed = nodes_[kSeed].connection.get()) seed->avoid_address();
+}
+
 bool Router::find_primary() {
-  if (nodes_[kSeed].url.fallbacks.empty()) return false;
+  if (is_cluster_) return false;
   nodes_[kSeed].connection.reset();
   const Result<Connection*> chosen = connect(kSeed);
   return chosen.ok() && !(*chosen)->is_replica();

@@ -47,6 +47,8 @@ class Router {
                                               Timeout patience = kPatience);
 
   bool is_cluster() const { return is_cluster_; }
+  // Connection::avoid_address() for the URL's server.
+  void avoid_server();
   // Chooses among the URL's addresses again, and returns whether one of them is a primary.
   bool find_primary();
 

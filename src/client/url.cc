@@ -76,13 +76,82 @@ Status parse_database(std::string_view text, Url* url) {
   return bad_url("the database must be a number");
 }
 
-Status parse_socket(std::string_view text, Url* url) {
-  constexpr std::string_view kDatabaseQuery = "?db=";
-  if (const std::size_t query = text.find('?'); query != kNowhere) {
-    if (!text.substr(query).starts_with(kDatabaseQuery)) return bad_url("only ?db=N may follow");
-    ASHLAR_TRY(parse_database(text.substr(query + kDatabaseQuery.size()), url));
-    text = text.substr(0, query);
+Status parse_seconds(std::string_view text, std::optional<std::chrono::milliseconds>* time) {
+  constexpr double kMostSeconds = 1e8;
+  double seconds = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), seconds);
+  const bool is_in_range = seconds > 0 && seconds <= kMostSeconds;
+  if (error != std::errc() || end != text.end() || !is_in_range)
+    return bad_url("a timeout must be a positive number of seconds");
+  *time = std::chrono::ceil<std::chrono::milliseconds>(std::chrono::duration<double>(seconds));
+  return {};
+}
+
+bool is_known_option(std::string_view name) {
+  // Those from client_name on only tune redis-py itself.
+  constexpr std::string_view kNames =
+      " db username password socket_timeout socket_connect_timeout ssl_ca_certs ssl_certfile"
+      " ssl_keyfile ssl_cert_reqs ssl_check_hostname client_name decode_responses encoding"
+      " health_check_interval max_connections protocol retry_on_timeout socket_keepalive timeout ";
+  return name.find(' ') == kNowhere && kNames.find(std::string(" ").append(name) + ' ') != kNowhere;
+}
+
+// A password may have an unencoded ?, and an option's value an unencoded @.
+std::size_t find_known_option(std::string_view text) {
+  constexpr std::size_t kLongestName = 32;
+  for (std::size_t at = text.find('?'); at != kNowhere; at = text.find_first_of("?&", at + 1)) {
+    const std::string_view start = text.substr(at + 1, kLongestName);
+    if (is_known_option(start.substr(0, start.find('=')))) return at;
   }
+  return kNowhere;
+}
+
+Status parse_option(std::string_view name, const std::string& value, Url* url) {
+  if (name == "db") return parse_database(value, url);
+  if (name == "socket_timeout") return parse_seconds(value, &url->options.timeout);
+  if (name == "socket_connect_timeout") return parse_seconds(value, &url->options.connect_timeout);
+  if (name == "username") {
+    if (url->user.empty()) url->user = value;
+  } else if (name == "password") {
+    if (url->password.value_or("").empty()) url->password = value;
+  } else if (name == "ssl_ca_certs") {
+    url->options.ca_file = value;
+  } else if (name == "ssl_certfile") {
+    url->options.certificate_file = value;
+  } else if (name == "ssl_keyfile") {
+    url->options.key_file = value;
+  } else if (name == "ssl_cert_reqs" || name == "ssl_check_hostname") {
+    if (value != "required" && value != "CERT_REQUIRED" && value != "true" && value != "True")
+      return bad_url("certificates are always verified; ssl_ca_certs names their authority");
+  } else if (!is_known_option(name)) {
+    return bad_url(
+        "an option after ? is unknown; db and socket_timeout are examples of known ones");
+  }
+  return {};
+}
+
+// `text` starts with the question mark, or is empty.
+Status parse_query(std::string_view text, Url* url) {
+  while (text.size() > 1) {
+    std::string option(text.substr(1, text.find('&', 1) - 1));
+    text.remove_prefix(1 + option.size());
+    std::ranges::replace(option, '+', ' ');
+    const std::size_t equals = option.find('=');
+    if (equals == kNowhere) return bad_url("an option after ? needs a value");
+    ASHLAR_TRY_ASSIGN(const std::string value, percent_decoded(option.substr(equals + 1)));
+    ASHLAR_TRY(parse_option(option.substr(0, equals), value, url));
+  }
+  return {};
+}
+
+// The position of the value of the option `password`.
+std::size_t find_password_option(std::string_view text) {
+  constexpr std::string_view kFirst = "?password=";
+  const std::size_t at = std::min(text.find(kFirst), text.find("&password=", text.find('?')));
+  return at == kNowhere ? at : at + kFirst.size();
+}
+
+Status parse_socket(std::string_view text, Url* url) {
   ASHLAR_TRY_ASSIGN(url->socket_path, percent_decoded(text));
   if (url->socket_path.starts_with('/') && url->socket_path.find('\0') == kNowhere) return {};
   return bad_url("the socket's path must be absolute: unix:///PATH");
@@ -125,12 +194,15 @@ Result<Url> Url::parse(std::string_view text, uint16_t default_port) {
   Url url{.uses_tls = scheme == "rediss"};
   const bool is_socket = scheme.ends_with("unix");
   // The last @, since people paste passwords without encoding them.
-  const std::size_t at = is_socket && text.starts_with('/') ? kNowhere : text.rfind('@');
+  const std::size_t at =
+      is_socket && text.starts_with('/') ? kNowhere : text.rfind('@', find_known_option(text));
   if (at != kNowhere) {
     ASHLAR_TRY(parse_credentials(text.substr(0, at), &url));
     text.remove_prefix(at + 1);
   }
-  ASHLAR_TRY(is_socket ? parse_socket(text, &url) : parse_host(text, default_port, &url));
+  const std::string_view place = text.substr(0, text.find('?'));
+  ASHLAR_TRY(is_socket ? parse_socket(place, &url) : parse_host(place, default_port, &url));
+  ASHLAR_TRY(parse_query(text.substr(place.size()), &url));
   return url;
 }
 
@@ -162,12 +234,21 @@ std::string hide_passwords(std::string_view text) {
     shown += text.substr(0, plain);
     text.remove_prefix(plain);
     if (scheme == 0) continue;
-    const std::string_view url = text.substr(0, text.find(kSchemeEnd));
-    const std::size_t at = url.substr(0, url.find(end)).rfind('@');
+    const std::string_view word = text.substr(0, text.find(end));
+    const std::size_t option = find_password_option(word);
+    const std::string_view url = word.substr(0, std::min(option, word.find(kSchemeEnd)));
+    const std::size_t at = url.rfind('@');
     const std::size_t colon = url.find(':');
-    if (at == kNowhere || colon > at) continue;
-    shown.append(text.substr(0, colon)).append(":***");
-    text.remove_prefix(at);
+    std::size_t done = 0;
+    if (at != kNowhere && colon < at) {
+      shown.append(url.substr(0, colon)).append(":***");
+      done = at;
+    }
+    if (option == url.size()) {
+      shown.append(url.substr(done)).append("***");
+      done = word.size();
+    }
+    text.remove_prefix(done);
   }
   return shown;
 }

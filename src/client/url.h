@@ -4,9 +4,10 @@
 //   unix://[user[:password]@]/path[?db=database]          also redis+unix://…
 //
 // A list such as host1:port,host2:port names further servers to try.
-// User, password and path are percent-decoded.
+// User, password and path are percent-decoded. Either form may end with redis-py's ?name=value&….
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -21,10 +22,21 @@ namespace ashlar::client {
 inline constexpr uint16_t kAshlarPort = 6479;
 inline constexpr uint16_t kRedisPort = 6379;
 
+// From a URL's query; empty if not given.
+struct UrlOptions {
+  friend bool operator==(const UrlOptions&, const UrlOptions&) = default;
+
+  std::optional<std::chrono::milliseconds> timeout{};
+  std::optional<std::chrono::milliseconds> connect_timeout{};
+  std::string ca_file{};
+  std::string certificate_file{};
+  std::string key_file{};
+};
+
 struct Url {
   // kInvalidArgument says what is wrong without quoting the text, which may hold a password.
   static Result<Url> parse(std::string_view text, uint16_t default_port);
-  // Without the password.
+  // Without the password and the options.
   std::string to_string() const;
   // "host:port", or the socket's path.
   std::string place() const { return socket_path.empty() ? address.to_string() : socket_path; }
@@ -39,6 +51,7 @@ struct Url {
   int database = 0;
   bool names_database = false;            // even if it is 0
   std::vector<net::Address> fallbacks{};  // the addresses after the first
+  UrlOptions options{};
 };
 
 // Whether the text starts with one of the schemes above and "://", in any case.

@@ -10,11 +10,14 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/wait_limit.h"
 #include "remote/endpoint.h"
 
 namespace ashlar::sharing {
 namespace {
 
+// Longer than the interval of heartbeats.
+constexpr std::chrono::milliseconds kWaitSlice{100};
 constexpr std::size_t kLengthBytes = sizeof(uint64_t);
 constexpr std::size_t kFirstInputBytes = std::size_t{16} << 10;
 constexpr std::size_t kKeptBufferBytes = std::size_t{1} << 20;
@@ -27,25 +30,28 @@ Status peer_has_closed() {
 
 Channel::Channel(PrivateDescriptor socket, std::chrono::milliseconds timeout)
     : socket_(std::move(socket)), timeout_(timeout) {
-  const timeval limit{timeout.count() / 1000, timeout.count() % 1000 * 1000};
+  const std::chrono::microseconds slice =
+      timeout.count() == 0 ? kWaitSlice : std::min(timeout, kWaitSlice);
+  const timeval limit{0, slice.count()};
   for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO}) {
     ::setsockopt(descriptor(), SOL_SOCKET, option, &limit, sizeof(limit));
   }
 }
 
-// Ok if the system call that set errno should be repeated. Each signal restarts the kernel's timer.
-// The silence counts only if nothing has arrived, since this process may have been the stopped one.
+// Ok if the system call that set errno should be repeated. The silence counts only if nothing has
+// arrived, since this process may have been the stopped one.
 Status Channel::check_failure(std::chrono::steady_clock::time_point since) const {
   if (errno == EPIPE || errno == ECONNRESET) return peer_has_closed();
   if (errno != EINTR && errno != EAGAIN)
     return Status::busy(std::generic_category().message(errno));
-  const bool has_time =
-      timeout_.count() == 0 || std::chrono::steady_clock::now() - since < timeout_;
+  const bool was_signalled = errno == EINTR;
+  const auto waited = std::chrono::steady_clock::now() - since;
+  // A holder that is alive ends a query at its next progress report, which keeps the channel.
+  if (waited >= kWaitSlice && CallScope::is_interrupted())
+    return Status::aborted("the wait was interrupted");
+  if (timeout_.count() == 0 || (waited < timeout_ && WaitLimit::left().count() > 0)) return {};
   char byte = 0;
-  if (errno == EINTR &&
-      (has_time || ::recv(descriptor(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) >= 0)) {
-    return {};
-  }
+  if (was_signalled && ::recv(descriptor(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) >= 0) return {};
   return Status::busy("no answer for " + std::to_string(timeout_.count()) +
                       " ms; it may be stopped");
 }
@@ -79,6 +85,7 @@ Status Channel::fill(std::size_t bytes) {
       ASHLAR_TRY(check_failure(since));
     }
     if (received == 0) return peer_has_closed();
+    WaitLimit::renew();
     end_ += static_cast<std::size_t>(received);
   }
   return {};

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "ashlar/result.h"
 #include "net/private_descriptor.h"
@@ -19,8 +20,10 @@ using net::PrivateDescriptor;
 // Threads: one at a time, except where noted.
 class Channel {
  public:
-  // A timeout of zero means none.
-  explicit Channel(PrivateDescriptor socket, std::chrono::milliseconds timeout = {});
+  // The holder's end, which waits without a limit.
+  explicit Channel(PrivateDescriptor socket) : socket_(std::move(socket)), timeout_(0) {}
+  // A guest's end, which also obeys the thread's WaitLimit. A timeout of zero means none.
+  Channel(PrivateDescriptor socket, std::chrono::milliseconds timeout);
 
   int descriptor() const { return socket_.get(); }
 

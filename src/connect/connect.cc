@@ -1,13 +1,14 @@
-// Database::connect().
+// Database::connect() and get_each().
 #include <algorithm>
 #include <utility>
 
+#include "api/database_internals.h"
 #include "api/usage_warning.h"
+#include "ashlar/call_scope.h"
 #include "ashlar/path.h"
 #include "connect/connected_database.h"
 #include "connect/folder_server.h"
 #include "connect/shared_folder.h"
-#include "env/posix/posix_env.h"
 
 namespace ashlar {
 namespace {
@@ -16,25 +17,12 @@ Result<std::unique_ptr<Database>> connect_to_server(std::string_view target,
                                                     const ConnectOptions& options) {
   ASHLAR_TRY_ASSIGN(client::Url url, client::Url::parse(target, client::kAshlarPort));
   ASHLAR_TRY_ASSIGN(auto settings, sharing::server_settings(std::move(url), options));
+  settings.patience = settings.call_timeout();
+  if (settings.patience.count() == 0) settings.patience = client::Router::kPatience;
+  if (!options.database.log_archive.empty())
+    warn_of_usage(options.database.logger, "log_archive has no effect on a server's URL");
   const auto make = [settings] { return std::make_shared<remote::Server>(settings); };
   return sharing::connect_through(make, settings.url.to_string(), options.database);
-}
-
-Result<std::unique_ptr<Database>> connect_to_folder(std::string_view target,
-                                                    ConnectOptions options) {
-  const Result<std::string> warning = check_folder_path(target);
-  // The target looks like a URL with another scheme, and may hold a password.
-  if (warning.status().is(StatusCode::kInvalidArgument)) return connect_to_server(target, options);
-  if (warning.ok() && !warning->empty()) warn_of_usage(options.database.logger, warning->c_str());
-  // The working directory may have changed by the time of a takeover.
-  std::string folder = real_env()->absolute_path(std::string(target));
-  std::string& archive = options.database.log_archive;
-  ASHLAR_TRY(check_folder_path(archive).status());
-  if (!archive.empty()) archive = real_env()->absolute_path(archive);
-  const auto make = [folder, options] {
-    return std::make_shared<sharing::SharedFolder>(folder, options);
-  };
-  return sharing::connect_through(make, std::move(folder), options.database);
 }
 
 Status check_connect_options(const ConnectOptions& options) {
@@ -64,7 +52,17 @@ Result<std::unique_ptr<Database>> Database::connect(std::string_view target,
   limited.timeout = std::min(options.timeout, kLongestWait);
   limited.database.lock_wait = std::min(options.database.lock_wait, kLongestWait);
   if (client::is_url(target)) return connect_to_server(target, limited);
-  return connect_to_folder(target, std::move(limited));
+  const Result<std::string> warning = check_folder_path(target);
+  // The target looks like a URL with another scheme, and may hold a password.
+  if (warning.status().is(StatusCode::kInvalidArgument)) return connect_to_server(target, limited);
+  if (warning.ok() && !warning->empty()) warn_of_usage(options.database.logger, warning->c_str());
+  return sharing::connect_to_folder(target, std::move(limited), options.database.read_only);
+}
+
+Result<rpc::Values> get_each(const Database& database, const std::vector<std::string_view>& keys) {
+  rpc::Delegate* const delegate = DatabaseInternals::delegate(database);
+  if (delegate == nullptr) return database.get_many(keys);
+  return delegate->ask<rpc::Values>({.method = rpc::Method::kGetMany, .number = 1, .keys = &keys});
 }
 
 }  // namespace ashlar

@@ -27,11 +27,19 @@ class ConnectedDatabase final : public rpc::DatabaseDelegate {
 
   Result<Answer> run(const Call& call) override;
   rpc::Scan scan(const Call& call) override;
-  Database* direct_reader(const Snapshot* snapshot) override {
+  rpc::DirectGate::Use direct_reader(const Snapshot* snapshot) override {
     Process& own = process();
-    return snapshot == nullptr && own.bound.mine() == nullptr ? own.endpoint->local() : nullptr;
+    if (snapshot != nullptr || own.bound.mine() != nullptr) return {};
+    return own.endpoint->local();
   }
-  Database* direct_writer() override { return is_read_only_ ? nullptr : direct_reader(nullptr); }
+  rpc::DirectGate::Use direct_scanner(const Snapshot* snapshot) override {
+    if (is_read_only_) return {};  // see SharedFolder::scan()
+    return direct_reader(snapshot);
+  }
+  rpc::DirectGate::Use direct_writer() override {
+    if (is_read_only_) return {};
+    return direct_reader(nullptr);
+  }
   ThreadTransactions& bound() override { return process().bound; }
   Transaction begin(const TransactionOptions& options, int conflicts) override;
   Result<Transaction> try_begin(const TransactionOptions& options, int conflicts) override;
@@ -102,8 +110,6 @@ Result<rpc::Delegate*> ConnectedDatabase::receiver_of(const Call& call) {
     ASHLAR_TRY(part->counterpart.check_process());
     return (*part->counterpart).get();
   }
-  // An engine recognises its own snapshots.
-  if (own.endpoint->local() != nullptr) return own.endpoint.get();
   return Status::invalid_argument("the snapshot is not one of " + path_);
 }
 

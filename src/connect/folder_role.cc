@@ -14,7 +14,8 @@ FolderRole role_of_folder(const std::string& folder) {
     if (has(join_path(node, kNodeLogFolderName)) && has(join_path(node, "NODE")))
       return FolderRole::kNode;
   }
-  if (!has(kLockFileName)) return FolderRole::kNone;  // `rm *` leaves hidden files
+  // `rm *` leaves hidden files.
+  if (!has(kLockFileName) && !has(kCurrentFileName)) return FolderRole::kNone;
   if (has(kReplicaFileName)) return FolderRole::kReplica;
   return has(kPrimaryFileName) ? FolderRole::kPrimary : FolderRole::kNone;
 }

@@ -29,11 +29,12 @@ Status check_holds(const Rendezvous& place, client::Connection& server) {
 
 Result<remote::Settings> server_settings(client::Url url, const ConnectOptions& options) {
   if (url.user.empty()) url.user = options.user;
-  if (!url.password) url.password = options.password;
+  if (url.password.value_or("").empty() && options.password) url.password = options.password;
   const net::TlsSettings files{options.tls_certificate_file, options.tls_key_file,
                                options.tls_ca_file};
   ASHLAR_TRY_ASSIGN(auto tls, remote::load_tls(url, files));
-  return remote::Settings{.url = std::move(url), .tls = std::move(tls), .timeout = options.timeout};
+  const std::chrono::milliseconds timeout = url.options.timeout.value_or(options.timeout);
+  return remote::Settings{.url = std::move(url), .tls = std::move(tls), .timeout = timeout};
 }
 
 std::optional<client::Url> read_url_file(const std::string& folder) {
@@ -49,8 +50,9 @@ Result<std::shared_ptr<remote::Endpoint>> reach_server_socket(
     const std::shared_ptr<Rendezvous>& place, std::chrono::milliseconds timeout) {
   remote::Settings settings{.url = {.socket_path = place->short_path(kServerSocketName)},
                             .timeout = timeout};
-  // Only the folder's server listens there, but the path needs `place` to stay open.
-  settings.check_server = [place](client::Connection& /*server*/) { return Status(); };
+  settings.check_server = [place](client::Connection& /*server*/) {
+    return place->is_in_place() ? Status() : remote::unreachable(place->folder() + " was replaced");
+  };
   auto server = std::make_shared<remote::Server>(std::move(settings));
   ASHLAR_TRY(server->reach());
   return {std::move(server)};

@@ -1,10 +1,13 @@
 #include "connect/guest.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "api/back_off.h"
 #include "base/best_effort.h"
 #include "base/coding.h"
+#include "connect/saved_rows.h"
 #include "remote/handles.h"
 
 namespace ashlar::sharing {
@@ -27,7 +30,11 @@ class GuestCursor final : public DocumentCursor {
  public:
   GuestCursor(std::shared_ptr<HolderLink> link, Progress progress, StatusCode code_of_loss)
       : link_(std::move(link)), progress_(std::move(progress)), code_of_loss_(code_of_loss) {}
-  ~GuestCursor() override { link_->release(page_.cursor); }
+  ~GuestCursor() override {
+    if (page_.cursor == 0 || saved_ != nullptr) return;
+    link_->release(page_.cursor);
+    best_effort([this] { ::unlink(link_->path_of_saved_rows(page_.cursor).c_str()); });
+  }
 
   static rpc::Scan open(std::shared_ptr<HolderLink> link, uint64_t source, const Call& call,
                         StatusCode code_of_loss, bool is_cautious = false) {
@@ -41,7 +48,7 @@ class GuestCursor final : public DocumentCursor {
   void next() override {
     valid_ = false;
     if (status_.ok() && rows_.left() == 0 && page_.cursor != 0) {
-      status_ = or_lost(code_of_loss_, fetch(page_.cursor, {.method = Method::kNextPage}));
+      status_ = or_lost(code_of_loss_, turn_page());
     }
     if (!status_.ok()) return;
     if (rows_.left() == 0) {
@@ -59,6 +66,20 @@ class GuestCursor final : public DocumentCursor {
   std::string resume_token() const override { return std::string(token_); }
 
  private:
+  Status turn_page() {
+    if (saved_ == nullptr) {
+      Status fetched = fetch(page_.cursor, {.method = Method::kNextPage});
+      if (!remote::is_unreachable(fetched)) return fetched;
+      const std::string path = link_->path_of_saved_rows(page_.cursor);
+      saved_ = SavedRows::open(path, OpenMode::kRead);
+      if (saved_ == nullptr) return fetched;
+      ::unlink(path.c_str());
+    }
+    ASHLAR_TRY_ASSIGN(page_, saved_->read(rows_shown_));
+    rows_ = ByteReader(page_.rows);
+    return {};
+  }
+
   Status fetch(uint64_t object, Call call) {
     const uint64_t rows = is_cautious_ ? remote::cautious_page_rows(rows_shown_)
                                        : std::max(kFirstPageRows, rows_shown_);
@@ -74,6 +95,7 @@ class GuestCursor final : public DocumentCursor {
   const StatusCode code_of_loss_;
   bool is_cautious_ = false;
   uint64_t rows_shown_ = 0;
+  std::unique_ptr<SavedRows> saved_;
   rpc::Page page_;
   ByteReader rows_{std::string_view()};
   std::string_view token_;

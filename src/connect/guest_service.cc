@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -9,7 +10,11 @@
 #include <utility>
 
 #include "base/best_effort.h"
-#include "connect/mark_watch.h"
+#include "connect/folder_watch.h"
+#include "connect/saved_rows.h"
+#include "env/posix/posix_env.h"
+#include "env/posix/posix_lock.h"
+#include "version/file_names.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -18,6 +23,23 @@ constexpr std::chrono::milliseconds kHeartbeatInterval{50};
 // A guest is asked at a call's first progress report, and then at most this often.
 constexpr std::chrono::milliseconds kProgressInterval{5};
 constexpr std::chrono::milliseconds kDrainTime{400};
+// For saving cursors while all guests are served, and for those that were opened meanwhile.
+constexpr std::chrono::seconds kFirstSavingTime{30};
+constexpr std::chrono::seconds kLastSavingTime{3};
+constexpr std::chrono::milliseconds kIdleTime{2000};
+// A file must be missing for so long, or its replacement would get in the way of `rm -r`.
+constexpr std::chrono::milliseconds kMendingDelay{100};
+
+// Each connection takes a thread and a descriptor of the application.
+rlim_t connection_limit() {
+  rlimit descriptors{};
+  ::getrlimit(RLIMIT_NOFILE, &descriptors);
+  return std::min<rlim_t>(descriptors.rlim_cur / 8, 128);
+}
+
+bool continues_cursor(const Call& call) {
+  return call.method == Method::kNextPage || call.method == Method::kRelease;
+}
 
 }  // namespace
 
@@ -44,9 +66,11 @@ class GuestService::Connection {
   // Returns whether the guest lets the call go on.
   bool report_progress(uint64_t done, uint64_t total) {
     if (std::chrono::steady_clock::now() < next_report) return true;
+    asked_at = std::chrono::steady_clock::now();
     const bool goes_on =
         send({.kind = Reply::Kind::kProgress, .done = done, .total = total}).ok() &&
         !channel.receive().value_or("").empty();
+    asked_at = std::chrono::steady_clock::time_point::max();
     set_working(true);
     next_report = std::chrono::steady_clock::now() + kProgressInterval;
     return goes_on;
@@ -54,7 +78,15 @@ class GuestService::Connection {
 
   Channel channel;
   std::shared_ptr<Session> session;
+  // The service's mutex guards these four.
+  uint64_t session_id = 0;
+  std::chrono::steady_clock::time_point idle_since = std::chrono::steady_clock::time_point::max();
+  bool is_closing = false;
+  bool is_refused = false;  // its session ends, so a last request must open nothing
   std::chrono::steady_clock::time_point next_report;
+  // Of the progress report that the guest has not answered yet.
+  std::atomic<std::chrono::steady_clock::time_point> asked_at{
+      std::chrono::steady_clock::time_point::max()};
   std::atomic<bool> has_ended{false};
   std::thread thread;
 
@@ -63,17 +95,21 @@ class GuestService::Connection {
   bool is_working_ ASHLAR_GUARDED_BY(mutex_) = false;
 };
 
-GuestService::GuestService(Database& database, ReceiptStore& receipts, PrivateDescriptor listener)
+GuestService::GuestService(Database& database, ReceiptStore& receipts,
+                           std::shared_ptr<Rendezvous> place, PrivateDescriptor listener)
     : database_(database),
       receipts_(receipts),
-      listener_(std::move(listener)),
+      place_(std::move(place)),
+      listener_(std::make_unique<PrivateDescriptor>(std::move(listener))),
       stop_event_([] { return ::eventfd(0, EFD_CLOEXEC); }) {}
 
 Result<std::unique_ptr<GuestService>> GuestService::start(Database& database,
                                                           ReceiptStore& receipts,
-                                                          const Rendezvous& place) {
-  ASHLAR_TRY_ASSIGN(PrivateDescriptor listener, place.listen());
-  std::unique_ptr<GuestService> service(new GuestService(database, receipts, std::move(listener)));
+                                                          std::shared_ptr<Rendezvous> place) {
+  SavedRows::remove_orphans(*place);
+  ASHLAR_TRY_ASSIGN(PrivateDescriptor listener, place->listen());
+  std::unique_ptr<GuestService> service(
+      new GuestService(database, receipts, std::move(place), std::move(listener)));
   if (service->stop_event_.is_open()) {
     service->acceptor_ = try_start_thread([self = service.get()] { self->accept_until_stopped(); });
   }
@@ -82,10 +118,40 @@ Result<std::unique_ptr<GuestService>> GuestService::start(Database& database,
 }
 
 GuestService::~GuestService() {
-  if (!acceptor_.joinable()) return;
-  end_connections();
-  ::eventfd_write(stop_event_.get(), 1);
-  acceptor_.join();
+  if (acceptor_.joinable()) {
+    end_connections();
+    ::eventfd_write(stop_event_.get(), 1);
+    acceptor_.join();
+  }
+  best_effort([this] {
+    if (state_of_lock_in(place_->folder()) != LockState::kLost)
+      place_->remove_socket();  // [SHARE-1]
+  });
+}
+
+// The cursors take turns, so that a huge one costs the others nothing.
+void GuestService::save_cursors(std::chrono::seconds time) {
+  const Progress goes_on = [end = std::chrono::steady_clock::now() + time](uint64_t, uint64_t) {
+    return std::chrono::steady_clock::now() < end;
+  };
+  UniqueLock lock(mutex_);
+  const auto sessions = sessions_;
+  lock.unlock();
+  if (sessions.empty()) return;
+  // Guests keep opening cursors, and those are left to the next call.
+  std::map<uint64_t, uint64_t> known;
+  for (const auto& [id, weak] : sessions) {
+    if (const std::shared_ptr<Session> session = weak.lock()) known[id] = session->last_object();
+  }
+  const uint64_t room = real_env()->free_bytes(place_->folder()) / 4;
+  for (uint64_t bytes = 0, before = 1; bytes != before && bytes < room && goes_on(0, 0);) {
+    before = bytes;
+    for (const auto& [id, weak] : sessions) {
+      const std::shared_ptr<Session> session = weak.lock();
+      if (session != nullptr && place_->is_set_by_another(Rendezvous::guest_mark(id)))
+        bytes += session->save_pages(*place_, id, goes_on, known[id]);
+    }
+  }
 }
 
 bool GuestService::is_drained() const {
@@ -96,12 +162,20 @@ bool GuestService::is_drained() const {
 }
 
 void GuestService::end_connections() {
+  is_ending_ = true;
+  best_effort([this] { save_cursors(kFirstSavingTime); });
   UniqueLock lock(mutex_);
   const auto have_ended = [this]() ASHLAR_REQUIRES(mutex_) { return running_threads_ == 0; };
   phase_ = Phase::kDraining;
   changed_.wait_for(lock.native(), kDrainTime,
                     [this]() ASHLAR_REQUIRES(mutex_) { return is_drained(); });
-  phase_ = Phase::kStopping;  // [SHARE-3]
+  phase_ = Phase::kSaving;  // [SHARE-3]
+  changed_.wait(lock.native(),
+                [this]() ASHLAR_REQUIRES(mutex_) { return running_calls_ == running_page_calls_; });
+  lock.unlock();
+  best_effort([this] { save_cursors(kLastSavingTime); });
+  lock.lock();
+  phase_ = Phase::kStopping;
   for (const Connection& connection : connections_) connection.channel.stop_receiving();
   changed_.wait(lock.native(), [this]() ASHLAR_REQUIRES(mutex_) { return running_calls_ == 0; });
   // A guest that does not read its reply must not keep the folder locked.
@@ -112,20 +186,33 @@ void GuestService::end_connections() {
 
 void GuestService::accept_until_stopped() {
   for (bool can_accept = true;;) {
-    pollfd watched[] = {{stop_event_.get(), POLLIN, 0}, {listener_.get(), POLLIN, 0}};
-    const bool has_timer = tend_connections() || !can_accept;
-    ::poll(watched, can_accept ? 2 : 1,
-           has_timer ? static_cast<int>(kHeartbeatInterval.count()) : -1);
+    best_effort([this] { mend_files(); });
+    pollfd watched[] = {{stop_event_.get(), POLLIN, 0}, {listener_->get(), POLLIN, 0}};
+    const auto interval = tend_connections() ? kHeartbeatInterval : kMendingDelay;
+    ::poll(watched, can_accept ? 2 : 1, static_cast<int>(interval.count()));
     if (watched[0].revents != 0) return;
     can_accept = watched[1].revents == 0;
     if (!can_accept) best_effort([&] { can_accept = accept_one(); });
   }
 }
 
+void GuestService::mend_files() {
+  const auto now = std::chrono::steady_clock::now();
+  const bool has_socket = place_->has(kSocketName);
+  const bool is_whole = has_socket && place_->has(kLockFileName);
+  missing_since_ =
+      is_whole ? std::chrono::steady_clock::time_point::max() : std::min(missing_since_, now);
+  if (now - kMendingDelay < missing_since_ || !place_->has(kCurrentFileName)) return;
+  restore_lock_in(place_->folder());
+  if (has_socket || state_of_lock_in(place_->folder()) != LockState::kIntact) return;  // [SHARE-1]
+  if (auto listener = place_->listen(); listener.ok())
+    listener_ = std::make_unique<PrivateDescriptor>(*std::move(listener));
+}
+
 // False if descriptors or threads have run out.
 bool GuestService::accept_one() {
   PrivateDescriptor socket(
-      [this] { return ::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC); });
+      [this] { return ::accept4(listener_->get(), nullptr, nullptr, SOCK_CLOEXEC); });
   if (!socket.is_open()) return errno == EAGAIN;
   const Locked lock(mutex_);
   if (phase_ == Phase::kStopping) return true;
@@ -144,8 +231,47 @@ bool GuestService::tend_connections() {
   const Locked lock(mutex_);
   connections_.remove_if([](const Connection& connection) { return connection.has_ended.load(); });
   std::erase_if(sessions_, [](const auto& entry) { return entry.second.expired(); });
-  for (Connection& connection : connections_) connection.send_heartbeat();
+  const auto overdue = std::chrono::steady_clock::now() - kIdleTime;
+  for (Connection& connection : connections_) {
+    connection.send_heartbeat();
+    // A guest that is stopped in a query must not keep the folder locked.
+    if (is_ending_ && connection.asked_at.load() < overdue) connection.channel.shut_down();
+  }
+  best_effort([this]() ASHLAR_UNCHECKED_LOCKING { close_idle_connections(); });
   return !connections_.empty();
+}
+
+// A guest keeps one connection, and with it its session. A guest of 0.3.0 takes a closed one for
+// the holder's end, so it loses all or none, and only while it has nothing open.
+void GuestService::close_idle_connections() {
+  const auto is_idle = [limit = std::chrono::steady_clock::now() - kIdleTime](
+                           const Connection* each) { return each->idle_since < limit; };
+  std::map<uint64_t, std::vector<Connection*>> by_session;
+  for (Connection& each : connections_) {
+    if (each.session_id != 0 && !each.is_closing) by_session[each.session_id].push_back(&each);
+  }
+  for (auto& [id, own] : by_session) {
+    if (own.size() == 1 || std::ranges::none_of(own, is_idle)) continue;
+    const bool is_older = !place_->is_set_by_another(Rendezvous::guest_mark(id));
+    if (!is_older) {
+      own.erase(std::ranges::max_element(own, {}, &Connection::idle_since));
+    } else if (!std::ranges::all_of(own, is_idle) || own.front()->session->has_objects()) {
+      continue;
+    }
+    for (Connection* const each : own) {
+      if (!is_idle(each)) continue;
+      each->is_closing = true;
+      each->is_refused = is_older;
+      each->channel.stop_receiving();
+    }
+  }
+}
+
+bool GuestService::has_room(const Call& call) {
+  if (call.method != Method::kPing || call.number == 0) return true;
+  const rlim_t limit = connection_limit() * (call.number == kNeedsChannel ? 2 : 1);
+  const Locked lock(mutex_);
+  return std::cmp_less_equal(running_threads_, limit);
 }
 
 void GuestService::serve(Connection& connection) {
@@ -156,6 +282,10 @@ void GuestService::serve(Connection& connection) {
       connection.channel.trim();
     }
   });
+  {
+    const Locked lock(mutex_);
+    connection.is_closing = true;
+  }
   connection.session.reset();
   connection.channel.shut_down();
   const Locked lock(mutex_);
@@ -169,17 +299,21 @@ Status GuestService::serve_request(Connection& connection, std::string_view mess
   if (Status decoded = decode(message, &request); !decoded.ok()) {
     return connection.send({.status = std::move(decoded)});
   }
+  if (!has_room(request.call))
+    return connection.send({.status = Status::busy("too many connections")});
   // The guest's answers to progress reports will overwrite the channel's buffer.
   const std::string copy(request.wants_progress ? message : std::string_view());
   if (request.wants_progress) ASHLAR_TRY(decode(copy, &request));
   const bool has_reply = request.call.method != Method::kRelease;
   connection.set_working(has_reply);
   Reply reply{.kind = Reply::Kind::kRefusal};
-  if (admit(connection, request.session)) {
+  if (admit(connection, request)) {
     const bool had_memory = best_effort([&] { reply = run(connection, request); });
     {
       const Locked lock(mutex_);
       --running_calls_;
+      if (continues_cursor(request.call)) --running_page_calls_;
+      connection.idle_since = std::chrono::steady_clock::now();
       changed_.notify_all();
     }
     if (!had_memory)
@@ -188,16 +322,22 @@ Status GuestService::serve_request(Connection& connection, std::string_view mess
   return has_reply ? connection.send(reply) : Status();
 }
 
-bool GuestService::admit(Connection& connection, uint64_t session) {
+bool GuestService::admit(Connection& connection, const Request& request) {
+  const uint64_t session = request.session;
   const Locked lock(mutex_);
   if (connection.session == nullptr) connection.session = sessions_[session].lock();
   if (connection.session == nullptr) {
     sessions_[session] = connection.session = std::make_shared<Session>(database_, receipts_);
   }
+  connection.session_id = session;
   const bool is_admitted = phase_ == Phase::kServing ||
-                           (phase_ == Phase::kDraining && connection.session->has_objects());
-  if (is_admitted) ++running_calls_;
-  return is_admitted;
+                           (phase_ == Phase::kDraining && connection.session->has_objects()) ||
+                           (phase_ != Phase::kStopping && continues_cursor(request.call));
+  if (!is_admitted || connection.is_refused) return false;
+  ++running_calls_;
+  if (continues_cursor(request.call)) ++running_page_calls_;
+  connection.idle_since = std::chrono::steady_clock::time_point::max();
+  return true;
 }
 
 Reply GuestService::run(Connection& connection, const Request& request) {
@@ -209,7 +349,7 @@ Reply GuestService::run(Connection& connection, const Request& request) {
   bool was_stopped = false;
   const auto progress = [&](uint64_t done, uint64_t total) {
     const bool goes_on = !request.wants_progress || connection.report_progress(done, total);
-    was_stopped = phase_ == Phase::kStopping;
+    was_stopped = phase_ >= (continues_cursor(request.call) ? Phase::kStopping : Phase::kSaving);
     return goes_on && !was_stopped;
   };
   Reply reply = connection.session->serve(request, std::cref(progress));

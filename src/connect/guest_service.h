@@ -17,39 +17,53 @@ namespace ashlar::sharing {
 // call from a stopped process. Each connection has a thread of its own. None of them runs the
 // application's code, except for its logger and listener.
 //
+// The first thread also closes idle connections, and replaces a removed socket or lock file.
+//
 // Ownership: the database and the receipts must outlive it.
 // Threads:   one constructs and destroys it.
 class GuestService {
  public:
   static Result<std::unique_ptr<GuestService>> start(Database& database, ReceiptStore& receipts,
-                                                     const Rendezvous& place);
-  // Waits briefly for open transactions and ranges, and then for the running calls.
+                                                     std::shared_ptr<Rendezvous> place);
+  // Saves the rest of guests' ranges, and waits briefly for open transactions, and then for the
+  // running calls.
   ~GuestService();
 
  private:
   enum class Phase : unsigned char {
     kServing,
     kDraining,  // only guests that have open objects are served
+    kSaving,    // only open cursors are served
     kStopping,
   };
   class Connection;
 
-  GuestService(Database& database, ReceiptStore& receipts, PrivateDescriptor listener);
+  GuestService(Database& database, ReceiptStore& receipts, std::shared_ptr<Rendezvous> place,
+               PrivateDescriptor listener);
 
   void accept_until_stopped();
   bool accept_one();
   bool tend_connections();
+  void close_idle_connections() ASHLAR_REQUIRES(mutex_);
+  void mend_files();
+  bool has_room(const Call& call);
+  void save_cursors(std::chrono::seconds time);
   void serve(Connection& connection);
   Status serve_request(Connection& connection, std::string_view message);
   Reply run(Connection& connection, const Request& request);
-  bool admit(Connection& connection, uint64_t session);
+  bool admit(Connection& connection, const Request& request);
   bool is_drained() const ASHLAR_REQUIRES(mutex_);
   void end_connections();
 
   Database& database_;
   ReceiptStore& receipts_;
-  const PrivateDescriptor listener_;
+  const std::shared_ptr<Rendezvous> place_;
+  // These two belong to the accepting thread.
+  std::unique_ptr<PrivateDescriptor> listener_;
+  std::chrono::steady_clock::time_point missing_since_ =
+      std::chrono::steady_clock::time_point::max();
   const PrivateDescriptor stop_event_;
+  std::atomic<bool> is_ending_{false};
   std::atomic<Phase> phase_{Phase::kServing};  // changed under the mutex
 
   Mutex mutex_;
@@ -57,6 +71,7 @@ class GuestService {
   std::list<Connection> connections_ ASHLAR_GUARDED_BY(mutex_);
   std::map<uint64_t, std::weak_ptr<Session>> sessions_ ASHLAR_GUARDED_BY(mutex_);
   int running_calls_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  int running_page_calls_ ASHLAR_GUARDED_BY(mutex_) = 0;  // a part of those
   int running_threads_ ASHLAR_GUARDED_BY(mutex_) = 0;
   std::thread acceptor_;
 };

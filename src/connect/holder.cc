@@ -10,11 +10,9 @@ namespace ashlar::sharing {
 Result<std::shared_ptr<Holder>> Holder::start(std::shared_ptr<Rendezvous> place,
                                               const Options& options) {
   place->set(Rendezvous::Mark::kServing, true);
+  place->set(Rendezvous::archive_mark(options.log_archive), true);
   auto database = DatabaseInternals::open(place->folder(), options);
-  if (!database.ok()) {
-    place->set(Rendezvous::Mark::kServing, false);
-    return std::move(database).status();
-  }
+  ASHLAR_TRY(database.status());
   auto holder = std::make_shared<Holder>(std::move(place), *std::move(database));
   // A full disk, or a file system without sockets, still allows one process.
   if (const Status serving = holder->serve(); !serving.ok()) {
@@ -27,17 +25,12 @@ Result<std::shared_ptr<Holder>> Holder::start(std::shared_ptr<Rendezvous> place,
 }
 
 Status Holder::serve() {
-  ASHLAR_TRY_ASSIGN(service_, GuestService::start(*database_, receipts_, *place_));
+  ASHLAR_TRY_ASSIGN(service_, GuestService::start(*database_, receipts_, place_));
   return {};
 }
 
-void Holder::stop_serving() {
-  service_.reset();
-  if (database_ != nullptr) place_->remove_socket();  // [SHARE-1]
-}
-
 Status Holder::close() {
-  stop_serving();
+  service_.reset();
   return Database::close(std::move(database_));
 }
 

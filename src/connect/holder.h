@@ -11,32 +11,27 @@ namespace ashlar::sharing {
 // The holder's own calls go straight to the engine, and need no receipts.
 //
 // Threads: any, except for close().
-class Holder final : public Endpoint {
+class Holder final : public rpc::Delegate {
  public:
-  // Opens the database and begins to serve it. Errors are those of Database::open().
+  // Opens the database and begins to serve it. Errors are those of Database::open(). The marks
+  // that it sets end with `place`.
   static Result<std::shared_ptr<Holder>> start(std::shared_ptr<Rendezvous> place,
                                                const Options& options);
   Holder(std::shared_ptr<Rendezvous> place, std::unique_ptr<Database> database)
       : place_(std::move(place)),
         database_(std::move(database)),
         receipts_(*database_, role_of_folder(place_->folder())) {}
-  ~Holder() override { stop_serving(); }
 
   Result<Answer> run(const Call& call) override {
     return execute_on_holder(*database_, receipts_, call);
   }
   rpc::Scan scan(const Call& call) override { return open_cursor(*database_, call); }
-  Result<Transaction> begin(const TransactionOptions& options, int conflicts) override {
-    return database_->begin_after(conflicts, options);
-  }
-  Result<Snapshot> snapshot() override { return database_->snapshot(); }
-  Database* local() override { return database_.get(); }
-  Status close() override;
+  Database* database() const { return database_.get(); }
+  Status close();
   bool is_serving() const { return service_ != nullptr; }
 
  private:
   Status serve();
-  void stop_serving();
 
   const std::shared_ptr<Rendezvous> place_;
   std::unique_ptr<Database> database_;

@@ -1,14 +1,19 @@
 #include "connect/holder_link.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/best_effort.h"
+#include "base/wait_limit.h"
+#include "connect/saved_rows.h"
 
 namespace ashlar::sharing {
 namespace {
 
 // Each one keeps a thread in the holder.
 constexpr std::size_t kMaximumIdleChannels = 32;
+// After a refusal, and before a guest whose calls do not end insists.
+constexpr std::chrono::milliseconds kRedialPause{100};
 
 Result<Reply> await_reply(Channel& channel, const Progress& progress) {
   while (true) {
@@ -21,12 +26,6 @@ Result<Reply> await_reply(Channel& channel, const Progress& progress) {
     channel.compose()->append(goes_on ? "y" : "");
     ASHLAR_TRY(channel.send());
   }
-}
-
-Status ping(Channel& channel, uint64_t session) {
-  encode(Request{.session = session}, channel.compose());
-  ASHLAR_TRY(channel.send());
-  return await_reply(channel, {}).status();
 }
 
 bool may_commit(uint64_t object, const Call& call) {
@@ -42,28 +41,119 @@ Status HolderLink::naming_holder(const Status& failure) const {
                               ": " + std::string(failure.message())};
 }
 
-Result<std::unique_ptr<Channel>> HolderLink::send(const Request& request) {
-  std::unique_ptr<Channel> channel;
-  if (const Locked lock(mutex_); !idle_.empty()) {
-    channel = std::move(idle_.back());
-    idle_.pop_back();
-  }
-  if (channel == nullptr) {
-    ASHLAR_TRY_ASSIGN(channel, place_->dial(timeout_));
-    // A holder that closes drops the connections that it has not accepted, without an answer.
-    const bool needs_ping = may_commit(request.object, request.call);
-    if (const Status served = needs_ping ? ping(*channel, session_) : Status(); !served.ok())
-      return naming_holder(served);
-  }
-  encode(request, channel->compose());
-  if (const Status sent = channel->send(); !sent.ok()) return naming_holder(sent);
+HolderLink::HolderLink(std::shared_ptr<Rendezvous> place, std::chrono::milliseconds timeout)
+    : place_(std::move(place)), timeout_(timeout) {
+  idle_.reserve(kMaximumIdleChannels);
+  place_->set(Rendezvous::guest_mark(session_), true);
+}
+
+HolderLink::~HolderLink() {
+  place_->set(Rendezvous::guest_mark(session_), false);
+}
+
+std::string HolderLink::path_of_saved_rows(uint64_t cursor) const {
+  return SavedRows::path_of(*place_, session_, cursor);
+}
+
+void HolderLink::EndUse::operator()(Channel* channel) const {
+  const std::unique_ptr<Channel> closed(channel);
+  const Locked lock(link->mutex_);
+  --link->in_use_;
+  link->changed_.notify_one();
+}
+
+HolderLink::Lease HolderLink::take_idle() {
+  const Locked lock(mutex_);
+  if (idle_.empty()) return {nullptr, {this}};
+  ++in_use_;
+  Lease channel(idle_.back().release(), {this});
+  idle_.pop_back();
   return channel;
 }
 
-void HolderLink::give_back(std::unique_ptr<Channel> channel) {
+// Null if the call must wait for one of the others. The caller has set is_dialing_.
+Result<HolderLink::Lease> HolderLink::add_channel(int64_t urgency) {
+  const auto end = [](HolderLink* link) {
+    const Locked lock(link->mutex_);
+    link->is_dialing_ = false;
+    link->changed_.notify_one();
+  };
+  const std::unique_ptr<HolderLink, decltype(end)> dialing(this);
+  Result<std::unique_ptr<Channel>> channel = place_->dial(timeout_);
+  // A holder that closes drops the connections that it has not accepted, without an answer.
+  const auto greet = [&]() -> Result<Reply> {
+    ASHLAR_TRY(channel.status());
+    encode(Request{.session = session_, .call = {.number = urgency}}, (*channel)->compose());
+    ASHLAR_TRY((*channel)->send());
+    return await_reply(**channel, {});
+  };
+  const Result<Reply> reply = greet();
+  if (channel.ok() && !reply.ok()) return naming_holder(reply.status());
+  const Locked lock(mutex_);
+  if (reply.ok() && !reply->status.is(StatusCode::kBusy)) {
+    ++in_use_;
+    has_connected_ = true;
+    return Lease(channel->release(), {this});
+  }
+  // The socket's file may be missing, or this process may have no descriptor left.
+  if (in_use_ == 0 && idle_.empty()) ASHLAR_TRY(channel.status());
+  refused_at_ = std::chrono::steady_clock::now();
+  return Lease(nullptr, {this});
+}
+
+Result<HolderLink::Lease> HolderLink::take() {
+  if (Lease channel = take_idle()) return channel;
+  for (auto since = std::chrono::steady_clock::now();;) {
+    UniqueLock lock(mutex_);
+    const auto now = std::chrono::steady_clock::now();
+    if (returned_at_ > since) WaitLimit::renew();
+    since = std::max(since, returned_at_);
+    const bool dials =
+        idle_.empty() && !is_dialing_ && (in_use_ == 0 || now - refused_at_ >= kRedialPause);
+    const bool is_first = in_use_ == 0;
+    // The session has ended with its last channel, and the next holder needs an election.
+    if (dials && is_first && has_connected_) {
+      changed_.notify_all();
+      return remote::unreachable("the connection to the folder's holder has ended");
+    }
+    if (dials) {
+      is_dialing_ = true;
+    } else if (idle_.empty()) {
+      changed_.wait_for(lock.native(), kRedialPause);
+    }
+    lock.unlock();
+    const int64_t urgency = now - since >= kRedialPause ? kNeedsChannel : kWantsChannel;
+    Result<Lease> channel = dials ? add_channel(is_first ? 0 : urgency) : take_idle();
+    if (!channel.ok() || *channel != nullptr) return channel;
+    if (CallScope::is_interrupted()) return Status::aborted("the wait was interrupted");
+    const bool is_late =
+        std::chrono::steady_clock::now() - since >= timeout_ || WaitLimit::left().count() <= 0;
+    if (timeout_.count() > 0 && is_late) {
+      return naming_holder(Status::busy("this call was not sent: no answer for " +
+                                        std::to_string(timeout_.count()) + " ms"));
+    }
+  }
+}
+
+// The holder closes idle channels, so a failure to send does not mean that it has ended.
+Result<HolderLink::Lease> HolderLink::send(const Request& request) {
+  for (std::size_t tried = 0;; ++tried) {
+    ASHLAR_TRY_ASSIGN(Lease channel, take());
+    encode(request, channel->compose());
+    const Status sent = channel->send();
+    if (sent.ok()) return channel;
+    if (!remote::is_unreachable(sent) || tried > kMaximumIdleChannels) return naming_holder(sent);
+  }
+}
+
+void HolderLink::give_back(Lease channel) {
   channel->trim();
   const Locked lock(mutex_);
-  if (idle_.size() < kMaximumIdleChannels) idle_.push_back(std::move(channel));
+  if (idle_.size() == kMaximumIdleChannels) idle_.erase(idle_.begin());
+  idle_.emplace_back(channel.release());
+  --in_use_;
+  returned_at_ = std::chrono::steady_clock::now();
+  changed_.notify_one();
 }
 
 Result<Reply> HolderLink::exchange(uint64_t object, const Call& call, const Progress& progress) {
@@ -88,8 +178,16 @@ Result<Answer> HolderLink::run(uint64_t object, const Call& call) {
 void HolderLink::release(uint64_t object) noexcept {
   if (object == 0) return;
   best_effort([&] {
-    auto channel = send({session_, object, false, {.method = Method::kRelease}});
-    if (channel.ok()) give_back(*std::move(channel));
+    const auto send_on = [&](Channel& channel) {
+      encode(Request{session_, object, false, {.method = Method::kRelease}}, channel.compose());
+      return channel.send().ok();
+    };
+    while (Lease channel = take_idle()) {
+      if (!send_on(*channel)) continue;
+      give_back(std::move(channel));
+      return;
+    }
+    if (const auto own = place_->dial(timeout_); own.ok()) send_on(**own);
   });
 }
 

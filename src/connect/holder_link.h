@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <condition_variable>
 #include <memory>
 #include <vector>
 
@@ -12,13 +13,15 @@
 
 namespace ashlar::sharing {
 
+// It adds one connection at a time. If the holder has too many, calls wait for this guest's others.
+//
 // Ownership: shared by a Guest and its transactions, snapshots and cursors. The holder drops those
 //            objects when the last connection closes.
 // Threads:   any.
 class HolderLink {
  public:
-  HolderLink(std::shared_ptr<Rendezvous> place, std::chrono::milliseconds timeout)
-      : place_(std::move(place)), timeout_(timeout) {}
+  HolderLink(std::shared_ptr<Rendezvous> place, std::chrono::milliseconds timeout);
+  ~HolderLink();
 
   // Runs a call on an object, or with 0 on the database. The Reply has the call's own outcome, and
   // a failure is that of the connection:
@@ -30,17 +33,35 @@ class HolderLink {
   Result<Answer> run(uint64_t object, const Call& call);
   // Does not wait for the holder.
   void release(uint64_t object) noexcept;
+  // Where a closing holder leaves the rest of that cursor.
+  std::string path_of_saved_rows(uint64_t cursor) const;
 
  private:
-  Result<std::unique_ptr<Channel>> send(const Request& request);
-  void give_back(std::unique_ptr<Channel> channel);
+  // A channel that is in use. Its end makes room for another, unless give_back() has taken it.
+  struct EndUse {
+    void operator()(Channel* channel) const;
+    HolderLink* link;
+  };
+  using Lease = std::unique_ptr<Channel, EndUse>;
+
+  Lease take_idle();
+  Result<Lease> add_channel(int64_t urgency);
+  Result<Lease> take();
+  Result<Lease> send(const Request& request);
+  void give_back(Lease channel);
   Status naming_holder(const Status& failure) const;
 
   const std::shared_ptr<Rendezvous> place_;
   const std::chrono::milliseconds timeout_;
   const uint64_t session_ = random_id();
   Mutex mutex_;
+  std::condition_variable changed_;
   std::vector<std::unique_ptr<Channel>> idle_ ASHLAR_GUARDED_BY(mutex_);
+  int in_use_ ASHLAR_GUARDED_BY(mutex_) = 0;
+  bool has_connected_ ASHLAR_GUARDED_BY(mutex_) = false;
+  bool is_dialing_ ASHLAR_GUARDED_BY(mutex_) = false;
+  std::chrono::steady_clock::time_point refused_at_ ASHLAR_GUARDED_BY(mutex_);
+  std::chrono::steady_clock::time_point returned_at_ ASHLAR_GUARDED_BY(mutex_);
 };
 
 // The call's callback in one form; empty if it has none.

@@ -11,19 +11,16 @@ OnDemandService::OnDemandService(Database& database)
       place_(Rendezvous::open(database.path()).value_or(nullptr)) {
   if (place_ == nullptr || role_ == FolderRole::kReplica) return;
   place_->set(Rendezvous::Mark::kServing, true);
-  watch_.emplace(place_, Rendezvous::Mark::kConnected, [this] { serve(); });
-}
-
-OnDemandService::~OnDemandService() {
-  watch_.reset();
-  service_.reset();
-  if (is_wanted_) place_->remove_socket();  // [SHARE-1]
+  watch_.emplace([this] {
+    if (place_->is_set_by_another(Rendezvous::Mark::kConnected)) serve();
+    return is_wanted_.load();
+  });
 }
 
 void OnDemandService::serve() {
   is_wanted_ = true;
   const Locked lock(exclusion_);
-  auto service = GuestService::start(database_, receipts_, *place_);
+  auto service = GuestService::start(database_, receipts_, place_);
   place_->set(Rendezvous::Mark::kServing, service.ok());
   if (service.ok()) service_ = *std::move(service);
 }

@@ -5,8 +5,8 @@
 #include <mutex>
 #include <optional>
 
+#include "connect/folder_watch.h"
 #include "connect/guest_service.h"
-#include "connect/mark_watch.h"
 
 namespace ashlar::sharing {
 
@@ -17,7 +17,6 @@ namespace ashlar::sharing {
 class OnDemandService {
  public:
   explicit OnDemandService(Database& database);
-  ~OnDemandService();
 
   // If the result owns its mutex, no other process writes until it is released.
   std::unique_lock<std::mutex> try_exclude_guests();
@@ -32,7 +31,7 @@ class OnDemandService {
   Mutex exclusion_;
   std::atomic<bool> is_wanted_{false};
   std::unique_ptr<GuestService> service_;  // set by the watch's thread
-  std::optional<MarkWatch> watch_;
+  std::optional<FolderWatch> watch_;
 };
 
 }  // namespace ashlar::sharing

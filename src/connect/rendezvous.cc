@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <fstream>
 
+#include "base/hash.h"
 #include "env/env.h"
 #include "env/posix/posix_error.h"
 #include "remote/endpoint.h"
@@ -53,6 +54,30 @@ Result<std::shared_ptr<Rendezvous>> Rendezvous::open(const std::string& folder) 
                          : posix_error("open", folder, errno);
 }
 
+Rendezvous::Mark Rendezvous::guest_mark(uint64_t session) {
+  return Mark{static_cast<int64_t>(uint64_t{1} << 61U | session >> 4U)};
+}
+
+Rendezvous::Mark Rendezvous::archive_mark(std::string_view folder) {
+  return Mark{static_cast<int64_t>(uint64_t{1} << 60U | hash_key(folder) >> 4U)};
+}
+
+Rendezvous::Identity Rendezvous::identity() const {
+  struct stat own{};
+  ::fstat(descriptor_.get(), &own);
+  return {own.st_dev, own.st_ino};
+}
+
+bool Rendezvous::is_in_place() const {
+  struct stat named{};
+  return ::stat(folder_.c_str(), &named) == 0 && Identity(named.st_dev, named.st_ino) == identity();
+}
+
+bool Rendezvous::has(std::string_view name) const {
+  struct stat file{};
+  return ::fstatat(descriptor_.get(), std::string(name).c_str(), &file, 0) == 0;
+}
+
 void Rendezvous::set(Mark mark, bool is_set) const {
   struct flock lock = lock_of(mark, is_set ? F_RDLCK : F_UNLCK);
   ::fcntl(descriptor_.get(), F_OFD_SETLK, &lock);
@@ -83,8 +108,12 @@ bool Rendezvous::copy_permissions(const char* name) const {
   const auto give_to = [&](uid_t owner) {
     return ::fchownat(folder, name, owner, lock.st_gid, AT_SYMLINK_NOFOLLOW) == 0;
   };
-  // The group's rights must not go to another group.
-  const bool has_group = give_to(lock.st_uid) || give_to(static_cast<uid_t>(-1));
+  if (!give_to(lock.st_uid)) give_to(static_cast<uid_t>(-1));
+  // The group's rights must not go to another group. A call filter may refuse even a chown that
+  // changes nothing.
+  struct stat made{};
+  const bool has_group =
+      ::fstatat(folder, name, &made, AT_SYMLINK_NOFOLLOW) == 0 && made.st_gid == lock.st_gid;
   if (!copy_access_list(join_path(folder_, kLockFileName), join_path(folder_, name))) return false;
   const mode_t others = lock.st_mode & S_IRWXO;
   const mode_t group = has_group ? lock.st_mode & S_IRWXG : others << 3U;
@@ -129,6 +158,7 @@ Result<std::unique_ptr<Channel>> Rendezvous::dial(std::chrono::milliseconds time
     if (errno != EINTR)
       return remote::unreachable(posix_error("connect to", path, errno).message());
   }
+  if (!is_in_place()) return remote::unreachable(folder_ + " was replaced");
   return channel;
 }
 

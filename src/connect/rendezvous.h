@@ -2,8 +2,10 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "connect/channel.h"
 
@@ -25,18 +27,32 @@ inline constexpr char kServerSocketName[] = ".server";
 // Threads: any.
 class Rendezvous {
  public:
-  enum class Mark : unsigned char {
+  enum class Mark : int64_t {  // NOLINT(performance-enum-size): see guest_mark()
     kConnected,
-    kServing,  // also while the process tries to become the holder, recovers or closes
-    kServer,   // ashlar-server holds the folder, or waits for it
-    kStandIn,  // see StandIn
+    kServing,   // also while the process tries to become the holder, recovers or closes
+    kServer,    // ashlar-server holds the folder, or waits for it
+    kStandIn,   // the holder of a server's folder leaves for kServer; see Tenure
+    kYielding,  // the holder leaves at once for kWanted
+    kWanted,    // an application waits to take the folder from such a holder
+    kTakeover,  // a server that is no replica, and so may take an application's folder
+    kHost,      // the holder of such a folder leaves for kTakeover
   };
+  // Of a guest that is alive, and of this release or a later one.
+  static Mark guest_mark(uint64_t session);
+  // Of a holder with this Options::log_archive.
+  static Mark archive_mark(std::string_view folder);
+  // The folder's device and inode.
+  using Identity = std::pair<uint64_t, uint64_t>;
 
   static Result<std::shared_ptr<Rendezvous>> open(const std::string& folder);
   Rendezvous(std::string folder, PrivateDescriptor descriptor)
       : folder_(std::move(folder)), descriptor_(std::move(descriptor)) {}
 
   const std::string& folder() const { return folder_; }
+  Identity identity() const;
+  // Whether the path still leads to this folder.
+  bool is_in_place() const;
+  bool has(std::string_view name) const;
   void set(Mark mark, bool is_set) const;
   bool is_set_by_another(Mark mark) const;
 

@@ -1,10 +1,13 @@
 #include "connect/session.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "base/coding.h"
+#include "connect/saved_rows.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -24,6 +27,7 @@ struct Session::Source {
   Mutex mutex;
   std::optional<Transaction> transaction;
   std::optional<Snapshot> snapshot;
+  bool may_write = false;
 };
 
 // A source, or a cursor on it.
@@ -37,15 +41,45 @@ struct Session::Object {
     if (!is_cursor && transaction) transaction->rollback();
   }
 
-  // The cursor stays on the page's last row, so that a transaction has read no further.
   rpc::Page read_page(int64_t rows, const Progress& call_progress) {
     const Locked lock(mutex);
+    if (rows_sent == rows_read) {
+      rpc::Page page = advance(rows, call_progress);
+      rows_sent = rows_read;
+      return page;
+    }
+    Result<rpc::Page> page = saved != nullptr ? saved->read(rows_sent) : rpc::mismatched_call();
+    if (!page.ok()) return {.end = page.status()};
+    rows_sent += count_rows(*page);
+    return *std::move(page);
+  }
+
+  uint64_t save_page(const std::string& path, const Progress& goes_on) {
+    const Locked lock(mutex);
+    if (is_saved) return 0;
+    if (saved == nullptr) saved = SavedRows::open(saved_path = path, OpenMode::kCreate);
+    if (saved == nullptr) return 0;
+    const uint64_t rows_before = rows_read;
+    const uint64_t bytes_before = saved->appended_bytes();
+    is_saved = !saved->append(rows_before, advance(INT64_MAX, goes_on)).ok() || !cursor->valid();
+    return saved->appended_bytes() - bytes_before;
+  }
+
+  void discard_saved_rows() {
+    const Locked lock(mutex);
+    is_saved = true;
+    if (saved != nullptr) ::unlink(saved_path.c_str());
+  }
+
+  // The cursor stays on the page's last row, so that a transaction has read no further.
+  rpc::Page advance(int64_t rows, const Progress& call_progress) ASHLAR_REQUIRES(mutex) {
     const auto turn = source->lock();
     progress = &call_progress;
     rpc::Page page{.cursor = 1};
     for (; rows > 0 && cursor->valid() && page.rows.size() < kRowPageBytes; --rows) {
       if (std::exchange(has_started, true)) cursor->next();
       if (!cursor->valid()) break;
+      ++rows_read;
       append_prefixed(&page.rows, cursor->entry().key);
       append_prefixed(&page.rows, cursor->entry().value);
       append_prefixed(&page.rows, cursor->resume_token());
@@ -60,6 +94,12 @@ struct Session::Object {
   const Progress* progress = nullptr;  // of the call that moves the cursor
   Mutex mutex;
   bool has_started ASHLAR_GUARDED_BY(mutex) = false;
+  // The rows between these two are in `saved`.
+  uint64_t rows_sent ASHLAR_GUARDED_BY(mutex) = 0;
+  uint64_t rows_read ASHLAR_GUARDED_BY(mutex) = 0;
+  std::unique_ptr<SavedRows> saved ASHLAR_GUARDED_BY(mutex);
+  std::string saved_path ASHLAR_GUARDED_BY(mutex);
+  std::atomic<bool> is_saved{false};  // nothing more will be
 };
 
 uint64_t Session::add(std::shared_ptr<Object> object) {
@@ -76,13 +116,33 @@ std::shared_ptr<Session::Object> Session::find(uint64_t object) const {
 
 void Session::release(uint64_t object) {
   const std::shared_ptr<Object> destroyed_unlocked = find(object);
+  if (destroyed_unlocked != nullptr) destroyed_unlocked->discard_saved_rows();
   const Locked lock(mutex_);
   objects_.erase(object);
 }
 
 bool Session::has_objects() const {
   const Locked lock(mutex_);
-  return !objects_.empty();
+  return !std::ranges::all_of(objects_,
+                              [](const auto& each) { return each.second->is_saved.load(); });
+}
+
+uint64_t Session::last_object() const {
+  const Locked lock(mutex_);
+  return last_object_;
+}
+
+uint64_t Session::save_pages(const Rendezvous& place, uint64_t session, const Progress& goes_on,
+                             uint64_t last) {
+  UniqueLock lock(mutex_);
+  const auto objects = objects_;
+  lock.unlock();
+  uint64_t bytes = 0;
+  for (const auto& [number, object] : objects) {
+    if (number <= last && object->is_cursor && !object->source->may_write)
+      bytes += object->save_page(SavedRows::path_of(place, session, number), goes_on);
+  }
+  return bytes;
 }
 
 Result<Answer> Session::open(const Call& call) {
@@ -90,6 +150,7 @@ Result<Answer> Session::open(const Call& call) {
   rpc::Opened opened;
   if (call.method == Method::kBegin) {
     source->transaction = database_.begin_after(static_cast<int>(call.number), *call.transaction);
+    source->may_write = !call.transaction->read_only;
     opened.sequence = 1;  // tells the guest that kBegin has seen to the write turn
   } else {
     opened.sequence = source->snapshot.emplace(database_.snapshot()).sequence();

@@ -6,6 +6,7 @@
 
 #include "base/mutex.h"
 #include "connect/receipts.h"
+#include "connect/rendezvous.h"
 #include "connect/wire.h"
 
 namespace ashlar::sharing {
@@ -22,7 +23,13 @@ class Session {
   // `progress` is valid during the call.
   Reply serve(const Request& request, const Progress& progress);
   void release(uint64_t object);
+  // Not counting the cursors that are saved.
   bool has_objects() const;
+  // Saves one more page of each cursor up to `last` that could outlast this holder; see SavedRows.
+  // Returns the bytes written, and 0 when nothing is left.
+  uint64_t save_pages(const Rendezvous& place, uint64_t session, const Progress& goes_on,
+                      uint64_t last);
+  uint64_t last_object() const;
 
  private:
   struct Source;

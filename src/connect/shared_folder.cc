@@ -1,13 +1,18 @@
 #include "connect/shared_folder.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <thread>
 #include <utility>
 
+#include "api/usage_warning.h"
+#include "ashlar/path.h"
+#include "connect/connected_database.h"
 #include "connect/folder_server.h"
 #include "connect/guest.h"
-#include "connect/holder.h"
+#include "connect/own_route.h"
 #include "env/posix/posix_env.h"
+#include "version/file_names.h"
 
 namespace ashlar::sharing {
 namespace {
@@ -18,6 +23,8 @@ constexpr std::chrono::milliseconds kLongestElectionPause{16};
 // connect() waits at least so long for a process that has the lock and does not serve. That may be
 // one that is dying, or a CLI that is opening or closing the folder.
 constexpr std::chrono::milliseconds kExclusiveGrace{1000};
+// How long an application waits for a holder that yields, before it becomes its guest.
+constexpr std::chrono::milliseconds kHandoverTime{1500};
 // The holder may remove files while a guest copies them.
 constexpr int kMaximumCopyAttempts = 50;
 
@@ -47,7 +54,14 @@ Result<std::shared_ptr<Endpoint>> or_retry(const std::string& folder,
 
 bool expects_answer(const Rendezvous& place) {
   return place.is_set_by_another(Rendezvous::Mark::kServing) ||
+         place.is_set_by_another(Rendezvous::Mark::kWanted) ||
          place.is_set_by_another(Rendezvous::Mark::kServer);
+}
+
+Status refuse_replica(const std::string& folder) {
+  return locked_out(
+      folder +
+      " belongs to a replica that is not running; start its server, or use open with read_only");
 }
 
 Status refuse_node(const std::string& folder) {
@@ -56,118 +70,183 @@ Status refuse_node(const std::string& folder) {
                                   (url ? url->to_string() : "the cluster's URL"));
 }
 
+bool may_create(const Options& options) {
+  return options.create_if_missing && !options.read_only;
+}
+
+// The working directory and symbolic links may have changed by the time of a takeover.
+std::string resolved_path(const std::string& path) {
+  std::error_code error;
+  std::string absolute = real_env()->absolute_path(path);
+  const std::filesystem::path resolved = std::filesystem::weakly_canonical(absolute, error);
+  if (error) return absolute;
+  return resolved.has_filename() ? resolved : resolved.parent_path();
+}
+
 }  // namespace
 
-bool SharedFolder::may_create() const {
-  return options_.database.create_if_missing && !options_.database.read_only;
+Result<std::unique_ptr<Database>> connect_to_folder(std::string_view target, ConnectOptions options,
+                                                    bool yields) {
+  std::string& archive = options.database.log_archive;
+  ASHLAR_TRY(check_folder_path(archive).status());
+  if (!archive.empty()) archive = resolved_path(archive);
+  std::string path = real_env()->absolute_path(std::string(target));
+  if (may_create(options.database)) ASHLAR_TRY(create_folder(path));
+  ASHLAR_TRY_ASSIGN(const auto place, Rendezvous::open(resolved_path(path)));
+  const auto make = [folder = place->folder(), identity = place->identity(), options, yields] {
+    return std::make_shared<SharedFolder>(folder, identity, options, yields);
+  };
+  return connect_through(make, std::move(path), options.database);
+}
+
+std::chrono::milliseconds SharedFolder::timeout() const {
+  if (options_.timeout.count() == 0) return {};
+  return std::max(options_.timeout, options_.database.lock_wait);
 }
 
 bool SharedFolder::has_timed_out(Clock::time_point since) const {
-  return options_.timeout.count() != 0 &&
-         Clock::now() - since >= std::max(options_.timeout, options_.database.lock_wait);
+  return timeout().count() != 0 && Clock::now() - since >= timeout() && !is_opening_;
 }
 
-Result<SharedFolder::Route> SharedFolder::reach_holder(const std::shared_ptr<Rendezvous>& place) {
-  Route guest = std::make_shared<Guest>(std::make_shared<HolderLink>(place, options_.timeout),
-                                        slots_, options_.database.durability);
-  ASHLAR_TRY(guest->reach());
-  return guest;
+SharedFolder::Route SharedFolder::new_guest() {
+  return std::make_shared<Guest>(std::make_shared<HolderLink>(place_, options_.timeout), slots_,
+                                 options_.database.durability);
 }
 
-Result<SharedFolder::Route> SharedFolder::take_over(const std::shared_ptr<Rendezvous>& place,
-                                                    bool creates) {
+Result<SharedFolder::Route> SharedFolder::take_over(bool creates) {
+  // A holder of 0.3.0 has no other lock than that file.
+  if (!place_->has(kLockFileName) && place_->has(kCurrentFileName) && expects_answer(*place_))
+    return locked_out(folder_ + ": LOCK was removed while a process holds it");
   Options options = options_.database;
   options.create_if_missing = creates;
   options.read_only = false;
   options.lock_wait = {};
-  if (role_of_folder(folder_) == FolderRole::kNone) {
-    ASHLAR_TRY_ASSIGN(Route holder, Holder::start(place, options));
-    return holder;
-  }
-  ASHLAR_TRY_ASSIGN(stand_in_, StandIn::start(folder_, options));
-  return or_retry(folder_, reach_holder(place));
+  is_opening_ = true;
+  ASHLAR_TRY_ASSIGN(auto tenure, Tenure::start(folder_, options, yields_, *gate_));
+  closed_ = close();
+  tenure_ = std::move(tenure);
+  has_socket_ = tenure_->is_serving();
+  WaitLimit::renew();
+  return new_guest();
 }
 
 // Fails with is_locked_out() if another attempt may succeed.
-Result<SharedFolder::Route> SharedFolder::try_routes(const std::shared_ptr<Rendezvous>& place,
-                                                     bool creates) {
+Result<SharedFolder::Route> SharedFolder::try_routes(Clock::time_point since, bool creates) {
+  using enum Rendezvous::Mark;
   const FolderRole role = role_of_folder(folder_);
   if (role == FolderRole::kNode) return refuse_node(folder_);
-  Result<Route> guest = reach_holder(place);
-  if (!remote::is_unreachable(guest.status())) return guest;
-  if (place->is_set_by_another(Rendezvous::Mark::kServer))
-    return or_retry(folder_, reach_server_socket(place, options_.timeout));
-  if (role == FolderRole::kReplica) {
-    return locked_out(
-        folder_ +
-        " belongs to a replica that is not running; start its server, or use open with read_only");
+  const auto patience =
+      timeout().count() == 0 ? kHandoverTime : std::min(kHandoverTime, timeout() / 2);
+  if (Clock::now() - since < patience && place_->is_set_by_another(yields_ ? kWanted : kYielding)) {
+    place_->set(kWanted, !yields_);
+    return locked_out(folder_ + " is being handed to an application");
   }
-  Result<Route> holder = take_over(place, creates);
+  Route guest = new_guest();
+  const Status reached = guest->reach();
+  if (reached.ok()) return guest;
+  if (!remote::is_unreachable(reached)) return reached;
+  if (place_->is_set_by_another(kServer)) {
+    if (!place_->has(kServerSocketName) && !place_->is_set_by_another(kServing)) {
+      if (auto by_url = reach_folder_server(place_, options_); by_url.ok()) return by_url;
+    }
+    return or_retry(folder_, reach_server_socket(place_, options_.timeout));
+  }
+  Result<Route> holder =
+      role == FolderRole::kReplica ? refuse_replica(folder_) : take_over(creates);
+  is_opening_ = false;
   if (!is_locked_out(holder.status())) return holder;
 
-  Result<Route> server = reach_folder_server(place, options_);
+  Result<Route> server = reach_folder_server(place_, options_);
   if (!remote::is_unreachable(server.status())) return server;
+  if (role == FolderRole::kReplica) return holder;
   const bool is_server = !server.status().message().empty();
-  if (!is_server && !place->is_set_by_another(Rendezvous::Mark::kServing)) {
+  if (!is_server && !place_->is_set_by_another(kServing)) {
     return with_remark(holder.status(),
                        ", which does not share the folder; it must use connect instead of open");
   }
   return with_remark(
       holder.status(),
-      ", which does not answer: " + std::string((is_server ? server : guest).status().message()));
+      ", which does not answer: " + std::string((is_server ? server.status() : reached).message()));
 }
 
-Status SharedFolder::elect(Clock::time_point since, bool is_first) {
-  ASHLAR_TRY_ASSIGN(const auto place, Rendezvous::open(folder_));
-  place->set(Rendezvous::Mark::kConnected, true);
-  auto grace = std::max(kExclusiveGrace, options_.database.lock_wait);
-  for (auto pause = kFirstElectionPause;; pause = std::min(2 * pause, kLongestElectionPause)) {
-    Result<Route> route = try_routes(place, is_first && may_create());
-    if (!is_locked_out(route.status()) || grace.count() <= 0 || has_timed_out(since)) {
-      ASHLAR_TRY_ASSIGN(route_, std::move(route));
-      break;
-    }
-    if (is_first && !expects_answer(*place)) grace -= pause;
-    std::this_thread::sleep_for(pause);
+void SharedFolder::check_archive() {
+  const std::string& archive = options_.database.log_archive;
+  if (archive.empty() || place_->is_set_by_another(Rendezvous::archive_mark(archive)) || local() ||
+      std::exchange(has_warned_, true))
+    return;
+  const std::string warning = "log_archive has no effect while process " + place_->holder_id() +
+                              " holds " + folder_ + ", unless that process has the same option";
+  warn_of_usage(options_.database.logger, warning.c_str());
+}
+
+Result<SharedFolder::Route> SharedFolder::try_election(const Route& failed, Clock::time_point since,
+                                                       bool is_first) {
+  if (const Locked lock(mutex_); route_ != failed) return route_;
+  if (is_electing_.exchange(true)) return locked_out(folder_ + ": its holder does not answer");
+  const auto end = [](SharedFolder* own) { own->is_electing_ = own->is_opening_ = false; };
+  const std::unique_ptr<SharedFolder, decltype(end)> turn(this);
+  if (const Locked lock(mutex_); route_ != failed) return route_;
+  if (place_ == nullptr) {
+    ASHLAR_TRY_ASSIGN(place_, Rendezvous::open(folder_));
+    place_->set(Rendezvous::Mark::kConnected, true);
   }
-  if (route_->local() == nullptr) return {};
-  holder_.store(route_.get(), std::memory_order_release);
-  local_.store(route_->local(), std::memory_order_release);
-  return {};
+  if (place_->identity() != identity_ || !place_->is_in_place())
+    return Status::io_error(folder_ + " was moved, removed or replaced; connect again");
+  Result<Route> route = try_routes(since, is_first && may_create(options_.database));
+  if (!is_locked_out(route.status()) || has_timed_out(since))
+    place_->set(Rendezvous::Mark::kWanted, false);
+  ASHLAR_TRY(route.status());
+  check_archive();
+  const Locked lock(mutex_);
+  return route_ = *route;
 }
 
 Result<SharedFolder::Route> SharedFolder::route_other_than(const Route& failed,
-                                                           Clock::time_point since) {
-  const Locked lock(mutex_);
-  if (route_ != failed) return route_;
-  if (!failure_.ok() && failed_at_ > since) return failure_;
-  failure_ = elect(since, false);
-  if (failure_.ok()) return route_;
-  // A call's kNotFound would be taken for a missing key.
-  if (failure_.is(StatusCode::kNotFound))
-    failure_ = Status::io_error(std::string(failure_.message()));
-  failed_at_ = Clock::now();
-  return failure_;
-}
-
-template <typename Use>
-auto SharedFolder::on_route(const Use& use) -> decltype(use(std::declval<Endpoint&>())) {
-  if (Endpoint* const holder = holder_.load(std::memory_order_acquire)) return use(*holder);
-  Clock::time_point since = Clock::now();
-  for (Route failed;;) {
-    ASHLAR_TRY_ASSIGN(Route route, route_other_than(failed, since));
-    auto outcome = use(*route);
-    if (!remote::is_unreachable(outcome.status())) return outcome;
-    if (failed == nullptr) since = Clock::now();
-    if (has_timed_out(since)) return outcome;
-    failed = std::move(route);
+                                                           Clock::time_point since, bool is_first) {
+  auto grace = std::max(kExclusiveGrace, options_.database.lock_wait);
+  for (auto pause = kFirstElectionPause;; pause = std::min(2 * pause, kLongestElectionPause)) {
+    const bool is_last = grace.count() <= 0 || has_timed_out(since);
+    Result<Route> route = try_election(failed, since, is_first);
+    // A call's kNotFound would be taken for a missing key.
+    if (!is_first && route.status().is(StatusCode::kNotFound))
+      return Status::io_error(std::string(route.status().message()));
+    if (!is_locked_out(route.status()) || is_last) return route;
+    if (CallScope::is_interrupted()) return Status::aborted("the wait was interrupted");
+    if (is_first && !expects_answer(*place_)) grace -= pause;
+    std::this_thread::sleep_for(pause);
   }
 }
 
+template <typename Use>
+auto SharedFolder::on_route(const Use& use, bool prefers_socket)
+    -> decltype(use(std::declval<Endpoint&>())) {
+  using Outcome = decltype(use(std::declval<Endpoint&>()));
+  const auto enter = [&] {
+    return prefers_socket && has_socket_ ? rpc::DirectGate::Use() : local();
+  };
+  const auto run_directly = [&](rpc::DirectGate::Use held) {
+    OwnRoute own(gate_, std::move(held));
+    return use(own);
+  };
+  if (auto held = enter()) return run_directly(std::move(held));
+  return timer_.run([&](Clock::time_point since) -> Outcome {
+    for (Route failed;;) {
+      ASHLAR_TRY_ASSIGN(Route route, route_other_than(failed, since, false));
+      if (auto held = enter()) return run_directly(std::move(held));
+      Outcome outcome = use(*route);
+      if (!remote::is_unreachable(outcome.status())) return outcome;
+      // The time counts from the last sign of life, which may have come late in a long query.
+      if (failed == nullptr)
+        since = Clock::now() - (timeout() - std::min(timeout(), WaitLimit::left()));
+      if (has_timed_out(since)) return outcome;
+      failed = std::move(route);
+    }
+  });
+}
+
 Status SharedFolder::reach() {
-  if (may_create()) ASHLAR_TRY(create_folder(folder_));
-  const Locked lock(mutex_);
-  return elect(Clock::now(), true);
+  return timer_.run([this](Clock::time_point since) { return route_other_than({}, since, true); })
+      .status();
 }
 
 // Reads the files beside the holder, so that the copy is written with this process's permissions.
@@ -184,12 +263,16 @@ Result<Answer> SharedFolder::copy_files(const Call& call) {
 
 Result<Answer> SharedFolder::run(const Call& call) {
   const bool copies = call.method == Method::kCheckpoint || call.method == Method::kBackup;
-  if (copies && local() == nullptr) return copy_files(call);
+  if (copies) {
+    const auto use = gate_->enter();
+    return use ? gate_->holder().run(call) : copy_files(call);
+  }
   return on_route([&](Endpoint& route) { return route.run(call); });
 }
 
+// A guest's loop outlasts a handover, while a direct one would delay it.
 rpc::Scan SharedFolder::scan(const Call& call) {
-  return on_route([&](Endpoint& route) { return route.scan(call); });
+  return on_route([&](Endpoint& route) { return route.scan(call); }, options_.database.read_only);
 }
 
 Result<Transaction> SharedFolder::begin(const TransactionOptions& options, int conflicts) {
@@ -201,10 +284,8 @@ Result<Snapshot> SharedFolder::snapshot() {
 }
 
 Status SharedFolder::close() {
-  Endpoint* const holder = holder_.load();
-  if (holder != nullptr) return holder->close();
-  const Locked lock(mutex_);
-  return stand_in_ != nullptr ? stand_in_->close() : Status();
+  const Status closed = tenure_ != nullptr ? tenure_->close() : Status();
+  return closed.ok() ? closed_ : closed;
 }
 
 }  // namespace ashlar::sharing

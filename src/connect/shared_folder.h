@@ -9,19 +9,29 @@
 #include "base/mutex.h"
 #include "connect/receipts.h"
 #include "connect/rendezvous.h"
-#include "connect/stand_in.h"
+#include "connect/tenure.h"
+#include "remote/call_timer.h"
 
 namespace ashlar::sharing {
 
-// Calls go to a route, which is a Holder, a Guest or a remote::Server. A call that finds its route
-// unreachable elects another and runs again. A Holder stays the route until the end.
+// Database::connect() for a folder. A handle that `yields` leaves the folder to any that does not.
+Result<std::unique_ptr<Database>> connect_to_folder(std::string_view target, ConnectOptions options,
+                                                    bool yields);
+
+// While the handle holds the folder, calls go through the gate. Otherwise they go to a route, which
+// is a Guest or a remote::Server. A call that finds its route unreachable elects another and runs
+// again.
 //
 // Threads: any, except for reach() and close().
 class SharedFolder final : public Endpoint {
  public:
-  // `folder` is absolute.
-  SharedFolder(std::string folder, ConnectOptions options)
-      : folder_(std::move(folder)), options_(std::move(options)) {}
+  // `folder` is absolute and has no symbolic link. Calls fail once it has another identity.
+  SharedFolder(std::string folder, Rendezvous::Identity identity, ConnectOptions options,
+               bool yields)
+      : folder_(std::move(folder)),
+        identity_(std::move(identity)),
+        options_(std::move(options)),
+        yields_(yields) {}
 
   // Only this call may create the database.
   Status reach() override;
@@ -29,7 +39,7 @@ class SharedFolder final : public Endpoint {
   rpc::Scan scan(const Call& call) override;
   Result<Transaction> begin(const TransactionOptions& options, int conflicts) override;
   Result<Snapshot> snapshot() override;
-  Database* local() override { return local_.load(std::memory_order_acquire); }
+  rpc::DirectGate::Use local() override { return gate_->enter(); }
   Status close() override;
 
  private:
@@ -37,30 +47,38 @@ class SharedFolder final : public Endpoint {
   using Route = std::shared_ptr<Endpoint>;
 
   template <typename Use>
-  auto on_route(const Use& use) -> decltype(use(std::declval<Endpoint&>()));
-  Result<Route> route_other_than(const Route& failed, Clock::time_point since);
-  Status elect(Clock::time_point since, bool is_first) ASHLAR_REQUIRES(mutex_);
-  Result<Route> try_routes(const std::shared_ptr<Rendezvous>& place, bool creates)
-      ASHLAR_REQUIRES(mutex_);
-  Result<Route> reach_holder(const std::shared_ptr<Rendezvous>& place);
-  Result<Route> take_over(const std::shared_ptr<Rendezvous>& place, bool creates)
-      ASHLAR_REQUIRES(mutex_);
+  auto on_route(const Use& use, bool prefers_socket = false)
+      -> decltype(use(std::declval<Endpoint&>()));
+  Result<Route> route_other_than(const Route& failed, Clock::time_point since, bool is_first);
+  Result<Route> try_election(const Route& failed, Clock::time_point since, bool is_first);
+  Result<Route> try_routes(Clock::time_point since, bool creates);
+  Result<Route> take_over(bool creates);
+  Route new_guest();
+  void check_archive();
+  std::chrono::milliseconds timeout() const;
   bool has_timed_out(Clock::time_point since) const;
-  bool may_create() const;
   Result<Answer> copy_files(const Call& call);
 
   const std::string folder_;
+  const Rendezvous::Identity identity_;
   const ConnectOptions options_;
+  const bool yields_;
   ReceiptSlots slots_{*this};
+  remote::CallTimer timer_{timeout()};
+  const std::shared_ptr<rpc::DirectGate> gate_ = std::make_shared<rpc::DirectGate>();
+  std::atomic<bool> is_opening_{false};
+  std::atomic<bool> has_socket_{true};
+
+  // Whoever has set the flag owns these four. Nobody blocks on it, since the owner may be running
+  // a signal handler.
+  std::atomic<bool> is_electing_{false};
+  std::shared_ptr<Rendezvous> place_;
+  std::unique_ptr<Tenure> tenure_;
+  Status closed_;  // the failure of an earlier tenure
+  bool has_warned_ = false;
+
   Mutex mutex_;
-  std::unique_ptr<StandIn> stand_in_ ASHLAR_GUARDED_BY(mutex_);
   Route route_ ASHLAR_GUARDED_BY(mutex_);
-  // Of the last election, for the threads that have waited for it.
-  Status failure_ ASHLAR_GUARDED_BY(mutex_);
-  Clock::time_point failed_at_ ASHLAR_GUARDED_BY(mutex_);
-  // Set once the route is a Holder.
-  std::atomic<Endpoint*> holder_{nullptr};
-  std::atomic<Database*> local_{nullptr};
 };
 
 }  // namespace ashlar::sharing

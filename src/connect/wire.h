@@ -17,6 +17,11 @@ namespace ashlar::sharing {
 
 inline constexpr uint64_t kWireVersion = 1;
 
+// The `number` of the kPing with which a guest asks for another connection. A holder that has too
+// many answers kBusy. Release 0.3.0 neither sends nor reads it.
+inline constexpr int64_t kWantsChannel = 1;
+inline constexpr int64_t kNeedsChannel = 2;  // all its others are in long calls
+
 struct Request {
   uint64_t session = 0;  // the same on all connections of one guest
   uint64_t object = 0;   // a transaction, snapshot or cursor of that session; 0: the database

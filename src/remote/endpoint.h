@@ -1,6 +1,7 @@
 // A place where a database's calls run: an engine, a folder's holder, or a server.
 #pragma once
 
+#include "api/direct_gate.h"
 #include "base/status_subcode.h"
 #include "txn/delegate.h"
 
@@ -33,7 +34,7 @@ class Endpoint : public rpc::Delegate {
   virtual Status reach() { return {}; }
   virtual Status close() { return {}; }
   // The database, if its engine runs in this process.
-  virtual Database* local() { return nullptr; }
+  virtual rpc::DirectGate::Use local() { return {}; }
 };
 
 }  // namespace ashlar::remote

@@ -111,7 +111,9 @@ Result<rpc::Values> get_values(Link& link, const Call& call) {
     ASHLAR_TRY(check_key(key));
     gets.push_back(key_read({"GET", std::string(key)}));
   }
-  ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, read_together(link, std::move(gets)));
+  ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, call.number != 0
+                                                    ? link.exchange(std::move(gets))
+                                                    : read_together(link, std::move(gets)));
   if (replies.size() != keys.size()) return unexpected_reply();
   rpc::Values values;
   for (Reply& reply : replies) {

@@ -6,6 +6,8 @@
 
 #include "api/back_off.h"
 #include "base/try.h"
+#include "base/wait_limit.h"
+#include "client/address_book.h"
 #include "env/posix/posix_env.h"
 #include "remote/handles.h"
 #include "remote/server_errors.h"
@@ -17,6 +19,7 @@ using std::chrono::milliseconds;
 
 // A short wait is seen through after Control-C, so that the outcome of a write is known.
 constexpr milliseconds kInterruptGrace{1000};
+constexpr milliseconds kFailoverPoll{50};
 constexpr int kMostNodesTried = 5;
 // On a folder these calls never fail with a conflict, so the limit is far beyond a busy key's.
 constexpr int kMostConflicts = 1000;
@@ -78,11 +81,16 @@ Link::Link(Settings settings) : settings_(std::move(settings)), selected_(databa
   options_.is_cancelled = [this](milliseconds waited) { return is_cancelled(waited); };
   options_.probes_server = !settings_.is_for_cli;
   options_.check_server = settings_.check_server;
+  options_.may_leave = [this] { return may_leave_; };
+  options_.addresses = settings_.addresses;
+  if (options_.addresses == nullptr) options_.addresses = std::make_shared<client::AddressBook>();
   if (settings_.timeout == milliseconds(0)) {
     options_.reply_timeout = net::Stream::kNoTimeout;
   } else if (settings_.timeout) {
     options_.reply_timeout = options_.connect_timeout = *settings_.timeout;
   }
+  options_.connect_timeout =
+      settings_.url.options.connect_timeout.value_or(options_.connect_timeout);
 }
 
 Result<std::unique_ptr<Link>> Link::open(Settings settings) {
@@ -106,33 +114,42 @@ bool Link::is_cancelled(milliseconds waited) const {
          (progress_ != nullptr && !(*progress_)(0));
 }
 
-// True if a replica has refused a write, and another of the URL's addresses is the primary now.
-bool Link::leave_replica(std::span<const Reply> replies) {
-  return std::ranges::count(replies, client::ErrorKind::kReplica, client::error_kind) > 0 &&
-         router_->find_primary();
+// `used` is null for the router's connection.
+void Link::avoid_server(const client::Connection* used) {
+  used != nullptr ? used->avoid_address() : router_->avoid_server();
 }
 
-// If the gateway has failed or is cut off from its cluster, later requests start at the URL's next
-// address. Returns whether they do.
-bool Link::leave_gateway(const Status& status, std::span<const Reply> replies) {
+// True if a replica has refused a write, and the URL leads to a primary now. A proxy or a name may
+// follow a failover with some delay.
+bool Link::leave_replica(std::span<const Reply> replies, const client::Connection* used) {
+  if (std::ranges::count(replies, client::ErrorKind::kReplica, client::error_kind) == 0)
+    return false;
+  const auto end = std::chrono::steady_clock::now() + settings_.patience;
+  std::atomic<bool>& expects_primary = options_.addresses->expects_primary;
+  for (;; used = nullptr) {
+    avoid_server(used);
+    if (router_->find_primary()) return true;
+    if (std::chrono::steady_clock::now() >= end) expects_primary = false;
+    if (!expects_primary || CallScope::is_interrupted()) return false;
+    std::this_thread::sleep_for(kFailoverPoll);
+  }
+}
+
+// If the gateway has failed or is cut off from its cluster, later requests go to another of the
+// URL's addresses. Returns whether this one has time left for that.
+bool Link::leave_gateway(const Status& status, std::span<const Reply> replies,
+                         const client::Connection* used) {
   const auto is_unserved = [](const Reply& reply) {
     const client::ErrorKind kind = client::error_kind(reply);
     return kind == client::ErrorKind::kUncertain || kind == client::ErrorKind::kClusterDown;
   };
-  if (!is_gateway_ || settings_.url.fallbacks.empty() ||
+  // The addresses of one name may all lead to the same gateway, so this request stays.
+  const bool has_other_hosts = !settings_.url.fallbacks.empty();
+  if (!is_gateway_ ||
       (!status.is(StatusCode::kIoError) && std::ranges::none_of(replies, is_unserved)))
     return false;
-  client::Url url = settings_.url;
-  std::vector<net::Address>& all = url.fallbacks;
-  all.push_back(url.address);
-  const auto first = static_cast<std::ptrdiff_t>(++gateways_left_behind_ % all.size());
-  std::ranges::rotate(all, all.begin() + first);
-  url.address = all.back();
-  all.pop_back();
-  auto router = client::Router::open(url, options_);
-  if (!router.ok()) return false;
-  router_ = *std::move(router);
-  return true;
+  avoid_server(used);
+  return has_other_hosts && WaitLimit::left().count() > 0;
 }
 
 StatusCode Link::code_of_lost(const OpenTransaction& open) const {
@@ -170,7 +187,7 @@ Status Link::status_of(const Reply& reply) const {
   if (transaction_ && !is_gateway_ && client::is_worth_retrying(reply)) return shard_has_moved();
   if (is_gateway_ && transaction_ && transaction_->options.read_only &&
       client::error_kind(reply) == client::ErrorKind::kTransactionAborted)
-    return {code_of_lost(*transaction_),
+    return {code_of_lost(*transaction_), StatusSubcode::kUnreachable,  // a first page runs again
             "a node that had a part of the snapshot has failed, or its shard was split or moved"};
   return status_of_reply(reply, settings_.url.place());
 }
@@ -195,6 +212,7 @@ Status Link::prepare(std::vector<Request>* requests) {
 }
 
 Result<std::vector<Reply>> Link::run_outside(std::span<const Request> requests) {
+  may_leave_ = !has_write(requests);
   Result<std::vector<Reply>> replies = router_->pipeline(requests);
   for (std::size_t tried = 0; tried <= settings_.url.fallbacks.size(); ++tried) {
     const auto received =
@@ -202,6 +220,7 @@ Result<std::vector<Reply>> Link::run_outside(std::span<const Request> requests) 
     if (!leave_gateway(replies.status(), received) || has_write(requests)) break;
     replies = router_->pipeline(requests);
   }
+  may_leave_ = false;
   if (!replies.ok() || !leave_replica(*replies)) return replies;
   if (!transaction_) pinned_.reset();
   // Of several requests, some may have been executed before the server became a replica.
@@ -215,6 +234,7 @@ Result<std::vector<Reply>> Link::exchange(std::vector<Request> requests, Scope s
   const bool is_inside = transaction_ && scope == Scope::kTransaction;
   auto replies = is_inside ? run_in(*transaction_, requests) : run_outside(requests);
   if (replies.status().is(StatusCode::kAborted) && !is_inside && has_write(requests)) {
+    if (!settings_.is_for_cli) return uncertain(replies.status().message());
     note("warning: the server may still carry out the interrupted write");
   }
   ASHLAR_TRY(without_effect(replies.status()));
@@ -311,9 +331,9 @@ Result<std::vector<Reply>> Link::run_in(OpenTransaction& open, std::span<const R
     const Status moved = move_to_node_of(requests.front(), open);
     replies = moved.ok() ? send_pinned(requests) : moved;
   }
-  if (replies.ok() && leave_replica(*replies))
+  if (replies.ok() && leave_replica(*replies, pinned_.get()))
     return lose(open, StatusCode::kConflict, "the primary has changed");
-  if (replies.ok() && leave_gateway({}, *replies))
+  if (replies.ok() && leave_gateway({}, *replies, pinned_.get()))
     return lose(open, StatusCode::kConflict, "the gateway is cut off");
   if (replies.ok()) {
     const std::string& command = requests.front().words.front();
@@ -338,16 +358,20 @@ Result<Reply> Link::try_begin(const Words& words) {
     const bool has_others = is_cluster() || (!settings_.url.fallbacks.empty() && !is_gateway_);
     if (!reply.status().is(StatusCode::kIoError) || !has_others) return reply;
   }
+  pinned_.reset();
   ASHLAR_TRY_ASSIGN(pinned_, router_->connect_for({.words = {"PING"}, .is_repeatable = true}));
   return pinned_->call(words);
 }
 
 Result<Reply> Link::send_begin(const Words& words) {
   for (std::size_t tried = 0;; ++tried) {
+    may_leave_ = true;
     Result<Reply> reply = try_begin(words);
+    may_leave_ = false;
     const auto received =
         reply.ok() ? std::span<const Reply>(&*reply, 1) : std::span<const Reply>();
-    if (tried > settings_.url.fallbacks.size() || !leave_gateway(reply.status(), received))
+    if (tried > settings_.url.fallbacks.size() ||
+        !leave_gateway(reply.status(), received, pinned_.get()))
       return reply;
     pinned_.reset();
   }
@@ -423,12 +447,13 @@ Status Link::send_commit() {
   const Result<Reply> reply = pinned_->call({"ASH.COMMIT"});
   if (reply.ok() && !client::is_error(*reply)) return {};
   // A refused ASH.COMMIT may leave the transaction open.
-  if (!reply.ok() || client::error_kind(*reply) != client::ErrorKind::kConflict) pinned_.reset();
-  if (reply.ok() && leave_replica({&*reply, 1}))
+  std::unique_ptr<client::Connection> used;
+  if (!reply.ok() || client::error_kind(*reply) != client::ErrorKind::kConflict) used.swap(pinned_);
+  if (reply.ok() && leave_replica({&*reply, 1}, used.get()))
     return Status::conflict("the primary has changed; run the transaction again");
   // Without reads, this was its first request that needed the cluster.
   if (reply.ok() && client::error_kind(*reply) == client::ErrorKind::kClusterDown)
-    leave_gateway({}, {&*reply, 1});
+    leave_gateway({}, {&*reply, 1}, used.get());
   if (reply.ok()) return client::is_worth_retrying(*reply) ? shard_has_moved() : status_of(*reply);
   const std::string cause(reply.status().message());
   if (!ended.has_written) return {code_of_lost(ended), cause};

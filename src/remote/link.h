@@ -46,6 +46,7 @@ class Link {
   // Whether the server is a cluster's gateway, which the URL's other addresses can stand in for.
   bool is_gateway() const { return is_gateway_; }
   int database() const { return settings_.url.database; }
+  std::chrono::milliseconds call_timeout() const { return settings_.call_timeout(); }
   bool in_transaction() const { return transaction_.has_value(); }
   void note(const std::string& message) const { settings_.on_note(message); }
   bool is_interrupted() const { return settings_.is_interrupted(); }
@@ -95,8 +96,10 @@ class Link {
   Status connect();
   Status check_server();
   bool is_cancelled(std::chrono::milliseconds waited) const;
-  bool leave_replica(std::span<const Reply> replies);
-  bool leave_gateway(const Status& status, std::span<const Reply> replies);
+  void avoid_server(const client::Connection* used);
+  bool leave_replica(std::span<const Reply> replies, const client::Connection* used = nullptr);
+  bool leave_gateway(const Status& status, std::span<const Reply> replies,
+                     const client::Connection* used = nullptr);
   Result<std::vector<Reply>> run_outside(std::span<const Request> requests);
   Result<Reply> try_begin(const Words& words);
   Result<Reply> send_begin(const Words& words);
@@ -120,7 +123,7 @@ class Link {
   std::string turn_id_;  // of the write turn that it holds, or empty
   int selected_;
   bool is_gateway_ = false;
-  std::size_t gateways_left_behind_ = 0;
+  bool may_leave_ = false;  // see client::ConnectionOptions
   bool may_use_multi_ = false;
   const QueryProgress* progress_ = nullptr;  // during query()
 };

@@ -1,9 +1,11 @@
 #include "remote/server.h"
 
 #include <exception>
+#include <thread>
 #include <utility>
 
 #include "base/best_effort.h"
+#include "client/address_book.h"
 #include "remote/calls.h"
 #include "remote/handles.h"
 
@@ -11,6 +13,8 @@ namespace ashlar::remote {
 namespace {
 
 constexpr std::size_t kMaximumIdleLinks = 32;
+constexpr std::chrono::milliseconds kReconnectPause{50};
+constexpr std::chrono::milliseconds kRollbackTime{500};
 
 // The server applies its own durability, which may be the weaker one.
 Status make_durable(Link& link, std::optional<Durability> durability) {
@@ -36,11 +40,16 @@ class ServerTransaction final : public rpc::Delegate,
         paging_{link->takes_snapshots(), validates_reads(options), link->is_gateway()},
         link_(std::move(link)) {}
   ~ServerTransaction() override {
+    // Dropping the connection rolls back too, so a silent server is not worth a long wait.
+    const CallScope scope(
+        [] { return std::chrono::steady_clock::now() - CallScope::queued_at() < kRollbackTime; },
+        std::chrono::steady_clock::now());
     if (Link* const link = link_.get()) best_effort([link] { (void)link->rollback(); });
   }
 
   Result<Answer> run(const Call& call) override {
     const Locked lock(mutex_);
+    const WaitLimit limit(link_->call_timeout(), std::chrono::steady_clock::now());
     if (call.method != Method::kCommit && call.method != Method::kRollback)
       return run_on(*link_, call);
     const std::shared_ptr<Link> link = std::move(link_);
@@ -62,6 +71,7 @@ class ServerTransaction final : public rpc::Delegate,
   Result<Reply> fetch(Request request, const QueryProgress& progress) {
     const Locked lock(mutex_);
     if (link_ == nullptr) return Status::invalid_argument("the transaction has ended");
+    const WaitLimit limit(link_->call_timeout(), std::chrono::steady_clock::now());
     return link_->query(std::move(request), progress);
   }
 
@@ -74,7 +84,29 @@ class ServerTransaction final : public rpc::Delegate,
 }  // namespace
 
 Server::Server(Settings settings) : settings_(std::move(settings)) {
+  settings_.addresses = std::make_shared<client::AddressBook>();
   idle_.reserve(kMaximumIdleLinks);
+}
+
+Status Server::reach() {
+  return timer_.run([this](CallScope::Time /*since*/) { return lease(); }).status();
+}
+
+// Runs `use` again while it has had no effect because the server cannot be reached.
+template <typename Use>
+auto Server::with_link(const Use& use) -> decltype(use(std::shared_ptr<Link>())) {
+  using Outcome = decltype(use(std::shared_ptr<Link>()));
+  return timer_.run([&](CallScope::Time since) -> Outcome {
+    while (true) {
+      Result<std::shared_ptr<Link>> link = lease();
+      Outcome outcome = link.ok() ? use(*std::move(link)) : Outcome(link.status());
+      if (!is_unreachable(outcome.status()) ||
+          std::chrono::steady_clock::now() + 2 * kReconnectPause >= since + settings_.patience)
+        return outcome;
+      if (CallScope::is_interrupted()) return Status::aborted("the wait was interrupted");
+      std::this_thread::sleep_for(kReconnectPause);
+    }
+  });
 }
 
 Result<std::shared_ptr<Link>> Server::lease() {
@@ -105,14 +137,18 @@ Result<std::shared_ptr<Link>> Server::link_of(const Transaction& transaction) {
 }
 
 Result<Answer> Server::run(const Call& call) {
-  ASHLAR_TRY_ASSIGN(auto link, lease());
-  Result<Answer> answer = run_on(*link, call);
-  if (answer.ok()) ASHLAR_TRY(make_durable(*link, call.write.durability));
-  return answer;
+  return with_link([&](const std::shared_ptr<Link>& link) -> Result<Answer> {
+    Result<Answer> answer = run_on(*link, call);
+    if (answer.ok()) ASHLAR_TRY(make_durable(*link, call.write.durability));
+    return answer;
+  });
 }
 
 rpc::Scan Server::scan(const Call& call) {
-  ASHLAR_TRY_ASSIGN(auto link, lease());
+  return with_link([&](std::shared_ptr<Link> link) { return scan_on(std::move(link), call); });
+}
+
+rpc::Scan Server::scan_on(std::shared_ptr<Link> link, const Call& call) {
   // A prefix with a hash tag needs only its shard.
   if (link->takes_snapshots() && link->is_gateway() &&
       call.key.find('}') != std::string_view::npos) {
@@ -125,27 +161,30 @@ rpc::Scan Server::scan(const Call& call) {
     return std::make_shared<ServerTransaction>(std::move(link))->scan(call);
   }
   link.reset();
-  const auto fetch = [pool = shared_from_this()](Request request,
-                                                 const QueryProgress& progress) -> Result<Reply> {
-    ASHLAR_TRY_ASSIGN(const auto any, pool->lease());
-    return any->query(std::move(request), progress);
+  const auto fetch = [pool = shared_from_this()](const Request& request,
+                                                 const QueryProgress& progress) {
+    return pool->with_link(
+        [&](const std::shared_ptr<Link>& any) { return any->query(request, progress); });
   };
   return scan_with(fetch, call, {});
 }
 
 Result<Transaction> Server::begin(const TransactionOptions& options, int conflicts) {
-  ASHLAR_TRY_ASSIGN(auto link, lease());
-  ASHLAR_TRY(link->begin_after(conflicts, options));
-  return make_transaction(std::make_shared<ServerTransaction>(std::move(link), options), options);
+  return with_link([&](std::shared_ptr<Link> link) -> Result<Transaction> {
+    ASHLAR_TRY(link->begin_after(conflicts, options));
+    return make_transaction(std::make_shared<ServerTransaction>(std::move(link), options), options);
+  });
 }
 
 Result<Snapshot> Server::snapshot() {
   if (settings_.is_for_cli) return make_snapshot(shared_from_this(), 0);
-  ASHLAR_TRY_ASSIGN(auto link, lease());
-  if (link->is_cluster()) return Status::unsupported("a cluster has no snapshot of all its shards");
-  uint64_t sequence = 0;
-  ASHLAR_TRY(link->begin(snapshot_options(), Link::Reads::kWithFeed, &sequence));
-  return make_snapshot(std::make_shared<ServerTransaction>(std::move(link)), sequence);
+  return with_link([](std::shared_ptr<Link> link) -> Result<Snapshot> {
+    if (link->is_cluster())
+      return Status::unsupported("a cluster has no snapshot of all its shards");
+    uint64_t sequence = 0;
+    ASHLAR_TRY(link->begin(snapshot_options(), Link::Reads::kWithFeed, &sequence));
+    return make_snapshot(std::make_shared<ServerTransaction>(std::move(link)), sequence);
+  });
 }
 
 }  // namespace ashlar::remote

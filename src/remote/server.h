@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "remote/call_timer.h"
 #include "remote/endpoint.h"
 #include "remote/link.h"
 
@@ -18,7 +19,7 @@ class Server final : public Endpoint, public std::enable_shared_from_this<Server
  public:
   explicit Server(Settings settings);
 
-  Status reach() override { return lease().status(); }
+  Status reach() override;
   Result<Answer> run(const Call& call) override;
   rpc::Scan scan(const Call& call) override;
   Result<Transaction> begin(const TransactionOptions& options, int conflicts) override;
@@ -30,9 +31,13 @@ class Server final : public Endpoint, public std::enable_shared_from_this<Server
   static Result<std::shared_ptr<Link>> link_of(const Transaction& transaction);
 
  private:
+  template <typename Use>
+  auto with_link(const Use& use) -> decltype(use(std::shared_ptr<Link>()));
+  rpc::Scan scan_on(std::shared_ptr<Link> link, const Call& call);
   void take_back(std::unique_ptr<Link> link);
 
-  const Settings settings_;
+  Settings settings_;
+  CallTimer timer_{settings_.call_timeout()};
   Mutex mutex_;
   std::vector<std::unique_ptr<Link>> idle_ ASHLAR_GUARDED_BY(mutex_);
 };

@@ -13,6 +13,11 @@
 namespace ashlar::remote {
 
 struct Settings {
+  // For a WaitLimit. The CLI's timeout is for each single wait.
+  std::chrono::milliseconds call_timeout() const {
+    return timeout && !is_for_cli ? *timeout : std::chrono::milliseconds(0);
+  }
+
   client::Url url{};
   std::shared_ptr<const net::TlsContext> tls{};
   // For a reply; 0: none; unset: the defaults of client::ConnectionOptions.
@@ -29,10 +34,13 @@ struct Settings {
   std::function<void(const std::string& message)> on_note = [](const std::string&) {};
   // See client::ConnectionOptions.
   std::function<Status(client::Connection& connection)> check_server{};
+  std::shared_ptr<client::AddressBook> addresses{};
+  // How long calls that have not been sent wait for a restart or a failover.
+  std::chrono::milliseconds patience{0};
 };
 
-// Returns null if the URL needs no TLS.
+// Returns null if the URL needs no TLS. The URL's own files come first.
 Result<std::shared_ptr<const net::TlsContext>> load_tls(const client::Url& url,
-                                                        const net::TlsSettings& files);
+                                                        net::TlsSettings files);
 
 }  // namespace ashlar::remote

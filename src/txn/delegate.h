@@ -19,7 +19,7 @@ namespace ashlar::rpc {
 enum class Method : unsigned char {
   // Reads.
   kGet,            // key -> string
-  kGetMany,        // keys -> Values
+  kGetMany,        // keys, and 1 in `number` if each may be read at another moment -> Values
   kExists,         // key -> bool
   kGetCollection,  // key -> CollectionValue
   kTtl,            // key -> TimeLeft

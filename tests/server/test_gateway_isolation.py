@@ -1,10 +1,7 @@
 """A fault that lasts delays only the clients that need what it has hit."""
 import contextlib
 import json
-import os
-import pathlib
 import resource
-import subprocess
 import time
 
 import pytest
@@ -15,6 +12,7 @@ from clocks import Clock, needs_preloading
 from faulty_cluster import FaultyCluster, number_of
 from gateways import Bystander, key_led_by, keys_on_shards, lose_a_quorum
 from replicas import repeating
+from hanging_calls import Hangs
 from servers import run_to_exit, wait_until
 from test_cluster_operations import recover
 from test_metrics import Scrape
@@ -120,23 +118,6 @@ def test_the_queued_transactions_of_a_dead_gateway_keep_no_locks(make_cluster):
     begun = time.monotonic()
     assert others[0].gateway()("DEL", *keys) == 0
     assert time.monotonic() - begun < 5
-
-
-class Hangs:
-    """See hanging_calls.c. As a context manager, it makes the calls hang."""
-
-    def __init__(self, folder):
-        library, self.file = folder / "hanging_calls.so", folder / "hangs"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library,
-                        pathlib.Path(__file__).with_name("hanging_calls.c")], check=True)
-        self.environment = {**os.environ, "LD_PRELOAD": str(library),
-                            "ASHLAR_HANGS": str(self.file)}
-
-    def __enter__(self):
-        self.file.touch()
-
-    def __exit__(self, *_):
-        self.file.unlink()
 
 
 @needs_preloading

@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "base/try.h"
+#include "remote/settings.h"
 #include "tools/import/document_keys.h"
 #include "tools/io/text.h"
 
@@ -109,7 +110,7 @@ Status read_source_tls(const Arguments& arguments, migrate::RedisSource::Options
     return Status::invalid_argument("--source-cert-file and --source-key-file belong together");
   }
   if (options->url.uses_tls) {
-    ASHLAR_TRY_ASSIGN(options->tls, net::TlsContext::load(files));
+    ASHLAR_TRY_ASSIGN(options->tls, remote::load_tls(options->url, files));
   } else if (files.is_enabled() || !files.ca_file.empty()) {
     return Status::invalid_argument("certificates need a URL with rediss://");
   }
@@ -156,7 +157,7 @@ Result<migrate::RedisSource::Options> read_redis_options(const Arguments& argume
   ASHLAR_TRY(check_source_kind(arguments, true));
   migrate::RedisSource::Options options;
   ASHLAR_TRY_ASSIGN(options.url, client::Url::parse(arguments[0], client::kRedisPort));
-  if (!options.url.password && arguments.has("--source-password-file")) {
+  if (options.url.password.value_or("").empty() && arguments.has("--source-password-file")) {
     const std::string path(arguments.value("--source-password-file"));
     ASHLAR_TRY_ASSIGN(options.url.password, client::read_password_file(path));
   }

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "api/database_internals.h"
+#include "ashlar/call_scope.h"
 #include "base/status_subcode.h"
 #include "base/try.h"
 #include "connect/connected_database.h"
@@ -67,10 +68,18 @@ void Session::abandon_transaction() {
   out_.note("the open transaction is rolled back");
 }
 
-int Session::close(int code) {
-  abandon_transaction();
+void Session::leave_folder() {
   backend_.reset();
-  const Status closed = Database::close(std::move(database_));
+  Status closed = Database::close(std::move(database_));
+  if (!closed.ok()) failure_of_leaving_ = std::move(closed);
+  has_left_folder_ = true;
+}
+
+int Session::close(int code) {
+  handover_.stop();
+  abandon_transaction();
+  leave_folder();
+  const Status& closed = failure_of_leaving_;
   if (closed.ok()) return code;
   const bool has_failed = code > kExitNo;
   // kReadOnly repeats an earlier failure.
@@ -104,8 +113,9 @@ Status Session::open(Access access) {
   if (server_) return is_open() ? Status() : connect(*server_);
   const bool may_write = !read_only_view_ || options_.read_only;
   const bool suits = database_ != nullptr && (access == Access::kRead || may_write);
-  if (suits && !(follows_others_ && database_->is_outdated())) return {};
+  if (suits && !((follows_others_ || has_left_folder_) && database_->is_outdated())) return {};
   if (path_.empty()) return Status::invalid_argument("no database is named: ashlar DB COMMAND");
+  handover_.stop();
   backend_.reset();
   database_.reset();
   Options options = options_;
@@ -126,8 +136,10 @@ Status Session::open(Access access) {
   database_ = std::move(opened).value();
   backend_ = make_folder_backend(*database_);
   read_only_view_ = options_.read_only || access == Access::kRead;
-  if (!read_only_view_ && DatabaseInternals::delegate(*database_) == nullptr)
+  if (!read_only_view_ && DatabaseInternals::delegate(*database_) == nullptr) {
     remove_stale_url(path_);
+    handover_.watch(path_);
+  }
   return {};
 }
 
@@ -182,6 +194,7 @@ Result<std::unique_ptr<Database>> Session::open_database(Options options) {
 }
 
 Status Session::reopen() {
+  handover_.stop();
   backend_.reset();
   database_.reset();
   return open(Access::kRead);
@@ -230,6 +243,8 @@ int Session::run_line(std::string_view line, std::string_view where) {
 }
 
 int Session::report(const std::function<Outcome()>& statement, std::string_view where) {
+  const auto use = keep_open();
+  const CallScope scope(is_remote() ? nullptr : +[] { return !interrupted(); });
   const bool json = out_.json();
   Outcome outcome = true;
   try {

@@ -12,6 +12,7 @@
 #include "tools/commands/command.h"
 #include "tools/commands/dialect.h"
 #include "tools/io/backend.h"
+#include "tools/io/idle_handover.h"
 #include "tools/io/output.h"
 #include "tools/remote/target.h"
 
@@ -48,6 +49,8 @@ class Session {
   // Rolls back an open transaction and closes the database. Returns the program's exit code:
   // `code`, unless that reports no failure and acknowledged writes may be lost.
   int close(int code);
+  // Needed around a use of the database outside a command.
+  IdleHandover::Use keep_open() { return handover_.use(); }
   // Must be open.
   Backend& backend() { return *backend_; }
   Database& db() { return *database_; }
@@ -84,6 +87,7 @@ class Session {
 
  private:
   void abandon_transaction();
+  void leave_folder();
   Status connect(const Target& server);
   Status check_places(const Command& command, const Arguments& arguments) const;
   // Runs one statement, prints its error and hints, and returns the exit code.
@@ -104,6 +108,9 @@ class Session {
   bool in_transaction_ = false;
   bool read_only_transaction_ = false;
   bool leaving_ = false;
+  bool has_left_folder_ = false;
+  Status failure_of_leaving_;
+  IdleHandover handover_{[this] { return !in_transaction_; }, [this] { leave_folder(); }};
 };
 
 }  // namespace ashlar::tools

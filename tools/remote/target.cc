@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "connect/folder_role.h"
 #include "connect/folder_server.h"
+#include "connect/shared_folder.h"
 #include "env/posix/posix_env.h"
 #include "tools/io/interrupt.h"
 #include "version/file_names.h"
@@ -17,7 +18,7 @@ namespace ashlar::tools {
 namespace {
 
 Status choose_password(const TargetOptions& options, client::Url* url) {
-  if (url->password) return {};
+  if (!url->password.value_or("").empty()) return {};
   if (!options.password_file.empty()) {
     ASHLAR_TRY_ASSIGN(url->password, client::read_password_file(options.password_file));
   } else if (const char* const text = std::getenv("ASHLAR_PASSWORD");
@@ -43,6 +44,7 @@ bool is_running_node(const std::filesystem::path& folder) {
 Result<Target> make_target(std::string_view url, const TargetOptions& options) {
   Target target{.timeout = options.timeout, .is_for_cli = true, .is_interrupted = interrupted};
   ASHLAR_TRY_ASSIGN(target.url, client::Url::parse(url, client::kAshlarPort));
+  if (!target.timeout) target.timeout = target.url.options.timeout;
   if (!options.user.empty()) target.url.user = options.user;
   ASHLAR_TRY(choose_password(options, &target.url));
   if (options.tls.certificate_file.empty() != options.tls.key_file.empty()) {
@@ -56,9 +58,12 @@ Result<std::unique_ptr<Database>> open_folder(const std::string& folder, const O
   const auto joins = [&] { return !options.read_only && sharing::is_shared(folder); };
   if (!joins()) {
     auto opened = DatabaseInternals::open(folder, options);
-    if (!is_locked_out(opened.status()) || !joins()) return opened;
+    const bool may_share = !options.read_only && options.lock_wait.count() == 0 &&
+                           !read_url_file(folder) &&
+                           sharing::role_of_folder(folder) != sharing::FolderRole::kNode;
+    if (!is_locked_out(opened.status()) || (!may_share && !joins())) return opened;
   }
-  return Database::connect(folder, {.database = options});
+  return sharing::connect_to_folder(folder, {.database = options}, true);
 }
 
 bool is_mistaken_url(std::string_view text) {

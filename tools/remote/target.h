@@ -25,7 +25,8 @@ using Target = remote::Settings;
 // The password is that of the URL, else of the file, else of ASHLAR_PASSWORD.
 Result<Target> make_target(std::string_view url, const TargetOptions& options);
 
-// A writer joins the processes that share the folder, if there are any, and is otherwise exclusive.
+// A writer joins the processes that share the folder, if there are any, and otherwise takes the
+// lock. If another has that, it joins too, unless it is to wait its turn or a server is the holder.
 Result<std::unique_ptr<Database>> open_folder(const std::string& folder, const Options& options);
 
 // Whether the text is a mistaken URL rather than a folder: it has another scheme, or a slash too

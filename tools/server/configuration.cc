@@ -173,6 +173,10 @@ std::vector<SettingSpec> security_specs() {
          return choose(text, {{"true", true}, {"false", false}, {"1", true}, {"0", false}},
                        &to.settings.allows_remote_without_password);
        }},
+      {"folder-socket", "true|false", "admit local processes that may write LOCK, without a login",
+       [](Text text, Configuration& to) {
+         return choose(text, {{"true", true}, {"false", false}}, &to.settings.has_folder_socket);
+       }},
       {"tls-cert-file", "FILE", "use TLS on all TCP connections, with this certificate chain",
        [](Text text, Configuration& to) {
          return take_file(text, &to.settings.tls.certificate_file);

@@ -102,6 +102,7 @@ std::string_view common_prefix(const std::vector<std::string>& words) {
 }  // namespace
 
 Completion complete(std::string_view line, Session& session) {
+  const auto use = session.keep_open();
   const std::string_view word = line.substr(last_word_at(line));
   std::vector<std::string> choices = candidates(line, word, session);
   std::erase_if(choices, [&](const std::string& choice) { return !choice.starts_with(word); });

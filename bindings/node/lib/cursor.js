@@ -80,7 +80,7 @@ class Cursor {
   #isLast = false;
 
   // `options` are those of abstract-level's _iterator(). With a `query`, it has no bounds.
-  constructor(source, options, query) {
+  constructor(source, options, query, synchronous = false) {
     this.#query = query;
     this.#bounds = boundsOf(options);
     this.#reverse = Boolean(options.reverse);
@@ -90,7 +90,7 @@ class Cursor {
     this.#stopWatching = watchSignal(this.#signal, () => native.abort(this.#handle));
     this.#handle = query
       ? native.openQuery(source, query)
-      : native.openRange(source, this.#bounds.from, this.#bounds.to, this.#reverse);
+      : native.openRange(source, this.#bounds.from, this.#bounds.to, this.#reverse, synchronous);
   }
 
   // The number of entries that can be taken without a read.

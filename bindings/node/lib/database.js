@@ -79,8 +79,8 @@ class AshlarLevel extends Store {
   }
 
   get location() {
-    const isUrl = URL_START.test(this.#location);
-    return isUrl ? this.#location.replace(/(\/\/[^:]*):.*@/s, "$1@") : this.#location;
+    if (!URL_START.test(this.#location)) return this.#location;
+    return this.#location.replace(/[?&]password=.*/s, "").replace(/(\/\/[^:]*):.*@/s, "$1@");
   }
 
   async _open(options) {

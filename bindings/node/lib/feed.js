@@ -6,7 +6,7 @@ const { failure, invalid, knownOptions, text, textOrBytes } = require("./argumen
 const { throwIfAborted, watchSignal } = require("./cursor");
 const { sourceOf, whenOpen } = require("./level");
 
-const OPTIONS = ["prefix", "after", "snapshot", "signal", "keyEncoding", "valueEncoding"];
+const OPTIONS = ["prefix", "after", "snapshot", "signal", "defer", "keyEncoding", "valueEncoding"];
 // By Change::Kind in include/ashlar/changes.h.
 const TYPES = ["put", "del", "clear", "collection", "piece"];
 
@@ -33,12 +33,9 @@ class ChangeFeed {
     this.#valueEncoding = db.valueEncoding(given.valueEncoding);
     this.#token = text(given.after ?? "", "after");
     const prefix = textOrBytes(given.prefix ?? "", "prefix");
-    if (db.status === "opening") {
-      this.#opening = whenOpen(db, () => this.#open(prefix, given));
-      this.#opening.catch(() => {}); // next() reports the error
-    } else {
-      this.#open(prefix, given);
-    }
+    const open = () => this.#open(prefix, given);
+    this.#opening = db.status === "opening" ? whenOpen(db, open) : open();
+    this.#opening?.catch(() => {}); // next() reports the error
   }
 
   get token() {
@@ -63,12 +60,15 @@ class ChangeFeed {
   }
 
   #open(prefix, options) {
-    if (this.#isClosed || this.#signal?.aborted) return;
-    const { handle, token } = native.openFeed(sourceOf(this.#db, options), prefix, this.#token);
+    if (this.#isClosed || this.#signal?.aborted) return undefined;
+    const { handle, token } =
+      native.openFeed(sourceOf(this.#db, options), prefix, this.#token, Boolean(options.defer));
     this.#handle = handle;
-    this.#token = token;
     this.#db.attachResource(this);
     this.#stopWatching = watchSignal(this.#signal, () => this.#release());
+    if (typeof token !== "string") return token.then((first) => (this.#token = first));
+    this.#token = token;
+    return undefined;
   }
 
   #release() {

@@ -195,6 +195,8 @@ export interface ChangeOptions<K, V> {
   after?: string | undefined;
   /** Starts with the first commit that this snapshot does not see. */
   snapshot?: AbstractSnapshot | undefined;
+  /** Opens the feed in the background: before this handle's later writes, but after the return. */
+  defer?: boolean | undefined;
   signal?: AbortSignal | undefined;
   keyEncoding?: string | Transcoder.PartialDecoder<K> | undefined;
   valueEncoding?: string | Transcoder.PartialDecoder<V> | undefined;

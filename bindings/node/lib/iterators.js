@@ -64,7 +64,7 @@ class SyncIterator {
       if (options[bound] !== undefined) encoded[bound] = keyEncoding.encode(options[bound]);
     }
     this.#db = db;
-    this.#cursor = new Cursor(source, encoded);
+    this.#cursor = new Cursor(source, encoded, undefined, true);
     this.#keyEncoding = keyEncoding;
     this.#valueEncoding = valueEncoding;
     const { limit } = options;

@@ -47,7 +47,7 @@ class Snapshot extends AbstractSnapshot {
   }
 
   async _close() {
-    native.releaseSnapshot(this[kHandle]);
+    await native.releaseSnapshot(this[kHandle]);
   }
 }
 

@@ -62,9 +62,9 @@ export function connect(database: Handle, target: string, settings: OpenSettings
   connection: ConnectSettings): Promise<void>;
 export function close(database: Handle): Promise<void>;
 export function snapshot(database: Handle): Handle;
-export function releaseSnapshot(snapshot: Handle): void;
+export function releaseSnapshot(snapshot: Handle): Promise<void> | undefined;
 export function begin(database: Handle, serializable: boolean, readOnly: boolean, onDisk: OnDisk,
-  timeout: number, conflicts: number): Handle;
+  timeout: number, conflicts: number): Handle | Promise<Handle>;
 export function pauseAfter(conflicts: number): number;
 export function end(transaction: Handle, commits: boolean): Promise<void>;
 export function savepoint(transaction: Handle, name: string): Promise<void>;
@@ -83,7 +83,7 @@ export function statistics(database: Handle): Promise<string>;
 
 // native/feed_calls.cc
 export function openFeed(source: Handle, prefix: Bytes,
-  after: string): { handle: Handle; token: string };
+  after: string, defer: boolean): { handle: Handle; token: string | Promise<string> };
 export function readFeed(feed: Handle, keysAsText: boolean,
   valuesAsText: boolean): Promise<{ commits: Commit[]; token: string }>;
 export function releaseFeed(feed: Handle): void;
@@ -115,7 +115,7 @@ export function persist(source: Handle, onDisk: OnDisk, key: Bytes): Promise<boo
 
 // native/query_calls.cc
 export function openRange(source: Handle, from: Bytes, to: Bytes | undefined,
-  reverse: boolean): Handle;
+  reverse: boolean, synchronous: boolean): Handle;
 export function openQuery(source: Handle, query: Query): Handle;
 export function read(reader: Handle, limit: number, keyFormat: number,
   valueFormat: number): Promise<Chunk>;

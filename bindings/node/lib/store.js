@@ -184,7 +184,7 @@ class Store extends Level {
         return await call(reader);
       } finally {
         stopWatching?.();
-        native.releaseReader(reader, true);
+        native.releaseReader(reader, false);
       }
     });
   }

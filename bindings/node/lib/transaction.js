@@ -63,8 +63,9 @@ class Transaction extends Store {
   async _open() {
     // An ended transaction cannot be reopened.
     if (this.#handle !== undefined) requireOpen(this);
-    this.#handle = native.begin(this[kDatabase][kHandle], ...this.#settings);
+    const handle = native.begin(this[kDatabase][kHandle], ...this.#settings);
     this[kDatabase].attachResource(this);
+    this.#handle = typeof handle === "number" ? handle : await handle;
   }
 
   // Must not throw: abstract-level would then take the transaction to be open again.

@@ -27,7 +27,7 @@ void close_databases(Addon& addon) {
   for (const auto& weak : addon.stores) {
     if (auto store = weak.lock()) stores.push_back(std::move(store));
   }
-  for (const auto& [handle, feed] : addon.feeds) feed.changes->interrupt();
+  for (const auto& [handle, feed] : addon.feeds) feed.interrupt();
   for (const auto& store : stores) store->scheduler->abandon();
   addon.feeds.clear();
   addon.readers.clear();

@@ -57,7 +57,7 @@ napi_value connect_store(const Call& call) {
   if (!given["password"].is_undefined()) options.password = given["password"].bytes();
   const Source& source = call.source();
   source.store->is_connected = true;
-  source.store->scheduler->set_reply_timeout(options.timeout);
+  source.store->scheduler->use_own_workers();
   return source.submit(kSlowQueue, [source, target = call[1].bytes(), options] {
     source.store->database = require(Database::connect(target, options));
     return Reply();
@@ -81,10 +81,15 @@ napi_value take_snapshot(const Call& call) {
   return call.js.count(call.addon.add(call.source().pinned()));
 }
 
-// (snapshot)
+// (snapshot). It returns a promise if the end of the snapshot waits for another process.
 napi_value release_snapshot(const Call& call) {
-  call.addon.sources.erase(call.handle());
-  return nullptr;
+  if (!call.addon.sources.contains(call.handle())) return nullptr;
+  const auto source = std::make_shared<Source>(call.take(call.addon.sources));
+  if (!source->store->is_connected) return nullptr;
+  return source->submit(kSlowQueue, [source] {
+    source->snapshot.reset();
+    return Reply();
+  });
 }
 
 // (conflicts) -> microseconds
@@ -92,7 +97,7 @@ napi_value pause_after(const Call& call) {
   return call.js.count(Database::pause_after(static_cast<int>(call[0].integer())).count());
 }
 
-// (database, serializable, readOnly, onDisk, ageLimit, conflicts) -> handle
+// (database, serializable, readOnly, onDisk, ageLimit, conflicts) -> handle, or a promise of it
 napi_value begin_transaction(const Call& call) {
   const TransactionOptions options{
       .isolation = call[1].boolean() ? Isolation::kSerializable : Isolation::kSnapshot,
@@ -101,11 +106,17 @@ napi_value begin_transaction(const Call& call) {
       .age_limit = std::chrono::milliseconds(call[4].integer())};
   const auto conflicts = static_cast<int>(call[5].integer());
   Source source = call.source();
-  source.transaction =
-      std::make_shared<Transaction>(source.database().begin_after(conflicts, options));
+  const bool may_wait = source.store->is_connected;
+  source.transaction = std::make_shared<Transaction>(
+      may_wait ? Transaction(nullptr) : source.database().begin_after(conflicts, options));
   const Handle handle = call.addon.add(std::move(source));
-  call.addon.sources[handle].transaction_queue = conflicts > 0 ? kRetryQueues + handle : handle;
-  return call.js.count(handle);
+  Source& added = call.addon.sources[handle];
+  added.transaction_queue = conflicts > 0 ? kRetryQueues + handle : handle;
+  if (!may_wait) return call.js.count(handle);
+  return added.submit(kSlowQueue, [added, conflicts, options, handle] {
+    *added.transaction = added.database().begin_after(conflicts, options);
+    return count_reply(handle);
+  });
 }
 
 // (transaction, commit)

@@ -13,13 +13,26 @@ constexpr std::size_t kFeedPageBytes = std::size_t{256} << 10;
 // An idle feed returns an empty page, whose token passes over the commits outside its prefix.
 constexpr std::chrono::milliseconds kFeedWait{1000};
 
-// (database or snapshot, prefix, token) -> {handle, token}
+// (database or snapshot, prefix, token, defer) -> {handle, token}; with `defer` a promise of the
+// token
 napi_value open_feed(const Call& call) {
   const Source& source = call.source();
   const ChangeOptions options{call[1].bytes(), call[2].bytes(), source.snapshot.get()};
-  auto changes = std::make_shared<ChangeFeed>(require(source.database().changes(options)));
-  return call.js.object({{"token", call.js.text(changes->token())},
-                         {"handle", call.js.count(call.addon.add(Feed{source.store, changes}))}});
+  const auto open = [source, options] {
+    return std::make_shared<ChangeFeed>(require(source.database().changes(options)));
+  };
+  const bool defers = call[3].boolean();
+  const Feed feed{source.store, defers ? nullptr : open()};
+  const Handle handle = call.addon.add(feed);
+  const auto open_later = [open, &feeds = call.addon.feeds, handle]() -> Reply {
+    return [changes = open(), &feeds, handle](Js js) {
+      if (feeds.contains(handle)) feeds[handle].changes = changes;
+      return js.text(changes->token());
+    };
+  };
+  napi_value token =
+      defers ? source.submit_read(kSlowQueue, open_later) : call.js.text(feed.changes->token());
+  return call.js.object({{"token", token}, {"handle", call.js.count(handle)}});
 }
 
 std::vector<ChangeSet> next_commits(ChangeFeed& feed) {
@@ -79,7 +92,7 @@ napi_value read_feed(const Call& call) {
 
 // (feed). A pending read fails with kAborted.
 napi_value release_feed(const Call& call) {
-  if (call.addon.feeds.contains(call.handle())) call.take(call.addon.feeds).changes->interrupt();
+  if (call.addon.feeds.contains(call.handle())) call.take(call.addon.feeds).interrupt();
   return nullptr;
 }
 

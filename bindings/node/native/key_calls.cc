@@ -25,10 +25,27 @@ std::vector<std::string> engine_keys(const Value& keys) {
   return result;
 }
 
+napi_value get_in_round(const Source& source, const std::string& key, bool as_text) {
+  Store& store = *source.store;
+  std::shared_ptr<GetRound> round = store.last_round.lock();
+  std::optional<std::size_t> number;
+  if (round != nullptr && store.scheduler->has_waiting(kRoundQueue)) number = round->add(key);
+  while (!number) {
+    store.last_round = round = std::make_shared<GetRound>();
+    number = round->add(key);
+  }
+  return source.submit_read(kRoundQueue, [source, round, own = *number, as_text]() -> Reply {
+    std::optional<std::string> value = round->take(source.database(), own);
+    if (!value) return {};
+    return [bytes = *std::move(value), as_text](Js js) { return js.value(bytes, as_text); };
+  });
+}
+
 // (source, key, asText)
 napi_value get_value(const Call& call) {
   const Source source = call.source().for_one_read();
   const bool as_text = call[2].boolean();
+  if (source.is_connection()) return get_in_round(source, engine_key(call[1]), as_text);
   return source.submit_read(kGetQueue, [source, key = engine_key(call[1]), as_text]() -> Reply {
     std::string value;
     if (!source.get(key, &value)) return {};

@@ -7,10 +7,26 @@
 namespace ashlar::node {
 namespace {
 
-// (source, from, to, reverse) -> handle
+// A connection's snapshot is taken in the background, before any later write of this handle.
+napi_value add_reader(const Call& call, const std::shared_ptr<Reader>& reader,
+                      bool is_synchronous) {
+  if (is_synchronous) {
+    reader->pin();
+  } else if (call.source().is_connection()) {
+    call.source().submit_read(kGetQueue, [reader] {
+      reader->pin();
+      return Reply();
+    });
+  }
+  return call.js.count(call.addon.add(reader));
+}
+
+// (source, from, to, reverse, synchronous) -> handle
 napi_value open_range(const Call& call) {
-  return call.js.count(call.addon.add(
-      std::make_shared<Reader>(call.source(), Bounds::of(call[1], call[2]), call[3].boolean())));
+  return add_reader(
+      call,
+      std::make_shared<Reader>(call.source(), Bounds::of(call[1], call[2]), call[3].boolean()),
+      call[4].boolean());
 }
 
 std::vector<IndexField> fields_of(const Value& list) {
@@ -36,7 +52,7 @@ napi_value open_query(const Call& call) {
   options.collation = given["collation"].bytes();
   options.upsert = given["upsert"].boolean();
   options.upsert_key = given["upsertKey"].bytes();
-  return call.js.count(call.addon.add(std::make_shared<Reader>(call.source(), std::move(query))));
+  return add_reader(call, std::make_shared<Reader>(call.source(), std::move(query)), false);
 }
 
 // The read that (reader, limit, key format, value format) asks for.
@@ -75,9 +91,9 @@ napi_value abort_reader(const Call& call) {
 napi_value release_reader(const Call& call) {
   if (!call.addon.readers.contains(call.handle())) return nullptr;  // the database has closed
   const std::shared_ptr<Reader> reader = call.take(call.addon.readers);
-  if (!reader->has_cursor() || (call[1].boolean() && reader->source().is_idle())) return nullptr;
+  if (!reader->needs_release() || (call[1].boolean() && reader->source().is_idle())) return nullptr;
   return reader->source().submit(kSlowQueue, [reader] {
-    reader->close();
+    reader->release();
     return Reply();
   });
 }
@@ -87,10 +103,13 @@ template <typename Function>
 napi_value run_query(const Call& call, QueueId queue, Function function) {
   const std::shared_ptr<Reader>& reader = call.reader();
   return reader->source().submit(queue, [reader, queue, function = std::move(function)] {
-    Query query = reader->query();
-    // A write applies to the newest state.
-    if (queue == kWriteQueue) query.options.snapshot = nullptr;
-    return reader->source().visit([&](auto& target) { return function(target, query); });
+    const auto run = [&] {
+      Query query = reader->query();
+      // A write applies to the newest state.
+      if (queue == kWriteQueue) query.options.snapshot = nullptr;
+      return reader->source().visit([&](auto& target) { return function(target, query); });
+    };
+    return queue == kWriteQueue ? run() : reader->at_snapshot(run);
   });
 }
 

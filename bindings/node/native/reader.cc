@@ -47,12 +47,30 @@ napi_value Chunk::to_js(Js js) const {
 }
 
 Reader::Reader(const Source& source, Bounds bounds, bool reverse)
-    : source_(source.for_reader()), bounds_(std::move(bounds)), reverse_(reverse) {}
+    : source_(source.for_one_read()), bounds_(std::move(bounds)), reverse_(reverse) {}
 
 Reader::Reader(const Source& source, Query query)
-    : source_(source.for_reader()), query_(std::move(query)), is_query_(true) {
+    : source_(source.for_one_read()), query_(std::move(query)), is_query_(true) {
   query_.options.snapshot = source_.snapshot.get();
   query_.options.progress = [this](uint64_t) { return !aborted_; };
+}
+
+void Reader::take_snapshot() {
+  close();
+  source_.snapshot = Source{source_.store}.for_reader().snapshot;
+  query_.options.snapshot = source_.snapshot.get();
+}
+
+void Reader::pin() {
+  const std::lock_guard lock(pinning_);
+  if (!std::exchange(is_pinned_, true)) take_snapshot();
+}
+
+void Reader::release() {
+  const std::lock_guard lock(pinning_);
+  is_pinned_ = true;
+  close();
+  source_.snapshot.reset();
 }
 
 void Reader::seek(Bounds bounds) {
@@ -68,7 +86,9 @@ void Reader::close() {
 
 void Reader::open() {
   close();
-  empty_key_is_due_ = !is_query_ && bounds_.contains("");
+  // A range can outlast its snapshot, while a transaction may yet write to that key.
+  empty_key_is_due_ = !is_query_ && bounds_.contains("") &&
+                      (source_.transaction || source_.get(kStoredEmptyKey, &value_of_empty_key_));
   if (is_query_) {
     documents_ = std::make_unique<DocumentRange>(source_.visit(
         [&](auto& target) { return target.find(query_.prefix, query_.filter, query_.options); }));
@@ -83,13 +103,17 @@ void Reader::open() {
 }
 
 void Reader::add_empty_key(Chunk* chunk) {
-  std::string value;
-  if (source_.get(kStoredEmptyKey, &value)) add_entry("", value, chunk);
+  if (!source_.transaction || source_.get(kStoredEmptyKey, &value_of_empty_key_))
+    add_entry("", value_of_empty_key_, chunk);
   empty_key_is_due_ = false;
 }
 
 Chunk Reader::read(std::size_t limit, Format keys, Format values) {
-  if (must_open_) open();
+  return at_snapshot([&] { return read_pinned(limit, keys, values); });
+}
+
+Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values) {
+  if (must_open_ || may_pin_) open();
   Chunk chunk{{keys}, {values}};
   const auto is_full = [&] {
     return chunk.count >= limit ||

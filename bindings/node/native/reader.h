@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,7 +46,9 @@ struct Query {
   QueryOptions options;
 };
 
-// Threads: one at a time, except for abort().
+// A connection's reader takes its snapshot only in pin(), which waits for another process.
+//
+// Threads: one at a time, except for abort() and pin().
 class Reader {
  public:
   Reader(const Source& source, Bounds bounds, bool reverse);
@@ -55,8 +58,31 @@ class Reader {
 
   const Source& source() const { return source_; }
   const Query& query() const { return query_; }
-  // Whether close() has anything to do.
-  bool has_cursor() const { return has_cursor_; }
+  // Whether release() may take time.
+  bool needs_release() const {
+    return (source_.store->is_connected && !source_.transaction) || has_cursor_;
+  }
+
+  void pin();
+  // Returns read() at the snapshot. If that snapshot has ended with the folder's holder before it
+  // gave anything, another is taken.
+  template <typename Read>
+  auto at_snapshot(const Read& read) {
+    constexpr int kMaximumAttempts = 5;
+    pin();
+    for (int attempts = 1;; ++attempts) {
+      try {
+        auto result = read();
+        may_pin_ = false;
+        return result;
+      } catch (const Failure& failure) {
+        if (!may_pin_ || aborted_ || !failure.status.is(StatusCode::kAborted) ||
+            attempts == kMaximumAttempts)
+          throw;
+      }
+      take_snapshot();
+    }
+  }
 
   // Returns at most `limit` entries, and at least one unless it is the last chunk.
   Chunk read(std::size_t limit, Format keys, Format values);
@@ -64,13 +90,20 @@ class Reader {
   void seek(Bounds bounds);
   // Makes a running query end with kAborted.
   void abort() { aborted_ = true; }
-  void close();
+  // Ends the cursor and the snapshot.
+  void release();
 
  private:
+  void take_snapshot();
+  Chunk read_pinned(std::size_t limit, Format keys, Format values);
+  void close();
   void open();
   void add_empty_key(Chunk* chunk);
 
   Source source_;  // outlives the ranges
+  bool may_pin_ = source_.is_connection();
+  std::mutex pinning_;
+  bool is_pinned_ = !may_pin_;  // under that mutex
   Bounds bounds_;
   Query query_;
   bool is_query_ = false;
@@ -78,6 +111,7 @@ class Reader {
   bool must_open_ = true;
   bool has_cursor_ = false;
   bool empty_key_is_due_ = false;
+  std::string value_of_empty_key_;
   std::atomic<bool> aborted_ = false;
   EntryRange entries_;
   std::unique_ptr<DocumentRange> documents_;

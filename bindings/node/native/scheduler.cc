@@ -16,10 +16,8 @@ constexpr std::size_t kParallelGetJobs = 4;
 // Fits into one commit under the smallest memory budget.
 constexpr std::size_t kMaximumSharedCommitBytes = std::size_t{1} << 20;
 
-std::size_t job_limit(QueueId queue) {
-  if (queue == kSlowQueue || queue == kWaitingQueue) return SIZE_MAX;
-  return queue == kGetQueue ? kParallelGetJobs : 1;
-}
+// Writes that share a commit share its timeout.
+constexpr std::chrono::milliseconds kMaximumSharedCommitAge{100};
 
 template <typename Function>
 Status status_of_call(Function function) {
@@ -41,27 +39,37 @@ void append_writes(const Batch& from, Batch* to) {
   });
 }
 
+bool needs_own_thread(QueueId queue) {
+  return queue == kWaitingQueue || queue >= kRetryQueues;
+}
+
 bool has_ended(const PendingRead& read) {
   return read.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
 }
 
 }  // namespace
 
+std::size_t Scheduler::job_limit(QueueId queue) const {
+  if (queue == kSlowQueue || queue == kWaitingQueue) return SIZE_MAX;
+  if (queue != kGetQueue && queue != kRoundQueue) return 1;
+  return workers_ != nullptr ? Workers::kMaximumThreads / 2 : kParallelGetJobs;
+}
+
 napi_value Scheduler::submit(QueueId queue, Work work) {
-  if (queue == kWriteQueue) work = guarded(std::move(work));
-  return enqueue(queue, {.work = std::move(work)});
+  return enqueue(queue, {.work = timed(std::move(work))});
 }
 
 napi_value Scheduler::submit(Write write) {
-  return enqueue(kWriteQueue, {.write = std::move(write), .earlier_outages = outages_.count()});
+  const auto now = workers_ != nullptr ? std::chrono::steady_clock::now() : CallScope::Time();
+  return enqueue(kWriteQueue, {.write = std::move(write), .queued_at = now});
 }
 
 napi_value Scheduler::submit_before_writes(QueueId queue, Work work) {
-  reads_.push_back(std::async(std::launch::deferred, guarded(std::move(work))));
-  return submit(queue, [read = reads_.back()]() -> Reply {
-    if (!read.get()) return {};
-    return [read](Js js) { return read.get()(js); };
-  });
+  reads_.push_back(std::async(std::launch::deferred, timed(std::move(work))));
+  return enqueue(queue, {.work = [read = reads_.back()]() -> Reply {
+                   if (!read.get()) return {};
+                   return [read](Js js) { return read.get()(js); };
+                 }});
 }
 
 void Scheduler::finish_reads() {
@@ -77,6 +85,7 @@ void Scheduler::abandon() {
     const std::unique_lock lock(running_);
     abandoned_ = true;
   }
+  if (workers_ != nullptr) workers_->finish();
   queues_.clear();
   reads_.clear();
   for (Job& job : jobs_) {
@@ -89,8 +98,14 @@ void Scheduler::abandon() {
 napi_value Scheduler::enqueue(QueueId queue, Task task) {
   napi_value promise = nullptr;
   check(napi_create_promise(js_.env, &task.deferred, &promise));
-  queues_[queue].waiting.push_back(std::move(task));
-  dispatch(queue);
+  auto& [waiting, running_jobs] = queues_[queue];
+  waiting.push_back(std::move(task));
+  if (queue != kRoundQueue || running_jobs == 0) {
+    dispatch(queue);
+  } else if (!std::exchange(is_gathering_, true)) {
+    start({shared_from_this(), queue});
+    ++running_jobs;
+  }
   return promise;
 }
 
@@ -99,7 +114,8 @@ void Scheduler::dispatch(QueueId id) {
   if (position == queues_.end() || (id == kLastQueue && queues_.size() > 1)) return;
   auto& [waiting, running_jobs] = position->second;
   while (!waiting.empty() && running_jobs < job_limit(id)) {
-    const std::size_t share = 1 + (waiting.size() - 1) / (job_limit(id) - running_jobs);
+    const std::size_t jobs = id == kRoundQueue ? 1 : job_limit(id) - running_jobs;
+    const std::size_t share = 1 + (waiting.size() - 1) / jobs;
     const auto end = waiting.begin() + static_cast<long>(std::min(share, kMaximumJobTasks));
     Job job{shared_from_this(), id};
     job.tasks.assign(std::make_move_iterator(waiting.begin()), std::make_move_iterator(end));
@@ -135,12 +151,19 @@ void Scheduler::start_thread(Job& job) const {
   check(napi_create_threadsafe_function(js_.env, nullptr, nullptr, js_.ascii("ashlar"), 0, 1, &job,
                                         finalize, nullptr, unused, &running));
   try {
-    job.thread = std::thread([&job, running] {
+    const auto body = [&job, running] {
       execute(nullptr, &job);
       napi_release_threadsafe_function(running, napi_tsfn_release);
-    });
+    };
+    if (job.tasks.empty()) {
+      body();
+    } else if (needs_own_thread(job.queue)) {
+      job.thread = std::thread(body);
+    } else {
+      workers_->submit(body);
+    }
   } catch (...) {
-    job.tasks.front().status = current_failure();
+    for (Task& task : job.tasks) task.status = current_failure();
     napi_release_threadsafe_function(running, napi_tsfn_release);
   }
 }
@@ -148,8 +171,7 @@ void Scheduler::start_thread(Job& job) const {
 void Scheduler::start(Job job) {
   const auto position = jobs_.insert(jobs_.end(), std::move(job));
   position->position = position;
-  if (position->queue == kWaitingQueue || position->queue >= kRetryQueues)
-    return start_thread(*position);
+  if (workers_ != nullptr || needs_own_thread(position->queue)) return start_thread(*position);
   check(napi_create_async_work(js_.env, nullptr, js_.ascii("ashlar"), execute, complete, &*position,
                                &position->handle));
   check(napi_queue_async_work(js_.env, position->handle));
@@ -163,6 +185,7 @@ void Scheduler::finish(Job& job) {
   jobs_.erase(job.position);
   if (abandoned_) return;
   while (!reads_.empty() && has_ended(reads_.front())) reads_.pop_front();
+  if (tasks.empty()) is_gathering_ = false;
   --queues_[queue].running_jobs;
   dispatch(queue);
   for (const Task& task : tasks) settle(task);
@@ -196,7 +219,8 @@ void Scheduler::run(std::span<Task> tasks) {
         const Task& next = tasks[count];
         bytes += next.write.bytes;
         if (next.work || next.write.durability != first.write.durability) break;
-        if (bytes > kMaximumSharedCommitBytes || next.earlier_outages != first.earlier_outages)
+        if (bytes > kMaximumSharedCommitBytes ||
+            next.queued_at - first.queued_at > kMaximumSharedCommitAge)
           break;
       }
       commit_together(tasks.first(count));
@@ -205,16 +229,18 @@ void Scheduler::run(std::span<Task> tasks) {
   }
 }
 
-Work Scheduler::guarded(Work work) {
-  return [this, count = outages_.count(), work = std::move(work)] {
-    return outages_.run(count, work);
+// Without this, the hundredth call to a frozen server would fail only after many timeouts.
+Work Scheduler::timed(Work work) const {
+  if (workers_ == nullptr) return work;
+  return [queued_at = std::chrono::steady_clock::now(), work = std::move(work)] {
+    const CallScope scope(nullptr, queued_at);
+    return work();
   };
 }
 
 void Scheduler::commit(const Task& task, const Batch& batch) {
-  outages_.run(task.earlier_outages, [&] {
-    require(task.write.database->write(batch, {.durability = task.write.durability}));
-  });
+  const CallScope scope(nullptr, task.queued_at);
+  require(task.write.database->write(batch, {.durability = task.write.durability}));
 }
 
 void Scheduler::commit_together(std::span<Task> tasks) {

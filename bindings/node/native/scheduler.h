@@ -1,4 +1,4 @@
-// Runs the asynchronous calls of one database on Node's thread pool.
+// Runs the asynchronous calls of one database on Node's thread pool, or on a connection's workers.
 #pragma once
 
 #include <chrono>
@@ -16,9 +16,10 @@
 #include <thread>
 #include <vector>
 
+#include "ashlar/call_scope.h"
 #include "ashlar/database.h"
 #include "js.h"
-#include "outage.h"
+#include "workers.h"
 
 namespace ashlar::node {
 
@@ -34,6 +35,8 @@ inline constexpr QueueId kGetQueue = -1;   // point reads, in parallel
 inline constexpr QueueId kSlowQueue = -2;  // each task is a job of its own
 // Each task has a thread of its own, since four idle change feeds would occupy the whole pool.
 inline constexpr QueueId kWaitingQueue = -3;
+// The gets of one turn of the event loop make one job; see GetRound.
+inline constexpr QueueId kRoundQueue = -5;
 // Added to the queue of a retried transaction, whose jobs then get threads of their own. It may
 // hold the write turn, while commits that wait for it occupy the whole pool.
 inline constexpr QueueId kRetryQueues = QueueId{1} << 62;
@@ -59,8 +62,8 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
  public:
   explicit Scheduler(napi_env env) : js_{env} {}
 
-  // For a connection, before its first call. It covers the write queue and the pending reads.
-  void set_reply_timeout(std::chrono::milliseconds timeout) { outages_.set_timeout(timeout); }
+  // For a connection, before its first call.
+  void use_own_workers() { workers_ = std::make_unique<Workers>(); }
 
   // These return a promise.
   napi_value submit(QueueId queue, Work work);
@@ -75,6 +78,9 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   void finish_reads();
 
   bool is_idle(QueueId queue) const { return !queues_.contains(queue); }
+  bool has_waiting(QueueId queue) const {
+    return !is_idle(queue) && !queues_.at(queue).waiting.empty();
+  }
 
   // Waits for running jobs and drops all tasks, whose promises never settle. For the end of the
   // thread or process.
@@ -83,8 +89,8 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
  private:
   struct Task {
     Work work{};
-    Write write{};                 // used if there is no `work`
-    unsigned earlier_outages = 0;  // when `write` was submitted
+    Write write{};                // used if there is no `work`
+    CallScope::Time queued_at{};  // of `write`, on a connection
     napi_deferred deferred = nullptr;
     Reply reply{};
     Status status{};
@@ -99,7 +105,7 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
     std::vector<Task> tasks{};
     std::vector<PendingRead> earlier_reads{};
     napi_async_work handle = nullptr;  // on the pool
-    std::thread thread{};              // otherwise
+    std::thread thread{};              // if it needs one of its own
     std::list<Job>::iterator position{};
   };
 
@@ -111,18 +117,20 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   static void complete(napi_env env, napi_status status, void* job);
   void finish(Job& job);
   void settle(const Task& task) const;
-  void run(std::span<Task> tasks);
-  Work guarded(Work work);
-  void commit(const Task& task, const Batch& batch);
-  void commit_together(std::span<Task> tasks);
+  static void run(std::span<Task> tasks);
+  std::size_t job_limit(QueueId queue) const;
+  Work timed(Work work) const;
+  static void commit(const Task& task, const Batch& batch);
+  static void commit_together(std::span<Task> tasks);
 
   Js js_;
-  OutageGuard outages_;
   std::map<QueueId, Queue> queues_;  // only those with tasks
   std::list<Job> jobs_;
   std::deque<PendingRead> reads_;  // oldest first
   std::shared_mutex running_;      // shared by jobs while they run
   bool abandoned_ = false;         // written under the exclusive lock
+  bool is_gathering_ = false;      // an empty job of kRoundQueue marks the end of this turn
+  std::unique_ptr<Workers> workers_;
 };
 
 }  // namespace ashlar::node

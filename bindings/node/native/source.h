@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "ashlar/database.h"
+#include "get_round.h"
 #include "js.h"
 #include "scheduler.h"
 
@@ -18,6 +19,7 @@ struct Store {
   std::shared_ptr<Scheduler> scheduler;
   std::unique_ptr<Database> database{};
   bool is_connected = false;
+  std::weak_ptr<GetRound> last_round{};
 };
 
 // Tasks copy the source, which keeps its snapshot or transaction alive while they run.
@@ -42,6 +44,9 @@ struct Source {
     const Source fixed = pinned();
     return fixed.snapshot && fixed.snapshot->sequence() == UINT64_MAX ? *this : fixed;
   }
+
+  // Whether it is a connection itself, and neither a snapshot nor a transaction of it.
+  bool is_connection() const { return store->is_connected && !snapshot && !transaction; }
 
   // Runs `work` on the pool and returns a promise. A transaction uses its own queue instead.
   napi_value submit(QueueId queue, Work work) const {
@@ -87,8 +92,12 @@ struct Source {
 
 // A change feed. One task at a time reads it.
 struct Feed {
+  void interrupt() const {
+    if (changes != nullptr) changes->interrupt();
+  }
+
   std::shared_ptr<Store> store;
-  std::shared_ptr<ChangeFeed> changes;
+  std::shared_ptr<ChangeFeed> changes;  // null until it has opened
 };
 
 // Undefined: the database's setting. Otherwise whether the write must reach the disk.

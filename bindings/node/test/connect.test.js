@@ -68,7 +68,7 @@ test("a server with TLS and a password, and its collections", { skip }, async ()
   const server = await startServer(newFolder(), "--password-file", password,
     "--tls-cert-file", certificate, "--tls-key-file", key);
   const url = server.location.replace("//", "//default:sesame@");
-  const db = await connect(new URL(url), { tlsCaFile: certificate });
+  const db = await connect(new URL(url), { tlsCaFile: certificate, replyTimeout: 3000 });
   const feed = db.changes();
   execFileSync("redis-cli", ["--no-auth-warning", "--tls", "--cacert", certificate, "-u", url],
     { input: "HSET h f v\nRPUSH l b a\nSADD s a\nZADD z 1.5 a\n" });
@@ -100,4 +100,56 @@ test("a feed gives a value above the reply limit in pieces", { skip }, async () 
   assert.equal(whole.indexOf("x"), size - 1);
   await db.close();
   await server.close();
+});
+
+test("a frozen server holds neither libuv's pool nor the event loop", { skip }, async () => {
+  const server = await startServer(newFolder());
+  const db = await connect(server.location, { valueEncoding: "json" });
+  await db.put("k", { n: 1 });
+  const [snapshot, begun] = [db.snapshot(), db.iterator()];
+  await begun.next();
+  server.process.kill("SIGSTOP");
+  const feed = db.changes({ defer: true });
+  const calls = [() => db.get("k"), async () => (await db.values().all())[0],
+    () => db.transaction((transaction) => transaction.get("k")),
+    async () => ({ n: await db.countWhere("", "n = 1") })];
+  const results = Promise.all(Array.from({ length: 20 }, (_, i) => calls[i % 4]()));
+  const closed = Promise.all([snapshot.close(), begun.close()]);
+  await sleep(100);
+  await fs.promises.readFile(__filename);
+  server.process.kill("SIGCONT");
+  assert.deepEqual(await results, Array(20).fill({ n: 1 }));
+  await Promise.all([closed, db.put("later", 1)]);
+  assert.equal((await feed.next()).value.changes[0].key, "later");
+  await db.close();
+  await server.close();
+});
+
+test("gets that share a round trip keep their own outcomes", { skip }, async () => {
+  const server = await startServer(newFolder());
+  const db = await connect(`${server.location}?password=`);
+  assert.equal(db.location, server.location);
+  const keys = Array.from({ length: 3000 }, (_, i) => String(i));
+  await db.batch(keys.map((key) => ({ type: "put", key, value: key })));
+  const [values] = await Promise.all([Promise.all(keys.map((key) => db.get(key))), db.del("7")]);
+  assert.deepEqual(values, keys);
+  execFileSync("redis-cli", ["-u", server.location, "HSET", "h", "f", "v"]);
+  const outcomes = await Promise.all([..."12h73"].map((key) => db.get(key).catch((e) => e.code)));
+  assert.deepEqual(outcomes, ["1", "2", "ASHLAR_WRONG_TYPE", undefined, "3"]);
+  await db.close();
+  await server.close();
+});
+
+test("iterators outlast a holder that closes", async () => {
+  const holder = await connect(newFolder(), SMALL);
+  const db = await connect(holder.location, SMALL);
+  const keys = ["", ...Array.from({ length: 3000 }, (_, i) => String(1000 + i))];
+  await db.batch(keys.map((key) => ({ type: "put", key, value: key })));
+  const [begun, unread] = [db.keys({ reverse: true }), db.keys()];
+  const last = await begun.next();
+  await holder.close();
+  assert.deepEqual(await unread.all(), keys);
+  await db.clear();
+  assert.deepEqual([last, ...await begun.all()].reverse(), keys);
+  await db.close();
 });

@@ -53,7 +53,7 @@ async function startServer(folder, ...flags) {
     server.kill();
     await exited;
   };
-  return { location: fs.readFileSync(file, "utf8").trim(), close };
+  return { location: fs.readFileSync(file, "utf8").trim(), close, process: server };
 }
 
 async function freePorts(count) {

@@ -28,7 +28,7 @@ from ._errors import (
 from ._records import BackupInfo, Explanation, IndexInfo
 from ._store import MISSING, Batch, Store
 from ._transactions import Snapshot, Transaction
-from ._warnings import ComparisonWarning, PathWarning, TransactionWarning
+from ._warnings import ComparisonWarning, ConnectWarning, PathWarning, TransactionWarning
 
 if _typing.TYPE_CHECKING:
     from . import aio as aio  # noqa: F401
@@ -41,7 +41,8 @@ else:
 __version__ = _VERSION
 __all__ = [
     "AbortedError", "BackupInfo", "Batch", "BusyError", "Change", "ChangeFeed", "ChangeSet",
-    "ClosedError", "ComparisonWarning", "ConflictError", "CorruptionError", "Cursor", "Database",
+    "ClosedError", "ComparisonWarning", "ConflictError", "ConnectWarning", "CorruptionError",
+    "Cursor", "Database",
     "DecodeError", "Documents", "DuplicateError", "Error", "Explanation", "ForkError", "IndexInfo",
     "InvalidArgumentError", "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError",
     "PathWarning", "ReadOnlyError", "Snapshot", "StorageError", "Store", "TooLargeError",

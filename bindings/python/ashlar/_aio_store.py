@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
 from . import _documents, _native, _store
+from ._aio_gets import SharedGets
 from ._aio_iterators import Cursor
 from ._aio_workers import Runner, Wrapper, threaded
 from ._types import Durability, Duration, Key
@@ -21,6 +22,7 @@ class Store(Wrapper, Generic[K, V]):
     """The calls of ashlar.Store as coroutines, without its operators."""
 
     _blocking: _store.Store[K, V]
+    _gets: SharedGets | None = None
 
     def __init__(self, blocking: _store.Store[K, V], runner: Runner, reads_ahead: bool) -> None:
         """A transaction that may write to the next key must not read ahead."""
@@ -50,6 +52,8 @@ class Store(Wrapper, Generic[K, V]):
     async def get(self, key: Key, default: T) -> V | T: ...
 
     async def get(self, key: Key, default: Any = None) -> Any:
+        if self._gets is not None:
+            return await self._gets.get(self._blocking, key, default)
         return await self._runner.run(lambda: self._blocking.get(key, default))
 
     @overload
@@ -164,4 +168,6 @@ class Documents(Store[str, Any]):
     @functools.cached_property
     def raw(self) -> Store[bytes, bytes]:
         """The same data, with keys and values as bytes."""
-        return Store(self._blocking.raw, self._runner, self._reads_ahead)
+        raw = Store(self._blocking.raw, self._runner, self._reads_ahead)
+        raw._gets = None if self._gets is None else SharedGets(self._runner)
+        return raw

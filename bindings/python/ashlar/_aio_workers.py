@@ -45,13 +45,15 @@ class Runner:
 
         self.submit(job)
 
-    async def run(self, function: Callable[[], T], *, cancellable: bool = True) -> T:
+    async def run(self, function: Callable[[], T], *, cancellable: bool = True,
+                  made: Cancellation | None = None) -> T:
         """Return function(). A cancelled caller stops waiting at once.
 
-        A cancellable function is then not started, or its running query ends.
+        A cancellable function is then not started, or its running query ends. `made` dates
+        from the beginning of a call that has waited elsewhere.
         """
         loop, context = asyncio.get_running_loop(), contextvars.copy_context()
-        finished, cancellation = loop.create_future(), Cancellation()
+        finished, cancellation = loop.create_future(), made or Cancellation()
         results: list[T] = []
         errors: list[BaseException] = []
 

@@ -3,15 +3,16 @@ from __future__ import annotations
 
 import os
 import pathlib
+import re
 import time
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Any, TypeVar
+from typing import Any, NoReturn, TypeVar
 
 from ._changes import ChangeFeed
 from ._codec import decimal_type
 from ._documents import Documents, ordered_paths
-from ._errors import BusyError, ConflictError, InvalidArgumentError
+from ._errors import BusyError, ConflictError, Error, InvalidArgumentError, StorageError
 from ._native import Cursor, check_folder_path
 from ._records import BackupInfo, IndexInfo
 from ._router import Router, current_task
@@ -19,12 +20,13 @@ from ._transactions import BoundTransaction, Snapshot, Transaction
 from ._types import (
     Compression, DecodeHook, Decoding, Durability, Duration, EncodeHook, Filter, Isolation, Key,
     Order, Path, encode_path)
-from ._warnings import PathWarning, warn
+from ._warnings import ConnectWarning, PathWarning, warn
 
 T = TypeVar("T")
 
 LOCK_POLL_SECONDS = 0.02
 INDEX_POLL_SECONDS = 0.02
+PASSWORD_IN_URL = re.compile(rb"://[^:]*:.+@|[?&]password=", re.DOTALL)
 
 
 def open(path: Path, *, durability: Durability = "disk", memory_budget: int | None = None,
@@ -66,12 +68,15 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
             memory_budget: int | None = None, compression: Compression = "lz4",
             create: bool = True, read_only: bool = False, lock_wait: Duration = 0,
             log_archive: Path | None = None, encode: EncodeHook | None = None,
-            decode: DecodeHook | None = None, exact_decimals: bool = False) -> Database:
+            decode: DecodeHook | None = None, exact_decimals: bool = False,
+            pickle_password: bool = False) -> Database:
     """Connect to a folder that any number of processes share, or to a server's URL.
 
     `timeout` is the longest wait for a process or server that does not answer. The options from
-    `durability` on are those of open(). The database stays usable after fork().
+    `durability` on are those of open(). The database stays usable after fork(). Unpickled, it
+    connects again; a password is pickled only with `pickle_password`.
     """
+    arguments = dict(locals())
     name = encode_path(target)
     is_url = b":/" in name
     if create and not read_only and not is_url and (warning := check_folder_path(name)):
@@ -79,12 +84,43 @@ def connect(target: Path, *, timeout: Duration | None = 10, user: str = "",
     database = new_database(encode, decode, exact_decimals)
     settings = (durability, memory_budget, compression, create, read_only,
                 encode_path(log_archive or ""))
-    database.target = database._connect(
+    database.target, warning = database._connect(
         name, settings, lock_wait or None, timeout, user, password, encode_path(tls_ca_file),
         encode_path(tls_certificate_file), encode_path(tls_key_file), database._router.route)
     if os.path.isabs(database.target):
         database.path = pathlib.Path(os.fsdecode(target))
+        database._inode = inode_of(name)
+        arguments.update(target=os.path.realpath(name), create=False,
+                         password=password if pickle_password else None)
+    elif not pickle_password and (password or PASSWORD_IN_URL.search(name)):
+        arguments.clear()
+    for file in "tls_ca_file", "tls_certificate_file", "tls_key_file", "log_archive":
+        if arguments.get(file):
+            arguments[file] = os.path.abspath(arguments[file])
+    database._arguments = arguments
+    if warning:
+        warn(warning, ConnectWarning)
     return database
+
+
+def inode_of(folder: bytes) -> int | None:
+    try:
+        return os.stat(folder).st_ino
+    except OSError:
+        return None
+
+
+def connect_again(target: str, inode: int | None, arguments: dict[str, Any]) -> Database:
+    """An exception during unpickling would kill a pool's worker, and leave its parent waiting."""
+    try:
+        if inode is not None and inode_of(arguments["target"]) != inode:
+            raise StorageError(f"{target} was moved, removed or replaced")
+        return connect(**arguments)
+    except Error as error:
+        warn(f"an unpickled database could not connect, and is closed: {error}", ConnectWarning)
+        database = new_database(None, None, False)
+        database.target = target
+        return database
 
 
 def new_database(encode: EncodeHook | None, decode: DecodeHook | None,
@@ -114,6 +150,8 @@ class Database(Documents):
     target: str  # the folder, or the URL without its password
     _router: Router
     _decoding: Decoding
+    _arguments: dict[str, Any] | None = None  # of connect(); empty if they must not be pickled
+    _inode: int | None = None
 
     def __init__(self, *_: object, **__: object) -> None:
         raise TypeError("use ashlar.open(path) to open a database")
@@ -121,6 +159,19 @@ class Database(Documents):
     def __repr__(self) -> str:
         state = "closed" if self.closed else "open"
         return f"<ashlar.Database {self.target!r}, {state}>"
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        if self._arguments is None:
+            raise TypeError("cannot pickle a database from open(); use ashlar.connect()")
+        if not self._arguments:
+            raise TypeError("cannot pickle a database that has a password, unless connect() was "
+                            "given pickle_password=True")
+        return connect_again, (self.target, self._inode, self._arguments)
+
+    def __copy__(self, *_: object) -> NoReturn:
+        raise TypeError("cannot copy a database; use checkpoint() to copy its data")
+
+    __deepcopy__ = __copy__
 
     def __enter__(self) -> Database:
         return self

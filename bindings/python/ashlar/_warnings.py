@@ -12,6 +12,10 @@ class PathWarning(UserWarning):
     """A database is created at a path that was probably not meant as a folder."""
 
 
+class ConnectWarning(UserWarning):
+    """An option of connect() that guards data has no effect, or a worker could not connect."""
+
+
 class ComparisonWarning(UserWarning):
     """A value in a filter or update does not compare in the database as it does in Python."""
 

@@ -16,6 +16,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any, ParamSpec, TypeVar
 
 from . import _database, _transactions
+from ._aio_gets import SharedGets
 from ._aio_iterators import ChangeFeed, Cursor, OpeningFeed
 from ._aio_store import Batch, Documents, Store
 from ._aio_workers import Opening, Pool, SerialQueue, threaded
@@ -95,6 +96,9 @@ class Database(Documents):
         if not isinstance(database, _database.Database):
             raise TypeError("use `await ashlar.aio.connect(target)` to open a database")
         super().__init__(database, Pool(THREADS_PER_DATABASE), True)
+        # A decode hook must run in its caller's context.
+        if not hasattr(database, "path") and database._decoding[0] is None:
+            self._gets = SharedGets(self._runner)
         self._transacting_tasks = 0
         # A retry may hold the write turn, while writes that wait for it occupy the other threads.
         self._retry_runner = Pool(THREADS_PER_DATABASE)

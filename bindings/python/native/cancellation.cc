@@ -3,20 +3,25 @@
 namespace ashlar::python {
 namespace {
 
-using CancellationObject = Object<std::atomic<bool>>;
-thread_local const std::atomic<bool>* current_cancellation = nullptr;
+struct Cancellation {
+  std::atomic<bool> is_cancelled{false};
+  CallScope::Time made_at = std::chrono::steady_clock::now();
+};
+
+using CancellationObject = Object<Cancellation>;
+thread_local const Cancellation* current_cancellation = nullptr;
 
 Ref new_cancellation(PyTypeObject* type, PyObject*, PyObject*) {
   return CancellationObject::make(type);
 }
 
 Ref cancel(PyObject* self, PyObject*) {
-  CancellationObject::of(self) = true;
+  CancellationObject::of(self).is_cancelled = true;
   return Ref::none();
 }
 
 Ref run_unless_cancelled(PyObject* self, PyObject* function) {
-  if (CancellationObject::of(self)) fail_as_cancelled();
+  if (CancellationObject::of(self).is_cancelled) fail_as_cancelled();
   const auto* const outer = std::exchange(current_cancellation, &CancellationObject::of(self));
   PyObject* const result = PyObject_CallNoArgs(function);
   current_cancellation = outer;
@@ -26,7 +31,11 @@ Ref run_unless_cancelled(PyObject* self, PyObject* function) {
 }  // namespace
 
 bool is_cancelled() {
-  return current_cancellation != nullptr && *current_cancellation;
+  return current_cancellation != nullptr && current_cancellation->is_cancelled;
+}
+
+CallScope::Time time_of_queueing() {
+  return current_cancellation != nullptr ? current_cancellation->made_at : CallScope::Time::max();
 }
 
 void fail_as_cancelled() {

@@ -188,12 +188,12 @@ bool Call::is_nested_in(const Connection& connection) {
   return false;
 }
 
-Call::Inside::Inside(Call& call) : call_(call) {
+Call::Inside::Inside(Call& call, bool keeps_gil) : call_(call) {
   OpenTransaction* const transaction = call.scope_.transaction.get();
   ++call.scope_.connection.calls_;
   if (transaction != nullptr) ++transaction->calls_;
   innermost_ = &call;
-  call.thread_ = PyEval_SaveThread();
+  if (!keeps_gil) call.thread_ = PyEval_SaveThread();
   if (transaction != nullptr) transaction->turn_.lock();
 }
 
@@ -204,21 +204,35 @@ Call::Inside::~Inside() {
   }
   innermost_ = call_.outer_;
   --call_.scope_.connection.calls_;  // [PY-2]
-  restore_thread(call_.thread_);
+  if (call_.thread_ != nullptr) restore_thread(call_.thread_);
 }
 
-bool Call::poll() {
+void Call::run_signal_handlers() {
   const auto now = std::chrono::steady_clock::now();
   if (next_poll_ == decltype(next_poll_)()) next_poll_ = now + kSignalPollInterval;
   if (now >= next_poll_ && !handler_raised_) {
     next_poll_ = now + kSignalPollInterval;
     // Python runs signal handlers on the main thread only.
     if (gettid() == getpid()) {
-      restore_thread(thread_);
+      if (thread_ != nullptr) restore_thread(thread_);
       handler_raised_ = PyErr_CheckSignals() < 0;
-      thread_ = PyEval_SaveThread();
+      if (thread_ != nullptr) thread_ = PyEval_SaveThread();
     }
   }
+}
+
+// Only a signal handler ends a wait. A cancelled call or another thread's close() sees it through,
+// because a dropped connection would make a write uncertain.
+bool Call::keep_waiting() {
+  Call& call = *innermost_;
+  call.run_signal_handlers();
+  if (gettid() == getpid() && call.scope_.connection.close_is_deferred_)
+    call.stopped_by_close_ = true;
+  return !call.handler_raised_ && !call.stopped_by_close_;
+}
+
+bool Call::poll() {
+  run_signal_handlers();
   stopped_by_close_ = !scope_.connection.is_open();
   was_cancelled_ = is_cancelled();
   return !handler_raised_ && !was_cancelled_ && !stopped_by_close_;

@@ -2,7 +2,7 @@
 //
 // [PY-1] Code that runs in the engine touches no Python object. Arguments are converted before a
 //        call and results after it, so no finalizer can close the database during one. The only
-//        Python code that runs during a call is a signal handler, from keep_going().
+//        Python code that runs during a call is a signal handler, from keep_going() or a wait.
 // [PY-2] A call starts with the GIL held and only on an open connection. It is counted until it has
 //        left the engine, which is before it takes the GIL again. close() waits for that count.
 // [PY-3] A forked child never enters or destroys what its parent opened. The exception is a
@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "ashlar/database.h"
+#include "cancellation.h"
 #include "python.h"
 
 namespace ashlar::python {
@@ -72,7 +73,7 @@ class Connection {
   unsigned forks_ = process_forks_;
   std::atomic<bool> closed_{false};
   std::atomic<int> calls_{0};
-  bool close_is_deferred_ = false;
+  std::atomic<bool> close_is_deferred_{false};
   int routed_transactions_ = 0;
   std::unordered_set<Dependent*> dependents_;
 };
@@ -153,15 +154,16 @@ struct Scope {
 // one of them raised an exception, if the call is cancelled, or if the database is being closed.
 bool keep_going();
 
-// One call into the engine without the GIL.
+// One call into the engine, by default without the GIL.
 class Call {
  public:
   template <typename Work>
-  static auto run(const Scope& scope, Work&& work) {
+  static auto run(const Scope& scope, Work&& work, bool keeps_gil = false) {
     Call call(scope);
     call.check_entry();
     auto result = [&] {
-      const Inside inside(call);
+      const Inside inside(call, keeps_gil);
+      const CallScope waits(keep_waiting, time_of_queueing());
       return work();
     }();
     call.finish();
@@ -188,7 +190,7 @@ class Call {
 
   class Inside {
    public:
-    explicit Inside(Call& call);
+    explicit Inside(Call& call, bool keeps_gil = false);
     ~Inside();
 
    private:
@@ -197,13 +199,15 @@ class Call {
 
   explicit Call(const Scope& scope) : scope_(scope) {}
   void check_entry() const;
+  static bool keep_waiting();
+  void run_signal_handlers();
   bool poll();
   void finish();
 
   static inline thread_local Call* innermost_ = nullptr;
   const Scope& scope_;
   Call* const outer_ = innermost_;
-  PyThreadState* thread_ = nullptr;
+  PyThreadState* thread_ = nullptr;  // null if it has the GIL
   std::chrono::steady_clock::time_point next_poll_{};
   bool handler_raised_ = false;
   bool was_cancelled_ = false;
@@ -212,11 +216,14 @@ class Call {
 
 // Returns work(Database&) or work(Transaction&), run without the GIL.
 template <typename Work>
-auto run(const Scope& scope, Work&& work) {
-  return Call::run(scope, [&] {
-    return scope.transaction ? work(*scope.transaction->transaction)
-                             : work(*scope.connection.database);
-  });
+auto run(const Scope& scope, Work&& work, bool keeps_gil = false) {
+  return Call::run(
+      scope,
+      [&] {
+        return scope.transaction ? work(*scope.transaction->transaction)
+                                 : work(*scope.connection.database);
+      },
+      keeps_gil);
 }
 
 // The same for work on one key, which has no progress callback. It keeps the GIL if the interpreter
@@ -224,6 +231,8 @@ auto run(const Scope& scope, Work&& work) {
 template <typename Work>
 auto run_briefly(const Scope& scope, Work&& work) {
   if (has_other_threads()) return run(scope, work);
+  // It may wait for another process, and must then notice Control-C.
+  if (scope.connection.survives_fork()) return run(scope, work, true);
   scope.connection.require_open();
   if (!scope.transaction) return work(*scope.connection.database);
   return Call::is_nested() ? run(scope, work) : work(*scope.transaction->transaction);

@@ -81,7 +81,20 @@ Ref open_database(PyObject* self, PyObject* arguments) {
   return attach_database(self, router, false, [&] { return Database::open(path, options); });
 }
 
-// Returns the folder, or the URL without its password.
+// The warning of the connect() that this thread is in.
+thread_local std::string* option_warning = nullptr;
+
+// A later one comes from inside a call, where no Python code may run [PY-1].
+void report_unused_option(LogLevel /*level*/, std::string_view message) {
+  if (!message.starts_with("log_archive has no effect")) return;
+  if (option_warning != nullptr) {
+    *option_warning = message;
+  } else {
+    std::fprintf(stderr, "ashlar: warning: %s\n", std::string(message).c_str());
+  }
+}
+
+// Returns the folder or the URL without its password, and a warning or "".
 Ref connect_database(PyObject* self, PyObject* arguments) {
   const char *target, *user, *password, *ca_file, *certificate_file, *key_file;
   PyObject *settings, *lock_wait, *timeout, *router;
@@ -96,8 +109,13 @@ Ref connect_database(PyObject* self, PyObject* arguments) {
                          key_file};
   options.database.lock_wait = to_duration(lock_wait, "lock_wait");
   if (password != nullptr) options.password = password;
+  options.database.logger = report_unused_option;
+  std::string warning;
+  const auto forget = [](const std::string* /*own*/) { option_warning = nullptr; };
+  const std::unique_ptr<std::string, decltype(forget)> collecting(option_warning = &warning);
   attach_database(self, router, true, [&] { return Database::connect(target, options); });
-  return make_str(handle_of(self).open_connection().database->path());
+  const Ref path = make_str(handle_of(self).open_connection().database->path());
+  return Ref(PyTuple_Pack(2, path.get(), make_str(warning).get()));
 }
 
 Ref set_hooks(PyObject* self, PyObject* arguments) {
@@ -184,18 +202,28 @@ Ref end_transaction(PyObject* self, PyObject* arguments) {
   Handle& handle = handle_of(self);
   if (handle.transaction == nullptr) fail(PyExc_TypeError, "the object is not a transaction");
   Status status;
+  bool has_run = false;
+  const auto note_end = [&] {
+    handle.transaction->has_ended = true;
+    handle.transaction->set_needs_routing(false);
+  };
   // Closing the database has rolled it back already.
   if (commits != 0 || (handle.connection->is_open() && !handle.transaction->is_inherited())) {
     // A close() on another thread waits for this call, so it discards nothing.
     handle.transaction->take_unreported_writes();
-    status = run_on_transaction(handle, [&](Transaction& transaction) {
-      Status committed = commits != 0 ? transaction.commit() : Status();
-      transaction.rollback();
-      return committed;
-    });
+    try {
+      status = run_on_transaction(handle, [&](Transaction& transaction) {
+        has_run = true;
+        Status committed = commits != 0 ? transaction.commit() : Status();
+        transaction.rollback();
+        return committed;
+      });
+    } catch (const PythonError&) {  // from a signal handler, during a wait
+      if (has_run) note_end();
+      throw;
+    }
   }
-  handle.transaction->has_ended = true;
-  handle.transaction->set_needs_routing(false);
+  note_end();
   check(status);
   return Ref::none();
 }

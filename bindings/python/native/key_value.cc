@@ -131,11 +131,16 @@ Ref decode_value(PyObject* self, PyObject* arguments) {
 
 Ref get_many(PyObject* self, PyObject* arguments) {
   PyObject *list, *otherwise;
-  parse(arguments, "OO", &list, &otherwise);
+  int are_unrelated = 0;
+  parse(arguments, "OO|p", &list, &otherwise, &are_unrelated);
   const std::vector<std::string> owned = to_strings(list);
   const std::vector<std::string_view> keys(owned.begin(), owned.end());
   const Handle& handle = handle_of(self);
-  const auto values = check(run(handle.scope(), [&](auto& from) { return from.get_many(keys); }));
+  const Scope scope = handle.scope();
+  const auto values = check(run(scope, [&](auto& from) {
+    return are_unrelated != 0 && !scope.transaction ? get_each(*scope.connection.database, keys)
+                                                    : from.get_many(keys);
+  }));
   auto key = keys.begin();
   return make_list(values, [&](const std::optional<std::string>& value) {
     const std::string_view its_key = *key++;

@@ -263,7 +263,7 @@ def test_logins_never_show_the_password(tmp_path, start_server):
 
 def test_connections_are_pooled_and_restored(start_server):
     server = start_server()
-    with ashlar.connect(url_of(server)) as db:
+    with ashlar.connect(url_of(server), timeout=2) as db:
         in_threads(*[lambda: [db.increment("n") for _ in range(50)]] * 4)
         assert server.connect()("CLIENT", "ID") < 12
         transaction = db.transaction()

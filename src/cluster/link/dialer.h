@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "cluster/link/name_cache.h"
 #include "cluster/link/peer_handshake.h"
 #include "cluster/model/directory.h"
 #include "cluster/model/identity.h"
+#include "net/name_cache.h"
 
 namespace ashlar::cluster {
 
@@ -44,7 +44,7 @@ class Dialer {
  private:
   Result<std::unique_ptr<net::Stream>> connect(const net::Address& address);
 
-  NameCache names_;
+  net::NameCache names_;
   const std::string secret_;
   const net::TlsContext* const tls_;
   const Identity& identity_;

@@ -8,7 +8,12 @@ namespace ashlar {
 
 // Sets the owner and group of what the caller has just created at `path`, and has open as
 // `descriptor`, to those of its parent folder. Sets only the group, or nothing, where the process
-// may not do more.
+// may not do more. In a database's folder it also gets the permissions of CURRENT, whatever the
+// umask.
 void inherit_folder_owner(int descriptor, const std::string& path);
+
+// Copies the mode and ACL of a file, if both descriptors have the same group. The owner keeps
+// access, and a folder can be searched by those who may read it.
+void copy_permissions(int from, int to);
 
 }  // namespace ashlar

@@ -163,8 +163,10 @@ Status PosixEnv::remove_folder(const std::string& path) {
 
 Status PosixEnv::rename(const std::string& from, const std::string& to) {
   ASHLAR_TRY(check_place(to));
-  if (std::rename(from.c_str(), to.c_str()) == 0) return {};
-  return posix_error("rename to " + to + " from", from, errno);
+  if (std::rename(from.c_str(), to.c_str()) != 0)
+    return posix_error("rename to " + to + " from", from, errno);
+  note_new_name(to);
+  return {};
 }
 
 Status PosixEnv::remove(const std::string& path) {

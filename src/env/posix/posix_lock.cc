@@ -13,27 +13,80 @@
 #include <utility>
 #include <vector>
 
+#include "base/best_effort.h"
 #include "base/status_subcode.h"
 #include "base/try.h"
+#include "env/posix/folder_owner.h"
 #include "env/posix/posix_error.h"
 #include "env/posix/posix_open.h"
 
 namespace ashlar {
 namespace {
 
+constexpr std::string_view kClaimedName = "CURRENT";
+
+struct flock whole_file(short type) {
+  struct flock range{};
+  range.l_type = type;
+  return range;
+}
+
 struct HeldLock {
   std::string path;  // empty once this process has removed the file itself
   dev_t device = 0;
   ino_t inode = 0;
+  int claim = -1;  // the locked descriptor of CURRENT
+  ino_t claimed_inode = 0;
 
   bool is_in(std::string_view folder) const {
     return !path.empty() && parent_folder(path) == folder;
   }
-  bool is_under_its_name() const {
+  LockState state() const {
     struct stat named{};
-    return stat(path.c_str(), &named) == 0 && named.st_dev == device && named.st_ino == inode;
+    if (stat(path.c_str(), &named) == 0)
+      return named.st_dev == device && named.st_ino == inode ? LockState::kIntact
+                                                             : LockState::kLost;
+    const bool is_claimed =
+        errno == ENOENT && claim >= 0 &&
+        stat(join_path(parent_folder(path), kClaimedName).c_str(), &named) == 0 &&
+        named.st_dev == device && named.st_ino == claimed_inode;
+    return is_claimed ? LockState::kMissing : LockState::kLost;
+  }
+  void end_claim() {
+    if (claim < 0) return;
+    struct flock range = whole_file(F_UNLCK);
+    fcntl(claim, F_OFD_SETLK, &range);
+    close(std::exchange(claim, -1));
   }
 };
+
+bool is_database_lock(std::string_view path) {
+  return path.ends_with("/LOCK");
+}
+
+bool is_claimed(const std::string& lock_path) {
+  if (!is_database_lock(lock_path)) return false;
+  const auto file =
+      open_file_descriptor(join_path(parent_folder(lock_path), kClaimedName), O_RDONLY);
+  struct flock range = whole_file(F_WRLCK);
+  return file.ok() && fcntl(file->get(), F_OFD_GETLK, &range) == 0 && range.l_type != F_UNLCK;
+}
+
+Status lock_descriptor(int descriptor, const std::string& path);
+
+// Moves the lock of `descriptor` to a new file with the old one's name and permissions.
+void recreate(int descriptor, HeldLock* held) {
+  struct stat state{};
+  if (fstat(descriptor, &state) != 0) return;
+  const Descriptor created(open(held->path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
+  if (!lock_descriptor(created.get(), held->path).ok()) return;
+  if (fchown(created.get(), state.st_uid, state.st_gid) != 0) {
+    [[maybe_unused]] const int result = fchown(created.get(), static_cast<uid_t>(-1), state.st_gid);
+  }
+  copy_permissions(descriptor, created.get());
+  if (fstat(created.get(), &state) == 0 && dup3(created.get(), descriptor, O_CLOEXEC) >= 0)
+    held->inode = state.st_ino;
+}
 
 // The descriptors of all held locks of the process, which a child closes as it begins: otherwise
 // its copies would hold the locks on when this process has ended.
@@ -63,7 +116,9 @@ class HeldLocks {
   // Ends the lock, unless this is a child process, which does not have it.
   void release(int descriptor) {
     const std::lock_guard lock(mutex_);
-    if (locks_.erase(descriptor) == 0) return;
+    auto held = locks_.extract(descriptor);
+    if (held.empty()) return;
+    held.mapped().end_claim();
     // Closing is not enough while a child shares the descriptor, as one does until its exec.
     flock(descriptor, LOCK_UN);
     close(descriptor);
@@ -79,8 +134,27 @@ class HeldLocks {
       if (held.path == path) held.path.clear();
     }
   }
-  // Whether there are locks of files in the folder, none of which is still under its name.
-  bool have_lost(std::string_view folder) {
+  // Takes over the descriptor of a new CURRENT. False as for add().
+  bool claim(std::string_view folder, Descriptor* current, uint64_t forks_before) {
+    struct stat state{};
+    struct flock range = whole_file(F_RDLCK);
+    if (fstat(current->get(), &state) != 0 || fcntl(current->get(), F_OFD_SETLK, &range) != 0)
+      return true;
+    HeldLock unused{.path = {}, .claim = current->release()};
+    std::unique_lock lock(mutex_);
+    const bool is_private = forks_ == forks_before;
+    for (auto& [descriptor, held] : locks_) {
+      if (!is_private || !held.is_in(folder) || !is_database_lock(held.path)) continue;
+      std::swap(held.claim, unused.claim);
+      held.claimed_inode = state.st_ino;
+      break;
+    }
+    lock.unlock();
+    unused.end_claim();
+    return is_private;
+  }
+  // The best state of the locks in the folder.
+  LockState state_in(std::string_view folder) {
     std::vector<HeldLock> here;
     {
       const std::lock_guard lock(mutex_);
@@ -89,9 +163,15 @@ class HeldLocks {
       }
     }
     // A file system that does not answer keeps nobody else waiting.
-    return !here.empty() && std::none_of(here.begin(), here.end(), [](const HeldLock& held) {
-      return held.is_under_its_name();
-    });
+    LockState best = here.empty() ? LockState::kIntact : LockState::kLost;
+    for (const HeldLock& held : here) best = std::min(best, held.state());
+    return best;
+  }
+  void restore_in(std::string_view folder) {
+    const std::lock_guard lock(mutex_);
+    for (auto& [descriptor, held] : locks_) {
+      if (held.is_in(folder) && held.state() == LockState::kMissing) recreate(descriptor, &held);
+    }
   }
 
  private:
@@ -104,7 +184,10 @@ class HeldLocks {
     mutex_.unlock();
   }
   void forget_in_child() {
-    for (const auto& [descriptor, held] : locks_) close(descriptor);
+    for (const auto& [descriptor, held] : locks_) {
+      close(descriptor);
+      if (held.claim >= 0) close(held.claim);
+    }
     locks_.clear();
     mutex_.unlock();
   }
@@ -166,6 +249,11 @@ Status lock_descriptor(int descriptor, const std::string& path) {
 Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path) {
   // A lock of what has taken the folder's place would vouch for the lost one, too.
   ASHLAR_TRY(check_place(path));
+  if (is_claimed(path)) {
+    const Result<Descriptor> file = open_file_descriptor(path, O_RDWR);
+    if (!file.status().is(StatusCode::kNotFound)) ASHLAR_TRY(file.status());
+    return held_by_another(file.ok() ? file->get() : -1, path);
+  }
   while (true) {
     auto lock = std::make_unique<PosixFileLock>();
     const uint64_t forks = HeldLocks::instance().forks();
@@ -188,7 +276,10 @@ bool holds_lock_in(std::string_view folder) {
 
 Status check_place(const std::string& path) {
   const std::string_view folder = parent_folder(path);
-  if (!HeldLocks::instance().have_lost(folder)) return {};
+  if (state_of_lock_in(folder) == LockState::kIntact) return {};
+  // Only the lock file keeps earlier releases out.
+  restore_lock_in(folder);
+  if (state_of_lock_in(folder) == LockState::kIntact) return {};
   return Status::io_error(path + ": nothing is changed in " + std::string(folder) +
                           ", which was moved, removed or replaced while this process had it open");
 }
@@ -208,6 +299,28 @@ Status check_name_of(int descriptor, const std::string& path) {
 
 void note_removal(const std::string& path) {
   HeldLocks::instance().note_removal(path);
+}
+
+void note_new_name(const std::string& path) {
+  const std::string_view folder = parent_folder(path);
+  if (!path.ends_with(kClaimedName) || !holds_lock_in(folder)) return;
+  best_effort([&] {
+    for (bool is_done = false; !is_done;) {
+      const uint64_t forks = HeldLocks::instance().forks();
+      Result<Descriptor> current = open_descriptor(path, O_RDONLY);
+      is_done = !current.ok() || HeldLocks::instance().claim(folder, &*current, forks);
+    }
+  });
+}
+
+// The second look waits for a restore_lock_in() that is under way.
+LockState state_of_lock_in(std::string_view folder) {
+  const LockState state = HeldLocks::instance().state_in(folder);
+  return state == LockState::kLost ? HeldLocks::instance().state_in(folder) : state;
+}
+
+void restore_lock_in(std::string_view folder) {
+  HeldLocks::instance().restore_in(folder);
 }
 
 }  // namespace ashlar

@@ -12,6 +12,9 @@ namespace ashlar {
 // Env::lock() of the real world. The lock belongs to an open file description, so a second one in
 // the same process is refused too. A child process made by fork() does not share it: the lock ends
 // with the process that took it, whatever its children do.
+//
+// Anybody can remove a lock file. So a database's writer also locks the CURRENT that it has
+// written, which keeps others out, and proves that none has opened the database since.
 Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path);
 
 // Whether this process holds the lock of a file in that folder, by the same spelling.
@@ -19,10 +22,22 @@ bool holds_lock_in(std::string_view folder);
 
 // kIoError if this process has locked a file beside `path` that is not there any more: somebody
 // moved the folder, and may have put another database in its place, with files of the same names.
+// If only the lock file was removed, it is restored.
 Status check_place(const std::string& path);
 // File::check_name() of the file that was opened as `path`.
 Status check_name_of(int descriptor, const std::string& path);
 // This process is about to remove the file itself: if it has locked it, nothing is lost with it.
 void note_removal(const std::string& path);
+// This process has renamed a file to `path`.
+void note_new_name(const std::string& path);
+
+enum class LockState : unsigned char {
+  kIntact,   // or this process has no lock there
+  kMissing,  // the lock file is gone, but the database is still this process's
+  kLost,
+};
+LockState state_of_lock_in(std::string_view folder);
+// After kMissing, creates and locks the file again.
+void restore_lock_in(std::string_view folder);
 
 }  // namespace ashlar

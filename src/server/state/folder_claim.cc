@@ -31,10 +31,15 @@ void FolderClaim::set_mark(const Settings& settings) {
 
 // [SHARE-6]
 void FolderClaim::announce(const Settings& settings) {
+  using enum sharing::Rendezvous::Mark;
   set_mark(settings);
+  if (place_ == nullptr) return;
+  const bool takes_over = !settings.primary;  // a replica would replace the application's data
+  place_->set(kTakeover, takes_over);
   const auto deadline = std::chrono::steady_clock::now() + kStandInTimeout;
-  while (place_ != nullptr && place_->is_set_by_another(sharing::Rendezvous::Mark::kStandIn) &&
-         std::chrono::steady_clock::now() < deadline) {
+  while (
+      (place_->is_set_by_another(kStandIn) || (takes_over && place_->is_set_by_another(kHost))) &&
+      std::chrono::steady_clock::now() < deadline) {
     std::this_thread::sleep_for(kStandInPoll);
   }
 }
@@ -43,6 +48,11 @@ std::unique_ptr<net::Listener> FolderClaim::listen(const ServerState& server,
                                                    net::EventLoop& loop) {
   set_mark(server.settings);  // the folder may be new
   if (place_ == nullptr) return nullptr;
+  if (!server.settings.has_folder_socket) {
+    record_role(server, server.settings.primary.has_value());
+    std::exchange(place_, nullptr)->remove_socket(sharing::kServerSocketName);
+    return nullptr;
+  }
   auto listener = listen_in_folder(*place_, loop);
   if (listener.ok()) {
     record_role(server, server.settings.primary.has_value());

@@ -21,7 +21,7 @@ inline constexpr char kFolderAddress[] = "folder:0";
 // Threads: one.
 class FolderClaim {
  public:
-  // Call it before opening the database. It waits for a stand-in to close the folder.
+  // Call it before opening the database. It waits for an application to close the folder.
   void announce(const Settings& settings);
   // Call it with the database open. Null if there is no socket; a failure is logged.
   std::unique_ptr<net::Listener> listen(const ServerState& server, net::EventLoop& loop);

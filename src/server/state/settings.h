@@ -75,6 +75,7 @@ struct Settings {
   std::string password{};
   std::string users_file{};
   bool allows_remote_without_password = false;
+  bool has_folder_socket = true;
   net::TlsSettings tls{.accepts = true};
   AdminSettings admin{};
   // Starts as a replica of this server.

@@ -1,4 +1,4 @@
-#include "connect/mark_watch.h"
+#include "connect/folder_watch.h"
 
 #include <exception>
 #include <utility>
@@ -16,13 +16,15 @@ std::thread try_start_thread(std::function<void()> body) {
   }
 }
 
-MarkWatch::MarkWatch(std::shared_ptr<Rendezvous> place, Rendezvous::Mark mark,
-                     std::function<void()> action)
-    : thread_(try_start_thread([this, folder = std::move(place), mark, act = std::move(action)] {
-        if (wait_for(*folder, mark)) best_effort(act);
+FolderWatch::FolderWatch(std::function<bool()> look)
+    : thread_(try_start_thread([this, own = std::move(look)] {
+        bool is_done = false;
+        do {
+          best_effort([&] { is_done = own(); });
+        } while (!is_done && pause());
       })) {}
 
-MarkWatch::~MarkWatch() {
+FolderWatch::~FolderWatch() {
   {
     const Locked lock(mutex_);
     is_stopped_ = true;
@@ -31,12 +33,10 @@ MarkWatch::~MarkWatch() {
   if (thread_.joinable()) thread_.join();
 }
 
-// The kernel does not announce a new lock, so this polls.
-bool MarkWatch::wait_for(const Rendezvous& place, Rendezvous::Mark mark) {
+bool FolderWatch::pause() {
   constexpr std::chrono::milliseconds kInterval{50};
   UniqueLock lock(mutex_);
-  while (!is_stopped_ && !place.is_set_by_another(mark))
-    stopped_.wait_for(lock.native(), kInterval);
+  if (!is_stopped_) stopped_.wait_for(lock.native(), kInterval);
   return !is_stopped_;
 }
 

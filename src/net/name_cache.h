@@ -1,4 +1,4 @@
-// The IP addresses of the nodes' host names, which outlast an outage of the name server.
+// The IP addresses of host names, which outlast an outage of the name server.
 #pragma once
 
 #include <functional>
@@ -10,7 +10,7 @@
 #include "ashlar/result.h"
 #include "base/mutex.h"
 
-namespace ashlar::cluster {
+namespace ashlar::net {
 
 // Every use starts a lookup, unless one is under way. A known name waits for it only briefly, so a
 // new address is found at once, and a silent name server delays nobody.
@@ -29,4 +29,4 @@ class NameCache {
   std::map<std::string, std::shared_ptr<Name>> names_ ASHLAR_GUARDED_BY(mutex_);
 };
 
-}  // namespace ashlar::cluster
+}  // namespace ashlar::net

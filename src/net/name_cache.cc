@@ -1,4 +1,4 @@
-#include "cluster/link/name_cache.h"
+#include "net/name_cache.h"
 
 #include <netdb.h>
 
@@ -6,15 +6,15 @@
 #include <system_error>
 
 #include "base/background_thread.h"
-#include "server/state/settings.h"
 
-namespace ashlar::cluster {
+namespace ashlar::net {
 namespace {
 
 constexpr std::chrono::milliseconds kKnownNameWait{100};
 
-Result<std::vector<std::string>> look_up_host(const std::string& host) {
+Result<std::vector<std::string>> look_up_host(const std::string& host, int flags = 0) {
   addrinfo wanted{};
+  wanted.ai_flags = flags;
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   if (const int error = ::getaddrinfo(host.c_str(), nullptr, &wanted, &found); error != 0)
@@ -36,14 +36,14 @@ Result<std::vector<std::string>> look_up_host(const std::string& host) {
 struct NameCache::Name {
   std::mutex mutex;
   std::condition_variable changed;
-  Result<std::vector<std::string>> addresses = Status::io_error("the name is not resolved yet");
+  Result<std::vector<std::string>> addresses = Status::io_error("no answer from the name server");
   bool is_looked_up = false;  // right now
   std::chrono::steady_clock::time_point begun;
 };
 
 Result<std::vector<std::string>> NameCache::resolve(const std::string& host,
                                                     const std::function<bool()>& is_cancelled) {
-  if (redis::is_loopback(host).has_value()) return std::vector{host};
+  if (look_up_host(host, AI_NUMERICHOST).ok()) return std::vector{host};
   UniqueLock outer(mutex_);
   const std::shared_ptr<Name> name =
       names_.try_emplace(host, std::make_shared<Name>()).first->second;
@@ -68,9 +68,14 @@ Result<std::vector<std::string>> NameCache::resolve(const std::string& host,
   const auto begun = name->begun;
   const auto has_ended = [&] { return !name->is_looked_up || name->begun != begun; };
   name->changed.wait_until(lock, begun + kKnownNameWait, has_ended);
-  while (!has_ended() && !name->addresses.ok() && !is_cancelled())
-    name->changed.wait_for(lock, kKnownNameWait);
+  while (!has_ended() && !name->addresses.ok()) {
+    lock.unlock();  // the callback may run a signal handler, which may resolve the name too
+    const bool gives_up = is_cancelled();
+    lock.lock();
+    if (gives_up) break;
+    name->changed.wait_for(lock, kKnownNameWait, has_ended);
+  }
   return name->addresses;
 }
 
-}  // namespace ashlar::cluster
+}  // namespace ashlar::net

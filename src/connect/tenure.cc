@@ -1,0 +1,70 @@
+#include "connect/tenure.h"
+
+#include <utility>
+
+#include "env/posix/posix_lock.h"
+#include "version/file_names.h"
+
+namespace ashlar::sharing {
+
+Result<std::unique_ptr<Tenure>> Tenure::start(const std::string& folder, const Options& options,
+                                              bool yields, rpc::DirectGate& gate) {
+  ASHLAR_TRY_ASSIGN(const auto place, Rendezvous::open(folder));
+  const bool is_servers = role_of_folder(folder) != FolderRole::kNone;
+  const auto promise = is_servers ? Rendezvous::Mark::kStandIn : Rendezvous::Mark::kHost;
+  place->set(promise, true);
+  if (place->is_set_by_another(Rendezvous::Mark::kServer))  // [SHARE-6]
+    return Status(StatusCode::kBusy, StatusSubcode::kLockedOut, "a server is opening " + folder);
+  place->set(Rendezvous::Mark::kYielding, yields);
+  ASHLAR_TRY_ASSIGN(auto holder, Holder::start(place, options));
+  if (is_servers && !holder->is_serving())
+    return Status::io_error("cannot listen on a socket in " + folder);
+  auto tenure = std::make_unique<Tenure>(place, holder, yields, gate);
+  if (is_servers) tenure->server_mark_ = Rendezvous::Mark::kServer;
+  if (!is_servers) gate.open(holder->database(), holder.get());
+  if (holder->is_serving()) {
+    tenure->watch_.emplace([own = tenure.get()] { return own->try_to_end(); });
+  } else {
+    place->set(promise, false);
+    place->set(Rendezvous::Mark::kYielding, false);
+  }
+  return tenure;
+}
+
+Tenure::Tenure(std::shared_ptr<Rendezvous> place, std::shared_ptr<Holder> holder, bool yields,
+               rpc::DirectGate& gate)
+    : yields_(yields), gate_(gate), place_(std::move(place)), holder_(std::move(holder)) {}
+
+bool Tenure::must_end() const {
+  if (place_->is_set_by_another(server_mark_)) return true;
+  if (yields_ && place_->is_set_by_another(Rendezvous::Mark::kWanted)) return true;
+  // If the database itself is gone, the engine reports that.
+  return state_of_lock_in(place_->folder()) == LockState::kLost && place_->is_in_place() &&
+         place_->has(kCurrentFileName);
+}
+
+bool Tenure::try_to_end() {
+  constexpr int kAttemptsWorthWaitingFor = 10;
+  if (attempts_to_end_ == 0 && !must_end()) return false;
+  gate_.shut();
+  if (gate_.is_empty()) {  // [SHARE-7]
+    release_folder();
+    return true;
+  }
+  if (++attempts_to_end_ == kAttemptsWorthWaitingFor)
+    place_->set(Rendezvous::Mark::kYielding, false);
+  return false;
+}
+
+void Tenure::release_folder() {
+  if (holder_ != nullptr) closed_ = std::exchange(holder_, nullptr)->close();
+  place_.reset();
+}
+
+Status Tenure::close() {
+  watch_.reset();
+  release_folder();
+  return closed_;
+}
+
+}  // namespace ashlar::sharing
