@@ -19,6 +19,7 @@ struct gate {
   atomic_int fails;
   atomic_int round;  // unless it is 0, a read waits until it changes
   atomic_int begun;
+  atomic_int covers_all;  // also the files that are opened for one read
 };
 
 static struct gate* gate;
@@ -35,7 +36,8 @@ __attribute__((constructor)) static void map_gate(void) {
 // The engine sets one of these flags on the files that it reads data from.
 static bool has_data(int descriptor) {
   const int flags = fcntl(descriptor, F_GETFL);
-  return (flags & O_ACCMODE) == O_RDONLY && (flags & (O_NOATIME | O_DIRECT)) != 0;
+  return (flags & O_ACCMODE) == O_RDONLY &&
+         (gate->covers_all || (flags & (O_NOATIME | O_DIRECT)) != 0);
 }
 
 // False if the read is to fail.

@@ -19,7 +19,8 @@ from client import Client
 
 
 class Gate(ctypes.Structure):
-    _fields_ = [(name, ctypes.c_int) for name in ("delay_us", "fails", "round", "begun")]
+    _fields_ = [(name, ctypes.c_int)
+                for name in ("delay_us", "fails", "round", "begun", "covers_all")]
 
 
 class SlowDisk:

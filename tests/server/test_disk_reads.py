@@ -2,6 +2,8 @@
 import concurrent.futures
 import contextlib
 import json
+import os
+import resource
 import shutil
 import socket
 import struct
@@ -364,3 +366,20 @@ def test_writes_on_workers_respect_transactions_across_shards(disk, cluster):
     first, *others = map(int, client("MGET", *accounts))
     assert set(others) == {first - 10}
     assert sum(counter(node, "optimistic_runs") for node in cluster.nodes) > runs
+
+
+def test_parallel_reads_go_on_when_clients_take_all_descriptors(start_server, tmp_path):
+    disk = SlowDisk(tmp_path)
+    server = start_server(
+        "--memory", "16M", env=disk.env,
+        preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256)))
+    client, *crowd = [server.connect() for _ in range(250)]
+    assert crowd[-1].read() == "ERR max number of clients reached"
+    keys = names("s", range(100_000))
+    for first in range(0, len(keys), 500):
+        send(client, *(["SET", key, os.urandom(400)] for key in keys[first:first + 500]))
+    assert client("ASH.COMPACT") == "OK"
+    with disk.setting("delay_us", 10_000), disk.setting("covers_all", 1):
+        with concurrent.futures.ThreadPoolExecutor(100) as pool:
+            replies = pool.map(lambda n: crowd[n]("MGET", *keys[200 * n::20_000]), range(100))
+            assert {len(value) for reply in replies for value in reply} == {400}

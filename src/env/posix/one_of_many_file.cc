@@ -1,13 +1,17 @@
 #include "env/posix/one_of_many_file.h"
 
 #include <fcntl.h>
+#include <pthread.h>
+#include <sys/resource.h>
 #include <sys/uio.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <climits>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "base/no_wait.h"
@@ -21,6 +25,29 @@
 
 namespace ashlar {
 namespace {
+
+// The right to open a file for one read. Parallel reads would otherwise take the last descriptors,
+// and fail each other and the flushes.
+class SpareDescriptor {
+ public:
+  SpareDescriptor() {
+    [[maybe_unused]] static const int registered =
+        pthread_atfork(nullptr, nullptr, [] { in_use_ = 0; });
+    rlimit allowed{};
+    getrlimit(RLIMIT_NOFILE, &allowed);
+    const rlim_t limit = std::max<rlim_t>(2, allowed.rlim_cur / 32);
+    for (rlim_t count = in_use_; count >= limit || !in_use_.compare_exchange_weak(count, count + 1);
+         count = in_use_) {
+      if (count >= limit) std::this_thread::sleep_for(std::chrono::microseconds(500));
+    }
+  }
+  ~SpareDescriptor() { --in_use_; }
+  SpareDescriptor(const SpareDescriptor&) = delete;
+  SpareDescriptor& operator=(const SpareDescriptor&) = delete;
+
+ private:
+  static inline std::atomic<rlim_t> in_use_{0};
+};
 
 class OneOfManyFile final : public File, private DescriptorPlace {
  public:
@@ -64,6 +91,7 @@ class OneOfManyFile final : public File, private DescriptorPlace {
     if (NoWaitScope::is_active()) return;
     const Use use(*this);
     if (use.file() != nullptr) return use.file()->advise(offset, bytes, advice);
+    const SpareDescriptor spare;
     if (const auto file = open(); file.ok()) (*file)->advise(offset, bytes, advice);
   }
   bool is_uncached(uint64_t offset, std::size_t bytes) const override {
@@ -135,6 +163,7 @@ Status OneOfManyFile::read_and_wait(uint64_t offset, char* to, std::size_t bytes
     if (bypass_->read(offset, to, bytes, &process_cache_admission())) return {};
     return use.file()->read(offset, to, bytes);
   }
+  const SpareDescriptor spare;
   ASHLAR_TRY_ASSIGN(const auto file, open());
   return file->read(offset, to, bytes);
 }
