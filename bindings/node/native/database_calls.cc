@@ -57,7 +57,7 @@ napi_value connect_store(const Call& call) {
   if (!given["password"].is_undefined()) options.password = given["password"].bytes();
   const Source& source = call.source();
   source.store->is_connected = true;
-  source.store->scheduler->use_own_workers();
+  source.store->scheduler->use_own_workers(call[1].bytes().find("://") != std::string::npos);
   return source.submit(kSlowQueue, [source, target = call[1].bytes(), options] {
     source.store->database = require(Database::connect(target, options));
     return Reply();

@@ -100,7 +100,7 @@ napi_value Scheduler::enqueue(QueueId queue, Task task) {
   check(napi_create_promise(js_.env, &task.deferred, &promise));
   auto& [waiting, running_jobs] = queues_[queue];
   waiting.push_back(std::move(task));
-  if (queue != kRoundQueue || running_jobs == 0) {
+  if (queue != kRoundQueue || (running_jobs == 0 && !is_server_)) {
     dispatch(queue);
   } else if (!std::exchange(is_gathering_, true)) {
     start({shared_from_this(), queue});

@@ -63,7 +63,11 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   explicit Scheduler(napi_env env) : js_{env} {}
 
   // For a connection, before its first call.
-  void use_own_workers() { workers_ = std::make_unique<Workers>(); }
+  // To a server, even the first get waits for the others of its turn, which saves a connection.
+  void use_own_workers(bool is_server) {
+    workers_ = std::make_unique<Workers>();
+    is_server_ = is_server;
+  }
 
   // These return a promise.
   napi_value submit(QueueId queue, Work work);
@@ -130,6 +134,7 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   std::shared_mutex running_;      // shared by jobs while they run
   bool abandoned_ = false;         // written under the exclusive lock
   bool is_gathering_ = false;      // an empty job of kRoundQueue marks the end of this turn
+  bool is_server_ = false;
   std::unique_ptr<Workers> workers_;
 };
 
