@@ -314,6 +314,8 @@ resized_within_line() {
 }
 expect 'draws its line anew where the terminal has another size' 0 5 resized_within_line
 expect 'keeps each line in the history at once' 0 1 grep -c '^set.*doc' .ashlar_history
+expect 'shares the folder with a command' 0 6 "$program" shared increment n
+expect 'and goes on after it' 0 7 answer 'increment n'
 kill "$writer"
 expect 'ends at SIGTERM and lets others write' 0 '' soon "$program" shared set m 2
 wait

@@ -72,6 +72,7 @@ void Session::leave_folder() {
   backend_.reset();
   Status closed = Database::close(std::move(database_));
   if (!closed.ok()) failure_of_leaving_ = std::move(closed);
+  exclusion_.reset();
   has_left_folder_ = true;
 }
 
@@ -128,7 +129,10 @@ Status Session::open(Access access) {
     if (level != LogLevel::kWarning || std::this_thread::get_id() != opener || !*is_opening) return;
     out_.note(fmt::format("warning: {}", message));
   };
+  const bool excludes = is_script_ && !options.read_only;
+  const auto while_opening = excludes ? keep_commands_out(path_) : nullptr;
   auto opened = open_database(std::move(options));
+  exclusion_ = excludes && opened.ok() ? keep_commands_out(path_) : nullptr;
   *is_opening = false;
   Status status = opened.ok() ? Status() : with_url_of_holder(opened.status(), path_);
   database_missing_ = status.is(StatusCode::kNotFound);

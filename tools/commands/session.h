@@ -77,6 +77,8 @@ class Session {
   // From now on each command sees what others have written before it, which takes another opening
   // if they have. Otherwise all of them see one moment, until one writes.
   void follow_others() { follows_others_ = true; }
+  // The commands come from a script, which keeps other commands out once it has written.
+  void mark_as_script() { is_script_ = true; }
 
   // Ends the shell after this command.
   void leave() { leaving_ = true; }
@@ -108,6 +110,8 @@ class Session {
   bool in_transaction_ = false;
   bool read_only_transaction_ = false;
   bool leaving_ = false;
+  bool is_script_ = false;
+  std::shared_ptr<void> exclusion_;
   bool has_left_folder_ = false;
   Status failure_of_leaving_;
   IdleHandover handover_{[this] { return !in_transaction_; }, [this] { leave_folder(); }};

@@ -17,6 +17,14 @@
 namespace ashlar::tools {
 namespace {
 
+// Beyond those that the library names.
+constexpr sharing::Rendezvous::Mark kScriptMark{64};
+
+bool has_script(const std::string& folder) {
+  const auto place = sharing::Rendezvous::open(folder);
+  return place.ok() && (*place)->is_set_by_another(kScriptMark);
+}
+
 Status choose_password(const TargetOptions& options, client::Url* url) {
   if (!url->password.value_or("").empty()) return {};
   if (!options.password_file.empty()) {
@@ -59,11 +67,17 @@ Result<std::unique_ptr<Database>> open_folder(const std::string& folder, const O
   if (!joins()) {
     auto opened = DatabaseInternals::open(folder, options);
     const bool may_share = !options.read_only && options.lock_wait.count() == 0 &&
-                           !read_url_file(folder) &&
+                           !read_url_file(folder) && !has_script(folder) &&
                            sharing::role_of_folder(folder) != sharing::FolderRole::kNode;
     if (!is_locked_out(opened.status()) || (!may_share && !joins())) return opened;
   }
   return sharing::connect_to_folder(folder, {.database = options}, true);
+}
+
+std::shared_ptr<void> keep_commands_out(const std::string& folder) {
+  auto place = sharing::Rendezvous::open(folder).value_or(nullptr);
+  if (place != nullptr) place->set(kScriptMark, true);
+  return place;
 }
 
 bool is_mistaken_url(std::string_view text) {

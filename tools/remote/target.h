@@ -26,8 +26,13 @@ using Target = remote::Settings;
 Result<Target> make_target(std::string_view url, const TargetOptions& options);
 
 // A writer joins the processes that share the folder, if there are any, and otherwise takes the
-// lock. If another has that, it joins too, unless it is to wait its turn or a server is the holder.
+// lock. If another has that, it joins too, unless it is to wait its turn, or a server or a script
+// is involved.
 Result<std::unique_ptr<Database>> open_folder(const std::string& folder, const Options& options);
+
+// While the result lives, other commands do not join the folder's writer: a script that has written
+// may rely on being alone. Null if there is no such folder.
+std::shared_ptr<void> keep_commands_out(const std::string& folder);
 
 // Whether the text is a mistaken URL rather than a folder: it has another scheme, or a slash too
 // few.

@@ -43,6 +43,7 @@ Result<bool> read_script_statement(InputFile& input, std::string* statement, uin
 
 int run_script(Session& session) {
   const auto input = InputFile::open("-").value();
+  session.mark_as_script();
   std::string line;
   int code = kExitOk;
   for (uint64_t lines = 0; code <= kExitNo && !session.leaving();) {
