@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/status_subcode.h"
 #include "base/try.h"
 #include "base/wait_limit.h"
 #include "client/address_book.h"
@@ -28,7 +29,7 @@ class Connection::Search {
       ASHLAR_TRY_ASSIGN(auto primary, try_host());
       if (primary != nullptr) return primary;
     }
-    if (replica_ == nullptr) return Status::io_error(std::move(failures_));
+    if (replica_ == nullptr) return Status(StatusCode::kIoError, cause_, std::move(failures_));
     if (replica_->has_alternatives_) {
       const Timeout interval = hosts.size() > 1 ? kSearchInterval : kSearchIntervalOfOneHost;
       // The search takes at most a tenth of the caller's time.
@@ -89,6 +90,7 @@ class Connection::Search {
       Found opened = open_address(url_, addresses[i], options_);
       if (opened.status().is(StatusCode::kIoError)) {
         note(opened.status().message());
+        if (cause_ == StatusSubcode::kNone) cause_ = opened.status().subcode();
         // The first that was cut short gets the time that the others leave.
         const bool was_cut_short = !is_last && WaitLimit::left().count() <= 0;
         if (was_cut_short && addresses.size() == count) addresses.push_back(addresses[i]);
@@ -107,6 +109,7 @@ class Connection::Search {
   const AddressBook::Time begin_ = std::chrono::steady_clock::now();
   std::unique_ptr<Connection> replica_;
   std::string failures_;
+  StatusSubcode cause_ = StatusSubcode::kNone;
 };
 
 Result<std::unique_ptr<Connection>> Connection::open(const Url& url,

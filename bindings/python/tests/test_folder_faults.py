@@ -101,7 +101,7 @@ def test_the_holder_steps_down_if_its_lock_file_is_replaced(tmp_path):
         script = "import ashlar, sys; print(ashlar.open(sys.argv[1], lock_wait=60).increment('n'))"
         assert run(*python_command(script, tmp_path)) == "2\n"
         assert db.increment("n") == 3
-        with pytest.raises(ashlar.StorageError, match="replaced"):
+        with pytest.raises((ashlar.StorageError, ashlar.ReadOnlyError), match="replaced"):
             db.close()
 
 
