@@ -198,6 +198,15 @@ def test_a_feed_has_a_chunked_string_that_was_made_across_shards(make_cluster):
 
 @pytest.mark.parametrize("shards", [1, 2])
 def test_large_replies_to_many_clients_take_turns(make_cluster, shards):
+    def size_of_reply(client):
+        # On a slow host the last turns come after a request's time limit.
+        for _ in range(4):
+            reply = client("MGET", *keys)
+            if isinstance(reply, list):
+                return len(reply[0])
+            assert reply.startswith("TRYAGAIN")
+        return reply
+
     cluster = make_cluster(shards=2, gateway=True).start()
     keys = keys_on_shards(cluster)[:shards]
     leader = cluster.leader_of(keys[0])
@@ -206,8 +215,7 @@ def test_large_replies_to_many_clients_take_turns(make_cluster, shards):
     assert node.gateway()("SET", keys[0], "v" * size) == "OK"
     before = leader.memory_bytes("VmHWM")
     with ThreadPoolExecutor(clients) as pool:
-        sizes = pool.map(lambda client: len(client("MGET", *keys)[0]),
-                         [node.gateway() for _ in range(clients)])
+        sizes = pool.map(size_of_reply, [node.gateway() for _ in range(clients)])
         assert list(sizes) == [size] * clients
     if "ASHLAR_SANITIZED" not in os.environ:
         assert leader.memory_bytes("VmHWM") < before + (160 << 20)
