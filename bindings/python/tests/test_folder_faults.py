@@ -307,7 +307,7 @@ def test_a_server_without_its_socket_wants_a_login(start_server):
         assert db.increment("n") == 1
 
 
-def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path):
+def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path, start_server):
     (tmp_path / "filter.c").write_text("int fchownat(void) { return -1; }")
     run("cc", "-shared", "-fPIC", "-o", tmp_path / "filter.so", tmp_path / "filter.c")
     preload = f"{os.environ.get('LD_PRELOAD', '')} {tmp_path / 'filter.so'}"
@@ -316,6 +316,30 @@ def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path):
         db = ashlar.connect(sys.argv[1])
         print(oct(os.stat(db.path / ".socket").st_mode & 0o777))
     """, tmp_path / "db"), umask=0o007, env={**os.environ, "LD_PRELOAD": preload}) == "0o660\n"
+    server = start_server("--dir", tmp_path / "db")
+    assert server.stop() == 0
+    server.start(env={**os.environ, "LD_PRELOAD": preload})
+    assert (tmp_path / "db/.server").stat().st_mode & 0o777 == 0o660
+
+
+@pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="needs the package of 0.3.0")
+def test_processes_of_two_releases_share_a_folder(tmp_path):
+    command = python_command("""
+        import ashlar, concurrent.futures, sys
+        def count(_):
+            db.increment("plain")
+            db.transact(lambda transaction: transaction.increment("transacted"))
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            for _ in range(12):
+                with ashlar.connect(sys.argv[1], timeout=60) as db:
+                    list(pool.map(count, range(15)))
+        print(hasattr(ashlar, "ConnectWarning"))
+    """, tmp_path)
+    earlier = {**os.environ, "PYTHONPATH": os.environ["ASHLAR_EARLIER_PYTHON"]}
+    workers = [lambda: run(*command), lambda: run(*command, env=earlier)] * 3
+    assert in_threads(*workers) == ["True\n", "False\n"] * 3
+    with ashlar.open(tmp_path) as db:
+        assert db["plain"] == db["transacted"] == 6 * 12 * 15 and db.verify() == []
 
 
 def test_a_log_archive_without_effect_warns(tmp_path, start_server):

@@ -85,7 +85,7 @@ def test_a_silent_name_server(tmp_path, start_server):
 
 
 def test_a_handle_learns_of_a_frozen_gateway_once(tmp_path):
-    cluster = Cluster(tmp_path / "cluster", shards=2, gateway=True)
+    cluster = Cluster(tmp_path / "cluster", shards=8, gateway=True)
     try:
         places = ",".join(f"127.0.0.1:{node.gateway_port}" for node in cluster.start().nodes)
         with ashlar.connect(f"redis://{places}", timeout=4) as db:
