@@ -100,7 +100,14 @@ def test_other_servers_are_refused(redis_server):
             assert_fails(8, "unexpected form", url_of(odd), command)
 
 
+def test_a_starting_server_keeps_commands_out_of_its_folder(server):
+    assert server.connect()("PING") == "PONG"
+    (server.dir / "SERVER").unlink()
+    assert_fails(5, "locked", server.dir, "set", "k", "v")
+
+
 def test_a_held_folder_names_its_server(server):
+    assert server.connect()("PING") == "PONG"  # it has written its URL
     assert_fails(5, f"'ashlar {url_of(server)} COMMAND'", server.dir, "set", "k", "v")
     server.kill()
     holder = start_ashlar(server.dir)

@@ -20,9 +20,11 @@ namespace {
 // Beyond those that the library names.
 constexpr sharing::Rendezvous::Mark kScriptMark{64};
 
-bool has_script(const std::string& folder) {
+// A server that is starting has not written its URL yet.
+bool has_script_or_server(const std::string& folder) {
   const auto place = sharing::Rendezvous::open(folder);
-  return place.ok() && (*place)->is_set_by_another(kScriptMark);
+  return place.ok() && ((*place)->is_set_by_another(kScriptMark) ||
+                        (*place)->is_set_by_another(sharing::Rendezvous::Mark::kServer));
 }
 
 Status choose_password(const TargetOptions& options, client::Url* url) {
@@ -67,7 +69,7 @@ Result<std::unique_ptr<Database>> open_folder(const std::string& folder, const O
   if (!joins()) {
     auto opened = DatabaseInternals::open(folder, options);
     const bool may_share = !options.read_only && options.lock_wait.count() == 0 &&
-                           !read_url_file(folder) && !has_script(folder) &&
+                           !read_url_file(folder) && !has_script_or_server(folder) &&
                            sharing::role_of_folder(folder) != sharing::FolderRole::kNode;
     if (!is_locked_out(opened.status()) || (!may_share && !joins())) return opened;
   }
