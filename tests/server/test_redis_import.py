@@ -355,7 +355,10 @@ def test_shows_progress_and_stops_at_an_interrupt(redis, scripted, target):
             shown += os.read(near, 4096)
         process.send_signal(signal.SIGINT)
     timeout.cancel()
-    assert process.returncode > 1 and b"interrupted" in os.read(near, 4096)
+    with contextlib.suppress(OSError):  # a terminal ends with EIO
+        while more := os.read(near, 4096):
+            shown += more
+    assert process.returncode > 1 and b"interrupted" in shown
     os.close(near)
 
 
