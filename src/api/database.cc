@@ -59,12 +59,14 @@ Status check_folders_to_create(std::string_view path, const Options& options) {
   return {};
 }
 
-Result<std::unique_ptr<Engine>> open_engine(const std::string& path, const Options& options) {
+Result<std::unique_ptr<Engine>> open_engine(const std::string& path, const Options& options,
+                                            const EngineHosting& hosting) {
   if (options.lock_wait.count() < 0) return Status::invalid_argument("lock_wait is negative");
-  if (options.lock_wait.count() == 0) return Engine::open(path, options);
+  if (options.lock_wait.count() == 0)
+    return Engine::open(path, options, Engine::Role::kLeader, hosting);
   LockWait wait(path, options);
   while (true) {
-    auto opened = Engine::open(path, options);
+    auto opened = Engine::open(path, options, Engine::Role::kLeader, hosting);
     if (!wait.should_retry(opened.status())) return opened;
   }
 }
@@ -90,7 +92,7 @@ Status Database::close(std::unique_ptr<Database> database) {
 }
 
 Result<std::unique_ptr<Database>> Database::open(std::string_view path, const Options& options) {
-  auto opened = DatabaseInternals::open(path, options);
+  auto opened = DatabaseInternals::open(path, options, false);
   const Status& status = opened.status();
   if (!is_locked_out(status)) return opened;
   return Status(
@@ -100,9 +102,9 @@ Result<std::unique_ptr<Database>> Database::open(std::string_view path, const Op
 }
 
 Result<std::unique_ptr<Database>> DatabaseInternals::open(std::string_view path,
-                                                          const Options& options) {
+                                                          const Options& options, bool is_shared) {
   ASHLAR_TRY(check_folders_to_create(path, options));
-  ASHLAR_TRY_ASSIGN(auto engine, open_engine(std::string(path), options));
+  ASHLAR_TRY_ASSIGN(auto engine, open_engine(std::string(path), options, {.is_shared = is_shared}));
   auto parts = std::make_unique<Database::Parts>(std::move(engine), options);
   ASHLAR_TRY_ASSIGN(parts->indexes, IndexCatalogue::open(*parts->engine, options.logger));
   return std::unique_ptr<Database>(new Database(std::move(parts)));

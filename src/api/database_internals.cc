@@ -8,7 +8,7 @@ namespace ashlar {
 
 Result<std::unique_ptr<Database>> DatabaseInternals::open_follower(const std::string& path,
                                                                    const Options& options,
-                                                                   EngineHosting hosting) {
+                                                                   const EngineHosting& hosting) {
   constexpr Engine::Role kRole = Engine::Role::kFollower;
   ASHLAR_TRY_ASSIGN(auto engine, Engine::open(path, options, kRole, hosting));
   auto parts = std::make_unique<Database::Parts>(std::move(engine), options);

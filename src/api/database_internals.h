@@ -6,8 +6,9 @@
 namespace ashlar {
 
 struct DatabaseInternals {
-  // As Database::open(), but kBusy has no advice for the API's users.
-  static Result<std::unique_ptr<Database>> open(std::string_view path, const Options& options);
+  // As Database::open(), but kBusy has no advice for the API's users. See EngineHosting::is_shared.
+  static Result<std::unique_ptr<Database>> open(std::string_view path, const Options& options,
+                                                bool is_shared = true);
   static std::unique_ptr<Database> with_delegate(std::unique_ptr<rpc::DatabaseDelegate> delegate);
   // Null unless the database comes from connect(). Such a database has no engine or indexes.
   static rpc::DatabaseDelegate* delegate(const Database& database) {
@@ -25,7 +26,7 @@ struct DatabaseInternals {
   // As Database::open(), for a replica or a cluster's shard. The caller sets the engine's relay.
   static Result<std::unique_ptr<Database>> open_follower(const std::string& path,
                                                          const Options& options,
-                                                         EngineHosting hosting = {});
+                                                         const EngineHosting& hosting = {});
   static Engine& engine(const Database& database) { return *database.engine_; }
   static IndexCatalogue& indexes(const Database& database) { return *database.parts_->indexes; }
   // For a batch, which reads old values only to maintain indexes. With [TXN-5] it could never

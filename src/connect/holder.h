@@ -28,6 +28,8 @@ class Holder final : public rpc::Delegate {
   rpc::Scan scan(const Call& call) override { return open_cursor(*database_, call); }
   Database* database() const { return database_.get(); }
   Status close();
+  // Guests look for another holder. The database stays open.
+  void stop_serving() { service_.reset(); }
   bool is_serving() const { return service_ != nullptr; }
 
  private:

@@ -83,6 +83,12 @@ void Rendezvous::set(Mark mark, bool is_set) const {
   ::fcntl(descriptor_.get(), F_OFD_SETLK, &lock);
 }
 
+void Rendezvous::clear_marks() const {
+  struct flock all{};
+  all.l_type = F_UNLCK;
+  ::fcntl(descriptor_.get(), F_OFD_SETLK, &all);
+}
+
 bool Rendezvous::is_set_by_another(Mark mark) const {
   struct flock lock = lock_of(mark, F_WRLCK);
   return ::fcntl(descriptor_.get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;

@@ -54,6 +54,7 @@ class Rendezvous {
   bool is_in_place() const;
   bool has(std::string_view name) const;
   void set(Mark mark, bool is_set) const;
+  void clear_marks() const;
   bool is_set_by_another(Mark mark) const;
 
   // Replaces the socket with one that has the owner and permissions of LOCK. It does not block.

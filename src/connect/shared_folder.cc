@@ -114,6 +114,8 @@ SharedFolder::Route SharedFolder::new_guest() {
 }
 
 Result<SharedFolder::Route> SharedFolder::take_over(bool creates) {
+  if (!tenures_.empty() && !tenures_.back()->has_given_way())
+    return locked_out(folder_ + " is locked by this process");
   // A holder of 0.3.0 has no other lock than that file.
   if (!place_->has(kLockFileName) && place_->has(kCurrentFileName) && expects_answer(*place_))
     return locked_out(folder_ + ": LOCK was removed while a process holds it");
@@ -122,10 +124,15 @@ Result<SharedFolder::Route> SharedFolder::take_over(bool creates) {
   options.read_only = false;
   options.lock_wait = {};
   is_opening_ = true;
-  ASHLAR_TRY_ASSIGN(auto tenure, Tenure::start(folder_, options, yields_, *gate_));
-  closed_ = close();
-  tenure_ = std::move(tenure);
-  has_socket_ = tenure_->is_serving();
+  rpc::DirectGate* const gate = gate_->is_empty() ? gate_.get() : nullptr;
+  ASHLAR_TRY_ASSIGN(auto tenure, Tenure::start(folder_, options, yields_, gate));
+  std::erase_if(tenures_, [this](const std::unique_ptr<Tenure>& earlier) {
+    if (!earlier->has_ended()) return false;
+    close_tenure(*earlier);
+    return true;
+  });
+  has_socket_ = tenure->is_serving();
+  tenures_.push_back(std::move(tenure));
   WaitLimit::renew();
   return new_guest();
 }
@@ -283,9 +290,13 @@ Result<Snapshot> SharedFolder::snapshot() {
   return on_route([](Endpoint& route) { return route.snapshot(); });
 }
 
+void SharedFolder::close_tenure(Tenure& tenure) {
+  if (Status closed = tenure.close(); !closed.ok()) closed_ = std::move(closed);
+}
+
 Status SharedFolder::close() {
-  const Status closed = tenure_ != nullptr ? tenure_->close() : Status();
-  return closed.ok() ? closed_ : closed;
+  for (const std::unique_ptr<Tenure>& tenure : tenures_) close_tenure(*tenure);
+  return closed_;
 }
 
 }  // namespace ashlar::sharing

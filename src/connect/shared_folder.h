@@ -5,6 +5,7 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/mutex.h"
 #include "connect/receipts.h"
@@ -53,6 +54,7 @@ class SharedFolder final : public Endpoint {
   Result<Route> try_election(const Route& failed, Clock::time_point since, bool is_first);
   Result<Route> try_routes(Clock::time_point since, bool creates);
   Result<Route> take_over(bool creates);
+  void close_tenure(Tenure& tenure);
   Route new_guest();
   void check_archive();
   std::chrono::milliseconds timeout() const;
@@ -73,8 +75,8 @@ class SharedFolder final : public Endpoint {
   // a signal handler.
   std::atomic<bool> is_electing_{false};
   std::shared_ptr<Rendezvous> place_;
-  std::unique_ptr<Tenure> tenure_;
-  Status closed_;  // the failure of an earlier tenure
+  std::vector<std::unique_ptr<Tenure>> tenures_;  // all but the last have given way
+  Status closed_;                                 // the failure of an earlier tenure
   bool has_warned_ = false;
 
   Mutex mutex_;

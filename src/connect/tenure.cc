@@ -8,8 +8,12 @@
 namespace ashlar::sharing {
 
 Result<std::unique_ptr<Tenure>> Tenure::start(const std::string& folder, const Options& options,
-                                              bool yields, rpc::DirectGate& gate) {
-  ASHLAR_TRY_ASSIGN(const auto place, Rendezvous::open(folder));
+                                              bool yields, rpc::DirectGate* gate) {
+  // An engine of this process that has lost its lock is kept from its files by the spelling of
+  // their path. Another spelling leaves that in force.
+  std::string spelling = folder;
+  while (state_of_lock_in(spelling) == LockState::kLost) spelling += "/.";
+  ASHLAR_TRY_ASSIGN(const auto place, Rendezvous::open(spelling));
   const bool is_servers = role_of_folder(folder) != FolderRole::kNone;
   const auto promise = is_servers ? Rendezvous::Mark::kStandIn : Rendezvous::Mark::kHost;
   place->set(promise, true);
@@ -17,11 +21,12 @@ Result<std::unique_ptr<Tenure>> Tenure::start(const std::string& folder, const O
     return Status(StatusCode::kBusy, StatusSubcode::kLockedOut, "a server is opening " + folder);
   place->set(Rendezvous::Mark::kYielding, yields);
   ASHLAR_TRY_ASSIGN(auto holder, Holder::start(place, options));
-  if (is_servers && !holder->is_serving())
+  if (is_servers) gate = nullptr;
+  if (gate == nullptr && !holder->is_serving())
     return Status::io_error("cannot listen on a socket in " + folder);
   auto tenure = std::make_unique<Tenure>(place, holder, yields, gate);
   if (is_servers) tenure->server_mark_ = Rendezvous::Mark::kServer;
-  if (!is_servers) gate.open(holder->database(), holder.get());
+  if (gate != nullptr) gate->open(holder->database(), holder.get());
   if (holder->is_serving()) {
     tenure->watch_.emplace([own = tenure.get()] { return own->try_to_end(); });
   } else {
@@ -32,24 +37,32 @@ Result<std::unique_ptr<Tenure>> Tenure::start(const std::string& folder, const O
 }
 
 Tenure::Tenure(std::shared_ptr<Rendezvous> place, std::shared_ptr<Holder> holder, bool yields,
-               rpc::DirectGate& gate)
+               rpc::DirectGate* gate)
     : yields_(yields), gate_(gate), place_(std::move(place)), holder_(std::move(holder)) {}
 
-bool Tenure::must_end() const {
-  if (place_->is_set_by_another(server_mark_)) return true;
-  if (yields_ && place_->is_set_by_another(Rendezvous::Mark::kWanted)) return true;
-  // If the database itself is gone, the engine reports that.
+// If the database itself is gone, the engine reports that.
+bool Tenure::has_lost_lock() const {
   return state_of_lock_in(place_->folder()) == LockState::kLost && place_->is_in_place() &&
          place_->has(kCurrentFileName);
+}
+
+bool Tenure::must_end() const {
+  return place_->is_set_by_another(server_mark_) ||
+         (yields_ && place_->is_set_by_another(Rendezvous::Mark::kWanted)) || has_lost_lock();
 }
 
 bool Tenure::try_to_end() {
   constexpr int kAttemptsWorthWaitingFor = 10;
   if (attempts_to_end_ == 0 && !must_end()) return false;
-  gate_.shut();
-  if (gate_.is_empty()) {  // [SHARE-7]
+  if (attempts_to_end_ == 0 && gate_ != nullptr) gate_->shut();
+  if (gate_ == nullptr || gate_->is_empty()) {  // [SHARE-7]
     release_folder();
     return true;
+  }
+  if (!has_given_way_ && has_lost_lock()) {
+    holder_->stop_serving();
+    place_->clear_marks();
+    has_given_way_ = true;
   }
   if (++attempts_to_end_ == kAttemptsWorthWaitingFor)
     place_->set(Rendezvous::Mark::kYielding, false);
@@ -59,6 +72,7 @@ bool Tenure::try_to_end() {
 void Tenure::release_folder() {
   if (holder_ != nullptr) closed_ = std::exchange(holder_, nullptr)->close();
   place_.reset();
+  has_ended_ = has_given_way_ = true;
 }
 
 Status Tenure::close() {

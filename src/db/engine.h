@@ -66,7 +66,7 @@ class Engine {
   enum class Role : unsigned char { kLeader, kFollower };
   static Result<std::unique_ptr<Engine>> open(const std::string& path, const Options& options,
                                               Role role = Role::kLeader,
-                                              EngineHosting hosting = {});
+                                              const EngineHosting& hosting = {});
   ~Engine();
   // Stops background work and closes the WAL; only the destructor may follow. An error means that
   // acknowledged commits may be lost; see Database::close().
@@ -99,6 +99,9 @@ class Engine {
     snapshots_.hold_newest(lifetime_ns, hold);
   }
   void release(SnapshotRegistry::Hold* hold) const { snapshots_.registry().release(hold); }
+  const std::shared_ptr<SnapshotRegistry>& snapshot_registry() const {
+    return snapshots_.shared_registry();
+  }
   // Whether a caller's snapshot, null for none, is not one of this engine's; and what he is told.
   bool is_foreign(const Snapshot* snapshot) const {
     return snapshot != nullptr && !snapshots_.has_taken(*snapshot);
@@ -251,10 +254,10 @@ class Engine {
   Env& env() const { return context_.env; }
   MemoryBudget& memory_budget() const { return pools_.budget; }
   void set_extra_cache_bytes(std::size_t bytes) { memory_.set_extra_cache_bytes(bytes); }
-  EngineHosting hosting() const { return context_.hosting; }
+  const EngineHosting& hosting() const { return context_.hosting; }
 
  private:
-  Engine(const std::string& path, const Options& options, Env& env, EngineHosting hosting);
+  Engine(const std::string& path, const Options& options, Env& env, const EngineHosting& hosting);
 
   // How the lower parts reach the ones above them.
   TaskRunner::Hooks task_hooks();

@@ -34,7 +34,8 @@ Status check_options(const Options& options) {
 
 }  // namespace
 
-Engine::Engine(const std::string& path, const Options& options, Env& env, EngineHosting hosting)
+Engine::Engine(const std::string& path, const Options& options, Env& env,
+               const EngineHosting& hosting)
     : context_(path, options, env, hosting),
       pools_(context_),
       versions_(env, context_.path, &pools_.page_cache, &pools_.budget, &pools_.value_cache),
@@ -44,7 +45,7 @@ Engine::Engine(const std::string& path, const Options& options, Env& env, Engine
       views_([this] {
         if (!context_.stopping.load()) memory_.schedule_collection();
       }),
-      snapshots_(env, views_, context_.clock),
+      snapshots_(env, views_, context_.clock, hosting.snapshots),
       reader_(env, views_, context_.clock,
               hosting.threads != nullptr ? &hosting.threads->reads : nullptr),
       memory_(context_, counters_, pools_, versions_, views_, tasks_, memory_hooks()),
@@ -117,7 +118,7 @@ CommitPipeline::Hooks Engine::commit_hooks() {
 }
 
 Result<std::unique_ptr<Engine>> Engine::open(const std::string& path, const Options& options,
-                                             Role role, EngineHosting hosting) {
+                                             Role role, const EngineHosting& hosting) {
   ASHLAR_TRY(check_options(options));
   if (path.find('\0') != std::string::npos) {  // the system would take what is before it
     return Status::invalid_argument("the path has a NUL byte");
@@ -191,6 +192,7 @@ Result<bool> Engine::claim_folder() {
       exists.ok() ? !*exists && !may_create : exists.status().is(StatusCode::kInvalidArgument);
   if (!context_.options.read_only && !is_refused) {
     ASHLAR_TRY_ASSIGN(lock_, context_.env.lock(join_path(context_.path, kLockFileName)));
+    commits_.watch_lock(lock_.get());
     exists = find_database(context_.env, context_.path);
   }
   ASHLAR_TRY(exists.status());

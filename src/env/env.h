@@ -111,6 +111,8 @@ struct CacheIdentity {
 class FileLock {
  public:
   virtual ~FileLock() = default;
+  // kIoError if the lock no longer keeps other processes out, and cannot be restored. Any thread.
+  virtual Status check() { return {}; }
 };
 
 enum class OpenMode : unsigned char {

@@ -16,8 +16,13 @@ namespace ashlar {
 // Threads:   any.
 class Snapshots {
  public:
-  Snapshots(Env& env, const ViewPublisher& views, ExpiryClock& clock)
-      : env_(env), views_(views), clock_(clock), registry_(std::make_shared<SnapshotRegistry>()) {}
+  // `earlier` is the registry of the database's last opening, or null.
+  Snapshots(Env& env, const ViewPublisher& views, ExpiryClock& clock,
+            const std::shared_ptr<SnapshotRegistry>& earlier = nullptr)
+      : env_(env),
+        views_(views),
+        clock_(clock),
+        registry_(earlier != nullptr ? earlier : std::make_shared<SnapshotRegistry>()) {}
 
   Snapshot take() const;
   // The same for who keeps the registration himself. After `lifetime_ns` (UINT64_MAX: never) it
@@ -26,6 +31,7 @@ class Snapshots {
   void hold_newest(uint64_t lifetime_ns, SnapshotRegistry::Hold* hold) const;
   bool has_taken(const Snapshot& snapshot) const;
   SnapshotRegistry& registry() const { return *registry_; }
+  const std::shared_ptr<SnapshotRegistry>& shared_registry() const { return registry_; }
 
  private:
   Env& env_;

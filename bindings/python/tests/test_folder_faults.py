@@ -1,5 +1,6 @@
 """On a shared folder, one process's bad luck stays its own, whoever has connected first."""
 import contextlib
+import fcntl
 import itertools
 import multiprocessing
 import os
@@ -93,16 +94,67 @@ def test_the_holder_mends_removed_files(tmp_path, names):
         assert db["n"] == 3 and db.verify() == []
 
 
-def test_the_holder_steps_down_if_its_lock_file_is_replaced(tmp_path):
-    with connect(tmp_path) as db:
-        db["n"] = 1
+def replace_lock(folder):
+    """Returns the new file, locked as by a process of 0.3.0 that is about to open the folder."""
+    lock = (folder / "new").open("w")
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    (folder / "new").rename(folder / "LOCK")
+    return lock
+
+
+def test_the_holder_locks_a_file_that_has_replaced_its_lock_file(tmp_path):
+    with connect(tmp_path) as holder, connect(tmp_path) as guest, holder.snapshot() as snapshot:
         (tmp_path / "new").touch()
         (tmp_path / "new").rename(tmp_path / "LOCK")
-        script = "import ashlar, sys; print(ashlar.open(sys.argv[1], lock_wait=60).increment('n'))"
-        assert run(*python_command(script, tmp_path)) == "2\n"
-        assert db.increment("n") == 3
-        with pytest.raises((ashlar.StorageError, ashlar.ReadOnlyError), match="replaced"):
+        assert [holder.increment("n"), guest.increment("n")] == [1, 2] and "n" not in snapshot
+        holder.sync()
+        assert holder_of(tmp_path) == os.getpid()
+
+
+@pytest.mark.parametrize("opener, durability", [
+    (connect, "process"), (connect, "disk"), (ashlar.open, "disk")])
+def test_no_write_is_acknowledged_once_another_process_has_the_lock(tmp_path, opener, durability):
+    for attempt in range(5):
+        db = opener(tmp_path / str(attempt), durability=durability,
+                    **{"timeout": 0.2} if opener is connect else {})
+        db["before"] = 1
+        with replace_lock(db.path):
+            time.sleep(0.0002)  # less than any opening takes to reach the WAL
+            with pytest.raises(ashlar.Error):
+                db["after"] = 1
+        with contextlib.suppress(ashlar.Error):
             db.close()
+
+
+@pytest.mark.parametrize("first", ["holder", "guest", "newcomer"])
+def test_writes_go_on_while_a_holder_that_has_lost_its_lock_keeps_a_snapshot(tmp_path, first):
+    with connect(tmp_path) as holder, connect(tmp_path) as guest:
+        holder.update(ROWS)
+        holder.flush()
+        snapshot, loop = holder.snapshot(), holder.items("row:")
+        with replace_lock(tmp_path), pytest.raises(ashlar.Error):
+            time.sleep(0.001)  # past the last check of the lock
+            holder["lost"] = 1
+        script = "import ashlar, sys; ashlar.connect(sys.argv[1], timeout=60).increment('n')"
+        steps = {"holder": lambda: holder.increment("n"), "guest": lambda: guest.increment("n"),
+                 "newcomer": lambda: run(*python_command(script, tmp_path))}
+
+        def has_written(step):
+            with contextlib.suppress(ashlar.ReadOnlyError, ashlar.StorageError, AssertionError):
+                step()
+                return True
+
+        wait_until(lambda: has_written(steps[first]))
+        for step in steps.values():
+            step()
+        guest.compact()
+        assert holder["n"] == 4 and "lost" not in guest
+        assert dict(loop) == dict(snapshot.items()) == ROWS
+        snapshot.close()
+        assert holder.increment("n") == 5
+        with pytest.raises((ashlar.StorageError, ashlar.ReadOnlyError), match="replaced"):
+            holder.close()
+        assert guest.increment("n") == 6 and guest.verify() == []
 
 
 def test_an_exclusive_writer_restores_its_lock_file(tmp_path):
@@ -340,6 +392,30 @@ def test_processes_of_two_releases_share_a_folder(tmp_path):
     assert in_threads(*workers) == ["True\n", "False\n"] * 3
     with ashlar.open(tmp_path) as db:
         assert db["plain"] == db["transacted"] == 6 * 12 * 15 and db.verify() == []
+
+
+@pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="needs the package of 0.3.0")
+@pytest.mark.parametrize("durability", ["process", "disk"])
+def test_no_write_is_lost_if_the_earlier_release_removes_the_lock(tmp_path, durability):
+    intruder = python_command("""
+        import ashlar, contextlib, os, sys
+        os.unlink(sys.argv[1] + "/LOCK")
+        with contextlib.suppress(ashlar.BusyError), ashlar.open(sys.argv[1]) as db:
+            db["intruder"] = 1
+    """, tmp_path)
+    earlier, written = {**os.environ, "PYTHONPATH": os.environ["ASHLAR_EARLIER_PYTHON"]}, []
+    db = connect(tmp_path, durability=durability)
+    for pause in [0, 0.0003, 0.002] * 10:
+        with subprocess.Popen(intruder, env=earlier) as process:
+            while process.poll() is None:
+                with contextlib.suppress(ashlar.Error):
+                    db[key := f"key:{len(written)}"] = 1
+                    written.append(key)
+                time.sleep(pause)
+    with contextlib.suppress(ashlar.Error):
+        db.close()
+    with ashlar.open(tmp_path) as db:
+        assert not set(written) - set(db.keys()) and db.verify() == []
 
 
 def test_a_log_archive_without_effect_warns(tmp_path, start_server):

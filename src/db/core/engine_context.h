@@ -18,7 +18,7 @@ struct EngineContext {
   EngineContext(const std::string& folder, Options given, Env& world, EngineHosting host = {})
       : path(world.absolute_path(folder)),
         options(std::move(given)),
-        hosting(host),
+        hosting(std::move(host)),
         env(world),
         clock(world) {}
 

@@ -1,8 +1,11 @@
 // What a process with many databases provides for each of them.
 #pragma once
 
+#include <memory>
+
 namespace ashlar {
 
+class SnapshotRegistry;
 struct SharedThreads;
 
 struct EngineHosting {
@@ -15,6 +18,11 @@ struct EngineHosting {
   unsigned volume_share = 1;
   // It is about to be closed again, so opening starts no loading or compaction.
   bool is_brief = false;
+  // Other processes use the folder, so each commit reads the clock twice to check the folder's lock
+  // in time (db/write/lock_lease.h). Otherwise only durable ones do, and the others once a tick.
+  bool is_shared = false;
+  // Of the engine that has just closed this database. Its snapshots stay readable.
+  std::shared_ptr<SnapshotRegistry> snapshots{};
 };
 
 }  // namespace ashlar

@@ -46,6 +46,8 @@ CommitPipeline::CommitPipeline(const Parts& parts, Hooks hooks)
       memory_budget_(parts.pools.budget.total()),
       commit_limit_(commit_limit(parts.pools.budget.total())),
       hooks_(std::move(hooks)),
+      is_shared_(parts.context.hosting.is_shared),
+      lock_lease_(parts.health),
       empty_stretches_(&mutex_, &last_sequence_,
                        [this]() -> EmptyStretches::Moment {
                          return {views_.visible(), context_.clock.now_ms()};
@@ -60,9 +62,15 @@ void CommitPipeline::attach_log(const LogRetention& log) {
 [[gnu::always_inline]] inline Status CommitPipeline::seal(Commit* commit) const {
   // A point-in-time restore tells commits apart by their time, and a clock tick is too coarse for
   // that.
-  commit->seal(is_archived_ ? context_.env.wall_clock_us() : context_.env.last_tick_us());
+  const uint64_t now_us = is_archived_ ? context_.env.wall_clock_us() : context_.env.last_tick_us();
+  commit->seal(now_us);
+  if (!is_shared_) ASHLAR_TRY(lock_lease_.check(now_us));
   const std::size_t bytes = commit->bytes().size() + commit->count() * kMemtableBytesPerRecord;
   return bytes <= commit_limit_ ? Status() : judge_large_commit(*commit, bytes, commit_limit_);
+}
+
+[[gnu::always_inline]] inline Status CommitPipeline::check_lock() const {
+  return lock_lease_.check(context_.env.wall_clock_us());
 }
 
 [[gnu::always_inline]] inline void CommitPipeline::pace(const Commit& commit) {
@@ -176,6 +184,8 @@ Status CommitPipeline::write_through(CommitGate* gate, Commit* commit,
       !ASHLAR_MUTANT("rules-not-compared")) {
     return Status::conflict("an index was created or dropped meanwhile; run the transaction again");
   }
+  // The next writer would use the same ring.
+  if (is_shared_) ASHLAR_TRY(check_lock());
   const SequenceNumber next = last_sequence_ + 1;
   const uint64_t log_before = log_->end();
   const std::size_t begin = active_->used_bytes();
@@ -290,8 +300,10 @@ bool CommitPipeline::find_space(const Commit& commit, SpaceRequest* request) {
 
 [[gnu::always_inline]] inline Status CommitPipeline::finish_commit(Durability durability,
                                                                    const Placement& placement) {
-  if (durability == Durability::kProcess && views_.visible() >= placement.sequence) return {};
-  return sync_and_show(placement.log_end, placement.sequence);
+  if (durability == Durability::kProcess && views_.visible() >= placement.sequence)
+    return is_shared_ && placement.is_written ? check_lock() : Status();  // [ENG-9]
+  ASHLAR_TRY(sync_and_show(placement.log_end, placement.sequence));
+  return placement.is_written ? check_lock() : Status();
 }
 
 // [ENG-8]

@@ -24,6 +24,7 @@
 #include "db/write/commit.h"
 #include "db/write/commit_gate.h"
 #include "db/write/huge_values.h"
+#include "db/write/lock_lease.h"
 #include "db/write/space_request.h"
 #include "db/write/write_throttle.h"
 #include "db/write/write_turn.h"
@@ -138,6 +139,8 @@ class CommitPipeline {
   Status drop_flushed_memtable(uint64_t log_position);
   SequenceNumber last_sequence() const;
   void raise_last_sequence(SequenceNumber sequence);
+  // Commits check this lock of the folder, which must outlive the pipeline.
+  void watch_lock(FileLock* lock) { lock_lease_.watch(lock); }
   // From now on commits go to the retention's writer.
   void attach_log(const LogRetention& log);
 
@@ -151,6 +154,7 @@ class CommitPipeline {
 
   // --- commit_pipeline.cc ---
   Status seal(Commit* commit) const;
+  Status check_lock() const;
   void pace(const Commit& commit);
   Status place(CommitGate* gate, Commit* commit, Durability durability, Placement* placement,
                DeadMarker* hidden);
@@ -196,6 +200,8 @@ class CommitPipeline {
   const Hooks hooks_;
   LogWriter* log_ = nullptr;  // null in a read-only database
   bool is_archived_ = false;
+  const bool is_shared_;
+  mutable LockLease lock_lease_;
 
   // What each commit looks at, apart from what others change meanwhile.
   alignas(64) mutable FairMutex mutex_;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <map>
 #include <mutex>
@@ -31,6 +32,11 @@ struct flock whole_file(short type) {
   return range;
 }
 
+// Other errors, such as EACCES after the process has dropped privileges, prove nothing.
+bool means_gone(int error) {
+  return error == ENOENT || error == ENOTDIR || error == ESTALE;
+}
+
 struct HeldLock {
   std::string path;  // empty once this process has removed the file itself
   dev_t device = 0;
@@ -41,16 +47,15 @@ struct HeldLock {
   bool is_in(std::string_view folder) const {
     return !path.empty() && parent_folder(path) == folder;
   }
-  LockState state() const {
+  bool is_named(const std::string& name, ino_t expected) const {
     struct stat named{};
-    if (stat(path.c_str(), &named) == 0)
-      return named.st_dev == device && named.st_ino == inode ? LockState::kIntact
-                                                             : LockState::kLost;
-    const bool is_claimed =
-        errno == ENOENT && claim >= 0 &&
-        stat(join_path(parent_folder(path), kClaimedName).c_str(), &named) == 0 &&
-        named.st_dev == device && named.st_ino == claimed_inode;
-    return is_claimed ? LockState::kMissing : LockState::kLost;
+    return stat(name.c_str(), &named) == 0 && named.st_dev == device && named.st_ino == expected;
+  }
+  LockState state() const {
+    if (is_named(path, inode)) return LockState::kIntact;
+    return claim >= 0 && is_named(join_path(parent_folder(path), kClaimedName), claimed_inode)
+               ? LockState::kMissing
+               : LockState::kLost;
   }
   void end_claim() {
     if (claim < 0) return;
@@ -74,17 +79,21 @@ bool is_claimed(const std::string& lock_path) {
 
 Status lock_descriptor(int descriptor, const std::string& path);
 
-// Moves the lock of `descriptor` to a new file with the old one's name and permissions.
-void recreate(int descriptor, HeldLock* held) {
+// Moves the lock of `descriptor` to the file that has its name now, or to a new one, and gives that
+// file the old one's permissions.
+void relock(int descriptor, HeldLock* held) {
   struct stat state{};
   if (fstat(descriptor, &state) != 0) return;
-  const Descriptor created(open(held->path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
-  if (!lock_descriptor(created.get(), held->path).ok()) return;
-  if (fchown(created.get(), state.st_uid, state.st_gid) != 0) {
-    [[maybe_unused]] const int result = fchown(created.get(), static_cast<uid_t>(-1), state.st_gid);
+  const Descriptor named(open(held->path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0666));
+  const Status locked = lock_descriptor(named.get(), held->path);
+  // Another process is opening the database, or has done so since the last look.
+  if (locked.is(StatusCode::kBusy) || held->state() == LockState::kLost) return held->end_claim();
+  if (!locked.ok()) return;
+  if (fchown(named.get(), state.st_uid, state.st_gid) != 0) {
+    [[maybe_unused]] const int result = fchown(named.get(), static_cast<uid_t>(-1), state.st_gid);
   }
-  copy_permissions(descriptor, created.get());
-  if (fstat(created.get(), &state) == 0 && dup3(created.get(), descriptor, O_CLOEXEC) >= 0)
+  copy_permissions(descriptor, named.get());
+  if (fstat(named.get(), &state) == 0 && dup3(named.get(), descriptor, O_CLOEXEC) >= 0)
     held->inode = state.st_ino;
 }
 
@@ -170,7 +179,7 @@ class HeldLocks {
   void restore_in(std::string_view folder) {
     const std::lock_guard lock(mutex_);
     for (auto& [descriptor, held] : locks_) {
-      if (held.is_in(folder) && held.state() == LockState::kMissing) recreate(descriptor, &held);
+      if (held.is_in(folder) && held.state() == LockState::kMissing) relock(descriptor, &held);
     }
   }
 
@@ -199,6 +208,7 @@ class HeldLocks {
 
 class PosixFileLock final : public FileLock {
  public:
+  explicit PosixFileLock(std::string path) : path_(std::move(path)) {}
   ~PosixFileLock() override {
     // A child that skipped the fork handlers (clone, _Fork) must not unlock for its parent.
     if (descriptor_ >= 0 && getpid() == process_) HeldLocks::instance().release(descriptor_);
@@ -211,7 +221,23 @@ class PosixFileLock final : public FileLock {
     return true;
   }
 
+  // One stat(2) while all is well. As in check_name_of(), only a missing name proves something.
+  Status check() override {
+    struct stat file{};
+    const bool exists = stat(path_.c_str(), &file) == 0;
+    if (exists ? file.st_ino == inode_ && file.st_dev == device_ : !means_gone(errno)) return {};
+    ASHLAR_TRY(check_place(path_));
+    if (fstat(descriptor_, &file) != 0) return {};
+    device_ = file.st_dev;
+    inode_ = file.st_ino;
+    return {};
+  }
+
  private:
+  const std::string path_;
+  // Of the locked file, as of the last check.
+  std::atomic<dev_t> device_{0};
+  std::atomic<ino_t> inode_{0};
   int descriptor_ = -1;
   const pid_t process_ = getpid();
 };
@@ -255,7 +281,7 @@ Result<std::unique_ptr<FileLock>> lock_posix_file(const std::string& path) {
     return held_by_another(file.ok() ? file->get() : -1, path);
   }
   while (true) {
-    auto lock = std::make_unique<PosixFileLock>();
+    auto lock = std::make_unique<PosixFileLock>(path);
     const uint64_t forks = HeldLocks::instance().forks();
     ASHLAR_TRY_ASSIGN(Descriptor opened, open_file_descriptor(path, O_RDWR | O_CREAT));
     const int descriptor = opened.get();
@@ -288,9 +314,7 @@ Status check_name_of(int descriptor, const std::string& path) {
   struct stat named{};
   struct stat opened{};
   if (stat(path.c_str(), &named) != 0 || fstat(descriptor, &opened) != 0) {
-    // Other errors, such as EACCES after the process has dropped privileges, prove nothing.
-    const bool is_gone = errno == ENOENT || errno == ENOTDIR || errno == ESTALE;
-    return is_gone ? removed_while_open(path) : Status();
+    return means_gone(errno) ? removed_while_open(path) : Status();
   }
   if (named.st_dev != opened.st_dev || named.st_ino != opened.st_ino)
     return removed_while_open(path);

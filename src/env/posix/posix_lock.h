@@ -22,7 +22,7 @@ bool holds_lock_in(std::string_view folder);
 
 // kIoError if this process has locked a file beside `path` that is not there any more: somebody
 // moved the folder, and may have put another database in its place, with files of the same names.
-// If only the lock file was removed, it is restored.
+// If only the lock file was removed or replaced, the lock is restored.
 Status check_place(const std::string& path);
 // File::check_name() of the file that was opened as `path`.
 Status check_name_of(int descriptor, const std::string& path);
@@ -33,11 +33,11 @@ void note_new_name(const std::string& path);
 
 enum class LockState : unsigned char {
   kIntact,   // or this process has no lock there
-  kMissing,  // the lock file is gone, but the database is still this process's
+  kMissing,  // the locked file is gone, but the database is still this process's
   kLost,
 };
 LockState state_of_lock_in(std::string_view folder);
-// After kMissing, creates and locks the file again.
+// After kMissing, locks the file of that name again, and creates it if necessary.
 void restore_lock_in(std::string_view folder);
 
 }  // namespace ashlar
