@@ -10,6 +10,7 @@
 #include "cluster/commit/commit_checks.h"
 #include "cluster/commit/operations.h"
 #include "cluster/commit/span.h"
+#include "cluster_sim/control.h"
 #include "cluster_sim/process.h"
 #include "cluster_sim/simulation.h"
 #include "cluster_sim/transactions.h"
@@ -233,6 +234,43 @@ TEST(TransactionSimulation, ACutWaitsForTheTransactionOfAnOlderRelease) {
       nodes.world.fail("there is no cut");
   };
   expect_only_bug_to_fail("older-release-ignored", script, 1, "is early");
+}
+
+// [PIN-1]
+TEST(TransactionSimulation, ASnapshotIsReadAfterASplitButValidatesNothing) {
+  using cluster::Verb;
+  const auto script = [](cluster_sim::Cluster& nodes) {
+    cluster_sim::World& world = nodes.world;
+    cluster_sim::Control control(&nodes);
+    world.run_for(2 * kSecond);
+    cluster_sim::Process& leader = *nodes.leaders(1).at(0);
+    const std::shared_ptr<cluster::Replica> replica = leader.host().find(1);
+    cluster::Token token = 0;
+    leader.after(0, [&] { token = replica->participant.mark({.slots = replica->slots()}).token; });
+    leader.after(kSecond / 10, [&] {
+      leader.tasks().start([&] { world.expect(touch_keys(leader, {"a", "b"}), "a write"); });
+    });
+    world.run_for(kSecond);
+    control.split_shard();
+    const auto serves_again = [&] {
+      return replica->slots() != cluster::SlotRange::all() && replica->leadership.serves();
+    };
+    if (!world.run_until(5 * kSecond, serves_again)) return world.fail("there is no split");
+    leader.after(0, [&] {
+      const cluster::Response old =
+          replica->participant.read({.verb = Verb::kGet, .snapshot = token, .keys = {"a", "b"}});
+      if (old.rows.size() != 2 || old.rows[0].exists || old.rows[1].exists)
+        world.fail("the snapshot is gone");
+      replica->participant.receive(
+          {.verb = Verb::kPeek, .slots = replica->slots(), .snapshot = token},
+          [&](const cluster::Response& response) {
+            if (response.outcome != cluster::Outcome::kOk) world.fail("the check is refused");
+            if (!response.has_changed) world.fail("it has validated");
+          });
+    });
+    world.run_for(kSecond);
+  };
+  expect_only_bug_to_fail("pin-validates-after-split", script, 1, "it has validated");
 }
 
 // A transaction that has locked "a" and "b". They are on different shards, and "b" is at home.

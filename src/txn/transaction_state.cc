@@ -71,11 +71,11 @@ void TransactionState::lend_turn() {
   engine_.write_turn().hand_over(reinterpret_cast<uintptr_t>(this), WriteTurn::this_thread());
 }
 
-void TransactionState::read_like(const TransactionState& other) {
+void TransactionState::read_like(const SnapshotRegistry::Hold& other) {
   end();
   has_own_hold_ = false;
-  hold_.sequence = other.hold_.sequence;
-  hold_.clock_ms = other.hold_.clock_ms;
+  hold_.sequence = other.sequence;
+  hold_.clock_ms = other.clock_ms;
   snapshot_.emplace(hold_.sequence, nullptr);
 }
 

@@ -55,8 +55,8 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
 
   // Makes a read-only transaction read at an older snapshot, which must outlive it.
   void read_at(const Snapshot& snapshot) { snapshot_.emplace(snapshot.sequence(), nullptr); }
-  // Makes it read at the snapshot and the time of `other`, which must stay open meanwhile.
-  void read_like(const TransactionState& other);
+  // Makes it read at the snapshot and the time of `other`, which must stay held meanwhile.
+  void read_like(const SnapshotRegistry::Hold& other);
 
   // Keys are stored keys (base/key_space.h).
   Status set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl);

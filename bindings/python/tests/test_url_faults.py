@@ -1,6 +1,7 @@
 """connect() to servers that freeze, restart or fail over, and under a silent name server."""
 import asyncio
 import contextlib
+import itertools
 import os
 import signal
 import threading
@@ -194,10 +195,42 @@ def test_the_urls_of_redis_py(start_server):
         assert "sesame" not in str(refusal.value)
 
 
+def test_loops_keep_their_state_across_splits_and_moves(tmp_path):
+    rows = {f"row:{n:05}": {"n": n, "text": "x" * 2000} for n in range(12_000)}
+    cluster = Cluster(tmp_path / "cluster", nodes=3, shards=2, gateway=True)
+    try:
+        url = f"redis://127.0.0.1:{cluster.start().nodes[0].gateway_port}"
+        with ashlar.connect(url, timeout=60) as db:
+            db.create_index("n", "row:", ["n"])
+            for part in range(0, len(rows), 500):
+                db.update(dict(itertools.islice(rows.items(), part, part + 500)))
+            snapshot = db.snapshot()
+            loops = [db.items(), db.find("row:", "n >= 0", sort="n")]
+            starts = [next(loop) for loop in loops]
+            stale = db.transaction()
+            stale["total"] = sum(stale[key]["n"] for key in list(rows)[:20])
+            db.delete_range("row:06000", "row:99999")
+            for shard in 1, 2:
+                cluster.client()("ASH.CLUSTER", "SPLIT", shard)
+                cluster.settle()
+            db.update(dict.fromkeys(list(rows)[:20], {"n": -1}))
+            db.compact()
+            assert len(cluster.shards()) == 4 and snapshot.count_where("row:", "n > 9") == 11_990
+            with pytest.raises((ashlar.ConflictError, ashlar.AbortedError)):
+                stale.commit()
+            cluster.join()
+            cluster.settle()
+            for start, loop in zip(starts, loops):
+                assert [start, *loop] == list(rows.items())
+            assert snapshot["row:11999"] == rows["row:11999"]
+    finally:
+        cluster.stop()
+
+
 def test_queries_go_on_during_splits(tmp_path):
     def query():
         while len(splits) < 4:
-            assert len(list(db.find("", "n < 9"))) == 9
+            assert len(list(db.find("", "n < 9"))) == 9 and len(list(db.items())) == 2000
 
     def split():
         while len(splits) < 4:

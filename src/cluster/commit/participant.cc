@@ -92,8 +92,8 @@ void Participant::receive(Request request, Respond respond, std::shared_ptr<Read
 SequenceNumber Participant::probe(const Request& request) const {
   const redis::Shard::Lease lease = shard_.try_lease();
   if (!lease) return 0;
-  if (const std::shared_ptr<const PinnedSnapshot> pinned = snapshots.find(request.snapshot))
-    return check_flushed_reads(request, shard_.engine(), pinned->state.sequence());
+  if (const std::shared_ptr<const PinnedSnapshot> pinned = find_validating(request.snapshot))
+    return check_flushed_reads(request, shard_.engine(), pinned->sequence());
   const TransactionState latest(shard_.engine(), {.read_only = true},
                                 &DatabaseInternals::indexes(shard_.database()));
   probe_keys_and_writes(request, latest);
@@ -103,7 +103,9 @@ SequenceNumber Participant::probe(const Request& request) const {
 Response Participant::read(const Request& request) const {
   const redis::Shard::Lease lease = shard_.try_lease();
   const std::shared_ptr<const PinnedSnapshot> pinned = snapshots.find(request.snapshot);
-  if (!lease || (request.snapshot != 0 && pinned == nullptr)) return {Outcome::kLost};
+  if (!lease) return {pinned != nullptr ? Outcome::kBusy : Outcome::kLost};
+  if (request.snapshot != 0 && (pinned == nullptr || !pinned->is_in(shard_.engine())))
+    return {Outcome::kLost};
   const IndexCatalogue& indexes = DatabaseInternals::indexes(shard_.database());
   TransactionState transaction(shard_.engine(), {.isolation = Isolation::kSnapshot}, &indexes);
   const Status shown = pinned != nullptr ? pinned->show({request.tokens}, &transaction) : Status();
@@ -115,13 +117,21 @@ Response Participant::read(const Request& request) const {
   return Response::failure(response.status());
 }
 
+// [PIN-1]
+std::shared_ptr<const PinnedSnapshot> Participant::find_validating(Token token) const {
+  std::shared_ptr<const PinnedSnapshot> pinned = snapshots.find(token);
+  if (pinned == nullptr || !pinned->is_in(shard_.engine())) return nullptr;
+  return pinned->slots() == slots_() || ASHLAR_MUTANT("pin-validates-after-split") ? pinned
+                                                                                   : nullptr;
+}
+
 Response Participant::take_snapshot(uint64_t now_ns) {
-  const auto pinned = std::make_shared<PinnedSnapshot>(shard_);
+  const auto pinned = std::make_shared<PinnedSnapshot>(shard_.engine(), slots_());
   const Token token = new_token();
   snapshots.add(token, pinned, now_ns);
   return {.token = token,
-          .now_ms = pinned->state.now_ms(),
-          .sequence = pinned->state.sequence(),
+          .now_ms = pinned->now_ms(),
+          .sequence = pinned->sequence(),
           .has_unique_indexes =
               has_unique_index(*DatabaseInternals::indexes(shard_.database()).shared_set())};
 }
@@ -144,10 +154,11 @@ Response Participant::mark(const Request& request) {
 // In this order, since a branch ends after its commit [CUT-1] [CUT-3].
 Outcome Participant::check_mark(const Request& request) const {
   if (locks.has_older_release() && !ASHLAR_MUTANT("older-release-ignored")) return Outcome::kBusy;
-  const std::shared_ptr<const PinnedSnapshot> pinned = snapshots.find(request.snapshot);
+  const redis::Shard::Lease lease = shard_.try_lease();
+  const auto pinned = lease ? find_validating(request.snapshot) : nullptr;
   const bool is_current =
-      pinned != nullptr && (pinned->state.sequence() == pinned->state.engine().last_visible() ||
-                            ASHLAR_MUTANT("late-seal-accepted"));
+      pinned != nullptr &&
+      (pinned->sequence() == shard_.engine().last_visible() || ASHLAR_MUTANT("late-seal-accepted"));
   return is_current ? Outcome::kOk : Outcome::kLost;
 }
 
@@ -161,7 +172,7 @@ void Participant::note_serving(bool serves) {
 
 void Participant::tick() {
   const uint64_t now_ns = env_.monotonic_ns();
-  snapshots.release_expired(shard_.is_closed() ? UINT64_MAX : now_ns);
+  snapshots.release_expired(now_ns);
   if (now_ns >= inbox_->due_ns) inbox_->wake();
 }
 
@@ -355,10 +366,10 @@ void Participant::grant_waiting() {
 
 Status Participant::check_unchanged(const Request& request, SequenceNumber validated,
                                     Response* response) const {
-  const auto pinned = snapshots.find(request.snapshot);
+  const auto pinned = find_validating(request.snapshot);
   Status unchanged =
       pinned != nullptr
-          ? check_reads(request, shard_.engine(), std::max(validated, pinned->state.sequence()))
+          ? check_reads(request, shard_.engine(), std::max(validated, pinned->sequence()))
           : Status::conflict("a shard's leader has changed; run the transaction again");
   if (unchanged.ok() && request.verb == Verb::kPeek) {  // [DEFER-4]
     TransactionState earlier(shard_.engine(), {.isolation = Isolation::kSnapshot});

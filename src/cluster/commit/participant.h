@@ -17,6 +17,7 @@
 #include "env/env.h"
 #include "env/read_buffer.h"
 #include "server/state/batch_partner.h"
+#include "server/state/shard.h"
 
 namespace ashlar::cluster {
 
@@ -141,6 +142,8 @@ class Participant final : public redis::BatchPartner {
   Status check_unchanged(const Request& request, SequenceNumber validated,
                          Response* response) const;
   void answer_when_confirmed(Call call, Response response);
+  // Null unless the snapshot can validate reads. The caller may use the database.
+  std::shared_ptr<const PinnedSnapshot> find_validating(Token token) const;
   Response take_snapshot(uint64_t now_ns);
   Response pin(const Request& request);
   void attend_to_branches();

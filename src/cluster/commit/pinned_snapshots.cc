@@ -7,8 +7,15 @@
 
 namespace ashlar::cluster {
 
+PinnedSnapshot::PinnedSnapshot(const Engine& engine, SlotRange slots)
+    : registry_(engine.snapshot_registry()), slots_(slots) {
+  static const std::string kOwner;  // the statistics count it as a transaction
+  hold_.owner = &kOwner;
+  engine.hold_newest(UINT64_MAX, &hold_);
+}
+
 Status PinnedSnapshot::show(const Overlay& overlay, TransactionState* reader) const {
-  reader->read_like(state);
+  reader->read_like(hold_);
   redis::CollectionIds unused_ids(uint64_t{1} << 62);
   for (const Token branch : overlay.branches) {
     ASHLAR_TRY_ASSIGN(const StoredRow row,

@@ -9,24 +9,35 @@
 #include "base/mutex.h"
 #include "cluster/commit/lock_table.h"
 #include "cluster/link/command_call.h"
-#include "server/state/shard.h"
 #include "txn/transaction_state.h"
 
 namespace ashlar::cluster {
 
-struct PinnedSnapshot {
-  explicit PinnedSnapshot(redis::Shard& shard)
-      : lease(shard.share()), state(shard.engine(), {.read_only = true}) {}
+// [PIN-1] It stays readable when a split reopens the database, with the keys of both halves. Later
+//         writes to the other half are not seen here, so it no longer validates any read.
+class PinnedSnapshot {
+ public:
+  PinnedSnapshot(const Engine& engine, SlotRange slots);
+  ~PinnedSnapshot() { registry_->release(&hold_); }
+  PinnedSnapshot(const PinnedSnapshot&) = delete;
+  PinnedSnapshot& operator=(const PinnedSnapshot&) = delete;
 
+  SequenceNumber sequence() const { return hold_.sequence; }
+  uint64_t now_ms() const { return hold_.clock_ms; }
+  SlotRange slots() const { return slots_; }
+  // False once a copy has replaced the database.
+  bool is_in(const Engine& engine) const { return engine.snapshot_registry() == registry_; }
   // Makes a transaction read here. The overlay becomes its writes, which must never be committed.
   // They get index entries, and the same collection ids each time. May wait for the disk.
   Status show(const Overlay& overlay, TransactionState* reader) const;
 
-  redis::Shard::Lease lease;
-  TransactionState state;
+ private:
+  const std::shared_ptr<SnapshotRegistry> registry_;
+  const SlotRange slots_;
+  SnapshotRegistry::Hold hold_;
 };
 
-// A snapshot outlives the replica's leadership, but not the closing of its database.
+// A snapshot outlives the replica's leadership and splits, but not the replacement of its database.
 //
 // Threads: any.
 class PinnedSnapshots {
@@ -55,7 +66,16 @@ class PinnedSnapshots {
     const Locked lock(mutex_);
     for (const Token token : tokens) pins_.erase(token);
   }
-  // UINT64_MAX releases all.
+  // Those that do not include this commit.
+  void release_before(SequenceNumber sequence) {
+    const Locked lock(mutex_);
+    std::erase_if(pins_,
+                  [&](const auto& pin) { return pin.second.snapshot->sequence() < sequence; });
+  }
+  bool empty() const {
+    const Locked lock(mutex_);
+    return pins_.empty();
+  }
   void release_expired(uint64_t now_ns) {
     const Locked lock(mutex_);
     std::erase_if(pins_, [&](const auto& pin) { return pin.second.expires_ns <= now_ns; });

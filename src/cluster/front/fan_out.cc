@@ -111,7 +111,8 @@ Status FanOut::send(Ranges ranges, const WordsOfShard& command, bool is_repeatab
       }
     }
     if (!failure.ok() || ranges.empty()) return failure;
-    if (cut != nullptr) return delay;
+    // A cut keeps its topology, and its snapshots outlast a split.
+    if (cut != nullptr && !redis::is_try_again(delay)) return delay;
     end_ns = std::min(end_ns, redis::steady_ns() + kSplitTimeoutNs);
     if (redis::steady_ns() > end_ns) return delay;
     ASHLAR_TRY(call_.allowance().spend(0));

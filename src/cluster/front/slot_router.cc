@@ -246,8 +246,10 @@ Result<bool> SlotRouter::run_at_snapshot(Client& client, redis::Venue& venue, Gr
   const std::shared_ptr<Replica> replica = view_.find(group);
   const auto pinned =
       replica == nullptr ? nullptr : replica->participant.snapshots.find(route_of(client).snapshot);
-  if (pinned == nullptr || replica->shard->is_closed() || venue.is_batch) return snapshot_is_lost();
+  if (pinned == nullptr || venue.is_batch) return snapshot_is_lost();
+  if (replica->shard->is_closed()) return redis::try_again("the shard is being split");
   if (!stay_or_move(client, venue, replica->shard)) return false;
+  if (!pinned->is_in(venue.shard.engine())) return snapshot_is_lost();
   const ClientRoute& route = route_of(client);
   if (route.overlay != nullptr && venue.place != redis::Place::kScanner) {
     client.destination = redis::Place::kScanner;
@@ -257,7 +259,7 @@ Result<bool> SlotRouter::run_at_snapshot(Client& client, redis::Venue& venue, Gr
   venue.snapshot = pinned;
   ASHLAR_TRY(
       pinned->show(route.overlay != nullptr ? *route.overlay : Overlay(), &venue.transaction));
-  if (!replica->is_clean_at(pinned->state.sequence()))
+  if (!replica->is_clean_at(pinned->sequence()))
     client.own_slots = {slot_of, route.slots.first, route.slots.last};
   route_of(client).running = {-1, route_of(client).slots.first, route_of(client).slots.last, true};
   return true;

@@ -193,7 +193,15 @@ Status Applier::write(const EntryData& data, ShardState* state) {
 // Leadership is suspended.
 Status Applier::reopen(const SlotRange& slots, bool swaps_in_snapshot) {
   has_long_work_ = true;
-  replica_.participant.snapshots.release_expired(UINT64_MAX);
+  // An opening takes each complete index to be complete at every snapshot.
+  SequenceNumber oldest_kept = swaps_in_snapshot ? kMaximumSequence : 0;
+  if (const redis::Shard::Lease lease = replica_.shard->try_lease()) {
+    const auto indexes = DatabaseInternals::indexes(replica_.shard->database()).shared_set();
+    for (const ListedIndex& listed : indexes->indexes()) {
+      if (listed.state == IndexState::kReady) oldest_kept = std::max(oldest_kept, listed.ready_at);
+    }
+  }
+  replica_.participant.snapshots.release_before(oldest_kept);
   ASHLAR_TRY(replica_.service->swap({.options = replica_.options_for(slots),
                                      .is_cancelled = [this] { return is_cancelled_.load(); },
                                      .only_reopens = !swaps_in_snapshot}));

@@ -28,6 +28,17 @@ bool was_removed(const Replica& replica, const Topology& topology) {
   });
 }
 
+// A removed replica stays for the snapshots that it took as the leader, unless it is in the way.
+bool may_finish_queries(const Replica& replica, const std::map<GroupId, ReplicaId>& wanted,
+                        const Topology& topology) {
+  const auto needs_its_place = [&](const auto& each) {
+    const ShardView* const shard = topology.of_group(each.first);
+    return shard != nullptr && shard->shape.slots.overlaps(replica.slots());
+  };
+  return !replica.participant.snapshots.empty() && !replica.is_damaged() &&
+         std::ranges::none_of(wanted, needs_its_place);
+}
+
 Status advance_log_time(Replica& replica) {
   const Engine& engine = replica.shard->engine();
   if (replica.group == kMetaGroup || !replica.clock.is_entry_due(engine)) return {};
@@ -113,6 +124,8 @@ void Steward::do_round(const std::map<GroupId, ReplicaId>& wanted) {
   std::ranges::transform(replicas, held.begin(), &Replica::slots);
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     if (was_removed(*replicas[i], *topology)) {
+      if (!context_.space.is_full() && may_finish_queries(*replicas[i], wanted, *topology))
+        continue;
       const Status kept =
           replicas[i]->group == kMetaGroup ? keep_members(context_, *topology) : Status();
       note(kept, "members not stored", kMetaGroup);

@@ -188,7 +188,16 @@ Responses CutAccess::send(ByShard<Request> requests) {
       request.tokens = own->second.branches;
     calls.emplace_back(snapshot.target, request);
   }
-  Responses responses = ask_shards(coordinator_, std::move(calls), wait_holding(received_bytes_));
+  const WaitKind kind = wait_holding(received_bytes_);
+  Responses responses = ask_shards(coordinator_, calls, kind);
+  // A shard is busy while a split reopens its database.
+  for (const uint64_t begun_ns = coordinator_.now_ns();
+       responses.worst.outcome == Outcome::kBusy;) {
+    const uint64_t now_ns = coordinator_.now_ns();
+    if (now_ns > begun_ns + kRequestTimeoutNs) break;
+    coordinator_.new_signal()->wait_until(now_ns + retry_pause_ns(now_ns - begun_ns), kind);
+    responses = ask_shards(coordinator_, calls, kind);
+  }
   for (auto& [shard, request] : requests) {
     if (responses.ok()) record(shard, std::move(request), responses.of_shard.at(shard));
   }

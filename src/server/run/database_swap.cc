@@ -34,7 +34,8 @@ Result<std::string> swap_files(Shard& shard, const SwapRequest& request) {
   Env& env = shard.engine().env();
   const std::string folder = shard.engine().path();
   CommitRelay* const relay = shard.engine().relay();
-  const EngineHosting hosting = shard.engine().hosting();
+  EngineHosting hosting = shard.engine().hosting();
+  hosting.snapshots = request.only_reopens ? shard.engine().snapshot_registry() : nullptr;
   // A database that has failed is replaced like any other.
   const Status closed = Database::close(shard.take_database());
   if (request.only_reopens) ASHLAR_TRY(closed);

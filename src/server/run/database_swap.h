@@ -12,7 +12,7 @@ struct SwapRequest {
   Options options;         // to open it with, as a follower
   bool keeps_old = false;  // sets the old database aside instead of removing it
   std::function<bool()> is_cancelled;
-  bool only_reopens = false;  // there is no copy: it keeps its files, and gets the new options
+  bool only_reopens = false;  // there is no copy: it keeps its files and snapshots
 };
 
 // Shard::close(), which soon disconnects the clients that use it in an ASH.BEGIN or a long command.
