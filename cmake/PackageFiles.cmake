@@ -45,7 +45,8 @@ endfunction()
 
 function(add_service root)
   file(COPY ${dist}/ashlar.toml ${dist}/users.acl DESTINATION ${root}/etc/ashlar)
-  file(COPY ${dist}/ashlar-server.service DESTINATION ${root}/usr/lib/systemd/system)
+  file(COPY ${dist}/ashlar-server.service ${dist}/ashlar-backup.service
+    DESTINATION ${root}/usr/lib/systemd/system)
   # CPack strips only what CMake has linked.
   file(GLOB_RECURSE bridge ${root}/libashlar_raft.so)
   if(bridge)

@@ -2,7 +2,8 @@
 // table, with the checksums of its pages made right ('T': as it is), 'c' a table as the input
 // describes it (fuzz_table.h), damaged, 'l' a log segment, 'L' a log as the input describes it
 // (fuzz_log.h), 'm' a manifest, 'b' the index of a backup ('B': behind a checksum that is right),
-// 'f' the manifests of a folder, 'v' pointers into value files, 'a' whose log archive a folder is.
+// 'f' the manifests of a folder, 'v' pointers into value files, 'a' whose log archive a folder is,
+// 'k' a file of commits, 'n' the small texts of a backup folder.
 #include <algorithm>
 #include <cstdio>
 #include <optional>
@@ -15,6 +16,9 @@
 #include "base/limits.h"
 #include "base/memory_budget.h"
 #include "care/backup_index.h"
+#include "care/backup_status.h"
+#include "care/commit_file.h"
+#include "care/cut_marks.h"
 #include "care/folder_survey.h"
 #include "care/log_salvage.h"
 #include "care/table_salvage.h"
@@ -270,6 +274,61 @@ void check_archive(std::string_view input) {
   ASHLAR_CHECK(*disk->contents("/db/other/archive/000003.log") == "x");
 }
 
+// The input as a file; then as values and commits, which come back. With a byte changed or the end
+// cut off, the reader fails, after a prefix of them at most.
+void check_commit_file(std::string_view input) {
+  const std::unique_ptr<SimEnv> disk = fuzz_disk({{"/db/raw", input}});
+  CommitFile file{1, 2, {3, 4}, {3, 4}};
+  std::vector<std::string> read;
+  const auto read_back = [&](const char* path) {
+    read.clear();
+    return read_commit_file(*disk, path, file, [&](auto, std::string_view commit, auto values) {
+      read.insert(read.end(), values.begin(), values.end());
+      read.emplace_back(commit);
+      return Status();
+    });
+  };
+  const Status raw = read_back("/db/raw");
+  ASHLAR_CHECK(raw.ok() || raw.is(StatusCode::kCorruption));
+
+  ByteReader in(input);
+  const std::size_t place = in.fixed<uint16_t>();
+  const auto change = static_cast<char>(in.fixed<uint8_t>());
+  CommitFileWriter writer(disk->open_file("/db/made", {.mode = OpenMode::kCreate}).value(),
+                          file.from);
+  std::vector<std::string> written;
+  while (in.ok() && in.left() > 0) {
+    const std::string& part = written.emplace_back(in.prefixed());
+    const bool is_value = part.size() % 3 == 1 && in.ok() && in.left() > 0;
+    ASHLAR_CHECK((is_value ? writer.add_value(part) : writer.add_commit(part)).ok());
+    if (!is_value) ++file.to.sequence;
+  }
+  ASHLAR_CHECK(writer.finish(file).ok() && read_back("/db/made").ok() && read == written);
+  std::string bytes = disk->contents("/db/made").value_or("");
+  const std::size_t at = place % bytes.size();
+  bytes[at] = static_cast<char>(bytes[at] ^ change);
+  if (change == 0) bytes.resize(at);
+  ASHLAR_CHECK(replace_file(*disk, "/db/made", bytes).ok());
+  ASHLAR_CHECK(read_back("/db/made").is(StatusCode::kCorruption));
+  ASHLAR_CHECK(std::ranges::mismatch(read, written).in1 == read.end());
+}
+
+// The name of a commit file, the status of a schedule, and the mark of a cluster's backup.
+void check_backup_texts(std::string_view input) {
+  if (const auto file = CommitFile::parse(input)) ASHLAR_CHECK(file->name() == input);
+  const BackupStatus status = BackupStatus::decode(input);
+  ASHLAR_CHECK(BackupStatus::decode(status.encode()) == status);
+  const std::unique_ptr<SimEnv> disk = fuzz_disk();
+  ASHLAR_CHECK(disk->create_folder("/db/shard-1").ok());
+  ASHLAR_CHECK(replace_file(*disk, mark_of_cut("/db/shard-1", 7), input).ok());
+  MarkedCuts cuts;
+  if (!read_marks(*disk, "/db", &cuts).ok()) return;
+  const MarkedBackup mark = cuts.at(7).begin()->second;
+  ASHLAR_CHECK(first_missing_slot(cuts.at(7)) || mark.first_slot == 0);
+  ASHLAR_CHECK(prune_cuts(*disk, "/db", 1, 8).ok());
+  ASHLAR_CHECK(disk->is_name_taken(mark_of_cut("/db/shard-1", 7)) == (mark.cluster_id != 1));
+}
+
 void salvage_segment(std::string_view bytes) {
   const uint64_t capacity = std::max<uint64_t>(log_block_up(bytes.size()), kLogBlockBytes);
   const SegmentInfo info{
@@ -331,6 +390,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       break;
     case 'a':
       check_archive(bytes);
+      break;
+    case 'k':
+      check_commit_file(bytes.substr(0, kMaximumBytes));
+      break;
+    case 'n':
+      check_backup_texts(bytes);
       break;
     default:
       break;

@@ -30,6 +30,8 @@ endif()
 #
 # A joined file keeps its names in a namespace of its own, ashlar::NAME_test.
 ashlar_test(backup IN feature_tests)
+ashlar_test(continuous_backup IN feature_tests)
+target_link_libraries(continuous_backup_test PRIVATE GTest::gmock)
 ashlar_test(bit_flips IN fault_tests)
 ashlar_long_test(bit_flips ASHLAR_STRIDE=29)
 if(ASHLAR_CCACHE)
@@ -145,7 +147,7 @@ endif()
 # What `./test --sanitize LAYER` runs besides the layer's unit tests and fuzz corpora. The group api
 # has every test of this folder.
 ashlar_sanitize(db concurrency crash model)
-ashlar_sanitize(care backup repair)
+ashlar_sanitize(care backup continuous_backup repair)
 ashlar_sanitize(txn isolation serializability transactions)
 ashlar_sanitize(index index_concurrency index_crash index_model)
 ashlar_sanitize(query queries query_limits query_model)

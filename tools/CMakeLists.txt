@@ -52,6 +52,7 @@ if(ASHLAR_INSTALL)
   set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME program)
   install(TARGETS ashlar_program RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   install(FILES ${PROJECT_SOURCE_DIR}/docs/man/ashlar.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+  install(PROGRAMS backup/rclone-upload DESTINATION ${CMAKE_INSTALL_DATADIR}/ashlar)
   install(FILES completion/ashlar.bash RENAME ashlar
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 endif()

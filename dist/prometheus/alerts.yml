@@ -166,3 +166,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backup that {{ $labels.instance }} knows of has failed."
+      - alert: AshlarBackupTooOld
+        expr: time() - ashlar_backup_timestamp_seconds > 2 * (ashlar_backup_interval_seconds > 0) + 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old."
+      - alert: AshlarBackupUploadTooOld
+        expr: >-
+          time() - ashlar_backup_upload_timestamp_seconds > 2 * (ashlar_backup_interval_seconds > 0) + 300
+          and ashlar_backup_upload_enabled == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest uploaded backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old."

@@ -18,6 +18,7 @@ namespace ashlar {
 namespace {
 
 constexpr char kUnfinishedSuffix[] = ".new";
+constexpr char kRemovedFolderName[] = "removed.ashlar-partial";
 // An empty file beside one in the shared folder which verify_backups() found damaged: the next
 // backup reads that one, too, before it relies on it.
 constexpr char kDoubtSuffix[] = ".damaged";
@@ -55,14 +56,27 @@ bool is_stored_name(std::string_view name) {
 // One backup being taken.
 class BackupRun {
  public:
-  BackupRun(const Engine& engine, const std::string& folder, BackupHooks hooks)
-      : engine_(engine),
-        hooks_(std::move(hooks)),
-        env_(engine.env()),
-        folder_(folder),
-        shared_(join_path(folder, kSharedFolderName)) {}
+  BackupRun(Env& env, const std::string& folder)
+      : env_(env), folder_(folder), shared_(join_path(folder, kSharedFolderName)) {}
 
-  Result<BackupInfo> run() {
+  // Instead of run().
+  Status remove(const std::function<bool(const BackupInfo&)>& is_expired) {
+    ASHLAR_TRY_ASSIGN(const auto lock, env_.lock(join_path(folder_, kLockFileName)));
+    const std::string removed = join_path(folder_, kRemovedFolderName);
+    ASHLAR_TRY(env_.remove_tree(removed));
+    ASHLAR_TRY_ASSIGN(const auto numbers, backup_numbers(env_, folder_));
+    for (const uint64_t number : numbers) {
+      const auto index = read_backup_index(env_, folder_, number);
+      if (!index.ok() || !is_expired(index->info(number))) continue;
+      ASHLAR_TRY(env_.rename(backup_path(folder_, number), removed));
+      ASHLAR_TRY(env_.sync_folder(folder_));
+      ASHLAR_TRY(env_.remove_tree(removed));
+    }
+    ASHLAR_TRY(read_earlier());
+    return remove_unnamed();
+  }
+
+  Result<BackupInfo> run(const BackupSource& source) {
     ASHLAR_TRY(make_folders());
     ASHLAR_TRY_ASSIGN(const auto lock, env_.lock(join_path(folder_, kLockFileName)));
     ASHLAR_TRY(read_earlier());
@@ -71,9 +85,7 @@ class BackupRun {
     const uint64_t number = last_number_ + 1;
     ASHLAR_TRY_ASSIGN(const auto own, NewFolder::create(env_, backup_path(folder_, number), true));
     CheckpointInfo info;
-    info.on_moment = hooks_.on_moment;
-    if (hooks_.before_moment) ASHLAR_TRY(hooks_.before_moment());
-    ASHLAR_TRY(engine_.write_checkpoint(
+    ASHLAR_TRY(source(
         own->path(), [&](const CheckpointFile& file) { return share(file, info.database_id); },
         &info));
     ASHLAR_TRY(env_.sync_folder(shared_));
@@ -192,8 +204,6 @@ class BackupRun {
     return {};
   }
 
-  const Engine& engine_;
-  const BackupHooks hooks_;
   Env& env_;
   const std::string folder_;
   const std::string shared_;
@@ -238,7 +248,22 @@ Status verify_one(Env& env, const std::string& folder, uint64_t number, const Ba
 
 Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
                                 BackupHooks hooks) {
-  return BackupRun(engine, folder, std::move(hooks)).run();
+  return write_backup(engine.env(), folder,
+                      [&](const std::string& own, const PlaceCheckpointFile& place,
+                          CheckpointInfo* info) -> Status {
+                        info->on_moment = hooks.on_moment;
+                        if (hooks.before_moment) ASHLAR_TRY(hooks.before_moment());
+                        return engine.write_checkpoint(own, place, info);
+                      });
+}
+
+Result<BackupInfo> write_backup(Env& env, const std::string& folder, const BackupSource& source) {
+  return BackupRun(env, folder).run(source);
+}
+
+Status remove_backups(Env& env, const std::string& folder,
+                      const std::function<bool(const BackupInfo&)>& is_expired) {
+  return BackupRun(env, folder).remove(is_expired);
 }
 
 Result<std::vector<BackupInfo>> list_backups(std::string_view folder, Env* env,

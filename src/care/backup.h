@@ -25,4 +25,17 @@ struct BackupHooks {
 Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
                                 BackupHooks hooks = {});
 
+// The same for a source that works as Engine::write_checkpoint() does.
+using BackupSource = std::function<Status(const std::string& folder,
+                                          const PlaceCheckpointFile& place, CheckpointInfo* info)>;
+Result<BackupInfo> write_backup(Env& env, const std::string& folder, const BackupSource& source);
+
+// Removes the backups that `is_expired` selects, each as a whole, and then the shared files that no
+// other names. kBusy while a backup into the folder is under way.
+Status remove_backups(Env& env, const std::string& folder,
+                      const std::function<bool(const BackupInfo&)>& is_expired);
+
+// False ends the work with kAborted.
+using BackupProgress = std::function<bool(uint64_t done, uint64_t total)>;
+
 }  // namespace ashlar

@@ -1,3 +1,5 @@
+#include "care/restore.h"
+
 #include <algorithm>
 #include <cstdio>
 #include <memory>
@@ -9,6 +11,7 @@
 #include "base/operation.h"
 #include "base/try.h"
 #include "care/backup_index.h"
+#include "care/commit_log.h"
 #include "care/value_salvage.h"
 #include "db/begun_commit.h"
 #include "db/engine.h"
@@ -34,39 +37,77 @@ constexpr char kUnusedLogWarning[] =
     "the archived log was not replayed, because no time was given; commits after the backup are "
     "missing";
 
-// Brings a restored database forward by the archived log of the one that it is a copy of.
+// Visits the commits after the backup, in order, and returns the first error.
+using ReadLog = std::function<Status(const VisitCommit& visit)>;
+
+Status stopped_restore() {
+  return Status::aborted("the restore was stopped");
+}
+
+Result<ReadLog> archived_log(Env& env, const std::string& archive, const BackupIndex& index,
+                             SequenceNumber known) {
+  ASHLAR_TRY_ASSIGN(const SegmentListing archived, list_segments(env, archive));
+  // The backup may be younger than the last segment that was finished.
+  const bool has_more =
+      std::any_of(archived.segments.begin(), archived.segments.end(),
+                  [&](const SegmentInfo& info) { return info.end() > index.log_position; });
+  return ReadLog([=, &env, from = index.log_position](const VisitCommit& visit) -> Status {
+    if (!has_more) return {};
+    const auto take = [&](const LogFrame& frame) {
+      return visit(frame.sequence, frame.operations, {});
+    };
+    return replay_log(env, archive, from, take, {.known_before = known}).status();
+  });
+}
+
+// `progress` must outlive it.
+ReadLog followed_log(Env& env, const std::string& folder, const BackupReach& reach,
+                     const BackupProgress& progress) {
+  return [=, &env, &progress](const VisitCommit& visit) -> Status {
+    if (reach.first_number == 0) return {};
+    const auto take = [&](SequenceNumber sequence, auto... commit) {
+      return sequence > reach.base.position.sequence ? visit(sequence, commit...) : Status();
+    };
+    const CommitLog log(env, folder, reach.base.database_id);
+    uint64_t next = reach.first_number;
+    ASHLAR_TRY(log.for_each_file(next, [&](const CommitFile& file) -> Result<bool> {
+      if (file.number != next) return false;
+      if (!progress(next - reach.first_number, reach.last.number - reach.first_number)) {
+        return stopped_restore();
+      }
+      ASHLAR_TRY(read_commit_file(env, log.path_of(file), file, take));
+      return ++next <= reach.last.number;
+    }));
+    if (next > reach.last.number) return {};
+    return Status::busy(log.path() + ": file " + std::to_string(next) + " was removed meanwhile");
+  };
+}
+
+// Brings a restored database forward by the log of the one that it is a copy of.
 class Replayer {
  public:
-  Replayer(Engine* engine, Env& env, const std::string& archive, uint64_t to_us,
+  // Huge values are read from `archive` if there is one, and else come with their commits.
+  Replayer(Engine* engine, ReadLog log, const std::optional<std::string>& archive, uint64_t to_us,
            RestoreReport* report)
-      : engine_(*engine),
-        env_(env),
-        archive_(archive),
-        to_us_(to_us),
-        report_(*report),
-        values_(env, archive) {}
+      : engine_(*engine), log_(std::move(log)), to_us_(to_us), report_(*report) {
+    if (archive) values_.emplace(engine_.env(), *archive);
+  }
 
-  Status run(const BackupIndex& index) {
-    ASHLAR_TRY_ASSIGN(const SegmentListing archived, list_segments(env_, archive_));
-    // The backup may be younger than the last segment that was finished.
-    const bool has_more =
-        std::any_of(archived.segments.begin(), archived.segments.end(),
-                    [&](const SegmentInfo& info) { return info.end() > index.log_position; });
-    if (!has_more) return {};
-    const SequenceNumber known = engine_.statistics().sequence;
-    ASHLAR_TRY_ASSIGN(const SequenceNumber last, find_last(index.log_position, known));
+  Status run() {
+    SequenceNumber last = kMaximumSequence;
+    if (to_us_ != UINT64_MAX || values_) {
+      ASHLAR_TRY_ASSIGN(last, find_last());
+    }
     if (last == 0) return {};
     bool reached = false;
     Status applied;
-    const auto replayed = replay_log(env_, archive_, index.log_position,
-                                     [&](const LogFrame& frame) -> Status {
-                                       applied = apply(frame);
-                                       reached = applied.ok() && frame.sequence == last;
-                                       return reached ? Status::aborted("far enough") : applied;
-                                     },
-                                     {.known_before = known});
+    const Status replayed = log_([&](SequenceNumber sequence, auto... commit) {
+      applied = apply(commit...);
+      reached = applied.ok() && sequence == last;
+      return reached ? Status::aborted("far enough") : applied;
+    });
     ASHLAR_TRY(applied);
-    if (!reached) ASHLAR_TRY(replayed.status());
+    if (!reached) ASHLAR_TRY(replayed);
     return engine_.flush();
   }
 
@@ -79,37 +120,39 @@ class Replayer {
   // for a while, so that a single commit's time proves nothing. Of all places where the log can be
   // cut, it is the one that the fewest commits contradict, younger ones before it and older ones
   // behind it; the first, if there are several.
-  Result<SequenceNumber> find_last(uint64_t from, SequenceNumber known) {
+  Result<SequenceNumber> find_last() {
     SequenceNumber last = 0;
     int64_t balance = 0;  // commits that are old enough, less those that are too young
     int64_t best = 0;
-    const auto replayed = replay_log(env_, archive_, from,
-                                     [&](const LogFrame& frame) -> Status {
-                                       if (frame.operations.empty()) return {};
-                                       std::size_t used = 0;
-                                       ASHLAR_TRY_ASSIGN(const Operation first,
-                                                         decode_operation(frame.operations, &used));
-                                       balance += first.timestamp_us > to_us_ ? -1 : 1;
-                                       if (best - balance >= kProof)
-                                         return Status::aborted("far enough");
-                                       if (balance <= best) return {};
-                                       best = balance;
-                                       last = frame.sequence;
-                                       return {};
-                                     },
-                                     {.known_before = known});
+    const Status replayed =
+        log_([&](SequenceNumber sequence, std::string_view operations, auto) -> Status {
+          if (operations.empty()) return {};
+          std::size_t used = 0;
+          ASHLAR_TRY_ASSIGN(const Operation first, decode_operation(operations, &used));
+          balance += first.timestamp_us > to_us_ ? -1 : 1;
+          if (best - balance >= kProof) return Status::aborted("far enough");
+          if (balance <= best) return {};
+          best = balance;
+          last = sequence;
+          return {};
+        });
     has_passed_moment_ = balance < best;
     // What is missing or damaged behind the moment is in nobody's way.
-    if (!has_passed_moment_) ASHLAR_TRY(replayed.status());
+    if (!has_passed_moment_) ASHLAR_TRY(replayed);
     return last;
   }
 
   // One commit as one commit.
-  Status apply(const LogFrame& frame) {
+  Status apply(std::string_view encoded, std::span<const std::string> values) {
     std::vector<Operation> operations;
-    for (std::string_view rest = frame.operations; !rest.empty();) {
+    for (std::string_view rest = encoded; !rest.empty();) {
       std::size_t used = 0;
-      ASHLAR_TRY_ASSIGN(const Operation operation, decode_operation(rest, &used));
+      ASHLAR_TRY_ASSIGN(Operation operation, decode_operation(rest, &used));
+      if (operation.value_is_pointer && !values.empty()) {
+        operation.value = values.front();
+        operation.value_is_pointer = false;
+        values = values.subspan(1);
+      }
       operations.push_back(operation);
       rest.remove_prefix(used);
     }
@@ -117,6 +160,8 @@ class Replayer {
     std::vector<std::unique_ptr<std::string>> kept;  // what the commit's views point into
     BegunCommit begun(engine_, engine_.write_rules());
     Commit& commit = *begun;
+    // The original may have had a larger memory budget, and so a higher limit for a commit.
+    if (!values_) commit.mark_as_copy(operations.front().timestamp_us);
     for (const Operation& operation : operations) ASHLAR_TRY(add(operation, &commit, &kept));
     ASHLAR_TRY(engine_.write(&commit, Durability::kProcess));
     ++report_.commits_replayed;
@@ -133,9 +178,10 @@ class Replayer {
     } else {
       std::string_view value = operation.value;
       if (operation.value_is_pointer) {
+        if (!values_) return Status::corruption("a commit file lacks a large value");
         ValueSalvage::Place place;
         kept->push_back(std::make_unique<std::string>());
-        const Status read = values_.read(operation.key, value, kept->back().get(), &place);
+        const Status read = values_->read(operation.key, value, kept->back().get(), &place);
         if (read.is(StatusCode::kCorruption)) {
           return Status::corruption(place.file + ": offset " + std::to_string(place.offset) + ": " +
                                     std::string(read.message()));
@@ -150,11 +196,10 @@ class Replayer {
   }
 
   Engine& engine_;
-  Env& env_;
-  const std::string archive_;
+  const ReadLog log_;
   const uint64_t to_us_;
   RestoreReport& report_;
-  ValueSalvage values_;
+  std::optional<ValueSalvage> values_;
   bool has_passed_moment_ = false;
 };
 
@@ -175,6 +220,46 @@ Status check_archive(Env& env, const std::string& archive, const std::string& ba
                                   backup + ": name another backup, or its own archive");
 }
 
+bool is_scheduled(Env& env, const std::string& folder) {
+  return env.is_name_taken(join_path(folder, kScheduleFileName)) ||
+         env.is_name_taken(join_path(folder, kCommitsFolderName));
+}
+
+bool uses_commit_files(Env& env, const std::string& folder, const RestoreOptions& options,
+                       uint64_t database_id) {
+  if (!options.log_archive.empty() || (options.number != 0 && !options.to_us)) return false;
+  return env.is_name_taken(CommitLog(env, folder, database_id).path()) ||
+         (is_scheduled(env, folder) && !env.is_name_taken(archive_of(folder, options)));
+}
+
+// The chain of the chosen backup, or that of an older one if it comes closer to the time.
+// *warning is for the case that the chain has no commit after the time.
+Result<BackupReach> choose_chain(Env& env, const std::string& folder, const RestoreOptions& options,
+                                 const BackupInfo& chosen, std::string* warning) {
+  const uint64_t to_us = options.to_us.value_or(UINT64_MAX);
+  ASHLAR_TRY_ASSIGN(const auto bases, read_base_backups(env, folder));
+  ASHLAR_TRY_ASSIGN(const CommitSurvey survey,
+                    CommitLog(env, folder, chosen.database_id).survey(bases));
+  const BackupReach* best = nullptr;
+  for (const BackupReach& reach : survey.reaches) {
+    if (reach.base.number > chosen.number || reach.base.taken_us > to_us) continue;
+    if (options.number != 0 && reach.base.number != chosen.number) continue;
+    if (best == nullptr || reach.until_us >= std::min(best->until_us, to_us)) best = &reach;
+  }
+  if (best == nullptr || best->until_us < chosen.taken_us) {
+    return Status::corruption(backup_path(folder, chosen.number) + ": its manifest is damaged");
+  }
+  const bool is_cut_short = options.to_us
+                                ? best->until_us < to_us
+                                : survey.newest && survey.newest->until_us > best->until_us;
+  if (is_cut_short) {
+    *warning = "the backup ends at " + date_of(best->until_us) +
+               (options.to_us ? ", before the time asked for" : ", before a gap") +
+               "; any later commits are missing. 'ashlar backups' lists what can be restored";
+  }
+  return *best;
+}
+
 // The backup that the options ask for.
 Result<BackupIndex> choose(Env& env, const std::string& folder, const RestoreOptions& options,
                            uint64_t* chosen) {
@@ -182,6 +267,11 @@ Result<BackupIndex> choose(Env& env, const std::string& folder, const RestoreOpt
   std::optional<BackupIndex> found;
   for (auto number = numbers.rbegin(); number != numbers.rend() && !found; ++number) {
     if (options.number != 0 && *number != options.number) continue;
+    // An upload sends a backup's index last.
+    if (options.number == 0 && is_scheduled(env, folder) &&
+        !env.is_name_taken(join_path(backup_path(folder, *number), kBackupIndexName))) {
+      continue;
+    }
     ASHLAR_TRY_ASSIGN(BackupIndex index, read_backup_index(env, folder, *number));
     if (options.to_us && index.taken_us > *options.to_us) continue;
     *chosen = *number;
@@ -193,8 +283,11 @@ Result<BackupIndex> choose(Env& env, const std::string& folder, const RestoreOpt
 }
 
 Status copy_files(Env& env, const std::string& folder, uint64_t number, const BackupIndex& index,
-                  const std::string& to) {
+                  const std::string& to, const BackupProgress& progress) {
+  const uint64_t total = index.bytes();
+  uint64_t done = 0;
   for (const BackupFile& file : index.files) {
+    if (!progress(std::exchange(done, done + file.digest.bytes), total)) return stopped_restore();
     const std::string from = stored_path(folder, number, file);
     auto copied = copy_file(env, from, join_path(to, file.name));
     if (copied.status().is(StatusCode::kNotFound)) {
@@ -208,9 +301,9 @@ Status copy_files(Env& env, const std::string& folder, uint64_t number, const Ba
   return {};
 }
 
-Status verify(const Engine& engine) {
+Status verify(const Engine& engine, const BackupProgress& progress) {
   VerifyFindings findings;
-  ASHLAR_TRY(engine.verify({}, &findings));
+  ASHLAR_TRY(engine.verify(progress, &findings));
   if (findings.problems.empty()) return {};
   return Status::corruption("the restored database does not verify: " + findings.problems.front());
 }
@@ -229,36 +322,62 @@ Result<RestoreReport> restore_backup_with_logger(std::string_view folder,
                                                  std::string_view destination,
                                                  const RestoreOptions& options,
                                                  const Logger& logger) {
+  return restore_backup_with_progress(folder, destination, options, logger,
+                                      [](uint64_t, uint64_t) { return true; });
+}
+
+Result<RestoreReport> restore_backup_with_progress(std::string_view folder,
+                                                   std::string_view destination,
+                                                   const RestoreOptions& options,
+                                                   const Logger& logger,
+                                                   const BackupProgress& progress) {
   Env& env = options.env != nullptr ? *options.env : *real_env();
   ASHLAR_TRY(check_folder_path(destination, &env).status());
   const std::string from(folder);
   RestoreReport report;
   uint64_t number = 0;
-  ASHLAR_TRY_ASSIGN(const BackupIndex index, choose(env, from, options, &number));
+  ASHLAR_TRY_ASSIGN(BackupIndex index, choose(env, from, options, &number));
+  std::optional<BackupReach> chain;
+  std::string warning;
+  if (uses_commit_files(env, from, options, index.database_id)) {
+    ASHLAR_TRY_ASSIGN(const BackupReach reach,
+                      choose_chain(env, from, options, index.info(number), &warning));
+    chain = reach;
+    number = reach.base.number;
+    ASHLAR_TRY_ASSIGN(index, read_backup_index(env, from, number));
+  }
   report.backup = index.info(number);
   report.reached_us = index.taken_us;
   const std::string archive = archive_of(from, options);
-  if (options.to_us) ASHLAR_TRY(check_archive(env, archive, backup_path(from, number), index));
+  if (options.to_us && !chain) {
+    ASHLAR_TRY(check_archive(env, archive, backup_path(from, number), index));
+  }
 
   ASHLAR_TRY_ASSIGN(const auto made, NewFolder::create(env, std::string(destination)));
-  ASHLAR_TRY(copy_files(env, from, number, index, made->path()));
+  ASHLAR_TRY(copy_files(env, from, number, index, made->path(), progress));
   Options opening;
   opening.memory_budget = options.memory_budget;
   opening.create_if_missing = false;
   opening.scrub_bytes_per_second = 0;
   opening.env = &env;
-  std::string_view warning;
   {
     ASHLAR_TRY_ASSIGN(const auto engine, Engine::open(made->path(), opening));
-    if (options.to_us) {
-      Replayer replayer(engine.get(), env, archive, *options.to_us, &report);
-      ASHLAR_TRY(replayer.run(index));
+    if (chain) {
+      Replayer replayer(engine.get(), followed_log(env, from, *chain, progress), std::nullopt,
+                        options.to_us.value_or(UINT64_MAX), &report);
+      ASHLAR_TRY(replayer.run());
+      if (replayer.has_passed_moment()) warning.clear();
+    } else if (options.to_us) {
+      ASHLAR_TRY_ASSIGN(ReadLog log,
+                        archived_log(env, archive, index, engine->statistics().sequence));
+      Replayer replayer(engine.get(), std::move(log), archive, *options.to_us, &report);
+      ASHLAR_TRY(replayer.run());
       if (!replayer.has_passed_moment() && index.taken_us < *options.to_us)
         warning = kShortLogWarning;
     } else if (!options.log_archive.empty()) {
       warning = kUnusedLogWarning;
     }
-    ASHLAR_TRY(verify(*engine));
+    ASHLAR_TRY(verify(*engine, progress));
     ASHLAR_TRY(engine->become_another_database());
   }
   ASHLAR_TRY(made->publish());

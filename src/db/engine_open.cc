@@ -3,11 +3,13 @@
 #include <system_error>
 #include <utility>
 
+#include "base/best_effort.h"
 #include "base/try.h"
 #include "db/engine.h"
 #include "db/folder_swap.h"
 #include "db/free_folder.h"
 #include "db/log/ballast_plan.h"
+#include "db/log/follow_request.h"
 #include "db/recovery.h"
 #include "env/posix/posix_env.h"
 #include "env/shared_threads.h"
@@ -30,6 +32,17 @@ Status check_options(const Options& options) {
     return Status::invalid_argument("durability is not one of the known kinds");
   }
   return {};
+}
+
+bool is_asked_for_history(const Engine& engine) {
+  return !engine.has_history() && engine.relay() == nullptr && !engine.clock().follows() &&
+         !engine.hosting().has_external_log &&
+         engine.env().is_name_taken(join_path(engine.path(), kFollowRequestFileName));
+}
+
+// After a failure, the next write asks again.
+void begin_history_if_asked(Engine& engine) {
+  if (is_asked_for_history(engine)) static_cast<void>(engine.require_history().ok());
 }
 
 }  // namespace
@@ -68,6 +81,12 @@ Engine::Engine(const std::string& path, const Options& options, Env& env,
                        [this] {
                          triggers_.schedule_idle_check();
                          reclaimer_.schedule_check();
+                         // On the lane of flushes, so that none releases the WAL first.
+                         best_effort([this] {
+                           if (!is_asked_for_history(*this)) return;
+                           tasks_.submit(Lane::kFlush, {},
+                                         [this] { begin_history_if_asked(*this); });
+                         });
                        }),
       reclaimer_({context_, counters_, health_, tasks_, pools_.plan, versions_, views_, memory_,
                   log_, commits_, jobs_, damage_, scheduler_, log_maintenance_}),
@@ -164,6 +183,7 @@ Status Engine::open_folder(uint64_t log_limit, Role role) {
   ASHLAR_TRY(exists ? recovery.recover_log() : recovery.create_database());
   views_.make_visible(commits_.last_sequence());
   if (role == Role::kLeader && !read_only()) ASHLAR_TRY(begin_epoch_at_opening());
+  if (!read_only()) begin_history_if_asked(*this);
   counters_.bytes_at_opening = stored_bytes_of(*views_.current());
   start_background_work();
   return {};

@@ -4,8 +4,6 @@
 
 #include "base/best_effort.h"
 #include "base/try.h"
-#include "care/value_salvage.h"
-#include "version/file_names.h"
 
 namespace ashlar {
 
@@ -29,16 +27,7 @@ Result<std::optional<LogFrame>> CommitReader::next() {
 }
 
 Status CommitReader::read_huge_value(const Operation& set, std::string* value) const {
-  ValuePointer pointer;
-  if (!ValuePointer::decode(set.value, &pointer)) return Status::corruption("bad value pointer");
-  const std::string name = file_name(FileType::kValues, pointer.file_number);
-  for (const std::string& folder :
-       {engine_.path(), join_path(engine_.path(), kRetainedFolderName)}) {
-    ValueSalvage::Place place;
-    Status read = ValueSalvage(engine_.env(), folder).read(set.key, set.value, value, &place);
-    if (read.ok() || engine_.env().is_name_taken(join_path(folder, name))) return read;
-  }
-  return Status::not_found("the WAL no longer has the large value in " + name);
+  return read_logged_value(engine_.env(), engine_.path(), set, value);
 }
 
 void CommitReader::wait(std::chrono::nanoseconds timeout,

@@ -8,18 +8,11 @@
 #include <string>
 #include <string_view>
 
+#include "care/logged_operations.h"
 #include "db/engine.h"
 #include "wal/log_follower.h"
 
 namespace ashlar {
-
-// Removes the first of verified operations, of which there must be one.
-inline Operation take_operation(std::string_view* operations) {
-  // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): operations know their lengths
-  const char* const bytes = operations->data();
-  operations->remove_prefix(trusted_operation_bytes(bytes));
-  return decode_trusted_operation(bytes);
-}
 
 // Calls visit(operation) for verified operations, until it returns an error.
 template <typename Visit>

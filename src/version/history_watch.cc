@@ -30,12 +30,14 @@ Status HistoryWatch::refresh() {
   std::string bytes(size, '\0');
   ASHLAR_TRY(file->read(0, bytes.data(), bytes.size()));
   History history;
+  uint64_t database_id = 0;
   ASHLAR_TRY(read_manifest(bytes, number, name, [&](uint64_t, const VersionEdit& edit) {
-    if (edit.database_id) history.origin = *edit.database_id;
+    if (edit.database_id) history.origin = database_id = *edit.database_id;
     if (edit.history) history = *edit.history;
     return Status();
   }));
   history_ = std::move(history);
+  database_id_ = database_id;
   manifest_number_ = number;
   manifest_bytes_ = size;
   return {};

@@ -18,6 +18,8 @@ class HistoryWatch {
   // Reads the manifest again if it has changed. The result covers every commit that was in the WAL
   // before the call.
   Result<History> current();
+  // As of the last successful current().
+  uint64_t database_id() const { return database_id_; }
 
  private:
   Status refresh();
@@ -25,6 +27,7 @@ class HistoryWatch {
   Env& env_;
   const std::string folder_;
   History history_;
+  uint64_t database_id_ = 0;
   uint64_t manifest_number_ = 0;
   uint64_t manifest_bytes_ = 0;
 };

@@ -8,6 +8,8 @@
 #include <map>
 
 #include "base/format_version.h"
+#include "care/backup_status.h"
+#include "env/posix/posix_env.h"
 #include "net/tls.h"
 #include "server/access/users.h"
 #include "server/admin/admin_families.h"
@@ -149,7 +151,18 @@ void add_waits(const ServerState& server, MetricSet* metrics) {
                    "Such attempts that were discarded because their data had changed.");
 }
 
-void add_backups(const redis::Backups::Progress& backups, MetricSet* metrics) {
+void add_backups(const ServerState& server, MetricSet* metrics) {
+  const redis::Backups::Progress backups = server.backups->progress();
+  BackupStatus status =
+      BackupStatus::read(*real_env(), join_path(server.settings.dir, kBackupStatusFileName));
+  // A single SAVE must not hide that the schedule has stopped.
+  if (status.interval_s == 0 && backups.completed > 0) {
+    status.backed_up_s =
+        std::max(status.backed_up_s, static_cast<uint64_t>(backups.last_success_s));
+  }
+  for (const BackupMetric& metric : kBackupMetrics) {
+    metrics->gauge(metric.name, status.*metric.field, metric.help);
+  }
   metrics->counter("backups_total", backups.completed, "Backups that have succeeded.");
   metrics->counter("backup_failures_total", backups.failed, "Backups that have failed.");
   metrics->gauge("backup_failed", backups.has_failed, "Whether the last backup has failed.");
@@ -178,7 +191,7 @@ void add_server_metrics(const redis::ServerState& server, MetricSet* metrics) {
   server_metrics::add_security(server, metrics);
   server_metrics::add_commands(server, metrics);
   server_metrics::add_waits(server, metrics);
-  server_metrics::add_backups(server.backups->progress(), metrics);
+  server_metrics::add_backups(server, metrics);
   server_metrics::add_outcomes(server.counters, metrics);
 }
 

@@ -161,3 +161,24 @@ tests:
         exp_samples:
           - {labels: '{alertname="AshlarTransactionInDoubt", instance="bad"}', value: 1}
           - {labels: '{alertname="AshlarBackupFailed", instance="bad"}', value: 1}
+  - name: the age of backups
+    interval: 1m
+    input_series:
+      - {series: 'ashlar_backup_timestamp_seconds{instance="stopped"}', values: 60x20}
+      - {series: 'ashlar_backup_interval_seconds{instance="stopped"}', values: 1x20}
+      - {series: 'ashlar_backup_timestamp_seconds{instance="daily"}', values: 60x20}
+      - {series: 'ashlar_backup_interval_seconds{instance="daily"}', values: 86400x20}
+      - {series: 'ashlar_backup_timestamp_seconds{instance="none"}', values: 0x20}
+      - {series: 'ashlar_backup_interval_seconds{instance="none"}', values: 0x20}
+      - {series: 'ashlar_backup_timestamp_seconds{instance="outage"}', values: 0+60x20}
+      - {series: 'ashlar_backup_interval_seconds{instance="outage"}', values: 1x20}
+      - {series: 'ashlar_backup_upload_timestamp_seconds{instance="outage"}', values: 60x20}
+      - {series: 'ashlar_backup_upload_enabled{instance="outage"}', values: 1x20}
+      - {series: 'ashlar_backup_upload_timestamp_seconds{instance="stopped"}', values: 0x20}
+      - {series: 'ashlar_backup_upload_enabled{instance="stopped"}', values: 0x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="AshlarBackupTooOld", instance="stopped"}', value: 1}
+          - {labels: '{alertname="AshlarBackupUploadTooOld", instance="outage"}', value: 1}

@@ -9,7 +9,7 @@ from cluster import Cluster
 from differential import Pair
 from servers import Ashlar, Redis
 
-pytest_plugins = ["programs", "replicas"]
+pytest_plugins = ["followers", "programs", "replicas"]
 
 
 @pytest.fixture

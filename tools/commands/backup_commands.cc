@@ -3,19 +3,26 @@
 
 #include <algorithm>
 #include <chrono>
-#include <ctime>
 #include <thread>
 
 #include "api/lock_wait.h"
 #include "ashlar/backup.h"
+#include "ashlar/path.h"
 #include "ashlar/repair.h"
 #include "base/json_object.h"
 #include "base/try.h"
+#include "care/backup_index.h"
+#include "care/commit_log.h"
+#include "care/restore.h"
+#include "env/posix/posix_env.h"
+#include "tools/backup/backup_listing.h"
+#include "tools/backup/backup_plan.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/progress_bar.h"
 #include "tools/io/units.h"
+#include "version/file_names.h"
 
 namespace ashlar::tools {
 
@@ -24,34 +31,6 @@ namespace {
 // Beside a live writer a reader's files may go away; it opens anew and tries again.
 constexpr int kAttempts = 50;
 constexpr std::chrono::milliseconds kPause{20};
-
-// "2030-01-31T12:00:00Z".
-std::string date_of(uint64_t us) {
-  const auto seconds = static_cast<std::time_t>(us / 1'000'000);
-  std::tm parts{};
-  if (gmtime_r(&seconds, &parts) == nullptr) return "?";
-  char text[40];
-  return std::string(text, std::strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &parts));
-}
-
-std::string json_of(const BackupInfo& backup, bool fresh) {
-  JsonObject json;
-  json.add("number", backup.number);
-  json.add("taken", std::string_view(date_of(backup.taken_us)));
-  json.add("taken_us", backup.taken_us);
-  json.add("last_commit", backup.last_sequence);
-  json.add("database", std::string_view(fmt::format("{:016x}", backup.database_id)));
-  json.add("files", backup.files);
-  json.add("bytes", backup.bytes);
-  if (fresh) json.add("new_bytes", backup.new_bytes);
-  return json.finish();
-}
-
-std::string line_of(const BackupInfo& backup) {
-  return fmt::format("{:06}  {}  {:>10}  {} files, up to commit {}", backup.number,
-                     date_of(backup.taken_us), human_bytes(backup.bytes), backup.files,
-                     human_count(backup.last_sequence));
-}
 
 // Runs `take` on the open database until it does not meet files that the writer has just removed.
 template <typename Take>
@@ -75,22 +54,162 @@ Outcome checkpoint(Session& session, const Arguments& arguments) {
   return true;
 }
 
+Env& env_of(const Session& session) {
+  return session.options().env != nullptr ? *session.options().env : *real_env();
+}
+
+BackupProgress shown_on(ProgressBar& bar) {
+  return [&bar](uint64_t done, uint64_t total) {
+    bar.update(done, total, done >> 10);
+    return !interrupted();
+  };
+}
+
+Result<std::chrono::seconds> seconds_option(const Arguments& arguments, std::string_view option) {
+  constexpr std::chrono::years kLongest{100};
+  ASHLAR_TRY_ASSIGN(const auto duration, parse_duration(arguments.value(option)));
+  if (duration < std::chrono::seconds(1) || duration > kLongest) {
+    return Status::invalid_argument(fmt::format("{} must be between 1s and 100 years", option));
+  }
+  return std::chrono::ceil<std::chrono::seconds>(duration);
+}
+
+Result<BackupPlan> plan_of(const Session& session, const Arguments& arguments) {
+  BackupPlan plan{.follows = arguments.has("--follow"),
+                  .after = std::string(arguments.value("--after")),
+                  .metrics_file = std::string(arguments.value("--metrics"))};
+  if (arguments.size() > 0) {
+    ASHLAR_TRY(check_folder_path(arguments[0], &env_of(session)).status());
+    if (arguments[0].empty()) return Status::invalid_argument("the name of the folder is empty");
+    plan.folder = env_of(session).absolute_path(arguments[0]);
+    while (plan.folder.size() > 1 && plan.folder.back() == '/') plan.folder.pop_back();
+  }
+  if (plan.follows) plan.every = std::chrono::days(1);
+  if (arguments.has("--every")) {
+    ASHLAR_TRY_ASSIGN(plan.every, seconds_option(arguments, "--every"));
+  }
+  if (const Result<uint64_t> count = parse_count(arguments.value("--keep")); count.ok()) {
+    if (*count == 0) return Status::invalid_argument("--keep must be at least 1");
+    plan.retention.count = *count;
+  } else if (arguments.has("--keep")) {
+    ASHLAR_TRY_ASSIGN(const std::chrono::microseconds period, seconds_option(arguments, "--keep"));
+    plan.retention.period_us = static_cast<uint64_t>(period.count());
+  }
+  return plan;
+}
+
+Outcome planned_backup(Session& session, const Arguments& arguments) {
+  if (session.in_transaction()) {
+    return Status::invalid_argument("this backup cannot run in a transaction");
+  }
+  ASHLAR_TRY_ASSIGN(const BackupPlan plan, plan_of(session, arguments));
+  Env& env = env_of(session);
+  if (const std::optional<Target>& server = session.server()) {
+    if (plan.follows) {
+      return Status::invalid_argument(
+          "--follow needs the database's folder, not a URL; a cluster has --every");
+    }
+    ASHLAR_TRY(back_up_cluster(env, *server, plan, session.out()));
+    return true;
+  }
+  // Only for its error: opening would read the WAL into memory.
+  if (session.path().empty() || !env.is_name_taken(join_path(session.path(), kCurrentFileName))) {
+    ASHLAR_TRY(session.open(Access::kRead));
+  }
+  ASHLAR_TRY(back_up_folder(env, session.path(), session.options().read_only, plan, session.out()));
+  return true;
+}
+
 Outcome backup(Session& session, const Arguments& arguments) {
+  if (arguments.size() == 0 && !session.is_remote()) {
+    return Status::invalid_argument("backup: too few arguments\nusage: " +
+                                    usage_of(*find_command("backup")));
+  }
+  const auto is_given = [&](const CommandOption& option) { return arguments.has(option.name); };
+  if (arguments.size() == 0 || std::ranges::any_of(find_command("backup")->options, is_given)) {
+    return planned_backup(session, arguments);
+  }
+  if (session.is_remote()) session.hint("for a cluster, leave out FOLDER");
+  ASHLAR_TRY(session.require_folder("backup"));
+  ASHLAR_TRY(session.open(Access::kRead));
   BackupInfo made;
   ASHLAR_TRY(with_attempts(session, [&]() -> Status {
     ASHLAR_TRY_ASSIGN(made, session.db().backup(arguments[0]));
     return {};
   }));
-  session.out().result(fmt::format("{}; {} new", line_of(made), human_bytes(made.new_bytes)),
-                       json_of(made, true));
+  session.out().result(line_of_new(made), json_of(made, true));
   return true;
+}
+
+Outcome print_problems(const Output& out, const std::vector<std::string>& problems) {
+  for (const std::string& problem : problems) {
+    JsonObject json;
+    json.add("problem", std::string_view(problem));
+    out.result(problem, json.finish());
+  }
+  if (!problems.empty()) {
+    return Status::corruption(human_count(problems.size(), "problem found", "problems found"));
+  }
+  if (!out.json()) out.line("all good");
+  return true;
+}
+
+Result<std::vector<std::string>> verify_folder(Env& env, const std::string& folder) {
+  std::vector<std::string> problems;
+  {
+    ProgressBar bar(stderr, "verify", "KiB");
+    ASHLAR_TRY_ASSIGN(problems, verify_backups(folder, &env, shown_on(bar)));
+  }
+  ProgressBar bar(stderr, "verify", "files");
+  ASHLAR_TRY_ASSIGN(const auto more,
+                    verify_commit_files(env, folder, [&](uint64_t done, uint64_t total) {
+                      bar.update(done, total, done);
+                      return !interrupted();
+                    }));
+  problems.insert(problems.end(), more.begin(), more.end());
+  return problems;
+}
+
+// Repeats a check that has found problems if backups were pruned meanwhile, which may explain them.
+template <typename Check>
+void check_beside_pruning(Env& env, const std::string& folder, const Check& is_sound) {
+  constexpr int kChecks = 5;
+  const auto numbers = [&] {
+    return backup_numbers(env, folder).value_or(std::vector<uint64_t>());
+  };
+  for (int check = 0; check < kChecks; ++check) {
+    const std::vector<uint64_t> before = numbers();
+    if (is_sound() || std::ranges::includes(numbers(), before)) return;
+  }
+}
+
+Outcome cluster_backups(Session& session, const Arguments& arguments, const MarkedCuts& cuts) {
+  if (cuts.empty()) return Status::invalid_argument("several folders must be those of a cluster");
+  print_cuts(cuts, session.out());
+  if (!arguments.has("--verify")) return true;
+  std::vector<std::string> problems;
+  {
+    ProgressBar bar(stderr, "verify", "KiB");
+    ASHLAR_TRY_ASSIGN(problems, verify_cuts(env_of(session), cuts, shown_on(bar)));
+  }
+  return print_problems(session.out(), problems);
 }
 
 Outcome backups(Session& session, const Arguments& arguments) {
   const Output& out = session.out();
+  Env& env = env_of(session);
   std::vector<BackupInfo> found;
-  const auto listed = list_backups(arguments[0], session.options().env, &found);
-  if (!listed.ok() && !listed.status().is(StatusCode::kCorruption)) return listed.status();
+  Status listed;
+  check_beside_pruning(env, arguments[0], [&] {
+    listed = list_backups(arguments[0], &env, &found).status();
+    return listed.ok();
+  });
+  if (!listed.ok() && !listed.is(StatusCode::kCorruption)) return listed;
+  if (arguments.size() > 1 || found.empty()) {
+    MarkedCuts cuts;
+    for (const std::string& folder : arguments.words()) ASHLAR_TRY(read_marks(env, folder, &cuts));
+    if (arguments.size() > 1 || !cuts.empty()) return cluster_backups(session, arguments, cuts);
+  }
   const bool is_mixed = std::any_of(found.begin(), found.end(), [&](const BackupInfo& each) {
     return each.database_id != found.front().database_id;
   });
@@ -99,35 +218,21 @@ Outcome backups(Session& session, const Arguments& arguments) {
         is_mixed ? fmt::format(", of database {:016x}", each.database_id) : std::string();
     out.result(line_of(each) + whose, json_of(each, false));
   }
+  ASHLAR_TRY(print_periods(env, arguments[0], out));
   if (!arguments.has("--verify")) {
-    ASHLAR_TRY(listed.status());
+    ASHLAR_TRY(listed);
     return !found.empty();
   }
-  Result<std::vector<std::string>> problems = Status();
-  {
-    ProgressBar bar(stderr, "verify", "KiB");
-    problems =
-        verify_backups(arguments[0], session.options().env, [&](uint64_t done, uint64_t total) {
-          bar.update(done, total, done >> 10);
-          return !interrupted();
-        });
-  }
+  Result<std::vector<std::string>> problems = std::vector<std::string>();
+  check_beside_pruning(env, arguments[0], [&] {
+    problems = verify_folder(env, arguments[0]);
+    return !problems.ok() || problems->empty();
+  });
   ASHLAR_TRY(problems.status());
-  for (const std::string& problem : *problems) {
-    if (out.json()) {
-      JsonObject json;
-      json.add("problem", std::string_view(problem));
-      out.line(json.finish());
-    } else {
-      out.line(problem);
-    }
+  if (problems->empty() && found.empty()) {
+    return Status::not_found(fmt::format("{} has no backups", arguments[0]));
   }
-  if (problems->empty()) {
-    if (found.empty()) return Status::not_found(fmt::format("{} has no backups", arguments[0]));
-    if (!out.json()) out.line("all good");
-    return true;
-  }
-  return Status::corruption(human_count(problems->size(), "problem found", "problems found"));
+  return print_problems(out, *problems);
 }
 
 Outcome restore(Session& session, const Arguments& arguments) {
@@ -144,18 +249,27 @@ Outcome restore(Session& session, const Arguments& arguments) {
     if (us < 0) return Status::invalid_argument("--to lies before 1970");
     options.to_us = static_cast<uint64_t>(us);
   }
+  std::optional<ProgressBar> bar(std::in_place, stderr, "restore", "steps");
   const Logger warn = [&](LogLevel, std::string_view message) {
+    bar.reset();
     session.out().note(fmt::format("warning: {}", message));
   };
-  ASHLAR_TRY_ASSIGN(const RestoreReport report,
-                    restore_backup_with_logger(arguments[0], arguments[1], options, warn));
+  uint64_t steps = 0;
+  const auto progress = [&](uint64_t done, uint64_t total) {
+    if (bar) bar->update(done, total, ++steps);
+    return !interrupted();
+  };
+  ASHLAR_TRY_ASSIGN(
+      const RestoreReport report,
+      restore_backup_with_progress(arguments[0], arguments[1], options, warn, progress));
+  bar.reset();
   JsonObject json;
   json.raw("backup", json_of(report.backup, false));
   json.add("commits_replayed", report.commits_replayed);
   json.add("reached", std::string_view(date_of(report.reached_us)));
   std::string text = fmt::format("restored backup {:06} of {}", report.backup.number,
                                  date_of(report.backup.taken_us));
-  if (options.to_us) {
+  if (options.to_us || report.commits_replayed > 0) {
     text += fmt::format(" and {} behind it, up to {}",
                         human_count(report.commits_replayed, "commit", "commits"),
                         date_of(report.reached_us));
@@ -206,30 +320,40 @@ std::vector<Command> backup_commands() {
        .group = kGroup,
        .synopsis = "FOLDER",
        .summary = "Add a backup to a folder of backups.",
-       .details = "Only what no earlier backup there has is copied.",
-       .minimum_words = 1,
+       .details =
+           "Only what no earlier backup there has is copied. With --follow it goes on beside the\n"
+           "application or server until it is interrupted, and any second can be restored.\n"
+           "For a cluster's URL, leave out FOLDER: the nodes write to their --backup-dir.",
        .maximum_words = 1,
-       .needs_folder = true,
+       .options = {{"--follow", "", "also copy each new commit, within about a second"},
+                   {"--every", "TIME", "repeat the backup: 1h; with --follow, 1d unless given"},
+                   {"--keep", "N|TIME", "remove all but N backups, or what a period needs: 7d"},
+                   {"--after", "COMMAND", "run this shell command after each change, to upload"},
+                   {"--metrics", "FILE", "write the backup's time there, for Prometheus"}},
+       .access = Access::kNone,
        .run = backup},
       {.name = "backups",
        .group = kGroup,
-       .synopsis = "FOLDER",
-       .summary = "List the backups in a folder.",
+       .synopsis = "FOLDER...",
+       .summary = "List the backups in a folder, and the periods that can be restored.",
        .details =
            "To be rid of one, remove its folder; the next backup removes what nothing needs\n"
            "any more. With --verify the exit code is 9 if there are problems; the next backup\n"
-           "replaces what was damaged, if the database still has it.",
+           "replaces what was damaged, if the database still has it.\n"
+           "For a cluster, name the backup folder of every node.",
        .minimum_words = 1,
-       .maximum_words = 1,
-       .options = {{"--verify", "", "read every byte and compare checksums"}},
+       .maximum_words = SIZE_MAX,
+       .options = {{"--verify", "", "read every byte, compare checksums and look for gaps"}},
        .access = Access::kNone,
        .run = backups},
       {.name = "restore",
        .group = kGroup,
        .synopsis = "FOLDER DB",
        .summary = "Make a database of a backup.",
-       .details = "DB must not exist. With --to the latest backup that is old enough is brought\n"
-                  "forward by the archived log (--log-archive).",
+       .details =
+           "DB must not exist. With --to the latest backup that is old enough is brought\n"
+           "forward by the commits of backup --follow, or the archived log (--log-archive).\n"
+           "Without --to and --backup, all commits of backup --follow are replayed.",
        .minimum_words = 2,
        .maximum_words = 2,
        .options = {{"--backup", "N", "that backup instead of the latest"},

@@ -12,10 +12,10 @@ _ashlar() {
   case $previous in
     --durability) mapfile -t COMPREPLY < <(compgen -W 'disk process' -- "$word"); return ;;
     --compression) mapfile -t COMPREPLY < <(compgen -W 'none lz4 snappy zstd' -- "$word"); return ;;
-    --memory | --wait | --after | --user | --timeout) return ;;
+    --memory | --wait | --after | --every | --keep | --user | --timeout) return ;;
     --encoding) mapfile -t COMPREPLY < <(compgen -W 'utf-8 utf-16 windows-1252' -- "$word"); return ;;
     --decimal) mapfile -t COMPREPLY < <(compgen -W 'point comma' -- "$word"); return ;;
-    --output | --password-file | --tls-*-file)
+    --output | --metrics | --password-file | --tls-*-file)
       compopt -o filenames
       mapfile -t COMPREPLY < <(compgen -f -- "$word")
       return ;;

@@ -4,28 +4,24 @@
 #include <atomic>
 #include <chrono>
 #include <ranges>
-#include <sstream>
 #include <utility>
 
 #include "ashlar/backup.h"
 #include "base/try.h"
+#include "care/cut_marks.h"
 #include "cluster/commit/records.h"
 #include "cluster/control/shared_record.h"
 #include "cluster/front/command_families.h"
+#include "cluster/gateway/backup_schedule.h"
 #include "server/admin/backups.h"
 #include "server/run/client.h"
 
 namespace ashlar::cluster {
 namespace {
 
-constexpr std::string_view kMarkPrefix = "cut-";
 constexpr std::chrono::milliseconds kBackupPoll{50};
 constexpr uint64_t kBackupPauseMs = 3000;
 constexpr uint64_t kOpeningTimeoutNs = 2 * kRequestTimeoutNs;
-
-std::string mark_name(uint64_t cut) {
-  return std::string(kMarkPrefix) + std::to_string(cut);
-}
 
 ByShard<Request> to_every_shard(const Span& span, Verb verb, uint64_t cut) {
   ByShard<Request> requests = span.locks_of_all_shards();
@@ -95,9 +91,11 @@ Result<std::shared_ptr<const Topology>> begin_backups(const ClusterClock& clock,
   }
 }
 
-Status back_up_at_cut(const ClusterView& view, redis::Call& call) {
-  if (view.context.directory.format_version() < kTransactionFormat)
-    return back_up_each_shard(view, call);
+Status back_up_at_cut(const ClusterView& view, redis::Call& call, const BackupSchedule& schedule) {
+  if (view.context.directory.format_version() < kTransactionFormat) {
+    return schedule.is_set() ? redis::command_error("ERR scheduled backups need format version 5")
+                             : back_up_each_shard(view, call);
+  }
   Coordinator& coordinator = view.context.coordinator;
   const auto is_cancelled = [&] { return !call.allowance().spend(0).ok(); };
   uint64_t cut = 0;
@@ -123,13 +121,15 @@ Status back_up_at_cut(const ClusterView& view, redis::Call& call) {
                        topology->node(shard.leader)->client_address(), backup.rows.at(0).key,
                        static_cast<int64_t>(backup.sequence));
   }
+  if (schedule.is_set()) apply_backup_schedule(view, schedule, cut);
   return {};
 }
 
 // Every node that is up shows the outcome in INFO and its metrics.
 Status back_up_and_record(const ClusterView& view, redis::Call& call) {
+  ASHLAR_TRY_ASSIGN(const BackupSchedule schedule, BackupSchedule::parse(call));
   const uint64_t begun_ns = redis::steady_ns();
-  Status status = back_up_at_cut(view, call);
+  Status status = back_up_at_cut(view, call, schedule);
   view.client.call_nodes({"ASH.PART", "BACKEDUP", status.ok() ? "1" : "0",
                           std::to_string((redis::steady_ns() - begun_ns) / 1'000'000'000)});
   return status;
@@ -143,48 +143,6 @@ Status record_backup(const ClusterView& view, redis::Call& call) {
   return {};
 }
 
-std::string settings_of_cut(const std::string& shard_folder, uint64_t cut) {
-  return join_path(shard_folder, mark_name(cut) + ".settings");
-}
-
-struct MarkedBackup {
-  std::string folder;
-  std::string shard;  // the name of its folder
-  SlotRange slots;
-  uint64_t number = 0;
-};
-using MarkedBackups = std::map<int, MarkedBackup>;  // by first slot
-
-Status read_marks(Env& env, const std::string& folder, std::map<uint64_t, MarkedBackups>* cuts) {
-  ASHLAR_TRY_ASSIGN(const auto shards, env.list(folder));
-  for (const DirectoryEntry& shard : shards) {
-    if (!group_of_folder(shard.name)) continue;
-    const std::string marks = join_path(folder, shard.name);
-    ASHLAR_TRY_ASSIGN(const auto entries, env.list(marks));
-    for (const DirectoryEntry& entry : entries) {
-      if (!entry.name.starts_with(kMarkPrefix)) continue;
-      uint64_t cut = 0;
-      std::istringstream(entry.name.substr(kMarkPrefix.size())) >> cut;
-      if (entry.name != mark_name(cut)) continue;
-      ASHLAR_TRY_ASSIGN(const std::string text, read_file(env, join_path(marks, entry.name)));
-      MarkedBackup backup{folder, shard.name, {}};
-      if (!(std::istringstream(text) >> backup.slots.first >> backup.slots.last >> backup.number))
-        return Status::corruption(join_path(marks, entry.name) + " is malformed");
-      (*cuts)[cut][backup.slots.first] = std::move(backup);
-    }
-  }
-  return {};
-}
-
-// kSlotCount if they have all.
-int first_missing_slot(const MarkedBackups& backups) {
-  int next = 0;
-  for (const auto& [first, backup] : backups) {
-    if (first == next) next = backup.slots.last + 1;
-  }
-  return next;
-}
-
 Status restore_shards(Env& env, uint64_t cut, const MarkedBackups& backups,
                       const std::string& folder) {
   // Only a complete restore gets the name, so an interrupted one can be run again.
@@ -192,13 +150,12 @@ Status restore_shards(Env& env, uint64_t cut, const MarkedBackups& backups,
   ASHLAR_TRY(env.remove_tree(unfinished));
   ASHLAR_TRY(env.create_folder(unfinished));
   for (const auto& [first, backup] : backups) {
-    ASHLAR_TRY(restore_backup(join_path(backup.folder, backup.shard),
-                              join_path(unfinished, backup.shard),
+    ASHLAR_TRY(restore_backup(backup.path(), join_path(unfinished, backup.shard),
                               {.number = backup.number, .env = &env})
                    .status());
   }
   const MarkedBackup& first = backups.at(0);
-  ASHLAR_TRY(copy_shared_settings(env, settings_of_cut(join_path(first.folder, first.shard), cut),
+  ASHLAR_TRY(copy_shared_settings(env, settings_of_cut(first.path(), cut),
                                   join_path(unfinished, kSharedSettingsFileName)));
   ASHLAR_TRY(env.sync_folder(unfinished));
   if (env.is_name_taken(folder)) ASHLAR_TRY(env.remove_tree(folder));
@@ -269,7 +226,7 @@ void ShardBackups::run(const Replica& replica, Running* backup) {
   const redis::ServerState& server = view_.context.server;
   bool is_given_up = false;
   const auto await_pause = [&] {
-    std::map<uint64_t, MarkedBackups> cuts;
+    MarkedCuts cuts;
     static_cast<void>(read_marks(view_.context.env, server.settings.backup_dir, &cuts)
                           .ok());  // a restore reports damage
     if (!cuts.empty()) backup->highest_cut = cuts.rbegin()->first;
@@ -304,17 +261,18 @@ Response ShardBackups::finish(const Replica& replica, const Request& request) {
   if (!backup->is_over) return {.has_more = true};
   if (!backup->result.ok()) return Response::failure(backup->result.status());
   Env& env = view_.context.env;
-  const std::string mark = join_path(backup->folder, mark_name(backup->cut));
+  const std::string mark = mark_of_cut(backup->folder, backup->cut);
   const auto write_mark = [&]() -> Status {
     if (backup->slots.first == 0) {
       ASHLAR_TRY(copy_shared_settings(
           env, join_path(view_.context.server.settings.dir, kSharedSettingsFileName),
           settings_of_cut(backup->folder, backup->cut)));
     }
-    return replace_file(env, mark,
-                        std::to_string(backup->slots.first) + " " +
-                            std::to_string(backup->slots.last) + " " +
-                            std::to_string(backup->result->number) + "\n");
+    const MarkedBackup marked{.first_slot = backup->slots.first,
+                              .last_slot = backup->slots.last,
+                              .number = backup->result->number,
+                              .cluster_id = view_.context.identity.cluster};
+    return replace_file(env, mark, marked.encode());
   };
   if (const Status written = env.is_name_taken(mark) ? Status() : write_mark(); !written.ok())
     return Response::failure(written);
@@ -324,11 +282,12 @@ Response ShardBackups::finish(const Replica& replica, const Request& request) {
 void add_cut_backup(redis::CommandTable* table) {
   table->add(
       "cluster",
-      {{"ash.cluster|backup", 2, kCoordinatorFlags | redis::kAdmin, "@ashlar", redis::kNoKeys,
+      {{"ash.cluster|backup", -2, kCoordinatorFlags | redis::kAdmin, "@ashlar", redis::kNoKeys,
         with_view(back_up_and_record),
         "Has each shard's leader add a backup, and tells where they are."},
        {"ash.part|backedup", 4, redis::kPeersOnly | redis::kAdmin | redis::kNoScript, "@ashlar",
         redis::kNoKeys, with_view(record_backup), "Internal: records the outcome of a backup."}});
+  add_backup_schedule_commands(table);
 }
 
 Result<std::string> restore_cut(Env& env, const std::vector<std::string>& backup_folders,
@@ -337,17 +296,17 @@ Result<std::string> restore_cut(Env& env, const std::vector<std::string>& backup
     ASHLAR_TRY_ASSIGN(const auto entries, env.list(folder));
     if (!entries.empty()) return Status::invalid_argument(folder + " is not empty");
   }
-  std::map<uint64_t, MarkedBackups> cuts;
+  MarkedCuts cuts;
   for (const std::string& each : backup_folders) ASHLAR_TRY(read_marks(env, each, &cuts));
   if (cut != 0) std::erase_if(cuts, [cut](const auto& each) { return each.first != cut; });
   if (cuts.empty()) return Status::not_found("these folders have no such backup of a cluster");
   const auto& [chosen, backups] = *cuts.rbegin();
   // An older backup is not taken in silence: a node's folder may just be missing from the list.
-  if (const int slot = first_missing_slot(backups); slot != kSlotCount) {
+  if (const std::optional<int> slot = first_missing_slot(backups)) {
     std::string text = "backup " + std::to_string(chosen) + " lacks the shard of slot " +
-                       std::to_string(slot) + "; name every node's backup folder with --from";
+                       std::to_string(*slot) + "; name every node's backup folder with --from";
     for (const auto& [older, its_backups] : std::views::reverse(cuts)) {
-      if (first_missing_slot(its_backups) != kSlotCount) continue;
+      if (first_missing_slot(its_backups)) continue;
       text += ", or take the newest complete one with --backup " + std::to_string(older);
       break;
     }

@@ -3,8 +3,8 @@
 //
 // kBeginBackup without a cut has each leader open its backup folder, which may take any time. While
 // all shards are paused, a second one fixes the moment of the backup without that folder. Once the
-// cut is confirmed, kFinishBackup waits for the copying and writes the file shard-N/cut-CUT in the
-// leader's backup folder: "first slot, last slot, backup number", separated by spaces.
+// cut is confirmed, kFinishBackup waits for the copying and writes the shard's mark
+// (care/cut_marks.h).
 #pragma once
 
 #include <cstdint>

@@ -1,0 +1,199 @@
+#include "care/commit_log.h"
+
+#include <algorithm>
+#include <array>
+#include <cinttypes>
+#include <cstdio>
+#include <ctime>
+#include <map>
+
+#include "base/try.h"
+#include "care/backup_index.h"
+#include "version/history_watch.h"
+
+namespace ashlar {
+namespace {
+
+constexpr uint64_t kFilesPerSubfolder = 1000;
+constexpr char kIdleFileName[] = "IDLE";
+constexpr uint64_t kMaximumIdleFileBytes = 256;
+
+std::string commit_folder_of(const std::string& folder, uint64_t database_id) {
+  std::array<char, 17> digits{};
+  std::snprintf(digits.data(), digits.size(), "%016" PRIx64, database_id);
+  return join_path(join_path(folder, kCommitsFolderName), digits.data());
+}
+
+// By database.
+Result<std::map<uint64_t, CommitSurvey>> survey_all(Env& env, const std::string& folder) {
+  std::map<uint64_t, CommitSurvey> surveys;
+  if (!env.is_name_taken(join_path(folder, kCommitsFolderName))) return surveys;
+  ASHLAR_TRY_ASSIGN(const auto bases, read_base_backups(env, folder));
+  for (const BaseBackup& base : bases) {
+    if (surveys.contains(base.database_id)) continue;
+    ASHLAR_TRY_ASSIGN(surveys[base.database_id],
+                      CommitLog(env, folder, base.database_id).survey(bases));
+  }
+  return surveys;
+}
+
+}  // namespace
+
+std::string date_of(uint64_t us) {
+  const auto seconds = static_cast<std::time_t>(us / 1'000'000);
+  std::tm parts{};
+  if (gmtime_r(&seconds, &parts) == nullptr) return "?";
+  std::array<char, 40> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &parts)};
+}
+
+Result<std::vector<BaseBackup>> read_base_backups(Env& env, const std::string& folder) {
+  ASHLAR_TRY_ASSIGN(const auto numbers, backup_numbers(env, folder));
+  std::vector<BaseBackup> bases;
+  for (const uint64_t number : numbers) {
+    const auto index = read_backup_index(env, folder, number);
+    if (index.status().is(StatusCode::kCorruption)) continue;
+    ASHLAR_TRY(index.status());
+    auto history = HistoryWatch(env, backup_path(folder, number)).current();
+    if (!history.ok()) continue;
+    if (history->epochs.empty()) history->origin = index->database_id;  // not the copy's own
+    bases.push_back(
+        {number, index->taken_us, index->database_id, history->position_of(index->last_sequence)});
+  }
+  return bases;
+}
+
+CommitLog::CommitLog(Env& env, const std::string& folder, uint64_t database_id)
+    : env_(env), database_id_(database_id), path_(commit_folder_of(folder, database_id)) {}
+
+std::string CommitLog::path_of(const CommitFile& file) const {
+  return join_path(backup_path(path_, 1 + file.number / kFilesPerSubfolder), file.name());
+}
+
+Result<std::vector<CommitFile>> CommitLog::list_files(const std::string& subfolder,
+                                                      bool may_grow) const {
+  std::vector<CommitFile> files;
+  const auto entries = env_.list(subfolder);
+  if (!entries.ok() && !env_.is_name_taken(subfolder)) return files;
+  ASHLAR_TRY(entries.status());
+  for (const DirectoryEntry& entry : *entries) {
+    const std::optional<CommitFile> file = CommitFile::parse(entry.name);
+    if (file && path_of(*file) == join_path(subfolder, entry.name)) files.push_back(*file);
+  }
+  std::ranges::sort(files, {}, &CommitFile::number);
+  if (!may_grow || files.empty()) return files;
+  // A listing may show a new file and miss the one before it. A second one has all up to there.
+  const uint64_t highest = files.back().number;
+  ASHLAR_TRY_ASSIGN(files, list_files(subfolder, false));
+  std::erase_if(files, [&](const CommitFile& file) { return file.number > highest; });
+  return files;
+}
+
+Status CommitLog::for_each_file(uint64_t first_number,
+                                const std::function<Result<bool>(const CommitFile&)>& visit) const {
+  const auto subfolders = backup_numbers(env_, path_);
+  if (subfolders.status().is(StatusCode::kNotFound)) return {};
+  ASHLAR_TRY(subfolders.status());
+  for (const uint64_t subfolder : *subfolders) {
+    if (subfolder <= first_number / kFilesPerSubfolder) continue;
+    ASHLAR_TRY_ASSIGN(const auto files,
+                      list_files(backup_path(path_, subfolder), subfolder == subfolders->back()));
+    for (const CommitFile& file : files) {
+      if (file.number < first_number) continue;
+      ASHLAR_TRY_ASSIGN(const bool goes_on, visit(file));
+      if (!goes_on) return {};
+    }
+  }
+  return {};
+}
+
+Result<CommitSurvey> CommitLog::survey(std::span<const BaseBackup> bases) const {
+  CommitSurvey found;
+  for (const BaseBackup& base : bases) {
+    if (base.database_id == database_id_) found.reaches.push_back({.base = base});
+  }
+  const std::optional<CommitFile> idle = CommitFile::parse(
+      read_file(env_, join_path(path_, kIdleFileName), kMaximumIdleFileBytes).value_or(""));
+  CommitFile previous;
+  // Files that no base backup needs have been pruned.
+  const auto check_gap_before = [&](uint64_t number, SequenceNumber after, uint64_t until_us) {
+    const auto is_affected = [&](const BackupReach& reach) {
+      return reach.base.position.sequence < after && reach.base.taken_us <= until_us;
+    };
+    if (number <= previous.number + 1 || std::ranges::none_of(found.reaches, is_affected)) return;
+    found.gaps.push_back(path_ + ": files " + std::to_string(previous.number + 1) + " to " +
+                         std::to_string(number - 1) + " are missing, with commits before " +
+                         date_of(until_us));
+  };
+  ASHLAR_TRY(for_each_file(0, [&](const CommitFile& file) {
+    check_gap_before(file.number, file.from.sequence, file.until_us);
+    const bool continues = file.continues(previous);
+    for (BackupReach& reach : found.reaches) {
+      if (file.holds(reach.base.position)) {
+        reach.first_number = file.number;
+        reach.last = file;
+      } else if (continues && reach.first_number != 0 && reach.last.number == previous.number) {
+        reach.last = file;
+      }
+    }
+    found.newest = previous = file;
+    return true;
+  }));
+  if (idle) check_gap_before(idle->number + 1, idle->to.sequence, idle->until_us);
+  for (BackupReach& reach : found.reaches) {
+    const bool is_idle = idle && idle->number == reach.last.number && idle->to == reach.last.to;
+    reach.until_us =
+        std::max({reach.base.taken_us, reach.last.until_us, is_idle ? idle->until_us : 0});
+  }
+  return found;
+}
+
+Status CommitLog::note_idle(const CommitFile& newest) const {
+  const std::string path = join_path(path_, kIdleFileName);
+  const std::string unfinished = path + ".new";
+  remove_if_possible(env_, unfinished);
+  ASHLAR_TRY_ASSIGN(const auto file, env_.open_file(unfinished, {.mode = OpenMode::kCreate}));
+  ASHLAR_TRY(file->write(0, newest.name()));
+  return env_.rename(unfinished, path);
+}
+
+Result<std::vector<RestorablePeriod>> restorable_periods(Env& env, const std::string& folder) {
+  ASHLAR_TRY_ASSIGN(const auto surveys, survey_all(env, folder));
+  std::vector<RestorablePeriod> periods;
+  for (const auto& [id, survey] : surveys) {
+    for (const BackupReach& reach : survey.reaches) {
+      if (periods.empty() || periods.back().database_id != id ||
+          periods.back().until_us < reach.base.taken_us) {
+        periods.push_back({id, reach.base.taken_us, reach.until_us});
+      }
+      periods.back().until_us = std::max(periods.back().until_us, reach.until_us);
+    }
+  }
+  std::ranges::sort(periods, {}, &RestorablePeriod::from_us);
+  return periods;
+}
+
+Result<std::vector<std::string>> verify_commit_files(
+    Env& env, const std::string& folder, const std::function<bool(uint64_t, uint64_t)>& progress) {
+  ASHLAR_TRY_ASSIGN(const auto surveys, survey_all(env, folder));
+  std::vector<std::string> problems;
+  for (const auto& [id, survey] : surveys) {
+    problems.insert(problems.end(), survey.gaps.begin(), survey.gaps.end());
+    const uint64_t last = survey.newest ? survey.newest->number : 0;
+    uint64_t first = 0;
+    const CommitLog log(env, folder, id);
+    ASHLAR_TRY(log.for_each_file(0, [&](const CommitFile& file) -> Result<bool> {
+      if (first == 0) first = file.number;
+      if (file.number > last) return false;
+      const Status read =
+          read_commit_file(env, log.path_of(file), file, [](auto...) { return Status(); });
+      // A file that was listed and is gone has just been pruned.
+      if (!read.ok() && !read.is(StatusCode::kNotFound)) problems.push_back(read.to_string());
+      if (progress(file.number - first, last - first)) return true;
+      return Status::aborted("verification was stopped");
+    }));
+  }
+  return problems;
+}
+
+}  // namespace ashlar

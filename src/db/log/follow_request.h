@@ -1,0 +1,10 @@
+// How a process that follows the WAL asks the folder's writer to retain it.
+#pragma once
+
+namespace ashlar {
+
+// An empty file. A writer that finds it at opening, or at a later write, begins the history, as for
+// a change feed. Releases up to 0.3.0 ignore it.
+inline constexpr char kFollowRequestFileName[] = ".followed";
+
+}  // namespace ashlar

@@ -1,0 +1,88 @@
+"""Runs `ashlar DB backup` beside a server, and restores what it has written."""
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import time
+
+import pytest
+
+from servers import wait_until
+
+UPLOAD = pathlib.Path(__file__).resolve().parents[2] / "tools/backup/rclone-upload"
+
+
+def ashlar(*words, code=0):
+    done = subprocess.run([os.environ["ASHLAR_PROGRAM"], *map(str, words)], capture_output=True,
+                          text=True, timeout=600)
+    assert code is None or done.returncode == code, done.stdout + done.stderr
+    return done
+
+
+def listed(field, *folders):
+    """The lines of `ashlar backups` that have the field: "number", "to_us" or "id"."""
+    lines = ashlar("backups", *folders, "--json", code=None).stdout.splitlines()
+    return [row for row in map(json.loads, lines) if field in row]
+
+
+def restore(folder, destination, *options):
+    """Returns its warnings."""
+    shutil.rmtree(destination, ignore_errors=True)
+    return ashlar("restore", folder, destination, *options).stderr
+
+
+class Follower:
+    """`ashlar TARGET backup FOLDER OPTION…`. Its output goes to the file `log`."""
+
+    def __init__(self, target, folder, *options, env=None):
+        self.folder = folder
+        self.log = folder.with_name(folder.name + ".log")
+        self.command = [os.environ["ASHLAR_PROGRAM"], str(target), "backup", folder,
+                        *map(str, options)]
+        self.env = env
+        self.process = None
+
+    def start(self):
+        with self.log.open("ab") as log:
+            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log,
+                                            stderr=log, env=self.env)
+        return self
+
+    def catch_up(self):
+        """Waits until the present moment can be restored."""
+        def has_passed(now_us=time.time() * 1e6):
+            assert self.process.poll() is None, self.log.read_text()
+            time.sleep(0.1)
+            return any(period["to_us"] > now_us for period in listed("to_us", self.folder))
+        wait_until(has_passed, 120)
+        return self
+
+    def wait_for(self, text):
+        wait_until(lambda: text in self.log.read_text(), 60)
+
+    def stop(self, signal_number=signal.SIGTERM):
+        self.process.send_signal(signal_number)
+        return self.process.wait(60)
+
+
+@pytest.fixture
+def follow(tmp_path):
+    """follow(TARGET, OPTION…, folder=…) gives a running Follower."""
+    started = []
+
+    def start(target, *options, folder=tmp_path / "backups", **more):
+        started.append(Follower(target, folder, *options, **more))
+        return started[-1].start()
+
+    yield start
+    for follower in started:
+        if follower.process.poll() is None:
+            follower.stop(signal.SIGKILL)
+
+
+def metrics_in(path):
+    lines = path.read_text().splitlines() if path.exists() else []
+    return {name.removeprefix("ashlar_backup_"): int(value)
+            for name, value in (line.split() for line in lines if not line.startswith("#"))}

@@ -1,0 +1,99 @@
+#include "tools/backup/backup_listing.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/json_object.h"
+#include "base/try.h"
+#include "care/backup_index.h"
+#include "care/commit_log.h"
+#include "tools/io/units.h"
+
+namespace ashlar::tools {
+
+std::string json_of(const BackupInfo& backup, bool fresh) {
+  JsonObject json;
+  json.add("number", backup.number);
+  json.add("taken", std::string_view(date_of(backup.taken_us)));
+  json.add("taken_us", backup.taken_us);
+  json.add("last_commit", backup.last_sequence);
+  json.add("database", std::string_view(fmt::format("{:016x}", backup.database_id)));
+  json.add("files", backup.files);
+  json.add("bytes", backup.bytes);
+  if (fresh) json.add("new_bytes", backup.new_bytes);
+  return json.finish();
+}
+
+std::string line_of(const BackupInfo& backup) {
+  return fmt::format("{:06}  {}  {:>10}  {} files, up to commit {}", backup.number,
+                     date_of(backup.taken_us), human_bytes(backup.bytes), backup.files,
+                     human_count(backup.last_sequence));
+}
+
+std::string line_of_new(const BackupInfo& backup) {
+  return fmt::format("{}; {} new", line_of(backup), human_bytes(backup.new_bytes));
+}
+
+Status print_periods(Env& env, const std::string& folder, const Output& out) {
+  ASHLAR_TRY_ASSIGN(const auto periods, restorable_periods(env, folder));
+  std::set<uint64_t> databases;
+  for (const RestorablePeriod& period : periods) databases.insert(period.database_id);
+  for (const RestorablePeriod& period : periods) {
+    // Rounded up, so that `restore --to` accepts it.
+    const std::string from = date_of(period.from_us + 999'999);
+    const std::string until = std::max(from, date_of(period.until_us));
+    const std::string database = fmt::format("{:016x}", period.database_id);
+    JsonObject json;
+    json.add("from", std::string_view(from));
+    json.add("from_us", period.from_us);
+    json.add("to", std::string_view(until));
+    json.add("to_us", period.until_us);
+    json.add("database", std::string_view(database));
+    out.result(fmt::format("restorable from {} to {}{}", from, until,
+                           databases.size() > 1 ? ", of database " + database : ""),
+               json.finish());
+  }
+  return {};
+}
+
+void print_cuts(const MarkedCuts& cuts, const Output& out) {
+  for (const auto& [cut, backups] : cuts) {
+    const bool is_complete = !first_missing_slot(backups);
+    JsonObject json;
+    json.add("id", cut);
+    json.add("taken", std::string_view(date_of(cut)));
+    json.add("shards", uint64_t{backups.size()});
+    json.add("complete", is_complete);
+    out.result(fmt::format("{}  {}  {}{}", cut, date_of(cut),
+                           human_count(backups.size(), "shard", "shards"),
+                           is_complete ? "" : ", incomplete"),
+               json.finish());
+  }
+}
+
+Result<std::vector<std::string>> verify_cuts(Env& env, const MarkedCuts& cuts,
+                                             const BackupProgress& progress) {
+  std::vector<std::string> problems;
+  std::set<std::string> folders;
+  for (const auto& [cut, backups] : cuts) {
+    if (const std::optional<int> slot = first_missing_slot(backups)) {
+      problems.push_back(fmt::format(
+          "backup {} lacks the shard of slot {}; name every node's backup folder", cut, *slot));
+    }
+    for (const auto& [first_slot, backup] : backups) {
+      folders.insert(backup.path());
+      const std::string path = backup_path(backup.path(), backup.number);
+      if (!env.is_name_taken(path))
+        problems.push_back(fmt::format("backup {} lacks {}", cut, path));
+    }
+  }
+  for (const std::string& folder : folders) {
+    ASHLAR_TRY_ASSIGN(const auto found, verify_backups(folder, &env, progress));
+    problems.insert(problems.end(), found.begin(), found.end());
+  }
+  return problems;
+}
+
+}  // namespace ashlar::tools
