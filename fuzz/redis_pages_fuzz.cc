@@ -1,9 +1,11 @@
 // The replies of a Redis that an import reads. Every page is refused or is one that the importer
-// can store, and it comes out of the queue as it went in. The bytes are also read as CLUSTER NODES.
+// can store, and it comes out of the queue as it went in. The bytes are also read as CLUSTER NODES,
+// and as the messages and feed pages that name changed keys.
 #include <vector>
 
 #include "base/check.h"
 #include "fuzz.h"
+#include "tools/migrate/change_notice.h"
 #include "tools/migrate/cluster_layout.h"
 #include "tools/migrate/key_pages.h"
 #include "tools/migrate/page_queue.h"
@@ -12,6 +14,8 @@ namespace ashlar::redis_pages_fuzz {
 namespace {
 
 using tools::migrate::KeyPages;
+
+constexpr std::size_t kMostBytes = std::size_t{1} << 16;
 
 void check_page(redis::KeyType type, const std::vector<redis::Element>& page) {
   const bool has_pairs = type == redis::KeyType::kHash || type == redis::KeyType::kStream;
@@ -34,15 +38,36 @@ void check_node_list(std::string_view bytes) {
     ASHLAR_CHECK(target.port != 0 && slots.any());
 }
 
-// The first reply is TYPE's.
-void check(std::string_view bytes) {
-  constexpr std::size_t kMostBytes = std::size_t{1} << 16;
-  redis::ReplyParser parser([&](std::span<char> buffer) -> Result<std::size_t> {
+redis::ReplyParser parser_of(std::string_view bytes) {
+  return redis::ReplyParser([bytes](std::span<char> buffer) mutable -> Result<std::size_t> {
     if (bytes.empty()) return Status::io_error("the end");
     const std::size_t count = bytes.copy(buffer.data(), buffer.size());
     bytes.remove_prefix(count);
     return count;
   });
+}
+
+// A change is never passed over: it is named, counts as a flush, or fails the reply.
+void check_changes(std::string_view bytes) {
+  const auto reply = parser_of(bytes).next(kMostBytes);
+  if (!reply.ok()) return;
+  std::size_t names = 0;
+  const auto count = [&](std::optional<int> /*database*/, const std::string& /*name*/) { ++names; };
+  if (const auto notice = tools::migrate::parse_invalidation(*reply, count); notice.ok()) {
+    ASHLAR_CHECK(notice->is_flush || !notice->has_more || names == reply->items[2].items.size());
+  }
+  names = 0;
+  const auto page = tools::migrate::parse_feed_page(*reply, 0, count);
+  if (!page.ok()) return;
+  std::size_t changes = 0;
+  for (const redis::ReplyValue& commit : reply->items[1].items)
+    changes += commit.items[2].items.size();
+  ASHLAR_CHECK(!page->token.empty() && (page->is_flush || names == changes));
+}
+
+// The first reply is TYPE's.
+void check(std::string_view bytes) {
+  redis::ReplyParser parser = parser_of(bytes);
   const auto type = parser.next(kMostBytes);
   std::optional<KeyPages> pages = KeyPages::of("k", type.ok() ? type->text : "", {}, false);
   while (pages) {
@@ -65,5 +90,6 @@ void check(std::string_view bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ashlar::redis_pages_fuzz::check(ashlar::fuzz_input(data, size));
   ashlar::redis_pages_fuzz::check_node_list(ashlar::fuzz_input(data, size));
+  ashlar::redis_pages_fuzz::check_changes(ashlar::fuzz_input(data, size));
   return 0;
 }

@@ -91,9 +91,12 @@ Status read_table_options(const Arguments& arguments, SourceOptions* options) {
 Status check_source_kind(const Arguments& arguments, bool is_redis) {
   constexpr std::array<std::string_view, 5> kShared = {"--prefix", "--batch", "--skip-bad",
                                                        "--check", "--with-indexes"};
+  constexpr std::array<std::string_view, 3> kLive = {"--follow", "--verify", "--replace"};
   for (const CommandOption& option : import_options()) {
+    const bool needs_url =
+        option.name.starts_with("--source-") || std::ranges::count(kLive, option.name) > 0;
     if (arguments.has(option.name) && std::ranges::count(kShared, option.name) == 0 &&
-        option.name.starts_with("--source-") != is_redis) {
+        needs_url != is_redis) {
       return Status::invalid_argument(
           fmt::format("{} does not apply to {}", option.name, is_redis ? "a URL" : "a file"));
     }
@@ -147,6 +150,9 @@ std::vector<CommandOption> import_options() {
           {"--source-cert-file", "FILE", "Redis: a client certificate for it"},
           {"--source-key-file", "FILE", "Redis: the key of that certificate"},
           {"--source-allow-stale", "", "Redis: copy a replica that has lost its primary"},
+          {"--follow", "", "Redis: keep copying changes; Control-C drains them and ends"},
+          {"--replace", "", "with --follow: delete the keys of a target that is not empty"},
+          {"--verify", "", "Redis: compare both sides, after --follow or without copying"},
           {"--with-indexes", "", "also copy the indexes of an Ashlar server"},
           {"--batch", "N", "write N entries in one step (1000)"},
           {"--skip-bad", "", "report bad lines and go on; the exit code is 1 then"},

@@ -15,6 +15,7 @@
 #include "tools/commands/destination.h"
 #include "tools/commands/import_options.h"
 #include "tools/commands/index_transfer.h"
+#include "tools/commands/live_import.h"
 #include "tools/commands/server_data.h"
 #include "tools/commands/session.h"
 #include "tools/import/aof_files.h"
@@ -131,11 +132,8 @@ Status refuse_copy_onto_itself(const Session& session,
                                const migrate::RedisSource::Options& source) {
   const std::optional<Target>& target = session.server();
   if (!target || source.key_prefix.empty()) return {};
-  const std::string identity = migrate::identity_of(source.url, source.tls.get());
-  const bool is_same = identity.empty()
-                           ? source.url.place() == target->url.place()
-                           : identity == migrate::identity_of(target->url, target->tls.get());
-  if (!is_same) return {};
+  if (!migrate::is_same_server(source.url, source.tls.get(), target->url, target->tls.get()))
+    return {};
   return Status::invalid_argument(
       "the source is the server that is imported into, so --prefix would copy its own copies; "
       "export to a file, and import that");
@@ -161,6 +159,8 @@ Outcome import_redis(Session& session, const Arguments& arguments) {
   std::optional<ProgressBar> bar(std::in_place, stderr, options.check_only ? "check" : "import",
                                  "keys");
   redis_options.on_note = note;
+  // Otherwise each change between strings and collections would take a round trip.
+  redis_options.allows_any_order = session.is_remote();
   redis_options.on_progress = [&](uint64_t done, uint64_t all) { bar->update(done, all, done); };
   ASHLAR_TRY_ASSIGN(const auto source, migrate::RedisSource::open(redis_options));
   Importer importer(open_database, *source, redis_options.url.to_string(), options, note);
@@ -177,7 +177,9 @@ Outcome import_redis(Session& session, const Arguments& arguments) {
 }
 
 Outcome import(Session& session, const Arguments& arguments) {
-  if (client::is_url(arguments[0])) return import_redis(session, arguments);
+  if (client::is_url(arguments[0]))
+    return is_live_import(arguments) ? import_live(session, arguments)
+                                     : import_redis(session, arguments);
   ASHLAR_TRY_ASSIGN(const ImportOptions options, read_import_options(session, arguments));
   ASHLAR_TRY_ASSIGN(SourceOptions source_options, read_source_options(arguments));
   ASHLAR_TRY_ASSIGN(const auto open_database, prepare_import(session, options));
@@ -350,7 +352,10 @@ std::vector<Command> transfer_commands() {
            "times,\n"
            "and names what it leaves out. The exit code is 1 if that includes whole keys.\n"
            "  import dump.rdb\n"
-           "does the same for a dump file, which is checked before any key is stored.",
+           "does the same for a dump file, which is checked before any key is stored.\n"
+           "  import redis://127.0.0.1:6379 --follow --verify\n"
+           "moves a Redis or an Ashlar server that is in use into an empty target, which may be a\n"
+           "Redis. Once it follows, stop the source's writers, and press Control-C.",
        .minimum_words = 1,
        .maximum_words = 1,
        .options = import_options(),

@@ -27,6 +27,10 @@ struct ServerKey {
       for_each_element{};
 };
 
+// What answers at a URL. kAshlar is a single server or a node's client port; kRedis includes
+// Valkey.
+enum class ServerKind : unsigned char { kAshlar, kGateway, kRedis };
+
 // Writes such keys. The functions mean the same as in redis::BulkWriter.
 class KeyWriter {
  public:
@@ -35,7 +39,10 @@ class KeyWriter {
   virtual Status put_string(redis::Key key, std::string_view value, uint64_t expires_at_ms) = 0;
   // kUnsupported or kTooLarge if the database refuses it.
   virtual Status put_library(std::string_view code) = 0;
+  virtual Status erase(redis::Key key) = 0;
   virtual Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) = 0;
+  // Whether the group records of a stream must come before its entries, and not after them.
+  virtual bool takes_groups_first() const { return false; }
   // Whether add() may be given group records for the open stream.
   virtual Result<bool> accepts_groups() = 0;
   // Whether add() may be given expiry times for the fields of the open hash.

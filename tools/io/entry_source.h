@@ -34,7 +34,7 @@ class EntrySource {
   virtual Result<bool> next(SourceEntry* read) = 0;
   // Whether keys are made from documents, as opposed to the lines of an export, which state them.
   virtual bool makes_keys() const = 0;
-  // Whether no key comes twice, so that the keys may be stored in any order.
+  // Whether the keys may be stored in any order: none comes twice, or any of its copies will do.
   virtual bool has_distinct_keys() const { return false; }
   // For a source without lines: takes over the report of a key that the database refuses, and drops
   // the key's remaining parts. False leaves it to the importer.

@@ -29,6 +29,7 @@ class FolderKeyWriter final : public KeyWriter {
     return writer_.put_string(key, value, expires_at_ms);
   }
   Status put_library(std::string_view code) override { return writer_.put_library(code); }
+  Status erase(redis::Key key) override { return writer_.erase(key); }
   Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {
     return writer_.begin(key, type, expires_at_ms);
   }
@@ -48,7 +49,8 @@ class FolderKeyWriter final : public KeyWriter {
   redis::BulkWriter writer_;
 };
 
-// Reads `transaction`, or if that is null the newest commit.
+}  // namespace
+
 Status with_store(const Database& db, TransactionState* transaction,
                   const std::function<Status(redis::Store& store)>& use) {
   if (transaction == nullptr && DatabaseInternals::delegate(db) != nullptr) {
@@ -70,6 +72,7 @@ Result<bool> visit_stored_key(redis::Store& store, redis::Key key,
                               const Backend::VisitServerKey& visit) {
   redis::Object object;
   ASHLAR_TRY(store.load(key, &object));
+  if (!object.exists()) return true;
   ServerKey found{key, object.type, object.expires_at_ms, object.value.size()};
   if (object.type == redis::KeyType::kString) {
     found.value = std::move(object.value);
@@ -83,6 +86,8 @@ Result<bool> visit_stored_key(redis::Store& store, redis::Key key,
   };
   return visit(found);
 }
+
+namespace {
 
 class FolderBackend final : public Backend {
  public:

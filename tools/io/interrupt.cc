@@ -16,6 +16,14 @@ void remember_signal(int signal) {
   (signal == SIGTERM ? termination_seen : interrupt_seen) = true;
 }
 
+std::atomic<bool> finish_seen = false;
+struct sigaction action_before_finish = {};
+
+void remember_finish(int signal) {
+  finish_seen = true;
+  sigaction(signal, &action_before_finish, nullptr);
+}
+
 void handle(int signal, void (*handler)(int), int flags) {
   struct sigaction action = {};
   action.sa_handler = handler;
@@ -52,6 +60,20 @@ void catch_interrupts() {
 
 void forget_interrupt() {
   interrupt_seen = false;
+}
+
+FinishRequest::FinishRequest() {
+  (void)interrupted();
+  sigaction(SIGINT, nullptr, &action_before_finish);
+  handle(SIGINT, remember_finish, SA_RESTART);
+}
+
+FinishRequest::~FinishRequest() {
+  if (!finish_seen.exchange(false)) sigaction(SIGINT, &action_before_finish, nullptr);
+}
+
+bool FinishRequest::has_come() {
+  return finish_seen;
 }
 
 bool terminated() {

@@ -19,6 +19,18 @@ void forget_interrupt();
 // Whether SIGTERM came, which ends the shell as well.
 bool terminated();
 
+// While it lives, the first SIGINT only asks the command to finish its work. The next one
+// interrupts it as usual. Only one may exist at a time.
+class FinishRequest {
+ public:
+  FinishRequest();
+  ~FinishRequest();
+  FinishRequest(const FinishRequest&) = delete;
+  FinishRequest& operator=(const FinishRequest&) = delete;
+
+  static bool has_come();
+};
+
 inline Status interrupted_error() {
   return Status::aborted("interrupted");
 }

@@ -17,9 +17,21 @@ constexpr std::size_t kMostExamples = 5;
 }  // namespace
 
 void LeftOut::add_key(const std::string& what, redis::Key key) {
+  if (on_key_) on_key_(key);
   if (seen_.add(key.name, key.database)) return;
   ++key_count_;
   add_other(what, redis::key_text(key));
+}
+
+void LeftOut::add_part(const std::string& what, redis::Key key, uint64_t count) {
+  if (on_key_) on_key_(key);
+  add_other(what, redis::key_text(key), count);
+}
+
+void LeftOut::clear() {
+  seen_ = {};
+  key_count_ = 0;
+  groups_.clear();
 }
 
 void LeftOut::add_refused_key(redis::Key key, const Status& problem) {

@@ -66,8 +66,12 @@ void ProgressBar::update(uint64_t done, uint64_t total, uint64_t items) {
   if (now < next_draw_) return;
   next_draw_ = now + kDrawInterval;
   const ProgressState state{done, total, items, elapsed()};
-  const std::string line =
-      render_progress(label_, item_name_, state, terminal_columns(fileno(to_)) - 1);
+  show(render_progress(label_, item_name_, state, terminal_columns(fileno(to_)) - 1));
+}
+
+void ProgressBar::show(std::string_view text) {
+  if (!visible()) return;
+  const std::string line(text.substr(0, terminal_columns(fileno(to_)) - 1));
   std::fprintf(to_, "\r%s\x1b[K", line.c_str());
   std::fflush(to_);
   drawn_ = true;

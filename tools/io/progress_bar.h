@@ -35,6 +35,8 @@ class ProgressBar {
 
   bool visible() const { return to_ != nullptr; }
   void update(uint64_t done, uint64_t total, uint64_t items);
+  // Draws a text of the caller's in place of the bar.
+  void show(std::string_view text);
   std::chrono::milliseconds elapsed() const;
 
  private:

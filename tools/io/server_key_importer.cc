@@ -25,7 +25,42 @@ uint64_t memory_of(const CollectionPart& part) {
   return bytes;
 }
 
+Status write_group_record(KeyWriter& writer, redis::Key key, const redis::Element& record,
+                          LeftOut* left_out) {
+  ASHLAR_TRY_ASSIGN(const bool is_accepted, writer.accepts_groups());
+  if (!is_accepted) {
+    if (record.group.kind != redis::GroupRecord::kGroup) return {};
+    left_out->add_part(
+        "consumer groups, which need ASH.UPGRADE RAISE and the right to ASH.XRESTORE", key);
+    return {};
+  }
+  const std::size_t longest = std::max(record.texts.front().size(), record.texts.back().size());
+  if (longest <= redis::kMaximumGroupNameBytes) return writer.add(record);
+  left_out->add_part("records of groups and consumers whose names exceed 1 KiB", key);
+  return {};
+}
+
+Status write_expiring_field(KeyWriter& writer, redis::Key key, const redis::Element& field,
+                            LeftOut* left_out) {
+  const std::chrono::duration<double, std::milli> deadline(field.expires_at_ms);
+  if (deadline <= std::chrono::system_clock::now().time_since_epoch()) return {};
+  ASHLAR_TRY_ASSIGN(const bool is_accepted, writer.accepts_field_deadlines());
+  if (is_accepted) return writer.add(field);
+  left_out->add_part(
+      "expiry times of hash fields, which need ASH.UPGRADE RAISE and the right to HPEXPIREAT, "
+      "or Redis 7.4",
+      key);
+  return writer.add({field.texts});
+}
+
 }  // namespace
+
+Status write_element(KeyWriter& writer, redis::Key key, const redis::Element& element,
+                     LeftOut* left_out) {
+  if (element.is_group_record()) return write_group_record(writer, key, element, left_out);
+  return element.expires_at_ms != 0 ? write_expiring_field(writer, key, element, left_out)
+                                    : writer.add(element);
+}
 
 bool ServerKeyImporter::can_hold(const JsonLine& line) const {
   return db_ == nullptr && line.part && line.part->has_more && held_bytes_ < kMostHeldBytes;
@@ -124,42 +159,9 @@ Status ServerKeyImporter::write(const JsonLine& line) {
   if (!line.part) return writer_->put_string(key, line.value, expires_at_ms);
   const CollectionPart& part = *line.part;
   if (part.offset == 0) ASHLAR_TRY(writer_->begin(key, part.type, expires_at_ms));
-  for (const redis::Element& element : part.elements) {
-    if (element.is_group_record()) {
-      ASHLAR_TRY(write_group_record(key, element));
-    } else {
-      ASHLAR_TRY(element.expires_at_ms != 0 ? write_expiring_field(key, element)
-                                            : writer_->add(element));
-    }
-  }
+  for (const redis::Element& element : part.elements)
+    ASHLAR_TRY(write_element(*writer_, key, element, &left_out_));
   return part.has_more ? Status() : writer_->finish(part.history);
-}
-
-Status ServerKeyImporter::write_group_record(redis::Key key, const redis::Element& record) {
-  ASHLAR_TRY_ASSIGN(const bool is_accepted, writer_->accepts_groups());
-  if (!is_accepted) {
-    if (record.group.kind != redis::GroupRecord::kGroup) return {};
-    left_out_.add_other(
-        "consumer groups, which need ASH.UPGRADE RAISE and the right to ASH.XRESTORE",
-        redis::key_text(key));
-    return {};
-  }
-  const std::size_t longest = std::max(record.texts.front().size(), record.texts.back().size());
-  if (longest <= redis::kMaximumGroupNameBytes) return writer_->add(record);
-  left_out_.add_other("records of groups and consumers whose names exceed 1 KiB",
-                      redis::key_text(key));
-  return {};
-}
-
-Status ServerKeyImporter::write_expiring_field(redis::Key key, const redis::Element& field) {
-  const std::chrono::duration<double, std::milli> deadline(field.expires_at_ms);
-  if (deadline <= std::chrono::system_clock::now().time_since_epoch()) return {};
-  ASHLAR_TRY_ASSIGN(const bool is_accepted, writer_->accepts_field_deadlines());
-  if (is_accepted) return writer_->add(field);
-  left_out_.add_other(
-      "expiry times of hash fields, which need ASH.UPGRADE RAISE and the right to HPEXPIREAT",
-      redis::key_text(key));
-  return writer_->add({field.texts});
 }
 
 Status ServerKeyImporter::add_library(std::string_view code) {

@@ -14,6 +14,10 @@
 
 namespace ashlar::tools {
 
+// Adds an element to the open collection, and names in `left_out` what the writer cannot take.
+Status write_element(KeyWriter& writer, redis::Key key, const redis::Element& element,
+                     LeftOut* left_out);
+
 // Joins the lines of a collection. A key is replaced only when its last line has been added.
 //
 // Threads: one.
@@ -64,8 +68,6 @@ class ServerKeyImporter {
   Status open_writer();
   Status write_or_hold(const JsonLine& line);
   Status write(const JsonLine& line);
-  Status write_group_record(redis::Key key, const redis::Element& record);
-  Status write_expiring_field(redis::Key key, const redis::Element& field);
 
   Backend* db_ = nullptr;
   std::unique_ptr<KeyWriter> writer_;  // opened by the first line that needs it

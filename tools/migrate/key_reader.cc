@@ -9,7 +9,6 @@
 
 #include "base/try.h"
 #include "tools/io/server_groups.h"
-#include "types/server_keys.h"
 
 namespace ashlar::tools::migrate {
 namespace {
@@ -58,6 +57,11 @@ KeyReader::KeyReader(SourceNode* node, OnStep on_step, LeftOut* left_out)
       on_step_(std::move(on_step)),
       left_out_(left_out) {}
 
+void KeyReader::ask_for(std::span<const std::string> names) {
+  scans_ = false;
+  for (const std::string& name : names) named_.push_back({name});
+}
+
 Result<std::unique_ptr<CopiedKey>> KeyReader::next() {
   while (true) {
     if (!begun_.empty()) {
@@ -69,7 +73,7 @@ Result<std::unique_ptr<CopiedKey>> KeyReader::next() {
       ASHLAR_TRY(read_first_pages());
     } else if (!named_.empty()) {
       ASHLAR_TRY(describe_named_keys());
-    } else if (node_.has_more_keys()) {
+    } else if (scans_ && node_.has_more_keys()) {
       ASHLAR_TRY(scan());
     } else {
       return std::unique_ptr<CopiedKey>();
@@ -232,8 +236,8 @@ void KeyReader::take_field_deadlines(Reading& reading, std::span<redis::Element>
     if (client::error_kind(lifetimes) == ErrorKind::kUnknownCommand) {
       asks_field_expiry_ = false;
     } else {
-      left_out_->add_other("expiry times of the fields of hashes, if they have any",
-                           redis::key_text({database_, reading.pages.name()}));
+      left_out_->add_part("expiry times of the fields of hashes, if they have any",
+                          {database_, reading.pages.name()});
     }
     return;
   }
@@ -279,23 +283,19 @@ Status KeyReader::copy_groups(CopiedKey& stream, uint64_t count) {
     return std::move(replies.front());
   };
   // A group without its pending entries would lose messages, so it is all or none.
-  PageQueue records;
+  auto records = std::make_unique<PageQueue>();
   std::vector<redis::Element> page;
   const Status read = read_server_groups(ask, stream.name, [&](const redis::Element& record) {
     page.push_back(record);
-    return page.size() < kPageRecords ? Status() : records.push(std::exchange(page, {}));
+    return page.size() < kPageRecords ? Status() : records->push(std::exchange(page, {}));
   });
   if (read.is(StatusCode::kUnsupported)) {
-    left_out_->add_other("consumer groups of streams", redis::key_text({database_, stream.name}),
-                         count);
+    left_out_->add_part("consumer groups of streams", {database_, stream.name}, count);
     return {};
   }
   ASHLAR_TRY(read);
-  while (!records.empty()) {
-    ASHLAR_TRY_ASSIGN(auto full_page, records.pop());
-    ASHLAR_TRY(stream.pages.push(std::move(full_page)));
-  }
-  return stream.pages.push(std::move(page));
+  stream.groups = std::move(records);
+  return stream.groups->push(std::move(page));
 }
 
 Result<std::unique_ptr<CopiedKey>> KeyReader::finish(Reading reading) {

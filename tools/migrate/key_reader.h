@@ -19,11 +19,19 @@ namespace ashlar::tools::migrate {
 
 // A key that was read to its end.
 struct CopiedKey {
+  bool has_elements() const { return !pages.empty() || (groups && !groups->empty()); }
+  // Removes a page. The group records of a stream come before or after all of its entries.
+  Result<std::vector<redis::Element>> pop(bool has_groups_first = false) {
+    return groups && !groups->empty() && (has_groups_first || pages.empty()) ? groups->pop()
+                                                                             : pages.pop();
+  }
+
   std::string name;
   redis::KeyType type = redis::KeyType::kString;
   std::optional<uint64_t> expires_at_ms;  // by this machine's clock
   std::string value;
   PageQueue pages;
+  std::unique_ptr<PageQueue> groups;  // the group records of a stream; null if it has none
   std::optional<redis::StreamHistory> history;
 };
 
@@ -42,6 +50,8 @@ class KeyReader {
 
   KeyReader(SourceNode* node, OnStep on_step, LeftOut* left_out);
 
+  // From now on next() does not scan, and reads only the keys that were named here.
+  void ask_for(std::span<const std::string> names);
   // Null at the end. As with SCAN, a key may come more than once.
   Result<std::unique_ptr<CopiedKey>> next();
 
@@ -82,7 +92,7 @@ class KeyReader {
   void take_field_deadlines(Reading& reading, std::span<redis::Element> fields, const Reply& times,
                             const Reply& lifetimes);
   Status read_watched(Reading& reading);
-  // Appends them to the pages, or notes that the source refuses to show them.
+  // Notes it if the source refuses to show them.
   Status copy_groups(CopiedKey& stream, uint64_t count);
   Result<std::unique_ptr<CopiedKey>> finish(Reading reading);
   void start_over(const Reading& reading, std::optional<uint64_t> digest = {});
@@ -94,6 +104,7 @@ class KeyReader {
   const int database_;
   const OnStep on_step_;
   LeftOut* const left_out_;
+  bool scans_ = true;
   // These commands are not sent again once the server has refused them.
   bool asks_memory_ = true;
   bool asks_expiry_time_ = true;

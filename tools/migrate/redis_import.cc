@@ -83,13 +83,13 @@ Status RedisSource::take_entry(JsonLine* entry) {
     CollectionPart& part = entry->part.emplace();
     part.type = copy_->type;
     part.offset = offset_;
-    ASHLAR_TRY_ASSIGN(part.elements, copy_->pages.pop());
+    ASHLAR_TRY_ASSIGN(part.elements, copy_->pop());
     offset_ += part.elements.size();
-    part.has_more = !copy_->pages.empty();
+    part.has_more = copy_->has_elements();
     if (!part.has_more) part.history = copy_->history;
     options_.on_progress(read_keys_, total_keys_);
   }
-  if (copy_->pages.empty()) copy_.reset();
+  if (!copy_->has_elements()) copy_.reset();
   return {};
 }
 

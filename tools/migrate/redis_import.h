@@ -28,6 +28,8 @@ class RedisSource final : public EntrySource {
     std::string key_prefix;
     bool allows_stale = false;  // a replica without a link to its primary
     bool copies_indexes = false;
+    // Of a key that SCAN lists twice, either copy may be stored last.
+    bool allows_any_order = false;
     OnNote on_note;
     // `total` is the number of keys at the start.
     std::function<void(uint64_t done, uint64_t total)> on_progress;
@@ -40,6 +42,7 @@ class RedisSource final : public EntrySource {
   // Also fails if there were keys and none could be read, so that no empty database is created.
   Result<bool> next(SourceEntry* read) override;
   bool makes_keys() const override { return false; }
+  bool has_distinct_keys() const override { return options_.allows_any_order; }
   bool leave_out(redis::Key key, const Status& problem) override;
 
   const LeftOut* left_out() const override { return &left_out_; }

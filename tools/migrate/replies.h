@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 #include "base/printable.h"
@@ -18,6 +19,14 @@ inline const Reply& field_of(const Reply& pairs, std::string_view name) {
     if (pairs.items[at].text == name) return pairs.items[at + 1];
   }
   return absent;
+}
+
+// The value of a line "name:value" of INFO; empty if there is none.
+inline std::string info_field(const Reply& info, std::string_view name) {
+  const std::size_t at = info.text.find("\n" + std::string(name) + ":");
+  if (at == std::string::npos) return "";
+  const std::size_t begin = at + name.size() + 2;
+  return info.text.substr(begin, info.text.find('\r', begin) - begin);
 }
 
 // An error reply as a failure, or any other reply as one that the command never gives.

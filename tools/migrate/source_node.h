@@ -25,6 +25,8 @@ class SourceNode {
                                                   LeftOut* left_out);
 
   const KeySpace& space() const { return space_; }
+  // False if the server has closed the connection, as it does with idle ones.
+  bool is_usable() const { return connection_->is_usable(); }
 
   bool has_more_keys() const { return cursor_.has_value(); }
   // The next batch of SCAN, without the keys that another KeySpace covers.

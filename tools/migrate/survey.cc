@@ -28,14 +28,6 @@ uint64_t number_after(const std::string& line, std::string_view label) {
   return number;
 }
 
-// The value of a line "name:value" of INFO; empty if there is none.
-std::string info_field(const Reply& info, std::string_view name) {
-  const std::size_t at = info.text.find(fmt::format("\n{}:", name));
-  if (at == std::string::npos) return "";
-  const std::size_t begin = at + name.size() + 2;
-  return info.text.substr(begin, info.text.find('\r', begin) - begin);
-}
-
 // A line reads "db3:keys=10,expires=0,avg_ttl=0,subexpiry=0".
 std::vector<KeySpace> listed_databases(const std::string& info, client::Url url) {
   std::vector<KeySpace> found;
@@ -233,6 +225,19 @@ Result<std::string> describe_staleness(client::Connection& connection) {
   return std::string(role.items[3].text == "connected" ? "" : kNoLink);
 }
 
+// A text that is the same under all names of one server or cluster. Empty if it cannot be learned.
+std::string identity_of(const client::Url& url, const net::TlsContext* tls) {
+  client::ConnectionOptions options;
+  options.tls = tls;
+  const auto connection = client::Connection::open(url, options);
+  if (!connection.ok()) return "";
+  if (const auto layout = read_slot_owners(**connection, url); layout.ok()) {
+    return layout->fingerprint;
+  }
+  const Result<Reply> info = (*connection)->call({"INFO", "server"});
+  return info.ok() ? info_field(*info, "run_id") : "";
+}
+
 }  // namespace
 
 Result<Survey> survey_source(const client::Url& url, const client::ConnectionOptions& options,
@@ -276,16 +281,11 @@ Status check_slot_owners(const client::Url& url, const client::ConnectionOptions
           "slots of the cluster moved during the import, so keys may be missing; run it again"};
 }
 
-std::string identity_of(const client::Url& url, const net::TlsContext* tls) {
-  client::ConnectionOptions options;
-  options.tls = tls;
-  const auto connection = client::Connection::open(url, options);
-  if (!connection.ok()) return "";
-  if (const auto layout = read_slot_owners(**connection, url); layout.ok()) {
-    return layout->fingerprint;
-  }
-  const Result<Reply> info = (*connection)->call({"INFO", "server"});
-  return info.ok() ? info_field(*info, "run_id") : "";
+bool is_same_server(const client::Url& one, const net::TlsContext* one_tls,
+                    const client::Url& other, const net::TlsContext* other_tls) {
+  const std::string identity = identity_of(one, one_tls);
+  return identity.empty() ? one.place() == other.place()
+                          : identity == identity_of(other, other_tls);
 }
 
 }  // namespace ashlar::tools::migrate

@@ -48,7 +48,8 @@ Status check_replica_link(client::Connection& connection, const client::Url& url
 Status check_slot_owners(const client::Url& url, const client::ConnectionOptions& options,
                          const Survey& survey);
 
-// A text that is the same under all names of one server or cluster. Empty if it cannot be learned.
-std::string identity_of(const client::Url& url, const net::TlsContext* tls);
+// Whether both URLs lead to one server or cluster, as far as that can be learned.
+bool is_same_server(const client::Url& one, const net::TlsContext* one_tls,
+                    const client::Url& other, const net::TlsContext* other_tls);
 
 }  // namespace ashlar::tools::migrate

@@ -1,14 +1,20 @@
-// RemoteBackend: an import's collections, and its keys of other databases.
+#include "tools/remote/remote_key_writer.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <random>
 #include <set>
 #include <utility>
 
 #include "base/try.h"
+#include "client/address_book.h"
+#include "remote/server_errors.h"
 #include "resp/numbers.h"
+#include "tools/io/interrupt.h"
+#include "tools/remote/redis_groups.h"
 #include "tools/remote/remote_backend.h"
 #include "types/hash.h"
 
@@ -38,11 +44,23 @@ std::string scratch_name(std::string_view key) {
   }
 }
 
+// The connections of a RemoteKeyWriter.
+struct WriterLink {
+  ServerKind kind = ServerKind::kAshlar;
+  int database = 0;  // that the keys of database 0 go to
+  bool in_transaction = false;
+  // Error replies are results, which `status_of` explains.
+  std::function<Result<std::vector<Reply>>(int database, std::vector<Request> requests)> exchange;
+  std::function<Status(const Reply& reply)> status_of;
+};
+
 // A small collection replaces its key in one MULTI. A large one is built under another name, and
-// then renamed.
+// then renamed. A gateway takes a Raft round for each MULTI, so there many keys share one.
+//
+// It can be used on after a failure, which drops the keys that were being sent.
 class RemoteKeyWriter final : public KeyWriter {
  public:
-  explicit RemoteKeyWriter(std::shared_ptr<Link> link) : link_(std::move(link)) {}
+  explicit RemoteKeyWriter(WriterLink link) : link_(std::move(link)) {}
   RemoteKeyWriter(const RemoteKeyWriter&) = delete;
   RemoteKeyWriter& operator=(const RemoteKeyWriter&) = delete;
   ~RemoteKeyWriter() override { abandon(); }
@@ -56,19 +74,24 @@ class RemoteKeyWriter final : public KeyWriter {
   }
 
   Status put_library(std::string_view code) override {
-    if (link_->in_transaction()) return Status::unsupported("a transaction is open");
+    if (link_.in_transaction) return Status::unsupported("a transaction is open");
     const Request load = remote::long_write({"FUNCTION", "LOAD", "REPLACE", std::string(code)});
-    ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link_->exchange({load}));
+    ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link_.exchange(link_.database, {load}));
     const Reply& reply = replies.front();
     using enum client::ErrorKind;
     const client::ErrorKind kind = client::error_kind(reply);
     const bool is_refused = kind == kInvalidArgument || kind == kNoPermission;
-    return is_refused ? Status::unsupported(reply.text) : link_->status_of(reply);
+    return is_refused ? Status::unsupported(reply.text) : link_.status_of(reply);
+  }
+
+  Status erase(redis::Key key) override {
+    ASHLAR_TRY(begin(key, redis::KeyType::kNone, 0));
+    return enqueue({{"DEL", name_}});
   }
 
   Status begin(redis::Key key, redis::KeyType type, uint64_t expires_at_ms) override {
     abandon();
-    const int database = key.database == 0 ? link_->database() : key.database;
+    const int database = key.database == 0 ? link_.database : key.database;
     // The requests of a pipeline may run in any order.
     if (database != database_ || queued_names_.contains(key.name)) ASHLAR_TRY(commit());
     database_ = database;
@@ -80,7 +103,9 @@ class RemoteKeyWriter final : public KeyWriter {
     return {};
   }
 
+  bool takes_groups_first() const override { return link_.kind == ServerKind::kRedis; }
   Result<bool> accepts_groups() override {
+    if (link_.kind == ServerKind::kRedis) return true;
     return accepts_groups_ ? *accepts_groups_ : probe({"ASH.XRESTORE", name_}, &accepts_groups_);
   }
   Result<bool> accepts_field_deadlines() override {
@@ -94,6 +119,7 @@ class RemoteKeyWriter final : public KeyWriter {
       add_group_record(element);
       return {};
     }
+    redis_groups_.end_records(name_, &part_);
     constexpr const char* kAddCommands[] = {"", "HSET", "RPUSH", "SADD", "ZADD", "XADD"};
     if (part_.empty() || type_ == redis::KeyType::kStream) {
       part_.push_back({kAddCommands[static_cast<std::size_t>(type_)], name_});
@@ -116,6 +142,7 @@ class RemoteKeyWriter final : public KeyWriter {
   }
 
   Status finish(const std::optional<redis::StreamHistory>& history) override {
+    redis_groups_.end_records(name_, &part_);
     if (!scratch_.empty()) ASHLAR_TRY(write_part());
     std::vector<Words> commands = take_part();
     commands.insert(commands.begin(),
@@ -123,38 +150,70 @@ class RemoteKeyWriter final : public KeyWriter {
     if (!scratch_.empty()) commands.push_back({"PERSIST", name_});
     if (std::exchange(has_anchor_, false)) commands.push_back({"HDEL", name_, scratch_});
     if (type_ == redis::KeyType::kStream)
-      add_history(history.value_or(redis::StreamHistory()), &commands);
+      ASHLAR_TRY(add_history(history.value_or(redis::StreamHistory()), &commands));
     if (expires_at_ms_ != 0)
       commands.push_back({"PEXPIREAT", name_, time_argument(expires_at_ms_)});
+    if (scratch_.empty()) return enqueue(std::move(commands));
+    // The requests of the queue may be sent twice, which RENAME cannot be.
+    ASHLAR_TRY(send(atomic_write(std::move(commands))));
     scratch_.clear();
-    return enqueue(std::move(commands));
+    ++committed_keys_;
+    return {};
   }
 
   Status commit() override {
     std::vector<Request> requests = std::exchange(queue_, {});
     queued_names_.clear();
     queued_bytes_ = 0;
+    for (; !strays_.empty(); strays_.pop_back())
+      ASHLAR_TRY(send(key_write({"DEL", strays_.back().second}), strays_.back().first));
     if (requests.empty()) return {};
-    return link_->in_database(database_, [&]() -> Status {
-      ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, link_->exchange(std::move(requests)));
-      Status failure;
-      for (const Reply& reply : replies) {
-        Status status = link_->status_of(reply);
-        if (status.ok()) ++committed_keys_;
-        // The importer may skip a key that is too large, and must not miss another failure.
-        if (!status.ok() && (failure.ok() || failure.is(StatusCode::kTooLarge)))
-          failure = std::move(status);
-      }
-      return failure;
-    });
+    ASHLAR_TRY_ASSIGN(const bool is_done, try_together(requests));
+    if (is_done) return {};
+    ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies,
+                      link_.exchange(database_, std::move(requests)));
+    Status failure;
+    for (const Reply& reply : replies) {
+      Status status = link_.status_of(reply);
+      if (status.ok()) ++committed_keys_;
+      // The importer may skip a key that is too large, and must not miss another failure.
+      if (!status.ok() && (failure.ok() || failure.is(StatusCode::kTooLarge)))
+        failure = std::move(status);
+    }
+    return failure;
   }
 
   uint64_t committed_keys() const override { return committed_keys_; }
   uint64_t pending_keys() const override { return queue_.size(); }
 
  private:
-  Status send(Request request) {
-    return link_->in_database(database_, [&] { return link_->call(std::move(request)).status(); });
+  Status send(Request request, std::optional<int> database = {}) const {
+    std::vector<Request> requests;
+    requests.push_back(std::move(request));
+    ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies,
+                      link_.exchange(database.value_or(database_), std::move(requests)));
+    return link_.status_of(replies.front());
+  }
+
+  // Sends all in one MULTI if that saves Raft rounds. False if they must be sent singly, also
+  // because the server refuses one of them or their size.
+  Result<bool> try_together(const std::vector<Request>& requests) {
+    const auto is_plain = [](const Request& request) { return request.followers.empty(); };
+    if (link_.kind != ServerKind::kGateway || link_.in_transaction || requests.size() == 1 ||
+        std::ranges::all_of(requests, is_plain))
+      return false;
+    std::vector<Words> commands;
+    for (const Request& request : requests) {
+      commands.push_back(request.words);
+      commands.insert(commands.end(), request.followers.begin(), request.followers.end());
+    }
+    Status sent = send(atomic_write(std::move(commands)));
+    if (sent.is(StatusCode::kIoError) || sent.is(StatusCode::kUncertain) ||
+        sent.is(StatusCode::kBusy) || (!sent.ok() && interrupted()))
+      return sent;
+    if (!sent.ok()) return false;
+    committed_keys_ += requests.size();
+    return true;
   }
 
   // An older release lacks the command, and a newer one may not have raised its format yet.
@@ -183,12 +242,16 @@ class RemoteKeyWriter final : public KeyWriter {
     std::vector<Words> commands = take_part();
     if (has_anchor_) commands.insert(commands.begin(), {"HSET", scratch_, scratch_, ""});
     part_bytes_ = 0;
-    for (Words& words : commands) words[1] = scratch_;
+    for (Words& words : commands) words[words[0] == "XGROUP" ? 2 : 1] = scratch_;
     commands.push_back({"PEXPIRE", scratch_, kScratchLifeMs});
     return send(atomic_write(std::move(commands)));
   }
 
   void add_group_record(const redis::Element& element) {
+    if (link_.kind == ServerKind::kRedis) {
+      part_bytes_ += redis_groups_.add(name_, element, &part_);
+      return;
+    }
     constexpr const char* kKinds[] = {"", "GROUP", "CONSUMER", "PENDING"};
     if (part_.empty() || part_.back().front() != "ASH.XRESTORE")
       part_.push_back({"ASH.XRESTORE", name_});
@@ -201,12 +264,19 @@ class RemoteKeyWriter final : public KeyWriter {
     }
   }
 
-  void add_history(const redis::StreamHistory& history, std::vector<Words>* commands) const {
+  Status add_history(const redis::StreamHistory& history, std::vector<Words>* commands) {
     // Only XADD creates a stream.
     if (size_ == 0) commands->push_back({"XADD", name_, "MAXLEN", "0", "0-1", "", ""});
-    commands->push_back({"XSETID", name_, to_string(std::max(history.last_id, last_id_)),
-                         "ENTRIESADDED", std::to_string(std::max(history.entries_added, size_)),
-                         "MAXDELETEDID", to_string(history.max_deleted_id)});
+    commands->push_back({"XSETID", name_, to_string(std::max(history.last_id, last_id_))});
+    // Redis 7 added the counters of streams, and this command.
+    if (link_.kind == ServerKind::kRedis && !accepts_counters_)
+      ASHLAR_TRY(probe({"PEXPIRETIME", name_}, &accepts_counters_).status());
+    if (!accepts_counters_.value_or(true)) return {};
+    commands->back().insert(commands->back().end(),
+                            {"ENTRIESADDED", std::to_string(std::max(history.entries_added, size_)),
+                             "MAXDELETEDID", to_string(history.max_deleted_id)});
+    redis_groups_.add_counters(name_, commands);
+    return {};
   }
 
   void abandon() {
@@ -214,13 +284,19 @@ class RemoteKeyWriter final : public KeyWriter {
     deadlines_.clear();
     has_anchor_ = false;
     part_bytes_ = 0;
-    if (!scratch_.empty()) (void)send(key_write({"DEL", std::exchange(scratch_, {})}));
+    redis_groups_ = {};
+    std::string scratch = std::exchange(scratch_, {});
+    if (scratch.empty()) return;
+    const Status deleted = send(key_write({"DEL", scratch}));
+    if (!deleted.ok() && !deleted.is(StatusCode::kInvalidArgument))
+      strays_.emplace_back(database_, std::move(scratch));
   }
 
-  const std::shared_ptr<Link> link_;
+  const WriterLink link_;
   int database_ = 0;  // of the queue, and of the open collection
   std::optional<bool> accepts_groups_;
   std::optional<bool> accepts_deadlines_;
+  std::optional<bool> accepts_counters_;
 
   std::string name_;
   redis::KeyType type_ = redis::KeyType::kNone;
@@ -233,6 +309,8 @@ class RemoteKeyWriter final : public KeyWriter {
   // The scratch hash has a field of its own name, so that it cannot vanish with the other fields.
   bool has_anchor_ = false;
   std::size_t part_bytes_ = 0;
+  RedisGroups redis_groups_;
+  std::vector<std::pair<int, std::string>> strays_;  // scratch keys that could not be deleted yet
 
   std::vector<Request> queue_;  // one for each finished key
   std::set<std::string, std::less<>> queued_names_;
@@ -240,11 +318,70 @@ class RemoteKeyWriter final : public KeyWriter {
   uint64_t committed_keys_ = 0;
 };
 
+// A router for each database, since one that reconnects selects only its URL's.
+class DatabaseRouters {
+ public:
+  DatabaseRouters(client::Url url, client::ConnectionOptions options)
+      : url_(std::move(url)), options_(std::move(options)) {
+    options_.addresses = std::make_shared<client::AddressBook>();
+  }
+
+  Result<std::vector<Reply>> exchange(int database, std::span<const Request> requests) {
+    ASHLAR_TRY_ASSIGN(client::Router* const router, open(database));
+    ASHLAR_TRY_ASSIGN(std::vector<Reply> replies, router->pipeline(requests));
+    // The next attempt prefers the URL's other addresses.
+    if (std::ranges::count(replies, client::ErrorKind::kClusterDown, client::error_kind) > 0)
+      router->avoid_server();
+    return replies;
+  }
+
+ private:
+  Result<client::Router*> open(int database) {
+    std::unique_ptr<client::Router>& router = routers_[database];
+    if (router != nullptr) return router.get();
+    url_.database = database;
+    ASHLAR_TRY_ASSIGN(auto opened, client::Router::open(url_, options_));
+    // If MULTI were refused, the commands after it would run one by one.
+    const Request probe[] = {{.words = {"MULTI"}}, {.words = {"DISCARD"}}};
+    ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, opened->pipeline(probe));
+    ASHLAR_TRY(remote::status_of_reply(replies.front(), url_.place()));
+    router = std::move(opened);
+    return router.get();
+  }
+
+  client::Url url_;
+  client::ConnectionOptions options_;
+  std::map<int, std::unique_ptr<client::Router>> routers_;
+};
+
 }  // namespace
+
+std::unique_ptr<KeyWriter> make_key_writer(const client::Url& url,
+                                           const client::ConnectionOptions& options,
+                                           ServerKind kind) {
+  const auto routers = std::make_shared<DatabaseRouters>(url, options);
+  return std::make_unique<RemoteKeyWriter>(
+      WriterLink{.kind = kind,
+                 .exchange = std::bind_front(&DatabaseRouters::exchange, routers),
+                 .status_of = [place = url.place()](const Reply& reply) {
+                   return remote::status_of_reply(reply, place);
+                 }});
+}
 
 Result<std::unique_ptr<KeyWriter>> RemoteBackend::open_key_writer() {
   ASHLAR_TRY_ASSIGN(const auto link, current_link());
-  return {std::make_unique<RemoteKeyWriter>(link)};
+  const auto exchange = [link](int database,
+                               std::vector<Request> requests) -> Result<std::vector<Reply>> {
+    std::vector<Reply> replies;
+    ASHLAR_TRY(link->in_database(database, [&]() -> Status {
+      ASHLAR_TRY_ASSIGN(replies, link->exchange(std::move(requests)));
+      return {};
+    }));
+    return replies;
+  };
+  return {std::make_unique<RemoteKeyWriter>(
+      WriterLink{link->is_gateway() ? ServerKind::kGateway : ServerKind::kAshlar, link->database(),
+                 link->in_transaction(), exchange, std::bind_front(&Link::status_of, link)})};
 }
 
 }  // namespace ashlar::tools::on_server

@@ -1,0 +1,61 @@
+#include "tools/commands/follow_display.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "tools/io/units.h"
+
+namespace ashlar::tools {
+namespace {
+
+using FollowPhase = migrate::FollowState::Phase;
+
+std::string_view name_of(FollowPhase phase) {
+  constexpr std::string_view kNames[] = {"copying", "following", "draining"};
+  return kNames[static_cast<std::size_t>(phase)];
+}
+
+std::string text_of(const migrate::FollowState& state) {
+  if (state.phase == FollowPhase::kCopying) {
+    return fmt::format("copying: {} of about {}",
+                       human_count(std::min(state.scanned_keys, state.source_keys)),
+                       human_count(state.source_keys, "key", "keys"));
+  }
+  return fmt::format("{}: {} behind, {} waiting, about {} to drain", name_of(state.phase),
+                     human_duration(state.behind), human_count(state.waiting_keys, "key", "keys"),
+                     human_duration(state.expected_drain));
+}
+
+}  // namespace
+
+void FollowDisplay::show(const migrate::FollowState& state) {
+  using std::chrono::milliseconds;
+  const auto now = std::chrono::steady_clock::now();
+  const bool is_new = std::exchange(phase_, state.phase) != state.phase;
+  if (!is_new && now < next_) return;
+  if (is_new && state.phase == FollowPhase::kFollowing)
+    note("all keys are copied; to finish, stop the source's writers, and then press Control-C");
+  if (!line_) line_.emplace(stderr, "", "");
+  if (out_.json()) {
+    out_.line(fmt::format(
+        R"({{"phase": "{}", "scanned": {}, "keys": {}, "waiting": {}, "behind_ms": {}, "drain_ms": {}}})",
+        name_of(state.phase), state.scanned_keys, state.source_keys, state.waiting_keys,
+        state.behind.count(), state.expected_drain.count()));
+    (void)out_.flush();
+    next_ = now + milliseconds(1000);
+  } else if (line_->visible()) {
+    line_->show(text_of(state));
+  } else {
+    out_.note(text_of(state));
+    next_ = now + milliseconds(10'000);
+  }
+}
+
+void FollowDisplay::note(const std::string& message) {
+  clear();
+  out_.note(message);
+}
+
+}  // namespace ashlar::tools

@@ -1,0 +1,173 @@
+#include "tools/migrate/change_watch.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+#include "base/try.h"
+#include "remote/cluster_token.h"
+
+namespace ashlar::tools::migrate {
+namespace {
+
+constexpr int kMostFeedPagesPerPoll = 16;
+constexpr const char* kFlushLoss = "the source was flushed, or has deleted a range of keys";
+
+Status watch_refusal(std::string_view command, const Reply& error, std::string_view advice) {
+  const client::ErrorKind kind = client::error_kind(error);
+  Status failure = unexpected(command, error);
+  if (!redis::is_generic(kind) && kind != client::ErrorKind::kNoPermission) return failure;
+  return Status::invalid_argument(fmt::format("{}; {}", failure.message(), advice));
+}
+
+class TrackingWatch final : public ChangeWatch {
+ public:
+  // The connection redirects the messages to itself, which works without RESP3.
+  Status subscribe(const client::Url& server, const client::ConnectionOptions& options) {
+    ASHLAR_TRY_ASSIGN(auto link, client::Connection::open(server, options));
+    const auto call = [&](const client::Words& words) -> Result<int64_t> {
+      ASHLAR_TRY_ASSIGN(const Reply reply, link->call(words));
+      if (!client::is_error(reply)) return reply.number;
+      return watch_refusal(words.front(), reply,
+                           "--follow needs Redis 6.2, and the rights +client|id +client|tracking "
+                           "+subscribe +ping &__redis__:invalidate");
+    };
+    ASHLAR_TRY_ASSIGN(const int64_t id, call({"CLIENT", "ID"}));
+    ASHLAR_TRY(call({"PING"}).status());
+    ASHLAR_TRY(
+        call({"CLIENT", "TRACKING", "ON", "BCAST", "REDIRECT", std::to_string(id)}).status());
+    ASHLAR_TRY(call({"SUBSCRIBE", "__redis__:invalidate"}).status());
+    links_.push_back(std::move(link));
+    return {};
+  }
+
+  Status add_database(int /*database*/) override { return {}; }
+
+  Result<bool> poll(bool is_exact, const OnChange& on_change) override {
+    Status status = receive(on_change);
+    // Redis broadcasts after the commands of one turn of its event loop, which PING may be among.
+    if (status.ok() && is_exact) status = receive(on_change);
+    if (!status.ok()) loss_ = "the link that reports changes broke";
+    ASHLAR_TRY(status);
+    return true;
+  }
+
+ private:
+  Status receive(const OnChange& on_change) {
+    for (const auto& link : links_) {
+      link->send(client::Words{"PING"});
+      ASHLAR_TRY(link->flush());
+    }
+    for (const auto& link : links_) {
+      for (ChangeNotice notice{.has_more = true}; notice.has_more;) {
+        ASHLAR_TRY_ASSIGN(const Reply reply, link->receive());
+        ASHLAR_TRY_ASSIGN(notice, parse_invalidation(reply, on_change));
+        if (notice.is_flush) loss_ = kFlushLoss;
+      }
+    }
+    return {};
+  }
+
+  std::vector<std::unique_ptr<client::Connection>> links_;
+};
+
+// Whether the feed of each shard is at least as far as in `goal`.
+Result<bool> has_reached(const std::string& token, const std::string& goal) {
+  ASHLAR_TRY_ASSIGN(const auto position, remote::ClusterToken::parse(token));
+  ASHLAR_TRY_ASSIGN(const auto wanted, remote::ClusterToken::parse(goal));
+  for (int slot = 0; slot < redis::kHashSlots; ++slot) {
+    if (remote::sequence_in(position.of_shard(slot)) < remote::sequence_in(wanted.of_shard(slot)))
+      return false;
+  }
+  return true;
+}
+
+class FeedWatch final : public ChangeWatch {
+ public:
+  explicit FeedWatch(const ServerDataset& source) : source_(source) {}
+
+  Status add_database(int database) override {
+    Feed feed{database};
+    ASHLAR_TRY_ASSIGN(feed.token, newest_token(feed));
+    feeds_.push_back(std::move(feed));
+    return {};
+  }
+
+  Result<bool> poll(bool is_exact, const OnChange& on_change) override {
+    bool is_current = true;
+    for (Feed& feed : feeds_) {
+      std::string goal;
+      if (is_exact) {
+        ASHLAR_TRY_ASSIGN(goal, newest_token(feed));
+      }
+      ASHLAR_TRY_ASSIGN(bool is_at_end, read_pages(feed, on_change));
+      if (is_at_end && is_exact) {
+        ASHLAR_TRY_ASSIGN(is_at_end, has_reached(feed.token, goal));
+      }
+      is_current = is_current && is_at_end;
+    }
+    return is_current;
+  }
+
+ private:
+  struct Feed {
+    int database = 0;
+    std::string token{};
+    std::unique_ptr<client::Connection> link{};
+  };
+
+  Result<Reply> call(Feed& feed, const client::Words& words) const {
+    if (feed.link == nullptr || !feed.link->is_usable()) {
+      client::Url url = source_.url();
+      url.database = feed.database;
+      ASHLAR_TRY_ASSIGN(feed.link, client::Connection::open(url, source_.options()));
+    }
+    return feed.link->call(words);
+  }
+
+  Result<std::string> newest_token(Feed& feed) const {
+    ASHLAR_TRY_ASSIGN(const Reply reply, call(feed, {"ASH.CHANGES"}));
+    if (client::is_error(reply)) {
+      return watch_refusal("ASH.CHANGES", reply,
+                           "--follow needs that command, and in a cluster a gateway's port");
+    }
+    const auto ignore = [](std::optional<int> /*database*/, const std::string& /*name*/) {};
+    ASHLAR_TRY_ASSIGN(ChangeNotice notice, parse_feed_page(reply, feed.database, ignore));
+    return std::move(notice.token);
+  }
+
+  // Returns whether it has reached the end.
+  Result<bool> read_pages(Feed& feed, const OnChange& on_change) {
+    for (int page = 0; page < kMostFeedPagesPerPoll && loss_.empty(); ++page) {
+      ASHLAR_TRY_ASSIGN(const Reply reply, call(feed, {"ASH.CHANGES", "AFTER", feed.token, "COUNT",
+                                                       std::to_string(kFeedPageCommits)}));
+      const client::ErrorKind kind = client::error_kind(reply);
+      if (kind == client::ErrorKind::kTooOld || kind == client::ErrorKind::kInvalidArgument) {
+        loss_ = "the source's change feed cannot resume";
+        break;
+      }
+      ASHLAR_TRY_ASSIGN(ChangeNotice notice, parse_feed_page(reply, feed.database, on_change));
+      feed.token = std::move(notice.token);
+      if (notice.is_flush) loss_ = kFlushLoss;
+      if (!notice.has_more) return true;
+    }
+    return false;
+  }
+
+  const ServerDataset& source_;
+  std::vector<Feed> feeds_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<ChangeWatch>> ChangeWatch::open(const ServerDataset& source,
+                                                       const Overview& overview) {
+  if (overview.kind != ServerKind::kRedis) return {std::make_unique<FeedWatch>(source)};
+  auto watch = std::make_unique<TrackingWatch>();
+  for (const client::Url& server : overview.servers)
+    ASHLAR_TRY(watch->subscribe(server, source.options()));
+  return {std::move(watch)};
+}
+
+}  // namespace ashlar::tools::migrate

@@ -1,0 +1,125 @@
+#include "tools/migrate/server_dataset.h"
+
+#include <algorithm>
+#include <deque>
+#include <iterator>
+#include <utility>
+
+#include "base/try.h"
+#include "tools/io/interrupt.h"
+
+namespace ashlar::tools::migrate {
+
+ServerDataset::ServerDataset(client::Url url, client::ConnectionOptions options, bool allows_stale,
+                             OnNote on_note)
+    : url_(std::move(url)),
+      options_(std::move(options)),
+      allows_stale_(allows_stale),
+      on_note_(std::move(on_note)) {}
+
+Result<Overview> ServerDataset::inspect() {
+  objects_ = {};
+  unsurveyed_.clear();
+  ASHLAR_TRY_ASSIGN(
+      survey_, survey_source(url_, options_, allows_stale_, on_note_, &objects_, &unsurveyed_));
+  Overview overview{.incarnation = survey_.layout_fingerprint};
+  for (const KeySpace& space : survey_.key_spaces) {
+    overview.databases.insert(space.url.database);
+    overview.keys += space.keys;
+    client::Url server = space.url;
+    server.database = 0;
+    if (std::ranges::count(overview.servers, server) == 0) overview.servers.push_back(server);
+  }
+  if (overview.servers.empty()) overview.servers.push_back(url_);
+  for (const client::Url& server : overview.servers) ASHLAR_TRY(describe_server(server, &overview));
+  return overview;
+}
+
+Status ServerDataset::describe_server(const client::Url& server, Overview* overview) const {
+  ASHLAR_TRY_ASSIGN(const auto connection, client::Connection::open(server, options_));
+  const client::Words commands[] = {
+      {"INFO", "server"}, {"INFO", "cluster"}, {"INFO", "commandstats"}};
+  ASHLAR_TRY_ASSIGN(const std::vector<Reply> infos, connection->pipeline(commands));
+  if (client::error_kind(infos[0]) == client::ErrorKind::kNoPermission)
+    return Status::invalid_argument("the user of " + server.place() + " needs the right +info");
+  if (client::is_error(infos[0])) return unexpected("INFO", infos[0]);
+  if (info_field(infos[0], "ashlar_version").empty()) {
+    overview->kind = ServerKind::kRedis;
+  } else if (info_field(infos[1], "ashlar_gateway") == "1") {
+    overview->kind = ServerKind::kGateway;
+    return {};
+  } else if (connection->is_cluster()) {
+    return {};
+  }
+  overview->incarnation += info_field(infos[0], "run_id");
+  overview->swaps += info_field(infos[2], "cmdstat_swapdb");
+  return {};
+}
+
+Dataset::Scan ServerDataset::scan(int database) {
+  std::deque<KeySpace> spaces;
+  std::ranges::copy_if(survey_.key_spaces, std::back_inserter(spaces),
+                       [&](const KeySpace& space) { return space.url.database == database; });
+  return [this, spaces,
+          node = std::shared_ptr<SourceNode>()]() mutable -> Result<std::optional<Names>> {
+    if (node == nullptr || !node->has_more_keys()) {
+      if (spaces.empty()) return std::optional<Names>();
+      ASHLAR_TRY_ASSIGN(node, SourceNode::open(spaces.front(), options_, &unscanned_));
+      spaces.pop_front();
+    }
+    ASHLAR_TRY_ASSIGN(Names names, node->scan());
+    return std::optional(std::move(names));
+  };
+}
+
+Status ServerDataset::with_reader(int database, const std::function<Status(Reader& reader)>& use) {
+  Reader& reader = readers_[database];
+  if (reader.node == nullptr || !reader.node->is_usable()) {
+    KeySpace space{.url = url_};
+    space.url.database = database;
+    reader = {};
+    ASHLAR_TRY_ASSIGN(reader.node, SourceNode::open(space, options_, &unread));
+    const auto on_step = [] { return interrupted() ? interrupted_error() : Status(); };
+    reader.keys = std::make_unique<KeyReader>(reader.node.get(), on_step, &unread);
+  }
+  Status status = use(reader);
+  if (!status.ok()) readers_.erase(database);
+  return status;
+}
+
+Status ServerDataset::read(int database, std::span<const std::string> names, const Visit& visit) {
+  return with_reader(database, [&](Reader& reader) -> Status {
+    reader.keys->ask_for(names);
+    while (true) {
+      ASHLAR_TRY_ASSIGN(const auto copy, reader.keys->next());
+      if (copy == nullptr) return {};
+      ASHLAR_TRY(visit(*copy));
+    }
+  });
+}
+
+Result<Names> ServerDataset::find_missing(int database, Names names) {
+  std::vector<client::Request> requests;
+  requests.reserve(names.size());
+  for (const std::string& name : names) requests.push_back(read_of(name, {"EXISTS", name}));
+  Names missing;
+  ASHLAR_TRY(with_reader(database, [&](Reader& reader) -> Status {
+    ASHLAR_TRY_ASSIGN(const std::vector<Reply> replies, reader.node->pipeline(requests));
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      if (replies[i].number != 1) missing.push_back(std::move(names[i]));
+    }
+    return {};
+  }));
+  return missing;
+}
+
+uint64_t ServerDataset::describe_left_out(std::vector<std::string>* lines) const {
+  uint64_t keys = 0;
+  for (const LeftOut* const left_out : {&unsurveyed_, &unscanned_, &unread}) {
+    std::ranges::move(left_out->lines(), std::back_inserter(*lines));
+    keys += left_out->key_count();
+  }
+  return keys;
+}
+
+}  // namespace ashlar::tools::migrate
