@@ -65,10 +65,12 @@ include(cmake/Net.cmake)
 ashlar_layer(client DEPS resp net ONE_THREAD COLD)
 ashlar_layer(remote DEPS api client COLD)
 ashlar_layer(connect DEPS remote COLD)
-ashlar_layer(c DEPS connect)
+ashlar_layer(bulk DEPS api resp COLD)
+ashlar_layer(c DEPS connect bulk)
 target_compile_definitions(ashlar_c PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
-# So that a static program without ashlar_connect() links none of the five layers before c.
-set_source_files_properties(src/c/connect.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# So that a static program without these calls links none of the six layers before c.
+set_source_files_properties(src/c/connect.cc src/c/batch_jobs.cc PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON)
 ashlar_layer(simulation DEPS api COLD)
 ashlar_sample_layer(table ASHLAR_STRIDE=11)
 ashlar_sample_layer(compaction ASHLAR_SEEDS=2)

@@ -41,7 +41,7 @@ ashlar_optimize(ashlar_tools_import PROGRAMS_ONLY)
 add_library(ashlar_tools STATIC ${sources})
 target_compile_definitions(ashlar_tools PRIVATE ASHLAR_VERSION="${PROJECT_VERSION}")
 target_link_libraries(ashlar_tools PRIVATE ashlar_flags PUBLIC ashlar_tools_import ashlar_simulation
-  ashlar_connect ashlar_dep_libedit ashlar_dep_cli11)
+  ashlar_connect ashlar_bulk ashlar_dep_libedit ashlar_dep_cli11)
 ashlar_optimize(ashlar_tools COLD PROGRAMS_ONLY)
 
 add_executable(ashlar_program main.cc)

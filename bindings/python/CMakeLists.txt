@@ -57,6 +57,7 @@ set(ASHLAR_SYSTEM_PYTHON ${Python3_EXECUTABLE})  # for ashlar_pytest()
 
 # Each tests/test_NAME.py is the CTest entry python-NAME.
 file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py)
+list(FILTER tests EXCLUDE REGEX "_at_scale.py$")  # only long
 if(ASHLAR_SANITIZE)  # an instrumented module is never packaged
   list(FILTER tests EXCLUDE REGEX "/test_packaging.py$")
 endif()
@@ -86,7 +87,8 @@ foreach(mode guest server gateway)
 endforeach()
 
 # More examples and rounds, more web servers, and packaging from source.
-foreach(name applications asyncio json model processes packaging same_everywhere)
+foreach(name applications asyncio batches batches_at_scale json model processes packaging
+    same_everywhere)
   ashlar_pytest(python-${name}-long ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_${name}.py)
   set_tests_properties(python-${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${environment};ASHLAR_SCALE=20")

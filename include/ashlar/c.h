@@ -377,6 +377,28 @@ ashlar_status ashlar_delete_where(ashlar_db* db, const void* prefix, size_t pref
                                   const char* filter, const ashlar_query_options* options,
                                   uint64_t* count);
 
+// --- Changes of any number of documents; see ashlar/batch_job.h ----------------------------------
+
+typedef struct ashlar_batch_job_options {
+  const char* job;  // a name, under which the job is remembered after its end
+  // Called periodically; false stops the job with ASHLAR_ABORTED, and the same call resumes it.
+  bool (*progress)(void* context, uint64_t changed);
+  void* progress_context;
+} ashlar_batch_job_options;
+
+// As ashlar_update_where and ashlar_delete_where, but in many commits.
+ashlar_status ashlar_update_where_in_batches(ashlar_db* db, const void* prefix, size_t prefix_size,
+                                             const char* filter, const char* update,
+                                             const ashlar_batch_job_options* options,
+                                             uint64_t* count);
+ashlar_status ashlar_delete_where_in_batches(ashlar_db* db, const void* prefix, size_t prefix_size,
+                                             const char* filter,
+                                             const ashlar_batch_job_options* options,
+                                             uint64_t* count);
+// A JSON array with an object for each job: name, description, changed and finished.
+ashlar_status ashlar_batch_jobs(ashlar_db* db, char** json);
+ashlar_status ashlar_remove_batch_job(ashlar_db* db, const char* name);
+
 // --- Transactions; see ashlar/transaction.h ------------------------------------------------------
 
 enum { ASHLAR_ISOLATION_SERIALIZABLE = 0, ASHLAR_ISOLATION_SNAPSHOT = 1 };

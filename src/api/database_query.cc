@@ -3,6 +3,7 @@
 #include "api/database_parts.h"
 #include "ashlar/database.h"
 #include "base/try.h"
+#include "query/listed_keys.h"
 #include "query/query_calls.h"
 
 namespace ashlar {
@@ -47,6 +48,11 @@ Result<uint64_t> update_through(rpc::Delegate& delegate, std::string_view prefix
   ASHLAR_TRY_ASSIGN(rpc::Updated updated, delegate.ask<rpc::Updated>(call));
   if (options.upserted_key != nullptr) *options.upserted_key = std::move(updated.upserted_key);
   return updated.documents;
+}
+
+Result<uint64_t> advising_batches(std::string_view filter, Result<uint64_t> outcome) {
+  if (outcome.ok()) return outcome;
+  return advise_batches(filter, outcome.status());
 }
 
 }  // namespace
@@ -110,22 +116,27 @@ JsonRange Database::group(std::string_view prefix, const Grouping& grouping,
 Result<uint64_t> Database::update_where(std::string_view prefix, std::string_view filter,
                                         std::string_view update, const QueryOptions& options) {
   ASHLAR_TRY(check_change(options));
-  if (engine_ == nullptr) return update_through(*parts_->delegate, prefix, filter, update, options);
+  if (engine_ == nullptr) {
+    return advising_batches(filter,
+                            update_through(*parts_->delegate, prefix, filter, update, options));
+  }
   if (auto* tx = bound_for_write()) return tx->update_where(prefix, filter, update, options);
-  return transact([&](Transaction& tx) { return tx.update_where(prefix, filter, update, options); },
-                  {.owner = "update_where"});
+  const auto body = [&](Transaction& tx) {
+    return tx.update_where(prefix, filter, update, options);
+  };
+  return advising_batches(filter, transact(body, {.owner = "update_where"}));
 }
 
 Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_view filter,
                                         const QueryOptions& options) {
   ASHLAR_TRY(check_change(options));
   if (engine_ == nullptr) {
-    return parts_->delegate->ask<uint64_t>(
-        query_call(Method::kDeleteWhere, prefix, filter, options));
+    const rpc::Call call = query_call(Method::kDeleteWhere, prefix, filter, options);
+    return advising_batches(filter, parts_->delegate->ask<uint64_t>(call));
   }
   if (auto* tx = bound_for_write()) return tx->delete_where(prefix, filter, options);
-  return transact([&](Transaction& tx) { return tx.delete_where(prefix, filter, options); },
-                  {.owner = "delete_where"});
+  const auto body = [&](Transaction& tx) { return tx.delete_where(prefix, filter, options); };
+  return advising_batches(filter, transact(body, {.owner = "delete_where"}));
 }
 
 Result<Explanation> Database::explain(std::string_view prefix, std::string_view filter,

@@ -84,6 +84,7 @@ class Planner {
     if (finds_few_) return {};
     add_scan();
     add_intersections();
+    add_indexes_by_key();
     if (!branches_.empty()) add_key_plan("union", Kind::kUnion, branches_, branch_rows_);
     return {};
   }
@@ -344,6 +345,14 @@ class Planner {
           add_intersection({parts[a], parts[b], parts[c]});
         }
       }
+    }
+  }
+
+  // After a token in the order of the keys, one index can serve as a union of itself.
+  void add_indexes_by_key() {
+    if (!spec_.after || !spec_.after->plan.empty() || !spec_.sort.empty()) return;
+    for (const AccessPtr& access : accesses_) {
+      if (access->has_bounds()) add_key_plan("union", Kind::kUnion, {access}, access->entries);
     }
   }
 

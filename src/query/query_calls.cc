@@ -10,6 +10,7 @@
 #include "query/distinct_cursor.h"
 #include "query/explain.h"
 #include "query/group_cursor.h"
+#include "query/listed_keys.h"
 #include "query/query_cursor.h"
 #include "query/update_text.h"
 #include "query/upsert.h"
@@ -113,6 +114,27 @@ Status update_one(TransactionState& transaction, const std::string& key, const J
   return transaction.set_until(stored, to_json(*document, KeptSpelling::kAll), expires_at_ms);
 }
 
+Result<uint64_t> change_listed(TransactionState& transaction, Result<ListedChange> change) {
+  ASHLAR_TRY(change.status());
+  std::string text;
+  std::string changed;
+  ASHLAR_TRY(transaction.all_or_nothing([&]() -> Status {
+    for (const std::string_view key : change->keys()) {
+      const StoredKey stored(key);
+      uint64_t expires_at_ms = 0;
+      const Status read = transaction.get(stored, &text, &expires_at_ms);
+      if (read.is(StatusCode::kNotFound) || read.is(StatusCode::kWrongType)) continue;
+      ASHLAR_TRY(read);
+      ASHLAR_TRY_ASSIGN(const auto action, change->decide(key, text, &changed));
+      if (action == ListedChange::Action::kDelete) ASHLAR_TRY(transaction.del(stored));
+      if (action == ListedChange::Action::kSet)
+        ASHLAR_TRY(transaction.set_until(stored, changed, expires_at_ms));
+    }
+    return {};
+  }));
+  return change->matches();
+}
+
 }  // namespace
 
 DocumentRange find_documents(QueryMoment moment, std::string_view prefix, std::string_view filter,
@@ -164,6 +186,8 @@ Result<Explanation> explain_query(QueryMoment moment, std::string_view prefix,
 Result<uint64_t> update_documents(TransactionState& transaction, std::string_view prefix,
                                   std::string_view filter, std::string_view update,
                                   const QueryOptions& options) {
+  if (lists_keys(options.after))
+    return change_listed(transaction, ListedChange::make(prefix, filter, update, options.after));
   ASHLAR_TRY_ASSIGN(const JsonUpdate changes, parse_update(update));
   ASHLAR_TRY(check_upsert(prefix, options));
   if (options.upserted_key != nullptr) options.upserted_key->clear();
@@ -180,6 +204,8 @@ Result<uint64_t> update_documents(TransactionState& transaction, std::string_vie
 
 Result<uint64_t> delete_documents(TransactionState& transaction, std::string_view prefix,
                                   std::string_view filter, const QueryOptions& options) {
+  if (lists_keys(options.after))
+    return change_listed(transaction, ListedChange::make(prefix, filter, {}, options.after));
   return change_documents(transaction, prefix, filter, options,
                           [&](const std::string& key) { return transaction.del(StoredKey(key)); });
 }

@@ -4,6 +4,7 @@
 
 #include "base/key_prefix.h"
 #include "base/try.h"
+#include "query/listed_keys.h"
 #include "query/query_spec.h"
 #include "query/update_text.h"
 #include "remote/calls.h"
@@ -127,6 +128,45 @@ rpc::Scan scan_results(PageFetcher fetcher, Call call) {
                   {.words = std::move(words), .rows = Rows::kValues, .progress = options.progress});
 }
 
+// Each command costs a gateway a change of threads. JSON.MSET keeps TTLs too, but rewrites escapes.
+// The sets that it has made are removed: none if it is refused, as for a user without permission.
+void set_documents_at_once(Link& link, std::vector<Request>* sets) {
+  const auto is_plain = [](const Request& set) {
+    return set.words[2].find('\\') == std::string::npos;
+  };
+  Words words = {"JSON.MSET"};
+  for (const Request& set : *sets) {
+    if (is_plain(set)) words.insert(words.end(), {set.words[1], "$", set.words[2]});
+  }
+  if (words.size() > 1 && link.call(key_write(std::move(words))).ok())
+    std::erase_if(*sets, is_plain);
+}
+
+// ASH.UPDATE would conflict with every write under the prefix, and on a gateway lock it.
+Result<uint64_t> change_listed_keys(Link& link, Result<ListedChange> change) {
+  ASHLAR_TRY(change.status());
+  const std::vector<std::string_view>& keys = change->keys();
+  if (keys.empty() || !link.in_transaction()) return Status::invalid_argument("no resume token");
+  Words reading = {"MGET"};
+  reading.insert(reading.end(), keys.begin(), keys.end());
+  ASHLAR_TRY_ASSIGN(const Reply values, link.call(key_read(std::move(reading))));
+  if (values.items.size() != keys.size()) return unexpected_reply();
+  std::vector<Request> writes;
+  Words deleting = {"DEL"};
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (values.items[i].kind == Reply::Kind::kNull) continue;
+    std::string changed;
+    ASHLAR_TRY_ASSIGN(const auto action, change->decide(keys[i], values.items[i].text, &changed));
+    if (action == ListedChange::Action::kDelete) deleting.emplace_back(keys[i]);
+    if (action == ListedChange::Action::kSet)
+      writes.push_back(key_write({"SET", std::string(keys[i]), std::move(changed), "KEEPTTL"}));
+  }
+  if (link.is_gateway()) set_documents_at_once(link, &writes);
+  if (deleting.size() > 1) writes.push_back(key_write(std::move(deleting)));
+  ASHLAR_TRY(link.pipeline(std::move(writes)).status());
+  return change->matches();
+}
+
 }  // namespace
 
 rpc::Scan scan_with(PageFetcher fetcher, const Call& call, Paging paging) {
@@ -168,6 +208,11 @@ Result<uint64_t> count_where(Link& link, const Call& call) {
 
 Result<rpc::Updated> update_where(Link& link, const Call& call) {
   const QueryOptions& options = *call.query;
+  if (lists_keys(options.after)) {
+    auto change = ListedChange::make(call.key, call.value, call.operand, options.after);
+    ASHLAR_TRY_ASSIGN(const uint64_t changed, change_listed_keys(link, std::move(change)));
+    return rpc::Updated{changed};
+  }
   ASHLAR_TRY(parse_update(call.operand).status());
   ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.UPDATE", call));
   add_order(options, &words);
@@ -181,6 +226,8 @@ Result<rpc::Updated> update_where(Link& link, const Call& call) {
 }
 
 Result<uint64_t> delete_where(Link& link, const Call& call) {
+  if (const std::string& token = call.query->after; lists_keys(token))
+    return change_listed_keys(link, ListedChange::make(call.key, call.value, {}, token));
   ASHLAR_TRY_ASSIGN(Words words, query_words("ASH.DELETE", call));
   add_order(*call.query, &words);
   add_window(*call.query, &words);

@@ -173,6 +173,36 @@ static void a_progress_callback_stops_a_query(ashlar_db* db) {
   ashlar_cursor_free(cursor);
 }
 
+static bool stop_after_a_batch(void* context, uint64_t changed) {
+  (void)context;
+  return changed == 0;
+}
+
+static void a_change_in_batches_resumes(ashlar_db* db) {
+  const char* const update = "{\"$inc\":{\"n\":1}}";
+  ashlar_batch_job_options options = {.job = "once", .progress = stop_after_a_batch};
+  uint64_t count;
+  char* json;
+  for (int i = 0; i < 1000; ++i) {
+    char key[16];
+    OK(ashlar_set(db, key, (size_t)sprintf(key, "u%d", i), BYTES("{}"), NULL));
+  }
+  RETURNS(ASHLAR_ABORTED,
+          ashlar_update_where_in_batches(db, BYTES("u"), "", update, &options, &count));
+  OK(ashlar_batch_jobs(db, &json));
+  CHECK(strstr(take(json), "\"finished\":false") != NULL);
+  options.progress = NULL;
+  for (int i = 0; i < 2; ++i) {
+    OK(ashlar_update_where_in_batches(db, BYTES("u"), "", update, &options, &count));
+    CHECK(count == 1000);
+  }
+  OK(ashlar_remove_batch_job(db, "once"));
+  RETURNS(ASHLAR_NOT_FOUND, ashlar_remove_batch_job(db, "once"));
+  INVALID(ashlar_delete_where_in_batches(db, BYTES("u"), NULL, NULL, NULL));
+  OK(ashlar_delete_where_in_batches(db, BYTES("u"), "n = 1", NULL, NULL));
+  EQUALS("", contents(db));
+}
+
 void run_document_tests(void) {
   RUN(updates_change_parts_of_a_document);
   RUN(indexes_are_listed_used_and_enforced);
@@ -182,4 +212,5 @@ void run_document_tests(void) {
   RUN(upserts_insert_absent_documents);
   RUN(a_collation_orders_the_results);
   RUN(a_progress_callback_stops_a_query);
+  RUN(a_change_in_batches_resumes);
 }

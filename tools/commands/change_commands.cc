@@ -1,11 +1,13 @@
-// update, delete: changing the documents that match.
+// update, delete, jobs: changing the documents that match.
 #include <fmt/format.h>
 
+#include "ashlar/batch_job.h"
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/json_text.h"
+#include "tools/io/progress_bar.h"
 #include "tools/io/text.h"
 #include "tools/query/query_grammar.h"
 #include "tools/query/query_watch.h"
@@ -14,8 +16,63 @@ namespace ashlar::tools {
 
 namespace {
 
+bool wants_batches(const Arguments& arguments) {
+  return arguments.has("--in-batches") || arguments.has("--job");
+}
+
+Status check_batch_clauses(const Arguments& arguments, const QueryOptions& options) {
+  if (!arguments.has("--in-batches")) return Status::invalid_argument("--job needs --in-batches");
+  if (arguments.has("--job") && arguments.value("--job").empty())
+    return Status::invalid_argument("--job needs a name");
+  if (options.sort.empty() && options.limit == UINT64_MAX && options.skip == 0 &&
+      options.plan.empty() && options.collation.empty() && !options.upsert)
+    return {};
+  return Status::invalid_argument("--in-batches changes all matches, and takes no clause");
+}
+
+Status advance_to_end(Session& session, BatchJob& job, std::string_view command) {
+  const auto keep_going = [] { return !interrupted(); };
+  ASHLAR_TRY(job.advance(session.db(), keep_going));
+  if (const BatchJobInfo info = job.info(); info.changed > 0) {
+    session.out().note(fmt::format("the job '{}' has changed {} documents in an earlier run",
+                                   info.name, info.changed));
+  }
+  ProgressBar bar(stderr, std::string(command), "documents");
+  const auto show = [&] {
+    const uint64_t changed = job.info().changed;
+    bar.update(changed, 0, changed);
+    return keep_going();
+  };
+  while (!job.info().finished) ASHLAR_TRY(job.advance(session.db(), show));
+  return {};
+}
+
+Outcome change_in_batches(Session& session, const Arguments& arguments, const QueryText& query,
+                          std::optional<std::string_view> update) {
+  ASHLAR_TRY(check_batch_clauses(arguments, query.options));
+  ASHLAR_TRY(session.share_folder());
+  BatchJob job(query.prefix, query.filter, update, arguments.value("--job"));
+  session.show_server_notes(false);  // the job reads statistics
+  const Status status = advance_to_end(session, job, update ? "update" : "delete");
+  session.show_server_notes(true);
+  // The error itself is shown only as "interrupted".
+  if (status.is(StatusCode::kAborted) && interrupted()) session.hint(status.message());
+  // Its exit code would say that nothing has matched.
+  if (status.is(StatusCode::kNotFound)) return Status::aborted(std::string(status.message()));
+  ASHLAR_TRY(status);
+  const uint64_t changed = job.info().changed;
+  const std::string_view verb = update ? "updated" : "deleted";
+  session.out().result(fmt::format("{} {}", changed, verb),
+                       fmt::format("{{\"{}\": {}}}", verb, changed));
+  // Until the result is out, the same command must not start a new job.
+  ASHLAR_TRY(session.out().flush());
+  ASHLAR_TRY(job.complete(session.db()));
+  return changed > 0;
+}
+
 Outcome update(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("update", arguments[0]));
+  if (wants_batches(arguments)) return change_in_batches(session, arguments, query, query.update);
   std::string inserted;
   query.options.upserted_key = &inserted;
   QueryWatch watch("update");
@@ -38,6 +95,7 @@ Outcome update(Session& session, const Arguments& arguments) {
 
 Outcome delete_matching(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("delete", arguments[0]));
+  if (wants_batches(arguments)) return change_in_batches(session, arguments, query, std::nullopt);
   QueryWatch watch("delete");
   query.options.progress = watch.progress();
   const auto deleted = session.db().delete_where(query.prefix, query.filter, query.options);
@@ -49,10 +107,32 @@ Outcome delete_matching(Session& session, const Arguments& arguments) {
   return *deleted > 0;
 }
 
+Outcome jobs(Session& session, const Arguments& arguments) {
+  const Output& out = session.out();
+  if (arguments.has("--remove")) {
+    ASHLAR_TRY(session.open(Access::kWrite));
+    ASHLAR_TRY(remove_batch_job(session.db(), arguments.value("--remove")));
+    if (out.json()) out.line("{\"ok\": true}");
+    return true;
+  }
+  ASHLAR_TRY_ASSIGN(const auto all, batch_jobs(session.db()));
+  for (const BatchJobInfo& job : all) {
+    out.result(
+        fmt::format("{}  {}  {} changed  {}", job.name, job.finished ? "finished" : "unfinished",
+                    job.changed, escape(job.description)),
+        fmt::format(R"({{"name": "{}", "description": {}, "changed": {}, "finished": {}}})",
+                    job.name, json_string(job.description), job.changed, job.finished));
+  }
+  return !all.empty();
+}
+
 }  // namespace
 
 std::vector<Command> change_commands() {
   constexpr std::string_view kGroup = "Changes";
+  const std::vector<CommandOption> batch_options = {
+      {"--in-batches", "", "use many commits; the same command resumes after an interruption"},
+      {"--job", "NAME", "with --in-batches: remember the job, so that it never runs twice"}};
   return {
       {.name = "update",
        .group = kGroup,
@@ -73,6 +153,7 @@ std::vector<Command> change_commands() {
        .takes_text = true,
        .minimum_words = 1,
        .maximum_words = 1,
+       .options = batch_options,
        .access = Access::kWrite,
        .completes_keys = true,
        .run = update},
@@ -86,9 +167,15 @@ std::vector<Command> change_commands() {
        .takes_text = true,
        .minimum_words = 1,
        .maximum_words = 1,
+       .options = batch_options,
        .access = Access::kWrite,
        .completes_keys = true,
        .run = delete_matching},
+      {.name = "jobs",
+       .group = kGroup,
+       .summary = "List the changes in batches that are unfinished or have a name.",
+       .options = {{"--remove", "NAME", "stop and forget this job; its changes stay"}},
+       .run = jobs},
   };
 }
 

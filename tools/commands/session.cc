@@ -15,6 +15,7 @@
 #include "base/status_subcode.h"
 #include "base/try.h"
 #include "connect/connected_database.h"
+#include "connect/shared_folder.h"
 #include "tools/commands/hints.h"
 #include "tools/commands/statement.h"
 #include "tools/io/exit_code.h"
@@ -150,7 +151,9 @@ Status Session::open(Access access) {
 Status Session::connect(const Target& server) {
   Target settings = server;
   settings.is_read_only = options_.read_only;
-  settings.on_note = [this](const std::string& message) { out_.note(message); };
+  settings.on_note = [this](const std::string& message) {
+    if (shows_server_notes_) out_.note(message);
+  };
   const auto pool = std::make_shared<remote::Server>(std::move(settings));
   auto connected = sharing::connect_through([pool] { return pool; }, path_, options_);
   if (connected.status().subcode() == StatusSubcode::kPasswordRequired) {
@@ -202,6 +205,18 @@ Status Session::reopen() {
   backend_.reset();
   database_.reset();
   return open(Access::kRead);
+}
+
+Status Session::share_folder() {
+  if (DatabaseInternals::delegate(*database_) != nullptr || in_transaction_ || is_script_ ||
+      options_.read_only)
+    return {};
+  handover_.stop();
+  leave_folder();
+  ASHLAR_TRY(failure_of_leaving_);
+  ASHLAR_TRY_ASSIGN(database_, sharing::connect_to_folder(path_, {.database = options_}, true));
+  backend_ = make_folder_backend(*database_);
+  return {};
 }
 
 Outcome Session::execute(const Command& command, const Result<Arguments>& parsed) {

@@ -46,6 +46,8 @@ class Session {
   // Whether what is open is a read-only view, which reopen() brings up to date.
   bool is_read_only_view() const { return read_only_view_; }
   Status reopen();
+  // Before long work on a folder that is open for writing: lets other processes connect to it.
+  Status share_folder();
   // Rolls back an open transaction and closes the database. Returns the program's exit code:
   // `code`, unless that reports no failure and acknowledged writes may be lost.
   int close(int code);
@@ -73,6 +75,8 @@ class Session {
   Outcome execute(const Command& command, const Result<Arguments>& parsed);
   // Prints advice on standard error after the current command's result or error.
   void hint(std::string_view text) { hints_.emplace_back(text); }
+  // For the notes on a server's replies, such as which nodes they cover.
+  void show_server_notes(bool shows) { shows_server_notes_ = shows; }
   Dialect& dialect() { return dialect_; }
   // From now on each command sees what others have written before it, which takes another opening
   // if they have. Otherwise all of them see one moment, until one writes.
@@ -111,6 +115,7 @@ class Session {
   bool read_only_transaction_ = false;
   bool leaving_ = false;
   bool is_script_ = false;
+  bool shows_server_notes_ = true;
   std::shared_ptr<void> exclusion_;
   bool has_left_folder_ = false;
   Status failure_of_leaving_;

@@ -156,6 +156,14 @@ class AshlarLevel extends Store {
     return whenOpen(this, () => native.indexes(this[kHandle]));
   }
 
+  batchJobs() {
+    return whenOpen(this, () => native.batchJobs(this[kHandle]));
+  }
+
+  removeBatchJob(name) {
+    return whenOpen(this, () => native.removeBatchJob(this[kHandle], text(name, "the name")));
+  }
+
   sync() {
     return whenOpen(this, () => native.sync(this[kHandle]));
   }

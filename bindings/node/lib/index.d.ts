@@ -229,6 +229,24 @@ export interface ChangeFeed<K = string, V = string> extends AsyncIterableIterato
   close(): Promise<void>;
 }
 
+/** Changes any number of documents, each once, in many commits. The same call resumes the job. */
+export interface BatchJobOptions {
+  inBatches: boolean;
+  /** A job with a name is remembered after its end, and never runs twice. */
+  job?: string | undefined;
+  /** Gets the number of documents changed so far. An exception stops the job. */
+  progress?: ((changed: number) => unknown) | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+export interface BatchJobInfo {
+  /** Generated if the job was given none. */
+  name: string;
+  description: string;
+  changed: number;
+  finished: boolean;
+}
+
 export interface BackupInfo {
   number: number;
   takenAt: Date;
@@ -301,10 +319,11 @@ declare class Store<KDefault, VDefault>
     prefix: Prefix, grouping: Grouping, filter?: Filter, options?: ReadQueryOptions): Promise<T[]>;
   explain(prefix: Prefix, filter?: Filter, options?: ExplainOptions):
     Promise<{ text: string; plan: any }>;
-  /** These change all matches in one commit, and resolve to their number. */
-  updateWhere(
-    prefix: Prefix, filter: Filter, update: Update, options?: UpdateWhereOptions): Promise<number>;
-  deleteWhere(prefix: Prefix, filter: Filter, options?: QueryOptions): Promise<number>;
+  /** These change all matches, by default in one commit, and resolve to their number. */
+  updateWhere(prefix: Prefix, filter: Filter, update: Update,
+    options?: UpdateWhereOptions | BatchJobOptions): Promise<number>;
+  deleteWhere(
+    prefix: Prefix, filter: Filter, options?: QueryOptions | BatchJobOptions): Promise<number>;
 }
 
 export interface Transaction<KDefault = string, VDefault = string>
@@ -336,6 +355,11 @@ export declare class AshlarLevel<KDefault = string, VDefault = string>
   dropIndex(name: string): Promise<void>;
   rebuildIndex(name: string): Promise<void>;
   indexes(): Promise<IndexInfo[]>;
+
+  /** The changes in batches that are unfinished or have a name. */
+  batchJobs(): Promise<BatchJobInfo[]>;
+  /** Stops and forgets one. Its changes stay. */
+  removeBatchJob(name: string): Promise<void>;
 
   /** Resolves once all earlier writes are on disk. */
   sync(): Promise<void>;

@@ -1,5 +1,5 @@
 // The functions of the addon (native/), for checking the JavaScript of this folder.
-import type { IndexInfo } from "./index";
+import type { BatchJobInfo, IndexInfo } from "./index";
 import type { Query, groupingOf, indexOptionsOf } from "./query";
 
 /** Names a database, snapshot, transaction, reader or feed. */
@@ -131,6 +131,11 @@ export function group(reader: Handle, grouping: ReturnType<typeof groupingOf>): 
 export function explain(reader: Handle): Promise<{ text: string; json: string }>;
 export function updateWhere(reader: Handle, update: string): Promise<number>;
 export function deleteWhere(reader: Handle): Promise<number>;
+export function startBatchJob(
+  reader: Handle, update: string | undefined, name: string): Promise<void>;
+export function advanceBatchJob(reader: Handle): Promise<BatchJobInfo>;
+export function batchJobs(database: Handle): Promise<BatchJobInfo[]>;
+export function removeBatchJob(database: Handle, name: string): Promise<void>;
 export function createIndex(database: Handle, name: string,
   options: ReturnType<typeof indexOptionsOf>): Promise<void>;
 export function dropIndex(database: Handle, name: string): Promise<void>;

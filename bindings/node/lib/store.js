@@ -11,7 +11,9 @@ const { Level, kWatch, requireOpen, sourceOf, targetOf, whenOpen } = require("./
 const { Query, groupingOf, noFilter, updateText } = require("./query");
 
 const FIND_OPTIONS = [...Query.FIND_OPTIONS, "keyEncoding", "valueEncoding"];
-const UPDATE_OPTIONS = [...Query.WRITE_OPTIONS, "upsert", "upsertKey"];
+const DELETE_OPTIONS = [...Query.WRITE_OPTIONS, "inBatches"];
+const UPDATE_OPTIONS = [...DELETE_OPTIONS, "upsert", "upsertKey"];
+const BATCH_OPTIONS = ["inBatches", "job", "progress", "signal"];
 // By CollectionValue::Type in include/ashlar/collection.h: hash, list, set and sorted set.
 const COLLECTIONS = {
   1: (elements) => new Map(elements.map(({ member, value }) => [member, value])),
@@ -19,6 +21,22 @@ const COLLECTIONS = {
   3: (elements) => new Set(elements.map(({ member }) => member)),
   4: (elements) => new Map(elements.map(({ member, score }) => [member, score])),
 };
+
+// Without `update` it deletes. Resolves to the number of documents.
+async function runBatchJob(reader, update, { job, progress }) {
+  if (job === "") throw invalid("the job's name is empty");
+  if (progress !== undefined && typeof progress !== "function") {
+    throw invalid("progress must be a function");
+  }
+  await native.startBatchJob(reader, update, text(job ?? "", "job"));
+  for (let reported = 0, isFinished = false; !isFinished;) {
+    const { changed, finished } = await native.advanceBatchJob(reader);
+    if (changed !== reported) await progress?.(changed);
+    reported = changed;
+    isFinished = finished;
+  }
+  return (await native.advanceBatchJob(reader)).changed;
+}
 
 // The `additionalMethods` of a manifest: the public methods that these classes define.
 function methodsOf(...classes) {
@@ -139,12 +157,20 @@ class Store extends Level {
   }
 
   updateWhere(prefix, filter, update, options) {
+    if (options?.inBatches) {
+      return this.#run(prefix, filter, options, BATCH_OPTIONS,
+        (reader) => runBatchJob(reader, updateText(update), options));
+    }
     return this.#change(prefix, filter, options, UPDATE_OPTIONS,
       (reader) => native.updateWhere(reader, updateText(update)));
   }
 
   deleteWhere(prefix, filter, options) {
-    return this.#change(prefix, filter, options, Query.WRITE_OPTIONS, native.deleteWhere);
+    if (options?.inBatches) {
+      return this.#run(prefix, filter, options, BATCH_OPTIONS,
+        (reader) => runBatchJob(reader, undefined, options));
+    }
+    return this.#change(prefix, filter, options, DELETE_OPTIONS, native.deleteWhere);
   }
 
   #requireSyncWrites() {

@@ -1,4 +1,5 @@
 // Exported functions for range scans, queries and indexes.
+#include <functional>
 #include <utility>
 
 #include "addon.h"
@@ -171,6 +172,47 @@ napi_value delete_documents(const Call& call) {
   });
 }
 
+// (reader, update or undefined, name)
+napi_value start_batch_job(const Call& call) {
+  Reader& reader = *call.reader();
+  if (reader.source().transaction)
+    require(Status::invalid_argument("a change in batches cannot be part of a transaction"));
+  reader.release();  // a snapshot would keep every old version until the end
+  reader.job = std::make_unique<BatchJob>(
+      reader.query().prefix, reader.query().filter,
+      call[1].is_undefined() ? std::nullopt : std::optional(call[1].bytes()), call[2].bytes());
+  // The job sees the handle's earlier writes. Its steps do not hold back the later ones.
+  return reader.source().submit(kWriteQueue, [] { return Reply(); });
+}
+
+napi_value job_to_js(Js js, const BatchJobInfo& job) {
+  return js.object({{"name", js.text(job.name)},
+                    {"description", js.text(job.description)},
+                    {"changed", js.count(job.changed)},
+                    {"finished", js.boolean(job.finished)}});
+}
+
+// (reader). The step after the one that has finished the job completes it.
+napi_value advance_batch_job(const Call& call) {
+  return call.reader()->source().submit(kSlowQueue, [reader = call.reader()]() -> Reply {
+    BatchJob& job = *reader->job;
+    Database& database = reader->source().database();
+    const auto keep_going = [&] { return reader->query().options.progress(0); };
+    require(job.info().finished ? job.complete(database) : job.advance(database, keep_going));
+    return [info = job.info()](Js js) { return job_to_js(js, info); };
+  });
+}
+
+// (database)
+napi_value list_batch_jobs(const Call& call) {
+  const Source& source = call.source();
+  return source.submit(kSlowQueue, [source]() -> Reply {
+    return [jobs = require(batch_jobs(source.database()))](Js js) {
+      return js.array(jobs, [&](const BatchJobInfo& job) { return job_to_js(js, job); });
+    };
+  });
+}
+
 // (source, prefix)
 napi_value count_keys(const Call& call) {
   const Source source = call.source().for_one_read();
@@ -198,11 +240,11 @@ napi_value create_index(const Call& call) {
 }
 
 // (database, name)
-template <Status (Database::*Function)(std::string_view)>
-napi_value call_with_index(const Call& call) {
+template <auto Function>
+napi_value call_with_name(const Call& call) {
   const Source& source = call.source();
   return source.submit(kSlowQueue, [source, name = call[1].bytes()] {
-    return status_reply((source.database().*Function)(name));
+    return status_reply(std::invoke(Function, source.database(), name));
   });
 }
 
@@ -252,9 +294,13 @@ std::span<const Export> query_exports() {
       {"explain", explain_query},
       {"updateWhere", update_documents},
       {"deleteWhere", delete_documents},
+      {"startBatchJob", start_batch_job},
+      {"advanceBatchJob", advance_batch_job},
+      {"batchJobs", list_batch_jobs},
+      {"removeBatchJob", call_with_name<remove_batch_job>},
       {"createIndex", create_index},
-      {"dropIndex", call_with_index<&Database::drop_index>},
-      {"rebuildIndex", call_with_index<&Database::rebuild_index>},
+      {"dropIndex", call_with_name<&Database::drop_index>},
+      {"rebuildIndex", call_with_name<&Database::rebuild_index>},
       {"indexes", list_indexes},
   };
   return kExports;

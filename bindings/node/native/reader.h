@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ashlar/batch_job.h"
 #include "ashlar/database.h"
 #include "keys.h"
 #include "source.h"
@@ -92,6 +93,9 @@ class Reader {
   void abort() { aborted_ = true; }
   // Ends the cursor and the snapshot.
   void release();
+
+  // Set if the query changes its documents in batches.
+  std::unique_ptr<BatchJob> job;
 
  private:
   void take_snapshot();

@@ -179,3 +179,30 @@ withUsers("ifNotExists keeps only the same index", async (db) => {
       { code: "ASHLAR_DUPLICATE" });
   }
 });
+
+withUsers("a change in batches can be stopped and resumed", async (db) => {
+  const count = 3000;
+  const written = db.batch(
+    Array.from({ length: count }, (_, i) => ({ type: "put", key: `d${i}`, value: { n: 0 } })));
+  const add = (options) =>
+    db.updateWhere("d", {}, { $inc: { n: 1 } }, { inBatches: true, ...options });
+  const stop = new AbortController();
+  await assert.rejects(add({ signal: stop.signal, progress: () => stop.abort() }),
+    { code: "LEVEL_ABORTED", message: /has updated \d+ documents/ });
+  await written;
+  const [job] = await db.batchJobs();
+  assert.ok(job.changed > 0 && job.changed < count && !job.finished);
+  const seen = [];
+  assert.equal(await add({ progress: (changed) => seen.push(changed) }), count);
+  assert.deepEqual([seen[0], seen.at(-1), await db.batchJobs()], [job.changed, count, []]);
+
+  assert.deepEqual([await add({ job: "a" }), await add({ job: "a" })], [count, count]);
+  await db.removeBatchJob("a");
+  for (const options of [{ limit: 1 }, { job: "" }, { job: "a b" }, { inBatches: false, job: "a" }]) {
+    await assert.rejects(add(options), INVALID);
+  }
+  await assert.rejects(
+    db.transaction((transaction) => transaction.deleteWhere("d", {}, { inBatches: true })), INVALID);
+  assert.equal(await db.deleteWhere("d", "n = 2", { inBatches: true }), count);
+  assert.equal(await db.count("d"), 0);
+});

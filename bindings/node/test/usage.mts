@@ -38,5 +38,6 @@ export async function use(): Promise<unknown[]> {
   new AshlarLevel("shop", { durability: "none" });
   // @ts-expect-error: a deletion needs a filter
   await db.deleteWhere("user:");
+  await db.deleteWhere("user:", {}, { inBatches: true, job: "all", progress: (n) => n.toFixed() });
   return [level, user, age, entries, groups, taken, bytes];
 }

@@ -25,7 +25,7 @@ from ._errors import (
     DuplicateError, Error, ForkError, InvalidArgumentError, NoSpaceError, NotFoundError,
     OutOfMemoryError, ReadOnlyError, StorageError, TooLargeError, UncertainError, UnsupportedError,
     WrongTypeError)
-from ._records import BackupInfo, Explanation, IndexInfo
+from ._records import BackupInfo, BatchJobInfo, Explanation, IndexInfo
 from ._store import MISSING, Batch, Store
 from ._transactions import Snapshot, Transaction
 from ._warnings import ComparisonWarning, ConnectWarning, PathWarning, TransactionWarning
@@ -40,9 +40,9 @@ else:
 
 __version__ = _VERSION
 __all__ = [
-    "AbortedError", "BackupInfo", "Batch", "BusyError", "Change", "ChangeFeed", "ChangeSet",
-    "ClosedError", "ComparisonWarning", "ConflictError", "ConnectWarning", "CorruptionError",
-    "Cursor", "Database",
+    "AbortedError", "BackupInfo", "Batch", "BatchJobInfo", "BusyError", "Change", "ChangeFeed",
+    "ChangeSet", "ClosedError", "ComparisonWarning", "ConflictError", "ConnectWarning",
+    "CorruptionError", "Cursor", "Database",
     "DecodeError", "Documents", "DuplicateError", "Error", "Explanation", "ForkError", "IndexInfo",
     "InvalidArgumentError", "MISSING", "NoSpaceError", "NotFoundError", "OutOfMemoryError",
     "PathWarning", "ReadOnlyError", "Snapshot", "StorageError", "Store", "TooLargeError",

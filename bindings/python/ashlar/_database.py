@@ -14,7 +14,7 @@ from ._codec import decimal_type
 from ._documents import Documents, ordered_paths
 from ._errors import BusyError, ConflictError, Error, InvalidArgumentError, StorageError
 from ._native import Cursor, check_folder_path
-from ._records import BackupInfo, IndexInfo
+from ._records import BackupInfo, BatchJobInfo, IndexInfo
 from ._router import Router, current_task
 from ._transactions import BoundTransaction, Snapshot, Transaction
 from ._types import (
@@ -331,6 +331,14 @@ class Database(Documents):
 
     def indexes(self) -> list[IndexInfo]:
         return [IndexInfo(*fields) for fields in self._indexes()]
+
+    def batch_jobs(self) -> list[BatchJobInfo]:
+        """List the changes in batches that are unfinished or have a name."""
+        return [BatchJobInfo(*fields) for fields in self._batch_jobs()]
+
+    def remove_batch_job(self, name: str) -> None:
+        """Stop and forget a change in batches. Its changes stay."""
+        self._remove_batch_job(name)
 
     def backup(self, folder: Path) -> BackupInfo:
         """Add an incremental backup to the folder. See ashlar.restore_backup()."""

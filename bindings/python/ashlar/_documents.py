@@ -4,7 +4,7 @@ from __future__ import annotations
 import functools
 import re
 import warnings
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from ._errors import InvalidArgumentError
@@ -57,6 +57,18 @@ def ordered_paths(order: Order | None) -> tuple[str, ...]:
         return (order,)
     fields = order.items() if isinstance(order, Mapping) else order or ()
     return tuple(signed(*field) if isinstance(field, tuple) else field for field in fields)
+
+
+def uses_batches(query: Query, in_batches: bool, job: str | None, progress: object) -> bool:
+    if not in_batches and (job is not None or progress is not None):
+        raise InvalidArgumentError("job and progress need in_batches=True")
+    if in_batches and query != Query(query.prefix, query.where):
+        raise InvalidArgumentError("in_batches takes no sort, limit or upsert")
+    if job == "":
+        raise InvalidArgumentError("the job's name is empty")
+    if progress is not None and not callable(progress):
+        raise TypeError("progress must be callable")
+    return in_batches
 
 
 class Documents(Store[str, Any]):
@@ -129,20 +141,35 @@ class Documents(Store[str, Any]):
 
     def update_where(self, prefix: Key, where: Filter, update: str | Mapping[str, Any], *,
                      sort: Order | None = None, limit: int | None = None, upsert: bool = False,
-                     upsert_key: Key = "") -> int:
+                     upsert_key: Key = "", in_batches: bool = False, job: str | None = None,
+                     progress: Callable[[int], object] | None = None) -> int:
         """Change the matching documents atomically, and return their number.
 
         `update` is a merge patch, or has operators such as $set and $inc. With `upsert`, a document
         is inserted if none matches: at `upsert_key`, or else at the prefix followed by its _id.
+
+        `in_batches` changes any number of documents, each once, in many commits. After an
+        interruption the same call resumes. A `job` with a name is remembered, and never runs twice.
+        `progress` gets the number changed so far; an exception from it stops the job.
         """
-        query = self._changing_query(prefix, where, sort, limit)
-        return self._update_where(query._replace(upsert=upsert, upsert_key=upsert_key),
-                                  self._text(update, is_filter=False))
+        query = self._changing_query(prefix, where, sort, limit)._replace(
+            upsert=upsert, upsert_key=upsert_key)
+        text = self._text(update, is_filter=False)
+        if uses_batches(query, in_batches, job, progress):
+            return self._change_in_batches(query, text, job or "", progress)
+        return self._update_where(query, text)
 
     def delete_where(self, prefix: Key, where: Filter, *, sort: Order | None = None,
-                     limit: int | None = None) -> int:
-        """Delete the matching documents atomically, and return their number."""
-        return self._delete_where(self._changing_query(prefix, where, sort, limit))
+                     limit: int | None = None, in_batches: bool = False, job: str | None = None,
+                     progress: Callable[[int], object] | None = None) -> int:
+        """Delete the matching documents atomically, and return their number.
+
+        The last three arguments are those of update_where().
+        """
+        query = self._changing_query(prefix, where, sort, limit)
+        if uses_batches(query, in_batches, job, progress):
+            return self._change_in_batches(query, None, job or "", progress)
+        return self._delete_where(query)
 
     def _changing_query(self, prefix: Key, where: Filter | None, sort: Order | None,
                         limit: int | None) -> Query:

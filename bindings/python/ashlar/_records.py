@@ -23,6 +23,14 @@ class IndexInfo:
 
 
 @dataclass(frozen=True)
+class BatchJobInfo:
+    name: str  # generated if the job was given none
+    description: str
+    changed: int
+    finished: bool
+
+
+@dataclass(frozen=True)
 class BackupInfo:
     number: int
     taken_us: int  # since 1970

@@ -107,6 +107,8 @@ class Database(Documents):
     drop_index = threaded(_database.Database.drop_index)
     rebuild_index = threaded(_database.Database.rebuild_index)
     indexes = threaded(_database.Database.indexes)
+    batch_jobs = threaded(_database.Database.batch_jobs)
+    remove_batch_job = threaded(_database.Database.remove_batch_job)
     backup = threaded(_database.Database.backup)
     checkpoint = threaded(_database.Database.checkpoint)
     sync = threaded(_database.Database.sync)

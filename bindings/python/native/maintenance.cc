@@ -1,4 +1,5 @@
 // Indexes, backups, verification and statistics. None of these is part of a transaction.
+#include "ashlar/batch_job.h"
 #include "ashlar/path.h"
 #include "convert.h"
 #include "handle.h"
@@ -34,7 +35,8 @@ Ref without_arguments(PyObject* self, PyObject*) {
 template <auto Function>
 Ref with_name(PyObject* self, PyObject* name_object) {
   const std::string name = to_string(name_object);
-  check(run_on_database(self, [&](Database& database) { return (database.*Function)(name); }));
+  check(run_on_database(self,
+                        [&](Database& database) { return std::invoke(Function, database, name); }));
   return Ref::none();
 }
 
@@ -75,6 +77,14 @@ Ref make_backup_info(const BackupInfo& backup) {
   return make_record(make_number(backup.number), make_number(backup.taken_us),
                      make_number(backup.last_sequence), make_number(backup.files),
                      make_number(backup.bytes), make_number(backup.new_bytes));
+}
+
+// In the order of _records.BatchJobInfo.
+Ref list_batch_jobs(PyObject* self, PyObject*) {
+  return make_list(check(run_on_database(self, batch_jobs)), [](const BatchJobInfo& job) {
+    return make_record(make_str(job.name), make_str(job.description), make_number(job.changed),
+                       Ref::boolean(job.finished));
+  });
 }
 
 Ref indexes(PyObject* self, PyObject*) {
@@ -140,6 +150,8 @@ Methods maintenance_methods() {
       method<create_index>("_create_index"),
       method<with_name<&Database::drop_index>>("_drop_index", METH_O),
       method<with_name<&Database::rebuild_index>>("_rebuild_index", METH_O),
+      method<list_batch_jobs>("_batch_jobs", METH_NOARGS),
+      method<with_name<remove_batch_job>>("_remove_batch_job", METH_O),
       method<indexes>("_indexes", METH_NOARGS),
       method<without_arguments<&Database::flush>>("_flush", METH_NOARGS),
       method<without_arguments<&Database::sync>>("_sync", METH_NOARGS),

@@ -1,4 +1,5 @@
 // The methods of Handle that query and change JSON documents.
+#include "ashlar/batch_job.h"
 #include "convert.h"
 #include "handle.h"
 #include "iterator.h"
@@ -84,6 +85,30 @@ Ref update_where(PyObject* self, PyObject* arguments) {
   });
 }
 
+// `progress` runs between the job's steps, because of [PY-1].
+Ref change_in_batches(PyObject* self, PyObject* arguments) {
+  PyObject *tuple, *update, *name, *progress;
+  parse(arguments, "OOOO", &tuple, &update, &name, &progress);
+  const Query query(tuple);
+  BatchJob job(query.prefix, query.filter,
+               update == Py_None ? std::nullopt : std::optional(to_string(update)),
+               to_string(name));
+  const auto run_step = [&](const auto& step) {
+    const Scope scope = handle_of(self).scope();
+    if (scope.transaction)
+      fail("InvalidArgumentError", "a change in batches cannot be part of a transaction");
+    check(Call::run(scope, [&] { return step(*scope.connection.database); }));
+  };
+  for (uint64_t reported = 0; !job.info().finished;) {
+    run_step([&](Database& database) { return job.advance(database, keep_going); });
+    const uint64_t changed = job.info().changed;
+    if (progress == Py_None || std::exchange(reported, changed) == changed) continue;
+    const Ref ignored(PyObject_CallFunctionObjArgs(progress, make_number(changed).get(), nullptr));
+  }
+  run_step([&](Database& database) { return job.complete(database); });
+  return make_number(job.info().changed);
+}
+
 Ref distinct(PyObject* self, PyObject* arguments) {
   PyObject *tuple, *field_object;
   parse(arguments, "OO", &tuple, &field_object);
@@ -142,6 +167,7 @@ Methods query_methods() {
       method<count_where>("_count_where", METH_O),
       method<delete_where>("_delete_where", METH_O),
       method<update_where>("_update_where"),
+      method<change_in_batches>("_change_in_batches"),
       method<distinct>("_distinct"),
       method<group>("_group"),
       method<explain>("_explain", METH_O),

@@ -12,6 +12,7 @@
 #include "commands/data/store_moment.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
+#include "query/listed_keys.h"
 #include "query/query_calls.h"
 #include "query/update_text.h"
 #include "query/upsert.h"
@@ -275,7 +276,8 @@ CommandSpec query_spec(const QueryCommand& command) {
     ASHLAR_TRY_ASSIGN(Query query, parse_query(call.args));
     if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
     if (has_kept_page(call, query)) return reply_kept_page(call, query);
-    return run_query(call, query, [&] { return handler(call, query); });
+    const Status status = run_query(call, query, [&] { return handler(call, query); });
+    return call.command.has(kWrite) ? advise_batches(query.filter, status) : status;
   };
   const CommandFlags flags = (command.key_flags == use::kRead ? kRead : kWrite) | kSlow | kQuery;
   const KeySpecs keys = keys_with_prefix(first_argument, command.key_flags);

@@ -1,0 +1,56 @@
+// What a job does to documents: finding their keys in order, and changing some of them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ashlar/database.h"
+
+namespace ashlar::bulk {
+
+using Keys = std::span<const std::string>;
+
+// The ascending keys of the documents after `from` that matched when they were looked at.
+struct KeyPage {
+  std::string from{};
+  std::vector<std::string> keys{};
+  bool is_last = false;
+};
+
+Keys keys_after(Keys keys, const std::string& position);
+
+// Threads: any, after prepare().
+class JobChange {
+ public:
+  JobChange(std::string_view prefix, std::string_view filter,
+            std::optional<std::string_view> update)
+      : prefix_(prefix), filter_(filter), update_(update) {}
+
+  // Checks the arguments. It comes before all other calls.
+  Status prepare();
+  // The same for other spellings of the filter, and other white space in the update.
+  uint64_t definition() const { return definition_; }
+  std::string description() const;
+  std::string_view verb() const { return update_ ? "updated" : "deleted"; }
+
+  Result<KeyPage> find_page(const Database& database, const std::string& from,
+                            std::size_t maximum_keys,
+                            const std::function<bool()>& keep_going) const;
+  // Changes those that still match, and returns their number.
+  Result<uint64_t> apply(Transaction& transaction, Keys keys) const;
+
+ private:
+  const std::string prefix_;
+  const std::string filter_;
+  const std::optional<std::string> update_;
+  uint64_t fingerprint_ = 0;  // for resume tokens
+  uint64_t definition_ = 0;
+};
+
+}  // namespace ashlar::bulk
