@@ -27,5 +27,7 @@ for (; !isOver; next++) {
 }
 while (isLast && (await queue.getJobCountByTypes("wait", "active", "delayed")) > 0) await sleep(50);
 await worker.close();
+// On a slow host the worker may have kept up, but there must be waiting jobs to move.
+for (const end = next + 20; !isLast && next < end; next++) await queue.add("job", next);
 await queue.close();
 console.log(JSON.stringify({ next, ran }));
