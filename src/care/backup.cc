@@ -72,6 +72,7 @@ class BackupRun {
       ASHLAR_TRY(env_.sync_folder(folder_));
       ASHLAR_TRY(env_.remove_tree(removed));
     }
+    if (!env_.is_name_taken(shared_)) return {};  // a copy from a bucket has no empty folders
     ASHLAR_TRY(read_earlier());
     return remove_unnamed();
   }

@@ -135,8 +135,8 @@ def test_uploads_are_pruned_retried_and_never_erased_by_an_empty_database(server
     follower = follow(server.dir, *options)
     with repeating(lambda: client("INCR", "counter") and time.sleep(0.01)):
         follower.wait_for("uploading failed")
-        outage.unlink()
-        follower.wait_for("uploading works again")
+    outage.unlink()
+    follower.wait_for("uploading works again")
     first = wait_until(lambda: list(bucket.glob("*/*/BACKUP")))
     assert client("INCR", "counter")
     wait_until(lambda: not first[0].exists(), 120)
@@ -161,6 +161,17 @@ def test_uploads_are_pruned_retried_and_never_erased_by_an_empty_database(server
     moment = f"@{int(now)}"
     restore(uploaded, tmp_path / "new", "--to", moment)
     assert digest_of(tmp_path / "new") == digest(server)
+
+
+def test_an_upload_fails_if_its_backup_is_pruned_meanwhile(tmp_path):
+    index = tmp_path / "backups/000001/BACKUP"
+    index.parent.mkdir(parents=True)
+    index.touch()
+    (tmp_path / "rclone").write_text(f"#!/bin/sh\nrm -f {index}\n")
+    (tmp_path / "rclone").chmod(0o755)
+    done = subprocess.run([UPLOAD, tmp_path / "bucket"], capture_output=True, text=True, env={
+        "PATH": f"{tmp_path}:{os.environ['PATH']}", "ASHLAR_BACKUP_FOLDER": index.parents[1]})
+    assert done.returncode == 1 and "pruned before it was uploaded" in done.stderr
 
 
 def test_mistakes_are_refused(server, tmp_path):
@@ -265,13 +276,15 @@ def test_at_most_two_seconds_are_missing_after_everything_is_killed(start_server
     follower = follow(server.dir, "--follow")
     for turn in range(20):
         client = server.connect()
-        end = follower.catch_up() and time.time() + 1 + turn / 20
-        while time.time() < end:
-            assert client("SET", "time", time.time()) == "OK"
+        assert client("SET", "time", 0) == "OK"
+        follower.catch_up()
+        start = time.time()
+        while time.time() < start + 3 + turn / 20:
+            assert client("SET", "time", last := time.time()) == "OK"
         follower.process.kill()
         server.kill()
         restore(follower.folder, tmp_path / "new")
-        missing = end - float(ashlar(tmp_path / "new", "get", "time").stdout)
+        missing = last - max(start, float(ashlar(tmp_path / "new", "get", "time").stdout))
         print(f"{missing:.2f} s")
         assert missing < 2
         follower.process.wait()
