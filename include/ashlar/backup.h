@@ -13,10 +13,10 @@
 // gibibyte of it, but at least one file of 32, each in its turn. verify_backups() reads everything;
 // what that found damaged is replaced by the next backup, if the database still has it.
 //
-// With Options::log_archive the log is kept too, and a backup can be brought forward to any moment
-// before the database was last closed, or opened if that did not end well. Of what is written while
-// it is open, the archive has what has been flushed, but for the last piece of the log. A restored
-// database is another one, and needs an archive of its own, in another folder.
+// A restore replays the commits that `backup --follow` has put in the folder (docs/BACKUP.md).
+// Otherwise Options::log_archive brings a backup forward to any moment before the database was last
+// closed or recovered; while it is open, that archive lacks the unflushed WAL and its last segment.
+// A restored database is another one, and needs an archive of its own, in another folder.
 #pragma once
 
 #include <cstdint>

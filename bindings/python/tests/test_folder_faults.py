@@ -412,6 +412,7 @@ def test_no_write_is_lost_if_the_earlier_release_removes_the_lock(tmp_path, dura
                     db[key := f"key:{len(written)}"] = 1
                     written.append(key)
                 time.sleep(pause)
+        assert process.returncode == 0
     with contextlib.suppress(ashlar.Error):
         db.close()
     with ashlar.open(tmp_path) as db:
