@@ -377,15 +377,18 @@ def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path, sta
 @pytest.mark.skipif("ASHLAR_EARLIER_PYTHON" not in os.environ, reason="needs the package of 0.3.0")
 def test_processes_of_two_releases_share_a_folder(tmp_path):
     command = python_command("""
-        import ashlar, concurrent.futures, sys
+        import ashlar, concurrent.futures, contextlib, sys
+        is_new = hasattr(ashlar, "ConnectWarning")
         def count(_):
             db.increment("plain")
-            db.transact(lambda transaction: transaction.increment("transacted"))
+            while True:  # in 0.3.0, transact gives up beside busy writers
+                with contextlib.suppress(*[] if is_new else [ashlar.ConflictError]):
+                    return db.transact(lambda transaction: transaction.increment("transacted"))
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             for _ in range(12):
                 with ashlar.connect(sys.argv[1], timeout=60) as db:
                     list(pool.map(count, range(15)))
-        print(hasattr(ashlar, "ConnectWarning"))
+        print(is_new)
     """, tmp_path)
     earlier = {**os.environ, "PYTHONPATH": os.environ["ASHLAR_EARLIER_PYTHON"]}
     workers = [lambda: run(*command), lambda: run(*command, env=earlier)] * 3
