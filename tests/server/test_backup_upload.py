@@ -64,6 +64,8 @@ class Bucket(Process):
 
     def download(self, folder):
         wait_until(lambda: self.rclone("sync", "safe:", folder, "--transfers", "8"), 120)
+        # SeaweedFS keeps emptied folders, so sync leaves those of earlier downloads.
+        self.rclone("rmdirs", folder, "--leave-root")
         return sorted(folder.iterdir()) if folder.exists() else []
 
 
