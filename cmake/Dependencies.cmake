@@ -1,4 +1,4 @@
-# Every library that Ashlar links, once. docs/DEPENDENCIES.md has the reasons; scripts/dependencies
+# Every library that Ashlar links, once. DEPENDENCIES.md has the reasons; scripts/dependencies
 # installs the packages.
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)

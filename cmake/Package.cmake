@@ -1,4 +1,4 @@
-# cpack -G DEB: one Debian package for each install component. docs/INSTALL.md describes them, and
+# cpack -G DEB: one Debian package for each install component. INSTALL.md describes them, and
 # cmake/PackageFiles.cmake adds the files that `cmake --install` leaves out.
 set(CPACK_PACKAGE_CONTACT "The Ashlar authors <maintainers@ashlar.invalid>" CACHE STRING
   "the maintainer of the Debian packages")

@@ -1,4 +1,4 @@
-# Tests across layers. docs/TESTING.md says which promise each of them tests. Those labelled `long`
+# Tests across layers. TESTING.md says which promise each of them tests. Those labelled `long`
 # are the same programs with more work.
 
 add_library(ashlar_test_support STATIC

@@ -24,7 +24,7 @@ namespace {
 
 constexpr char kFolder[] = "/db";
 constexpr char kRing[] = "/db/log.ring";
-// See docs/FORMAT.md.
+// See docs/internals/FORMAT.md.
 constexpr uint64_t kManifestHeaderBytes = 16;
 constexpr uint64_t kRecordHeaderBytes = 8;
 constexpr uint64_t kSegmentHeaderBytes = 64;

@@ -18,7 +18,7 @@ add_subdirectory(c)
 
 if(ASHLAR_TOOLS AND NOT ASHLAR_SANITIZE)
   add_test(NAME tour COMMAND ${CMAKE_CURRENT_LIST_DIR}/tour_test $<TARGET_FILE:ashlar_program>
-    ${PROJECT_SOURCE_DIR}/docs/TOUR.md)
+    ${PROJECT_SOURCE_DIR}/docs/guides/TOUR.md)
   add_test(NAME backup_guide COMMAND ${CMAKE_CURRENT_LIST_DIR}/tour_test
-    $<TARGET_FILE:ashlar_program> ${PROJECT_SOURCE_DIR}/docs/BACKUP.md)
+    $<TARGET_FILE:ashlar_program> ${PROJECT_SOURCE_DIR}/docs/guides/BACKUP.md)
 endif()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Reads a database's files, written from docs/FORMAT.md alone, without any of the engine's code.
+"""Reads a database's files, written from FORMAT.md alone, without any of the engine's code.
 
   format_reader.py FOLDER          every live plain entry: key and value in hexadecimal, by key
   format_reader.py --heads FOLDER  the same for the heads of collections

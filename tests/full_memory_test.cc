@@ -1,5 +1,5 @@
 // A database on real files whose system has no memory left to cache them
-// (docs/decisions/0033-misses-pass-the-system-cache.md).
+// (docs/internals/decisions/0033-misses-pass-the-system-cache.md).
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <unistd.h>

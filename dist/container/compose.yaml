@@ -1,4 +1,4 @@
-# A cluster of three nodes on one host. docs/INSTALL.md says how to build the image and make the
+# A cluster of three nodes on one host. INSTALL.md says how to build the image and make the
 # two secrets.
 #
 # The host reaches the gateways at ports 7001 to 7003, and the consoles at 7101 to 7103. Other

@@ -7,13 +7,13 @@
 // A backup folder holds one folder for each backup, named by its number, and one that they share:
 // tables and value files, each once, however many backups name it; so a backup costs what has
 // changed since the last one. To be rid of a backup remove its folder: the next backup removes what
-// nothing names any more. docs/FORMAT.md describes the files.
+// nothing names any more. docs/internals/FORMAT.md describes the files.
 //
 // A backup reads again what it shares with earlier ones, and replaces what is damaged: about a
 // gibibyte of it, but at least one file of 32, each in its turn. verify_backups() reads everything;
 // what that found damaged is replaced by the next backup, if the database still has it.
 //
-// A restore replays the commits that `backup --follow` has put in the folder (docs/BACKUP.md).
+// A restore replays the commits that `backup --follow` has put in the folder (BACKUP.md).
 // Otherwise Options::log_archive brings a backup forward to any moment before the database was last
 // closed or recovered; while it is open, that archive lacks the unflushed WAL and its last segment.
 // A restored database is another one, and needs an archive of its own, in another folder.

@@ -1,5 +1,5 @@
 // update_where and delete_where for any number of documents, in many commits. See
-// docs/BULK_CHANGES.md.
+// docs/guides/BULK_CHANGES.md.
 //
 //   ashlar::update_where_in_batches(*db, "user:", "", R"({"$inc": {"credit": 5}})",
 //                                   {.job = "spring-bonus"});

@@ -10,7 +10,7 @@
 // whose outcome cannot be learned fails with kUncertain, and is never repeated.
 //
 // After fork() the child may use the Database, but not the parent's transactions, snapshots and
-// ranges. docs/CONNECT.md lists the calls that need a folder.
+// ranges. docs/reference/CONNECT.md lists the calls that need a folder.
 #pragma once
 
 #include <chrono>

@@ -284,7 +284,7 @@ class Database {
                   const QueryOptions& options = {}) const;
   // Changes the documents found, all of them in one transaction, and returns their number. `update`
   // is a merge patch, {"city": "Rome", "old": null}, or has MongoDB's operators, such as $set,
-  // $inc and $pull (docs/QUERIES.md). Times to live stay. See also QueryOptions::upsert.
+  // $inc and $pull (docs/reference/QUERIES.md). Times to live stay. See also QueryOptions::upsert.
   //   kTooLarge  more than fits into one commit; nothing was changed.
   //   kConflict  others changed documents among them during each of a hundred attempts.
   Result<uint64_t> update_where(std::string_view prefix, std::string_view filter,

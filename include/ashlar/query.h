@@ -13,7 +13,7 @@
 //   db->update_where("user:", "age < 18", R"({"minor": true})")
 //   db->explain("user:", "age > 30")->text
 //
-// The filter language: docs/QUERIES.md. Paths of fields: address.city, items.0.price, $['any
+// The filter language: QUERIES.md. Paths of fields: address.city, items.0.price, $['any
 // name']; where several values are meant, each counts.
 //
 // Queries use indexes (ashlar/index.h) where these help, and run without. Results stream; what has
@@ -56,7 +56,7 @@ struct QueryOptions {
   bool keys_only = false;
   // Go on behind the document at which DocumentRange::resume_token() was taken. The query must be
   // the same; limit, skip and projection may differ. Tokens stay good after a restart, but not if
-  // an index whose order they follow is dropped (docs/QUERIES.md): kInvalidArgument.
+  // an index whose order they follow is dropped (docs/reference/QUERIES.md): kInvalidArgument.
   std::string after{};
   // Overrules the planner: "scan", "index NAME", "intersect NAME NAME …", "union". Empty: it
   // chooses.

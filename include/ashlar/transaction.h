@@ -121,7 +121,7 @@ class Transaction {
 
   // Queries see the transaction's own writes; the ranges of keys and of index entries that they
   // looked at count as read. What is written while a range of documents is open may be seen in it,
-  // or not (docs/QUERIES.md), but no document comes twice.
+  // or not (docs/reference/QUERIES.md), but no document comes twice.
   // Behind the transaction's end a range may end in kInvalidArgument.
   DocumentRange find(std::string_view prefix, std::string_view filter,
                      const QueryOptions& options = {});

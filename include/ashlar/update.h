@@ -68,7 +68,7 @@ class Update {
   // JSON Merge Patch (RFC 7386) of the whole document.
   Update& merge(std::string_view patch) { return add(Kind::kMerge, {}, patch); }
 
-  // The following calls are MongoDB's operators and take the same operands (docs/QUERIES.md).
+  // The following calls are MongoDB's operators and take the same operands (QUERIES.md).
 
   // $addToSet: appends a value, or each of {"$each": [...]}, unless the array holds an equal one.
   Update& add_to_set(std::string_view path, std::string_view json) {

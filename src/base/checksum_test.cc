@@ -54,7 +54,7 @@ TEST(Checksum, FindsEverySingleDamagedBit) {
   }
 }
 
-// Byte by byte after docs/FORMAT.md, so that files made by one build are read by all.
+// Byte by byte after docs/internals/FORMAT.md, so that files made by one build are read by all.
 TEST(Checksum, SeedsAreAsTheFormatSays) {
   EXPECT_EQ(checksum_seed(0, 0), 0xc0c24d60u);
   EXPECT_EQ(checksum_seed(7, 4096), 0xf5d04929u);

@@ -1,4 +1,4 @@
-// The records of a string that the server edits in place (docs/FORMAT.md, "Chunked strings").
+// The records of a string that the server edits in place (FORMAT.md, "Chunked strings").
 //
 // Its head has the length, and its bytes are items of 1 KiB; what is missing is zeros. Every
 // reader that does not ask for heads gets it whole, like a plain value.

@@ -1,5 +1,5 @@
 // A lock for short critical sections that some threads enter without a pause
-// (docs/decisions/0044-writers-take-turns.md).
+// (docs/internals/decisions/0044-writers-take-turns.md).
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
 // The format versions from 5 on, to which a database is raised by a commit of its format record.
-// docs/FORMAT.md, "Adding a format version", has the steps for the next one.
+// docs/internals/FORMAT.md, "Adding a format version", has the steps for the next one.
 //
 // [FMT-1] Records of a version are committed only with or after a format record of that version.
 // [FMT-2] A manifest names a version durably before the format record is committed, also in a

@@ -6,7 +6,7 @@
 
 namespace ashlar {
 
-// XXH3, 64 bits, seed 0. Part of the table format: see docs/FORMAT.md.
+// XXH3, 64 bits, seed 0. Part of the table format: see docs/internals/FORMAT.md.
 uint64_t hash_key(std::string_view key);
 
 }  // namespace ashlar

@@ -1,5 +1,5 @@
 // How an entry says that its value is the head of a collection: a hash, list, set, sorted set or
-// stream (docs/decisions/0047-heads-are-marked-in-the-expiry.md).
+// stream (docs/internals/decisions/0047-heads-are-marked-in-the-expiry.md).
 //
 // The mark is part of the entry's 64-bit expiry field, so that it travels wherever the expiry does:
 //

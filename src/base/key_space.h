@@ -4,7 +4,7 @@
 //   anything but FF FF ...      the same
 //   FF FF rest                  FF FF FF rest
 //
-// Stored keys in [FF FF, FF FF FF) are the database's own, *system keys*; docs/FORMAT.md lists
+// Stored keys in [FF FF, FF FF FF) are the database's own, *system keys*; FORMAT.md lists
 // them. The mapping keeps the order of keys. Everything below the public classes handles stored
 // keys.
 #pragma once

@@ -2,7 +2,7 @@
 //
 // A processor that has to look up a page's address for that waits for it: for several at once only
 // if little else comes between them. And of many requests in a row it may drop some, as it never
-// does with loads (docs/OPTIMIZATIONS.md).
+// does with loads (docs/internals/OPTIMIZATIONS.md).
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// What a job stores about itself, under ordinary keys; docs/FORMAT.md has the values.
+// What a job stores about itself, under ordinary keys; docs/internals/FORMAT.md has the values.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What a backup consists of: the file BACKUP in its folder. docs/FORMAT.md has the bytes.
+// What a backup consists of: the file BACKUP in its folder. docs/internals/FORMAT.md has the bytes.
 //
 //   ashlar backup 1
 //   taken_us 1790000000000000

@@ -1,4 +1,4 @@
-// A file of consecutive commits in a backup folder. docs/FORMAT.md has the bytes.
+// A file of consecutive commits in a backup folder. docs/internals/FORMAT.md has the bytes.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Which entries of a memtable can go to the bottom of the tree without a merge: those among which
-// no older key lies (docs/decisions/0038-keys-that-move-on.md).
+// no older key lies (docs/internals/decisions/0038-keys-that-move-on.md).
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Large values of a memtable that stay where its log has them: a segment that is mostly such values
 // becomes a value file, and nothing of it is written a second time (values apart from keys: Lu et
-// al., WiscKey, FAST 2016; docs/decisions/0016-segments-become-value-files.md).
+// al., WiscKey, FAST 2016; docs/internals/decisions/0016-segments-become-value-files.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Where definitions and entries lie in the key space; docs/FORMAT.md, "System keys", is the law.
+// Where definitions and entries lie in the key space; FORMAT.md, "System keys", is the law.
 //
 //   FF FF 00 01 id              definition, JSON
 //   FF FF 00 02 id              progress of the building, JSON; while it is built

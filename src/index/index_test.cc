@@ -62,7 +62,7 @@ TEST(Index, AMissingValueCountsAsNull) {
   EXPECT_EQ(values_of(*index, "17"), Lines{"(null)"});
 }
 
-// The example of docs/FORMAT.md.
+// The example of docs/internals/FORMAT.md.
 TEST(Index, EntriesHaveTheBytesThatAreDocumented) {
   const auto index = make({.fields = {"$.age"}});
   DocumentEntries entries;

@@ -1,4 +1,4 @@
-// The messages between a primary and a replica; docs/FORMAT.md has the order and the bytes.
+// The messages between a primary and a replica; FORMAT.md has the order and the bytes.
 #pragma once
 
 #include <cstddef>

@@ -149,7 +149,7 @@ struct Page {
   std::string end_token{};
 };
 
-// Stored receipts hold the first five alternatives by their index (docs/FORMAT.md).
+// Stored receipts hold the first five alternatives by their index (docs/internals/FORMAT.md).
 using Answer =
     std::variant<std::monostate, bool, int64_t, uint64_t, Updated, std::string, Values, TimeLeft,
                  Deadline, CollectionValue, Explanation, std::vector<IndexInfo>, VerifyReport,

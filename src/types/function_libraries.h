@@ -1,4 +1,4 @@
-// The libraries of functions, and their two records in a database (docs/FORMAT.md).
+// The libraries of functions, and their two records in a database (docs/internals/FORMAT.md).
 #pragma once
 
 #include <cstddef>

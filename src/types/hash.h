@@ -1,4 +1,4 @@
-// A hash, whose fields may have deadlines (docs/FORMAT.md). Its fields are the members of a
+// A hash, whose fields may have deadlines (FORMAT.md). Its fields are the members of a
 // collection, and its deadlines are items, once by name and once in their order.
 //
 // [FIELD-1] An expired field stays stored until reclaim() removes it, and no reader sees it.

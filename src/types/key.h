@@ -1,4 +1,4 @@
-// The keys of Redis's numbered databases, and where they are stored (docs/FORMAT.md).
+// The keys of Redis's numbered databases, and where they are stored (docs/internals/FORMAT.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// A consumer group, stored in the items of its stream, after all entries (docs/FORMAT.md).
+// A consumer group, stored in the items of its stream, after all entries (FORMAT.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// What the files of a database are called; see docs/FORMAT.md.
+// What the files of a database are called; see docs/internals/FORMAT.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// A step from one version to the next: one record of the manifest. docs/FORMAT.md has the bytes.
+// A step from one version to the next: one record of the manifest. FORMAT.md has the bytes.
 #pragma once
 
 #include <cstdint>

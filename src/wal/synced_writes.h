@@ -1,5 +1,5 @@
 // How large the log's synced writes have been lately, and what segments suit them
-// (docs/decisions/0031-fewer-zeros-for-the-log.md).
+// (docs/internals/decisions/0031-fewer-zeros-for-the-log.md).
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// The JSON of the admin port's API. docs/MONITORING.md describes it.
+// The JSON of the admin port's API. docs/reference/MONITORING.md describes it.
 #pragma once
 
 #include <cstddef>

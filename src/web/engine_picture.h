@@ -9,7 +9,7 @@
 
 namespace ashlar::web {
 
-// docs/MONITORING.md has the format. Its size is bounded: neighbouring partitions are summed until
+// MONITORING.md has the format. Its size is bounded: neighbouring partitions are summed until
 // at most `most_partitions` items are left. Reads no file. The engine must not be read-only.
 std::string engine_picture(const Engine& engine, std::size_t most_partitions);
 

@@ -1,4 +1,4 @@
-// A whole cluster in one thread, under faults that follow from a seed. See docs/TESTING.md.
+// A whole cluster in one thread, under faults that follow from a seed. See TESTING.md.
 #pragma once
 
 #include <cstdint>

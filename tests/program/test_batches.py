@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-GUIDE = pathlib.Path(__file__).parents[2] / "docs/BULK_CHANGES.md"
+GUIDE = pathlib.Path(__file__).parents[2] / "docs/guides/BULK_CHANGES.md"
 USERS = 60_000
 ADD = ["update", "user:", "where", "true", "increment", "n", "--in-batches"]
 

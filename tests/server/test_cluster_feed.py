@@ -36,7 +36,7 @@ def changes(cluster, shard, *options):
 
 
 class Consumer:
-    """Follows all shards as docs/CLUSTER.md describes, and keeps each key's events."""
+    """Follows all shards as docs/reference/CLUSTER.md describes, and keeps each key's events."""
 
     def __init__(self, cluster):
         self.cluster = cluster

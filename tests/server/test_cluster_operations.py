@@ -1,4 +1,4 @@
-"""The runbooks of docs/CLUSTER.md: readiness, refused steps, new addresses, zones and recovery."""
+"""The runbooks of CLUSTER.md: readiness, refused steps, new addresses, zones and recovery."""
 import json
 import os
 import shutil

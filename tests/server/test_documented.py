@@ -5,7 +5,7 @@ import re
 import subprocess
 
 ROOT = pathlib.Path(__file__).parents[2]
-PAGE = ROOT / "docs" / "COMMANDS.md"
+PAGE = ROOT / "docs/reference/COMMANDS.md"
 
 
 def undocumented(client, text):

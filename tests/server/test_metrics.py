@@ -123,7 +123,7 @@ def test_the_dashboard_and_the_alerts_name_only_metrics_and_labels_that_exist(sc
 
 
 def test_the_manual_lists_exactly_the_metrics_with_their_labels(scrapes):
-    manual = (ROOT / "docs/MONITORING.md").read_text()
+    manual = (ROOT / "docs/reference/MONITORING.md").read_text()
     table = manual[manual.index("## Metrics"):manual.index("## Dashboard")]
     listed = {(f"ashlar_{name}", label)
               for cell in re.findall(r"^\| (`.*?) \|", table, re.MULTILINE)

@@ -283,7 +283,7 @@ def test_indexes_are_copied_or_named(start, tmp_path, target_kind):
 def test_what_is_left_out_is_named_and_tried_again(start, target_kind):
     source, target = start(), start(target_kind)
     client, arrived = source.connect(), target.connect()
-    rights = re.search(r"`(~\* .*?)`", (ROOT / "docs/MIGRATION.md").read_text())[1].split()
+    rights = re.search(r"`(~\* .*?)`", (ROOT / "docs/guides/MIGRATION.md").read_text())[1].split()
     send(arrived, ["ASH.INDEX", "CREATE", "mail", "PREFIX", "u:", "FIELD", "mail", "UNIQUE"])
     send(client, ["ACL", "SETUSER", "mover", "on", ">secret", *rights[1:], "~[ua]*"],
          ["MSET", "u:1", '{"mail": 1}', "u:2", '{"mail": 1}', "hidden", 1, "a" * 70_000, 1],

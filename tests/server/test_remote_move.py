@@ -1,4 +1,4 @@
-"""docs/MIGRATION.md: its commands, and a BullMQ queue that moves beside a million other keys."""
+"""MIGRATION.md: its commands, and a BullMQ queue that moves beside a million other keys."""
 import contextlib
 import json
 import os
@@ -32,7 +32,7 @@ end"""
 def test_the_commands_of_the_guide(redis_server, server):
     redis, new = redis_server, server
     send(redis.connect(), ["SET", "first", 1])
-    lines = re.findall(r"^ +\$ ashlar (.*)", (ROOT / "docs/MIGRATION.md").read_text(), re.M)
+    lines = re.findall(r"^ +\$ ashlar (.*)", (ROOT / "docs/guides/MIGRATION.md").read_text(), re.M)
     assert len(lines) == 4
     for line in lines:
         line = line.replace("old:6379", f"127.0.0.1:{redis.port}")

@@ -1,4 +1,4 @@
-"""The procedures of docs/UPGRADING.md under load, starting from earlier releases' binaries.
+"""The procedures of docs/guides/UPGRADING.md under load, starting from earlier releases' binaries.
 
 They are built from git history, unless ASHLAR_PREVIOUS_TOOLS (0.2.0) or ASHLAR_GATEWAY_TOOLS
 (0.3.0) names a folder that has that release's ashlar-server and libashlar_raft.so.

@@ -1,4 +1,4 @@
-// `import URL` with --follow or --verify. docs/MIGRATION.md describes them.
+// `import URL` with --follow or --verify. docs/guides/MIGRATION.md describes them.
 #pragma once
 
 #include "tools/commands/arguments.h"

@@ -1,4 +1,4 @@
-// A running Redis or Valkey as the source of an import. docs/IMPORT.md describes the behaviour.
+// A running Redis or Valkey as the source of an import. IMPORT.md describes the behaviour.
 #pragma once
 
 #include <cstdint>

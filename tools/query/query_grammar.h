@@ -19,7 +19,7 @@
 //            setoninsert FIELD = JSON | [merge] {…}
 //            A verb need not be repeated: set a = 1, b = 2
 //
-// Clauses stand in any order, each once. FILTER: docs/QUERIES.md; it ends at a word that begins a
+// Clauses stand in any order, each once. FILTER: QUERIES.md; it ends at a word that begins a
 // clause, unless that stands behind where, and, or, not or any, or in brackets. A PREFIX with
 // blanks, or one that is a clause's word, stands in quotes; "" is the prefix of all keys.
 //

@@ -111,8 +111,8 @@ def test_a_library_missing_at_build_gives_the_install_line(tmp_path):
     assert "    sudo apt-get install libsnappy-dev libre2-dev\n" in result.stderr
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/BINDINGS.md", "bindings/python/README.md",
-                                  "bindings/node/README.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/reference/BINDINGS.md",
+                                  "bindings/python/README.md", "bindings/node/README.md"])
 def test_the_install_lines_name_every_package(page):
     blocks = re.findall(r"(?:^    .*\n)+", (ROOT / page).read_text(), re.MULTILINE)
     installs = [set(block.split()) for block in blocks if re.search("(pip|npm) install", block)]

@@ -1,6 +1,6 @@
 """Random programs of the whole API give the same results and error classes on every target.
 
-ASHLAR_SEED is the first seed. docs/CONNECT.md lists the differences, which the programs avoid.
+ASHLAR_SEED is the first seed. CONNECT.md lists the differences, which the programs avoid.
 """
 import contextlib
 import itertools

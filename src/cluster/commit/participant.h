@@ -1,5 +1,5 @@
 // One shard's part in transactions across shards: two-phase locking, and two-phase commit with
-// presumed abort (docs/decisions/0061-transactions-across-shards.md).
+// presumed abort (docs/internals/decisions/0061-transactions-across-shards.md).
 #pragma once
 
 #include <atomic>

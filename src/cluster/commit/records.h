@@ -1,4 +1,4 @@
-// What transactions across shards store in a shard, from format version 5 on (docs/FORMAT.md).
+// What transactions across shards store in a shard, from format version 5 on (FORMAT.md).
 #pragma once
 
 #include <cstdint>

@@ -10,7 +10,7 @@ namespace ashlar::cluster {
 
 inline constexpr char kSharedSettingsFileName[] = "SHARED";
 
-// One value in the meta group, of which each node has a copy in that file (docs/FORMAT.md).
+// One value in the meta group, of which each node has a copy in that file (FORMAT.md).
 struct SharedRecord {
   struct Setting {
     bool operator==(const Setting&) const = default;

@@ -15,7 +15,7 @@ Result<std::unique_ptr<Span>> raise_barrier(Patience& patience, int slot = -1);
 // Takes the cuts of one node. Each has all commits that were acknowledged before the call. Callers
 // that wait at the same time share one. After a cut that has delayed writes, the node rests.
 //
-// A cut is taken behind a barrier, or with two messages to each leader (docs/decisions/0081):
+// A cut is taken behind a barrier, or with two messages to each leader (decisions/0081):
 //
 // [CUT-1] Each takes a snapshot at the *mark*. The *seal* is sent when all have done so, and checks
 //         that the shard has applied nothing since, and has no other leader. So the snapshots are

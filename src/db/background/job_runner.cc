@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::chrono::microseconds kShortWhile{20};
 // Flushes that follow each other, or the opening, within this time have no time for huge pages,
-// which take seven times as long to fill (docs/decisions/0012-small-pages-in-a-hurry.md).
+// which take seven times as long to fill (docs/internals/decisions/0012-small-pages-in-a-hurry.md).
 constexpr uint64_t kHurriedFlushes = 2'000'000'000;  // ns
 
 class MergeRunning {

@@ -48,7 +48,7 @@ struct MemoryPlan {
   std::size_t bytes_beside_writer(std::size_t of_memtables) const;
   // Of that, for images, where those of all files would take `wanted`: nearly all if they fit; less
   // the more is missing, and so sooner for value files than for tables
-  // (docs/decisions/0035-images-have-what-memtables-leave.md).
+  // (docs/internals/decisions/0035-images-have-what-memtables-leave.md).
   std::size_t bytes_for_images(const ImageBytes& wanted, std::size_t of_memtables) const;
   // For the caches of pages and of values, while images and memtables take so much.
   std::size_t bytes_for_caches(std::size_t of_images, std::size_t of_memtables) const;

@@ -261,7 +261,7 @@ void CommitPipeline::note_value_file(const Operation& operation) {
 }
 
 // Of the active memtable. One that is mostly padding need be no longer than all tables, as merges
-// can't write more than those for it (docs/decisions/0031-fewer-zeros-for-the-log.md).
+// can't write more than those for it (docs/internals/decisions/0031-fewer-zeros-for-the-log.md).
 [[gnu::always_inline]] inline bool CommitPipeline::has_long_log() const {
   const uint64_t bytes = log_->end() - active_->log_position();
   if (bytes > plan_.memtable_log_bytes) return true;

@@ -29,7 +29,7 @@ class WritePacer {
 
   // Sleeps if what is about to be written makes it due. `readers_wait`: for a processor, because of
   // writers; these pay then for what the background does for them, too
-  // (docs/decisions/0023-writers-leave-readers-their-processor.md). Not to be called with a lock
+  // (decisions/0023-writers-leave-readers-their-processor.md). Not to be called with a lock
   // held. Returns the microseconds slept, 12,000 at most.
   uint64_t pace(uint64_t bytes, uint64_t records, bool readers_wait);
 

@@ -1,6 +1,6 @@
 // A second way to a file's bytes, past the system's cache, for what is not in it and not worth a
 // place there: small pieces that are seldom asked for, and whole files that their reader keeps
-// (docs/decisions/0033-misses-pass-the-system-cache.md). As misses show here, this is also where
+// (decisions/0033-misses-pass-the-system-cache.md). As misses show here, this is also where
 // those that are worth a place have their surroundings fetched (env/posix/read_around.h).
 #pragma once
 

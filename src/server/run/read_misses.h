@@ -1,5 +1,5 @@
 // Where a request goes when it needs the disk
-// (docs/decisions/0079-a-miss-sets-its-client-aside.md).
+// (docs/internals/decisions/0079-a-miss-sets-its-client-aside.md).
 //
 // It is undone, its pages are fetched together with those of the client's next requests, and it
 // runs again. One that keeps missing goes to a worker. A write that a worker cannot finish either

@@ -1,5 +1,5 @@
 // The frame of a table file: pages, their checksums, and the header. The whole format, byte by
-// byte, is in docs/FORMAT.md, "Table"; leaf.h, maplet.h and compression.h have the parts inside.
+// byte, is in FORMAT.md, "Table"; leaf.h, maplet.h and compression.h have the parts inside.
 //
 //   page 0   1 ... data page count   then, up to page count
 //   +--------+----------------------+-----------------+--------+--------+------------------+
@@ -38,7 +38,7 @@ inline constexpr std::size_t kPositionUnit = 4;
 inline constexpr uint32_t kMaximumDataPages =
     (std::size_t{1} << 24) * kPositionUnit / kPageBytes - 1;
 
-// Page 0. Fields as in docs/FORMAT.md.
+// Page 0. Fields as in docs/internals/FORMAT.md.
 struct TableHeader {
   uint64_t entry_count = 0;
   uint64_t index_offset = 0;

@@ -1,4 +1,4 @@
-// A value file: large values, each once, with their keys. The whole format is in docs/FORMAT.md.
+// A value file: large values, each once, with their keys. The whole format is in FORMAT.md.
 //
 //   page 0   then, each at a multiple of 8
 //   +--------+--------+------------+--------------+-----+-------+- - -

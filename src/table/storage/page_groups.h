@@ -1,5 +1,5 @@
 // Pages of a table or value file that are stored compressed, four together. The whole format is in
-// docs/FORMAT.md, "Table".
+// docs/internals/FORMAT.md, "Table".
 //
 //   page 0   pages 1 to 4   pages 5 to 8          then, at the next multiple of 4096
 //   +--------+--------------+--------------+- - -+-----------+
