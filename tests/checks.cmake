@@ -19,6 +19,12 @@ add_subdirectory(c)
 if(ASHLAR_TOOLS AND NOT ASHLAR_SANITIZE)
   add_test(NAME tour COMMAND ${CMAKE_CURRENT_LIST_DIR}/tour_test $<TARGET_FILE:ashlar_program>
     ${PROJECT_SOURCE_DIR}/docs/guides/TOUR.md)
-  add_test(NAME backup_guide COMMAND ${CMAKE_CURRENT_LIST_DIR}/tour_test
-    $<TARGET_FILE:ashlar_program> ${PROJECT_SOURCE_DIR}/docs/guides/BACKUP.md)
+  # Pages that ran at the same time could choose the same free ports.
+  set_tests_properties(tour PROPERTIES RESOURCE_LOCK guide_ports)
+  foreach(guide backup scaling production troubleshooting)
+    string(TOUPPER ${guide} page)
+    add_test(NAME ${guide}_guide COMMAND ${CMAKE_CURRENT_LIST_DIR}/tour_test
+      $<TARGET_FILE:ashlar_program> ${PROJECT_SOURCE_DIR}/docs/guides/${page}.md)
+    set_tests_properties(${guide}_guide PROPERTIES RESOURCE_LOCK guide_ports)
+  endforeach()
 endif()
