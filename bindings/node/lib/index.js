@@ -1,4 +1,4 @@
-// The package's CommonJS entry point. docs/reference/BINDINGS.md is the reference.
+// The package's CommonJS entry point. docs/reference/NODE.md is the reference.
 "use strict";
 
 const { AshlarLevel, connect, open, restoreBackup } = require("./database");

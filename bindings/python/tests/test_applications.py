@@ -204,7 +204,7 @@ def test_a_notebook_cell_runs_again_with_a_cursor_open(database, keeps_outputs):
 
 
 def test_the_manuals_examples_run(tmp_path):
-    page = (ROOT / "docs/reference/BINDINGS.md").read_text()
+    page = (ROOT / "docs/reference/PYTHON.md").read_text()
     examples = re.findall(r"```python\n(.*?)```", page, re.S)
     output = run(*python_command("".join(examples)), cwd=tmp_path)
     assert "set user:2 {'name': 'Bob'}" in output and "account:1 {'balance': 90}" in output

@@ -111,17 +111,25 @@ def test_a_library_missing_at_build_gives_the_install_line(tmp_path):
     assert "    sudo apt-get install libsnappy-dev libre2-dev\n" in result.stderr
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/reference/BINDINGS.md",
+def test_the_install_lines_name_every_package():
+    page = (ROOT / "docs/guides/INSTALL.md").read_text()
+    section = page.split("\n## Python and Node packages\n")[1].split("\n## ")[0]
+    lines = "".join(re.findall(r"^    (.*\n)", section, re.MULTILINE)).replace("\\\n", "")
+    common = {"g++", "cmake", "ninja-build", "pkg-config", "tao-pegtl-dev", "libssl-dev",
+              *LIBRARIES.values()}
+    for command, own in (("python3 -m venv", {"python3-dev", "python3-venv"}),
+                         ("npm pack", {"nodejs", "npm", "libnode-dev"})):
+        earlier = re.findall(r"^apt-get install (.*)", lines[:lines.index(command)], re.MULTILINE)
+        assert common | own <= set(" ".join(earlier).split())
+    assert "pip install" in lines and "npm install" in lines
+
+
+@pytest.mark.parametrize("page", ["README.md", "docs/guides/FIRST_APPLICATION.md",
+                                  "docs/reference/PYTHON.md", "docs/reference/NODE.md",
                                   "bindings/python/README.md", "bindings/node/README.md"])
-def test_the_install_lines_name_every_package(page):
-    blocks = re.findall(r"(?:^    .*\n)+", (ROOT / page).read_text(), re.MULTILINE)
-    installs = [set(block.split()) for block in blocks if re.search("(pip|npm) install", block)]
-    assert installs
-    for words in installs:
-        assert {"g++", "cmake", "ninja-build", "pkg-config", "tao-pegtl-dev", "libssl-dev",
-                *LIBRARIES.values()} <= words
-        assert ({"python3-dev", "python3-venv", "venv"} if "pip" in words
-                else {"nodejs", "npm", "libnode-dev"}) <= words
+def test_other_pages_link_to_the_install_lines(page):
+    text = (ROOT / page).read_text()
+    assert "INSTALL.md#python-and-node-packages" in text and "apt-get install" not in text
 
 
 @pytest.mark.long
