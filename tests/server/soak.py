@@ -27,7 +27,8 @@ import pytest
 
 from client import Client
 from cluster import Cluster
-from servers import Ashlar
+from servers import Ashlar, wait_until
+from soak_conditions import Maintenance, delayed_links, slow_reads_environment
 from soak_workloads import WORKLOADS
 
 MIB = 1 << 20
@@ -64,11 +65,19 @@ class Driver:
     def __init__(self, workload, port):
         self.workload = workload
         self.port = port
+        self.connected_port = None
         self.rounds = 0
         self.commands = 0
+        self.round_seconds = []
 
     def connect(self):
-        return contextlib.closing(Client(self.port, timeout=REPLY_SECONDS))
+        self.connected_port = self.port
+        return contextlib.closing(Client(self.connected_port, timeout=REPLY_SECONDS))
+
+    def move_to(self, port):
+        """Returns when run() has left its present port."""
+        self.port = port
+        wait_until(lambda: self.connected_port == port, 120)
 
     def check(self, steps):
         with self.connect() as client:
@@ -81,8 +90,19 @@ class Driver:
                     due = start + self.rounds / self.workload.rounds_per_second
                     if is_over.wait(due - time.monotonic()):
                         return
+                    begun = time.monotonic()
                     self.commands += check(client, self.workload.round(self.rounds))
+                    self.round_seconds.append(time.monotonic() - begun)
                     self.rounds += 1
+                    if self.port != self.connected_port:
+                        break
+
+    def latency_line(self):
+        ordered = sorted(self.round_seconds)
+        worst = self.round_seconds.index(ordered[-1]) / self.workload.rounds_per_second
+        return (f"{type(self.workload).__name__}: a round took {ordered[len(ordered) // 2]:.3f} s "
+                f"(median), {ordered[len(ordered) * 99 // 100]:.3f} s (p99), and at most "
+                f"{ordered[-1]:.1f} s (due at {worst:.0f} s)")
 
 
 class Usage(NamedTuple):
@@ -127,10 +147,13 @@ def figures(window, node):
     """The means of one node over consecutive samples."""
     usages = [sample.nodes[node] for sample in window]
     commands = max(1, window[-1].commands - window[0].commands)
+    # The counter of a replaced node starts again.
+    cpu_seconds = sum(max(0, after.cpu_seconds - before.cpu_seconds)
+                      for before, after in itertools.pairwise(usages))
     return {"memory MiB": mean(usage.memory_bytes for usage in usages) / MIB,
             "disk MiB": mean(usage.disk_bytes for usage in usages) / MIB,
             "descriptors": mean(usage.descriptors for usage in usages),
-            "CPU us/command": 1e6 * (usages[-1].cpu_seconds - usages[0].cpu_seconds) / commands}
+            "CPU us/command": 1e6 * cpu_seconds / commands}
 
 
 def progress_line(window):
@@ -165,7 +188,7 @@ def criteria(samples, rounds_per_second, live_bytes):
                f"(limit {MAXIMUM_DISK_PER_LIVE_BYTE})")
 
 
-def measure(nodes, drivers, seconds):
+def measure(nodes, drivers, seconds, maintenance):
     """Runs the workloads side by side, and returns the samples."""
     def sample():
         return Sample(time.monotonic() - start, min(driver.rounds for driver in drivers),
@@ -189,6 +212,8 @@ def measure(nodes, drivers, seconds):
             samples.append(sample())
             if number % per_line == 0:
                 print(progress_line(samples[-per_line - 1:]), flush=True)
+                if maintenance:
+                    maintenance.step(number // per_line, drivers)
     finally:
         is_over.set()
     for run in runs:
@@ -200,22 +225,34 @@ def has_no_problems(reply):
     return isinstance(reply, list) and reply[reply.index(b"problems") + 1] == []
 
 
-def soak(nodes, ports, options):
+def audit(drivers):
+    with ThreadPoolExecutor(len(drivers)) as pool:
+        list(pool.map(lambda driver: driver.check(driver.workload.audit()), drivers))
+    drivers[0].check(iter([(["ASH.VERIFY"], has_no_problems)]))
+
+
+def soak(nodes, ports, options, maintenance):
     """Returns whether all criteria are met."""
     live_bytes = options.data * options.memory * MIB
     drivers = [Driver(workload(live_bytes, options.rate), port)
                for workload, port in zip(WORKLOADS, itertools.cycle(ports))]
     print(f"loading {live_bytes / MIB:.0f} MiB through port", *ports, flush=True)
-    for driver in drivers:
-        driver.check(driver.workload.load())
-    samples = measure(nodes, drivers, 60 * options.minutes)
+    with ThreadPoolExecutor(len(drivers)) as pool:
+        for group in drivers[:-1], drivers[-1:]:
+            list(pool.map(lambda driver: driver.check(driver.workload.load()), group))
+    samples = measure(nodes, drivers, 60 * options.minutes, maintenance)
     results = list(criteria(samples, options.rate, live_bytes))
     for is_met, description in results:
         print("ok    " if is_met else "MISSED", description, flush=True)
-    for driver in drivers:
-        driver.check(driver.workload.audit())
-    drivers[0].check(iter([(["ASH.VERIFY"], has_no_problems)]))
-    print(f"all {samples[-1].commands} answers and the final contents were right")
+    print(*(driver.latency_line() for driver in drivers), sep="\n", flush=True)
+    if maintenance:
+        maintenance.take_last_backup()
+    audit(drivers)
+    print(f"all {samples[-1].commands} answers and the final contents were right", flush=True)
+    if maintenance:
+        with maintenance.restored() as port:
+            audit([Driver(driver.workload, port) for driver in drivers])
+        print("the restored contents were right")
     return all(is_met for is_met, _ in results)
 
 
@@ -223,12 +260,21 @@ def run_servers(folder, options):
     flags = "--memory", f"{options.memory}M", "--durability", "disk"
     cluster = options.cluster and Cluster(folder, *flags, shards=options.shards, gateway=True)
     nodes = cluster.nodes if cluster else [Ashlar(folder, *flags)]
-    try:
-        (cluster or nodes[0]).start()
-        has_passed = soak(nodes, [node.gateway_port if cluster else node.port for node in nodes],
-                          options)
-    finally:
-        codes = [node.stop() for node in nodes if node.process]
+    ports = [node.gateway_port if cluster else node.port for node in nodes]
+    env = slow_reads_environment(folder) if options.slow_reads else os.environ
+    with contextlib.ExitStack() as stack:
+        if options.round_trip:
+            stack.enter_context(delayed_links(cluster, options.round_trip))
+        maintenance = options.maintenance and stack.enter_context(
+            Maintenance(cluster, 60 * options.minutes, env))
+        try:
+            for node in nodes:
+                node.start(env=env)
+            if cluster:
+                cluster.settle()
+            has_passed = soak(nodes, ports, options, maintenance)
+        finally:
+            codes = [node.stop() for node in nodes if node.process]
     assert not any(codes), f"the servers ended with {codes}"
     return has_passed
 
@@ -237,7 +283,11 @@ def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--cluster", action="store_true", help="three nodes, through the gateways")
+    parser.add_argument("--slow-reads", action="store_true", help="each disk read takes 1 ms")
+    parser.add_argument("--maintenance", action="store_true",
+                        help="scheduled backups, a split, a replaced node, and a restore")
     for name, kind, default, meaning in [
+            ("round-trip", int, 0, "between the nodes, in ms"),
             ("shards", int, 1, "of the cluster"),
             ("minutes", float, 60, "duration, without loading and reading back"),
             ("memory", int, 256, "each server's memory setting, in MiB"),
@@ -249,6 +299,8 @@ def parse_arguments():
     options = parser.parse_args()
     if min(options.shards, options.minutes, options.memory, options.rate) <= 0:
         parser.error("--shards, --minutes, --memory and --rate must be positive")
+    if (options.maintenance or options.round_trip) and not options.cluster:
+        parser.error("--maintenance and --round-trip need --cluster")
     if options.data * options.memory < 4:
         parser.error("--data times --memory must be at least 4 MiB")
     if not options.dir.is_dir():
@@ -256,6 +308,7 @@ def parse_arguments():
     default_server = Path(__file__).resolve().parents[2] / "build/release/tools/ashlar-server"
     if not shutil.which(server := os.environ.setdefault("ASHLAR_SERVER", str(default_server))):
         parser.error(f"{server} is missing; run ./quickstart, or set ASHLAR_SERVER")
+    os.environ.setdefault("ASHLAR_PROGRAM", str(Path(server).with_name("ashlar")))
     return options
 
 

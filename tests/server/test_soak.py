@@ -30,6 +30,16 @@ def test_a_short_run_gets_the_right_answers(tmp_path, make_cluster, flags):
     assert run.returncode == (1 if "MISSED" in output else 0), output
 
 
+@pytest.mark.long
+def test_a_short_run_with_maintenance_restores_its_backup(tmp_path, make_cluster):
+    make_cluster()  # skips without the Raft library
+    run = start_soak(tmp_path, 1, "--cluster", "--shards", "4", "--rate", "2", "--slow-reads",
+                     "--round-trip", "2", "--maintenance")
+    output = run.communicate()[0]
+    for line in "split shard 1", "killed the last node", "the restored contents were right":
+        assert line in output, output
+
+
 def test_a_wrong_answer_ends_the_run(tmp_path):
     run = start_soak(tmp_path, 1)
     port = int(run.stdout.readline().split()[-1])
