@@ -36,18 +36,18 @@ def restore(folder, destination, *options):
 class Follower:
     """`ashlar TARGET backup FOLDER OPTION…`. Its output goes to the file `log`."""
 
-    def __init__(self, target, folder, *options, env=None):
+    def __init__(self, target, folder, *options, **popen_options):
         self.folder = folder
         self.log = folder.with_name(folder.name + ".log")
         self.command = [os.environ["ASHLAR_PROGRAM"], str(target), "backup", folder,
                         *map(str, options)]
-        self.env = env
+        self.popen_options = popen_options
         self.process = None
 
     def start(self):
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, env=self.env)
+                                            stderr=log, **self.popen_options)
         return self
 
     def catch_up(self):

@@ -22,9 +22,10 @@ def url_at(port, login=""):
 class Move(contextlib.AbstractContextManager):
     """A running `ashlar --json TARGET import SOURCE --follow`. Each is a port, a URL or a path."""
 
-    def __init__(self, target, source, *flags):
+    def __init__(self, target, source, *flags, options=()):
         places = [url_at(place) if isinstance(place, int) else place for place in (target, source)]
-        self.process = start_ashlar("--json", places[0], "import", places[1], "--follow", *flags)
+        self.process = start_ashlar("--json", *options, places[0], "import", places[1], "--follow",
+                                    *flags)
         self.states, self.notes = [], []
         self._readers = [threading.Thread(target=lines.extend, args=[stream], daemon=True)
                          for lines, stream in [(self.states, map(json.loads, self.process.stdout)),

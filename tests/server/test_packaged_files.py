@@ -1,4 +1,4 @@
-"""The sample configuration, the users file and the systemd unit of dist/."""
+"""The sample configuration, the users file and the systemd units of dist/."""
 import ctypes
 import errno
 import os
@@ -10,12 +10,14 @@ import tomllib
 
 import pytest
 
+from followers import UPLOAD, ashlar, restore
 from programs import bare_environment, run_program
 from servers import free_port, wait_until
 
 DIST = pathlib.Path(__file__).resolve().parents[2] / "dist"
 SAMPLE = (DIST / "ashlar.toml").read_text()
 UNIT = DIST / "ashlar-server.service"
+BACKUP_UNIT = DIST / "ashlar-backup.service"
 needs_systemd = pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="needs systemd")
 
 
@@ -69,10 +71,11 @@ def test_the_sample_users_work_once_they_have_passwords(tmp_path, start_server):
 
 @pytest.mark.long
 @needs_systemd
-def test_systemd_accepts_the_unit_and_rates_it_as_hardened(tmp_path):
-    unit = tmp_path / UNIT.name
-    unit.write_text(UNIT.read_text().replace("/usr/bin/ashlar-server", os.environ["ASHLAR_SERVER"]))
-    assert UNIT.name not in run_program("systemd-analyze", "verify", "--man=no", unit)
+@pytest.mark.parametrize("source", [UNIT, BACKUP_UNIT], ids=["server", "backup"])
+def test_systemd_accepts_the_unit_and_rates_it_as_hardened(tmp_path, source):
+    unit, tools = tmp_path / source.name, pathlib.Path(os.environ["ASHLAR_SERVER"]).parent
+    unit.write_text(source.read_text().replace("/usr/bin/ashlar", f"{tools}/ashlar"))
+    assert unit.name not in run_program("systemd-analyze", "verify", "--man=no", unit)
     run_program("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
 
 
@@ -86,10 +89,10 @@ def system_calls(names):
     return calls
 
 
-def restrictions_of_the_unit(seccomp):
+def restrictions_of_the_unit(seccomp, unit=UNIT):
     """A function that applies the unit's system call filter and MemoryDenyWriteExecute=."""
-    allowed, denied = re.findall(r"(?m)^SystemCallFilter=~?(.*)$", UNIT.read_text())
-    error = re.search(r"(?m)^SystemCallErrorNumber=(.*)$", UNIT.read_text())[1]
+    allowed, denied = re.findall(r"(?m)^SystemCallFilter=~?(.*)$", unit.read_text())
+    error = re.search(r"(?m)^SystemCallErrorNumber=(.*)$", unit.read_text())[1]
     rules = seccomp.SyscallFilter(seccomp.ERRNO(getattr(errno, error)))
     for call in system_calls(allowed.split()) - system_calls(denied.split()):
         if seccomp.resolve_syscall(seccomp.Arch.NATIVE, call) >= 0:
@@ -129,3 +132,15 @@ def test_the_server_works_under_the_filter_of_the_unit(tmp_path, start_server, i
     assert is_cluster or client("SAVE") == "OK"
     assert client("ACL", "SAVE") == "OK" and users.stat().st_mode & 0o777 == 0o640
     assert "level=error" not in server.log.read_text()
+
+
+@pytest.mark.long
+@needs_systemd
+def test_a_follower_uploads_under_the_filter_of_its_unit(tmp_path, server, follow):
+    restrict = restrictions_of_the_unit(pytest.importorskip("seccomp"), BACKUP_UNIT)
+    follower = follow(server.dir, "--follow", "--after", f"{UPLOAD} {tmp_path / 'bucket'}",
+                      preexec_fn=restrict).catch_up()
+    assert server.connect()("SET", "last", "write") == "OK"
+    assert follower.stop() == 0 and "warning" not in follower.log.read_text()
+    restore(*(tmp_path / "bucket").iterdir(), tmp_path / "new")
+    assert ashlar(tmp_path / "new", "get", "last").stdout == "write\n"

@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from certificates import Authority, connect_with_tls
 from cluster import Cluster
 from moves import Move, RandomWriter, SlowLink, state_of, url_at
 from programs import ROOT
@@ -104,6 +105,29 @@ def test_a_source_in_use_arrives_whole(start, tmp_path, source_kind, target_kind
     arrived = (target or start("server", "--dir", tmp_path / "db")).connect()
     assert state_of(arrived) == state_of(client)
     assert arrived("FCALL", "one", 0) == 1
+
+
+def test_a_move_and_its_way_back_use_tls_and_passwords(start, tmp_path):
+    certificate, port = (authority := Authority(tmp_path / "ca")).issue("both"), free_port()
+    (tmp_path / "password").write_text("new")
+    start("redis", "--requirepass", "old", "--tls-port", port, "--tls-auth-clients", "no",
+          "--tls-cert-file", certificate.cert, "--tls-key-file", certificate.key)
+    server = start("server", "--password-file", tmp_path / "password", *certificate.flags())
+    clients = {}
+    for password, port in ("old", port), ("new", server.port):
+        client = connect_with_tls(port, authority.context())
+        send(client, ["AUTH", password])
+        clients[f"rediss://:{password}@127.0.0.1:{port}"] = client
+    for source, target in clients, reversed(clients):
+        writer = RandomWriter(clients[source])
+        with Move(target, source, "--verify", "--replace", "--source-ca-file", certificate.ca,
+                  options=["--tls-ca-file", certificate.ca]) as move:
+            with repeating(writer):
+                move.follows()
+                writer.await_writes(300)
+            move.finish()
+        assert RESCAN not in move.messages
+        assert state_of(clients[target]) == state_of(clients[source]) != {}
 
 
 def test_lost_changes_are_found_by_a_new_scan(start, link):
