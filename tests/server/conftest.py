@@ -10,6 +10,7 @@ from differential import Pair
 from servers import Ashlar, Redis
 
 pytest_plugins = ["followers", "programs", "replicas"]
+pytest.register_assert_rewrite("stored_transactions", "upgrades")
 
 
 @pytest.fixture

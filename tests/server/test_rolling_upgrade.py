@@ -1,13 +1,15 @@
 """The procedures of docs/guides/UPGRADING.md under load, starting from earlier releases' binaries.
 
 They are built from git history, unless ASHLAR_PREVIOUS_TOOLS (0.2.0) or ASHLAR_GATEWAY_TOOLS
-(0.3.0) names a folder that has that release's ashlar-server and libashlar_raft.so.
+(0.3.0) names a folder that has that release's ashlar-server and libashlar_raft.so. The latter's
+Python package is looked for in ../bindings/python, as in a build folder.
 """
 import contextlib
 import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import time
 
 import pytest
@@ -43,7 +45,8 @@ def build_release(commit, folder):
     sources = subprocess.check_output([*git, "archive", commit])
     subprocess.run(["tar", "-x"], input=sources, cwd=folder, check=True)
     subprocess.run(["cmake", "--preset", "release", "-DASHLAR_EXAMPLES=OFF", "-DASHLAR_TOOLS=OFF",
-                    "-DASHLAR_SERVER=ON", "-DASHLAR_INSTALL=OFF"], cwd=folder, check=True)
+                    "-DASHLAR_SERVER=ON", "-DASHLAR_PYTHON=ON", "-DASHLAR_INSTALL=OFF"],
+                   cwd=folder, check=True)
     subprocess.run(["cmake", "--build", "build/release", "--parallel",
                     str(len(os.sched_getaffinity(0)))], cwd=folder, check=True)
     return folder / "build" / "release" / "tools"
@@ -64,6 +67,11 @@ def server_of(commit, variable, new):
 @pytest.fixture(scope="module")
 def old(new):
     return server_of(PREVIOUS_COMMIT, "ASHLAR_PREVIOUS_TOOLS", new)
+
+
+@pytest.fixture(scope="module")
+def earlier(new):
+    return server_of(GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS", new)
 
 
 def restart(server, program, kills=False):
@@ -182,8 +190,7 @@ def test_a_cluster_upgrades_node_by_node(tmp_path, old, new):
         assert not any("damaged" in node.log.read_text() for node in cluster.nodes)
 
 
-def test_gateways_upgrade_node_by_node(tmp_path, new):
-    earlier = server_of(GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS", new)
+def test_gateways_upgrade_node_by_node(tmp_path, earlier, new):
     cluster = FaultyCluster(tmp_path, "--backup-dir", tmp_path / "backups", gateway=True)
     first, second, third = cluster.nodes
     first.program = second.program = third.program = earlier
@@ -206,10 +213,10 @@ def test_gateways_upgrade_node_by_node(tmp_path, new):
 
 
 @pytest.mark.parametrize("older_nodes", [1, 2])
-def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, new, older_nodes):
+def test_histories_under_faults_with_gateways_of_both_releases(tmp_path, earlier, older_nodes):
     cluster = make_faulty_cluster(tmp_path, shards=4, gateway=True)
     for node in cluster.nodes[:older_nodes]:
-        node.program = server_of(GATEWAY_COMMIT, "ASHLAR_GATEWAY_TOOLS", new)
+        node.program = earlier
     with cluster:
         for seed, fault in enumerate([*Nemesis.FAULTS, "split"]):
             run_history(cluster, 100 * older_nodes + seed, [fault])
@@ -297,11 +304,11 @@ def follow(replica, primary):
     wait_for_link(replica)
 
 
-def fail_over(primary, successor, other):
+def fail_over(primary, successor, *others):
     assert ask(primary, "FAILOVER", "TO", "127.0.0.1", successor.port) == "OK"
     wait_until(lambda: info(primary)["master_failover_state"] == "no-failover")
     successor.flags = []
-    for replica in primary, other:
+    for replica in primary, *others:
         follow(replica, successor)
 
 
@@ -342,3 +349,87 @@ def test_a_primary_and_its_replicas_upgrade_one_by_one(start_server, monkeypatch
         expect_no_way_back(server, old)
         check_filled(server.connect())
         assert list(map(int, ask(server, "LRANGE", "numbers", 0, -1))) == appender.acknowledged
+
+
+def test_a_pair_of_the_same_format_upgrades_and_goes_back(start_server, monkeypatch, earlier, new):
+    monkeypatch.setenv("ASHLAR_SERVER", earlier)
+    servers = primary, replica = start_server(), start_server()
+    assert ask(primary, *RAISE) == "OK"
+    fill(primary.connect())
+    follow(replica, primary)
+    appender = Appender(servers)
+    with repeating(appender):
+        for step in [new], [new, True], [earlier, True], [earlier], [new, True], [new]:
+            restart(replica, *step)
+            wait_for_link(replica)
+            appender.await_writes()
+            fail_over(primary, replica)
+            primary, replica = replica, primary
+            appender.await_writes()
+    expect_equal(primary, replica)
+    assert [copies(server) for server in servers] == [0, 1]
+    print(len(appender.acknowledged), "writes")
+    for server in servers:
+        check_filled(server.connect())
+        assert list(map(int, ask(server, "LRANGE", "numbers", 0, -1))) == appender.acknowledged
+
+
+# Prints its release, and then the number of each commit, until its input ends.
+FOLDER_WORKER = """
+import ashlar, itertools, select, sys
+
+def order(transaction):
+    transaction.increment("total:" + name)
+    transaction.set(f"order:{name}:{number}", {"worker": name})
+
+print(ashlar.__version__)
+folder, name = sys.argv[1:]
+with ashlar.connect(folder, timeout=60) as db:
+    for number in itertools.count(1):
+        db.transact(order)
+        print(number, flush=True)
+        assert db["total:" + name] == number
+        if select.select([sys.stdin], [], [], 0)[0]:
+            break
+"""
+
+
+def test_the_processes_of_a_shared_folder_upgrade_one_by_one(tmp_path, request, start_server,
+                                                             earlier, new):
+    workers = []
+
+    def output_of(number):
+        return (tmp_path / f"{number}.txt").read_text().split()
+
+    def start_worker(program):
+        package = pathlib.Path(program).parents[1] / "bindings/python"
+        with (tmp_path / f"{len(workers)}.txt").open("w") as output:
+            workers.append(subprocess.Popen(
+                [sys.executable, "-c", FOLDER_WORKER, tmp_path / "db", str(len(workers))],
+                stdin=subprocess.PIPE, stdout=output, env={**os.environ, "PYTHONPATH": package}))
+        request.addfinalizer(workers[-1].kill)
+        for number in range(len(workers))[-3:]:
+            goal = len(output_of(number)) + 200
+            wait_until(lambda: len(output_of(number)) > goal, 60)
+
+    def stop_worker(number):
+        if number % 2:
+            workers[number].kill()
+        workers[number].communicate(timeout=60)
+        assert workers[number].returncode == (-9 if number % 2 else 0)
+
+    # Three run at a time: all are upgraded, go back, and are upgraded again.
+    for number, program in enumerate(([earlier] * 3 + [new] * 3) * 2):
+        if number >= 3:
+            stop_worker(number - 3)
+        start_worker(program)
+    for number in range(len(workers))[-3:]:
+        stop_worker(number)
+    assert output_of(0)[0] != output_of(3)[0]
+    client = start_server("--dir", tmp_path / "db").connect()
+    for number in range(len(workers)):
+        total = int(client("GET", f"total:{number}"))
+        assert 0 <= total - int(output_of(number)[-1]) <= number % 2
+        assert client("ASH.COUNT", "order:", f'worker = "{number}"') == total
+    print(client("DBSIZE"), "keys")
+    assert client("ASH.VERIFY")[-2:] == [b"problems", []]

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 import stored_structures
+import stored_transactions
 from gateways import keys_on_shards
 from replicas import ask, copies, expect_equal, expect_sound, point, promote, wait_for_error
 from servers import wait_until
@@ -78,6 +79,22 @@ def test_a_stored_cluster_starts_and_is_raised_once_all_nodes_are_up(tmp_path, v
         for node in cluster.nodes:
             assert ask(node, "ASH.VERIFY")[-2:] == [b"problems", []]
             wait_until(lambda: manifests_name_newest(node))
+
+
+@pytest.mark.parametrize("absent", [0, pytest.param(1, marks=pytest.mark.long),
+                                    pytest.param(2, marks=pytest.mark.long)])
+def test_a_stored_cluster_ends_the_transactions_that_a_kill_left_open(tmp_path, absent):
+    unpack(stored_transactions.NAME, tmp_path)
+    decided, undecided = stored_transactions.open_transactions(tmp_path)
+    assert decided > 0 and undecided > 0
+    with cluster_on_stored_ports(tmp_path, stored_transactions.SHARDS, gateway=True) as cluster:
+        late = cluster.nodes[absent]
+        client = [node.start() for node in cluster.nodes if node is not late][0].gateway()
+        check_filled(client)
+        stored_transactions.check_transactions(client, tmp_path)
+        late.start()
+        cluster.settle()
+        assert late.gateway()("ASH.VERIFY")[-2:] == [b"problems", []]
 
 
 def test_the_gateway_of_an_old_cluster_works_once_it_is_raised(tmp_path):

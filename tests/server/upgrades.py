@@ -68,7 +68,7 @@ def check_filled(client):
 
 
 @contextlib.contextmanager
-def cluster_on_stored_ports(folder, **options):
+def cluster_on_stored_ports(folder, shards=1, **options):
     """Gives a Cluster that is not yet started. One process at a time has the ports."""
     with open(__file__) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -77,7 +77,7 @@ def cluster_on_stored_ports(folder, **options):
                 socket.create_server(("127.0.0.1", port)).close()
             except OSError:
                 pytest.skip(f"another program uses port {port}")
-        cluster = Cluster(folder, shards=1, cluster_ports=STORED_PORTS, **options)
+        cluster = Cluster(folder, shards=shards, cluster_ports=STORED_PORTS, **options)
         try:
             yield cluster
         finally:
@@ -89,12 +89,12 @@ def unpack(name, folder):
     subprocess.run(["tar", "-xf", ARCHIVES / f"{name}.tar.gz", "-C", folder], check=True)
 
 
-def pack(name, folder, servers):
+def pack(name, folder, servers, *files):
     for preallocated in *folder.rglob("*.log"), *folder.rglob("log.ring"):
         subprocess.run(["fallocate", "--dig-holes", preallocated], check=True)
     subprocess.run(["tar", "--owner=0", "--group=0", "--numeric-owner", "--sparse",
                     "--exclude=SERVER", "-czf", ARCHIVES / f"{name}.tar.gz", "-C", folder,
-                    *(server.dir.relative_to(folder) for server in servers)], check=True)
+                    *(server.dir.relative_to(folder) for server in servers), *files], check=True)
 
 
 def store_cluster(version, folder):
