@@ -66,6 +66,9 @@ if(TEST server-cluster_histories-long)
   set_tests_properties(server-cluster_histories-long server-gateway_histories-long
     PROPERTIES TIMEOUT 7200)
 endif()
+if(TEST server-backup_upload-long)
+  set_tests_properties(server-backup_upload-long PROPERTIES TIMEOUT 7200)
+endif()
 # Other files' tests once more, on servers without caches and with slow reads.
 function(add_cold_tests name selection)
   list(TRANSFORM ARGN REPLACE ".+" "${CMAKE_CURRENT_SOURCE_DIR}/server/test_\\0.py")

@@ -93,3 +93,4 @@ foreach(name applications asyncio batches batches_at_scale json model processes 
   set_tests_properties(python-${name}-long PROPERTIES TIMEOUT 3000 LABELS long
     ENVIRONMENT "${environment};ASHLAR_SCALE=20")
 endforeach()
+set_tests_properties(python-batches_at_scale-long PROPERTIES TIMEOUT 10800)

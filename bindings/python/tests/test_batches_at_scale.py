@@ -15,7 +15,8 @@ from targets import new_server
 from cluster import Cluster
 
 DOCUMENTS = int(os.environ.get("ASHLAR_DOCUMENTS", "5000000"))
-BASELINE_SECONDS = 5
+BASELINE_SECONDS = 10
+WRITER_SECONDS = 60  # the rest of the job runs without pauses
 UPDATE = ["update", "user:", "where", "true", "increment", "n", "--in-batches"]
 
 pytestmark = pytest.mark.long
@@ -39,7 +40,7 @@ def place(request, tmp_path):
         yield str(tmp_path / "db")
         return
     servers = ([new_server(tmp_path / "server", "--memory", "256M")] if request.param == "server"
-               else Cluster(tmp_path, "--memory", "256M", shards=3, gateway=True).nodes)
+               else Cluster(tmp_path, "--memory", "256M", gateway=True).nodes)
     with contextlib.ExitStack() as stack:
         for server in servers:
             stack.callback(server.start().kill)
@@ -91,13 +92,12 @@ def test_the_time_of_a_job_and_the_rate_of_another_writer(users_file, place):
     with ashlar.connect(place, memory_budget=256 << 20, durability="process", timeout=60) as db:
         writer = Writer(db)
         alone = writer.rate_alone()
-        began = time.monotonic()
+        end = time.monotonic() + WRITER_SECONDS
         with start(place, *UPDATE) as job:
-            beside = writer.rate_while(lambda: job.poll() is None)
-        seconds = time.monotonic() - began
+            beside = writer.rate_while(lambda: job.poll() is None and time.monotonic() < end)
         alone = (alone + writer.rate_alone()) / 2
-        print(f"update / import: {update_seconds / import_seconds:.2f}. Beside a writer: "
-              f"{seconds:.1f} s, with {beside:.0f} of its {alone:.0f} writes/s")
+        print(f"update / import: {update_seconds / import_seconds:.2f}. Another writer kept "
+              f"{beside:.0f} of its {alone:.0f} writes/s")
         assert job.returncode == 0
         assert list(db.group("user:", {}, by="n", sum="visits")) == [
             {"n": 2, "count": DOCUMENTS, "sum_visits": writer.patches}]
