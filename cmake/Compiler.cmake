@@ -16,8 +16,8 @@ if(ASHLAR_TESTS)
 endif()
 
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
-# As it is shipped: -O3 and no frame pointers save a get 13 % of its instructions, a set 8 %
-# (docs/internals/OPTIMIZATIONS.md). The other builds can be profiled, and are compiled sooner.
+# As it is shipped: -O3 and no frame pointers save a get 13 % of its instructions, a set 8 %.
+# The other builds can be profiled, and are compiled sooner.
 set(CMAKE_CXX_FLAGS_RELEASE "-O3")
 # Checks that guard what would reach the disk are on in every build; assert() is for tests' builds.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
