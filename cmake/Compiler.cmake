@@ -24,6 +24,11 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Nobody replaces a function of this library at load time, so that the compiler may look into those
 # of other visibility than its own file's: a plain set takes 4 % fewer instructions. Clang does so.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
+# A fused multiply-add rounds differently, so that a place's distance from itself is not zero.
+# Compilers emit it by default wherever the base instruction set has it.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_compile_options(-ffp-contract=off)
+endif()
 # g++ spends a sixth of its time collecting garbage, unless it may use this much memory (KiB) first.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=800000>)
 # Failed checks name files as the repository does. The compiler cache can then give another clone

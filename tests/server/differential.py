@@ -1,6 +1,7 @@
 """Sends the same commands to Ashlar and to Redis, and compares the replies."""
 import collections
 import os
+import platform
 import random
 
 from client import Error, Status, Typed
@@ -8,6 +9,9 @@ from redis_versions import Incomparable, as_version_7
 
 STEPS = int(os.environ.get("ASHLAR_STEPS", 1500))
 SEED = int(os.environ.get("ASHLAR_SEED", 1))
+# C leaves the conversion of a double that an integer type cannot hold to the processor. Ashlar
+# gives the results of x86-64 everywhere, so only there is Redis a reference for them.
+IS_X86 = os.environ.get("ASHLAR_EMULATED_MACHINE", platform.machine()) == "x86_64"
 
 
 def unordered(reply):

@@ -4,7 +4,7 @@ import itertools
 import pytest
 
 from client import Error
-from differential import STEPS
+from differential import IS_X86, STEPS
 from redis_versions import comparable_numbers
 from replicas import ask, expect_equal
 
@@ -95,7 +95,7 @@ def test_the_limits_of_the_map_and_other_scores_agree_with_redis(pair):
         pair("GEORADIUS", "g", *corner, radius, "km", "WITHHASH", "WITHDIST")
     pair("ZADD", "g", -5, "negative", 0.5, "fraction", 2**60, "large")
     for name in "GEOPOS", "GEOHASH":
-        pair(name, "g", *range(len(corners)), "negative", "fraction", "large")
+        pair(name, "g", *range(len(corners)), *["negative"] * IS_X86, "fraction", "large")
         pair(name, "g")
 
 

@@ -1,10 +1,11 @@
 """Lua's libraries give equal bytes for equal input, and the results of Redis's Lua 5.1."""
 import itertools
 import json
-import platform
 import random
 
 import pytest
+
+from differential import IS_X86
 
 ENCODE = """
 collectgarbage()
@@ -29,8 +30,8 @@ return results
 """
 
 INTEGERS = "0 1 2 -1 -2 7 -7 2.9 -0.5 '2' nil 2^32 2^32+2 -2^32+1 2^53 -2^53".split()
-# C leaves the conversion of these to the processor.
-EXTREMES = ["2^63", "2^64", "1/0", "-1/0"] if platform.machine() == "x86_64" else []
+EXTREMES = ["2^63", "2^64", "1/0", "-1/0"] if IS_X86 else []
+UNSIGNED = [number for number in INTEGERS if IS_X86 or "-" not in number]
 REALS = ("0 0.5 1.5 2.5 -2.5 10.625 0.125 1.005 25 1e15 1e-5 5e-324 1e308 2^53 100000000000005 "
          "1700000000000050 1/3 1/0 -1/0 '0.375'").split()
 
@@ -84,8 +85,9 @@ def test_a_loop_may_change_and_remove_fields(client, size):
 def test_numbers_are_formatted_as_in_redis(compare):
     compare(["string.format('<%{}{}{}>', {})"], ["", "-9", "+09", " #"],
             ["", ".0", ".1", ".2", ".17"], "feEgGs", REALS)
-    compare(["string.format('%{}{}', {})"], ["", "-6", "#06", "+.3"], "diuoxX",
-            INTEGERS + EXTREMES)
+    for letters, numbers in ("di", INTEGERS), ("uoxX", UNSIGNED):
+        compare(["string.format('%{}{}', {})"], ["", "-6", "#06", "+.3"], letters,
+                numbers + EXTREMES)
     compare(["tostring({})", "table.concat({{{}}})", "cjson.encode({})", "s:gsub('a', {})",
              "string.format('%q %%', {})", "string.format('%99.99f', {})"], REALS)
     compare(["string.format({})"], [
