@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 
 #include "ashlar/status.h"
 
@@ -20,13 +21,16 @@ class Allowance {
   explicit Allowance(uint64_t steps = kUnlimited, std::size_t memory_bytes = SIZE_MAX,
                      const std::atomic<bool>* cancelled = nullptr)
       : steps_left_(steps), memory_limit_(memory_bytes), cancelled_(cancelled) {}
+  // Has no limits, but calls `go_on` at short intervals of work. spend() gives kAborted if that
+  // returns false. `go_on` must outlive the allowance.
+  static Allowance polling(const std::function<bool()>* go_on);
 
   // Counts work. A step is one entry read, or about 100 ns of computing.
   //   kBusy     the steps are used up.
   //   kAborted  the client is gone, or the server is stopping.
   Status spend(uint64_t steps = 1) {
     if (steps > steps_left_ || is_cancelled()) [[unlikely]]
-      return refuse_steps();
+      return renew_or_refuse();
     steps_left_ -= steps;
     return {};
   }
@@ -48,13 +52,14 @@ class Allowance {
   bool is_cancelled() const {
     return cancelled_ != nullptr && cancelled_->load(std::memory_order_relaxed);
   }
-  Status refuse_steps();
+  Status renew_or_refuse();
   Status refuse_memory() const;
 
   uint64_t steps_left_;
   std::size_t memory_limit_;
   std::size_t memory_used_ = 0;
   const std::atomic<bool>* cancelled_;
+  const std::function<bool()>* go_on_ = nullptr;
   bool exhausted_ = false;
 };
 

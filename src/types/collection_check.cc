@@ -71,6 +71,7 @@ Status for_each_head(Store& store, const std::function<Status(Key key)>& visit) 
       const auto cursor =
           store.new_cursor({.from = range.from, .to = range.to, .keys_only = true, .heads = true});
       for (; cursor->valid(); cursor->next()) {
+        ASHLAR_TRY(store.allowance().spend());
         if (!marks_head(TransactionState::expiry_at(*cursor))) continue;
         if (const auto key = key_of_stored(cursor->entry().key)) ASHLAR_TRY(visit(*key));
       }
@@ -156,6 +157,8 @@ Status verify_collections(Engine& engine, const std::function<bool()>& go_on,
                           std::vector<std::string>* problems) {
   if (!engine.has_collection_format()) return {};
   collection_check::View view(engine);
+  // One collection, or the strings between two, can take minutes to read.
+  view.store.allowance() = Allowance::polling(&go_on);
   const auto describe = [](Key, const Status& fault) { return std::string(fault.message()); };
   return collection_check::for_each_fault(view.store, go_on, describe, problems);
 }

@@ -383,3 +383,18 @@ def test_parallel_reads_go_on_when_clients_take_all_descriptors(start_server, tm
         with concurrent.futures.ThreadPoolExecutor(100) as pool:
             replies = pool.map(lambda n: crowd[n]("MGET", *keys[200 * n::20_000]), range(100))
             assert {len(value) for reply in replies for value in reply} == {400}
+
+
+def test_the_server_stops_while_it_verifies_a_large_collection(start_server, disk):
+    server = start_server(env=disk.env)
+    client, members = server.connect(), 20000
+    send(client, ["ZADD", "ranking", *(part for number in range(members)
+                                       for part in (number * 7919 % members, number))],
+         ["ASH.COMPACT"])
+    begun, address = disk.gate.begun, ("127.0.0.1", server.port)
+    with disk.setting("delay_us", 1000), socket.create_connection(address) as raw:
+        raw.sendall(b"ASH.VERIFY\r\n")
+        # The files take few reads. Then each member takes one.
+        wait_until(lambda: disk.gate.begun > begun + members // 10)
+        assert server.stop() == 0
+    assert disk.gate.begun < begun + members // 2
