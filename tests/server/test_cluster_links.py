@@ -1,10 +1,13 @@
 """Connections between nodes that a firewall drops without telling either end."""
 import contextlib
 import pathlib
+import socket
+import struct
 import time
 
 import pytest
 
+from cluster import Cluster
 from faulty_cluster import FaultyCluster
 from servers import wait_until
 
@@ -67,3 +70,22 @@ def test_a_slow_call_is_not_taken_for_a_dropped_one(cluster, client):
         wait_until(lambda: probe("DEL", "{slow}absent"))
     assert caller.call("ASH.UPDATE", "{slow}", "", '{"n": 1}') == 1
     assert time.monotonic() - began > 7
+
+
+def test_a_dead_node_behind_a_proxy_does_not_flood_the_log(tmp_path):
+    pair = Cluster(tmp_path, nodes=2, shards=1)
+    survivor, victim = pair.nodes
+    try:
+        pair.start()
+        earlier = survivor.log.read_text().count("node unreachable")
+        victim.kill()
+        with socket.create_server(("127.0.0.1", victim.cluster_port)) as proxy:
+            proxy.settimeout(30)
+            for attempt in range(40):
+                with proxy.accept()[0] as connection:
+                    connection.recv(4096)
+                    resets = struct.pack("ii", attempt % 2, 0)
+                    connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, resets)
+        assert 1 <= survivor.log.read_text().count("node unreachable") - earlier <= 6
+    finally:
+        pair.stop()

@@ -153,6 +153,7 @@ void Transport::take_dialed(NodeId to, Result<Dialer::Connection>& dialed) {
     return Status();
   };
   link.channel.emplace(collect, link.peer->out.count());
+  link.outage_errors.clear();
   if (!watch(EPOLL_CTL_ADD, link.peer->stream->descriptor(), EPOLLRDHUP, kOutgoingKey | to))
     end_outgoing(to, "the connection cannot be watched");
 }
@@ -166,6 +167,10 @@ void Transport::end_outgoing(NodeId to, std::string_view error) {
   link.written = 0;
   link.is_full = false;
   if (dialer_.is_stopped() || link.logged_error == error) return;
+  // A proxy before a dead node ends the attempts in several ways, which alternate.
+  constexpr std::size_t kMaximumOutageErrors = 16;
+  if (link.outage_errors.size() == kMaximumOutageErrors) link.outage_errors.clear();
+  if (!link.outage_errors.emplace(error).second) return;
   link.logged_error = error;
   log_(LogLevel::kWarning, "node unreachable",
        {{"node", std::to_string(to)}, {"error", link.logged_error}});

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -65,7 +66,8 @@ class Transport {
     bool is_full = false;  // the socket
     uint64_t age_ticks = 0;
     int full_ticks = 0;
-    std::string logged_error;
+    std::string logged_error;             // the last one
+    std::set<std::string> outage_errors;  // logged since the last connection
   };
 
   bool watch(int operation, int descriptor, uint32_t events, uint64_t key) const;
