@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 
 from serving.command_line import ROOT
 from serving.engines import Ashlar, Engine, Kvrocks, Setup, free_port, temporary_engine
-from serving.report import print_table, progress
+from serving.report import print_table, progress, ratio_range
 from serving.wire import connect, encode
 
 VALUE_BYTES = 300
@@ -170,10 +170,17 @@ def report(setup: Setup, figures: dict[Engine, Figures]) -> None:
     def cells(name: str, digits: int) -> list[str]:
         return [name, *(f"{each[name]:,.{digits}f}" if name in each else "–" for each in medians)]
 
+    def ratio_cells(name: str) -> list[str]:
+        if ours is theirs or name not in theirs:
+            return ["–", "–"]
+        return [f"{ours[name] / theirs[name]:.2f}",
+                ratio_range(*(each[name] for each in figures.values()))]
+
     print_table(f"Requests a second on 50 connections; {setup.keys:,} keys of {VALUE_BYTES} bytes, "
                 f"{setup.memory_mib} MiB, slow disk; medians of {setup.repetitions} runs",
-                ["", *titles, "÷ SET"],
-                ([*cells(name, 0), f"{ours[name] / ours['SET']:.2f}"] for name in RATES))
+                ["", *titles, "÷ SET", "÷ Kvrocks", "range"],
+                ([*cells(name, 0), f"{ours[name] / ours['SET']:.2f}", *ratio_cells(name)]
+                 for name in RATES))
     if ours is not theirs:
         ratios = [ours[name] / theirs[name] for name in RATES if name not in ("SET", INDEXED)]
         print(f"Geometric mean ÷ Kvrocks, without SET: {statistics.geometric_mean(ratios):.2f}\n")

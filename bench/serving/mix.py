@@ -4,7 +4,7 @@ import random
 import statistics
 
 from serving.engines import Engine, Setup, temporary_engine
-from serving.report import print_table, progress
+from serving.report import print_table, progress, ratio_range
 
 CONNECTIONS = 50
 PIPELINE = 16
@@ -120,8 +120,8 @@ def measure(engine: Engine, name: str, size: int) -> float:
     return rate
 
 
-def median_rates(setup: Setup, durability: str, name: str) -> list[float]:
-    """Of Ashlar, of Valkey, and of Ashlar with a tenth of the data, in interleaved runs."""
+def measure_sides(setup: Setup, durability: str, name: str) -> list[list[float]]:
+    """The rates of Ashlar, Valkey, and Ashlar with a tenth of the data, in interleaved runs."""
     sides = [("ashlar", setup.keys), ("valkey", setup.keys), ("ashlar", setup.keys // GROWTH)]
     rates: list[list[float]] = [[] for _ in sides]
     for repetition in range(1, setup.repetitions + 1):
@@ -131,25 +131,30 @@ def median_rates(setup: Setup, durability: str, name: str) -> list[float]:
                 some.append(measure(engine, name, size))
         progress(f"{repetition}/{setup.repetitions} {name}: "
                  + ", ".join(f"{some[-1]:.0f}" for some in rates))
-    return [statistics.median(some) for some in rates]
+    return rates
 
 
 def run(setup: Setup, durability: str, names: list[str]) -> None:
-    rates = {name: median_rates(setup, durability, name) for name in names}
+    runs = {name: measure_sides(setup, durability, name) for name in names}
+    rates = {name: [statistics.median(some) for some in runs[name]] for name in names}
     ratios = {name: ours / theirs for name, (ours, theirs, _) in rates.items()}
     costs = {name: smaller / ours for name, (ours, _, smaller) in rates.items()}
     print_table(
         f"Thousands of requests a second on {CONNECTIONS} connections, pipelined except for ZRANK, "
         f"durability {durability}: medians of {setup.repetitions} runs on {setup.keys:,} keys, "
         "elements or bytes of a bitmap",
-        ["command", "Ashlar", "Valkey", "÷ Valkey", "cost ÷ that at a tenth of the size"],
+        ["command", "Ashlar", "Valkey", "÷ Valkey", "range", "cost ÷ that at a tenth of the size"],
         ([name, f"{ours / 1e3:.1f}", f"{theirs / 1e3:.1f}", f"{ratios[name]:.2f}",
-          f"{costs[name]:.2f}"] for name, (ours, theirs, _) in rates.items()))
+          ratio_range(*runs[name][:2]), f"{costs[name]:.2f}"]
+         for name, (ours, theirs, _) in rates.items()))
+    means = [[statistics.geometric_mean(repetition) for repetition in zip(*side)]
+             for side in zip(*runs.values())]
     slowest = min(names, key=ratios.__getitem__)
     steepest = max(names, key=costs.__getitem__)
     print_table("Summary", ["", "measured", "floor", "target"], [
         ["geometric mean, ÷ Valkey", f"{statistics.geometric_mean(ratios.values()):.2f}",
          "0.9", "1.3"],
+        ["its range over the repetitions", ratio_range(*means[:2]), "", ""],
         [f"slowest row ({slowest}), ÷ Valkey", f"{ratios[slowest]:.2f}", "0.5", "0.8"],
         [f"highest cost at ten times the size ({steepest})", f"{costs[steepest]:.2f}",
          "2.5", "1.5"]])

@@ -12,3 +12,9 @@ def print_table(title: str, heads: Sequence[str], rows: Iterable[Sequence[str]])
     for cells in heads, ["---"] + ["---:"] * (len(heads) - 1), *rows:
         print(f"| {' | '.join(cells)} |")
     print(flush=True)
+
+
+def ratio_range(ours: Iterable[float], theirs: Iterable[float]) -> str:
+    """The lowest and highest ratio of a run to the peer's run next to it."""
+    ratios = [own / other for own, other in zip(ours, theirs, strict=True)]
+    return f"{min(ratios):.2f}–{max(ratios):.2f}"
