@@ -39,7 +39,7 @@ LINES = 60
 SAMPLE_SECONDS = 5
 PIPELINE_COMMANDS = 500
 ROUNDS_PER_CONNECTION = 100
-REPLY_SECONDS = 1800  # ASH.VERIFY reads everything
+REPLY_SECONDS = 3600  # ASH.VERIFY reads everything, one page at a time
 
 
 class WrongAnswer(Exception):
@@ -225,10 +225,19 @@ def has_no_problems(reply):
     return isinstance(reply, list) and reply[reply.index(b"problems") + 1] == []
 
 
-def audit(drivers):
+def verify(port):
+    begun = time.monotonic()
+    with contextlib.closing(Client(port, timeout=REPLY_SECONDS)) as client:
+        check(client, iter([(["ASH.VERIFY"], has_no_problems)]))
+    print(f"verified port {port} in {time.monotonic() - begun:.0f} s", flush=True)
+
+
+def audit(drivers, ports):
+    """Verifies the nodes at `ports` side by side; a gateway would take them in turn."""
     with ThreadPoolExecutor(len(drivers)) as pool:
         list(pool.map(lambda driver: driver.check(driver.workload.audit()), drivers))
-    drivers[0].check(iter([(["ASH.VERIFY"], has_no_problems)]))
+        print("read all data back", flush=True)
+        list(pool.map(verify, ports))
 
 
 def soak(nodes, ports, options, maintenance):
@@ -247,11 +256,11 @@ def soak(nodes, ports, options, maintenance):
     print(*(driver.latency_line() for driver in drivers), sep="\n", flush=True)
     if maintenance:
         maintenance.take_last_backup()
-    audit(drivers)
+    audit(drivers, [node.port for node in nodes])
     print(f"all {samples[-1].commands} answers and the final contents were right", flush=True)
     if maintenance:
         with maintenance.restored() as port:
-            audit([Driver(driver.workload, port) for driver in drivers])
+            audit([Driver(driver.workload, port) for driver in drivers], [port])
         print("the restored contents were right")
     return all(is_met for is_met, _ in results)
 
