@@ -39,7 +39,7 @@ LINES = 60
 SAMPLE_SECONDS = 5
 PIPELINE_COMMANDS = 500
 ROUNDS_PER_CONNECTION = 100
-REPLY_SECONDS = 3600  # ASH.VERIFY reads everything, one page at a time
+REPLY_SECONDS = 1800  # ASH.VERIFY reads everything
 
 
 class WrongAnswer(Exception):
