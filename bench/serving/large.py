@@ -94,12 +94,6 @@ def measure(engine: Engine, pipelines: list[zipf.Pipeline], figures: Figures) ->
     engine.stop()
 
 
-def cell(value: float, runs: list[float]) -> str:
-    digits = 2 if value < 10 else 0
-    spread = f" ({min(runs):.{digits}f}–{max(runs):.{digits}f})" if len(runs) > 1 else ""
-    return f"{value:.{digits}f}{spread}"
-
-
 def row(setup: Setup, label: str, figures: dict[str, Figures]) -> list[str]:
     values = {name: max(some[label]) if label == MEMORY else statistics.median(some[label])
               for name, some in figures.items()}
@@ -111,7 +105,8 @@ def row(setup: Setup, label: str, figures: dict[str, Figures]) -> list[str]:
     elif label == GETS and {"ashlar", "kvrocks"} <= values.keys():
         ratio = values["ashlar"] / values["kvrocks"]
         target, verdict = "≥ Kvrocks", f"{'yes' if ratio >= 1 else '**no**'}, {ratio:.2f} ×"
-    return [label, *(cell(values[name], figures[name][label]) for name in values), target, verdict]
+    return [label, *(f"{value:.{2 if value < 10 else 0}f}" for value in values.values()),
+            target, verdict]
 
 
 def run(setup: Setup, durability: str) -> None:

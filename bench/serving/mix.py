@@ -131,6 +131,7 @@ def measure_sides(setup: Setup, durability: str, name: str) -> list[list[float]]
                 some.append(measure(engine, name, size))
         progress(f"{repetition}/{setup.repetitions} {name}: "
                  + ", ".join(f"{some[-1]:.0f}" for some in rates))
+    progress(f"{name}, range of the ratio: {ratio_range(*rates[:2])}")
     return rates
 
 
@@ -143,18 +144,17 @@ def run(setup: Setup, durability: str, names: list[str]) -> None:
         f"Thousands of requests a second on {CONNECTIONS} connections, pipelined except for ZRANK, "
         f"durability {durability}: medians of {setup.repetitions} runs on {setup.keys:,} keys, "
         "elements or bytes of a bitmap",
-        ["command", "Ashlar", "Valkey", "÷ Valkey", "range", "cost ÷ that at a tenth of the size"],
+        ["command", "Ashlar", "Valkey", "÷ Valkey", "cost ÷ that at a tenth of the size"],
         ([name, f"{ours / 1e3:.1f}", f"{theirs / 1e3:.1f}", f"{ratios[name]:.2f}",
-          ratio_range(*runs[name][:2]), f"{costs[name]:.2f}"]
-         for name, (ours, theirs, _) in rates.items()))
+          f"{costs[name]:.2f}"] for name, (ours, theirs, _) in rates.items()))
     means = [[statistics.geometric_mean(repetition) for repetition in zip(*side)]
              for side in zip(*runs.values())]
+    progress(f"geometric mean, range of the ratio: {ratio_range(*means[:2])}")
     slowest = min(names, key=ratios.__getitem__)
     steepest = max(names, key=costs.__getitem__)
     print_table("Summary", ["", "measured", "floor", "target"], [
         ["geometric mean, ÷ Valkey", f"{statistics.geometric_mean(ratios.values()):.2f}",
          "0.9", "1.3"],
-        ["its range over the repetitions", ratio_range(*means[:2]), "", ""],
         [f"slowest row ({slowest}), ÷ Valkey", f"{ratios[slowest]:.2f}", "0.5", "0.8"],
         [f"highest cost at ten times the size ({steepest})", f"{costs[steepest]:.2f}",
          "2.5", "1.5"]])
