@@ -211,6 +211,47 @@ TEST(TransactionSimulation, AFormerLeaderVouchesForNothing) {
     expect_only_bug_to_fail(bug, std::bind_front(ask_former_leader, verb), 1, "has answered");
 }
 
+// [2PC-3] Shard 1 loses its leader, and the transaction's home loses its quorum.
+TEST(TransactionSimulation, ANewLeaderLocksOnlyThePrefixOfATransactionInDoubt) {
+  const auto script = [](cluster_sim::Cluster& nodes) {
+    nodes.world.run_for(2 * kSecond);
+    cluster_sim::Process& leader = *nodes.leaders(1).at(0);
+    cluster_sim::Process& outsider = *nodes.process(4);
+    ASSERT_EQ(outsider.host().find(1), nullptr);
+    cluster::Request request{.verb = cluster::Verb::kLock,
+                             .slots = leader.host().find(1)->slots(),
+                             .locks = {cluster::LockMode::kExclusive}};
+    request.locks.add_prefix("first:");
+    request.locks.add_prefix("second:");
+    request.locks.add_key("f");
+    cluster::append_operation(&request.operations, {EntryKind::kSet, "f", "value"});
+    for (const auto& replica : outsider.host().all()) {
+      if (replica->group != cluster::kMetaGroup && leader.host().find(replica->group) != nullptr)
+        request.branches = {{replica->slots().first, 1}};
+    }
+    for (const cluster::Verb verb : {cluster::Verb::kLock, cluster::Verb::kPrepare}) {
+      request.verb = verb;
+      leader.after(0, [&] {
+        leader.led_replica(1)->participant.receive(
+            request, [&](const cluster::Response& response) { request.branch = response.token; });
+      });
+      nodes.world.run_for(kSecond / 4);
+    }
+    for (cluster_sim::Machine* machine : {&leader.machine(), &outsider.machine()}) {
+      machine->is_retired = true;
+      nodes.kill(*machine);
+    }
+    nodes.world.run_for(10 * kSecond);
+    const cluster::LockTable& table = nodes.leaders(1).at(0)->led_replica(1)->participant.locks;
+    for (const std::string_view key : {"first:{b}", "second:{b}", "f", "other:{b}"}) {
+      cluster::LockSet locks;
+      locks.add_key(key);
+      EXPECT_EQ(table.is_locked(locks), key != "other:{b}") << key;
+    }
+  };
+  EXPECT_EQ(cluster_sim::run_script(1, 4, script, false, 4).failure, "");
+}
+
 // [CUT-3] Its lock comes without details.
 TEST(TransactionSimulation, ACutWaitsForTheTransactionOfAnOlderRelease) {
   const auto script = [](cluster_sim::Cluster& nodes) {

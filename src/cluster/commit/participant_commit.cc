@@ -31,6 +31,30 @@ Status for_each_record(TransactionState& transaction, std::string_view prefix,
   return cursor->status();
 }
 
+// A record's locks have no prefixes and cover the whole shard instead, which is all that release
+// 0.3.0 reads. So each prefix is stored as a write: the deletion of a key that never exists.
+std::string encode_prepared(const BranchName& home, LockSet locks, std::string_view operations) {
+  std::string marked;
+  if (!locks.covers_shard) {
+    for (const std::string& prefix : locks.names.prefixes)
+      append_operation(&marked, {EntryKind::kDelete, record_key(kReceiptPrefix, 0) + prefix, {}});
+  }
+  if (!marked.empty()) operations = marked.append(operations);
+  locks.forget_names();
+  return encode_fields(PrepareRecord{home, std::move(locks), operations});
+}
+
+Status restore_prefixes(PrepareRecord* record) {
+  const std::string mark = record_key(kReceiptPrefix, 0);
+  return for_each_write(record->operations, [&](const WriteSet::Write& write) {
+    if (write.key.starts_with(mark) && write.key != mark) {
+      record->locks.covers_shard = false;
+      record->locks.names.prefixes.emplace_back(write.key.substr(mark.size()));
+    }
+    return Status();
+  });
+}
+
 Status branch_is_lost() {
   return redis::try_again("the transaction has lost its locks");
 }
@@ -42,8 +66,8 @@ void ignore_response(const Response& /*response*/) {}
 // [2PC-3] [2PC-4]
 Status Participant::load_records(TransactionState& transaction) {
   ASHLAR_TRY(for_each_record(transaction, kPreparePrefix, [&](Token token, std::string_view bytes) {
-    const auto record = decode_fields<PrepareRecord>(bytes);
-    if (!record) return false;
+    auto record = decode_fields<PrepareRecord>(bytes);
+    if (!record || !restore_prefixes(&*record).ok()) return false;
     branches_[token] = {.locks = record->locks,
                         .state = Branch::State::kPrepared,
                         .prepared_ns = now_ns_,
@@ -130,9 +154,8 @@ Status Participant::prepare(const Request& request, Branch* branch) {
   if (!ASHLAR_MUTANT("apply-can-be-refused")) ASHLAR_TRY(apply_checked(request.operations, true));
   branch->home = request.branches[0];
   locks.note_prepared({request.branch, branch->home, request.operations.size()});
-  PrepareRecord record{branch->home, branch->locks, request.operations};
-  record.locks.forget_names();
-  return transaction_->set_until(record_key(kPreparePrefix, request.branch), encode_fields(record),
+  return transaction_->set_until(record_key(kPreparePrefix, request.branch),
+                                 encode_prepared(branch->home, branch->locks, request.operations),
                                  0);
 }
 
