@@ -482,6 +482,37 @@ TEST(TransactionSimulation, BackgroundWorkGivesWayToLocks) {
   EXPECT_EQ(cluster_sim::run_script(1, 3, script, false, 1).failure, "");
 }
 
+// Node 4 replaces the dead node 3. Two of four voters can elect nobody, unless they know that the
+// removal is committed.
+TEST(ClusterSimulation, ALeaderMayDieOnceItShowsTheRemovalOfADeadVoter) {
+  const auto script = [](cluster_sim::Cluster& nodes) {
+    using enum cluster::MemberChange;
+    const auto lose = [&](cluster::NodeId id) {
+      nodes.machines.at(id).is_retired = true;
+      nodes.kill(nodes.machines.at(id));
+    };
+    const auto shape = [&] { return nodes.process(1)->host().find(1)->state().shape; };
+    lose(3);
+    for (const cluster::MemberChange change : {kAdd, kPromote, kRemove}) {
+      nodes.world.run_for(3 * kSecond);
+      const uint64_t target =
+          change == kAdd ? 4 : shape().members.on_node(change == kRemove ? 3 : 4);
+      nodes.process(1)->host().post(1, 1, [&, change, target](cluster::RaftGroup* group) {
+        EXPECT_TRUE(group->change_members(change, target, shape().members_index).ok());
+      });
+    }
+    nodes.on_applied = [&](cluster_sim::Process& process) {
+      if (process.id() == 1 && shape().members.on_node(3) == 0) nodes.cuts = {{1, 2}, {1, 4}};
+    };
+    ASSERT_TRUE(nodes.world.run_until(kSecond, [&] { return !nodes.cuts.empty(); }));
+    nodes.on_applied = [](cluster_sim::Process& /*process*/) {};
+    lose(1);
+    EXPECT_TRUE(nodes.world.run_until(20 * kSecond, [&] { return !nodes.leaders(1).empty(); }));
+  };
+  for (uint64_t seed = 1; seed <= 5; ++seed)
+    EXPECT_EQ(cluster_sim::run_script(seed, 4, script, false, 1).failure, "");
+}
+
 // Node 1 proposes to remove node 2 and crashes. Node 2 may then win, and commit its own removal.
 void remove_one_of_two_voters(cluster_sim::Cluster& nodes) {
   nodes.world.run_for(kSecond);

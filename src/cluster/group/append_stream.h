@@ -38,6 +38,7 @@ class AppendStream final : public PeerFlow::Source,
   void add(uint64_t index, uint64_t count);
   // Tells the member the commit index soon.
   void announce();
+  void announce_now() { announce_ns_ = 0; }
   void note_response(const raft::Message& response);
   // Returns when it has to be called again; UINT64_MAX for never.
   uint64_t check_deadline(uint64_t now_ns);

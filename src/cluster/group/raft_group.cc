@@ -281,10 +281,14 @@ uint64_t RaftGroup::advance(uint64_t now_ns) {
       marks_.advance(now_ns, applies_.is_busy(), gate_.commit() > applies_.applied_index());
   if (!writes_first && held_ns == 0) applies_.advance(gate_.commit());
   evict_entries();
+  // Members count the old voters in an election until they learn that a change is committed, so
+  // they are told before this node reports it.
+  const bool is_urgent = log_.member_changes().upper_bound(announced_commit_) !=
+                         log_.member_changes().upper_bound(gate_.commit());
   const bool has_committed = std::exchange(announced_commit_, gate_.commit()) != gate_.commit();
   uint64_t deadline_ns = std::min(reads_.next_ns(), held_ns != 0 ? held_ns : UINT64_MAX);
   for (const auto& [member, stream] : streams_) {
-    if (has_committed) stream->announce();
+    if (has_committed) is_urgent ? stream->announce_now() : stream->announce();
     deadline_ns = std::min(deadline_ns, stream->check_deadline(now_ns));
   }
   return deadline_ns;
