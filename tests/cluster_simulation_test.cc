@@ -514,6 +514,7 @@ TEST(ClusterSimulation, ALeaderMayDieOnceItShowsTheRemovalOfADeadVoter) {
 }
 
 // Node 1 proposes to remove node 2 and crashes. Node 2 may then win, and commit its own removal.
+// Node 1 then crashes again, perhaps before it learns of the commit.
 void remove_one_of_two_voters(cluster_sim::Cluster& nodes) {
   nodes.world.run_for(kSecond);
   nodes.cuts.insert({2, 1});
@@ -524,10 +525,12 @@ void remove_one_of_two_voters(cluster_sim::Cluster& nodes) {
   nodes.world.run_for(kSecond / 4);
   nodes.kill(nodes.machines.at(1));
   nodes.cuts.clear();
-  nodes.on_applied = [&nodes](cluster_sim::Process& process) {
-    const auto replica = process.led_replica(1);
-    if (replica != nullptr && !replica->state().shape.members.has(replica->id))
+  nodes.on_applied = [&nodes, has_crashed = false](cluster_sim::Process& process) mutable {
+    const auto replica = process.host().find(1);
+    if (replica == nullptr || replica->state().shape.members.has(replica->id)) return;
+    if (process.led_replica(1) != nullptr)
       nodes.world.fail("a removed leader serves reads that no voter confirms");
+    if (!std::exchange(has_crashed, true)) nodes.kill(nodes.machines.at(1));
   };
   const auto is_over = [&] {
     return nodes.process(2)->host().find(1) == nullptr && !nodes.leaders(1).empty();
