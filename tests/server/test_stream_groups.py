@@ -1,5 +1,6 @@
 """Consumer groups: compared with Redis, and through crashes, copies, exports and repair."""
 import json
+import time
 
 import pytest
 
@@ -266,3 +267,12 @@ def test_an_empty_poll_writes_nothing_but_the_consumer_is_seen(client, poll):
     sequence = client.info("ashlar")["ashlar_sequence"]
     wait_until(lambda: seen_after_poll() > first_ms + 200)
     assert client.info("ashlar")["ashlar_sequence"] == sequence
+
+
+@pytest.mark.parametrize("read", [["NOACK", "STREAMS", "s", ">"], ["STREAMS", "s", 0]])
+def test_every_delivery_stores_the_seen_time(client, read):
+    client.pipeline([["XADD", "s", 1, "f", "v"], ["XGROUP", "CREATE", "s", "g", 0],
+                     [*READ, "c", "STREAMS", "s", ">"], ["XADD", "s", 2, "f", "v"]])
+    time.sleep(0.02)
+    assert len(client(*READ, "c", *read)[0][1]) == 1 and client("COPY", "s", "copy") == 1
+    assert full_info(client, "copy") == full_info(client)

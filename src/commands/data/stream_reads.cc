@@ -165,8 +165,9 @@ Result<uint64_t> deliver_new(Call& call, const Reading& reading, StreamGroup& gr
   const auto deliver = [&](StreamId id, Stream::Fields fields) -> Result<bool> {
     ASHLAR_TRY(reply_entry(call, id, fields));
     group.advance(id);
+    consumer.seen_ms = current_ms(call);
     if (reading.tracks_pending) {
-      consumer.seen_ms = consumer.active_ms = current_ms(call);
+      consumer.active_ms = consumer.seen_ms;
       ASHLAR_TRY(group.assign(id, consumer, consumer.active_ms, 1));
     }
     return ++count < reading.count;
@@ -194,6 +195,7 @@ Result<uint64_t> deliver_again(Call& call, uint64_t limit, std::string_view afte
     ASHLAR_TRY_ASSIGN(const uint64_t found,
                       reply_entries(call, group.stream(), {entry.id, entry.id}));
     if (found > 0) {
+      consumer.seen_ms = current_ms(call);
       ASHLAR_TRY(group.assign(entry.id, consumer, current_ms(call), next_delivery(entry)));
     } else {
       call.reply.array(2);
