@@ -86,8 +86,12 @@ add_cold_tests(server-cold "(random_commands and not resp3) or test_transactions
   hashes sets sorted_sets lists streams stream_groups queries transactions)
 add_cold_tests(server-cluster_cold "partitions or strictly_serializable"
   cluster_histories gateway_histories)
-# They measure how long a page takes to open.
-set_tests_properties(server-console_tree-long server-real_disk-long PROPERTIES RUN_SERIAL ON)
+# They measure latency or throughput.
+foreach(name console_tree continuous_backup gateway_costs real_disk)
+  if(TEST server-${name}-long)
+    set_tests_properties(server-${name}-long PROPERTIES RUN_SERIAL ON)
+  endif()
+endforeach()
 # The paths on which clients move between threads. `./test --all` runs the group ci under
 # AddressSanitizer, and the group handoffs under ThreadSanitizer.
 foreach(group ci handoffs)
