@@ -28,13 +28,13 @@ class LastingFault {
     // The lists may stay in doubt then. Their clients go on asking, and must delay nobody else.
     if (keys.size() < before->shards.size()) {
       world_.note(0, "lost quorum");
-      return keys.empty() ? void() : expect_progress(keys, Locking::kKeys);
+      return keys.empty() ? void() : expect_progress(keys);
     }
     workload_.stop();
     world_.run_for(5 * kSecond);
     std::vector<std::string> lists(kLists);
     for (uint32_t list = 0; list < kLists; ++list) lists[list] = list_key(list);
-    expect_progress(lists, Locking::kSlots);
+    expect_progress(lists);
     if (!workload_.finish(60 * kSecond)) world_.fail("requests do not succeed");
     workload_.check_history();
   }
@@ -83,13 +83,12 @@ class LastingFault {
   }
 
   // Through every gateway that is left, within the time of one request.
-  void expect_progress(const std::vector<std::string>& keys, Locking locking) {
+  void expect_progress(const std::vector<std::string>& keys) {
     for (Process* const process : cluster_.processes()) {
       if (lost_.contains(process->id())) continue;
       const auto outcome = std::make_shared<std::optional<Status>>();
-      process->after(0, [=] {
-        process->tasks().start([=] { *outcome = touch_keys(*process, keys, 0, locking); });
-      });
+      process->after(
+          0, [=] { process->tasks().start([=] { *outcome = touch_keys(*process, keys); }); });
       world_.run_until(cluster::kRequestTimeoutNs + 2 * kSecond,
                        [&] { return outcome->has_value(); });
       world_.expect(outcome->value_or(Status::busy("no answer")),

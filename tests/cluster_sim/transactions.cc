@@ -203,12 +203,12 @@ void run_query(Process& process, World& world, ObservedTransaction* observed, Sp
   });
 }
 
-Status touch_keys(Process& process, const std::vector<std::string>& keys, uint64_t duration,
-                  Locking locking) {
-  cluster::SpanJob job{
-      .locks = {LockMode::kExclusive}, .anchor = cluster::slot_of(keys[0]), .keys = keys};
-  for (const std::string& key : keys)
-    locking == Locking::kKeys ? job.locks.add_key(key) : job.locks.add(cluster::slot_of(key));
+Status touch_keys(Process& process, const std::vector<std::string>& keys, uint64_t duration) {
+  cluster::SpanJob job{.locks = {LockMode::kExclusive},
+                       .anchor = cluster::slot_of(keys[0]),
+                       .locks_whole_slots = true,
+                       .keys = keys};
+  for (const std::string& key : keys) job.locks.add_key(key);
   job.body = [&](cluster::LockedAccess& access, cluster::SpanWork* work) -> Status {
     *work = {"OK", 0, std::make_shared<SpanBackend>(&access, job.anchor, kSpanMemory)};
     process.new_signal()->wait_until(process.now_ns() + duration, cluster::WaitKind::kLong);

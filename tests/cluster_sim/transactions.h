@@ -26,13 +26,9 @@ void run_transaction(Process& process, World& world, uint64_t* last_value,
 // Reads all lists at a cut.
 void run_query(Process& process, World& world, ObservedTransaction* observed, SpanDone done);
 
-// A script locks whole slots, and so waits for every locked prefix. A command locks its keys.
-enum class Locking : unsigned char { kSlots, kKeys };
-
 // Inside a task: reads the keys and writes them back in one transaction, which holds its locks for
 // `duration` in between.
-Status touch_keys(Process& process, const std::vector<std::string>& keys, uint64_t duration = 0,
-                  Locking locking = Locking::kSlots);
+Status touch_keys(Process& process, const std::vector<std::string>& keys, uint64_t duration = 0);
 
 // Whether a leader holds a lock or has not loaded its locks, or has a prepare or decision record.
 bool has_transaction_records(const Cluster& cluster);

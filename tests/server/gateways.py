@@ -64,6 +64,47 @@ def lose_a_quorum(cluster):
     return down, healthy
 
 
+def arrange_doubt(cluster):
+    """Keys of two shards. The first loses its quorum once the other has prepared "in doubt"."""
+    rows = sorted(cluster.shards(), key=lambda row: int(row[1].split("-")[0]))
+    shards = dict(zip(keys_on_shards(cluster), rows))
+    home, other, victims = next(
+        (home, other, victims) for home, own in shards.items() for other, row in shards.items()
+        if len(victims := set(own[3].split(",")) - set(row[3].split(","))) == 2)
+    client = cluster.leader_of(other).gateway()
+    assert client("MSET", home, 0, other, 0) == "OK" and client("GET", other) == b"0"
+    cluster.network.mute_after(b"in doubt", cluster.links(
+        [each for each in cluster.nodes if str(number_of(each)) in victims], cluster.nodes))
+    return home, other
+
+
+def hold_prefix_in_doubt(cluster, home, other):
+    """Locks "doc:", prepares "in doubt" and decides "decided", until the network is muted."""
+    client = cluster.leader_of(other).gateway()
+    send(client, ["SET", f"doc:{{{other}}}", "{}"], ["MULTI"], ["SET", home, "decided"],
+         ["ASH.UPDATE", "doc:", "", '{"state": "in doubt"}'])
+    client.send("EXEC")
+    wait_until(lambda: cluster.network.muted)
+
+
+def use_in_every_way(cluster, node, tag):
+    """Uses keys with that hash tag in the ways that do not name all their keys in advance."""
+    first, second, document = (f"{{{tag}}}{name}" for name in ("first", "second", "doc"))
+    gateway = node.gateway()
+    for client in gateway, cluster.leader_of(tag).connect():
+        assert client("MSET", first, 0, second, 0, document, "{}") == "OK"
+        assert client("EVAL", TRANSFER, 1, first, 2, second) == 2
+        assert client("EVAL_RO", "return redis.call('GET', ARGV[1])", 1, second, first) == b"-2"
+        assert client.pipeline([["WATCH", first], ["GET", first], ["MULTI"], ["INCR", second],
+                                ["EXEC"]]) == ["OK", b"-2", "OK", "QUEUED", [3]]
+        begin = ["ASH.BEGIN", *["DEFERRED"] * (client is gateway)]
+        assert client.pipeline([begin, ["GET", first], ["INCR", second], ["ASH.COMMIT"]]) == [
+            "OK", b"-2", 4, "OK"]
+        assert client("ASH.UPDATE", document, "", '{"n": 1}') == 1
+        assert client("ASH.COUNT", document, "n = 1") == 1
+        assert client("ASH.PREFIX", second)[1] == [second.encode(), b"4"]
+
+
 class Bystander(contextlib.ExitStack):
     """A client that keeps using its keys in several ways. `longest` is its longest wait."""
 

@@ -11,7 +11,7 @@ import pytest
 from admin_port import add_admin_ports
 from client import NULL_ARRAY, Error
 from faulty_cluster import FaultyCluster
-from gateways import Bystander, key_led_by, keys_on_shards, lose_a_quorum
+from gateways import Bystander, key_led_by, keys_on_shards, lose_a_quorum, use_in_every_way
 from programs import run_node_script
 from replicas import repeating, send
 from servers import wait_until
@@ -73,6 +73,11 @@ def test_a_query_locks_only_its_prefix(cluster, client):
     writer.send("SET", "doc:phantom", '{"n": 1}')
     with Bystander(node, keys_on_shards(cluster)) as bystander:
         bystander.await_rounds(2)
+    use_in_every_way(cluster, node, "other")
+    worker, lists = node.gateway(), keys_on_shards(cluster, "list")
+    worker.send("BLPOP", *lists, 0)
+    time.sleep(0.2)
+    assert node.gateway()("RPUSH", lists[3], "job") == 1 and worker.read()[1] == b"job"
     assert node.gateway()("ASH.COUNT", "doc:") == 1000  # a cut waits for no lock
     assert node.gateway()("SCRIPT", "KILL") == writer.read() == "OK" and "killed" in client.read()
 

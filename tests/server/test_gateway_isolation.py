@@ -7,10 +7,11 @@ import time
 import pytest
 
 from admin_port import add_admin_ports
-from client import Error
+from client import NULL_ARRAY, Error
 from clocks import Clock, needs_preloading
 from faulty_cluster import FaultyCluster, number_of
-from gateways import Bystander, key_led_by, keys_on_shards, lose_a_quorum
+from gateways import (Bystander, arrange_doubt, hold_prefix_in_doubt, key_led_by, keys_on_shards,
+                      lose_a_quorum, use_in_every_way)
 from replicas import repeating
 from hanging_calls import Hangs
 from servers import run_to_exit, wait_until
@@ -67,19 +68,47 @@ def test_clients_that_wait_for_a_quorum_delay_no_others(make_cluster):
     assert bystander.longest < 2
 
 
+def test_keys_that_a_request_does_not_name_wait_for_a_locked_prefix(make_cluster):
+    cluster = make_cluster(gateway=True).start()
+    node = cluster.leader_of("t")
+    holder, transaction = node.gateway(), node.connect()
+    scripts, watchers = ([node.gateway(), node.connect()] for _ in range(2))
+    assert holder("SET", "doc:{t}", "{}") == "OK"
+    for client in watchers:
+        assert client.pipeline([["WATCH", "doc:{t}"], ["MULTI"], ["INCR", "t"]])[-1] == "QUEUED"
+    holder.send("EVAL", "redis.call('ASH.DELETE', 'doc:', '') "
+                "redis.log(redis.LOG_WARNING, 'looping') "
+                "local goal = os.clock() + 2 while os.clock() < goal do end return 1", 0)
+    wait_until(lambda: "looping" in node.log.read_text())
+    assert transaction.pipeline([["ASH.BEGIN"], ["GET", "t"]]) == ["OK", None]
+    for client in scripts:
+        client.send("EVAL_RO", "return redis.call('EXISTS', ARGV[1])", 1, "t", "doc:{t}")
+    for client in watchers:
+        client.send("EXEC")
+    assert holder.read() == 1
+    assert [client.read() for client in scripts + watchers] == [0, 0, NULL_ARRAY, NULL_ARRAY]
+    assert transaction("GET", "doc:{t}").startswith("TXCONFLICT")
+
+
+@pytest.mark.long
+def test_a_prefix_in_doubt_delays_no_other_keys(tmp_path):
+    with FaultyCluster(tmp_path, nodes=5, gateway=True) as cluster:
+        home, other = arrange_doubt(cluster)
+        hold_prefix_in_doubt(cluster, home, other)
+        node, document = cluster.leader_of(other), f"doc:{{{other}}}"
+        use_in_every_way(cluster, node, other)
+        assert node.gateway()("GET", document).startswith("TRYAGAIN")
+        cluster.heal()
+        assert node.gateway()("MGET", home, document) in (
+            [b"0", b"{}"], [b"decided", b'{"state":"in doubt"}'])
+
+
 @pytest.mark.long
 def test_a_key_in_doubt_answers_in_time(tmp_path):
     with FaultyCluster(tmp_path, nodes=5, gateway=True) as cluster:
-        rows = sorted(cluster.shards(), key=lambda row: int(row[1].split("-")[0]))
-        shards = dict(zip(keys_on_shards(cluster), rows))
-        home, other, victims = next(
-            (home, other, victims) for home, own in shards.items() for other, row in shards.items()
-            if len(victims := set(own[3].split(",")) - set(row[3].split(","))) == 2)
+        home, other = arrange_doubt(cluster)
         node = cluster.leader_of(other)
         client = node.gateway()
-        assert client("MSET", home, 0, other, 0) == "OK" and client("GET", other) == b"0"
-        cluster.network.mute_after(b"in doubt", cluster.links(
-            [each for each in cluster.nodes if str(number_of(each)) in victims], cluster.nodes))
         client.send("MSET", home, 1, other, "in doubt")
         wait_until(lambda: cluster.network.muted)
         readers, begun = [node.gateway(), node.connect()], time.monotonic()

@@ -16,6 +16,7 @@ import pytest
 
 from client import Client, Error
 from faulty_cluster import FaultyCluster
+from gateways import hold_prefix_in_doubt, keys_on_shards
 from linearizability import check
 from recorded_load import Workload
 from replicas import ask, copies, expect_equal, info, repeating, wait_for_error, wait_for_link
@@ -433,3 +434,20 @@ def test_the_processes_of_a_shared_folder_upgrade_one_by_one(tmp_path, request, 
         assert client("ASH.COUNT", "order:", f'worker = "{number}"') == total
     print(client("DBSIZE"), "keys")
     assert client("ASH.VERIFY")[-2:] == [b"problems", []]
+
+
+def test_the_earlier_release_ends_a_transaction_with_a_prefix(tmp_path, earlier):
+    with FaultyCluster(tmp_path, gateway=True) as cluster:
+        home, other, *_ = keys_on_shards(cluster)
+        cluster.network.mute_after(b"decided", cluster.links(cluster.nodes, cluster.nodes))
+        hold_prefix_in_doubt(cluster, home, other)
+        assert isinstance(cluster.nodes[0].gateway()("GET", f"doc:{{{other}}}"), Error)
+        for node in cluster.nodes:
+            node.kill()
+        cluster.heal()
+        for node in cluster.nodes:
+            node.program = earlier
+            node.start()
+        client = cluster.nodes[0].gateway()
+        wait_until(lambda: client("DBSIZE") == 2, 60)
+        assert client("MGET", home, f"doc:{{{other}}}") == [b"decided", b'{"state":"in doubt"}']

@@ -27,9 +27,9 @@ Status check_unlocked(Engine& engine, const Commit& commit, const LockTable& loc
       if (std::exchange(last_id, id) == id) continue;
       ASHLAR_TRY_ASSIGN(const StoredRow owner,
                         read_row(latest, redis::collection_prefix(redis::kOwnerPrefix, id), true));
-      if (!owner.value.empty()) changed.add(slot_of(std::string_view(owner.value).substr(1)));
+      if (!owner.value.empty()) changed.add_key(std::string_view(owner.value).substr(1));
     } else if (redis::key_of_stored(key)) {
-      changed.add(slot_of_stored(key));
+      changed.add_key(name_of_stored(key));
       changed.covers_shard = changed.covers_shard || item.operation.kind == EntryKind::kDeleteRange;
     } else if (item.operation.kind == EntryKind::kSet && id_of_entry_key(key).ok()) {
       claimed.add(lock_of_unique_value(key.substr(kEntriesBeginBytes)));

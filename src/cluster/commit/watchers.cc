@@ -85,7 +85,9 @@ void Watchers::wake_sleepers(TransactionState& transaction, const LockTable& loc
   const auto is_due = [&](Sleeper& sleeper) {
     for (auto& [key, watch] : sleeper.keys) {
       if (!watch.is_violated(0) || taken.contains(key)) continue;
-      if (locks.is_locked({LockMode::kShared, false, {slot_of_stored(key)}})) continue;
+      LockSet wanted;
+      wanted.add_key(name_of_stored(key));
+      if (locks.is_locked(wanted)) continue;
       const Result<StoredRow> row = read_row(transaction, key, false);
       if (!row.ok() || row->exists || sleeper.ends_with_key) return taken.insert(key).second;
       watch.seen = *watch.key;

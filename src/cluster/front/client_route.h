@@ -69,6 +69,8 @@ struct ClientRoute final : redis::RouterSession {
   uint64_t snapshot = 0;  // of a peer: the shard's snapshot to read at
   const Overlay* overlay = nullptr;
   uint64_t lock_timeout_ns = kRequestTimeoutNs;
+  // What its open transaction has used, if that passes the locks key by key.
+  std::optional<LockSet> transaction_keys;
   // The groups whose leadership was confirmed after the present requests had arrived.
   std::vector<GroupId> confirmed;
   GroupId confirming = 0;

@@ -1,6 +1,7 @@
 #include "cluster/front/request_plan.h"
 
 #include "base/try.h"
+#include "cluster/model/slots.h"
 #include "commands/core/errors.h"
 
 namespace ashlar::cluster {
@@ -85,6 +86,14 @@ bool covers_all_keys(const redis::Command& command) {
 bool has_hidden_keys(const redis::Command& command, redis::Arguments arguments) {
   return command.has(redis::kRead | redis::kWrite) && command.cluster.check != nullptr &&
          !command.cluster.check(arguments).ok();
+}
+
+std::optional<std::string> prefix_of_one_slot(const redis::Command& command,
+                                              redis::Arguments arguments) {
+  const auto find_prefix = command.keys[0].find_prefix;
+  if (find_prefix == nullptr || !command.in_cluster->coordinator) return std::nullopt;
+  const std::string prefix = find_prefix(arguments).value_or("");
+  return slots_of_prefix(prefix).size() == 1 ? std::optional(prefix) : std::nullopt;
 }
 
 bool is_fan_out_read(const redis::Command& command) {

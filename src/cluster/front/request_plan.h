@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "ashlar/result.h"
 #include "commands/core/command.h"
@@ -49,6 +50,9 @@ Status check_port(const redis::Command& command, redis::Arguments arguments, red
 bool covers_all_keys(const redis::Command& command);
 // Whether it may use keys that its arguments do not name, outside any nested command.
 bool has_hidden_keys(const redis::Command& command, redis::Arguments arguments);
+// The prefix of a range or query, if it has a whole hash tag.
+std::optional<std::string> prefix_of_one_slot(const redis::Command& command,
+                                              redis::Arguments arguments);
 // Whether its coordinator only reads shards.
 bool is_fan_out_read(const redis::Command& command);
 

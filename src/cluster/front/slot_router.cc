@@ -290,17 +290,17 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
     client.destination = redis::Place::kConfirming;
     return false;
   }
-  // An open transaction passes the locks when it takes its snapshot, and when it commits.
   const bool commits = open != nullptr && command.has(redis::kOwnCommit);
   const bool writes = open == nullptr ? (need.flags & redis::kWrite) != 0 : commits;
   const bool meets_locks =
       replica.group != kMetaGroup && !is_stale && !command.has(redis::kFiltersSlots);
-  if (meets_locks && (open == nullptr || begins || commits)) {
+  if (meets_locks) {
+    const auto pass = open == nullptr ? pass_locks : pass_locks_in_transaction;
     const bool may_scan = open != nullptr && (need.slot < 0 || route_of(client).group ||
                                               replica.slots() == SlotRange::all());
-    ASHLAR_TRY_ASSIGN(const bool is_free,
-                      pass_locks(client, venue, replica.participant.locks,
-                                 {need.slot, need.reads_all || may_scan, writes}));
+    ASHLAR_TRY_ASSIGN(const bool is_free, pass(client, venue, replica.participant.locks,
+                                               {need.slot, need.reads_all || may_scan, writes,
+                                                *view_.context.server.commands}));
     if (!is_free) return false;
   }
   if (begins) {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cluster/front/fan_out.h"
+#include "cluster/front/lock_checks.h"
 #include "server/run/tracking.h"
 
 namespace ashlar::cluster {
@@ -92,13 +93,11 @@ bool is_tracked(const Unit& unit, const redis::Client& client, const redis::Trac
 }
 
 void narrow_to_prefix(const Command& command, redis::Arguments arguments, Unit* unit) {
-  const redis::KeySpec& spec = command.keys[0];
-  if (spec.find_prefix == nullptr || !command.in_cluster->coordinator) return;
-  const SlotRange slots = slots_of_prefix(spec.find_prefix(arguments).value_or(""));
-  if (slots.size() != 1) return;
+  const std::optional<std::string> prefix = prefix_of_one_slot(command, arguments);
+  if (!prefix) return;
   unit->slots.covers_shard = false;
   unit->scans_shard = true;
-  unit->anchor = slots.first;
+  unit->anchor = slot_of(*prefix);
 }
 
 }  // namespace
@@ -114,7 +113,7 @@ Unit Unit::plan(redis::Client& client, const redis::ServerParts& parts, const To
     });
     for (const redis::Watch& watch : client.watches) {
       if (!client.route.is_gateway()) break;
-      for (const LockId slot : static_cast<const RemoteWatch&>(*watch.key).slots)
+      for (const LockId slot : static_cast<const RemoteWatch&>(*watch.key).locks.ids)
         unit.slots.add(slot);
     }
     if (client.slot >= 0) unit.slots.add(static_cast<LockId>(client.slot));
@@ -152,9 +151,13 @@ void Unit::for_each_command(const redis::Client& client, const Visit& visit) con
 
 LockSet Unit::locks(const redis::Client& client) const {
   LockSet wanted{slots.mode};
-  const bool has_unnamed_keys =
-      (flags & redis::kScript) != 0 || (kind == Kind::kExec && !client.watches.empty());
-  for (const LockId slot : slots.ids) has_unnamed_keys ? wanted.add(slot) : wanted.add_anchor(slot);
+  for (const LockId slot : slots.ids) wanted.add_anchor(slot);
+  if (kind == Kind::kExec && client.route.is_gateway()) {
+    for (const redis::Watch& watch : client.watches)
+      wanted.merge(static_cast<const RemoteWatch&>(*watch.key).locks);
+  } else if (kind == Kind::kExec) {
+    add_local_watches(client, &wanted);
+  }
   for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
     const std::vector<std::size_t> positions = command.key_positions(arguments);
     for (const std::size_t position : positions) wanted.add_key(arguments[position]);

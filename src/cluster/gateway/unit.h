@@ -15,7 +15,7 @@ namespace ashlar::cluster {
 // The Watch::key of a gateway's client: the keys of one WATCH on one shard.
 struct RemoteWatch : redis::WatchedKey {
   std::unique_ptr<Coordinator::Lease> lease;
-  std::vector<LockId> slots;
+  LockSet locks;
 };
 
 struct Unit {

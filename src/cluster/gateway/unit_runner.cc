@@ -196,7 +196,7 @@ Status UnitRunner::watch(Client& client, SpanWork* work) const {
         auto watched = std::make_shared<RemoteWatch>();
         watched->lease = std::make_unique<Coordinator::Lease>(
             &coordinator_, each.first, responses.of_shard.at(shard).token, false);
-        watched->slots = std::move(each.second.locks.ids);
+        watched->locks = std::move(each.second.locks);
         client.watches.push_back({std::move(watched), {}});
       }
       for (const std::string_view name : names)
@@ -259,7 +259,8 @@ Status UnitRunner::run_in_transaction(Client& client, SpanWork* work) const {
 SpanJob UnitRunner::job_for(const Client& client, const Unit& unit) {
   SpanJob job{.locks = unit.locks(client),
               .anchor = unit.anchor,
-              .is_pipeline = unit.kind == Unit::Kind::kRun};
+              .is_pipeline = unit.kind == Unit::Kind::kRun,
+              .locks_whole_slots = (unit.flags & redis::kScript) != 0};
   unit.for_each_command(client, [&](const Command& command, redis::Arguments arguments) {
     add_keys(client, command, arguments, &job.keys);
   });
@@ -277,7 +278,7 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
     if (unit.kind != Unit::Kind::kExec || !client.route.is_gateway()) return;
     for (const redis::Watch& each : before.watches) {
       const auto& watched = static_cast<const RemoteWatch&>(*each.key);
-      (*requests)[access.shard_of(watched.slots[0])].tokens.push_back(watched.lease->token);
+      (*requests)[access.shard_of(watched.locks.ids[0])].tokens.push_back(watched.lease->token);
     }
   };
   job.body = [&](LockedAccess& access, SpanWork* work) {

@@ -48,6 +48,10 @@ class SpanAttempt {
 // Jobs with many slots line up at their first shard, and then find the others free or about to be.
 Status SpanAttempt::lock(bool in_order) {
   ByShard<Request> requests = access_.plan(job_.locks, job_.keys);
+  if (job_.locks_whole_slots) {
+    for (auto& [shard, request] : requests)
+      request.locks.names = {request.locks.names.prefixes, false, {}};
+  }
   if (job_.add_checks) job_.add_checks(access_, &requests);
   if (!in_order && job_.locks.ids.size() >= kManySlots && requests.size() > 1 &&
       span_->has_leaders(requests)) {
@@ -156,6 +160,7 @@ Result<SpanWork> run_span_job(SpanJob* job, WriteId* id, Patience patience) {
           ++races >= kRacesBeforeAllLocks)
         job->locks.covers_shard = true;
     }
+    if (blocker && std::exchange(job->locks_whole_slots, false)) blocker.reset();
     in_order = in_order || outcome == Outcome::kBusy;
     if (patience.try_again(outcome, blocker)) continue;
     return id->attempt == 0 ? Patience::failure(outcome)

@@ -35,8 +35,11 @@ class CommitObserver {
 struct SpanJob {
   // Of all shards. The job adds those that it turns out to need.
   LockSet locks;
-  int anchor = 0;                   // a slot among them; its shard is the home
-  bool is_pipeline = false;         // after an error its commands run one at a time
+  int anchor = 0;            // a slot among them; its shard is the home
+  bool is_pipeline = false;  // after an error its commands run one at a time
+  // Saves a call for each further key of its slots. The job gives that up when it meets an old
+  // branch, whose prefix has keys in every slot [LOCK-3].
+  bool locks_whole_slots = false;
   std::vector<std::string> keys{};  // that the body is likely to read
   // May add watches or reads to be checked when the first locks are granted.
   std::function<void(const LockedAccess&, ByShard<Request>*)> add_checks{};

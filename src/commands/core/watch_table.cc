@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <atomic>
 
+#include "commands/core/local_watch.h"
+
 namespace ashlar::redis {
 namespace {
 
-struct CountedWatchedKey : WatchedKey {
-  CountedWatchedKey() { ++count; }
+struct CountedWatchedKey : LocalWatch {
+  explicit CountedWatchedKey(std::string_view key) : LocalWatch{{}, std::string(key)} { ++count; }
   ~CountedWatchedKey() { --count; }
 
   static inline std::atomic<uint64_t> count{0};
@@ -23,7 +25,7 @@ std::shared_ptr<const WatchedKey> WatchTable::watch(std::string_view key) {
   if (keys_.size() >= prune_size_) prune();
   std::weak_ptr<WatchedKey>& entry = keys_[std::string(key)];
   std::shared_ptr<WatchedKey> watched = entry.lock();
-  if (watched == nullptr) entry = watched = std::make_shared<CountedWatchedKey>();
+  if (watched == nullptr) entry = watched = std::make_shared<CountedWatchedKey>(key);
   return watched;
 }
 
