@@ -9,7 +9,7 @@ import pytest
 from admin_port import add_admin_ports
 from client import NULL_ARRAY, Error
 from clocks import Clock, needs_preloading
-from faulty_cluster import FaultyCluster, number_of
+from faulty_cluster import FaultyCluster
 from gateways import (Bystander, arrange_doubt, hold_prefix_in_doubt, key_led_by, keys_on_shards,
                       lose_a_quorum, use_in_every_way)
 from replicas import repeating
