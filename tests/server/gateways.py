@@ -90,16 +90,14 @@ def hold_prefix_in_doubt(cluster, home, other):
 def use_in_every_way(cluster, node, tag):
     """Uses keys with that hash tag in the ways that do not name all their keys in advance."""
     first, second, document = (f"{{{tag}}}{name}" for name in ("first", "second", "doc"))
-    gateway = node.gateway()
-    for client in gateway, cluster.leader_of(tag).connect():
+    for client in node.gateway(), cluster.leader_of(tag).connect():
         assert client("MSET", first, 0, second, 0, document, "{}") == "OK"
         assert client("EVAL", TRANSFER, 1, first, 2, second) == 2
         assert client("EVAL_RO", "return redis.call('GET', ARGV[1])", 1, second, first) == b"-2"
         assert client.pipeline([["WATCH", first], ["GET", first], ["MULTI"], ["INCR", second],
                                 ["EXEC"]]) == ["OK", b"-2", "OK", "QUEUED", [3]]
-        begin = ["ASH.BEGIN", *["DEFERRED"] * (client is gateway)]
-        assert client.pipeline([begin, ["GET", first], ["INCR", second], ["ASH.COMMIT"]]) == [
-            "OK", b"-2", 4, "OK"]
+        assert client.pipeline([["ASH.BEGIN", "DEFERRED"], ["GET", first], ["INCR", second],
+                                ["ASH.COMMIT"]]) == ["OK", b"-2", 4, "OK"]
         assert client("ASH.UPDATE", document, "", '{"n": 1}') == 1
         assert client("ASH.COUNT", document, "n = 1") == 1
         assert client("ASH.PREFIX", second)[1] == [second.encode(), b"4"]

@@ -68,6 +68,39 @@ def test_clients_that_wait_for_a_quorum_delay_no_others(make_cluster):
     assert bystander.longest < 2
 
 
+def delete_documents_slowly(node, holder):
+    """Locks "doc:" for some seconds. The caller reads the reply."""
+    holder.send("EVAL", "redis.call('ASH.DELETE', 'doc:', '') "
+                "redis.log(redis.LOG_WARNING, 'looping') "
+                "local goal = os.clock() + 2 while os.clock() < goal do end return 1", 0)
+    wait_until(lambda: "looping" in node.log.read_text())
+
+
+def test_a_locked_prefix_changes_no_reply_on_a_nodes_port(make_cluster):
+    cluster = make_cluster(gateway=True).start()
+    node = cluster.leader_of("t")
+    holder, transaction = node.gateway(), node.connect()
+    assert holder("ASH.INDEX", "CREATE", "n", "PREFIX", "user:", "FIELD", "n", "UNIQUE") == "OK"
+    assert holder("SET", "doc:{t}", "{}") == "OK"
+    scripts = [
+        ["return redis.call('INCR', 'x')", 1, "t"],
+        ["redis.call('GET', 't') return redis.call('INCR', 'x')", 0],
+        ["return redis.call('DBSIZE')", 1, "t"],
+        ["return redis.call('SELECT', 1)", 1, "t"],
+        ["redis.call('SET', KEYS[1], ARGV[1]) return redis.call('SET', 'y', 1)", 1, "user:{t}"],
+    ]
+    clients = [node.connect() for _ in scripts]
+    usual = [client("EVAL", *script, '{"n": 1}') for client, script in zip(clients, scripts)]
+    assert [reply.split()[0] for reply in usual] == ["CROSSSLOT", "CROSSSLOT", "ERR", "ERR", "OK"]
+    delete_documents_slowly(node, holder)
+    for client, script in zip(clients, scripts):
+        client.send("EVAL", *script, '{"n": 2}')
+    assert transaction.pipeline([["ASH.BEGIN", "READONLY"], ["GET", "t"]]) == ["OK", None]
+    assert holder.read() == 1 and holder("MGET", "doc:{t}", "x") == [None, None]
+    assert [client.read() for client in clients] == usual
+    assert transaction("GET", "t") is None
+
+
 def test_keys_that_a_request_does_not_name_wait_for_a_locked_prefix(make_cluster):
     cluster = make_cluster(gateway=True).start()
     node = cluster.leader_of("t")
@@ -76,11 +109,8 @@ def test_keys_that_a_request_does_not_name_wait_for_a_locked_prefix(make_cluster
     assert holder("SET", "doc:{t}", "{}") == "OK"
     for client in watchers:
         assert client.pipeline([["WATCH", "doc:{t}"], ["MULTI"], ["INCR", "t"]])[-1] == "QUEUED"
-    holder.send("EVAL", "redis.call('ASH.DELETE', 'doc:', '') "
-                "redis.log(redis.LOG_WARNING, 'looping') "
-                "local goal = os.clock() + 2 while os.clock() < goal do end return 1", 0)
-    wait_until(lambda: "looping" in node.log.read_text())
-    assert transaction.pipeline([["ASH.BEGIN"], ["GET", "t"]]) == ["OK", None]
+    delete_documents_slowly(node, holder)
+    assert transaction.pipeline([["ASH.BEGIN", "DEFERRED"], ["GET", "t"]]) == ["OK", None]
     for client in scripts:
         client.send("EVAL_RO", "return redis.call('EXISTS', ARGV[1])", 1, "t", "doc:{t}")
     for client in watchers:

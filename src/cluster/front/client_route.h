@@ -38,6 +38,9 @@ struct ClientRoute final : redis::RouterSession {
     bool uses_whole_shard = false;
     bool has_remote_watches = false;
     bool spans_shards = false;
+    // Set if it runs on the gateway only to pass a locked prefix, and so keeps the rules of the
+    // client port. -1 stands for the slot of the first key that it uses.
+    std::optional<int> only_slot;
     std::shared_ptr<LockTable::Turn> turn;  // its place in the line for locked slots
     uint64_t locked_since_ns = 0;
     uint64_t deadline_ns = 0;  // of a gateway's request

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cluster/commit/branch_reads.h"
+#include "cluster/front/part_commands.h"
 #include "cluster/span/waiting.h"
 #include "commands/core/local_watch.h"
 
@@ -24,10 +25,8 @@ struct NamedKeys {
 // False unless a command that is routed to a whole shard reads one slot at most. Its prefix counts
 // as a key, since a branch would lock any longer prefix as that slot.
 bool name_scan(const redis::CommandTable& commands, redis::Arguments arguments, LockSet* locks) {
-  const std::string_view name = commands.resolve(arguments)->name;
-  if (name == "ash.part|ready") return true;
-  if (name == "ash.part|rows") arguments = arguments.subspan(6);
-  if (name == "ash.part|change" || name == "ash.part|visible") arguments = arguments.subspan(3);
+  arguments = unwrap_part(*commands.resolve(arguments), arguments);
+  if (arguments.empty()) return true;
   const redis::Command* const command = commands.resolve(arguments);
   if (command == nullptr || !command->accepts_count(arguments.size()) ||
       !command->has(redis::kQuery))
@@ -110,7 +109,11 @@ Result<bool> pass_locks(redis::Client& client, const redis::Venue& venue, LockTa
                         const SlotUse& use) {
   ClientRoute& route = route_of(client);
   const SequenceNumber snapshot = venue.transaction.sequence();
-  LockSet wanted = locks.is_unused(snapshot) ? LockSet() : slots_in_use(route.found, use);
+  if (locks.is_unused(snapshot)) {
+    route.found.locked_since_ns = 0;
+    return true;
+  }
+  LockSet wanted = slots_in_use(route.found, use);
   const LockTable::Verdict verdict =
       wanted.empty() ? LockTable::Verdict::kFree : locks.check(wanted, snapshot, venue.is_batch);
   const std::optional<NamedKeys> named = verdict == LockTable::Verdict::kLocked
@@ -119,10 +122,11 @@ Result<bool> pass_locks(redis::Client& client, const redis::Venue& venue, LockTa
   if (!named) return obey(verdict, client, locks, wanted);
   if (named->is_complete) {
     wanted = named->locks;
-  } else if (!route.group && !client.route.is_peer() &&
+  } else if ((client.route.is_forwarded() || (!use.has_all && !client.route.is_peer())) &&
              avoids_old_branch(locks, wanted, named->locks)) {
     // A transaction across shards can lock each key when it uses it.
     route.found.spans_shards = true;
+    if (!client.route.is_forwarded()) route.found.only_slot = use.slot;
     route.end_turn();
     client.destination = redis::Place::kLoop;
     return false;
@@ -141,7 +145,7 @@ Result<bool> pass_locks_in_transaction(redis::Client& client, const redis::Venue
   if (used && use.writes) {
     wanted = *used;
     wanted.mode = LockMode::kExclusive;
-  } else if (used || (begins && !locks.is_unused(UINT64_MAX))) {
+  } else if (used || (begins && client.transaction->is_deferred && !locks.is_unused(UINT64_MAX))) {
     const std::optional<NamedKeys> named = name_keys(client, wanted, use.commands);
     if (named && named->is_complete && (used || avoids_old_branch(locks, wanted, named->locks))) {
       wanted = named->locks;

@@ -11,6 +11,7 @@ struct SlotUse {
   int slot = -1;
   bool covers_shard = false;
   bool writes = false;
+  bool has_all = false;                 // as in ClientRoute::Running
   const redis::CommandTable& commands;  // for the command inside an ASH.PART
 };
 
@@ -20,8 +21,8 @@ Result<bool> pass_locks(redis::Client& client, const redis::Venue& venue, LockTa
                         const SlotUse& use);
 // The same for a command of an open transaction; only its commit `writes`. The transaction's slot
 // passes when it takes its snapshot and when it commits. Beside an old branch's prefix, each
-// command passes with its own keys instead, and gets TXCONFLICT if the snapshot may lack a branch's
-// writes.
+// command of a DEFERRED transaction passes with its own keys instead, and gets TXCONFLICT if the
+// snapshot may lack a branch's writes.
 Result<bool> pass_locks_in_transaction(redis::Client& client, const redis::Venue& venue,
                                        LockTable& locks, const SlotUse& use);
 // The keys that a client of any port but the gateway's watches.

@@ -1,4 +1,6 @@
 // ASH.PART: one shard's share of a command that spans shards. Only nodes send it.
+#include "cluster/front/part_commands.h"
+
 #include <memory>
 #include <utility>
 
@@ -206,7 +208,7 @@ Status group_rows(const Call& call, steps::Query& query, BatchWriter& batch) {
 Status rows(Call& call) {
   ASHLAR_TRY_ASSIGN(const int64_t most_rows, redis::integer_argument(call.args[2], 1, INT64_MAX));
   ASHLAR_TRY_ASSIGN(const int64_t most_bytes, redis::count_argument(call.args[3]));
-  const redis::Arguments command = call.args.subspan(6);
+  const redis::Arguments command = unwrap_part(call.command, call.args);
   BatchWriter batch(call, static_cast<uint64_t>(most_rows),
                     std::min(static_cast<std::size_t>(most_bytes), call.reply.remaining() / 2));
   if (!steps::is_query(command)) {
@@ -242,7 +244,8 @@ Result<bool> still_matches(const Call& call, std::string_view key, const WantedP
 
 // Keys, each with its length; ASH.UPDATE or ASH.DELETE. Changes those that match its filter.
 Status change(Call& call) {
-  ASHLAR_TRY_ASSIGN(const steps::Query query, steps::parse_query(call.args.subspan(3)));
+  ASHLAR_TRY_ASSIGN(const steps::Query query,
+                    steps::parse_query(unwrap_part(call.command, call.args)));
   ASHLAR_TRY_ASSIGN(const QuerySpec spec, QuerySpec::make(query.prefix, query.filter, {}));
   std::optional<JsonUpdate> update;
   if (query.kind == steps::QueryKind::kUpdate) {
@@ -308,7 +311,7 @@ Status backup(const ClusterView& view, Call& call) {
 // An encoded KeyFilter, and a command that only reads.
 Status visible(const ClusterView& view, Call& call) {
   const redis::KeyFilter filter = redis::KeyFilter::decode(call.args[2]);
-  const redis::Arguments arguments = call.args.subspan(3);
+  const redis::Arguments arguments = unwrap_part(call.command, call.args);
   const redis::Command* const command = view.context.server.commands->resolve(arguments);
   if (command == nullptr || !command->accepts_count(arguments.size()) ||
       !command->has(redis::kRead) || command->has(redis::kWrite | redis::kNoScript)) {
@@ -340,6 +343,14 @@ Status ready(Call& call) {
 }  // namespace ashlar::cluster::part_commands
 
 namespace ashlar::cluster {
+
+redis::Arguments unwrap_part(const redis::Command& command, redis::Arguments arguments) {
+  if (command.name == "ash.part|ready") return {};
+  if (command.name == "ash.part|rows") return arguments.subspan(6);
+  if (command.name == "ash.part|change" || command.name == "ash.part|visible")
+    return arguments.subspan(3);
+  return arguments;
+}
 
 void add_part_commands(redis::CommandTable* table) {
   namespace run = part_commands;

@@ -207,7 +207,8 @@ Status GatewayRouter::check_nested(redis::Session& session, const Command& comma
                                    redis::Arguments arguments) const {
   auto& client = static_cast<Client&>(session);
   const redis::Route& route = client.route;
-  if (!route.is_gateway() && !route.is_forwarded() && !route_of(client).running.spans_shards)
+  if (route_of(client).found.only_slot ||
+      (!route.is_gateway() && !route.is_forwarded() && !route_of(client).running.spans_shards))
     return SlotRouter::check_nested(session, command, arguments);
   ASHLAR_TRY(check_port(command, arguments, redis::Port::kGateway));
   if (route.is_forwarded()) return check_forwarded_nested(client, command, arguments);

@@ -10,6 +10,7 @@
 #include "cluster/gateway/tracked_writes.h"
 #include "cluster/span/deferred_access.h"
 #include "cluster/span/span_transaction.h"
+#include "cluster/span/unique_values.h"
 #include "commands/script/script_cache.h"
 #include "env/read_ahead.h"
 #include "server/run/writer.h"
@@ -143,7 +144,10 @@ Status UnitRunner::call(const Frame& frame, SpanWork* work) const {
   store.allowance() = redis::Allowance(redis::Allowance::kUnlimited, bytes, &client.is_cancelled);
   work->reply.clear();
   redis::Reply reply(&work->reply, client.protocol, bytes);
-  route_of(client).running = {.spans_shards = true, .backend = frame.backend};
+  route_of(client).running = {.slot = route_of(client).found.only_slot.value_or(-1),
+                              .last_slot = kSlotCount - 1,
+                              .spans_shards = true,
+                              .backend = frame.backend};
   client.wait.keys.clear();
   client.nested_errors.clear();
   client.monitor_lines.clear();
@@ -291,6 +295,12 @@ Result<SpanWork> UnitRunner::run_locked(const Frame& frame, const Unit& unit, Wr
       return ran;
     };
     Status status = run_until_exact(frame, unit, access, work, run_once);
+    // A new unique value lifts the rules of the client port, as it does in the shard's writer.
+    std::optional<int>& only_slot = route_of(client).found.only_slot;
+    if (status.ok() && only_slot && takes_unique_value(access, *work->backend)) {
+      only_slot.reset();
+      status = run_until_exact(frame, unit, access, work, run_once);
+    }
     *lacks_memory = access.failure().ok() && redis::kind_of(status) == redis::ErrorKind::kTooLarge;
     return status;
   };

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "cluster/commit/branch_reads.h"
 #include "cluster/commit/operations.h"
+#include "cluster/span/span_backend.h"
 #include "commands/core/errors.h"
 #include "index/index_set.h"
 #include "txn/transaction_state.h"
@@ -72,6 +73,14 @@ Result<bool> takes_unique_value(TransactionState& batch, std::size_t first,
     if (is_new_claim(old, write.value, write.expires_at_ms)) return true;
   }
   return false;
+}
+
+bool takes_unique_value(ShardAccess& access, SpanBackend& backend) {
+  if (!access.has_unique_indexes() || !backend.claim_written().ok()) return false;
+  const ByShard<std::string> operations = backend.operations();
+  if (operations.empty()) return false;
+  const Result<Claims> claims = collect_claims(access, operations);
+  return claims.ok() ? !claims->empty() : claims.status().is(StatusCode::kDuplicate);
 }
 
 Status check_unique_values(ShardAccess& access, const WriteSet& writes, bool is_pipeline,

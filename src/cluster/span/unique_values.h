@@ -17,9 +17,13 @@ class TransactionState;
 
 namespace ashlar::cluster {
 
+class SpanBackend;
+
 // Whether the writes of a shard's batch, from the `first` on, give a document a new unique value.
 Result<bool> takes_unique_value(TransactionState& batch, std::size_t first,
                                 const IndexSet& indexes);
+// The same for the writes of a transaction across shards. False if the access fails.
+bool takes_unique_value(ShardAccess& access, SpanBackend& backend);
 
 // kDuplicate if `operations`, which `writes` come to, would give two documents one value. It adds
 // the deletion of a document that is in the way only because a split has left its copy behind.
