@@ -22,6 +22,7 @@ def test_a_deletion_is_undone_after_the_holder_was_killed(tmp_path, monkeypatch,
     with subprocess.Popen(python_command(HOLDER, tmp_path / "db"), stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE) as holder:
         holder.stdout.readline()
+        monkeypatch.delenv("LD_PRELOAD", raising=False)  # the program links its own sanitizer
         with ashlar.connect(tmp_path / "db", timeout=60) as db:
             request.addfinalizer(follower.start().process.kill)
             follower.catch_up()

@@ -191,7 +191,8 @@ def test_a_guest_looks_at_each_new_holder(tmp_path, capfd):
     assert "log_archive has no effect" in capfd.readouterr().err
 
 
-def test_a_replica_does_not_take_an_applications_folder(tmp_path, start_server):
+def test_a_replica_does_not_take_an_applications_folder(tmp_path, start_server, monkeypatch):
+    monkeypatch.delenv("LD_PRELOAD", raising=False)  # the program links its own sanitizer
     with connect(tmp_path / "db") as db:
         refused = subprocess.run(
             [os.environ["ASHLAR_SERVER"], "--dir", db.path, "--port", "0", "--admin-port", "0",
@@ -370,7 +371,7 @@ def test_the_socket_keeps_the_groups_rights_where_chown_is_refused(tmp_path, sta
     """, tmp_path / "db"), umask=0o007, env={**os.environ, "LD_PRELOAD": preload}) == "0o660\n"
     server = start_server("--dir", tmp_path / "db")
     assert server.stop() == 0
-    server.start(env={**os.environ, "LD_PRELOAD": preload})
+    server.start(env={**os.environ, "LD_PRELOAD": str(tmp_path / "filter.so")})
     assert (tmp_path / "db/.server").stat().st_mode & 0o777 == 0o660
 
 

@@ -16,6 +16,7 @@ RECEIVERS = {"Handle": "db", "Store": "db", "Documents": "db", "Database": "db",
 
 def test_the_first_application(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("LD_PRELOAD", raising=False)  # the program links its own sanitizer
     blocks = re.findall(r"```(\w*)\n(.*?)```", GUIDE.read_text(), re.DOTALL)
     assert {language for language, _ in blocks} == {"pycon", "console"}
     variables = {}
