@@ -29,7 +29,7 @@ target_link_libraries(cluster_simulation_test PRIVATE ashlar_simulated_groups)
 set_target_properties(cluster_simulation_test PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tools)
 add_dependencies(cluster_simulation_test ashlar_raft_bridge)
-set_tests_properties(cluster_simulation PROPERTIES TIMEOUT 1200)
+set_tests_properties(cluster_simulation PROPERTIES TIMEOUT 1200 COST 100)
 if(ASHLAR_SANITIZE)
   set_tests_properties(cluster_simulation PROPERTIES
     ENVIRONMENT "ASHLAR_SEEDS=20;GTEST_FILTER=-*PlantedBug*")

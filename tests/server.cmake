@@ -92,6 +92,9 @@ foreach(name console_tree continuous_backup gateway_costs real_disk)
     set_tests_properties(server-${name}-long PROPERTIES RUN_SERIAL ON)
   endif()
 endforeach()
+if(ASHLAR_SANITIZE)  # its latency limits need all cores there
+  set_tests_properties(server-gateway_isolation PROPERTIES RUN_SERIAL ON)
+endif()
 # The paths on which clients move between threads. `./test --all` runs the group ci under
 # AddressSanitizer, and the group handoffs under ThreadSanitizer.
 foreach(group ci handoffs)

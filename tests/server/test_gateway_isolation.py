@@ -69,7 +69,7 @@ def test_clients_that_wait_for_a_quorum_delay_no_others(make_cluster):
 
 
 def delete_documents_slowly(node, holder):
-    """Locks "doc:" for some seconds. The caller reads the reply."""
+    """Locks "doc:" for two seconds of CPU time. The caller reads the reply."""
     holder.send("EVAL", "redis.call('ASH.DELETE', 'doc:', '') "
                 "redis.log(redis.LOG_WARNING, 'looping') "
                 "local goal = os.clock() + 2 while os.clock() < goal do end return 1", 0)
@@ -77,7 +77,7 @@ def delete_documents_slowly(node, holder):
 
 
 def test_a_locked_prefix_changes_no_reply_on_a_nodes_port(make_cluster):
-    cluster = make_cluster(gateway=True).start()
+    cluster = make_cluster("--lua-time-limit", 0, gateway=True).start()
     node = cluster.leader_of("t")
     holder, transaction = node.gateway(), node.connect()
     assert holder("ASH.INDEX", "CREATE", "n", "PREFIX", "user:", "FIELD", "n", "UNIQUE") == "OK"
@@ -102,7 +102,7 @@ def test_a_locked_prefix_changes_no_reply_on_a_nodes_port(make_cluster):
 
 
 def test_keys_that_a_request_does_not_name_wait_for_a_locked_prefix(make_cluster):
-    cluster = make_cluster(gateway=True).start()
+    cluster = make_cluster("--lua-time-limit", 0, gateway=True).start()
     node = cluster.leader_of("t")
     holder, transaction = node.gateway(), node.connect()
     scripts, watchers = ([node.gateway(), node.connect()] for _ in range(2))
