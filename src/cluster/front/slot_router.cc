@@ -294,9 +294,8 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
   const bool writes = open == nullptr ? (need.flags & redis::kWrite) != 0 : commits;
   const bool meets_locks =
       replica.group != kMetaGroup && !is_stale && !command.has(redis::kFiltersSlots);
-  const SlotRange slots = replica.slots();
-  const bool has_all = route_of(client).group || slots == SlotRange::all();
   if (meets_locks) {
+    const bool has_all = route_of(client).group || replica.slots() == SlotRange::all();
     const auto pass = open == nullptr ? pass_locks : pass_locks_in_transaction;
     const bool may_scan = open != nullptr && (need.slot < 0 || has_all);
     ASHLAR_TRY_ASSIGN(const bool is_free, pass(client, venue, replica.participant.locks,
@@ -308,6 +307,7 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
     ASHLAR_TRY(redis::restart_transaction(view_.context.server, client));
     client.transaction->group = replica.group;
   }
+  const SlotRange slots = replica.slots();
   const bool is_clean =
       replica.is_clean_at(open != nullptr ? open->state->sequence() : venue.transaction.sequence());
   if (need.group && !route_of(client).slots.empty() && slots != route_of(client).slots) {
@@ -321,7 +321,8 @@ Result<bool> SlotRouter::run_on(Client& client, redis::Venue& venue, const Need&
         .slot = -1, .first_slot = 0, .last_slot = kSlotCount - 1, .has_all = true, .is_meta = true};
   } else {
     const int slot = need.reads_all ? -1 : need.slot;
-    route_of(client).running = {slot, slots.first, slots.last, has_all};
+    route_of(client).running = {slot, slots.first, slots.last,
+                                route_of(client).group || slots == SlotRange::all()};
     ClientRoute::Running& running = route_of(client).running;
     if (meets_locks && open == nullptr) running.locks = &replica.participant.locks;
     running.sequence = venue.transaction.sequence();
