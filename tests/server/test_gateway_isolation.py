@@ -1,6 +1,7 @@
 """A fault that lasts delays only the clients that need what it has hit."""
 import contextlib
 import json
+import os
 import resource
 import time
 
@@ -58,7 +59,9 @@ def test_clients_that_wait_for_a_quorum_delay_no_others(make_cluster):
     commands = [["GET", down], ["MSET", down, 1, healthy[0], 1], ["WATCH", down], ["SCAN", 0],
                 ["DBSIZE"], ["EVAL", "return redis.call('INCR', ARGV[1])", 1, healthy[0], down],
                 ["ASH.INDEX", "LIST"]]
-    clients = [node.gateway() for _ in range(1000)]
+    # Either number gives each command more clients than the 64 requests that run at a time.
+    count = 500 if os.environ.get("ASHLAR_SANITIZED") == "address" else 1000
+    clients = [node.gateway() for _ in range(count)]
     with Bystander(node, healthy) as bystander:
         for number, client in enumerate(clients):
             client.send(*commands[number % len(commands)])
@@ -296,6 +299,11 @@ def test_sentinels_announce_the_successor_of_a_dead_gateway(make_cluster, flags)
         return [int(node.gateway()("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "app")[1])
                 for node in cluster.running()]
 
+    def next_switch(listener):
+        """If another node was up earlier, a switch to `first` may be announced only now."""
+        message = listener.read()[2]
+        return next_switch(listener) if int(message.split()[-1]) == first else message
+
     by_port = {node.gateway_port: node for node in cluster.nodes}
     first = masters()[0]
     assert masters() == ([first] * 3 if flags else list(by_port))
@@ -303,7 +311,7 @@ def test_sentinels_announce_the_successor_of_a_dead_gateway(make_cluster, flags)
     for listener in listeners:
         listener("SUBSCRIBE", "+switch-master")
     by_port[first].kill()
-    [message] = {listener.read()[2] for listener in listeners}
+    [message] = {next_switch(listener) for listener in listeners}
     name, _, old, _, new = message.split()
     assert (name, int(old)) == (b"app", first)
     assert by_port[int(new)].gateway()("MSET", "a", 1, "b", 2) == "OK"
