@@ -41,10 +41,13 @@ def load(client):
     send(client, ["FLUSHALL"], ["RPUSH", "numbers", *(f"{number:04}" for number in SOME)],
          ["SADD", "few", *map(member, SOME)], ["SADD", "set", *map(member, range(COUNT))],
          ["HSET", "hash", *(part for number in range(COUNT) for part in (number, PAD))],
-         ["RPUSH", "list", *map(member, range(800))], ["SET", "counter", 0],
-         ["MSET", *(part for number in range(COUNT) for part in
-                    (f"s:{number:04}", PAD, f"d:{number:04}", document(number)))],
-         ["ASH.COMPACT"])
+         ["RPUSH", "list", *map(member, range(800))], ["SET", "counter", 0])
+    # Under ThreadSanitizer, one MSET of all keys exceeds a gateway's request timeout.
+    step = COUNT // 16 if UNDER_TSAN else COUNT
+    for first in range(0, COUNT, step):
+        send(client, ["MSET", *(part for number in range(first, first + step) for part in
+                                (f"s:{number:04}", PAD, f"d:{number:04}", document(number)))])
+    send(client, ["ASH.COMPACT"])
 
 
 def create_indexes(client):
