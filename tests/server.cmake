@@ -92,6 +92,7 @@ foreach(name console_tree continuous_backup gateway_costs real_disk)
     set_tests_properties(server-${name}-long PROPERTIES RUN_SERIAL ON)
   endif()
 endforeach()
+set_tests_properties(server-gateway PROPERTIES COST 50)  # the longest of the groups below
 if(ASHLAR_SANITIZE)  # its latency limits need all cores there
   set_tests_properties(server-gateway_isolation PROPERTIES RUN_SERIAL ON)
 endif()

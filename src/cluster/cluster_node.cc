@@ -224,11 +224,11 @@ Status ClusterNode::start() {
 void ClusterNode::form() {
   const redis::ServerState& server = context_->server;
   for (std::string logged; !is_stopping_; std::this_thread::sleep_for(kFormationPause)) {
-    Result<Identity> identity = formation_->attempt();
+    const Result<Identity> identity = formation_->attempt();
     if (identity.ok() || identity.status().is(StatusCode::kInvalidArgument)) {
       if (identity.ok() && identity->founding.founders.empty())
         directory_->note_own_join(identity->node);
-      failure_ = identity.ok() ? run_as(std::move(*identity)) : identity.status();
+      failure_ = identity.ok() ? run_as(*identity) : identity.status();
       if (!failure_.ok()) server.controls.request_stop();
       return;
     }

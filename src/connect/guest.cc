@@ -127,6 +127,7 @@ class GuestTransaction final : public rpc::Delegate {
  public:
   GuestTransaction(std::shared_ptr<HolderLink> link, ReceiptSlots& slots, StatusCode code_of_loss)
       : link_(std::move(link)), slots_(slots), slot_(slots.take()), code_of_loss_(code_of_loss) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): variant::emplace cannot throw bad_variant_access
   ~GuestTransaction() override {
     link_->release(object_);
     if (!has_asked_for_turn_) return;

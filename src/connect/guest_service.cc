@@ -117,6 +117,7 @@ Result<std::unique_ptr<GuestService>> GuestService::start(Database& database,
   return Status::busy("the process has no thread or file descriptor left");
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): the variant of a saved page always has a value
 GuestService::~GuestService() {
   if (acceptor_.joinable()) {
     end_connections();
