@@ -12,6 +12,7 @@ import pytest
 from client import Error, encode
 from differential import SEED
 from servers import wait_until
+from slow_reads import SlowDisk
 
 MIB = 1 << 20
 MEMORY = 32 * MIB
@@ -310,7 +311,7 @@ def test_an_endless_script_is_stopped_and_undone(server, client):
 
 
 @pytest.mark.parametrize("count", sizes(60_000, 2_000_000))
-def test_reads_from_the_disk_leave_the_event_loop(server, count):
+def test_reads_from_the_disk_leave_the_event_loop(server, count, tmp_path):
     def value(number):
         return random.Random(number).randbytes(600)
 
@@ -322,7 +323,10 @@ def test_reads_from_the_disk_leave_the_event_loop(server, count):
     load(server.connect(), count, value)
     assert_memory_is_bounded(server)
     assert server.stop() == 0
-    readers = [server.start().connect()] + [server.connect() for _ in range(3)]
+    # The new files may be in the OS page cache, which an event loop reads without waiting.
+    env = SlowDisk(tmp_path).env
+    del env["ASHLAR_TEST_WITHOUT_CACHES"]  # the memory bound includes the server's own cache
+    readers = [server.start(env=env).connect()] + [server.connect() for _ in range(3)]
     while_others_are_served(server, *[lambda n=n: read(readers[n], n) for n in range(4)])
     assert int(readers[0].info()["ashlar_worker_commands"]) > 0
 
