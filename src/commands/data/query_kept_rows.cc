@@ -6,8 +6,10 @@
 #include "base/coding.h"
 #include "commands/core/session.h"
 #include "commands/data/query_page.h"
+#include "db/engine.h"
 #include "query/resume_token.h"
 #include "query/sort_run.h"
+#include "txn/transaction_state.h"
 
 namespace ashlar::redis {
 

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/format_version.h"
+#include "base/try.h"
 #include "server/run/background_write.h"
 #include "types/sorted_set.h"
 
