@@ -16,6 +16,7 @@
 #include "server/server.h"
 #include "server/state/wal_retention.h"
 #include "tools/server/config_file.h"
+#include "tools/server/crypto_warmup.h"
 #include "tools/server/flags.h"
 #include "tools/server/heap.h"
 #include "tools/server/recover.h"
@@ -138,6 +139,9 @@ Status serve(const Flags& flags, const Configuration& configuration, const Log& 
   const sigset_t signals = block_signals();
   raise_descriptor_limit();
   return_large_blocks_to_the_system();
+#ifdef __SANITIZE_THREAD__
+  warm_up_crypto();
+#endif
   ASHLAR_TRY_ASSIGN(const auto server,
                     Server::create(configuration.settings, log, extensions_for(configuration)));
   ASHLAR_TRY_ASSIGN(const auto admin_port,
