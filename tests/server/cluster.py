@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import re
 import signal
 import time
 
@@ -10,6 +11,8 @@ import pytest
 import elections
 from client import Client, Error
 from servers import Ashlar, free_port, wait_until
+
+SANITIZER_REPORT = re.compile(r"SUMMARY: \w+Sanitizer|:\d+:\d+: runtime error: ")
 
 
 class Node(Ashlar):
@@ -156,6 +159,14 @@ class Cluster:
         codes = [(node.stop(), node) for node in self.running()]
         for code, node in codes:
             assert code == 0, node.log.read_text()
+        self.expect_no_sanitizer_report()
+
+    def expect_no_sanitizer_report(self):
+        """The other nodes would hide that a sanitizer has ended one."""
+        if "ASHLAR_SANITIZED" in os.environ:
+            for log in (node.log for node in self.nodes if node.log.is_file()):
+                text = log.read_text(errors="replace")
+                assert not SANITIZER_REPORT.search(text), text
 
 
 class GatewayServer:

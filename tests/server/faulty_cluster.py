@@ -212,6 +212,7 @@ class FaultyCluster(Cluster):
         for node in self.running():
             node.kill()
         self.network.close()
+        self.expect_no_sanitizer_report()
 
     def address_of(self, node):
         return self.addresses[node.cluster_address]
