@@ -31,8 +31,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"go.etcd.io/etcd/clientv3"
 )
 
 const (
@@ -50,7 +48,7 @@ type store interface {
 }
 
 type etcd struct {
-	client  *clientv3.Client
+	client  *etcdClient
 	timeout time.Duration
 }
 
@@ -167,7 +165,7 @@ func open(system, target string, timeout time.Duration) (opened store, prefix st
 	if system == "ashlar" {
 		return &ashlar{home: address, timeout: timeout}, prefix
 	}
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{address}})
+	client, err := etcdConnect(etcdConfig{Endpoints: []string{address}})
 	check(err)
 	return &etcd{client, timeout}, prefix
 }

@@ -11,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"go.etcd.io/etcd/clientv3"
 )
 
 const (
@@ -38,7 +36,7 @@ func plus(balance string, amount int) string {
 
 type etcdBank struct{ *etcd }
 
-func (e etcdBank) commit(conditions []clientv3.Cmp, steps ...clientv3.Op) *clientv3.TxnResponse {
+func (e etcdBank) commit(conditions []etcdCondition, steps ...etcdStep) *etcdReply {
 	limit, cancel := context.WithTimeout(context.Background(), e.timeout)
 	defer cancel()
 	reply, err := e.client.Txn(limit).If(conditions...).Then(steps...).Commit()
@@ -47,23 +45,23 @@ func (e etcdBank) commit(conditions []clientv3.Cmp, steps ...clientv3.Op) *clien
 }
 
 func (e etcdBank) open(accounts []string) {
-	var puts []clientv3.Op
+	var puts []etcdStep
 	for _, account := range accounts {
-		puts = append(puts, clientv3.OpPut(account, strconv.Itoa(openingBalance)))
+		puts = append(puts, etcdPut(account, strconv.Itoa(openingBalance)))
 	}
 	e.commit(nil, puts...)
 }
 
 // read takes one round trip, and also returns the conditions that the accounts are unchanged.
-func (e etcdBank) read(accounts ...string) (balances []string, unchanged []clientv3.Cmp) {
-	var gets []clientv3.Op
+func (e etcdBank) read(accounts ...string) (balances []string, unchanged []etcdCondition) {
+	var gets []etcdStep
 	for _, account := range accounts {
-		gets = append(gets, clientv3.OpGet(account))
+		gets = append(gets, etcdGet(account))
 	}
 	for i, reply := range e.commit(nil, gets...).Responses {
 		entry := reply.GetResponseRange().Kvs[0]
 		balances = append(balances, string(entry.Value))
-		unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(accounts[i]), "=", entry.ModRevision))
+		unchanged = append(unchanged, etcdCompare(etcdRevision(accounts[i]), "=", entry.ModRevision))
 	}
 	return balances, unchanged
 }
@@ -75,8 +73,8 @@ func (e etcdBank) balances(accounts []string) []string {
 
 func (e etcdBank) transfer(source, target string) bool {
 	old, unchanged := e.read(source, target)
-	return e.commit(unchanged, clientv3.OpPut(source, plus(old[0], -1)),
-		clientv3.OpPut(target, plus(old[1], 1))).Succeeded
+	return e.commit(unchanged, etcdPut(source, plus(old[0], -1)),
+		etcdPut(target, plus(old[1], 1))).Succeeded
 }
 
 // The way is "script" (one round trip), "watch" or "begin" (two), or "transact", which sends what

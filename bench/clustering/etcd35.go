@@ -1,0 +1,23 @@
+//go:build go1.20
+
+// The client of etcd 3.5, which Debian 13 packages under a different import path.
+
+package main
+
+import clientv3 "go.etcd.io/etcd/client/v3"
+
+type (
+	etcdClient    = clientv3.Client
+	etcdConfig    = clientv3.Config
+	etcdCondition = clientv3.Cmp
+	etcdStep      = clientv3.Op
+	etcdReply     = clientv3.TxnResponse
+)
+
+var (
+	etcdConnect  = clientv3.New
+	etcdGet      = clientv3.OpGet
+	etcdPut      = clientv3.OpPut
+	etcdCompare  = clientv3.Compare
+	etcdRevision = clientv3.ModRevision
+)
