@@ -1,5 +1,6 @@
 #include "cluster/gateway/tracked_writes.h"
 
+#include "server/run/expiry_watch.h"
 #include "server/run/tracking.h"
 
 namespace ashlar::cluster {
