@@ -58,11 +58,13 @@ groups:
         annotations:
           summary: "Writes on {{ $labels.instance }} fail because its disk is full."
       - alert: AshlarDiskSpaceLow
-        expr: ashlar_disk_available_bytes / ashlar_disk_size_bytes < 0.1
+        expr: >-
+          ashlar_disk_available_bytes / ashlar_disk_size_bytes < 0.1
+          or ashlar_disk_available_inodes / ashlar_disk_inodes < 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has less than 10% of its disk left."
+          summary: "{{ $labels.instance }} has less than 10% of its disk space or inodes left."
       - alert: AshlarStorageUnhealthy
         expr: min by (job, instance) (ashlar_healthy) == 0
         for: 5m

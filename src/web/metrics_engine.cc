@@ -21,6 +21,8 @@ using redis::Shard;
 constexpr uint64_t kRecoveredDiskBytes = uint64_t{256} << 20;
 // With less, the disk is full although small writes still fit into the preallocated WAL.
 constexpr uint64_t kExhaustedDiskBytes = uint64_t{1} << 20;
+// A flush needs a few new files at once.
+constexpr uint64_t kExhaustedInodes = 4;
 
 // In the order of MemoryUse.
 constexpr std::array kMemoryUses{"memtables",   "wal",        "resident_files", "page_cache",
@@ -36,6 +38,8 @@ struct DiskSpace {
   uint64_t size_bytes = 0;
   uint64_t available_bytes = 0;
   uint64_t free_bytes = 0;  // with the blocks that are reserved for root
+  uint64_t inodes = 0;      // 0 where their number is not fixed
+  uint64_t available_inodes = 0;
 };
 
 std::vector<NamedShard> all_databases(const ServerState& server) {
@@ -51,11 +55,12 @@ std::optional<DiskSpace> disk_space(const ServerState& server) {
   struct statvfs volume{};
   if (statvfs(server.settings.dir.c_str(), &volume) != 0) return std::nullopt;
   return DiskSpace{volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize,
-                   volume.f_bfree * volume.f_frsize};
+                   volume.f_bfree * volume.f_frsize, volume.f_files, volume.f_favail};
 }
 
 bool is_disk_full(const ServerState& server, const Engine& engine) {
   const DiskSpace disk = disk_space(server).value_or(DiskSpace());
+  if (disk.inodes != 0 && disk.available_inodes < kExhaustedInodes) return true;
   if (engine.is_out_of_space()) return disk.available_bytes < kRecoveredDiskBytes;
   return disk.size_bytes != 0 && disk.free_bytes < kExhaustedDiskBytes;
 }
@@ -178,6 +183,8 @@ void add_engine_metrics(const redis::ServerState& server, MetricSet* metrics) {
   if (const auto disk = engine_metrics::disk_space(server)) {
     metrics->gauge("disk_size_bytes", disk->size_bytes, "Size of the data's file system.");
     metrics->gauge("disk_available_bytes", disk->available_bytes, "Free space on it.");
+    metrics->gauge("disk_inodes", disk->inodes, "Its inodes; 0 if their number is not fixed.");
+    metrics->gauge("disk_available_inodes", disk->available_inodes, "Free inodes on it.");
   }
 }
 
