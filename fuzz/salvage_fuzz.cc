@@ -21,6 +21,7 @@
 #include "care/cut_marks.h"
 #include "care/folder_survey.h"
 #include "care/log_salvage.h"
+#include "care/replica_progress.h"
 #include "care/table_salvage.h"
 #include "care/value_salvage.h"
 #include "db/log/log_archive.h"
@@ -305,6 +306,11 @@ void check_commit_file(std::string_view input) {
   }
   ASHLAR_CHECK(writer.finish(file).ok() && read_back("/db/made").ok() && read == written);
   std::string bytes = disk->contents("/db/made").value_or("");
+  // As the first part of a merged file, whose second part is the input.
+  const CommitFile merged{2, 3, file.from, {5, file.to.sequence + 1}, 1};
+  ASHLAR_CHECK(replace_file(*disk, "/db/merged", bytes + std::string(input)).ok());
+  const Status joined = check_commit_file(*disk, "/db/merged", merged);
+  ASHLAR_CHECK(joined.ok() || joined.is(StatusCode::kCorruption));
   const std::size_t at = place % bytes.size();
   bytes[at] = static_cast<char>(bytes[at] ^ change);
   if (change == 0) bytes.resize(at);
@@ -316,6 +322,7 @@ void check_commit_file(std::string_view input) {
 // The name of a commit file, the status of a schedule, and the mark of a cluster's backup.
 void check_backup_texts(std::string_view input) {
   if (const auto file = CommitFile::parse(input)) ASHLAR_CHECK(file->name() == input);
+  if (const auto known = ReplicaProgress::decode(input)) ASHLAR_CHECK(known->encode() == input);
   const BackupStatus status = BackupStatus::decode(input);
   ASHLAR_CHECK(BackupStatus::decode(status.encode()) == status);
   const std::unique_ptr<SimEnv> disk = fuzz_disk();

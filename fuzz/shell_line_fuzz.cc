@@ -1,5 +1,7 @@
-// A line of the shell, as a library call and as the words of a command. What the call parser
-// accepts has balanced brackets and valid scalars. Any bytes survive being printed and typed back.
+// A line of the shell, as a library call, as the words of a command and as a time. What the call
+// parser accepts has balanced brackets and valid scalars. Any bytes survive being printed and typed
+// back.
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -7,6 +9,7 @@
 #include "tools/io/backslashes.h"
 #include "tools/io/call_syntax.h"
 #include "tools/io/json_text.h"
+#include "tools/io/moments.h"
 #include "tools/io/text.h"
 #include "tools/io/words.h"
 
@@ -44,11 +47,20 @@ void check_words(std::string_view text) {
                std::vector<std::string>{std::string(text)});
 }
 
+void check_moment(std::string_view text) {
+  const std::chrono::sys_days now = std::chrono::year(2030) / 1 / 31;
+  std::string warning;
+  const auto moment = tools::parse_moment(text, now, &warning);
+  ASHLAR_CHECK(moment.ok() || moment.status().is(StatusCode::kInvalidArgument));
+  ASHLAR_CHECK(!moment.ok() || !text.ends_with("ago") || *moment <= now);
+}
+
 }  // namespace
 }  // namespace ashlar::shell_line_fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ashlar::shell_line_fuzz::check_call(ashlar::fuzz_input(data, size));
   ashlar::shell_line_fuzz::check_words(ashlar::fuzz_input(data, size));
+  ashlar::shell_line_fuzz::check_moment(ashlar::fuzz_input(data, size));
   return 0;
 }

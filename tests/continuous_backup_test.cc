@@ -5,10 +5,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
+#include <cstdlib>
 
 #include "ashlar/backup.h"
 #include "ashlar/database.h"
+#include "base/try.h"
 #include "care/backup_pruning.h"
+#include "care/commit_merger.h"
 #include "care/commit_shipper.h"
 #include "care/live_backup.h"
 #include "db/log/follow_request.h"
@@ -43,9 +47,18 @@ struct Follower {
     }
   }
   Status prune() { return prune_backups(env, "/backup", database_id, {.count = 1}).status(); }
+  Status merge() {
+    if (!merger) merger.emplace(env, CommitLog(env, "/backup", database_id));
+    while (merger->has_work(shipper.newest().number)) {
+      ASHLAR_TRY_ASSIGN(const auto bases, read_base_backups(env, "/backup"));
+      ASHLAR_TRY(merger->merge(bases, shipper.newest().number).status());
+    }
+    return {};
+  }
 
   SimEnv& env;
   CommitShipper shipper;
+  std::optional<CommitMerger> merger;
   uint64_t database_id = 0;
 };
 
@@ -89,6 +102,12 @@ class Following : public testing::Test {
     expected_[key] = Recipe{random_.next(), value_bytes}.make();
     ASSERT_OK(database_->set(key, expected_[key], {.durability = Durability::kProcess}));
     note_state();
+  }
+  void ship_commits(int count) {
+    for (int step = 0; step < count; ++step) {
+      commit();
+      ASSERT_OK(follower_.catch_up());
+    }
   }
   bool has_had(const Contents& contents) const {
     return std::ranges::count(states_, contents, &std::pair<uint64_t, Contents>::second) > 0;
@@ -237,6 +256,100 @@ TEST_F(Following, PruningKeepsAPeriodAcrossManyFiles) {
   EXPECT_TRUE(restored(sim_, time_us) == contents);
   EXPECT_TRUE(restored(sim_) == expected_);
   EXPECT_THAT(problems_of(sim_), ElementsAre());
+}
+
+TEST_F(Following, MergedFilesKeepEveryMomentAcrossOpeningsAndBaseBackups) {
+  for (int step = 1; step <= 115; ++step) {
+    commit(step == 70 ? 2 << 20 : 100);
+    if (step % 9 == 0) reopen();
+    if (step == 20 || step == 60) {
+      ASSERT_OK(follower_.add_base());
+    }
+    ASSERT_OK(follower_.catch_up());
+    ASSERT_OK(follower_.merge());
+  }
+  EXPECT_LT(commit_files().size(), 26U);
+  for (const auto& [time_us, contents] : states_) EXPECT_TRUE(restored(sim_, time_us) == contents);
+  EXPECT_THAT(problems_of(sim_), ElementsAre());
+  ASSERT_OK(follower_.prune());
+  EXPECT_EQ(list_backups("/backup", &sim_)->size(), 1U);
+  EXPECT_TRUE(restored(sim_) == expected_);
+}
+
+TEST_F(Following, APowerCutDuringAMergeLosesNothingAndTheNextMergeEndsIt) {
+  ship_commits(62);
+  sim_.record_history(true);
+  ASSERT_OK(follower_.merge());
+  const std::size_t files = commit_files().size();
+  at_power_losses(sim_, 60, test_seed(), [&](SimEnv& after) {
+    EXPECT_TRUE(restored(after) == expected_);
+    EXPECT_THAT(problems_of(after), ElementsAre());
+    CommitMerger again(after, CommitLog(after, "/backup", follower_.database_id));
+    ASSERT_OK(again.merge({}, follower_.shipper.newest().number));
+    EXPECT_LE(after.files_below("/backup/commits").size(), files + 2);  // IDLE and IDLE.new
+    EXPECT_TRUE(restored(after) == expected_);
+  });
+}
+
+TEST_F(Following, AFailedMergeIsMadeUpForLater) {
+  const auto attempt = [&] {
+    for (int step = 0; step < 25; ++step) {
+      commit();
+      static_cast<void>(follower_.catch_up().ok());
+    }
+    static_cast<void>(follower_.merge().ok());
+  };
+  const auto check = [&] {
+    ASSERT_OK(follower_.catch_up());
+    ASSERT_OK(follower_.merge());
+    ASSERT_TRUE(restored(sim_) == expected_);
+    ASSERT_THAT(problems_of(sim_), ElementsAre());
+  };
+  at_random_faults(sim_, 30, 12, {"merge.new", "_0000"}, attempt, check);
+}
+
+TEST_F(Following, DamageIsNotMergedAndIsFoundInAMergedFile) {
+  ship_commits(112);
+  const std::string damaged = commit_files()[70];
+  ASSERT_OK(sim_.flip_bit(damaged, 200));
+  ASSERT_OK(follower_.merge());
+  EXPECT_THAT(problems_of(sim_), ElementsAre(HasSubstr(damaged)));
+  ASSERT_OK(sim_.flip_bit(damaged, 200));
+  const std::string merged = commit_files()[1];
+  ASSERT_THAT(merged, HasSubstr("000000002_000000049-"));
+  for (int round = 0; round < 50; ++round) {
+    const uint64_t bit = random_.below(sim_.contents(merged)->size() * 8);
+    ASSERT_OK(sim_.flip_bit(merged, bit));
+    EXPECT_THAT(problems_of(sim_), ElementsAre(HasSubstr(merged)));
+    ASSERT_OK(sim_.flip_bit(merged, bit));
+  }
+  EXPECT_TRUE(restored(sim_) == expected_);
+}
+
+// The long test runs for a week.
+TEST_F(Following, ACommitEachSecondNeedsFewFiles) {
+  constexpr uint64_t kDay = 86'400;
+  const char* const given = std::getenv("ASHLAR_FOLLOWED_SECONDS");
+  const uint64_t seconds = given != nullptr ? std::strtoull(given, nullptr, 10) : 3000;
+  const uint64_t start_us = sim_.wall_clock_us();
+  for (uint64_t second = 1; second <= seconds; ++second) {
+    sim_.advance(std::chrono::microseconds(start_us + second * 1'000'000 - sim_.wall_clock_us()));
+    ASSERT_OK(database_->set("n", std::to_string(second), {.durability = Durability::kProcess}));
+    ASSERT_OK(follower_.catch_up());
+    ASSERT_OK(follower_.merge());
+    if (second % 1000 == 0) sim_.run_background();
+    if (second % kDay == 0) {
+      ASSERT_OK(follower_.add_base());
+    }
+  }
+  const std::size_t files = sim_.files_below("/backup").size();
+  std::printf("%zu files\n", files);
+  EXPECT_LT(files, 100 + seconds / 45);
+  for (int round = 0; round < 10; ++round) {
+    const uint64_t second = 1 + random_.below(seconds - 1);
+    const Contents expected{{"n", std::to_string(second)}};
+    EXPECT_TRUE(restored(sim_, start_us + second * 1'000'000 + 500'000) == expected) << second;
+  }
 }
 
 }  // namespace

@@ -3,16 +3,20 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
+#include <ranges>
 #include <set>
 #include <vector>
 
 #include "base/checksum.h"
 #include "base/try.h"
 #include "care/backup_index.h"
+#include "care/commit_log.h"
+#include "care/replica_progress.h"
 #include "env/file_copy.h"
 #include "env/new_folder.h"
 #include "env/posix/posix_env.h"
 #include "version/file_names.h"
+#include "version/history_watch.h"
 
 namespace ashlar {
 namespace {
@@ -22,6 +26,8 @@ constexpr char kRemovedFolderName[] = "removed.ashlar-partial";
 // An empty file beside one in the shared folder which verify_backups() found damaged: the next
 // backup reads that one, too, before it relies on it.
 constexpr char kDoubtSuffix[] = ".damaged";
+// In a backup's folder: an empty file for each damaged shared file that the backup has replaced.
+constexpr char kReplacedPrefix[] = "replaced-";
 // What earlier backups have is read again, if it is no more than this; else about as much of it,
 // each file in its turn, but at least one of so many files.
 constexpr uint64_t kReadAgainBytes = uint64_t{1} << 30;
@@ -53,6 +59,17 @@ bool is_stored_name(std::string_view name) {
       .has_value();
 }
 
+// A replica whose link is cut has the state of an earlier time. [KNOWN-1]
+uint64_t time_of_state(Env& env, const std::string& database, const CheckpointInfo& info) {
+  constexpr uint64_t kUsualLagUs = 2'000'000;
+  const std::optional<ReplicaProgress> replica = ReplicaProgress::read(env, database);
+  if (!replica || replica->time_us + kUsualLagUs > info.taken_us) return info.taken_us;
+  const Result<History> history = HistoryWatch(env, database).current();
+  return history.ok() && replica->describes(*history, info.last_sequence)
+             ? replica->time_us + ReplicaProgress::kIntervalUs
+             : info.taken_us;
+}
+
 // One backup being taken.
 class BackupRun {
  public:
@@ -65,26 +82,33 @@ class BackupRun {
     const std::string removed = join_path(folder_, kRemovedFolderName);
     ASHLAR_TRY(env_.remove_tree(removed));
     ASHLAR_TRY_ASSIGN(const auto numbers, backup_numbers(env_, folder_));
+    std::map<uint64_t, uint64_t> newest_removed;  // by database
     for (const uint64_t number : numbers) {
       const auto index = read_backup_index(env_, folder_, number);
       if (!index.ok() || !is_expired(index->info(number))) continue;
       ASHLAR_TRY(env_.rename(backup_path(folder_, number), removed));
       ASHLAR_TRY(env_.sync_folder(folder_));
       ASHLAR_TRY(env_.remove_tree(removed));
+      newest_removed[index->database_id] = number;
+    }
+    for (const auto& [id, number] : newest_removed) {
+      ASHLAR_TRY(note_pruned(env_, folder_, "backups-" + std::to_string(id), number));
     }
     if (!env_.is_name_taken(shared_)) return {};  // a copy from a bucket has no empty folders
     ASHLAR_TRY(read_earlier());
     return remove_unnamed();
   }
 
-  Result<BackupInfo> run(const BackupSource& source) {
+  Result<BackupInfo> run(const std::string& database, const BackupSource& source) {
+    privacy_ = Privacy::of(env_, database);
     ASHLAR_TRY(make_folders());
     ASHLAR_TRY_ASSIGN(const auto lock, env_.lock(join_path(folder_, kLockFileName)));
     ASHLAR_TRY(read_earlier());
     ASHLAR_TRY(remove_unnamed());
     count_turns();
     const uint64_t number = last_number_ + 1;
-    ASHLAR_TRY_ASSIGN(const auto own, NewFolder::create(env_, backup_path(folder_, number), true));
+    ASHLAR_TRY_ASSIGN(const auto own, NewFolder::create(env_, backup_path(folder_, number),
+                                                        {.is_alone = true, .privacy = privacy_}));
     CheckpointInfo info;
     ASHLAR_TRY(source(
         own->path(), [&](const CheckpointFile& file) { return share(file, info.database_id); },
@@ -93,7 +117,12 @@ class BackupRun {
     // Only now does a power cut not bring what was damaged back.
     for (const std::string& path : settled_) ASHLAR_TRY(env_.remove(path + kDoubtSuffix));
     ASHLAR_TRY(add_own_files(own->path()));
-    index_.taken_us = info.taken_us;
+    ASHLAR_TRY(privacy_.record(env_, own->path()));
+    for (const std::string& name : replaced_) {
+      const std::string note = join_path(own->path(), kReplacedPrefix + name);
+      ASHLAR_TRY(env_.open_file(note, {.mode = OpenMode::kCreate}).status());
+    }
+    index_.taken_us = time_of_state(env_, database, info);
     index_.last_sequence = info.last_sequence;
     index_.log_position = info.log_position;
     index_.database_id = info.database_id;
@@ -109,8 +138,8 @@ class BackupRun {
     ASHLAR_TRY_ASSIGN(const bool is_database, env_.exists(join_path(folder_, kCurrentFileName)));
     if (is_database) return Status::invalid_argument(folder_ + " is a database's own folder");
     ASHLAR_TRY_ASSIGN(const bool there, env_.exists(folder_));
-    ASHLAR_TRY(env_.create_folder(folder_));
-    ASHLAR_TRY(env_.create_folder(shared_));
+    ASHLAR_TRY(privacy_.create_folder(env_, folder_));
+    ASHLAR_TRY(privacy_.create_folder(env_, shared_));
     ASHLAR_TRY(env_.sync_folder(folder_));
     return there ? Status() : env_.sync_folder(std::string(parent_folder(folder_)));
   }
@@ -170,7 +199,9 @@ class BackupRun {
       ASHLAR_TRY(file.verify());
       const std::string unfinished = path + kUnfinishedSuffix;
       ASHLAR_TRY_ASSIGN(kept.digest, copy_file(env_, file.open, unfinished));
+      privacy_.apply(unfinished);
       ASHLAR_TRY(env_.rename(unfinished, path));
+      if (known != known_.end()) replaced_.push_back(kept.stored);
       new_bytes_ += kept.digest.bytes;
     }
     if (is_doubtful) settled_.push_back(path);
@@ -211,8 +242,10 @@ class BackupRun {
   std::map<std::string, FileDigest> known_;  // by the names in the shared folder
   std::set<std::string> doubtful_;           // of those
   std::vector<std::string> settled_;         // paths of the doubtful ones that are sound now
-  uint64_t turns_ = 1;                       // backups until each of them has been read again
-  bool knows_all_ = true;                    // that earlier backups name
+  std::vector<std::string> replaced_;
+  Privacy privacy_;
+  uint64_t turns_ = 1;     // backups until each of them has been read again
+  bool knows_all_ = true;  // that earlier backups name
   uint64_t last_number_ = 0;
   BackupIndex index_;
   uint64_t new_bytes_ = 0;
@@ -222,6 +255,25 @@ Env& env_or_real(Env* env) {
   return env != nullptr ? *env : *real_env();
 }
 
+// What is wrong with a file of a backup; empty if nothing is. Unless it `reads`, only its size is
+// checked.
+std::string problem_of(Env& env, const std::string& path, const BackupFile& file, bool reads) {
+  const auto examine = [&]() -> Result<FileDigest> {
+    if (reads) return digest_file(env, path);
+    ASHLAR_TRY_ASSIGN(const auto opened, env.open_file(path, {}));
+    ASHLAR_TRY_ASSIGN(const uint64_t bytes, opened->size());
+    return FileDigest{bytes, file.digest.checksum};
+  };
+  const Result<FileDigest> digest = examine();
+  if (digest.ok() && *digest == file.digest) return {};
+  // The note may be there already, and the folder one that nothing can be written to.
+  if (!file.stored.empty()) {
+    (void)env.open_file(path + kDoubtSuffix, {.mode = OpenMode::kCreate}).ok();
+  }
+  return digest.ok() ? path + ": offset 0: the bytes are not those that were written"
+                     : digest.status().to_string();
+}
+
 // Checks each file of a backup that was not checked before.
 Status verify_one(Env& env, const std::string& folder, uint64_t number, const BackupIndex& index,
                   std::set<std::string>* checked, const std::function<Status(uint64_t)>& advance,
@@ -229,17 +281,8 @@ Status verify_one(Env& env, const std::string& folder, uint64_t number, const Ba
   for (const BackupFile& file : index.files) {
     const std::string path = stored_path(folder, number, file);
     if (!checked->insert(path).second) continue;
-    const auto digest = digest_file(env, path);
-    const bool is_sound = digest.ok() && *digest == file.digest;
-    if (!is_sound) {
-      problems->push_back(digest.ok()
-                              ? path + ": offset 0: the bytes are not those that were written"
-                              : digest.status().to_string());
-      // The note may be there already, and the folder one that nothing can be written to.
-      if (!file.stored.empty()) {
-        (void)env.open_file(path + kDoubtSuffix, {.mode = OpenMode::kCreate}).ok();
-      }
-    }
+    std::string problem = problem_of(env, path, file, true);
+    if (!problem.empty()) problems->push_back(std::move(problem));
     ASHLAR_TRY(advance(file.digest.bytes));
   }
   return {};
@@ -249,7 +292,7 @@ Status verify_one(Env& env, const std::string& folder, uint64_t number, const Ba
 
 Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
                                 BackupHooks hooks) {
-  return write_backup(engine.env(), folder,
+  return write_backup(engine.env(), engine.path(), folder,
                       [&](const std::string& own, const PlaceCheckpointFile& place,
                           CheckpointInfo* info) -> Status {
                         info->on_moment = hooks.on_moment;
@@ -258,13 +301,37 @@ Result<BackupInfo> write_backup(const Engine& engine, const std::string& folder,
                       });
 }
 
-Result<BackupInfo> write_backup(Env& env, const std::string& folder, const BackupSource& source) {
-  return BackupRun(env, folder).run(source);
+Result<BackupInfo> write_backup(Env& env, const std::string& database, const std::string& folder,
+                                const BackupSource& source) {
+  return BackupRun(env, folder).run(database, source);
 }
 
 Status remove_backups(Env& env, const std::string& folder,
                       const std::function<bool(const BackupInfo&)>& is_expired) {
   return BackupRun(env, folder).remove(is_expired);
+}
+
+Status note_pruned(Env& env, const std::string& folder, const std::string& subject,
+                   uint64_t number) {
+  const std::string prefix = "pruned-" + subject + "-";
+  const std::string name = prefix + std::to_string(number);
+  ASHLAR_TRY_ASSIGN(const auto entries, env.list(folder));
+  for (const DirectoryEntry& entry : entries) {
+    if (entry.name.starts_with(prefix)) remove_if_possible(env, join_path(folder, entry.name));
+  }
+  return env.open_file(join_path(folder, name), {.mode = OpenMode::kCreate}).status();
+}
+
+Status check_backup(Env& env, const std::string& folder, uint64_t number, uint64_t read_bytes) {
+  ASHLAR_TRY_ASSIGN(const BackupIndex index, read_backup_index(env, folder, number));
+  // The backup's own files are listed last, and no later backup would replace them.
+  for (const BackupFile& file : std::views::reverse(index.files)) {
+    const bool reads = file.digest.bytes <= read_bytes;
+    if (reads) read_bytes -= file.digest.bytes;
+    const std::string problem = problem_of(env, stored_path(folder, number, file), file, reads);
+    if (!problem.empty()) return Status::corruption(problem);
+  }
+  return {};
 }
 
 Result<std::vector<BackupInfo>> list_backups(std::string_view folder, Env* env,
@@ -289,6 +356,17 @@ Result<std::vector<std::string>> verify_backups(
     const std::function<bool(uint64_t done, uint64_t total)>& progress) {
   Env& world = env_or_real(env);
   const std::string path(folder);
+  ASHLAR_TRY_ASSIGN(auto problems, verify_base_backups(world, path, progress));
+  const auto goes_on = [&](uint64_t done, uint64_t total) {
+    return !progress || progress(done, total);
+  };
+  ASHLAR_TRY_ASSIGN(const auto more, verify_commit_files(world, path, goes_on));
+  problems.insert(problems.end(), more.begin(), more.end());
+  return problems;
+}
+
+Result<std::vector<std::string>> verify_base_backups(Env& world, const std::string& path,
+                                                     const BackupProgress& progress) {
   ASHLAR_TRY_ASSIGN(const auto numbers, backup_numbers(world, path));
   std::vector<std::string> problems;
   std::map<uint64_t, BackupIndex> indexes;

@@ -23,8 +23,10 @@ struct BackupRetention {
 
 // Removes expired base backups of that database, and then the commit files that no other needs.
 // Backups of other databases stay, so that an empty or restored one never erases its predecessor.
-// It may be killed and repeated. Returns the number of base backups removed.
+// A backup also stays while the next one is damaged or reaches less far; `check_bytes` is for
+// check_backup(). It may be killed and repeated. Returns the number of base backups removed.
 Result<std::size_t> prune_backups(Env& env, const std::string& folder, uint64_t database_id,
-                                  const BackupRetention& retention);
+                                  const BackupRetention& retention,
+                                  uint64_t check_bytes = UINT64_MAX);
 
 }  // namespace ashlar

@@ -30,8 +30,10 @@ uint32_t record_checksum(const char* header, std::string_view payload, uint32_t 
 }  // namespace
 
 std::string CommitFile::name() const {
-  std::array<char, 128> text{};
-  std::snprintf(text.data(), text.size(),
+  std::array<char, 160> text{};
+  const int start =
+      merged_from == 0 ? 0 : std::snprintf(text.data(), text.size(), "%09" PRIu64 "_", merged_from);
+  std::snprintf(text.data() + start, text.size() - static_cast<std::size_t>(start),
                 "%09" PRIu64 "-%" PRIu64 "-%016" PRIx64 "-%" PRIu64 "-%016" PRIx64 "-%" PRIu64,
                 number, until_us, from.epoch, from.sequence, to.epoch, to.sequence);
   return text.data();
@@ -41,17 +43,18 @@ std::optional<CommitFile> CommitFile::parse(std::string_view name) {
   CommitFile file;
   std::string_view rest = name;
   const auto take = [&](uint64_t* field, int base) {
-    const std::string_view digits = rest.substr(0, rest.find('-'));
+    const std::string_view digits = rest.substr(0, rest.find_first_of("-_"));
     std::from_chars(digits.begin(), digits.end(), *field, base);
     rest.remove_prefix(std::min(rest.size(), digits.size() + 1));
   };
+  if (name.find('_') != std::string_view::npos) take(&file.merged_from, 10);
   take(&file.number, 10);
   take(&file.until_us, 10);
   for (Position* const position : {&file.from, &file.to}) {
     take(&position->epoch, 16);
     take(&position->sequence, 10);
   }
-  const bool is_valid = file.number > 0 && file.from.sequence <= file.to.sequence;
+  const bool is_valid = file.number > file.merged_from && file.from.sequence <= file.to.sequence;
   return is_valid && file.name() == name ? std::optional(file) : std::nullopt;
 }
 
@@ -106,6 +109,7 @@ Status read_commit_file(Env& env, const std::string& path, const CommitFile& fil
   };
   uint32_t checksum = checksum_seed(file.from.epoch, file.from.sequence);
   std::vector<std::string> values;
+  CommitFile part{file.first_number(), 0, file.from, file.from};  // as far as it is known
   for (SequenceNumber last = file.from.sequence;;) {
     ASHLAR_TRY_ASSIGN(std::string_view record, read(kRecordHeaderBytes));
     ASHLAR_TRY_ASSIGN(record, read(kRecordHeaderBytes + load<uint32_t>(&record[1])));
@@ -120,12 +124,24 @@ Status read_commit_file(Env& env, const std::string& path, const CommitFile& fil
       ASHLAR_TRY(visit(++last, payload, values));
       values.clear();
     } else {
-      const bool is_complete = record.front() == kEndRecord && payload == file.name() &&
-                               last == file.to.sequence && offset + record.size() == size;
-      return is_complete ? Status() : damage("the file does not have what its name says");
+      const bool is_last = part.number == file.number;
+      const CommitFile end = is_last ? file : CommitFile::parse(payload).value_or(CommitFile());
+      part.until_us = end.until_us;
+      part.to = end.to;
+      if (record.front() != kEndRecord || payload != part.name() || last != part.to.sequence ||
+          is_last != (offset + record.size() == size)) {
+        return damage("the file does not have what its name says");
+      }
+      if (is_last) return {};
+      part = {part.number + 1, 0, part.to, part.to};
+      checksum = checksum_seed(part.from.epoch, part.from.sequence);
     }
     offset += record.size();
   }
+}
+
+Status check_commit_file(Env& env, const std::string& path, const CommitFile& file) {
+  return read_commit_file(env, path, file, [](auto...) { return Status(); });
 }
 
 }  // namespace ashlar

@@ -15,14 +15,19 @@
 namespace ashlar {
 
 // What the file's name says. Its commits lead from one state to another, and have the epoch of the
-// second. A file without commits starts a chain.
+// second. A file without commits starts a chain. A merged file is the concatenation of consecutive
+// files, and only its last commits are sure to have that epoch.
 struct CommitFile {
   static std::optional<CommitFile> parse(std::string_view name);
   std::string name() const;
 
+  uint64_t first_number() const { return merged_from != 0 ? merged_from : number; }
+  bool covers(const CommitFile& other) const {
+    return merged_from != 0 && merged_from <= other.first_number() && other.number <= number;
+  }
   bool starts_chain() const { return from == to; }
   bool continues(const CommitFile& previous) const {
-    return number == previous.number + 1 && from == previous.to && !starts_chain();
+    return first_number() == previous.number + 1 && from == previous.to && !starts_chain();
   }
   // Whether its commits pass through that state.
   bool holds(const Position& state) const {
@@ -34,6 +39,7 @@ struct CommitFile {
   uint64_t until_us = 0;  // no later file has an older commit
   Position from{};
   Position to{};
+  uint64_t merged_from = 0;  // the number of a merged file's first part; `number` is its last's
 };
 
 // Threads: one at a time. After an error it is of no more use.
@@ -67,5 +73,6 @@ using VisitCommit = std::function<Status(SequenceNumber sequence, std::string_vi
 //   kCorruption  the file is damaged, cut off, or not the one that its name says.
 Status read_commit_file(Env& env, const std::string& path, const CommitFile& file,
                         const VisitCommit& visit);
+Status check_commit_file(Env& env, const std::string& path, const CommitFile& file);
 
 }  // namespace ashlar

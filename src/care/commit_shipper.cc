@@ -7,6 +7,8 @@
 #include "base/operation.h"
 #include "base/try.h"
 #include "care/logged_operations.h"
+#include "care/replica_progress.h"
+#include "env/privacy.h"
 
 namespace ashlar {
 namespace {
@@ -18,9 +20,18 @@ constexpr char kUnfinishedCommitFileName[] = "next.new";
 // page cache, which may hold what was there before a direct write.
 constexpr uint64_t kUnknownLogEnd = UINT64_MAX - 1;
 
-Status create_synced_folder(Env& env, const std::string& path) {
-  ASHLAR_TRY(env.create_folder(path));
+Status create_synced_folder(Env& env, const std::string& path, const Privacy& privacy) {
+  ASHLAR_TRY(privacy.create_folder(env, path));
   return env.sync_folder(std::string(parent_folder(path)));
+}
+
+// The time up to which the commits up to `last` are all, if they ended the WAL at `now_us`. 0 if
+// that is not known. `replica` was read before the WAL. [SHIP-3]
+uint64_t complete_until_us(const std::optional<ReplicaProgress>& replica, const History& history,
+                           SequenceNumber last, uint64_t now_us) {
+  if (!replica) return now_us;
+  const bool applies = replica->sequence <= last && replica->describes(history, last);
+  return applies ? std::min(replica->time_us, now_us) : 0;
 }
 
 }  // namespace
@@ -41,20 +52,27 @@ Status CommitShipper::resume() {
     if (!survey.newest || reach.last.number != survey.newest->number) continue;
     log_.emplace(log);
     newest_ = reach.last;
+    newest_.until_us = std::max(newest_.until_us, reach.until_us);
     is_newest_synced_ = false;
   }
+  // Release 0.4.0 has left no such note. A full disk is reported by the next pass.
+  if (log_) static_cast<void>(log.note_followed().ok());
   return {};
 }
 
 Status CommitShipper::start_chain(uint64_t database_id, const Position& state) {
   const CommitLog log(env_, folder_, database_id);
-  ASHLAR_TRY(create_synced_folder(env_, join_path(folder_, kCommitsFolderName)));
-  ASHLAR_TRY(create_synced_folder(env_, log.path()));
+  const Privacy privacy = Privacy::of(env_, database_);
+  ASHLAR_TRY(create_synced_folder(env_, join_path(folder_, kCommitsFolderName), privacy));
+  ASHLAR_TRY(create_synced_folder(env_, log.path(), privacy));
   ASHLAR_TRY_ASSIGN(const CommitSurvey survey, log.survey({}));
-  const uint64_t number = survey.newest ? survey.newest->number + 1 : 1;
-  const CommitFile file{number, env_.wall_clock_us(), state, state};
+  ASHLAR_TRY_ASSIGN(const History history, HistoryWatch(env_, database_).current());
+  const uint64_t until_us = complete_until_us(ReplicaProgress::read(env_, database_), history,
+                                              state.sequence, env_.wall_clock_us());
+  const CommitFile file{survey.highest_number + 1, until_us, state, state};
   ASHLAR_TRY_ASSIGN(CommitFileWriter writer, begin_file(log, file));
   ASHLAR_TRY(publish(log, &writer, file));
+  ASHLAR_TRY(log.note_followed());
   database_id_ = database_id;
   log_.emplace(log);
   reader_.reset();
@@ -88,8 +106,13 @@ Result<CommitShipper::Shipped> CommitShipper::ship_from(const CommitLog& log) {
   CommitFile file{newest_.number + 1, 0, newest_.to, newest_.to};
   std::optional<CommitFileWriter> writer;
   const uint64_t begun_us = env_.wall_clock_us();
+  const std::optional<ReplicaProgress> replica = ReplicaProgress::read(env_, database_);
   ASHLAR_TRY_ASSIGN(const bool has_more, copy_commits(log, before, &file, &writer));
-  if (!has_more) file.until_us = begun_us;
+  if (!has_more) {
+    const uint64_t known_us = replica ? std::max(file.until_us, newest_.until_us) : 0;
+    file.until_us =
+        std::max(known_us, complete_until_us(replica, before, file.to.sequence, begun_us));
+  }
   ASHLAR_TRY_ASSIGN(const History after, checked_history(watch));
   if (!writer) {
     newest_.until_us = file.until_us;
@@ -156,12 +179,14 @@ Status CommitShipper::copy_commit(const LogFrame& frame, CommitFileWriter* write
 Result<CommitFileWriter> CommitShipper::begin_file(const CommitLog& log,
                                                    const CommitFile& file) const {
   const std::string subfolder(parent_folder(log.path_of(file)));
+  const Privacy privacy = Privacy::of(env_, database_);
   if (file.starts_chain() || parent_folder(log.path_of(newest_)) != subfolder) {
-    ASHLAR_TRY(create_synced_folder(env_, subfolder));
+    ASHLAR_TRY(create_synced_folder(env_, subfolder, privacy));
   }
   const std::string path = join_path(subfolder, kUnfinishedCommitFileName);
   remove_if_possible(env_, path);
   ASHLAR_TRY_ASSIGN(auto created, env_.open_file(path, {.mode = OpenMode::kCreate}));
+  privacy.apply(path);
   return CommitFileWriter(std::move(created), file.from);
 }
 

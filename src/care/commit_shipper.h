@@ -17,6 +17,7 @@ namespace ashlar {
 //          before the next file is begun.
 // [SHIP-2] A chain has the commits of one history. It may end with commits that the writer had not
 //          synced, and lost in a power cut. The next epoch shows that, and a new chain is started.
+// [SHIP-3] In a replica's folder, a file's until_us ends where the replica's knowledge ends.
 //
 // Threads: one at a time. The caller has the lock of kScheduleFileName.
 class CommitShipper {
@@ -32,6 +33,7 @@ class CommitShipper {
   Status resume();
   // Starts a chain at the state of a base backup that is being taken.
   Status start_chain(uint64_t database_id, const Position& state);
+  void end_chain() { log_.reset(); }
   bool has_chain() const { return log_.has_value(); }
   // With a chain: its last file. until_us also advances while there are no commits.
   const CommitFile& newest() const { return newest_; }

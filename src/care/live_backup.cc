@@ -109,7 +109,7 @@ Result<BackupInfo> back_up_live_folder(
     Env& env, const std::string& database, const std::string& folder,
     const std::function<Status(uint64_t database_id, const Position& state)>& on_state,
     const BackupProgress& progress) {
-  return write_backup(env, folder,
+  return write_backup(env, database, folder,
                       [&](const std::string& own, const PlaceCheckpointFile& place,
                           CheckpointInfo* info) -> Status {
                         ASHLAR_TRY_ASSIGN(const auto live, open_live_folder(env, database));

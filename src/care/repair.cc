@@ -56,10 +56,12 @@ Status check_places(Env& env, const std::string& source, const std::string& dest
   return there ? Status() : Status::not_found("there is no folder " + source);
 }
 
-Status write_and_finish(Env& env, const std::string& destination, const RepairOptions& options,
-                        bool keep_index_keys, const FinishRepair& finish, MemoryBudget* budget,
-                        RepairSources* sources, RepairReport* report) {
-  ASHLAR_TRY_ASSIGN(const auto folder, NewFolder::create(env, destination));
+Status write_and_finish(Env& env, const std::string& source, const std::string& destination,
+                        const RepairOptions& options, bool keep_index_keys,
+                        const FinishRepair& finish, MemoryBudget* budget, RepairSources* sources,
+                        RepairReport* report) {
+  ASHLAR_TRY_ASSIGN(const auto folder,
+                    NewFolder::create(env, destination, {.privacy = Privacy::of(env, source)}));
   ASHLAR_TRY(
       write_repaired(env, folder->path(), options, keep_index_keys, budget, sources, report));
   ASHLAR_TRY(finish(folder->path(), report));
@@ -78,12 +80,13 @@ Status run(Env& env, const std::string& source, const std::string& destination,
   ASHLAR_TRY(sources.collect(survey));
   const RepairReport collected = *report;
   const Status whole =
-      write_and_finish(env, destination, options, true, finish, &budget, &sources, report);
+      write_and_finish(env, source, destination, options, true, finish, &budget, &sources, report);
   const bool out_of_order = whole.is(StatusCode::kCorruption);
   if (!out_of_order) return whole;
   *report = collected;
   report->notes.push_back("the indexes were left out: " + std::string(whole.message()));
-  return write_and_finish(env, destination, options, false, finish, &budget, &sources, report);
+  return write_and_finish(env, source, destination, options, false, finish, &budget, &sources,
+                          report);
 }
 
 }  // namespace

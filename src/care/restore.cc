@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "care/backup_index.h"
 #include "care/commit_log.h"
+#include "care/restore_choice.h"
 #include "care/value_salvage.h"
 #include "db/begun_commit.h"
 #include "db/engine.h"
@@ -24,7 +25,6 @@
 namespace ashlar {
 namespace {
 
-constexpr char kArchiveFolderName[] = "log";
 // So many commits that are too young, less those behind them that are not, prove that a moment is
 // past, and no clock that was wrong for a while. They are read in half a minute.
 constexpr int64_t kProof = 10'000'000;
@@ -61,25 +61,19 @@ Result<ReadLog> archived_log(Env& env, const std::string& archive, const BackupI
 }
 
 // `progress` must outlive it.
-ReadLog followed_log(Env& env, const std::string& folder, const BackupReach& reach,
+ReadLog followed_log(Env& env, const std::string& folder, const BackupReach& reach, uint64_t to_us,
                      const BackupProgress& progress) {
   return [=, &env, &progress](const VisitCommit& visit) -> Status {
-    if (reach.first_number == 0) return {};
-    const auto take = [&](SequenceNumber sequence, auto... commit) {
-      return sequence > reach.base.position.sequence ? visit(sequence, commit...) : Status();
-    };
+    bool goes_on = true;
+    uint64_t until_us = reach.base.taken_us;
     const CommitLog log(env, folder, reach.base.database_id);
-    uint64_t next = reach.first_number;
-    ASHLAR_TRY(log.for_each_file(next, [&](const CommitFile& file) -> Result<bool> {
-      if (file.number != next) return false;
-      if (!progress(next - reach.first_number, reach.last.number - reach.first_number)) {
-        return stopped_restore();
-      }
-      ASHLAR_TRY(read_commit_file(env, log.path_of(file), file, take));
-      return ++next <= reach.last.number;
-    }));
-    if (next > reach.last.number) return {};
-    return Status::busy(log.path() + ": file " + std::to_string(next) + " was removed meanwhile");
+    Status read = log.read_chain(reach, visit, [&](const CommitFile& file) {
+      until_us = file.until_us;
+      return goes_on = progress(std::min(file.number, reach.last.number) - reach.first_number,
+                                reach.last.number - reach.first_number);
+    });
+    if (!goes_on) return stopped_restore();
+    return read.is(StatusCode::kCorruption) && until_us >= to_us ? Status() : read;
   };
 }
 
@@ -203,10 +197,6 @@ class Replayer {
   bool has_passed_moment_ = false;
 };
 
-std::string archive_of(const std::string& folder, const RestoreOptions& options) {
-  return options.log_archive.empty() ? join_path(folder, kArchiveFolderName) : options.log_archive;
-}
-
 // Whether the archived log goes on behind the backup.
 Status check_archive(Env& env, const std::string& archive, const std::string& backup,
                      const BackupIndex& index) {
@@ -218,68 +208,6 @@ Status check_archive(Env& env, const std::string& archive, const std::string& ba
   if (*owner == index.database_id) return {};
   return Status::invalid_argument(archive + " is the log archive of another database than " +
                                   backup + ": name another backup, or its own archive");
-}
-
-bool is_scheduled(Env& env, const std::string& folder) {
-  return env.is_name_taken(join_path(folder, kScheduleFileName)) ||
-         env.is_name_taken(join_path(folder, kCommitsFolderName));
-}
-
-bool uses_commit_files(Env& env, const std::string& folder, const RestoreOptions& options,
-                       uint64_t database_id) {
-  if (!options.log_archive.empty() || (options.number != 0 && !options.to_us)) return false;
-  return env.is_name_taken(CommitLog(env, folder, database_id).path()) ||
-         (is_scheduled(env, folder) && !env.is_name_taken(archive_of(folder, options)));
-}
-
-// The chain of the chosen backup, or that of an older one if it comes closer to the time.
-// *warning is for the case that the chain has no commit after the time.
-Result<BackupReach> choose_chain(Env& env, const std::string& folder, const RestoreOptions& options,
-                                 const BackupInfo& chosen, std::string* warning) {
-  const uint64_t to_us = options.to_us.value_or(UINT64_MAX);
-  ASHLAR_TRY_ASSIGN(const auto bases, read_base_backups(env, folder));
-  ASHLAR_TRY_ASSIGN(const CommitSurvey survey,
-                    CommitLog(env, folder, chosen.database_id).survey(bases));
-  const BackupReach* best = nullptr;
-  for (const BackupReach& reach : survey.reaches) {
-    if (reach.base.number > chosen.number || reach.base.taken_us > to_us) continue;
-    if (options.number != 0 && reach.base.number != chosen.number) continue;
-    if (best == nullptr || reach.until_us >= std::min(best->until_us, to_us)) best = &reach;
-  }
-  if (best == nullptr || best->until_us < chosen.taken_us) {
-    return Status::corruption(backup_path(folder, chosen.number) + ": its manifest is damaged");
-  }
-  const bool is_cut_short = options.to_us
-                                ? best->until_us < to_us
-                                : survey.newest && survey.newest->until_us > best->until_us;
-  if (is_cut_short) {
-    *warning = "the backup ends at " + date_of(best->until_us) +
-               (options.to_us ? ", before the time asked for" : ", before a gap") +
-               "; any later commits are missing. 'ashlar backups' lists what can be restored";
-  }
-  return *best;
-}
-
-// The backup that the options ask for.
-Result<BackupIndex> choose(Env& env, const std::string& folder, const RestoreOptions& options,
-                           uint64_t* chosen) {
-  ASHLAR_TRY_ASSIGN(const auto numbers, backup_numbers(env, folder));
-  std::optional<BackupIndex> found;
-  for (auto number = numbers.rbegin(); number != numbers.rend() && !found; ++number) {
-    if (options.number != 0 && *number != options.number) continue;
-    // An upload sends a backup's index last.
-    if (options.number == 0 && is_scheduled(env, folder) &&
-        !env.is_name_taken(join_path(backup_path(folder, *number), kBackupIndexName))) {
-      continue;
-    }
-    ASHLAR_TRY_ASSIGN(BackupIndex index, read_backup_index(env, folder, *number));
-    if (options.to_us && index.taken_us > *options.to_us) continue;
-    *chosen = *number;
-    found = std::move(index);
-  }
-  if (found) return std::move(*found);
-  return Status::not_found(options.to_us ? folder + " has no backup that is old enough"
-                                         : folder + " has no such backup");
 }
 
 Status copy_files(Env& env, const std::string& folder, uint64_t number, const BackupIndex& index,
@@ -308,6 +236,58 @@ Status verify(const Engine& engine, const BackupProgress& progress) {
   return Status::corruption("the restored database does not verify: " + findings.problems.front());
 }
 
+// Adds to the choice's warnings.
+Result<RestoreReport> restore_chosen(Env& env, const std::string& from,
+                                     std::string_view destination, const RestoreOptions& options,
+                                     const BackupProgress& progress, RestoreChoice* choice) {
+  const uint64_t number = choice->number;
+  const BackupIndex& index = choice->index;
+  const std::optional<BackupReach>& chain = choice->chain;
+  std::string warning = choice->short_chain_warning;
+  RestoreReport report;
+  report.backup = index.info(number);
+  report.reached_us = index.taken_us;
+  const std::string archive = archive_of(from, options);
+  if (options.to_us && !chain) {
+    ASHLAR_TRY(check_archive(env, archive, backup_path(from, number), index));
+  }
+
+  ASHLAR_TRY_ASSIGN(const auto made,
+                    NewFolder::create(env, std::string(destination),
+                                      {.may_be_empty = true,
+                                       .privacy = Privacy::of(env, backup_path(from, number))}));
+  ASHLAR_TRY(copy_files(env, from, number, index, made->path(), progress));
+  Options opening;
+  opening.memory_budget = options.memory_budget;
+  opening.create_if_missing = false;
+  opening.scrub_bytes_per_second = 0;
+  opening.env = &env;
+  {
+    ASHLAR_TRY_ASSIGN(const auto engine, Engine::open(made->path(), opening));
+    if (chain) {
+      const uint64_t to_us = options.to_us.value_or(UINT64_MAX);
+      Replayer replayer(engine.get(), followed_log(env, from, *chain, to_us, progress),
+                        std::nullopt, to_us, &report);
+      ASHLAR_TRY(replayer.run());
+      if (replayer.has_passed_moment()) warning.clear();
+    } else if (options.to_us) {
+      ASHLAR_TRY_ASSIGN(ReadLog log,
+                        archived_log(env, archive, index, engine->statistics().sequence));
+      Replayer replayer(engine.get(), std::move(log), archive, *options.to_us, &report);
+      ASHLAR_TRY(replayer.run());
+      if (!replayer.has_passed_moment() && index.taken_us < *options.to_us)
+        warning = kShortLogWarning;
+    } else if (!options.log_archive.empty()) {
+      warning = kUnusedLogWarning;
+    }
+    ASHLAR_TRY(verify(*engine, progress));
+    ASHLAR_TRY(engine->become_another_database());
+  }
+  ASHLAR_TRY(made->publish());
+  if (!warning.empty()) choice->warnings.push_back(warning);
+  return report;
+}
+
 }  // namespace
 
 Result<RestoreReport> restore_backup(std::string_view folder, std::string_view destination,
@@ -326,63 +306,27 @@ Result<RestoreReport> restore_backup_with_logger(std::string_view folder,
                                       [](uint64_t, uint64_t) { return true; });
 }
 
-Result<RestoreReport> restore_backup_with_progress(std::string_view folder,
-                                                   std::string_view destination,
-                                                   const RestoreOptions& options,
-                                                   const Logger& logger,
-                                                   const BackupProgress& progress) {
+Result<RestoreReport> restore_backup_with_progress(
+    std::string_view folder, std::string_view destination, const RestoreOptions& options,
+    const Logger& logger, const BackupProgress& progress, std::optional<uint64_t> database_id) {
   Env& env = options.env != nullptr ? *options.env : *real_env();
   ASHLAR_TRY(check_folder_path(destination, &env).status());
   const std::string from(folder);
-  RestoreReport report;
-  uint64_t number = 0;
-  ASHLAR_TRY_ASSIGN(BackupIndex index, choose(env, from, options, &number));
-  std::optional<BackupReach> chain;
-  std::string warning;
-  if (uses_commit_files(env, from, options, index.database_id)) {
-    ASHLAR_TRY_ASSIGN(const BackupReach reach,
-                      choose_chain(env, from, options, index.info(number), &warning));
-    chain = reach;
-    number = reach.base.number;
-    ASHLAR_TRY_ASSIGN(index, read_backup_index(env, from, number));
-  }
-  report.backup = index.info(number);
-  report.reached_us = index.taken_us;
-  const std::string archive = archive_of(from, options);
-  if (options.to_us && !chain) {
-    ASHLAR_TRY(check_archive(env, archive, backup_path(from, number), index));
-  }
-
-  ASHLAR_TRY_ASSIGN(const auto made, NewFolder::create(env, std::string(destination)));
-  ASHLAR_TRY(copy_files(env, from, number, index, made->path(), progress));
-  Options opening;
-  opening.memory_budget = options.memory_budget;
-  opening.create_if_missing = false;
-  opening.scrub_bytes_per_second = 0;
-  opening.env = &env;
-  {
-    ASHLAR_TRY_ASSIGN(const auto engine, Engine::open(made->path(), opening));
-    if (chain) {
-      Replayer replayer(engine.get(), followed_log(env, from, *chain, progress), std::nullopt,
-                        options.to_us.value_or(UINT64_MAX), &report);
-      ASHLAR_TRY(replayer.run());
-      if (replayer.has_passed_moment()) warning.clear();
-    } else if (options.to_us) {
-      ASHLAR_TRY_ASSIGN(ReadLog log,
-                        archived_log(env, archive, index, engine->statistics().sequence));
-      Replayer replayer(engine.get(), std::move(log), archive, *options.to_us, &report);
-      ASHLAR_TRY(replayer.run());
-      if (!replayer.has_passed_moment() && index.taken_us < *options.to_us)
-        warning = kShortLogWarning;
-    } else if (!options.log_archive.empty()) {
-      warning = kUnusedLogWarning;
+  const auto restore = [&]() -> Result<RestoreReport> {
+    ASHLAR_TRY_ASSIGN(RestoreChoice choice, choose_restore(env, from, options, database_id));
+    database_id = choice.index.database_id;
+    ASHLAR_TRY_ASSIGN(const RestoreReport report,
+                      restore_chosen(env, from, destination, options, progress, &choice));
+    for (const std::string& warning : choice.warnings) {
+      if (logger) logger(LogLevel::kWarning, warning);
     }
-    ASHLAR_TRY(verify(*engine, progress));
-    ASHLAR_TRY(engine->become_another_database());
-  }
-  ASHLAR_TRY(made->publish());
-  if (logger && !warning.empty()) logger(LogLevel::kWarning, warning);
-  return report;
+    return report;
+  };
+  Result<RestoreReport> report = restore();
+  if (!report.status().is(StatusCode::kCorruption) || options.number != 0) return report;
+  const std::string advice = advise_sound_backup(env, from, options, database_id);
+  if (advice.empty()) return report;
+  return Status::corruption(std::string(report.status().message()) + "; " + advice);
 }
 
 }  // namespace ashlar

@@ -4,12 +4,13 @@
 #include <string>
 
 #include "ashlar/status.h"
+#include "care/replica_progress.h"
 
 namespace ashlar::sharing {
 
 // Empty files, so that a full disk can take them.
 inline constexpr char kPrimaryFileName[] = ".primary";
-inline constexpr char kReplicaFileName[] = ".replica";
+using ashlar::kReplicaFileName;
 inline constexpr char kNodeLogFolderName[] = "raft-log";
 
 enum class FolderRole : unsigned char {

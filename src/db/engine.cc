@@ -192,7 +192,9 @@ bool Engine::is_outdated() const {
 }
 
 Status Engine::checkpoint(const std::string& destination, CheckpointLog log) const {
-  ASHLAR_TRY_ASSIGN(const auto folder, NewFolder::create(context_.env, destination));
+  ASHLAR_TRY_ASSIGN(const auto folder,
+                    NewFolder::create(context_.env, destination,
+                                      {.privacy = Privacy::of(context_.env, context_.path)}));
   const auto place = [&](const CheckpointFile& file) {
     const std::string to = join_path(folder->path(), file.name);
     return context_.env.link(file.source, to).ok()

@@ -5,8 +5,17 @@
 #include <string>
 
 #include "env/env.h"
+#include "env/privacy.h"
 
 namespace ashlar {
+
+struct NewFolderOptions {
+  bool is_alone = false;      // the caller sees to it that nobody else makes the folder
+  bool may_be_empty = false;  // an existing folder without any entry is filled too [FOLDER-2]
+  // The entry without which the others are of no use.
+  std::string last_moved = "CURRENT";
+  Privacy privacy{};  // for the folder and its entries
+};
 
 // Filled under another name beside its own; removed with the object unless it was published.
 //
@@ -23,10 +32,9 @@ namespace ashlar {
 class NewFolder {
  public:
   // kInvalidArgument if there is something called `path` already, except by [FOLDER-2], or the name
-  // is empty; kBusy if somebody else is making it. `is_alone`: the caller sees to it that nobody
-  // does.
+  // is empty; kBusy if somebody else is making it.
   static Result<std::unique_ptr<NewFolder>> create(Env& env, const std::string& path,
-                                                   bool is_alone = false);
+                                                   const NewFolderOptions& options = {});
   ~NewFolder();
   NewFolder(const NewFolder&) = delete;
   NewFolder& operator=(const NewFolder&) = delete;
@@ -37,7 +45,7 @@ class NewFolder {
   Status publish();
 
  private:
-  NewFolder(Env& env, const std::string& path, bool in_place);
+  NewFolder(Env& env, const std::string& path, bool in_place, NewFolderOptions options);
   // Removes the partial folder, and the files that an unfinished publish() moved out of it.
   Status discard();
   Status move_files_up();
@@ -46,6 +54,7 @@ class NewFolder {
   const std::string path_;
   const std::string partial_;
   const std::string lock_path_;
+  const NewFolderOptions options_;
   const bool in_place_;             // [FOLDER-2]
   std::unique_ptr<FileLock> lock_;  // null if alone
   bool owns_partial_ = false;

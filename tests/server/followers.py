@@ -1,4 +1,6 @@
 """Runs `ashlar DB backup` beside a server, and restores what it has written."""
+import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -11,7 +13,8 @@ import pytest
 
 from servers import wait_until
 
-UPLOAD = pathlib.Path(__file__).resolve().parents[2] / "tools/backup/rclone-upload"
+UPLOAD = os.environ.get("ASHLAR_UPLOAD",
+                        pathlib.Path(__file__).resolve().parents[2] / "tools/backup/rclone-upload")
 
 
 def ashlar(*words, code=0):
@@ -36,9 +39,9 @@ def restore(folder, destination, *options):
 class Follower:
     """`ashlar TARGET backup FOLDER OPTION…`. Its output goes to the file `log`."""
 
-    def __init__(self, target, folder, *options, **popen_options):
+    def __init__(self, target, folder, *options, log=None, **popen_options):
         self.folder = folder
-        self.log = folder.with_name(folder.name + ".log")
+        self.log = log or folder.with_name(folder.name + ".log")
         self.command = [os.environ["ASHLAR_PROGRAM"], str(target), "backup", folder,
                         *map(str, options)]
         self.popen_options = popen_options
@@ -80,6 +83,16 @@ def follow(tmp_path):
     for follower in started:
         if follower.process.poll() is None:
             follower.stop(signal.SIGKILL)
+
+
+def fill_disk(path, with_files=False):
+    """Uses up the disk's space with that file, or its inodes with files in that folder."""
+    with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
+        if with_files:
+            path.mkdir()
+        file = None if with_files else stack.enter_context(path.open("wb", buffering=0))
+        for number in itertools.count():
+            (path / str(number)).touch() if with_files else file.write(bytes(1 << 16))
 
 
 def metrics_in(path):

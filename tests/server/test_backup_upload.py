@@ -37,12 +37,16 @@ class Bucket(Process):
         self.port = self.ports["-s3.port"]
         (folder / "s3.json").write_text(json.dumps({"identities": [{
             "name": "test", "credentials": [{"accessKey": "test", "secretKey": "test"}],
-            "actions": ["Admin", "Read", "Write", "List"]}]}))
+            "actions": ["Admin", "Read", "Write", "List"]}, {
+            "name": "limited", "credentials": [{"accessKey": "limited", "secretKey": "test"}],
+            "actions": ["Read:backups", "Write:backups", "List:backups"]}]}))
         self.env = bare_environment(
             HOME=folder, RCLONE_CONFIG=folder / "rclone.conf", RCLONE_LOW_LEVEL_RETRIES=1,
             RCLONE_RETRIES=1, RCLONE_TIMEOUT="20s")
         (folder / "rclone.conf").write_text(
             "[s3]\ntype = s3\nprovider = SeaweedFS\naccess_key_id = test\n"
+            f"secret_access_key = test\nendpoint = http://127.0.0.1:{self.port}\n"
+            "[limited]\ntype = s3\nprovider = SeaweedFS\naccess_key_id = limited\n"
             f"secret_access_key = test\nendpoint = http://127.0.0.1:{self.port}\n"
             "[safe]\ntype = crypt\nremote = s3:backups\n"
             f"password = {run_program('rclone', 'obscure', 'test', env=self.env)}")
@@ -207,3 +211,21 @@ def test_an_outage_stops_no_write_and_a_new_host_erases_nothing(start_server, fo
     assert follower.stop() == 0
     assert len(bucket.download(tmp_path / "download")) == 2
     assert restored_commits(first, tmp_path / "new") == int(client("GET", "counter"))
+
+
+@pytest.mark.parametrize("remote", ["limited:backups/shop", "s3:created/shop"])
+def test_a_key_need_not_create_buckets_but_may(server, follow, bucket, tmp_path, remote):
+    assert not bucket.rclone("mkdir", "limited:another")
+    client = server.connect()
+    with repeating(writer_of(server)):
+        wait_until(lambda: client("GET", "counter"))
+        follower = follow(server.dir, "--follow", "--every", "4s", "--keep", 2, "--after",
+                          f"{UPLOAD} {remote}", env=bucket.env)
+        follower.wait_for("000004")
+    wait_for_upload(server)
+    assert follower.stop() == 0
+    assert "warning" not in follower.log.read_text()
+    assert bucket.rclone("copy", remote, tmp_path / "download")
+    [folder] = (tmp_path / "download").iterdir()
+    assert restored_commits(folder, tmp_path / "new") == int(client("GET", "counter"))
+    assert len(list(folder.glob("*/BACKUP"))) == 2

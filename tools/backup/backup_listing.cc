@@ -19,7 +19,7 @@ std::string json_of(const BackupInfo& backup, bool fresh) {
   json.add("taken", std::string_view(date_of(backup.taken_us)));
   json.add("taken_us", backup.taken_us);
   json.add("last_commit", backup.last_sequence);
-  json.add("database", std::string_view(fmt::format("{:016x}", backup.database_id)));
+  json.add("database", std::string_view(database_name(backup.database_id)));
   json.add("files", backup.files);
   json.add("bytes", backup.bytes);
   if (fresh) json.add("new_bytes", backup.new_bytes);
@@ -44,7 +44,7 @@ Status print_periods(Env& env, const std::string& folder, const Output& out) {
     // Rounded up, so that `restore --to` accepts it.
     const std::string from = date_of(period.from_us + 999'999);
     const std::string until = std::max(from, date_of(period.until_us));
-    const std::string database = fmt::format("{:016x}", period.database_id);
+    const std::string database = database_name(period.database_id);
     JsonObject json;
     json.add("from", std::string_view(from));
     json.add("from_us", period.from_us);

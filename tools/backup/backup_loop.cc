@@ -88,6 +88,7 @@ Status BackupLoop::repeat(const Steps& steps, std::chrono::microseconds first_de
 }
 
 void BackupLoop::note_progress(uint64_t backed_up_us) {
+  if (backed_up_us == 0) return;  // a replica that does not know its age
   backed_up_us_ = backed_up_us;
   if (uploads_) uploads_->note_progress(backed_up_us);
 }
@@ -98,6 +99,10 @@ void BackupLoop::note_file(std::string_view path) {
 
 void BackupLoop::note_any_change() {
   if (uploads_) uploads_->note_any_change();
+}
+
+void BackupLoop::note_merge(uint64_t until_us) {
+  if (uploads_) uploads_->note_merge(until_us);
 }
 
 void BackupLoop::report(const std::string& activity, const Status& status) {

@@ -35,6 +35,7 @@ class BackupLoop {
   void note_progress(uint64_t backed_up_us);
   void note_file(std::string_view path);
   void note_any_change();
+  void note_merge(uint64_t until_us);
 
   // Prints an error unless it repeats the last one of that activity, and the end of the errors.
   void report(const std::string& activity, const Status& status);

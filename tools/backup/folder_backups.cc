@@ -8,9 +8,12 @@
 #include "care/backup_status.h"
 #include "care/commit_shipper.h"
 #include "care/live_backup.h"
+#include "care/replica_progress.h"
 #include "db/log/follow_request.h"
+#include "env/privacy.h"
 #include "tools/backup/backup_listing.h"
 #include "tools/backup/backup_loop.h"
+#include "tools/backup/folder_upkeep.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/progress_bar.h"
 #include "tools/io/units.h"
@@ -26,8 +29,11 @@ constexpr std::chrono::milliseconds kCatchUpPause{1};
 constexpr int kBaseAttempts = 5;
 // At the end: a follower that is far behind does not delay its own stop for long.
 constexpr int kLastPasses = 10;
+// For the first check of the folder. After that the WAL is read beside it, before it is gone.
+constexpr std::chrono::seconds kLongestShippingDelay{2};
+constexpr uint64_t kReportedReplicaLagUs = 5'000'000;
 
-// The main thread takes and prunes the base backups, while another ships commits.
+// The main thread takes, checks and prunes the backups, while another ships commits.
 class FolderBackups {
  public:
   FolderBackups(Env& env, const std::string& database, const BackupPlan& plan, BackupLoop* loop)
@@ -35,6 +41,7 @@ class FolderBackups {
         database_(database),
         plan_(plan),
         loop_(*loop),
+        upkeep_(env, plan.folder, loop),
         shipper_(env, database, plan.folder) {}
 
   Status run() {
@@ -42,7 +49,15 @@ class FolderBackups {
     ASHLAR_TRY(watch.current().status());
     ASHLAR_TRY_ASSIGN(const auto first_delay, resume(watch.database_id()));
     std::jthread shipping;
-    if (plan_.follows) shipping = start_periodic([this] { return ship(); });
+    const auto start_shipping = [&] {
+      if (plan_.follows && !shipping.joinable())
+        shipping = start_periodic([this] { return ship(); });
+    };
+    check([&, latest = std::chrono::steady_clock::now() + kLongestShippingDelay] {
+      if (std::chrono::steady_clock::now() > latest) start_shipping();
+      return !interrupted();
+    });
+    start_shipping();
     const auto end = [&] {
       shipping = {};
       for (int pass = 0; plan_.follows && pass < kLastPasses; ++pass) {
@@ -60,6 +75,10 @@ class FolderBackups {
     const auto is_foreign = [&](const BaseBackup& base) { return base.database_id != database_id; };
     if (std::erase_if(bases, is_foreign) > 0) {
       loop_.note(fmt::format("note: {} also has backups of another database. They are not pruned",
+                             plan_.folder));
+    }
+    if (bases.empty() && CommitLog(env_, plan_.folder, database_id).was_followed()) {
+      loop_.note(fmt::format("warning: {} has lost its base backups; starting a new base backup",
                              plan_.folder));
     }
     if (bases.empty() || !plan_.repeats()) return std::chrono::microseconds(0);
@@ -80,8 +99,31 @@ class FolderBackups {
     if (!env_.is_name_taken(join_path(plan_.folder, kScheduleFileName))) {
       return Status::io_error(plan_.folder + " was removed or emptied while it was in use");
     }
+    check([] { return !interrupted(); });
+    loop_.report("replication", check_replica());
+    UniqueLock lock(mutex_);
+    if (!has_base_) return plan_.follows || is_damaged_;
+    const uint64_t newest_file = shipper_.newest().number;
+    lock.unlock();
+    upkeep_.merge(newest_.database_id, newest_file);
+    return false;
+  }
+
+  // A new chain follows, because the new base backup might otherwise start in the damaged file.
+  void check(const std::function<bool()>& goes_on) {
+    if (is_damaged_ || newest_.number == 0 || !upkeep_.finds_damage(newest_, goes_on)) return;
+    is_damaged_ = true;
     const Locked lock(mutex_);
-    return plan_.follows && !has_base_;
+    shipper_.end_chain();
+    has_base_ = false;
+  }
+
+  Status check_replica() const {
+    const std::optional<ReplicaProgress> replica = ReplicaProgress::read(env_, database_);
+    if (!replica || replica->time_us + kReportedReplicaLagUs > env_.wall_clock_us()) return {};
+    return Status::busy(database_ +
+                        " is a replica's folder, and is behind its primary; the backup " +
+                        "ends where the replica's data does");
   }
 
   // Returns the pause before the next pass.
@@ -105,18 +147,45 @@ class FolderBackups {
         begun + kShippingInterval - std::chrono::steady_clock::now(), 2 * kCatchUpPause);
   }
 
-  // It also prunes after a failure, which may be that of a full disk.
   Status back_up() {
-    Status made = is_unchanged() ? Status() : add_base();
+    // An idle database gets no new backup, so its last one must be sound.
+    upkeep_.read_again();
+    if (is_unchanged()) check([] { return !interrupted(); });
+    const bool is_needed = !is_unchanged();
+    Status made = is_needed ? add_base_beside_writer() : Status();
+    if (interrupted()) return made;
+    Result<std::size_t> pruned = prune(is_needed && made.ok());
+    if (made.is(StatusCode::kNoSpace) && pruned.value_or(0) > 0) {
+      loop_.note(
+          fmt::format("warning: {} is full; old backups were pruned to make room", plan_.folder));
+      made = add_base_beside_writer();
+      pruned = prune(made.ok());
+    }
+    if (!plan_.repeats()) {
+      if (const Status lag = check_replica(); !lag.ok())
+        loop_.note(fmt::format("warning: {}", lag.message()));
+      return made.ok() ? pruned.status() : made;
+    }
+    loop_.report("pruning", pruned.status());
+    return made;
+  }
+
+  // Without a new backup, the one that stays is read in full before any other goes.
+  Result<std::size_t> prune(bool has_new_base) {
+    HistoryWatch watch(env_, database_);
+    const uint64_t id =
+        has_new_base || !watch.current().ok() ? newest_.database_id : watch.database_id();
+    Result<std::size_t> pruned = prune_backups(env_, plan_.folder, id, plan_.retention,
+                                               has_new_base ? kQuickCheckBytes : UINT64_MAX);
+    if (pruned.value_or(1) > 0) loop_.note_any_change();
+    return pruned;
+  }
+
+  Status add_base_beside_writer() {
+    Status made = add_base();
     for (int attempt = 1; attempt < kBaseAttempts && made.is(StatusCode::kBusy); ++attempt) {
       made = add_base();
     }
-    if (interrupted()) return made;
-    const Result<std::size_t> pruned =
-        prune_backups(env_, plan_.folder, newest_.database_id, plan_.retention);
-    if (pruned.value_or(1) > 0) loop_.note_any_change();
-    if (!plan_.repeats()) return made.ok() ? pruned.status() : made;
-    loop_.report("pruning", pruned.status());
     return made;
   }
 
@@ -131,8 +200,10 @@ class FolderBackups {
     const auto on_state = [&](uint64_t database_id, const Position& state) {
       position = state;
       const Locked lock(mutex_);
-      const bool starts = plan_.follows && !shipper_.has_chain();
-      return starts ? shipper_.start_chain(database_id, state) : Status();
+      if (!plan_.follows || shipper_.has_chain()) return Status();
+      Status started = shipper_.start_chain(database_id, state);
+      loop_.note_any_change();  // an upload must see whether the numbers are used again
+      return started;
     };
     Result<BackupInfo> made = BackupInfo();
     {
@@ -145,6 +216,7 @@ class FolderBackups {
     }
     ASHLAR_TRY(made.status());
     newest_ = {made->number, made->taken_us, made->database_id, position};
+    is_damaged_ = false;
     {
       const Locked lock(mutex_);
       has_base_ = shipper_.has_chain();
@@ -159,11 +231,26 @@ class FolderBackups {
   const std::string database_;
   const BackupPlan& plan_;
   BackupLoop& loop_;
-  BaseBackup newest_;  // only for the main thread
+  // Only for the main thread.
+  BaseBackup newest_;
+  bool is_damaged_ = false;  // newest_, or its commit files
+  FolderUpkeep upkeep_;
+
   Mutex mutex_;
   CommitShipper shipper_ ASHLAR_GUARDED_BY(mutex_);
   bool has_base_ ASHLAR_GUARDED_BY(mutex_) = false;  // that leads to the shipper's chain
 };
+
+// A disk without inodes has no room even for the lock file.
+Result<std::unique_ptr<FileLock>> lock_schedule(Env& env, const std::string& database,
+                                                const BackupPlan& plan) {
+  const std::string path = join_path(plan.folder, kScheduleFileName);
+  auto lock = env.lock(path);
+  HistoryWatch watch(env, database);
+  if (!lock.status().is(StatusCode::kNoSpace) || !watch.current().ok()) return lock;
+  ASHLAR_TRY(prune_backups(env, plan.folder, watch.database_id(), plan.retention).status());
+  return env.lock(path);
+}
 
 Status request_retention(Env& env, const std::string& database, bool is_read_only) {
   const std::string path = join_path(database, kFollowRequestFileName);
@@ -178,9 +265,9 @@ Status back_up_folder(Env& env, const std::string& database, bool is_read_only,
   if (env.is_name_taken(join_path(plan.folder, kCurrentFileName))) {
     return Status::invalid_argument(plan.folder + " is a database's own folder");
   }
-  ASHLAR_TRY(env.create_folder(plan.folder));
+  ASHLAR_TRY(Privacy::of(env, database).create_folder(env, plan.folder));
   ASHLAR_TRY(env.sync_folder(std::string(parent_folder(plan.folder))));
-  ASHLAR_TRY_ASSIGN(const auto lock, env.lock(join_path(plan.folder, kScheduleFileName)));
+  ASHLAR_TRY_ASSIGN(const auto lock, lock_schedule(env, database, plan));
   const Status requested = plan.follows ? request_retention(env, database, is_read_only) : Status();
   if (!requested.ok()) {
     out.note(

@@ -21,6 +21,7 @@ namespace {
 
 // Linux allows 128 KiB for one variable.
 constexpr std::size_t kMaximumUploadListBytes = std::size_t{64} << 10;
+constexpr int kMergesPerUpload = 10;
 constexpr std::chrono::milliseconds kUploadPoll{20};
 constexpr std::chrono::seconds kFirstUploadPause{1};
 constexpr std::chrono::seconds kLongestUploadPause{16};
@@ -87,6 +88,14 @@ void UploadRunner::note_any_change() {
   wake_.notify_all();
 }
 
+// The bucket has the parts unless the command lags, so it can wait for the merged files.
+void UploadRunner::note_merge(uint64_t until_us) {
+  const Locked lock(mutex_);
+  if (uploaded_us_ > until_us && ++merges_ < kMergesPerUpload) return;
+  pending_.add({.is_unlisted = true});
+  wake_.notify_all();
+}
+
 uint64_t UploadRunner::uploaded_us() const {
   const Locked lock(mutex_);
   return uploaded_us_;
@@ -117,6 +126,7 @@ void UploadRunner::run(const std::stop_token& stop) {
     const Changes changes = std::exchange(pending_, {});
     const uint64_t backed_up_us = backed_up_us_;
     is_running_ = true;
+    if (changes.is_unlisted) merges_ = 0;
     lock.unlock();
     const Status status = run_command(changes, stop);
     lock.lock();

@@ -30,6 +30,8 @@ class UploadRunner {
   // These come before the note_progress() that depends on them.
   void note_file(std::string_view path);
   void note_any_change();
+  // The commit files up to that time have been merged, and their parts removed.
+  void note_merge(uint64_t until_us);
 
   uint64_t uploaded_us() const;
   // Waits until the command has caught up or has failed again, and ends it. After an interrupt it
@@ -54,6 +56,7 @@ class UploadRunner {
   mutable Mutex mutex_;
   std::condition_variable_any wake_;
   Changes pending_ ASHLAR_GUARDED_BY(mutex_);
+  int merges_ ASHLAR_GUARDED_BY(mutex_) = 0;  // since the command last saw the whole folder
   bool is_running_ ASHLAR_GUARDED_BY(mutex_) = false;
   bool is_finishing_ ASHLAR_GUARDED_BY(mutex_) = false;
   Status final_failure_ ASHLAR_GUARDED_BY(mutex_);

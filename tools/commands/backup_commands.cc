@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <thread>
 
@@ -20,6 +21,7 @@
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
+#include "tools/io/moments.h"
 #include "tools/io/progress_bar.h"
 #include "tools/io/units.h"
 #include "version/file_names.h"
@@ -158,7 +160,7 @@ Result<std::vector<std::string>> verify_folder(Env& env, const std::string& fold
   std::vector<std::string> problems;
   {
     ProgressBar bar(stderr, "verify", "KiB");
-    ASHLAR_TRY_ASSIGN(problems, verify_backups(folder, &env, shown_on(bar)));
+    ASHLAR_TRY_ASSIGN(problems, verify_base_backups(env, folder, shown_on(bar)));
   }
   ProgressBar bar(stderr, "verify", "files");
   ASHLAR_TRY_ASSIGN(const auto more,
@@ -215,7 +217,7 @@ Outcome backups(Session& session, const Arguments& arguments) {
   });
   for (const BackupInfo& each : found) {
     const std::string whose =
-        is_mixed ? fmt::format(", of database {:016x}", each.database_id) : std::string();
+        is_mixed ? ", of database " + database_name(each.database_id) : std::string();
     out.result(line_of(each) + whose, json_of(each, false));
   }
   ASHLAR_TRY(print_periods(env, arguments[0], out));
@@ -235,6 +237,33 @@ Outcome backups(Session& session, const Arguments& arguments) {
   return print_problems(out, *problems);
 }
 
+Result<uint64_t> restore_time_us(const Output& out, std::string_view text) {
+  const auto now = std::chrono::system_clock::now();
+  std::string warning;
+  ASHLAR_TRY_ASSIGN(const auto moment, parse_moment(text, now, &warning));
+  const auto us =
+      std::chrono::duration_cast<std::chrono::microseconds>(moment.time_since_epoch()).count();
+  if (us < 0) return Status::invalid_argument("--to lies before 1970");
+  if (is_duration(text) && moment > now) {
+    warning = fmt::format(
+        "--to {} counts from now, and means {}. For the past write '{}'", text,
+        date_of(static_cast<uint64_t>(us)),
+        parse_count(text).ok() ? fmt::format("@{}", text) : fmt::format("{} ago", text));
+  }
+  if (!warning.empty()) out.note("warning: " + warning);
+  return static_cast<uint64_t>(us);
+}
+
+Result<std::optional<uint64_t>> database_option(const Arguments& arguments) {
+  if (!arguments.has("--database")) return std::optional<uint64_t>();
+  const std::string_view text = arguments.value("--database");
+  uint64_t id = 0;
+  std::from_chars(text.begin(), text.end(), id, 16);
+  if (database_name(id) == text) return std::optional(id);
+  return Status::invalid_argument(fmt::format(
+      "--database takes the 16 hexadecimal digits that 'ashlar backups' shows, not '{}'", text));
+}
+
 Outcome restore(Session& session, const Arguments& arguments) {
   RestoreOptions options;
   options.env = session.options().env;
@@ -242,13 +271,9 @@ Outcome restore(Session& session, const Arguments& arguments) {
   options.log_archive = std::string(arguments.value("--archive"));
   ASHLAR_TRY_ASSIGN(options.number, arguments.count("--backup", 0));
   if (arguments.has("--to")) {
-    const auto now = std::chrono::system_clock::now();
-    ASHLAR_TRY_ASSIGN(const auto moment, parse_moment(arguments.value("--to"), now));
-    const auto us =
-        std::chrono::duration_cast<std::chrono::microseconds>(moment.time_since_epoch()).count();
-    if (us < 0) return Status::invalid_argument("--to lies before 1970");
-    options.to_us = static_cast<uint64_t>(us);
+    ASHLAR_TRY_ASSIGN(options.to_us, restore_time_us(session.out(), arguments.value("--to")));
   }
+  ASHLAR_TRY_ASSIGN(const std::optional<uint64_t> database, database_option(arguments));
   std::optional<ProgressBar> bar(std::in_place, stderr, "restore", "steps");
   const Logger warn = [&](LogLevel, std::string_view message) {
     bar.reset();
@@ -261,7 +286,7 @@ Outcome restore(Session& session, const Arguments& arguments) {
   };
   ASHLAR_TRY_ASSIGN(
       const RestoreReport report,
-      restore_backup_with_progress(arguments[0], arguments[1], options, warn, progress));
+      restore_backup_with_progress(arguments[0], arguments[1], options, warn, progress, database));
   bar.reset();
   JsonObject json;
   json.raw("backup", json_of(report.backup, false));
@@ -351,13 +376,16 @@ std::vector<Command> backup_commands() {
        .synopsis = "FOLDER DB",
        .summary = "Make a database of a backup.",
        .details =
-           "DB must not exist. With --to the latest backup that is old enough is brought\n"
+           "DB must be new or empty. With --to the latest backup that is old enough is brought\n"
            "forward by the commits of backup --follow, or the archived log (--log-archive).\n"
-           "Without --to and --backup, all commits of backup --follow are replayed.",
+           "Without --to and --backup, all commits of backup --follow are replayed.\n"
+           "TIME is 2030-01-31T12:00:00Z, '2030-01-31 14:00:00+02:00', @SECONDS or\n"
+           "'10 minutes ago'; without Z or an offset it is in UTC.",
        .minimum_words = 2,
        .maximum_words = 2,
        .options = {{"--backup", "N", "that backup instead of the latest"},
-                   {"--to", "TIME", "the last state not younger: 2030-01-31T12:00:00Z, @SECONDS"},
+                   {"--to", "TIME", "the last state that is not younger"},
+                   {"--database", "ID", "of several, that one instead of the one written last"},
                    {"--archive", "FOLDER", "where the log was archived; FOLDER/log unless given"}},
        .access = Access::kNone,
        .run = restore},

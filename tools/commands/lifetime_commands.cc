@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
+#include "tools/io/moments.h"
 #include "tools/io/text.h"
 #include "tools/io/units.h"
 
@@ -35,8 +36,10 @@ Outcome persist(Session& session, const Arguments& arguments) {
 }
 
 Outcome expire(Session& session, const Arguments& arguments) {
+  std::string warning;
   ASHLAR_TRY_ASSIGN(const auto moment,
-                    parse_moment(arguments[1], std::chrono::system_clock::now()));
+                    parse_moment(arguments[1], std::chrono::system_clock::now(), &warning));
+  if (!warning.empty()) session.out().note("warning: " + warning);
   ASHLAR_TRY(named(session.db().expire(arguments[0], moment), arguments[0]));
   if (session.out().json()) session.out().line("{\"ok\": true}");
   return true;

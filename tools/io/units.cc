@@ -7,8 +7,6 @@
 #include <cmath>
 #include <utility>
 
-#include "base/try.h"
-
 namespace ashlar::tools {
 
 namespace {
@@ -19,8 +17,6 @@ using std::chrono::milliseconds;
 // bits, from 1970 to 2262, and no sum may leave that.
 constexpr int kMaximumDays = 200 * 365;
 constexpr milliseconds kMaximumDuration = std::chrono::hours(24) * kMaximumDays;
-constexpr std::chrono::sys_days kFirstDay = std::chrono::year(1970) / 1 / 1;
-constexpr std::chrono::sys_days kLastDay = std::chrono::year(2261) / 12 / 31;
 
 template <typename Integer>
 Result<Integer> parse_whole(std::string_view text, const char* expected) {
@@ -69,32 +65,6 @@ bool add_up_duration(std::string_view text, double* sum_ms) {
   return true;
 }
 
-// "2030-01-31" or "2030-01-31T12:00:00" with or without Z; always UTC.
-bool parse_date(std::string_view text, std::chrono::sys_seconds* moment) {
-  using namespace std::chrono;
-  if (text.ends_with('Z')) text.remove_suffix(1);
-  if (text.size() != 10 && text.size() != 19) return false;
-  const std::string_view shape = "dddd-dd-ddTdd:dd:dd";
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const bool digit = text[i] >= '0' && text[i] <= '9';
-    const bool same = text[i] == shape[i] || (shape[i] == 'T' && text[i] == ' ');
-    if (shape[i] == 'd' ? !digit : !same) return false;
-  }
-  const auto number = [&](std::size_t at, std::size_t digits) {
-    int value = 0;
-    for (std::size_t i = at; i < at + digits; ++i) value = value * 10 + (text[i] - '0');
-    return value;
-  };
-  const year_month_day date(year(number(0, 4)), month(static_cast<unsigned>(number(5, 2))),
-                            day(static_cast<unsigned>(number(8, 2))));
-  if (!date.ok()) return false;
-  *moment = sys_days(date);
-  if (text.size() == 10) return true;
-  if (number(11, 2) > 23 || number(14, 2) > 59 || number(17, 2) > 59) return false;
-  *moment += hours(number(11, 2)) + minutes(number(14, 2)) + seconds(number(17, 2));
-  return true;
-}
-
 }  // namespace
 
 Result<uint64_t> parse_bytes(std::string_view text) {
@@ -132,23 +102,9 @@ Result<milliseconds> parse_duration(std::string_view text) {
   return milliseconds(std::llround(sum_ms));
 }
 
-Result<std::chrono::system_clock::time_point> parse_moment(
-    std::string_view text, std::chrono::system_clock::time_point now) {
-  if (std::chrono::sys_seconds date; parse_date(text, &date)) {
-    if (date >= kFirstDay && date < kLastDay + std::chrono::days(1)) {
-      return std::chrono::system_clock::time_point(date);
-    }
-    return Status::invalid_argument(
-        fmt::format("'{}' is out of range: dates from 1970 to 2261 are possible", text));
-  }
-  const bool is_since_1970 = text.starts_with('@');
-  const std::string_view duration = text.substr(is_since_1970 ? 1 : 0);
-  if (double sum_ms = 0; !add_up_duration(duration, &sum_ms)) {
-    return Status::invalid_argument(fmt::format(
-        "'{}' is not a moment: write 10m (from now), 2030-01-31T12:00:00Z or @UNIX-SECONDS", text));
-  }
-  ASHLAR_TRY_ASSIGN(const milliseconds time, parse_duration(duration));
-  return (is_since_1970 ? std::chrono::system_clock::time_point() : now) + time;
+bool is_duration(std::string_view text) {
+  double sum_ms = 0;
+  return add_up_duration(text, &sum_ms);
 }
 
 Result<uint64_t> parse_count(std::string_view text) {

@@ -16,10 +16,8 @@ namespace ashlar::tools {
 Result<uint64_t> parse_bytes(std::string_view text);
 // "500ms", "5s", "10m", "2h", "7d", "1h30m"; a bare number is seconds.
 Result<std::chrono::milliseconds> parse_duration(std::string_view text);
-// A duration from `now`, "2030-01-31T12:00:00Z" (the time may be left out), or "@1700000000", in
-// seconds since 1970.
-Result<std::chrono::system_clock::time_point> parse_moment(
-    std::string_view text, std::chrono::system_clock::time_point now);
+// Whether it is written as one, however long it is.
+bool is_duration(std::string_view text);
 Result<uint64_t> parse_count(std::string_view text);
 Result<int64_t> parse_integer(std::string_view text);
 

@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tools/io/moments.h"
+
 namespace ashlar::tools {
 namespace {
 
@@ -45,6 +47,22 @@ TEST(Units, MomentsAreRelativeOrDatesOrSecondsSince1970) {
   for (const char* bad : {"", "2030-02-30", "2030-13-01", "2030-01-31T25:00:00", "9999-01-01",
                           "yesterday", "@", "2030/01/31"}) {
     EXPECT_FALSE(parse_moment(bad, now).ok()) << bad;
+  }
+}
+
+TEST(Units, MomentsHaveOffsetsAndFractionsOrLieInThePast) {
+  const auto noon = sys_days(std::chrono::year(2030) / 1 / 31) + seconds(12 * 3600);
+  for (const char* text : {"2030-01-31 14:00:00+02:00", "2030-01-31T06:30-0530", "2030-01-31 12:00",
+                           "2030-01-31 13:00:00 +01", "2030-01-31 12:00:00 UTC"}) {
+    EXPECT_EQ(*parse_moment(text, {}), noon) << text;
+  }
+  EXPECT_EQ(*parse_moment("time=2030-01-31T12:00:00.25Z", {}), noon + milliseconds(250));
+  for (const char* text : {"90 minutes ago", "1 hour 30 mins ago", "1h30m ago", "1.5 hours ago"}) {
+    EXPECT_EQ(*parse_moment(text, noon), noon - seconds(5400)) << text;
+  }
+  for (const char* bad : {"2030-01-31 12:00:00 CET", "2030-01-31 12:00+25:00", "2030-01-31-14",
+                          "ago", " ago", "@5 ago", "10 months ago", "10 ago", "-5m ago"}) {
+    EXPECT_FALSE(parse_moment(bad, noon).ok()) << bad;
   }
 }
 

@@ -22,8 +22,10 @@ constexpr char kStepsAfterRecovery[] =
 
 Status run_restore(const Settings& settings, std::vector<std::string> folders, uint64_t cut) {
   for (std::string& folder : folders) ASHLAR_TRY(take_folder(std::string(folder), &folder));
+  std::string warning;
   ASHLAR_TRY_ASSIGN(const std::string report,
-                    cluster::restore_cut(*real_env(), folders, settings.dir, cut));
+                    cluster::restore_cut(*real_env(), folders, settings.dir, cut, &warning));
+  if (!warning.empty()) std::fprintf(stderr, "warning: %s\n", warning.c_str());
   std::fputs(report.c_str(), stdout);
   std::fputs("Found a new cluster with this folder and empty ones on the other founders.\n",
              stdout);

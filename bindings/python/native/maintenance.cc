@@ -137,7 +137,9 @@ Ref restore(PyObject*, PyObject* arguments) {
   if (number != Py_None) options.number = to_count(number, "number");
   if (until_us != Py_None) options.to_us = to_count(until_us, "until");
   std::string warning;
-  const Logger keep = [&](LogLevel, std::string_view message) { warning = message; };
+  const Logger keep = [&](LogLevel, std::string_view message) {
+    warning.append(warning.empty() ? "" : "; ").append(message);
+  };
   const RestoreReport report = check(run_on_folder(
       [&] { return restore_backup_with_logger(folder, destination, options, keep); }));
   return make_record(make_backup_info(report.backup), make_str(warning));

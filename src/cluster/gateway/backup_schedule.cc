@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "care/backup.h"
 #include "care/backup_status.h"
 #include "care/cut_marks.h"
 #include "cluster/front/command_families.h"
@@ -39,12 +40,12 @@ std::vector<redis::ReplyValue> ask_each_node(const ClusterView& view, const Word
   return replies;
 }
 
-// 0 if nothing is to be removed.
-uint64_t oldest_cut_to_keep(const ClusterView& view, const BackupRetention& retention,
-                            uint64_t newest) {
-  if (retention.keeps_all()) return 0;
+// The complete cuts, oldest first. A node of release 0.4.0 refuses to list only sound backups.
+std::vector<uint64_t> complete_cuts(const ClusterView& view, bool must_be_sound) {
+  Words command{"ASH.PART", "CUTS"};
+  if (must_be_sound) command.emplace_back("SOUND");
   MarkedCuts cuts;
-  for (const redis::ReplyValue& reply : ask_each_node(view, {"ASH.PART", "CUTS"})) {
+  for (const redis::ReplyValue& reply : ask_each_node(view, command)) {
     for (std::size_t i = 0; i + 2 < reply.items.size(); i += 3) {
       const auto cut = static_cast<uint64_t>(reply.items[i].number);
       const auto first_slot = static_cast<int>(reply.items[i + 1].number);
@@ -53,14 +54,28 @@ uint64_t oldest_cut_to_keep(const ClusterView& view, const BackupRetention& rete
   }
   std::vector<uint64_t> complete;
   for (const auto& [cut, backups] : cuts) {
-    if (cut < newest && !first_missing_slot(backups)) complete.push_back(cut);
+    if (!first_missing_slot(backups)) complete.push_back(cut);
   }
+  return complete;
+}
+
+// 0 if nothing is to be removed.
+uint64_t oldest_cut_to_keep(std::vector<uint64_t> complete, const BackupRetention& retention,
+                            uint64_t newest) {
+  std::erase_if(complete, [&](uint64_t cut) { return cut >= newest; });
   complete.push_back(newest);
   const std::size_t expired = retention.count_expired(complete, newest);
   return expired == 0 ? 0 : complete[expired];
 }
 
-// Replies with the cut, first slot and last slot of each of this cluster's marks.
+void prune_on_each_node(const ClusterView& view, const BackupSchedule& schedule, uint64_t newest,
+                        uint64_t oldest_kept) {
+  ask_each_node(view, {"ASH.PART", "PRUNE", std::to_string(newest), std::to_string(oldest_kept),
+                       std::to_string(schedule.interval_s)});
+}
+
+// Replies with the cut, first slot and last slot of each of this cluster's marks. With SOUND it
+// leaves out the backups that have missing or damaged files; only the newest two cuts are read.
 Status list_own_cuts(const ClusterView& view, redis::Call& call) {
   const std::string& folder = view.context.server.settings.backup_dir;
   MarkedCuts cuts;
@@ -68,9 +83,15 @@ Status list_own_cuts(const ClusterView& view, redis::Call& call) {
     ASHLAR_TRY(read_marks(view.context.env, folder, &cuts));
   }
   std::vector<int64_t> numbers;
+  std::size_t newer = cuts.size();
   for (const auto& [cut, backups] : cuts) {
+    const uint64_t read_bytes = --newer < 2 ? kQuickCheckBytes : 0;
     for (const auto& [first_slot, backup] : backups) {
       if (backup.cluster_id != view.context.identity.cluster) continue;
+      if (call.args.size() > 2 &&
+          !check_backup(view.context.env, backup.path(), backup.number, read_bytes).ok()) {
+        continue;
+      }
       numbers.insert(numbers.end(), {static_cast<int64_t>(cut), first_slot, backup.last_slot});
     }
   }
@@ -122,16 +143,26 @@ Result<BackupSchedule> BackupSchedule::parse(const redis::Call& call) {
 }
 
 void apply_backup_schedule(const ClusterView& view, const BackupSchedule& schedule, uint64_t cut) {
-  const uint64_t oldest_kept = oldest_cut_to_keep(view, schedule.retention, cut);
-  ask_each_node(view, {"ASH.PART", "PRUNE", std::to_string(cut), std::to_string(oldest_kept),
-                       std::to_string(schedule.interval_s)});
+  const BackupRetention& retention = schedule.retention;
+  prune_on_each_node(
+      view, schedule, cut,
+      retention.keeps_all() ? 0 : oldest_cut_to_keep(complete_cuts(view, false), retention, cut));
+}
+
+bool make_room(const ClusterView& view, const BackupSchedule& schedule) {
+  if (schedule.retention.keeps_all()) return false;
+  const std::vector<uint64_t> sound = complete_cuts(view, true);
+  if (sound.empty()) return false;
+  const uint64_t oldest_kept = oldest_cut_to_keep(sound, schedule.retention, sound.back());
+  if (oldest_kept != 0) prune_on_each_node(view, schedule, sound.back(), oldest_kept);
+  return oldest_kept != 0;
 }
 
 void add_backup_schedule_commands(redis::CommandTable* table) {
   constexpr redis::CommandFlags kFlags =
       redis::kPeersOnly | redis::kAdmin | redis::kNoMulti | redis::kSlow | redis::kOnNode;
   table->add("cluster",
-             {{"ash.part|cuts", 2, kFlags, "@ashlar", redis::kNoKeys, with_view(list_own_cuts),
+             {{"ash.part|cuts", -2, kFlags, "@ashlar", redis::kNoKeys, with_view(list_own_cuts),
                "Internal: lists the backups in this node's folder."},
               {"ash.part|prune", 5, kFlags, "@ashlar", redis::kNoKeys, with_view(prune_own_cuts),
                "Internal: removes old backups from this node's folder."}});

@@ -22,6 +22,10 @@ struct BackupSchedule {
 // node that is down makes it remove less. Failures are logged, and the next backup tries again.
 void apply_backup_schedule(const ClusterView& view, const BackupSchedule& schedule, uint64_t cut);
 
+// After a backup has failed: prunes as if the newest sound one had just been made. Returns whether
+// any had expired.
+bool make_room(const ClusterView& view, const BackupSchedule& schedule);
+
 void add_backup_schedule_commands(redis::CommandTable* table);
 
 }  // namespace ashlar::cluster

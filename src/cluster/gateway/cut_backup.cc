@@ -4,15 +4,18 @@
 #include <atomic>
 #include <chrono>
 #include <ranges>
+#include <set>
 #include <utility>
 
 #include "ashlar/backup.h"
 #include "base/try.h"
+#include "care/backup_index.h"
 #include "care/cut_marks.h"
 #include "cluster/commit/records.h"
 #include "cluster/control/shared_record.h"
 #include "cluster/front/command_families.h"
 #include "cluster/gateway/backup_schedule.h"
+#include "env/new_folder.h"
 #include "server/admin/backups.h"
 #include "server/run/client.h"
 
@@ -130,6 +133,12 @@ Status back_up_and_record(const ClusterView& view, redis::Call& call) {
   ASHLAR_TRY_ASSIGN(const BackupSchedule schedule, BackupSchedule::parse(call));
   const uint64_t begun_ns = redis::steady_ns();
   Status status = back_up_at_cut(view, call, schedule);
+  // A node reports a failed copy as a plain error, also on a full disk.
+  using enum redis::ErrorKind;
+  const redis::ErrorKind failure = redis::kind_of(status);
+  if ((failure == kInvalidArgument || failure == kNoSpace) && make_room(view, schedule)) {
+    status = back_up_at_cut(view, call, schedule);
+  }
   view.client.call_nodes({"ASH.PART", "BACKEDUP", status.ok() ? "1" : "0",
                           std::to_string((redis::steady_ns() - begun_ns) / 1'000'000'000)});
   return status;
@@ -145,22 +154,49 @@ Status record_backup(const ClusterView& view, redis::Call& call) {
 
 Status restore_shards(Env& env, uint64_t cut, const MarkedBackups& backups,
                       const std::string& folder) {
-  // Only a complete restore gets the name, so an interrupted one can be run again.
-  const std::string unfinished = folder + ".restoring";
-  ASHLAR_TRY(env.remove_tree(unfinished));
-  ASHLAR_TRY(env.create_folder(unfinished));
-  for (const auto& [first, backup] : backups) {
+  const MarkedBackup& first = backups.at(0);
+  // Bootstrap refuses the shards while the first is missing, and the restore can be run again.
+  const auto made =
+      NewFolder::create(env, folder,
+                        {.may_be_empty = true,
+                         .last_moved = first.shard,
+                         .privacy = Privacy::of(env, backup_path(first.path(), first.number))});
+  if (made.status().is(StatusCode::kInvalidArgument)) {
+    return Status::invalid_argument(folder + " is not empty");
+  }
+  ASHLAR_TRY(made.status());
+  const std::string& unfinished = (*made)->path();
+  for (const auto& [first_slot, backup] : backups) {
     ASHLAR_TRY(restore_backup(backup.path(), join_path(unfinished, backup.shard),
                               {.number = backup.number, .env = &env})
                    .status());
   }
-  const MarkedBackup& first = backups.at(0);
   ASHLAR_TRY(copy_shared_settings(env, settings_of_cut(first.path(), cut),
                                   join_path(unfinished, kSharedSettingsFileName)));
-  ASHLAR_TRY(env.sync_folder(unfinished));
-  if (env.is_name_taken(folder)) ASHLAR_TRY(env.remove_tree(folder));
-  ASHLAR_TRY(env.rename(unfinished, folder));
-  return env.sync_folder(std::string(parent_folder(folder)));
+  return (*made)->publish();
+}
+
+// Names the newest backup of each other cluster.
+std::string other_clusters_in(const MarkedCuts& cuts, uint64_t cluster_id) {
+  std::set<uint64_t> seen{cluster_id, 0};
+  std::string others;
+  for (const auto& [cut, backups] : std::views::reverse(cuts)) {
+    if (!seen.insert(backups.begin()->second.cluster_id).second) continue;
+    others += (others.empty() ? "" : ", ") + std::to_string(cut);
+  }
+  return others;
+}
+
+// The newest cut before `chosen` that has all shards, and all of their bytes if `reads`. 0 if none.
+uint64_t older_complete_cut(Env& env, const MarkedCuts& cuts, uint64_t chosen, bool reads) {
+  const auto is_sound = [&](const MarkedBackup& backup) {
+    return !reads || check_backup(env, backup.path(), backup.number, UINT64_MAX).ok();
+  };
+  for (const auto& [cut, backups] : std::views::reverse(cuts)) {
+    if (cut >= chosen || first_missing_slot(backups)) continue;
+    if (std::ranges::all_of(std::views::values(backups), is_sound)) return cut;
+  }
+  return 0;
 }
 
 }  // namespace
@@ -291,11 +327,7 @@ void add_cut_backup(redis::CommandTable* table) {
 }
 
 Result<std::string> restore_cut(Env& env, const std::vector<std::string>& backup_folders,
-                                const std::string& folder, uint64_t cut) {
-  if (env.is_name_taken(folder)) {
-    ASHLAR_TRY_ASSIGN(const auto entries, env.list(folder));
-    if (!entries.empty()) return Status::invalid_argument(folder + " is not empty");
-  }
+                                const std::string& folder, uint64_t cut, std::string* warning) {
   MarkedCuts cuts;
   for (const std::string& each : backup_folders) ASHLAR_TRY(read_marks(env, each, &cuts));
   if (cut != 0) std::erase_if(cuts, [cut](const auto& each) { return each.first != cut; });
@@ -305,14 +337,23 @@ Result<std::string> restore_cut(Env& env, const std::vector<std::string>& backup
   if (const std::optional<int> slot = first_missing_slot(backups)) {
     std::string text = "backup " + std::to_string(chosen) + " lacks the shard of slot " +
                        std::to_string(*slot) + "; name every node's backup folder with --from";
-    for (const auto& [older, its_backups] : std::views::reverse(cuts)) {
-      if (first_missing_slot(its_backups)) continue;
+    if (const uint64_t older = older_complete_cut(env, cuts, chosen, false); older != 0) {
       text += ", or take the newest complete one with --backup " + std::to_string(older);
-      break;
     }
     return Status::not_found(text);
   }
-  ASHLAR_TRY(restore_shards(env, chosen, backups, folder));
+  const Status restored = restore_shards(env, chosen, backups, folder);
+  if (restored.is(StatusCode::kCorruption)) {
+    const uint64_t older = older_complete_cut(env, cuts, chosen, true);
+    std::string text(restored.message());
+    if (older != 0) text += "; an older backup is intact: --backup " + std::to_string(older);
+    return Status::corruption(text);
+  }
+  ASHLAR_TRY(restored);
+  const std::string others = other_clusters_in(cuts, backups.at(0).cluster_id);
+  if (!others.empty()) {
+    *warning = "these folders also have backups of other clusters; --backup chooses one: " + others;
+  }
   return "restored backup " + std::to_string(chosen) + " with " + std::to_string(backups.size()) +
          " shards into " + folder + "\n";
 }

@@ -53,6 +53,6 @@ void add_cut_backup(redis::CommandTable* table);
 // which a cluster can then be founded. A `cut` other than 0 names the one to take. Returns a
 // report.
 Result<std::string> restore_cut(Env& env, const std::vector<std::string>& backup_folders,
-                                const std::string& folder, uint64_t cut);
+                                const std::string& folder, uint64_t cut, std::string* warning);
 
 }  // namespace ashlar::cluster

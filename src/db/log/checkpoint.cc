@@ -150,7 +150,12 @@ Status copy_database(const CheckpointSource& source, const std::string& folder,
 
   VersionEdit state = frozen.state;
   const uint64_t manifest_number = next_number++;
-  LogCopy copy(env, folder, source.plan.segment_bytes, &next_number);
+  // A segment is allocated in full, and a backup disk may have little room.
+  const uint64_t needed_bytes = log == CheckpointLog::kWithBacklog
+                                    ? UINT64_MAX
+                                    : log_block_up(info->log_position - log_start) + kLogBlockBytes;
+  LogCopy copy(env, folder, std::min<uint64_t>(source.plan.segment_bytes, needed_bytes),
+               &next_number);
   if (log == CheckpointLog::kWithBacklog && source.versions.has_history() &&
       source.log.writer() != nullptr) {
     source.log.backlog().link_value_files(folder, manifest_number);

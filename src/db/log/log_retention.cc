@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mutants.h"
 #include "base/try.h"
+#include "env/privacy.h"
 #include "version/file_names.h"
 #include "wal/log_segment.h"
 
@@ -171,7 +172,9 @@ Status LogRetention::start(const LogEnd& end, SequenceNumber next_sequence) {
 Status LogRetention::open_archive() {
   if (context_.options.log_archive.empty()) return {};
   LogArchive opened = log_archive();
+  const bool is_new = !context_.env.is_name_taken(context_.options.log_archive);
   ASHLAR_TRY(opened.open(versions_.database_id()));
+  if (is_new) Privacy::of(context_.env, context_.path).apply(context_.options.log_archive);
   archive_.emplace(std::move(opened));
   return {};
 }

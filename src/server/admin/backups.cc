@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "commands/core/errors.h"
 #include "db/engine.h"
+#include "env/privacy.h"
 
 namespace ashlar::redis {
 namespace {
@@ -18,7 +19,9 @@ Result<BackupInfo> take_backup(const ServerState& state, const Shard& shard,
   try {
     if (const std::string& root = state.settings.backup_dir; folder != root) {
       Env& env = shard.engine().env();
-      ASHLAR_TRY(env.create_folder(root));
+      const Privacy privacy = Privacy::of(env, state.settings.dir);
+      privacy.apply(shard.engine().path());  // which its backup follows
+      ASHLAR_TRY(privacy.create_folder(env, root));
       ASHLAR_TRY(env.sync_folder(std::string(parent_folder(root))));
     }
     return hooks.on_moment ? write_backup(shard.engine(), folder, hooks)

@@ -308,6 +308,7 @@ Status PrimaryLink::start_streaming(std::string_view encoded_history) {
   }
   is_up_ = has_applied_ = false;
   recorded_ms_ = replication::recorded_time_ms(engine);
+  known_ = {.epoch = history.epochs.empty() ? 0 : history.epochs.back().id};
   return engine.adopt_history(history);
 }
 
@@ -318,6 +319,7 @@ Status PrimaryLink::apply(std::string_view payload, replication::ChannelReader* 
     wants_copy_ = true;
     return Status::aborted("the primary's clock went back; a full copy follows");
   }
+  record_progress(copy.timestamp_us());
   Status written;
   shard_.writer->run_exclusively([&] {
     written = copy.write();
@@ -349,11 +351,20 @@ Status PrimaryLink::check_time(uint64_t primary_ms) {
                          " s, so expired keys may differ; a full copy follows");
 }
 
+// For backups of the folder. [KNOWN-1]
+void PrimaryLink::record_progress(uint64_t time_us) {
+  if (time_us < known_.time_us + ReplicaProgress::kIntervalUs) return;
+  const Engine& engine = shard_.engine();
+  known_ = {time_us, engine.last_visible(), known_.epoch};
+  known_.write(engine.env(), engine.path());
+}
+
 // The link counts as up once it has applied a commit, or has none to apply.
 void PrimaryLink::note_heartbeat(const replication::Heartbeat& heartbeat) {
   Engine& engine = shard_.engine();
   engine.clock().report(heartbeat.now_ms);
   const bool is_current = engine.last_visible() >= heartbeat.last;
+  if (is_current) record_progress(heartbeat.now_ms * 1000);
   if (is_current || applied_ms_ == 0) applied_ms_ = heartbeat.now_ms;
   const auto ahead_ms =
       static_cast<int64_t>(engine.env().wall_clock_us() / 1000 - heartbeat.now_ms);

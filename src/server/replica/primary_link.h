@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "base/mutex.h"
+#include "care/replica_progress.h"
 #include "replication/folder_transfer.h"
 #include "server/replica/acknowledger.h"
 #include "server/replica/replica_set.h"
@@ -71,6 +72,7 @@ class PrimaryLink {
   Status apply(std::string_view payload, replication::ChannelReader* channel);
   Status check_time(uint64_t primary_ms);
   void note_heartbeat(const replication::Heartbeat& heartbeat);
+  void record_progress(uint64_t time_us);
   void set_event_acks(Acknowledger* acks);
   void set_phase(LinkStatus::Phase phase);
   void log(LogLevel level, std::string_view event, LogField field) const;
@@ -90,6 +92,7 @@ class PrimaryLink {
   bool may_have_asked_ = false;  // for the takeover
   bool has_wrong_clock_ = false;
   uint64_t recorded_ms_ = 0;  // see replication::recorded_time_ms()
+  ReplicaProgress known_;     // as it was last recorded
   bool is_up_ = false;        // these two since the stream's last beginning
   bool has_applied_ = false;
 

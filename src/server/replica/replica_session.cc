@@ -19,6 +19,7 @@ namespace {
 using replication::Type;
 
 constexpr std::chrono::milliseconds kHeartbeatInterval{250};
+constexpr uint64_t kSilenceMs = 750;
 // Between two rounds while no client waits, so that a round carries several commits.
 constexpr std::chrono::microseconds kGatherTime{1000};
 constexpr std::size_t kRoundBytes = std::size_t{1} << 20;
@@ -206,6 +207,7 @@ Status ReplicaSession::send_round(CommitReader* commits) {
   // A commit up to `last` may have raised the format version or created a collated index.
   ASHLAR_TRY(check_replica_versions(server_.shard->database(), request_.versions));
   note_last_commit(last);
+  const SequenceNumber before = commits->last();
   // A planted bug: the newest commit waits for another.
   const SequenceNumber end = ASHLAR_MUTANT("last-commit-not-sent") && last > 0 ? last - 1 : last;
   for (std::size_t bytes = 0; bytes < kRoundBytes && commits->last() < end;) {
@@ -216,6 +218,10 @@ Status ReplicaSession::send_round(CommitReader* commits) {
   }
   if (commits->last() >= last) extension_.reset();
   ASHLAR_TRY(send_publications(commits->last()));
+  // A replica that hears nothing from its own primary cannot vouch for the present time.
+  if (commits->last() == before && engine_.now_ms() > engine_.clock().settled_ms() + kSilenceMs) {
+    return channel_.send(Type::kKeepAlive);
+  }
   return send_heartbeat(commits->last());
 }
 
