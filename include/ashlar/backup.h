@@ -49,16 +49,17 @@ struct BackupInfo {
 Result<std::vector<BackupInfo>> list_backups(std::string_view folder, Env* env = nullptr,
                                              std::vector<BackupInfo>* readable = nullptr);
 
-// Reads every byte of every backup. Problems are returned, one line for each file that is missing
-// or damaged; an error means that the check itself could not be done. Damaged files are noted in
-// the folder, if it can be written to, for the next backup to mend them. `progress`: see
-// ashlar/database.h.
+// Reads every byte of every backup and commit file. Problems are returned, one line for each file
+// that is missing or damaged; an error means that the check itself could not be done. Damaged files
+// are noted in the folder, if it can be written to, for the next backup to mend them. `progress`:
+// see ashlar/database.h.
 Result<std::vector<std::string>> verify_backups(
     std::string_view folder, Env* env = nullptr,
     const std::function<bool(uint64_t done, uint64_t total)>& progress = {});
 
 struct RestoreOptions {
-  // Which backup; 0: the latest, or, with `to_us`, the latest that is not younger.
+  // Which backup; 0: the latest, or, with `to_us`, the latest that is not younger. Of several
+  // databases in the folder, 0 takes the one with the newest commit, with a warning.
   uint64_t number = 0;
   // Bring it forward, by the archived log, to the last commit that is not younger than this: in
   // microseconds since the epoch, by the clock of the machine that wrote it. If that was ahead or
@@ -79,8 +80,8 @@ struct RestoreReport {
 };
 
 // Makes a database of a backup in the folder `destination`, which must not exist and appears when
-// it is complete and has been verified. An existing folder is accepted if it holds lost+found or
-// hidden files, and nothing else.
+// it is complete and has been verified. An existing folder is accepted if it is empty, or holds
+// only lost+found and hidden files. The database is as private as its original.
 //
 // Warns on standard error if commits may be missing: if the archived log has no commit after
 // `to_us`, or if `log_archive` is given without `to_us`.

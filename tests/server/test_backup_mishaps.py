@@ -107,6 +107,14 @@ def test_the_bucket_loses_only_what_is_pruned():
     assert sorted(os.listdir(subfolder / "shared")) == sorted(os.listdir("backups/shared"))
 
 
+def test_a_database_that_was_set_back_is_backed_up_with_a_warning():
+    back_up(1)
+    shutil.copytree("db", "image")
+    back_up(2)
+    shell("rm -r db; mv image db")
+    assert "the database was set back" in ashlar("db", "backup", "backups", "--keep", 5).stderr
+
+
 def test_a_repaired_file_replaces_the_damaged_one_in_the_bucket():
     upload(1)
     for copy in pathlib.Path().glob("**/shared/*"):
@@ -355,13 +363,14 @@ def test_an_empty_folder_or_mount_is_restored_into(mount):
         assert "there already" in ashlar("restore", "backups", folder, code=2).stderr
 
 
-def test_a_private_cluster_with_a_full_backup_disk(make_cluster, small_disk, mount):
+def test_a_private_cluster_with_a_full_backup_disk(small_disk, mount, make_cluster):
     folder = small_disk / "backups"
     cluster = make_cluster("--backup-dir", folder, nodes=1, shards=2, gateway=True).start()
     cluster.nodes[0].dir.chmod(0o700)
     url, client = f"redis://127.0.0.1:{cluster.nodes[0].gateway_port}", cluster.nodes[0].gateway()
     for number in 1, 2, 3, 4:
-        send(client, ("MSET", "n", number, *(w for key in "abcd" for w in (key, os.urandom(9000)))))
+        send(client, ("MSET", "n", number, *(w for key in "abcd" for w in (key, os.urandom(99999)))),
+             ("ASH.COMPACT",))
         if number == 4:
             fill_disk(small_disk / "filler")
         ashlar(url, "backup", "--keep", 1 if number == 4 else 9)

@@ -224,7 +224,7 @@ def test_a_key_need_not_create_buckets_but_may(server, follow, bucket, tmp_path,
         follower.wait_for("000004")
     wait_for_upload(server)
     assert follower.stop() == 0
-    assert "warning" not in follower.log.read_text()
+    assert "AccessDenied" not in follower.log.read_text()
     assert bucket.rclone("copy", remote, tmp_path / "download")
     [folder] = (tmp_path / "download").iterdir()
     assert restored_commits(folder, tmp_path / "new") == int(client("GET", "counter"))

@@ -77,6 +77,7 @@ class FolderBackups {
       loop_.note(fmt::format("note: {} also has backups of another database. They are not pruned",
                              plan_.folder));
     }
+    if (!bases.empty()) earlier_ = bases.back();
     if (bases.empty() && CommitLog(env_, plan_.folder, database_id).was_followed()) {
       loop_.note(fmt::format("warning: {} has lost its base backups; starting a new base backup",
                              plan_.folder));
@@ -148,8 +149,8 @@ class FolderBackups {
   }
 
   Status back_up() {
-    // An idle database gets no new backup, so its last one must be sound.
     upkeep_.read_again();
+    // An idle database gets no new backup, so its last one must be sound.
     if (is_unchanged()) check([] { return !interrupted(); });
     const bool is_needed = !is_unchanged();
     Status made = is_needed ? add_base_beside_writer() : Status();
@@ -179,6 +180,16 @@ class FolderBackups {
                                                has_new_base ? kQuickCheckBytes : UINT64_MAX);
     if (pruned.value_or(1) > 0) loop_.note_any_change();
     return pruned;
+  }
+
+  void warn_if_set_back(const BaseBackup& earlier) {
+    if (earlier.database_id != newest_.database_id ||
+        earlier.position.sequence <= newest_.position.sequence) {
+      return;
+    }
+    loop_.note(fmt::format("warning: the database was set back: backup {:06} has {} commits more",
+                           earlier.number,
+                           human_count(earlier.position.sequence - newest_.position.sequence)));
   }
 
   Status add_base_beside_writer() {
@@ -217,6 +228,7 @@ class FolderBackups {
     ASHLAR_TRY(made.status());
     newest_ = {made->number, made->taken_us, made->database_id, position};
     is_damaged_ = false;
+    warn_if_set_back(std::exchange(earlier_, newest_));
     {
       const Locked lock(mutex_);
       has_base_ = shipper_.has_chain();
@@ -233,6 +245,7 @@ class FolderBackups {
   BackupLoop& loop_;
   // Only for the main thread.
   BaseBackup newest_;
+  BaseBackup earlier_;       // to compare the next one with, also if there is no schedule
   bool is_damaged_ = false;  // newest_, or its commit files
   FolderUpkeep upkeep_;
 

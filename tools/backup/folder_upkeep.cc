@@ -43,13 +43,14 @@ void FolderUpkeep::merge(uint64_t database_id, uint64_t newest) {
 
 bool FolderUpkeep::finds_damage(const BaseBackup& newest, const std::function<bool()>& goes_on) {
   const auto begun = std::chrono::steady_clock::now();
-  const bool reads = std::exchange(must_read_, false);
+  const bool reads = must_read_ && begun >= next_read_;
   if (!reads && begun < next_check_) return false;
   const Status status = check(newest, reads, goes_on);
   const auto ended = std::chrono::steady_clock::now();
-  next_check_ = ended + std::clamp<std::chrono::nanoseconds>(
-                            reads ? kShortestCheckPause : kCheckPauseFactor * (ended - begun),
-                            kShortestCheckPause, kLongestCheckPause);
+  (reads ? next_read_ : next_check_) =
+      ended + std::clamp<std::chrono::nanoseconds>(kCheckPauseFactor * (ended - begun),
+                                                   kShortestCheckPause, kLongestCheckPause);
+  if (reads) must_read_ = false;
   const bool is_damaged = status.is(StatusCode::kCorruption);
   loop_.report("checking the backup", is_damaged ? Status() : status);
   if (is_damaged)

@@ -26,7 +26,7 @@ class FolderUpkeep {
 
   // Whether this base backup, or a commit file that continues it, is missing or damaged; it warns
   // then. Most calls do nothing, some look at names and sizes, and the first reads the files. So
-  // does the first after read_again(). `goes_on` is called between files, and can end the check.
+  // does one soon after read_again(). `goes_on` is called between files, and can end the check.
   bool finds_damage(const BaseBackup& newest, const std::function<bool()>& goes_on);
   void read_again() { must_read_ = true; }
 
@@ -40,6 +40,7 @@ class FolderUpkeep {
   uint64_t merged_database_id_ = 0;
   std::chrono::steady_clock::time_point next_merge_;
   std::chrono::steady_clock::time_point next_check_;
+  std::chrono::steady_clock::time_point next_read_;
   bool must_read_ = true;
 };
 
