@@ -106,7 +106,37 @@ std::size_t find_known_option(std::string_view text) {
   return kNowhere;
 }
 
+std::string in_lower_case(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return lower;
+}
+
+// Whether the option concerns TLS in some client, as ssl_cert_reqs, tls and caCert do.
+bool is_tls_option(std::string_view name) {
+  constexpr std::string_view kParts[] = {"ssl", "tls", "cert", "secure", "verif", "unauthorized"};
+  const std::string lower = in_lower_case(name);
+  return std::ranges::any_of(kParts, [&](auto part) { return lower.find(part) != kNowhere; });
+}
+
+// Such as ssl=false, and a file name that is empty.
+bool asks_for_no_tls(std::string_view name, std::string_view value) {
+  if (name != "ssl" && name != "tls") return name.starts_with("ssl_") && value.empty();
+  return value == "0" || in_lower_case(value) == "false";
+}
+
+// A socket takes TLS options, since a cluster's node may redirect to ports with TLS.
+bool is_plain(const Url& url) {
+  return !url.uses_tls && url.socket_path.empty();
+}
+
+Status tls_needs_rediss() {
+  return bad_url("redis:// is not encrypted, and the TLS options need a URL with rediss://");
+}
+
 Status parse_option(std::string_view name, const std::string& value, Url* url) {
+  if (is_plain(*url) && is_tls_option(name))
+    return asks_for_no_tls(name, value) ? Status() : tls_needs_rediss();
   if (name == "db") return parse_database(value, url);
   if (name == "socket_timeout") return parse_seconds(value, &url->options.timeout);
   if (name == "socket_connect_timeout") return parse_seconds(value, &url->options.connect_timeout);
@@ -137,6 +167,7 @@ Status parse_query(std::string_view text, Url* url) {
     text.remove_prefix(1 + option.size());
     std::ranges::replace(option, '+', ' ');
     const std::size_t equals = option.find('=');
+    if (equals == kNowhere && is_plain(*url) && is_tls_option(option)) return tls_needs_rediss();
     if (equals == kNowhere) return bad_url("an option after ? needs a value");
     ASHLAR_TRY_ASSIGN(const std::string value, percent_decoded(option.substr(equals + 1)));
     ASHLAR_TRY(parse_option(option.substr(0, equals), value, url));

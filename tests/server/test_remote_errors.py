@@ -40,6 +40,16 @@ def test_a_url_never_becomes_a_folder(tmp_path, closed_url):
     assert list(tmp_path.iterdir()) == []
 
 
+def test_a_plain_url_that_asks_for_tls_is_refused(tmp_path, closed_url):
+    for query in ["ssl_cert_reqs=required", "db=1&ssl_check_hostname=true", "ssl=true", "TLS=1",
+                  "ssl_ca_certs=ca.pem", "tls_ca_cert=ca.pem", "skip_verify=false", "tls"]:
+        url = f"{closed_url}?{query}"
+        assert_fails(2, "rediss://", url, "get", "k")
+        assert_fails(2, "rediss://", "db", "import", url, cwd=tmp_path)
+    for query in "ssl=False", "tls=0", "ssl_ca_certs=":
+        assert_fails(8, "Connection refused", f"{closed_url}?{query}", "get", "k")
+
+
 def test_passwords(tmp_path, start_server):
     (tmp_path / "password").write_text("sesame/@ 1\n")
     place = f"127.0.0.1:{start_server('--password-file', tmp_path / 'password').port}"
