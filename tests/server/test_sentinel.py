@@ -126,6 +126,13 @@ def test_a_user_without_keys_changes_roles_as_valkeys_sentinel_does(guarded_pair
     assert info(server)["role"] == "master"
 
 
+def test_a_user_without_keys_keeps_replicaof_until_a_rule_denies_it(client):
+    for rules, is_permitted in (["+@all"], True), (["+@all", "-replicaof", "-slaveof"], False):
+        assert client("ACL", "SETUSER", "operator", "reset", *rules) == "OK"
+        reply = client("ACL", "DRYRUN", "operator", "REPLICAOF", "NO", "ONE")
+        assert (reply == "OK") == is_permitted
+
+
 def test_a_user_with_some_keys_cannot_change_the_role_through_a_selector(client):
     assert client("ACL", "SETUSER", "app", "on", ">pw", "+@all", "(~app:* +@all)") == "OK"
     assert client.pipeline([["AUTH", "app", "pw"], ["SLAVEOF", "NO", "ONE"]])[1][:6] == "NOPERM"
