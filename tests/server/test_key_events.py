@@ -156,6 +156,26 @@ def test_a_key_is_reported_once_within_a_second_of_its_last_deadline(server, cli
     assert client.info("stats")["expired_keys"] == "7"
 
 
+def test_keys_that_expire_during_a_long_update_are_reported_once(server, client):
+    listener = Listener(server, "Ex")
+    for begin in range(0, 40_000, 5000):
+        client("MSET", *(word for n in range(begin, begin + 5000) for word in (f"d:{n}", "{}")))
+    keys = [f"d:expiring{number:03}" for number in range(300)]
+    send(client, *(["SET", key, "{}", "PX", 20 + number] for number, key in enumerate(keys)))
+    assert client("ASH.UPDATE", "d:", "true", '{"$inc":{"n":1}}') >= 40_000
+    client("SET", "last", "v", "PX", 350)
+    assert list(iter(lambda: listener.next()[1], "last")) == keys
+
+
+def test_a_transaction_that_outlives_a_deadline_gives_one_event(server, client):
+    listener = Listener(server, "Ex")
+    send(client, ["SET", "d:old", "{}", "PX", 100], ["ASH.BEGIN"], ["SET", "new", "v", "PX", 50],
+         ["ASH.UPDATE", "d:", "true", '{"n":1}'])
+    assert listener.keys(1) == ["d:old"]
+    send(client, ["ASH.COMMIT"], ["SET", "last", "v", "PX", 30])
+    assert listener.keys(2) == ["new", "last"]
+
+
 def test_a_key_that_is_written_around_its_deadline_expires_exactly_when_it_is_seen_gone(server):
     listener, client = Listener(server, "E$x"), server.connect()
     expected = []

@@ -26,6 +26,8 @@ constexpr std::size_t kExpiriesPerStep = 1024;
 constexpr std::size_t kScannedKeysPerStep = 2048;
 // Beyond this, a key that is written and expires during one scan may be reported twice.
 constexpr std::size_t kMaximumReportedAhead = 100'000;
+// Beyond this, a new key that has expired before its commit may not be reported.
+constexpr std::size_t kMaximumRecentExpiries = 16'384;
 constexpr uint64_t kShortestWatchPauseMs = 10;
 constexpr uint64_t kLongestWatchPauseMs = 500;
 constexpr uint64_t kScanLeadMs = 2000;
@@ -174,9 +176,18 @@ void ExpiryWatch::note_write(const WriteSet::Write& write, uint64_t time_ms) {
   if (is_complete_) watch_fields(write.key, fields_deadline_of(write.value, write.expires_at_ms));
   const uint64_t deadline_ms = deadline_of(write.expires_at_ms);
   if (deadline_ms == 0 || deadline_ms >= horizon_ms_) return;
+  if (deadline_ms <= std::max(time_ms, reported_ms_) && was_reported(write.key, deadline_ms))
+    return;
   if (entry.deadline_ms == 0) entry.key = write.key;
   index_.add({deadline_ms, std::move(entry.key), sample_shift_,
               last_fields_of(write.value, write.expires_at_ms)});
+}
+
+// [EXPIRY-5]
+bool ExpiryWatch::was_reported(std::string_view key, uint64_t deadline_ms) const {
+  const bool is_forgotten =
+      recent_.size() == kMaximumRecentExpiries && deadline_ms <= recent_.begin()->first;
+  return is_forgotten || recent_.contains({deadline_ms, hash_key(key)});
 }
 
 void ExpiryWatch::watch_fields(std::string_view key, uint64_t at_ms) {
@@ -262,9 +273,10 @@ bool ExpiryWatch::report_due(uint64_t until_ms) {
 
 void ExpiryWatch::report(Expired expired) {
   hooks_.report(expired);
-  if (!scan_) return;
   for (const DeadlineIndex::Entry& entry : expired) {
-    if (entry.key >= scan_->position && scan_->reported.size() < kMaximumReportedAhead) {
+    recent_.emplace(entry.deadline_ms, hash_key(entry.key));
+    if (recent_.size() > kMaximumRecentExpiries) recent_.erase(recent_.begin());
+    if (scan_ && entry.key >= scan_->position && scan_->reported.size() < kMaximumReportedAhead) {
       scan_->reported.insert(entry.key);
     }
   }

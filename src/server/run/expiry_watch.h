@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ashlar/snapshot.h"
@@ -37,6 +38,8 @@ bool covers_client_keys(std::string_view from, std::string_view to);
 // [EXPIRY-2] A key is reported before the events of the write that replaces it.
 // [EXPIRY-3] A snapshot keeps compactions from dropping expired keys that a scan has yet to find.
 // [EXPIRY-4] Keys that expire during CLIENT PAUSE are reported after it.
+// [EXPIRY-5] A long write may store a key again with a deadline that has been reported meanwhile.
+//            That is no second expiry.
 //
 // Threads: any.
 class ExpiryWatch {
@@ -80,6 +83,7 @@ class ExpiryWatch {
   bool report_due(uint64_t until_ms) ASHLAR_REQUIRES(mutex_);
   void report(Expired expired) ASHLAR_REQUIRES(mutex_);
   void note_write(const WriteSet::Write& write, uint64_t time_ms) ASHLAR_REQUIRES(mutex_);
+  bool was_reported(std::string_view key, uint64_t deadline_ms) const ASHLAR_REQUIRES(mutex_);
   // Keeps an earlier time that the hash has.
   void watch_fields(std::string_view key, uint64_t at_ms) ASHLAR_REQUIRES(mutex_);
   void check_fields(const std::vector<std::string>& keys);
@@ -106,6 +110,8 @@ class ExpiryWatch {
   uint64_t needed_ns_ ASHLAR_GUARDED_BY(mutex_) = 0;     // when all keys were last needed
   uint64_t horizon_ms_ ASHLAR_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t reported_ms_ ASHLAR_GUARDED_BY(mutex_) = 0;  // later deadlines were not reported
+  // [EXPIRY-5] The latest expiries that were reported: each deadline, and the hash of its key.
+  std::set<std::pair<uint64_t, uint64_t>> recent_ ASHLAR_GUARDED_BY(mutex_);
   uint64_t wake_ms_ ASHLAR_GUARDED_BY(mutex_) = UINT64_MAX;
   std::optional<Snapshot> pin_ ASHLAR_GUARDED_BY(mutex_);  // [EXPIRY-3]
   std::optional<Scan> scan_ ASHLAR_GUARDED_BY(mutex_);
