@@ -14,6 +14,7 @@
 #include "ashlar/call_scope.h"
 #include "base/try.h"
 #include "bulk/job_record.h"
+#include "bulk/repeat_check.h"
 #include "bulk/slot_batches.h"
 #include "index/stored_document.h"
 
@@ -64,7 +65,7 @@ class BatchJob::Runner {
  private:
   Status prepare(const Database& database);
   Status step(Database& database, const std::function<bool()>& keep_going);
-  Status open(Database& database);
+  Status open(Database& database, const std::function<bool()>& keep_going);
   template <typename Source>
   Result<JobRecord> read_own(Source& source) const;
   Status commit_batch(Database& database, const bulk::KeyPage& page);
@@ -125,7 +126,7 @@ Status BatchJob::Runner::advance(Database& database, const std::function<bool()>
 }
 
 Status BatchJob::Runner::step(Database& database, const std::function<bool()>& keep_going) {
-  if (!is_open_) return open(database);
+  if (!is_open_) return open(database, keep_going);
   const std::string slot_prefix = bulk::slot_key_prefix(name_, record_.run);
   if (record_.finished) {
     ASHLAR_TRY_ASSIGN(is_finished_, record_.by_slot
@@ -149,12 +150,17 @@ Status BatchJob::Runner::step(Database& database, const std::function<bool()>& k
   return slots_->advance(database, is_running, &changed_, &failed_key_);
 }
 
-Status BatchJob::Runner::open(Database& database) {
+Status BatchJob::Runner::open(Database& database, const std::function<bool()>& keep_going) {
   ASHLAR_TRY_ASSIGN(const bool by_slot, bulk::needs_slot_batches(database));
+  ASHLAR_TRY_ASSIGN(const bool resumes, database.exists(key_));
+  if (!resumes) {
+    ASHLAR_TRY_ASSIGN(const std::string repeat,
+                      bulk::describe_repeat(database, change_, name_, keep_going));
+    if (!repeat.empty()) return Status::invalid_argument(repeat);
+  }
   Transaction transaction = database.begin_after(attempts_.conflicts(), {.owner = "in_batches"});
   ASHLAR_TRY_ASSIGN(const std::optional<JobRecord> stored, bulk::read_record(transaction, key_));
-  JobRecord record =
-      stored.value_or(JobRecord{new_run_, change_.definition(), change_.description()});
+  JobRecord record = stored.value_or(change_.new_record(new_run_));
   if (record.definition != change_.definition()) {
     return Status::invalid_argument("the job '" + name_ + "' is another change (" +
                                     record.description + "); remove it or choose another name");

@@ -41,22 +41,53 @@ Status JobChange::prepare() {
   return {};
 }
 
-std::string JobChange::description() const {
-  return (update_ ? "update " : "delete ") + (prefix_.empty() ? "\"\"" : described(prefix_)) +
-         " where " + (filter_.empty() ? "true" : described(filter_)) +
-         (update_ ? " " + described(*update_) : "");
+JobRecord JobChange::new_record(uint64_t run) const {
+  const auto join = [this](const auto& show) {
+    return (update_ ? "update " : "delete ") + (prefix_.empty() ? "\"\"" : show(prefix_)) +
+           " where " + (filter_.empty() ? "true" : show(filter_)) +
+           (update_ ? " " + show(*update_) : "");
+  };
+  JobRecord record{run, definition_, join(described)};
+  if (std::string command = join(std::identity()); update_ && command != record.description)
+    record.command = std::move(command);
+  return record;
+}
+
+// The arguments may contain the separators, so the definition tells which split is the right one.
+std::optional<JobChange> JobChange::of_record(const JobRecord& record) {
+  constexpr std::string_view kVerb = "update ";
+  constexpr std::string_view kWhere = " where ";
+  constexpr std::size_t kEnd = std::string_view::npos;
+  std::string_view text = record.command.empty() ? record.description : record.command;
+  if (!text.starts_with(kVerb)) return std::nullopt;
+  text.remove_prefix(kVerb.size());
+  for (std::size_t end = text.find(kWhere); end != kEnd; end = text.find(kWhere, end + 1)) {
+    const std::string_view prefix = text.substr(0, end);
+    const std::string_view rest = text.substr(end + kWhere.size());
+    for (std::size_t at = rest.find(' '); at != kEnd; at = rest.find(' ', at + 1)) {
+      if (rest.substr(std::min(rest.size(), rest.find_first_not_of(" \t\r\n", at)), 1) != "{")
+        continue;
+      JobChange change(prefix == "\"\"" ? "" : prefix, rest.substr(0, at), rest.substr(at + 1));
+      if (change.prepare().ok() && change.definition() == record.definition) return change;
+    }
+  }
+  return std::nullopt;
+}
+
+DocumentRange JobChange::find_after(const Database& database, const std::string& from,
+                                    QueryOptions options,
+                                    const std::function<bool()>& keep_going) const {
+  // This token asks for the order of the keys, in which no update can move a document.
+  options.after = ResumePoint{fingerprint_, {}, 0, {}, from}.to_text();
+  options.progress = [&](uint64_t /*looked_at*/) { return keep_going(); };
+  return database.find(prefix_, filter_, options);
 }
 
 Result<KeyPage> JobChange::find_page(const Database& database, const std::string& from,
                                      std::size_t maximum_keys,
                                      const std::function<bool()>& keep_going) const {
-  // This token asks for the order of the keys, in which no update can move a document.
-  const ResumePoint point{fingerprint_, {}, 0, {}, from};
-  const QueryOptions options{.limit = maximum_keys,
-                             .keys_only = true,
-                             .after = point.to_text(),
-                             .progress = [&](uint64_t /*looked_at*/) { return keep_going(); }};
-  const DocumentRange found = database.find(prefix_, filter_, options);
+  const DocumentRange found =
+      find_after(database, from, {.limit = maximum_keys, .keys_only = true}, keep_going);
   KeyPage page{from};
   std::size_t bytes = 0;
   for (const Entry& entry : found) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "ashlar/database.h"
+#include "bulk/job_record.h"
 
 namespace ashlar::bulk {
 
@@ -32,13 +33,23 @@ class JobChange {
             std::optional<std::string_view> update)
       : prefix_(prefix), filter_(filter), update_(update) {}
 
+  // The prepared update of a job; nullopt for a deletion, and if the record lacks the arguments.
+  static std::optional<JobChange> of_record(const JobRecord& record);
+
   // Checks the arguments. It comes before all other calls.
   Status prepare();
   // The same for other spellings of the filter, and other white space in the update.
   uint64_t definition() const { return definition_; }
-  std::string description() const;
+  // For a job that starts now.
+  JobRecord new_record(uint64_t run) const;
+  const std::string& prefix() const { return prefix_; }
+  const std::string& filter() const { return filter_; }
+  const std::optional<std::string>& update() const { return update_; }
   std::string_view verb() const { return update_ ? "updated" : "deleted"; }
 
+  // The matches after the key `from`, in the order of their keys.
+  DocumentRange find_after(const Database& database, const std::string& from, QueryOptions options,
+                           const std::function<bool()>& keep_going) const;
   Result<KeyPage> find_page(const Database& database, const std::string& from,
                             std::size_t maximum_keys,
                             const std::function<bool()>& keep_going) const;

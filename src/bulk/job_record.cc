@@ -80,6 +80,7 @@ std::string JobRecord::to_text() const {
   json.add("changed", changed);
   json.add("by_slot", by_slot);
   json.add("finished", finished);
+  if (!command.empty()) json.add("command", to_hexadecimal(command));
   return std::string(kOpening) + json.finish() + "}";
 }
 
@@ -96,7 +97,8 @@ Result<JobRecord> JobRecord::parse(std::string_view key, std::string_view text) 
       read_bytes(json.find("position"), &record.position) &&
       read_number(json.find("changed"), &record.changed) &&
       read_flag(json.find("by_slot"), &record.by_slot) &&
-      read_flag(json.find("finished"), &record.finished))
+      read_flag(json.find("finished"), &record.finished) &&
+      (json.find("command") == nullptr || read_bytes(json.find("command"), &record.command)))
     return record;
   return about_document(key, Status::corruption("the value is not the record of a job"));
 }

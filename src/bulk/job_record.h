@@ -22,7 +22,10 @@ struct JobRecord {
   uint64_t changed = 0;    // without the slots' counts, until it is finished
   bool by_slot = false;
   bool finished = false;
+  std::string command{};  // the description with its arguments intact, if that differs
 
+  // Whether `name` is the one that a job without a name gets.
+  bool has_generated(std::string_view name) const { return name == std::to_string(definition); }
   std::string to_text() const;
   // kCorruption, which names the key, for another value.
   static Result<JobRecord> parse(std::string_view key, std::string_view text);

@@ -75,6 +75,40 @@ def test_an_export_carries_an_unfinished_job(ashlar):
     assert ashlar.run("copy", "count", code=None).out == "0\n"
 
 
+def stop_job(ashlar, command):
+    """Leaves the job that has passed the users 0 to 4."""
+    users = ({"n": "text" if i == 5 else 0, "region": i % 2} for i in range(10))
+    lines = (json.dumps({"key": f"user:{i}", "value": user}) for i, user in enumerate(users))
+    (ashlar.folder / "users.jsonl").write_text("\n".join(lines))
+    ashlar("import", "users.jsonl")
+    assert "key 'user:5'" in ashlar("update", command, "--in-batches", code=2).err
+    ashlar("set", "user:5", '{"n": 0, "region": 1}')
+    return json.loads(ashlar("jobs", "--json").out)["name"]
+
+
+def test_a_stopped_update_is_not_repeated(ashlar):
+    command = "user: where region = 1 increment n"
+    name = stop_job(ashlar, command)
+    for repeat in [[command, "--in-batches", "--job", "again"], [command],
+                   ["user: where region = 1 and n < 9 increment n", "--in-batches"],
+                   ["user:3 where true increment n by 1.0", "--in-batches"],
+                   ['"" where true set seen = true, increment $.n', "--in-batches"]]:
+        message = ashlar("update", *repeat, code=2).err
+        assert "to resume it" in message and f"jobs --remove {name}" in message
+    for other in ["user: where region = 0 increment n by 1", "user:9 where true increment n",
+                  "user: where true increment m", "user: where true set seen = true"]:
+        ashlar("update", other, "--in-batches")
+    assert ashlar("update", command, "--in-batches").out == "5 updated\n"
+    assert ashlar("count", "user:", "where", "n = 1").out == "9\n"
+
+
+def test_a_job_that_changes_what_it_filters_is_known_until_it_is_removed(ashlar):
+    name = stop_job(ashlar, f'user: where n != 1 and n != "{"long" * 60}" increment n')
+    assert "unfinished job" in ashlar(*ADD, code=2).err
+    ashlar("jobs", "--remove", name)
+    assert ashlar(*ADD).out == "10 updated\n"
+
+
 def test_mistakes(ashlar):
     import_users(ashlar, count=1)
     assert "no clause" in ashlar(*ADD, "limit", "1", code=2).err

@@ -3,6 +3,7 @@
 
 #include "ashlar/batch_job.h"
 #include "base/try.h"
+#include "bulk/repeat_check.h"
 #include "tools/commands/command.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
@@ -70,9 +71,19 @@ Outcome change_in_batches(Session& session, const Arguments& arguments, const Qu
   return changed > 0;
 }
 
+// Other failures are left to the update itself: a server's user may have no access to the jobs.
+Status check_stopped_jobs(Session& session, const QueryText& query) {
+  bulk::JobChange change(query.prefix, query.filter, query.update);
+  if (session.in_transaction() || !change.prepare().ok()) return {};
+  const auto repeat =
+      bulk::describe_repeat(session.db(), change, {}, [] { return !interrupted(); });
+  return repeat.ok() && !repeat->empty() ? Status::invalid_argument(*repeat) : Status();
+}
+
 Outcome update(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("update", arguments[0]));
   if (wants_batches(arguments)) return change_in_batches(session, arguments, query, query.update);
+  ASHLAR_TRY(check_stopped_jobs(session, query));
   std::string inserted;
   query.options.upserted_key = &inserted;
   QueryWatch watch("update");

@@ -120,6 +120,18 @@ def test_an_error_names_the_key_and_the_job_resumes_there(db):
     expect_changed_once(db)
 
 
+def test_a_stopped_update_is_not_repeated_under_another_name(db):
+    db[KEYS[700]] = {"n": "text"}
+    with pytest.raises(ashlar.InvalidArgumentError, match="stopped at"):
+        add(db, job="first")
+    db[KEYS[700]] = {"n": 0}
+    for options in {}, {"job": "second"}, {"where": "n >= 0"}:
+        with pytest.raises(ashlar.InvalidArgumentError, match="unfinished job 'first'"):
+            add(db, **options)
+    assert add(db, job="first") == COUNT
+    expect_changed_once(db)
+
+
 def test_a_duplicate_names_both_keys(db, place):
     if place.mode == "node":
         pytest.skip("a transaction on a node's port cannot take a unique value")

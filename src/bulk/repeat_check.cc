@@ -1,0 +1,151 @@
+#include "bulk/repeat_check.h"
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+
+#include "base/try.h"
+#include "bulk/job_record.h"
+#include "document/json_order.h"
+#include "document/json_text.h"
+#include "filter/filter.h"
+#include "index/stored_document.h"
+#include "query/update_text.h"
+#include "resp/hash_slot.h"
+
+namespace ashlar::bulk {
+namespace {
+
+// Updates that differ on so many of the documents that both match are taken to be unrelated.
+constexpr int kMaximumComparedDocuments = 100;
+
+// The keys that a job has passed.
+struct JobProgress {
+  bool has_passed(std::string_view key) const {
+    const auto slot = of_slot.find(redis::hash_slot(key));
+    return key <= of_all || (slot != of_slot.end() && key <= slot->second);
+  }
+
+  std::string of_all;
+  std::string last;  // the greatest of all positions
+  std::map<int, std::string> of_slot{};
+};
+
+Result<JobProgress> read_progress(const Database& database, std::string_view name,
+                                  const JobRecord& record) {
+  JobProgress progress{record.position, record.position};
+  if (!record.by_slot) return progress;
+  const EntryRange slots = database.prefix(slot_key_prefix(name, record.run));
+  for (const auto& [key, text] : slots) {
+    ASHLAR_TRY_ASSIGN(const JobRecord slot, JobRecord::parse(key, text));
+    progress.of_slot[redis::hash_slot(key)] = slot.position;
+    progress.last = std::max(progress.last, slot.position);
+  }
+  ASHLAR_TRY(slots.status());
+  return progress;
+}
+
+bool prefixes_overlap(std::string_view a, std::string_view b) {
+  return a.starts_with(b) || b.starts_with(a);
+}
+
+// Unchanged if the update fails.
+JsonValue updated(const JsonValue& document, const JsonUpdate& update) {
+  JsonValue result = document;
+  return update.apply(&result).ok() ? result : document;
+}
+
+// Calls test(name, member) until it returns true, for the members that differ from `before`.
+template <typename Test>
+bool any_changed_member(const JsonValue& before, const JsonValue& after, const Test& test) {
+  return after.is_object() && std::ranges::any_of(after.as_object(), [&](const auto& member) {
+           const JsonValue* const old = before.find(member.name);
+           return (old == nullptr || compare_json(*old, member.value) != 0) &&
+                  test(member.name, member.value);
+         });
+}
+
+// Whether `first` and `second` have changed some field of `before` to the same value.
+bool share_change(const JsonValue& before, const JsonValue& first, const JsonValue& second) {
+  return any_changed_member(before, first, [&](const std::string& name, const JsonValue& value) {
+    const JsonValue* const old = before.find(name);
+    const JsonValue* const other = second.find(name);
+    return other != nullptr && (compare_json(value, *other) == 0 ||
+                                (old != nullptr && share_change(*old, value, *other)));
+  });
+}
+
+bool has_word(std::string_view text, std::string_view word) {
+  const auto is_letter = [&](std::size_t at) {
+    return at < text.size() && std::isalnum(static_cast<unsigned char>(text[at])) != 0;
+  };
+  for (auto at = text.find(word); at != std::string_view::npos; at = text.find(word, at + 1)) {
+    if (!is_letter(at - 1) && !is_letter(at + word.size())) return true;
+  }
+  return false;
+}
+
+// If so, the filter no longer tells whether a passed document was among the job's matches.
+bool filters_on_changed_field(const JobChange& job, const JsonValue& before,
+                              const JsonValue& after) {
+  return any_changed_member(before, after, [&](const std::string& name, const JsonValue&) {
+    return has_word(job.filter(), name);
+  });
+}
+
+// The first document on which `next` would repeat the stopped job; empty if there is none.
+// Comparing effects covers every spelling of an update.
+Result<std::string> find_repeat(const DocumentRange& matches, const JobChange& stopped,
+                                const JobChange& next, const JobProgress& progress) {
+  ASHLAR_TRY_ASSIGN(const Filter filter, Filter::parse(stopped.filter()));
+  ASHLAR_TRY_ASSIGN(const JsonUpdate first, parse_update(stopped.update().value_or("")));
+  ASHLAR_TRY_ASSIGN(const JsonUpdate second, parse_update(next.update().value_or("")));
+  int compared = 0;
+  for (const auto& [key, text] : matches) {
+    if (key > progress.last || compared == kMaximumComparedDocuments) break;
+    if (!key.starts_with(stopped.prefix()) || !progress.has_passed(key)) continue;
+    const JsonValue stored = parse_json(text).value_or(JsonValue());
+    // After one more run, only a field that changes every time is left to change.
+    const JsonValue base = updated(stored, first);
+    if (!filter.matches(stored) && !filters_on_changed_field(stopped, stored, base)) continue;
+    if (share_change(base, updated(base, first), updated(base, second))) return std::string(key);
+    ++compared;
+  }
+  ASHLAR_TRY(matches.status());
+  return std::string();
+}
+
+std::string refusal(const std::string& name, const JobRecord& record, std::string_view key) {
+  const Status refused = Status::invalid_argument(
+      "the unfinished job '" + name + "' (" + record.description +
+      ") has already made this change; to resume it, run its command again " +
+      (record.has_generated(name) ? "in batches, without a job name" : "with that job name") +
+      "; to forget it, run `jobs --remove " + name + "` or call remove_batch_job");
+  return std::string(about_document(key, refused).message());
+}
+
+}  // namespace
+
+Result<std::string> describe_repeat(const Database& database, const JobChange& change,
+                                    std::string_view own_name,
+                                    const std::function<bool()>& keep_going) {
+  if (!change.update()) return std::string();
+  const EntryRange records = database.prefix(kJobKeyPrefix);
+  for (const auto& [key, text] : records) {
+    const std::string name(key.substr(kJobKeyPrefix.size()));
+    if (name == own_name || !check_job_name(name).ok()) continue;  // such as the record of a slot
+    const JobRecord record = JobRecord::parse(key, text).value_or(JobRecord());
+    // The record of a job without a name stays only until its result has been passed on.
+    if (record.finished && !record.has_generated(name)) continue;
+    const std::optional<JobChange> stopped = JobChange::of_record(record);
+    if (!stopped || !prefixes_overlap(stopped->prefix(), change.prefix())) continue;
+    ASHLAR_TRY_ASSIGN(const JobProgress progress, read_progress(database, name, record));
+    const DocumentRange matches = change.find_after(database, {}, {}, keep_going);
+    ASHLAR_TRY_ASSIGN(const std::string found, find_repeat(matches, *stopped, change, progress));
+    if (!found.empty()) return refusal(name, record, found);
+  }
+  ASHLAR_TRY(records.status());
+  return std::string();
+}
+
+}  // namespace ashlar::bulk
