@@ -1,4 +1,5 @@
 // [TXN-5] A transaction conflicts if it would bring back a key that has expired since it was read.
+// [TXN-6] It also does if it has read such a key by name, or in a partial scan.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -46,12 +47,39 @@ class ExpiryConflicts : public testing::Test {
   std::unique_ptr<Database> database_;
 };
 
-TEST_F(ExpiryConflicts, AfterEveryKindOfReadOnlyARenewalConflicts) {
+TEST_F(ExpiryConflicts, ReadsByNameAndPartialScansConflictFromTheDeadlineOn) {
   const std::map<std::string, std::function<bool(Transaction&)>> reads = {
       {"get", [](auto& tx) { return tx.get(kLease).ok(); }},
       {"exists", [](auto& tx) { return tx.exists(kLease).value(); }},
       {"ttl", [](auto& tx) { return tx.ttl(kLease).ok(); }},
       {"get_many", [](auto& tx) { return tx.get_many({"x", kLease}).value()[1].has_value(); }},
+      {"limit", [](auto& tx) { return tx.keys("doc:", false, 500).to_vector().size() == 201; }},
+      {"stopped", [](auto& tx) { return (*tx.range("", "e", true).begin()).key == kLease; }},
+      {"index",
+       [](auto& tx) { return tx.count_where("doc:", "n = 7", {.limit = 5}).value() == 1; }},
+      {"skipped", [](auto& tx) {
+         return tx.count_where("doc:", "m = 1", {.limit = 1, .skip = 1}).value() == 0;
+       }}};
+  for (const auto& [name, sees_lease] : reads) {
+    SCOPED_TRACE(name);
+    grant_lease();
+    Transaction early = database_->begin();
+    Transaction late = database_->begin();
+    ASSERT_TRUE(sees_lease(early) && sees_lease(late));
+    constexpr std::chrono::milliseconds kTick{1};
+    EXPECT_EQ(write_and_commit_after(early, kLifetime - kTick), StatusCode::kOk);
+    EXPECT_EQ(write_and_commit_after(late, kTick), StatusCode::kConflict);
+  }
+}
+
+TEST_F(ExpiryConflicts, ReadsForAnIndexAreNoReadsByName) {
+  Transaction tx = database_->begin();
+  ASSERT_OK(tx.del(kLease));
+  EXPECT_EQ(write_and_commit_after(tx, kLifetime), StatusCode::kOk);
+}
+
+TEST_F(ExpiryConflicts, AfterAWholeScanOnlyARenewalConflicts) {
+  const std::map<std::string, std::function<bool(Transaction&)>> reads = {
       {"range", [](auto& tx) { return tx.range("doc:", "e").to_vector().size() == 201; }},
       {"reverse", [](auto& tx) { return tx.range("", "e", true).to_vector().size() == 201; }},
       {"keys", [](auto& tx) { return tx.keys("doc:").to_vector().size() == 201; }},
@@ -89,8 +117,8 @@ TEST_F(ExpiryConflicts, WritesThatRenewNothingCommit) {
   Transaction tx = database_->begin();
   EXPECT_EQ(tx.count_range("c", "e").value(), 203U);
   ASSERT_OK(tx.set("blind", "new"));
-  EXPECT_EQ(tx.increment("counter").value(), 2);
-  ASSERT_OK(tx.persist("deleted"));
+  ASSERT_OK(tx.set("counter", "2", kLifetime));
+  ASSERT_OK(tx.set("deleted", "2"));
   ASSERT_OK(tx.del("deleted"));
   EXPECT_EQ(tx.update_where("doc:", "n = 7", R"({"n":8})").value(), 1U);
   EXPECT_EQ(write_and_commit_after(tx, kLifetime), StatusCode::kOk);

@@ -29,8 +29,8 @@ struct DatabaseInternals {
                                                          const EngineHosting& hosting = {});
   static Engine& engine(const Database& database) { return *database.engine_; }
   static IndexCatalogue& indexes(const Database& database) { return *database.parts_->indexes; }
-  // For a batch, which reads old values only to maintain indexes. With [TXN-5] it could never
-  // commit among keys that expire steadily.
+  // For one call that changes many keys and brings none back. With [TXN-5] and [TXN-6] it might
+  // never commit among keys that expire steadily.
   static Transaction& ignoring_expiry(Transaction& transaction) {
     transaction.state_->set_validates_expiry(false);
     return transaction;

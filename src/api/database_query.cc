@@ -122,7 +122,7 @@ Result<uint64_t> Database::update_where(std::string_view prefix, std::string_vie
   }
   if (auto* tx = bound_for_write()) return tx->update_where(prefix, filter, update, options);
   const auto body = [&](Transaction& tx) {
-    return tx.update_where(prefix, filter, update, options);
+    return DatabaseInternals::ignoring_expiry(tx).update_where(prefix, filter, update, options);
   };
   return advising_batches(filter, transact(body, {.owner = "update_where"}));
 }
@@ -135,7 +135,9 @@ Result<uint64_t> Database::delete_where(std::string_view prefix, std::string_vie
     return advising_batches(filter, parts_->delegate->ask<uint64_t>(call));
   }
   if (auto* tx = bound_for_write()) return tx->delete_where(prefix, filter, options);
-  const auto body = [&](Transaction& tx) { return tx.delete_where(prefix, filter, options); };
+  const auto body = [&](Transaction& tx) {
+    return DatabaseInternals::ignoring_expiry(tx).delete_where(prefix, filter, options);
+  };
   return advising_batches(filter, transact(body, {.owner = "delete_where"}));
 }
 

@@ -55,7 +55,8 @@ Status ReceiptStore::commit(Transaction& transaction, const rpc::Receipt& receip
 Result<Answer> ReceiptStore::attempt(const Call& call) {
   Transaction transaction =
       database_.begin({.durability = call.write.durability, .owner = "guest"});
-  if (call.batch != nullptr) DatabaseInternals::ignoring_expiry(transaction);
+  if (call.batch != nullptr || call.query != nullptr)
+    DatabaseInternals::ignoring_expiry(transaction);
   Result<Answer> answer = execute(transaction, call);
   if (answer.ok()) ASHLAR_TRY(commit(transaction, call.receipt, *answer));
   return answer;

@@ -62,9 +62,11 @@ class TransactionMoment final : public ReadMoment {
   explicit TransactionMoment(TransactionState& state) : state_(state), kept_(state.keep()) {}
 
   Status get(std::string_view key, std::string* value) override {
+    const ExpiringReads::Indirect indirect(state_.expiring_reads());
     return state_.get(key, value, nullptr);
   }
   Status get_many(std::span<const std::string_view> keys, const VisitValue& visit) override {
+    const ExpiringReads::Indirect indirect(state_.expiring_reads());
     return state_.get_many(keys, visit);
   }
   std::unique_ptr<Cursor> new_cursor(CursorBounds bounds) override {

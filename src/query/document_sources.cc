@@ -240,7 +240,8 @@ class FilterSource : public RowSource {
 class LimitSource : public RowSource {
  public:
   LimitSource(PlanNode& node, const RunContext& context)
-      : to_skip_(context.spec.skip),
+      : context_(context),
+        to_skip_(context.spec.skip),
         left_(context.spec.limit),
         child_(make_source(*node.children.front(), context)) {}
 
@@ -248,6 +249,7 @@ class LimitSource : public RowSource {
     for (; to_skip_ > 0 && left_ > 0; --to_skip_) {
       ASHLAR_TRY_ASSIGN(const bool found, child_->next(row));
       if (!found) return false;
+      context_.note_row(*row);
     }
     if (left_ == 0) return false;
     --left_;
@@ -255,6 +257,7 @@ class LimitSource : public RowSource {
   }
 
  private:
+  const RunContext& context_;
   uint64_t to_skip_;
   uint64_t left_;
   const std::unique_ptr<RowSource> child_;

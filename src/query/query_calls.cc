@@ -87,6 +87,7 @@ Result<uint64_t> change_documents(TransactionState& transaction, std::string_vie
                                   std::string_view filter, const QueryOptions& options,
                                   Change&& change) {
   const ChangeLimit limit(transaction);
+  const ExpiringReads::Indirect indirect(transaction.expiring_reads());
   ASHLAR_TRY_ASSIGN(const auto keys, find_keys(transaction, prefix, filter, options, limit));
   const Status changed = transaction.all_or_nothing([&]() -> Status {
     ReadAhead ahead(keys.size(), [&](std::size_t i) {
@@ -116,6 +117,7 @@ Status update_one(TransactionState& transaction, const std::string& key, const J
 
 Result<uint64_t> change_listed(TransactionState& transaction, Result<ListedChange> change) {
   ASHLAR_TRY(change.status());
+  const ExpiringReads::Indirect indirect(transaction.expiring_reads());
   std::string text;
   std::string changed;
   ASHLAR_TRY(transaction.all_or_nothing([&]() -> Status {

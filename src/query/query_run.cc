@@ -47,6 +47,8 @@ QueryMoment QueryMoment::of(Engine& engine, std::shared_ptr<const IndexSet> inde
 QueryMoment QueryMoment::of(TransactionState& transaction) {
   QueryMoment moment;
   moment.reads = std::make_unique<TransactionMoment>(transaction);
+  if (transaction.expiring_reads().is_enabled())
+    moment.expiring_reads = &transaction.expiring_reads();
   if (transaction.source() == nullptr) return moment;
   const auto rules = transaction.source()->current();
   if (const auto* const indexes = dynamic_cast<const IndexSet*>(rules.get())) {
@@ -59,8 +61,10 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment mo
                                                   bool is_timed) {
   std::unique_ptr<QueryRun> run(new QueryRun(std::move(spec), std::move(moment)));
   ASHLAR_TRY_ASSIGN(run->plan_, plan_with_complete_indexes(run->spec_, run->moment_));
+  ExpiringReads* const reads = run->moment_.expiring_reads;
   run->context_.emplace(RunContext{*run->moment_.reads, run->spec_, run->spec_.wanted_parts(),
-                                   run->plan_.order, is_timed, run->moment_.may_change});
+                                   run->plan_.order, is_timed, run->moment_.may_change, reads,
+                                   reads != nullptr ? reads->new_scan(run->spec_.limit) : 0});
   run->source_ = make_source(*run->plan_.root, *run->context_);
   return run;
 }
@@ -68,7 +72,10 @@ Result<std::unique_ptr<QueryRun>> QueryRun::start(QuerySpec spec, QueryMoment mo
 Result<bool> QueryRun::next() {
   // What next() leaves in the row at the end is not the last one. The rows' room is used again.
   ASHLAR_TRY_ASSIGN(const bool found, source_->next(&next_row_));
+  if (!found && moment_.expiring_reads != nullptr)
+    moment_.expiring_reads->set_whole(context_->scan, true);
   if (!found) return false;
+  context_->note_row(next_row_);
   std::swap(row_, next_row_);
   has_row_ = true;
   return true;

@@ -29,7 +29,8 @@ struct QueryMoment {
   std::unique_ptr<const Snapshot> snapshot;
   std::unique_ptr<ReadMoment> reads;
   std::vector<std::shared_ptr<const Index>> indexes;
-  bool may_change = false;  // the transaction may write between two rows
+  bool may_change = false;                  // the transaction may write between two rows
+  ExpiringReads* expiring_reads = nullptr;  // records the rows, unless it is null
 };
 
 // Plans a query when it is made, and runs it while rows are taken.

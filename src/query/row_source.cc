@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/key_space.h"
 #include "base/try.h"
 #include "index/stored_document.h"
 
@@ -38,6 +39,10 @@ class MeasuredSource : public RowSource {
 };
 
 }  // namespace
+
+void RunContext::note_row(const Row& row) const {
+  if (expiring_reads != nullptr) expiring_reads->note_row(scan, StoredKey(row.key));
+}
 
 Status RunContext::count_row() const {
   const bool goes_on =

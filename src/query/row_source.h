@@ -52,11 +52,15 @@ struct RunContext {
   WantedParts wanted{};               // what steps read of documents: for filter, sort and grouping
   RowOrder order = RowOrder::kByKey;  // Plan::order
   bool is_timed = false;
-  bool may_change = false;         // QueryMoment::may_change
-  mutable uint64_t looked_at = 0;  // documents and entries that scans have met
+  bool may_change = false;                  // QueryMoment::may_change
+  ExpiringReads* expiring_reads = nullptr;  // QueryMoment::expiring_reads
+  uint64_t scan = 0;                        // its number there
+  mutable uint64_t looked_at = 0;           // documents and entries that scans have met
 
   // To be called for each of them: tells the caller now and then. kAborted if he has enough.
   Status count_row() const;
+  // [TXN-6] For each row of the result, and each one that is skipped.
+  void note_row(const Row& row) const;
 };
 
 // The step for a node and those below it, which count in PlanNode::actual. The node must outlive

@@ -11,7 +11,7 @@
 namespace ashlar::remote {
 
 Result<Answer> run_on(Link& link, const Call& call);
-rpc::Scan scan_with(PageFetcher fetcher, const Call& call, Paging paging);
+rpc::Scan scan_with(PageFetcher fetcher, const Call& call, const Paging& paging);
 
 // In key_calls.cc.
 Result<std::string> get_value(Link& link, const Call& call);

@@ -43,6 +43,8 @@ void PagedCursor::next() {
 bool PagedCursor::turn_page() {
   while (fetched_.empty() && can_fetch()) failure_ = fetch();
   if (fetched_.empty()) {
+    if (query_.limit >= kLargestCount && std::exchange(is_listed_, false))
+      query_.paging.stopped->extract(command());
     status_ = failure_;
     return false;
   }
@@ -62,9 +64,14 @@ bool PagedCursor::secure_rest() {
   return true;
 }
 
-Result<Reply> PagedCursor::request_page(const std::string& after, uint64_t rows) const {
+Words PagedCursor::command() const {
   Words words = query_.words;
   if (query_.paging.asks_last_token) words.emplace_back("LASTTOKEN");
+  return words;
+}
+
+Result<Reply> PagedCursor::request_page(const std::string& after, uint64_t rows) const {
+  Words words = command();
   if (rows != 0) words.insert(words.end(), {"LIMIT", std::to_string(rows)});
   if (!after.empty()) {
     words.insert(words.end(), {"AFTER", after});
@@ -120,6 +127,10 @@ Status PagedCursor::fetch() {
   }
   ASHLAR_TRY(reply.status());
   is_last_page_ = reply->items[0].text.empty();
+  const bool has_rows = rows_fetched_ > 0 || !reply->items[1].items.empty();
+  is_listed_ = query_.paging.stopped != nullptr && is_last_page_ && has_rows &&
+               (rows == 0 || !next_token_.empty());
+  if (is_listed_) query_.paging.stopped->insert(command());
   if (reply->items[1].items.empty()) {
     if (!is_last_page_) next_token_ = std::move(reply->items[0].text);
     return {};

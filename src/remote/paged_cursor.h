@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,6 +29,9 @@ struct Paging {
   bool is_cautious = false;
   // On a gateway, a transaction that has written cannot resume in the order of an index.
   bool loses_indexes = false;
+  // [TXN-6] If set, a cursor lists its command here while the server takes it for a whole scan,
+  // although it has a limit or unread rows.
+  std::shared_ptr<std::multiset<Words>> stopped{};
 };
 
 struct PagedQuery {
@@ -63,6 +68,7 @@ class PagedCursor final : public DocumentCursor {
 
  private:
   std::size_t width() const { return query_.rows == PagedQuery::Rows::kEntries ? 2 : 1; }
+  Words command() const;
   // `rows` is 0 for the server's own limit.
   Result<Reply> request_page(const std::string& after, uint64_t rows) const;
   Result<Reply> request_huge_entry() const;
@@ -78,7 +84,8 @@ class PagedCursor final : public DocumentCursor {
   uint64_t page_rows_ = 0;  // of the next page
   std::string next_token_;
   bool is_last_page_ = false;
-  Status failure_;  // becomes the status after the fetched rows
+  bool is_listed_ = false;  // in Paging::stopped
+  Status failure_;          // becomes the status after the fetched rows
   PageQueue fetched_;
   FetchedPage page_;
   std::size_t at_ = 0;

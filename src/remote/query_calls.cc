@@ -107,7 +107,7 @@ rpc::Scan scan_documents(PageFetcher fetcher, const Call& call, Paging paging) {
 }
 
 // For groups and distinct values.
-rpc::Scan scan_results(PageFetcher fetcher, Call call) {
+rpc::Scan scan_results(PageFetcher fetcher, Call call, const Paging& paging) {
   const QueryOptions options{.limit = call.query->limit,
                              .skip = call.query->skip,
                              .plan = call.query->plan,
@@ -117,7 +117,8 @@ rpc::Scan scan_results(PageFetcher fetcher, Call call) {
   // ASH.GROUP would add a count to a grouping without aggregates.
   if (has_window(options) || (groups && call.grouping->values.empty())) {
     call.method = Method::kFind;
-    ASHLAR_TRY_ASSIGN(auto documents, scan_documents(std::move(fetcher), call, {}));
+    ASHLAR_TRY_ASSIGN(auto documents,
+                      scan_documents(std::move(fetcher), call, {.stopped = paging.stopped}));
     return query_copy_of(DocumentRange(std::move(documents)), [&](const Database& copy) {
       return groups ? copy.group({}, *call.grouping) : copy.distinct({}, call.operand);
     });
@@ -169,15 +170,15 @@ Result<uint64_t> change_listed_keys(Link& link, Result<ListedChange> change) {
 
 }  // namespace
 
-rpc::Scan scan_with(PageFetcher fetcher, const Call& call, Paging paging) {
+rpc::Scan scan_with(PageFetcher fetcher, const Call& call, const Paging& paging) {
   if (call.method == Method::kFind) {
     return scan_documents(std::move(fetcher), call, paging);
   }
-  if (call.query != nullptr) return scan_results(std::move(fetcher), call);
+  if (call.query != nullptr) return scan_results(std::move(fetcher), call, paging);
   PagedQuery query = call.method == Method::kKeys
                          ? range_query(call, end_of_prefix(call.key), Rows::kKeys)
                          : range_query(call, call.value, Rows::kEntries);
-  query.paging.is_cautious = paging.is_cautious;
+  query.paging = {.is_cautious = paging.is_cautious, .stopped = paging.stopped};
   return pages_of(std::move(fetcher), std::move(query));
 }
 

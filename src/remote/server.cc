@@ -27,6 +27,14 @@ TransactionOptions snapshot_options() {
   return {.isolation = Isolation::kSnapshot, .read_only = true};
 }
 
+// [TXN-6] A server of release 0.4.0 refuses the clause, and a lost connection fails the commit.
+void report_stopped_scans(Link& link, const std::multiset<Words>& scans) {
+  for (Words words : std::set<Words>(scans.begin(), scans.end())) {
+    words.insert(words.end(), {"LIMIT", "1", "STOPPED"});
+    static_cast<void>(link.call(long_read(std::move(words))).ok());
+  }
+}
+
 // An open ASH.BEGIN.
 //
 // Ownership: shared with its cursors.
@@ -37,7 +45,8 @@ class ServerTransaction final : public rpc::Delegate,
   explicit ServerTransaction(std::shared_ptr<Link> link,
                              const TransactionOptions& options = snapshot_options())
       : durability_(options.durability),
-        paging_{link->takes_snapshots(), validates_reads(options), link->is_gateway()},
+        paging_{link->takes_snapshots(), validates_reads(options), link->is_gateway(),
+                validates_reads(options) ? std::make_shared<std::multiset<Words>>() : nullptr},
         link_(std::move(link)) {}
   ~ServerTransaction() override {
     // Dropping the connection rolls back too, so a silent server is not worth a long wait.
@@ -54,6 +63,7 @@ class ServerTransaction final : public rpc::Delegate,
       return run_on(*link_, call);
     const std::shared_ptr<Link> link = std::move(link_);
     if (call.method == Method::kRollback) return answer_of(link->rollback());
+    if (paging_.stopped != nullptr) report_stopped_scans(*link, *paging_.stopped);
     ASHLAR_TRY(link->commit());
     return answer_of(make_durable(*link, durability_));
   }

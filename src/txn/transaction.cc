@@ -30,6 +30,42 @@ struct BatchReceiver {
   TransactionState& state;
 };
 
+// [TXN-6] Records the rows of a range in users' keys.
+class RecordingCursor final : public Cursor {
+ public:
+  RecordingCursor(std::shared_ptr<TransactionState> state, CursorBounds bounds)
+      : state_(std::move(state)),
+        scan_(state_->expiring_reads().new_scan(bounds.limit)),
+        rows_(state_->new_cursor(std::move(bounds))) {
+    show();
+  }
+  void next() override {
+    valid_ = false;  // if memory runs out
+    rows_->next();
+    show();
+  }
+  const Status& status() const override { return rows_->status(); }
+
+ private:
+  void show() {
+    ExpiringReads& reads = state_->expiring_reads();
+    if (!rows_->valid()) return reads.set_whole(scan_, true);
+    entry_ = whole_entry(rows_->entry());
+    if (reads.wants_rows()) reads.note_row(scan_, StoredKey(entry_.key));
+    valid_ = true;
+  }
+
+  const std::shared_ptr<TransactionState> state_;
+  const uint64_t scan_;
+  const std::unique_ptr<Cursor> rows_;
+};
+
+std::unique_ptr<Cursor> open_range(const std::shared_ptr<TransactionState>& state,
+                                   CursorBounds bounds) {
+  if (!state->expiring_reads().is_enabled()) return state->new_cursor(std::move(bounds));
+  return std::make_unique<RecordingCursor>(state, std::move(bounds));
+}
+
 }  // namespace
 
 Transaction::Transaction(std::shared_ptr<TransactionState> state) : state_(std::move(state)) {}
@@ -137,7 +173,7 @@ EntryRange Transaction::range(std::string_view from, std::string_view to, bool r
     return rpc::delegate_of(state_)->open<EntryRange>(
         {.method = Method::kRange, .key = from, .value = to, .reverse = reverse, .limit = limit});
   }
-  return EntryRange(state_->new_cursor({std::string(from), std::string(to), reverse, limit, true}));
+  return EntryRange(open_range(state_, {std::string(from), std::string(to), reverse, limit, true}));
 }
 
 EntryRange Transaction::prefix(std::string_view prefix, bool reverse, uint64_t limit) {
@@ -150,7 +186,7 @@ KeyRange Transaction::keys(std::string_view prefix, bool reverse, uint64_t limit
         {.method = Method::kKeys, .key = prefix, .reverse = reverse, .limit = limit});
   }
   return KeyRange(
-      state_->new_cursor({std::string(prefix), end_of_prefix(prefix), reverse, limit, true, true}));
+      open_range(state_, {std::string(prefix), end_of_prefix(prefix), reverse, limit, true, true}));
 }
 
 Result<uint64_t> Transaction::count(std::string_view prefix) {

@@ -1,6 +1,7 @@
 #include "txn/transaction_state.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -126,6 +127,7 @@ Status TransactionState::set_until(std::string_view key, std::string_view value,
   ASHLAR_TRY(check_stored_key(key));
   ASHLAR_TRY(check_value(value));
   const WriteCompanion* const rules = companion();
+  const ExpiringReads::Indirect indirect(expiring_reads_);
   return all_or_nothing([&]() -> Status {
     if (rules != nullptr && rules->covers(key)) {
       ASHLAR_TRY(rules->before_set(this, key, value, expires_at_ms));
@@ -139,6 +141,7 @@ Status TransactionState::del(std::string_view key) {
   ASHLAR_TRY(writable());
   ASHLAR_TRY(check_stored_key(key));
   const WriteCompanion* const rules = companion();
+  const ExpiringReads::Indirect indirect(expiring_reads_);
   return all_or_nothing([&]() -> Status {
     if (rules != nullptr && rules->covers(key)) ASHLAR_TRY(rules->before_del(this, key));
     writes_.del(key);
@@ -150,6 +153,7 @@ Status TransactionState::del_range(std::string_view from, std::string_view to) {
   ASHLAR_TRY(writable());
   if (!to.empty() && from >= to) return {};
   const WriteCompanion* const rules = companion();
+  const ExpiringReads::Indirect indirect(expiring_reads_);
   return all_or_nothing([&]() -> Status {
     if (rules != nullptr && rules->covers_some_of(from, to)) {
       ASHLAR_TRY(rules->before_del_range(this, from, to));
@@ -171,6 +175,7 @@ const WriteCompanion* TransactionState::companion() {
 }
 
 Status TransactionState::settle_contested() {
+  const ExpiringReads::Indirect indirect(expiring_reads_);
   for (const auto& [key, first_owner] : contested_) {
     ASHLAR_TRY(companion_->settle(this, key, first_owner));
   }
@@ -213,6 +218,7 @@ bool TransactionState::has_written(std::string_view key, const WriteSet::Write**
       ASHLAR_MUTANT("absent-keys-not-validated") && sought.is(StatusCode::kNotFound);
   if (records_reads() && !unrecorded) reads_.add_key(key);
   if (validates_expiry_) first_expiry_.note(found.expires_at_ms);
+  expiring_reads_.note_named(key, found.expires_at_ms);
   ASHLAR_TRY(young());
   ASHLAR_TRY(sought);
   hand_out(found.value, found.expires_at_ms);
@@ -256,6 +262,7 @@ Status TransactionState::get_many(std::span<const std::string_view> keys, const 
   }
   const auto hand_out = [&](std::size_t i, const std::string_view* value, uint64_t expiry) {
     if (validates_expiry_ && value != nullptr) first_expiry_.note(expiry);
+    if (value != nullptr) expiring_reads_.note_named(unwritten[i], expiry);
     visit(indexes[i], value, expiry);
   };
   ASHLAR_TRY(engine_.find_many(unwritten, &*snapshot_, hand_out, hold_.clock_ms));
@@ -435,10 +442,11 @@ Status TransactionState::validate_flushed() {
   return outcome;
 }
 
-// [TXN-5]
+// [TXN-5] [TXN-6]
 Status TransactionState::validate_expiry() const {
-  if (!first_expiry_.exists()) return {};
+  if (!first_expiry_.exists() && !expiring_reads_.has_named()) return {};
   const uint64_t now_ms = engine_.now_ms();
+  ASHLAR_TRY(expiring_reads_.check_named(now_ms));
   if (now_ms < first_expiry_.deadline_ms()) return {};
   ASHLAR_TRY_ASSIGN(const std::vector<Extension> extensions, extent() == validated_extent_
                                                                  ? validated_extensions_
@@ -459,9 +467,12 @@ Result<std::vector<TransactionState::Extension>> TransactionState::find_extensio
   std::erase_if(keys, [&](std::string_view key) {
     return records_reads() && !reads_.has_key(key) && !scanned.around(key);
   });
+  const std::size_t written = keys.size();
+  std::ranges::copy(expiring_reads_.partial_rows(), std::back_inserter(keys));
   ReadAhead ahead(keys.size(),
                   [&](std::size_t i) { probe_key(engine_, sequence(), keys[i], false); });
-  for (const std::string_view key : keys) {
+  for (std::size_t number = 0; number < keys.size(); ++number) {
+    const std::string_view key = keys[number];
     ahead.next();
     const EpochGuard guard;
     FoundEntry found;
@@ -470,7 +481,7 @@ Result<std::vector<TransactionState::Extension>> TransactionState::find_extensio
     if (sought.is(StatusCode::kNotFound)) continue;
     ASHLAR_TRY(sought);
     const uint64_t old_deadline_ms = deadline_of(found.expires_at_ms);
-    const uint64_t new_expiry = writes_.find(key)->expires_at_ms;
+    const uint64_t new_expiry = number < written ? writes_.find(key)->expires_at_ms : 0;
     if (old_deadline_ms != 0 && !has_expired(new_expiry, old_deadline_ms))
       extensions.push_back({key, found.expires_at_ms, new_expiry});
   }

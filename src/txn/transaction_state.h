@@ -15,6 +15,7 @@
 #include "ashlar/transaction.h"
 #include "db/engine.h"
 #include "db/write/commit_size.h"
+#include "txn/expiring_reads.h"
 #include "txn/first_expiry.h"
 #include "txn/read_set.h"
 #include "txn/write_companion.h"
@@ -29,7 +30,7 @@ namespace ashlar {
 // [TXN-4] With an age limit that ends by itself, so that a forgotten transaction costs nothing; its
 //         age is therefore looked at behind each read, too.
 // [TXN-5] With set_validates_expiry(), a commit conflicts if it would bring back an entry that it
-//         has read and that has expired since. No other expiry is a conflict.
+//         has read and that has expired since. A serializable one also follows [TXN-6].
 //
 // Ownership: the Transaction's, and shared by its cursors, which may outlive that. The engine must
 //            outlive it.
@@ -45,7 +46,10 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   // keys expire, such as the server's write batches.
   void set_validates_expiry(bool validates) {
     validates_expiry_ = validates && !options_.read_only;
+    expiring_reads_.set_enabled(validates && records_reads());
   }
+  // It records its reads by name there. The callers of new_cursor() record the rows that they show.
+  ExpiringReads& expiring_reads() { return expiring_reads_; }
 
   // Takes over the calling thread's write turn, if it has one, until the transaction ends. Any
   // thread can then commit it.
@@ -184,11 +188,12 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   Status pass(const LatestState& latest, Commit* commit) override;
   void committed(SequenceNumber) override { was_logged_ = true; }
   // Grows with each new read and write.
-  uint64_t extent() const { return reads_.bytes() + writes_.changes(); }
+  uint64_t extent() const { return reads_.bytes() + writes_.changes() + expiring_reads_.changes(); }
   Status validate(const LatestState& latest) const;
   Status validate_writes(const LatestState& latest, SequenceNumber since) const;
   Status validate_expiry() const;
-  // A key that it has read, and whose life it extends.
+  // A key that it has read, and whose life it extends. The rows of partial scans count as extended
+  // for ever.
   struct Extension {
     std::string_view key;
     uint64_t old_expiry;
@@ -207,6 +212,7 @@ class TransactionState : public CommitGate, public std::enable_shared_from_this<
   WriteSet writes_;
   ReadSet reads_;
   FirstExpiry first_expiry_;
+  ExpiringReads expiring_reads_{&first_expiry_};
   // No commit up to `validated_` conflicts, as long as extent() stays the same.
   SequenceNumber validated_ = 0;
   uint64_t validated_extent_ = UINT64_MAX;

@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/head_mark.h"
 #include "base/try.h"
+#include "txn/expiring_reads.h"
 #include "types/sha256.h"
 
 namespace ashlar::redis {
@@ -210,6 +211,10 @@ Status Hash::count_expired() {
 }
 
 Result<bool> Hash::get_member(std::string_view name, std::string* value) {
+  if (ExpiringReads& reads = collection_.store().expiring_reads(); reads.is_enabled()) {
+    ASHLAR_TRY_ASSIGN(const uint64_t at_ms, deadline(name));
+    if (at_ms > now_ms_) reads.note_named(kMemberPrefix, at_ms);
+  }
   ASHLAR_TRY_ASSIGN(const bool has_expired, is_expired(name));
   return has_expired ? false : collection_.get_member(name, value);
 }

@@ -82,6 +82,10 @@ std::size_t Store::commit_limit() const {
   return ashlar::commit_limit(transaction_.engine().memory_budget().total());
 }
 
+ExpiringReads& Store::expiring_reads() {
+  return is_local() ? transaction_.expiring_reads() : backend_->expiring_reads();
+}
+
 Status Store::all_or_nothing(const std::function<Status()>& change) {
   if (is_local()) return transaction_.all_or_nothing(change);
   const std::size_t before = backend_->write_count();
@@ -195,6 +199,7 @@ Status Store::erase(Key key) {
 
 Status Store::for_each_key(int database, std::string_view from, std::string_view to,
                            const VisitKey& visit) {
+  const ExpiringReads::Indirect indirect(expiring_reads());
   for (StoredRange& part : stored_ranges_of(database, from, to)) {
     MeteredCursor cursor(new_cursor({.from = std::move(part.from),
                                      .to = std::move(part.to),

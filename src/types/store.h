@@ -62,6 +62,7 @@ class Store {
   // Whether its keys are exactly those of transaction().
   bool is_whole() const { return is_local() && own_slots_.has_all(); }
   TransactionState& transaction() { return transaction_; }
+  ExpiringReads& expiring_reads();
   uint64_t new_collection_id(Key owner) {
     return is_local() ? ids_.take() : backend_->new_collection_id(owner);
   }

@@ -13,7 +13,8 @@
 
 namespace ashlar {
 struct CursorBounds;
-}
+class ExpiringReads;
+}  // namespace ashlar
 
 namespace ashlar::redis {
 
@@ -45,6 +46,7 @@ class StoreBackend {
   virtual Status del(std::string_view key) = 0;
   virtual Status del_range(std::string_view from, std::string_view to) = 0;
 
+  virtual ExpiringReads& expiring_reads() = 0;
   virtual std::size_t write_count() const = 0;
   // Undoes all writes but the first `count`.
   virtual void truncate_writes(std::size_t count) = 0;

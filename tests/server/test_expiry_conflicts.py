@@ -1,4 +1,4 @@
-"""ASH.COMMIT conflicts if it would bring back a key that has expired since it was read."""
+"""ASH.COMMIT conflicts if a key that it has read has expired, unless a whole scan read it."""
 import pytest
 
 from client import Error
@@ -11,12 +11,18 @@ CASES = [
     ("SET @ v", "GET @"), ("SET @ v", "MGET @ @x"), ("SET @ v", "EXISTS @"),
     ("SET @ v", "RENAME @ @x"), ("SET @ v", "EVAL return(redis.call('get',KEYS[1])) 1 @"),
     ("HSET @ f v", "HGET @ f"), ("ZADD @ 1 m", "ZRANGE @ 0 -1"),
-    ('SET @ {"n":1}', "JSON.GET @"), ("SET @ v", "ASH.PREFIX @"),
-    ('SET @ {"n":1}', "ASH.COUNT @ n=1")]
+    ('SET @ {"n":1}', "JSON.GET @"), ("SET @ v", "ASH.PREFIX @ LIMIT 1"),
+    ("SET @ v", "ASH.PREFIX @ LIMIT 9"), ("SET @ v", "ASH.PREFIX @ COUNTONLY LIMIT 1"),
+    ('SET @ {"n":1}', "ASH.FIND @ n=1 LIMIT 9"), ('SET @ {"n":1}', "ASH.COUNT @ n=1 LIMIT 1"),
+    ('SET @ {"n":1}', "ASH.DELETE @ n=1 LIMIT 1")]
+WHOLE_SCANS = [
+    ("SET @ v", "ASH.PREFIX @"), ('SET @ {"n":1}', "ASH.COUNT @ n=1"),
+    ('SET @ {"n":1}', "ASH.FIND @ n=1"), ('SET @ {"n":1}', 'ASH.UPDATE @ n=1 {"m":1}')]
 # The sweeper deletes these after their expiry, with a commit like any other.
 SWEPT_CASES = [("RPUSH @ a b", "LPOP @"), ("XADD @ * f v", "XLEN @"),
                ("SADD @ " + " ".join(map(str, range(900))), "SISMEMBER @ 5")]
-STANDALONE_CASES = [("SET @ v", "ASH.RANGE @ @z"), ("HSET @ f v", "KEYS *"), ("SET @ v", "DBSIZE")]
+STANDALONE_CASES = [("SET @ v", "ASH.RANGE @ @z"), ("HSET @ f v", "KEYS *"), ("SET @ v", "DBSIZE"),
+                    ("SET @ v", "SCAN 0 TYPE string")]
 
 
 def check_commits(connect, cases, expected, then="PING", begin=("ASH.BEGIN",)):
@@ -45,11 +51,41 @@ def check_only_renewals_conflict(connect, cases):
     check_commits(connect, cases, "TXCONFLICT", then="SET @ renewed")
 
 
-def test_after_every_kind_of_read_only_a_renewal_conflicts(server):
-    check_only_renewals_conflict(server.connect, CASES)
+def check_every_kind_of_read(connect):
+    check_commits(connect, CASES, "TXCONFLICT")
+    check_only_renewals_conflict(connect, WHOLE_SCANS)
+
+
+def test_only_whole_scans_commit_after_an_expiry(server):
+    check_every_kind_of_read(server.connect)
     for case in STANDALONE_CASES:
         check_only_renewals_conflict(server.connect, [case])
     check_commits(server.connect, SWEPT_CASES, "TXCONFLICT", then="PERSIST @")
+
+
+def check_fields_pages_and_watches(connect):
+    observer, fields, pages, watcher = (connect() for _ in range(4))
+
+    def reads_before_expiry():
+        observer.pipeline([["HSET", "{a}h", "hold", 1, "other", 1],
+                           ["HPEXPIRE", "{a}h", 200, "FIELDS", 1, "hold"],
+                           ["SET", "{b}hold", 1, "PX", 200]])
+        watcher.pipeline([["UNWATCH"], ["WATCH", "{b}hold", "{a}ticket"]])
+        for client in fields, pages:
+            client.pipeline([["ASH.ROLLBACK"], ["ASH.BEGIN"], ["SET", "{c}work", 1]])
+        token, _ = pages("ASH.PREFIX", "{b}", "LIMIT", 1)
+        return fields("HGET", "{a}h", "hold") and token
+
+    token = wait_until(reads_before_expiry)
+    assert pages("ASH.PREFIX", "{b}", "LIMIT", 1, "AFTER", token) == [None, []]
+    wait_until(lambda: observer("EXISTS", "{b}hold") == 0)
+    assert fields("ASH.COMMIT").startswith("TXCONFLICT")
+    assert pages("ASH.COMMIT") == "OK"
+    assert watcher.pipeline([["MULTI"], ["SET", "{a}ticket", 1], ["EXEC"]])[-1] == ("*", None)
+
+
+def test_a_field_and_a_watch_conflict_but_a_scan_in_pages_commits(server):
+    check_fields_pages_and_watches(server.connect)
 
 
 @pytest.mark.parametrize("options", [[], ["SNAPSHOT"]])
@@ -57,16 +93,27 @@ def test_a_renewal_conflicts_under_both_isolations(server, options):
     check_commits(server.connect, RENEWALS, "TXCONFLICT", begin=["ASH.BEGIN", *options])
 
 
-def test_only_renewals_conflict_on_a_gateway(make_cluster):
+def test_only_whole_scans_commit_on_a_gateway(make_cluster):
     [node] = make_cluster(nodes=1, shards=2, gateway=True).start().nodes
-    check_only_renewals_conflict(node.gateway, CASES)
+    check_every_kind_of_read(node.gateway)
+    check_commits(node.gateway, CASES, "TXCONFLICT", begin=["ASH.BEGIN", "DEFERRED"])
+    check_fields_pages_and_watches(node.gateway)
     check_commits(node.gateway, RENEWALS, "TXCONFLICT")
 
 
+def test_a_gateway_updates_documents_that_expire_meanwhile(make_cluster):
+    [node] = make_cluster(nodes=1, shards=2, gateway=True).start().nodes
+    client = node.gateway()
+    client.pipeline([["MULTI"], *(["SET", f"d:{n}", "{}", "PX", 1 + n] for n in range(600)),
+                     ["EXEC"]])
+    while count := client("ASH.UPDATE", "d:", "true", '{"$inc":{"n":1}}'):
+        assert not isinstance(count, Error), count
+
+
 @pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.long)])
-def test_only_renewals_conflict_in_a_cluster(make_cluster, nodes):
+def test_only_whole_scans_commit_in_a_cluster(make_cluster, nodes):
     cluster = make_cluster(nodes=nodes, shards=1).start()
-    check_only_renewals_conflict(cluster.leader_of("{t}").connect, CASES)
+    check_every_kind_of_read(cluster.leader_of("{t}").connect)
 
 
 def test_ordinary_writes_do_not_fail_when_their_keys_expire(client):

@@ -73,24 +73,29 @@ class Cursor {
   #keyFormat;
   #valueFormat;
   #chunkEntries = FIRST_CHUNK_ENTRIES;
+  #inTransaction;
+  #entriesRead = 0;
   #keys;
   #values;
   #count = 0;
   #position = 0;
   #isLast = false;
 
-  // `options` are those of abstract-level's _iterator(). With a `query`, it has no bounds.
+  // `options` are those of abstract-level's _iterator(), and `inTransaction`. With a `query`, it
+  // has no bounds.
   constructor(source, options, query, synchronous = false) {
     this.#query = query;
     this.#bounds = boundsOf(options);
     this.#reverse = Boolean(options.reverse);
+    this.#inTransaction = options.inTransaction;
     this.#signal = options.signal;
     this.#keyFormat = formatOf(options.keys, options.keyEncoding);
     this.#valueFormat = formatOf(options.values, options.valueEncoding);
     this.#stopWatching = watchSignal(this.#signal, () => native.abort(this.#handle));
     this.#handle = query
       ? native.openQuery(source, query)
-      : native.openRange(source, this.#bounds.from, this.#bounds.to, this.#reverse, synchronous);
+      : native.openRange(source, this.#bounds.from, this.#bounds.to, this.#reverse, synchronous,
+        Number.isInteger(options.limit) && options.limit >= 0);
   }
 
   // The number of entries that can be taken without a read.
@@ -151,7 +156,9 @@ class Cursor {
   }
 
   #nextSize(wanted, limit) {
-    const size = Math.min(Math.max(wanted, this.#chunkEntries), limit, Number.MAX_SAFE_INTEGER);
+    // A transaction's commit depends on how far it has read, so it reads little ahead.
+    const ahead = this.#inTransaction ? Math.floor(this.#entriesRead / 8) : this.#chunkEntries;
+    const size = Math.min(Math.max(wanted, ahead), limit, Number.MAX_SAFE_INTEGER);
     this.#chunkEntries = Math.min(this.#chunkEntries * 4, MAXIMUM_CHUNK_ENTRIES);
     return size;
   }
@@ -160,6 +167,7 @@ class Cursor {
     this.#keys = new Column(this.#keyFormat, keys, ends);
     this.#values = new Column(this.#valueFormat, values, ends.subarray(ends.length - count));
     this.#count = count;
+    this.#entriesRead += count;
     this.#position = 0;
     this.#isLast = isLast;
     if (this.#query) this.#query.resumeToken = resumeToken;

@@ -158,18 +158,23 @@ class Level extends AbstractLevel {
     return native.clear(sourceOf(this, options), onDisk(options), from, to, reverse, limit);
   }
 
+  #cursor(options, query) {
+    const inTransaction = this[kDatabase] !== this;
+    return new Cursor(sourceOf(this, options), { ...options, inTransaction }, query);
+  }
+
   _iterator(options) {
     const query = options.query instanceof Query ? options.query : undefined;
-    return new EntryIterator(this, options, new Cursor(sourceOf(this, options), options, query));
+    return new EntryIterator(this, options, this.#cursor(options, query));
   }
 
   _keys(options) {
-    const cursor = new Cursor(sourceOf(this, options), { ...options, keys: true, values: false });
+    const cursor = this.#cursor({ ...options, keys: true, values: false });
     return new KeyIterator(this, options, cursor);
   }
 
   _values(options) {
-    const cursor = new Cursor(sourceOf(this, options), { ...options, keys: false, values: true });
+    const cursor = this.#cursor({ ...options, keys: false, values: true });
     return new ValueIterator(this, options, cursor);
   }
 

@@ -115,7 +115,7 @@ export function persist(source: Handle, onDisk: OnDisk, key: Bytes): Promise<boo
 
 // native/query_calls.cc
 export function openRange(source: Handle, from: Bytes, to: Bytes | undefined,
-  reverse: boolean, synchronous: boolean): Handle;
+  reverse: boolean, synchronous: boolean, hasLimit: boolean): Handle;
 export function openQuery(source: Handle, query: Query): Handle;
 export function read(reader: Handle, limit: number, keyFormat: number,
   valueFormat: number): Promise<Chunk>;

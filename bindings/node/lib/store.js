@@ -7,7 +7,7 @@ const native = require("./native");
 const { failure, invalid, onDisk, text, textOrBytes, ttlOf } = require("./arguments");
 const { throwIfAborted, watchSignal } = require("./cursor");
 const { SyncIterator } = require("./iterators");
-const { Level, kWatch, requireOpen, sourceOf, targetOf, whenOpen } = require("./level");
+const { Level, kDatabase, kWatch, requireOpen, sourceOf, targetOf, whenOpen } = require("./level");
 const { Query, groupingOf, noFilter, updateText } = require("./query");
 
 const FIND_OPTIONS = [...Query.FIND_OPTIONS, "keyEncoding", "valueEncoding"];
@@ -75,7 +75,8 @@ class Store extends Level {
 
   entriesSync(options) {
     requireOpen(this);
-    return new SyncIterator(this, sourceOf(this, options), options ?? {});
+    const inTransaction = this[kDatabase] !== this;
+    return new SyncIterator(this, sourceOf(this, options), { ...options, inTransaction });
   }
 
   getCollection(key, options) {

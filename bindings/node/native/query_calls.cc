@@ -22,12 +22,12 @@ napi_value add_reader(const Call& call, const std::shared_ptr<Reader>& reader,
   return call.js.count(call.addon.add(reader));
 }
 
-// (source, from, to, reverse, synchronous) -> handle
+// (source, from, to, reverse, synchronous, hasLimit) -> handle
 napi_value open_range(const Call& call) {
-  return add_reader(
-      call,
-      std::make_shared<Reader>(call.source(), Bounds::of(call[1], call[2]), call[3].boolean()),
-      call[4].boolean());
+  return add_reader(call,
+                    std::make_shared<Reader>(call.source(), Bounds::of(call[1], call[2]),
+                                             call[3].boolean(), call[5].boolean()),
+                    call[4].boolean());
 }
 
 std::vector<IndexField> fields_of(const Value& list) {

@@ -46,8 +46,11 @@ napi_value Chunk::to_js(Js js) const {
                     {"resumeToken", js.text(resume_token)}});
 }
 
-Reader::Reader(const Source& source, Bounds bounds, bool reverse)
-    : source_(source.for_one_read()), bounds_(std::move(bounds)), reverse_(reverse) {}
+Reader::Reader(const Source& source, Bounds bounds, bool reverse, bool has_limit)
+    : source_(source.for_one_read()),
+      bounds_(std::move(bounds)),
+      reverse_(reverse),
+      has_limit_(has_limit) {}
 
 Reader::Reader(const Source& source, Query query)
     : source_(source.for_one_read()), query_(std::move(query)), is_query_(true) {
@@ -82,6 +85,7 @@ void Reader::close() {
   entries_ = EntryRange();
   documents_.reset();
   has_cursor_ = false;
+  is_on_taken_row_ = false;
 }
 
 void Reader::open() {
@@ -95,7 +99,9 @@ void Reader::open() {
   } else if (!bounds_.is_empty()) {
     const std::string to = bounds_.to.value_or("");
     const RangeOptions options{.reverse = reverse_, .snapshot = source_.snapshot.get()};
-    entries_ = source_.transaction ? source_.transaction->range(bounds_.from, to, reverse_)
+    // A transaction conflicts if an entry of a range with any limit expires.
+    const uint64_t limit = has_limit_ ? INT64_MAX - 1 : UINT64_MAX;
+    entries_ = source_.transaction ? source_.transaction->range(bounds_.from, to, reverse_, limit)
                                    : source_.database().range(bounds_.from, to, options);
   }
   has_cursor_ = true;
@@ -121,6 +127,9 @@ Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values) {
   };
   if (empty_key_is_due_ && !reverse_) add_empty_key(&chunk);
   const EntryRange& range = documents_ ? *documents_ : entries_;
+  // Only a reader that asks for more has reached the end, and so made a whole scan.
+  const bool steps_late = source_.transaction && (!is_query_ || query_.options.limit == UINT64_MAX);
+  if (std::exchange(is_on_taken_row_, false)) ++range.begin();
   for (auto position = range.begin(); position != range.end(); ++position) {
     if (is_full()) return chunk;
     const auto [key, value] = *position;
@@ -129,6 +138,8 @@ Chunk Reader::read_pinned(std::size_t limit, Format keys, Format values) {
     } else if (is_query_) {
       add_entry("", value, &chunk);
     }
+    is_on_taken_row_ = steps_late && is_full();
+    if (is_on_taken_row_) return chunk;
   }
   // The entries before an error are delivered first.
   if (!range.status().ok() && chunk.count > 0) return chunk;

@@ -52,7 +52,7 @@ struct Query {
 // Threads: one at a time, except for abort() and pin().
 class Reader {
  public:
-  Reader(const Source& source, Bounds bounds, bool reverse);
+  Reader(const Source& source, Bounds bounds, bool reverse, bool has_limit = false);
   Reader(const Source& source, Query query);
   Reader(const Reader&) = delete;
   Reader& operator=(const Reader&) = delete;
@@ -112,7 +112,9 @@ class Reader {
   Query query_;
   bool is_query_ = false;
   bool reverse_ = false;
+  bool has_limit_ = false;  // JavaScript applies it
   bool must_open_ = true;
+  bool is_on_taken_row_ = false;
   bool has_cursor_ = false;
   bool empty_key_is_due_ = false;
   std::string value_of_empty_key_;

@@ -202,3 +202,27 @@ inDatabase("a transaction's sublevel cannot be written outside it", async (db) =
   await tx.batch(writes);
   assert.deepEqual(await db.keys().all(), []);
 });
+
+inDatabase("an entry that expires is a conflict unless the scan was whole", async (db) => {
+  const first = async (iterator) => {
+    for await (const entry of iterator) return entry;
+  };
+  const reads = [
+    [false, (tx) => tx.iterator({ lt: "i" }).all()],
+    [false, (tx) => tx.find("hold", {}).all()],
+    [true, (tx) => tx.iterator({ lt: "i", limit: 5 }).all()],
+    [true, (tx) => first(tx.iterator({ lt: "i" }))],
+    [true, (tx) => first(tx.find("hold", {}))],
+    [true, (tx) => tx.entriesSync({ lt: "i" }).next()],
+  ];
+  await db.put("hold", {}, { ttl: 500 });
+  const transactions = await Promise.all(reads.map(() => db.begin()));
+  for (const [number, tx] of transactions.entries()) {
+    await reads[number][1](tx);
+    await tx.put("ticket", 1);
+  }
+  while (await db.has("hold")) await sleep(20);
+  for (const [number, tx] of transactions.entries()) {
+    await (reads[number][0] ? assert.rejects(tx.commit(), CONFLICT) : tx.commit());
+  }
+});

@@ -31,8 +31,13 @@ Result<bool> query_shards(const redis::Call& call, std::string_view prefix,
   return true;
 }
 
-// A range in a writing ASH.BEGIN reads through the backend, which notes how far it has got.
+// A range in a writing ASH.BEGIN reads through the backend, which notes how far it has got. A count
+// with a limit asks the shards for its keys [TXN-6].
 bool suits_shards(const redis::Call& call) {
+  if (redis::is_word(call.args[0], "ash.count") && call.store.expiring_reads().is_enabled()) {
+    const auto count = redis::query_commands::parse_query(call.args);
+    if (count.ok() && count->has_limit()) return false;
+  }
   if (redis::query_commands::is_query(call.args)) return call.database == 0;
   if (call.session.transaction != nullptr) return call.session.transaction->is_read_only;
   const auto range = redis::query_commands::parse_range(call.args);

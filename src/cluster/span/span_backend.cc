@@ -201,6 +201,7 @@ Status SpanBackend::get_entry(std::string_view key, bool wants_plain, std::strin
   ASHLAR_TRY_ASSIGN(const StoredRow* const row, find_stored(key, wants_plain));
   if (!row->exists || has_expired(row->expiry, now_ms())) return Status::no_such_key();
   *expiry = row->expiry;
+  expiring_reads_.note_named(key, row->expiry);
   if (value != nullptr && marks_head(row->expiry)) {
     const int shard = access_.shard_of(slot_of_stored(key));
     *value = with_mapped_id(row->value, [&](uint64_t id) { return id_of({shard, id}); });

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/span/row_fetcher.h"
+#include "txn/expiring_reads.h"
 #include "txn/write_set.h"
 #include "types/store_backend.h"
 
@@ -55,6 +56,7 @@ class SpanBackend final : public redis::StoreBackend {
   Status set(std::string_view key, std::string_view value, uint64_t expiry) override;
   Status del(std::string_view key) override;
   Status del_range(std::string_view from, std::string_view to) override;
+  ExpiringReads& expiring_reads() override { return expiring_reads_; }
   std::size_t write_count() const override { return writes_.size(); }
   void truncate_writes(std::size_t count) override { writes_.truncate(count); }
   std::size_t memory_bytes() const override {
@@ -77,6 +79,7 @@ class SpanBackend final : public redis::StoreBackend {
   const std::size_t memory_limit_;
   RowFetcher fetcher_;
   WriteSet writes_;
+  ExpiringReads expiring_reads_;
   std::vector<CollectionName> collections_;  // by the shown id, from 1 on
   std::map<CollectionName, uint64_t> ids_;
   LockSet unclaimed_;

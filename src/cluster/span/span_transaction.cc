@@ -1,6 +1,7 @@
 #include "cluster/span/span_transaction.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/head_mark.h"
@@ -20,7 +21,9 @@ GatewayTransaction::GatewayTransaction(Parts parts, const redis::OpenTransaction
       has_immediate_uniqueness_(options.has_immediate_uniqueness),
       begun_ns_(parts_.coordinator.now_ns()),
       access_(std::move(access)),
-      backend_(std::make_shared<SpanBackend>(access_.get(), 0, parts_.memory_limit)) {}
+      backend_(std::make_shared<SpanBackend>(access_.get(), 0, parts_.memory_limit)) {
+  backend_->expiring_reads().set_enabled(is_serializable_ && !is_read_only_);
+}
 
 bool GatewayTransaction::is_too_old() const {
   return parts_.age_limit_ms != 0 &&
@@ -59,7 +62,8 @@ void GatewayTransaction::add_checks(const LockedAccess& locked, ByShard<Request>
   });
 }
 
-// Ranges and queries do not record deadlines, which check_cut() needs for the keys written there.
+// Ranges and queries do not record deadlines, which check_cut() needs for the keys written there,
+// and for the rows of partial scans.
 Status GatewayTransaction::fetch_scanned_deadlines() {
   KeyRanges scanned;
   for (const auto& [scan, slots] : access_->scans()) scanned.add(scan->from, scan->to);
@@ -67,19 +71,23 @@ Status GatewayTransaction::fetch_scanned_deadlines() {
     for (const KeyRange& range : reads.ranges) scanned.add(range.from, range.to);
   }
   if (scanned.empty()) return {};
-  std::vector<std::string> keys;
+  const std::vector<std::string_view> rows = backend_->expiring_reads().partial_rows();
+  std::vector<std::string> keys(rows.begin(), rows.end());
   for (const std::string_view key : backend_->writes().keys_alive_at(access_->now_ms())) {
     if (redis::key_of_stored(key) && scanned.around(key)) keys.emplace_back(key);
   }
   return backend_->prefetch(keys, false);
 }
 
-// [TXN-5]
+// [TXN-5] [TXN-6]
 Status GatewayTransaction::check_cut(const LockedAccess& locked) const {
   if (locked.all_shards() != access_->all_shards())
     return Status::conflict("a shard was split; run the transaction again");
   if (!ASHLAR_MUTANT("cut-reads-not-checked")) ASHLAR_TRY(locked.change());
-  for (const std::string_view key : backend_->writes().keys_alive_at(locked.now_ms())) {
+  ASHLAR_TRY(backend_->expiring_reads().check_named(locked.now_ms()));
+  std::vector<std::string_view> keys = backend_->expiring_reads().partial_rows();
+  std::ranges::copy(backend_->writes().keys_alive_at(locked.now_ms()), std::back_inserter(keys));
+  for (const std::string_view key : keys) {
     const StoredRow* const read = access_->find_fetched(key);
     if (read != nullptr && read->exists && has_expired(read->expiry, locked.now_ms())) {
       return expiry_conflict(key);

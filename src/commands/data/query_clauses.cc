@@ -33,7 +33,8 @@ class ClauseParser {
     while (!left_.empty()) {
       const Arguments before = left_;
       ASHLAR_TRY(take_clause());
-      if (is_word(keyword_, "limit") || is_word(keyword_, "skip") || is_word(keyword_, "after"))
+      if (is_word(keyword_, "limit") || is_word(keyword_, "skip") || is_word(keyword_, "after") ||
+          is_word(keyword_, "stopped"))
         continue;
       for (const std::string_view word : before.first(before.size() - left_.size()))
         append_prefixed(&clauses_.shape, word);
@@ -60,6 +61,7 @@ class ClauseParser {
     if (take(kAsJson, "json")) return set_flag(&clauses_.as_json, true);
     if (take(kLastToken, "lasttoken")) return set_flag(&clauses_.wants_last_token, true);
     if (take(kCountOnly, "countonly")) return set_flag(&clauses_.counts_only, true);
+    if (take(kStopped, "stopped")) return set_flag(&clauses_.is_stopped, true);
     if (take(kHeads, "collections")) return take_collections();
     for (const auto& [word, kind] : kAggregates) {
       if (take(kAggregate, word)) return take_aggregate(kind);

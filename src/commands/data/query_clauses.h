@@ -29,6 +29,7 @@ enum Clause : uint32_t {
   kHeads = 1U << 14,      // COLLECTIONS [WITHIN count]
   kLastToken = 1U << 15,  // LASTTOKEN
   kCountOnly = 1U << 16,  // COUNTONLY
+  kStopped = 1U << 17,    // STOPPED
 };
 
 struct Syntax {
@@ -47,6 +48,7 @@ struct Clauses {
   bool as_json = false;
   bool counts_only = false;
   bool wants_last_token = false;
+  bool is_stopped = false;  // the client has not used all rows of its last such scan
   // For COLLECTIONS: how many strings the scan may pass. 0 without that clause.
   uint64_t collections_within = 0;
 };

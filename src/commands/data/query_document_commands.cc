@@ -8,6 +8,7 @@
 #include "commands/core/session.h"
 #include "commands/data/query_commands.h"
 #include "commands/data/query_kept_rows.h"
+#include "commands/data/query_page.h"
 #include "commands/data/query_steps.h"
 #include "commands/data/store_moment.h"
 #include "document/json_order.h"
@@ -32,10 +33,10 @@ struct QuerySyntax : Syntax {
   bool needs_filter = false;
 };
 constexpr QuerySyntax kFindSyntax{
-    {kFindClauses | kLastToken,
+    {kFindClauses | kLastToken | kStopped,
      "ASH.FIND prefix [filter [SORTBY field [ASC|DESC]]... [COLLATION locale] [FIELD field]... "
      "[WITHOUT field]... "
-     "[KEYSONLY] [SKIP count] [LIMIT count] [AFTER token] [LASTTOKEN] [PLAN plan]]"}};
+     "[KEYSONLY] [SKIP count] [LIMIT count] [AFTER token] [LASTTOKEN] [STOPPED] [PLAN plan]]"}};
 constexpr QuerySyntax kExplainSyntax{
     {kFindClauses | kAsJson, "ASH.EXPLAIN prefix [filter [JSON] [option of ASH.FIND]...]"}};
 constexpr QuerySyntax kCountSyntax{
@@ -97,7 +98,36 @@ Status find_page(const Call& call, Query& query) {
   return reply_page(call, query, {next, [&] { return found.resume_token(); }});
 }
 
+Result<std::vector<std::string>> find_matching_keys(const Call& call, Query& query) {
+  if (!call.store.is_local()) {
+    ASHLAR_TRY_ASSIGN(auto chosen, call.session.guard->find_matches(call));
+    if (chosen) return std::move(*chosen);
+  }
+  query.query.keys_only = true;
+  const DocumentRange found =
+      find_documents(moment_of(call), query.prefix, query.filter, query.query);
+  std::vector<std::string> keys;
+  for (const Entry& entry : found) {
+    ASHLAR_TRY(call.allowance().charge(2 * sizeof(std::string) + entry.key.size()));
+    keys.emplace_back(entry.key);
+  }
+  ASHLAR_TRY(found.status());
+  return keys;
+}
+
+// All of them before the first write, which could otherwise move a document ahead of the search.
+Result<std::vector<std::string>> matching_keys(const Call& call, Query& query) {
+  ASHLAR_TRY_ASSIGN(std::vector<std::string> keys, find_matching_keys(call, query));
+  if (!query.has_limit()) return keys;
+  for (const std::string& key : keys) note_row(call, ExpiringReads::kLimitedScan, key);
+  return keys;
+}
+
 Status count_matches(const Call& call, Query& query) {
+  if (query.has_limit() && call.store.expiring_reads().is_enabled()) {
+    ASHLAR_TRY_ASSIGN(const std::vector<std::string> keys, matching_keys(call, query));
+    return reply_count(call, keys.size());
+  }
   return reply_count(call,
                      count_documents(moment_of(call), query.prefix, query.filter, query.query));
 }
@@ -173,24 +203,6 @@ Status distinct_page(const Call& call, Query& query) {
 }
 
 // --- Changes ---
-
-// All of them before the first write, which could otherwise move a document ahead of the search.
-Result<std::vector<std::string>> matching_keys(const Call& call, Query& query) {
-  if (!call.store.is_local()) {
-    ASHLAR_TRY_ASSIGN(auto chosen, call.session.guard->find_matches(call));
-    if (chosen) return std::move(*chosen);
-  }
-  query.query.keys_only = true;
-  const DocumentRange found =
-      find_documents(moment_of(call), query.prefix, query.filter, query.query);
-  std::vector<std::string> keys;
-  for (const Entry& entry : found) {
-    ASHLAR_TRY(call.allowance().charge(2 * sizeof(std::string) + entry.key.size()));
-    keys.emplace_back(entry.key);
-  }
-  ASHLAR_TRY(found.status());
-  return keys;
-}
 
 // Replies with the number of documents written, and the inserted key or null.
 Status finish_upsert(const Call& call, const Query& query, const JsonUpdate& update,
@@ -276,6 +288,7 @@ CommandSpec query_spec(const QueryCommand& command) {
     ASHLAR_TRY_ASSIGN(Query query, parse_query(call.args));
     if (call.database != 0) return command_error("ERR queries and indexes cover only database 0");
     if (has_kept_page(call, query)) return reply_kept_page(call, query);
+    const ExpiringReads::Indirect indirect(call.store.expiring_reads());
     const Status status = run_query(call, query, [&] { return handler(call, query); });
     return call.command.has(kWrite) ? advise_batches(query.filter, status) : status;
   };
@@ -343,6 +356,7 @@ Result<JsonUpdate> parse_query_update(const Call& call, const Query& query) {
 Status update_document(Store& store, Key key, const JsonUpdate& update) {
   Object object;
   ASHLAR_TRY(store.load(key, &object));
+  if (!object.exists()) return {};  // on a gateway, it may have expired since the query
   Result<JsonValue> document = update.routes().parse(object.value);
   const Status status = document.ok() ? update.apply(&*document) : document.status();
   if (!status.ok())

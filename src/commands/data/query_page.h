@@ -6,11 +6,16 @@
 #include <initializer_list>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "commands/core/call.h"
 #include "commands/data/query_clauses.h"
+#include "txn/expiring_reads.h"
 
 namespace ashlar::redis::query_commands {
+
+// [TXN-6] Records that a scan has returned the key of this name.
+void note_row(const Call& call, uint64_t scan, std::string_view name);
 
 // A full page has a token even if nothing follows: finding that out could take a long scan, and
 // would add keys to what a transaction has read.
@@ -22,6 +27,7 @@ class Page {
 
   Page(const Call& call, const Clauses& clauses)
       : call_(call),
+        clauses_(clauses),
         most_rows_(clauses.has_limit() ? clauses.query.limit : kDefaultRows),
         most_bytes_(clauses.has_limit() ? SIZE_MAX : kDefaultBytes) {}
 
@@ -38,11 +44,13 @@ class Page {
     return call_.keep_going();
   }
   Status add_entry(std::string_view key, std::string_view value, bool keys_only) {
+    if (call_.store.expiring_reads().wants_rows()) keys_.emplace_back(key);
     return keys_only ? add_row({key}) : add_row({key, value});
   }
 
   // `token` is empty after the last page. A `last_token` becomes a third element.
   Status finish(std::string_view token = {}, std::string_view last_token = {}) const {
+    if (call_.store.expiring_reads().wants_rows()) note_rows(token.empty());
     call_.reply.array(last_token.empty() ? 2 : 3);
     token.empty() ? call_.reply.null() : call_.reply.bulk(token);
     call_.reply.array(elements_);
@@ -52,7 +60,11 @@ class Page {
   }
 
  private:
+  void note_rows(bool is_last) const;
+
   const Call& call_;
+  const Clauses& clauses_;
+  std::vector<std::string> keys_;  // for note_rows()
   const uint64_t most_rows_;
   const std::size_t most_bytes_;
   std::string frames_;

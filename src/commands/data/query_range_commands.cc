@@ -13,13 +13,14 @@
 namespace ashlar::redis::query_commands {
 namespace {
 
-constexpr uint32_t kRangeClauses = kReverse | kLimit | kKeysOnly | kAfter | kHeads | kCountOnly;
+constexpr uint32_t kRangeClauses =
+    kReverse | kLimit | kKeysOnly | kAfter | kHeads | kCountOnly | kStopped;
 constexpr Syntax kRangeSyntax{kRangeClauses,
                               "ASH.RANGE from to [REV] [LIMIT count] [KEYSONLY] [AFTER token] "
-                              "[COLLECTIONS [WITHIN count]] [COUNTONLY]"};
+                              "[COLLECTIONS [WITHIN count]] [COUNTONLY] [STOPPED]"};
 constexpr Syntax kPrefixSyntax{kRangeClauses,
                                "ASH.PREFIX prefix [REV] [LIMIT count] [KEYSONLY] [AFTER token] "
-                               "[COLLECTIONS [WITHIN count]] [COUNTONLY]"};
+                               "[COLLECTIONS [WITHIN count]] [COUNTONLY] [STOPPED]"};
 
 char token_kind(const Clauses& clauses) {
   return clauses.reverse ? 'r' : 'k';
@@ -50,6 +51,7 @@ Status scan_collections(const Call& call, const RangeQuery& range,
   if (call.store.is_local() && !transaction.engine().has_collection_format() &&
       transaction.writes().empty())
     return {};
+  const ExpiringReads::Indirect indirect(call.store.expiring_reads());
   uint64_t passed = 0;
   Object object;
   for (const StoredRange& part : parts) {
@@ -99,7 +101,8 @@ Status delete_range(Call& call) {
 
 Status reply_range_count(Call& call, const RangeQuery& range) {
   uint64_t keys = 0;
-  ASHLAR_TRY(scan_range(call, range, [&](std::string_view, std::string_view) -> Result<bool> {
+  ASHLAR_TRY(scan_range(call, range, [&](std::string_view key, std::string_view) -> Result<bool> {
+    if (range.has_limit()) note_row(call, ExpiringReads::kLimitedScan, key);
     ASHLAR_TRY(call.keep_going());
     return ++keys < range.query.limit;
   }));

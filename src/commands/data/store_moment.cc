@@ -87,6 +87,7 @@ QueryMoment query_moment_of(Store& store) {
   } else if (!store.is_whole()) {
     moment.reads = std::make_unique<OwnSlotsMoment>(&store);
   }
+  moment.expiring_reads = nullptr;  // a query's limit is only that of its page
   return moment;
 }
 

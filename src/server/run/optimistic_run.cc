@@ -47,6 +47,7 @@ OptimisticRun::OptimisticRun(const Client& client, bool has_fence)
       wait_{.keys = {}, .ready_key = {}, .memo = client.wait.memo},
       database_(client.database) {
   transaction_.set_validates_expiry(true);
+  transaction_.expiring_reads().set_enabled(false);  // execute() chooses the deadlines that count
 }
 
 OptimisticRun::Outcome OptimisticRun::execute(Client& client, std::size_t memory_bytes,
