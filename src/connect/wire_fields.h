@@ -13,7 +13,7 @@ concept Is = std::same_as<std::remove_const_t<Actual>, Type>;
 
 // The greatest value of each enumeration.
 constexpr auto last(rpc::Method) {
-  return rpc::Method::kApproximateSize;
+  return rpc::kCallTable.back().method;
 }
 constexpr auto last(Reply::Kind) {
   return Reply::Kind::kProgress;

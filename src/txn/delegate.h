@@ -12,85 +12,9 @@
 
 #include "ashlar/database.h"
 #include "base/try.h"
+#include "txn/call_table.h"
 
 namespace ashlar::rpc {
-
-// The comments give a method's arguments in Call, and its answer if it has one.
-enum class Method : unsigned char {
-  // Reads.
-  kGet,            // key -> string
-  kGetMany,        // keys, and 1 in `number` if each may be read at another moment -> Values
-  kExists,         // key -> bool
-  kGetCollection,  // key -> CollectionValue
-  kTtl,            // key -> TimeLeft
-  kExpiresAt,      // key -> Deadline
-  kCountRange,     // from `key` to `value` -> uint64_t
-  kCountWhere,     // the prefix in `key`, the filter in `value`, query -> uint64_t
-  kExplain,        // as kCountWhere -> Explanation
-  // Scans. A holder answers with a Page of up to `number` rows.
-  kRange,     // from `key` to `value`, reverse, limit
-  kKeys,      // the prefix in `key`, reverse, limit
-  kFind,      // as kCountWhere
-  kDistinct,  // as kCountWhere, and the field in `operand`
-  kGroup,     // as kCountWhere, and grouping
-  // Writes, which also take `write`.
-  kSet,            // key, value
-  kDelete,         // key
-  kWrite,          // batch
-  kIncrement,      // key, number -> int64_t
-  kCompareAndSet,  // key, expected, desired -> bool
-  kUpdate,         // key, update
-  kPersist,        // key
-  kExpire,         // key, milliseconds since 1970 in `number`
-  kUpdateWhere,    // as kCountWhere, and the update in `operand` -> Updated
-  kDeleteWhere,    // as kCountWhere -> uint64_t
-  // Only on a transaction.
-  kSavepoint,   // the name in `key`
-  kRollbackTo,  // the name in `key`
-  kCommit,
-  kRollback,
-  // Only on a database.
-  kCreateIndex,   // the name in `key`, index
-  kDropIndex,     // the name in `key`
-  kRebuildIndex,  // the name in `key`
-  kFlush,
-  kSync,
-  kCompact,
-  kIndexes,  // -> a vector of IndexInfo
-  kWaitForBackground,
-  kVerify,       // progress -> VerifyReport
-  kStatistics,   // -> Statistics
-  kCheckpoint,   // the folder in `key`
-  kBackup,       // the folder in `key` -> BackupInfo
-  kFeedToken,    // the prefix in `key` -> the token of the snapshot or of now, as a string
-  kChanges,      // the prefix in `key`, a token in `value`, the wait in ms in `number` -> Commits
-  kGoFirst,      // to and from 0.3.0: a write turn of `number` ms; 0 ends the turn
-  kFindReceipt,  // receipt -> the answer of that write
-  // Only between a guest and its holder.
-  kPing,
-  kBegin,     // transaction, the conflicts so far in `number` -> Opened
-  kSnapshot,  // -> Opened
-  kNextPage,  // the number of rows in `number` -> Page
-  kRelease,
-  // Only on a database. New methods go last, because guests send these numbers.
-  kApproximateSize,  // from `key` to `value` -> uint64_t
-};
-
-constexpr bool is_scan(Method method) {
-  return method >= Method::kRange && method <= Method::kGroup;
-}
-constexpr bool is_write(Method method) {
-  return method >= Method::kSet && method <= Method::kDeleteWhere;
-}
-constexpr bool joins_transaction(Method method) {
-  return method <= Method::kDeleteWhere;
-}
-constexpr bool changes_indexes(Method method) {
-  return method >= Method::kCreateIndex && method <= Method::kRebuildIndex;
-}
-constexpr bool needs_write_access(Method method) {
-  return is_write(method) || (method >= Method::kCreateIndex && method <= Method::kCompact);
-}
 
 // Identifies one write to a shared folder; see connect/receipts.h. Slot 0 means none.
 struct Receipt {
