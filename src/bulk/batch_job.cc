@@ -152,12 +152,9 @@ Status BatchJob::Runner::step(Database& database, const std::function<bool()>& k
 
 Status BatchJob::Runner::open(Database& database, const std::function<bool()>& keep_going) {
   ASHLAR_TRY_ASSIGN(const bool by_slot, bulk::needs_slot_batches(database));
-  ASHLAR_TRY_ASSIGN(const bool resumes, database.exists(key_));
-  if (!resumes) {
-    ASHLAR_TRY_ASSIGN(const std::string repeat,
-                      bulk::describe_repeat(database, change_, name_, keep_going));
-    if (!repeat.empty()) return Status::invalid_argument(repeat);
-  }
+  ASHLAR_TRY_ASSIGN(const std::string repeat,
+                    bulk::describe_repeat(database, change_, name_, keep_going));
+  if (!repeat.empty()) return Status::invalid_argument(repeat);
   Transaction transaction = database.begin_after(attempts_.conflicts(), {.owner = "in_batches"});
   ASHLAR_TRY_ASSIGN(const std::optional<JobRecord> stored, bulk::read_record(transaction, key_));
   JobRecord record = stored.value_or(change_.new_record(new_run_));

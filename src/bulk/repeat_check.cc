@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <cctype>
 #include <map>
+#include <optional>
 
 #include "base/try.h"
 #include "bulk/job_record.h"
 #include "document/json_order.h"
 #include "document/json_text.h"
 #include "filter/filter.h"
+#include "filter/path_text.h"
 #include "index/stored_document.h"
 #include "query/update_text.h"
 #include "resp/hash_slot.h"
@@ -85,34 +87,55 @@ bool has_word(std::string_view text, std::string_view word) {
   return false;
 }
 
-// If so, the filter no longer tells whether a passed document was among the job's matches.
-bool filters_on_changed_field(const JobChange& job, const JsonValue& before,
-                              const JsonValue& after) {
-  return any_changed_member(before, after, [&](const std::string& name, const JsonValue&) {
-    return has_word(job.filter(), name);
-  });
+// Whether the filter names a field that the update writes. It then no longer tells whether a passed
+// document was among the job's matches. Recursion is bounded by kMaximumJsonDepth.
+bool filters_on_written_field(std::string_view filter, const JsonValue& update) {
+  if (update.is_array()) {
+    return std::ranges::any_of(update.as_array(), [&](const JsonValue& step) {
+      return filters_on_written_field(filter, step);
+    });
+  }
+  return update.is_object() && std::ranges::any_of(update.as_object(), [&](const auto& member) {
+           const auto path = parse_field(member.name);
+           const bool is_named =
+               path.ok() && !path->steps().empty() && has_word(filter, path->steps().front().name);
+           return is_named || filters_on_written_field(filter, member.value);
+         });
 }
 
-// The first document on which `next` would repeat the stopped job; empty if there is none.
-// Comparing effects covers every spelling of an update.
+// The first document that both `next` and the stopped job would change in the same way, among those
+// that `is_examined`; empty if there is none. Comparing effects covers every spelling of an update.
 Result<std::string> find_repeat(const DocumentRange& matches, const JobChange& stopped,
-                                const JobChange& next, const JobProgress& progress) {
+                                const JobChange& next, std::optional<std::string_view> last,
+                                const std::function<bool(std::string_view)>& is_examined) {
+  const std::string update(stopped.update().value_or(""));
   ASHLAR_TRY_ASSIGN(const Filter filter, Filter::parse(stopped.filter()));
-  ASHLAR_TRY_ASSIGN(const JsonUpdate first, parse_update(stopped.update().value_or("")));
+  ASHLAR_TRY_ASSIGN(const JsonUpdate first, parse_update(update));
   ASHLAR_TRY_ASSIGN(const JsonUpdate second, parse_update(next.update().value_or("")));
+  const bool may_have_matched =
+      last && filters_on_written_field(stopped.filter(), parse_json(update).value_or(JsonValue()));
   int compared = 0;
   for (const auto& [key, text] : matches) {
-    if (key > progress.last || compared == kMaximumComparedDocuments) break;
-    if (!key.starts_with(stopped.prefix()) || !progress.has_passed(key)) continue;
+    if ((last && key > *last) || compared == kMaximumComparedDocuments) break;
+    if (!key.starts_with(stopped.prefix()) || !is_examined(key)) continue;
     const JsonValue stored = parse_json(text).value_or(JsonValue());
+    if (!may_have_matched && !filter.matches(last ? stored : updated(stored, second))) continue;
     // After one more run, only a field that changes every time is left to change.
     const JsonValue base = updated(stored, first);
-    if (!filter.matches(stored) && !filters_on_changed_field(stopped, stored, base)) continue;
     if (share_change(base, updated(base, first), updated(base, second))) return std::string(key);
     ++compared;
   }
   ASHLAR_TRY(matches.status());
   return std::string();
+}
+
+std::string overlap_warning(const std::string& name, const JobRecord& record,
+                            std::string_view key) {
+  const Status warning = Status::invalid_argument(
+      "the unfinished job '" + name + "' (" + record.description +
+      ") would make this change again if it were resumed; to forget it, run `jobs --remove " +
+      name + "`");
+  return std::string(about_document(key, warning).message());
 }
 
 std::string refusal(const std::string& name, const JobRecord& record, std::string_view key) {
@@ -128,8 +151,13 @@ std::string refusal(const std::string& name, const JobRecord& record, std::strin
 
 Result<std::string> describe_repeat(const Database& database, const JobChange& change,
                                     std::string_view own_name,
-                                    const std::function<bool()>& keep_going) {
+                                    const std::function<bool()>& keep_going, Repeat repeat) {
   if (!change.update()) return std::string();
+  ASHLAR_TRY_ASSIGN(const auto own, own_name.empty() ? std::optional<JobRecord>()
+                                                     : read_record(database, job_key(own_name)));
+  if (own && own->finished) return std::string();
+  ASHLAR_TRY_ASSIGN(const JobProgress done,
+                    read_progress(database, own_name, own.value_or(JobRecord())));
   const EntryRange records = database.prefix(kJobKeyPrefix);
   for (const auto& [key, text] : records) {
     const std::string name(key.substr(kJobKeyPrefix.size()));
@@ -141,8 +169,15 @@ Result<std::string> describe_repeat(const Database& database, const JobChange& c
     if (!stopped || !prefixes_overlap(stopped->prefix(), change.prefix())) continue;
     ASHLAR_TRY_ASSIGN(const JobProgress progress, read_progress(database, name, record));
     const DocumentRange matches = change.find_after(database, {}, {}, keep_going);
-    ASHLAR_TRY_ASSIGN(const std::string found, find_repeat(matches, *stopped, change, progress));
-    if (!found.empty()) return refusal(name, record, found);
+    const bool is_now = repeat == Repeat::kNow;
+    const auto is_examined = [&](std::string_view document) {
+      return progress.has_passed(document) == is_now && !done.has_passed(document);
+    };
+    const auto last = is_now ? std::optional<std::string_view>(progress.last) : std::nullopt;
+    ASHLAR_TRY_ASSIGN(const std::string found,
+                      find_repeat(matches, *stopped, change, last, is_examined));
+    if (found.empty()) continue;
+    return is_now ? refusal(name, record, found) : overlap_warning(name, record, found);
   }
   ASHLAR_TRY(records.status());
   return std::string();

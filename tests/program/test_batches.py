@@ -102,6 +102,22 @@ def test_a_stopped_update_is_not_repeated(ashlar):
     assert ashlar("count", "user:", "where", "n = 1").out == "9\n"
 
 
+def test_a_job_that_marks_its_documents_is_not_repeated(ashlar):
+    stop_job(ashlar, "user: where done is missing set done = true, increment n")
+    assert "unfinished job" in ashlar("update", "user:1 where true increment n", code=2).err
+
+
+def test_a_job_is_not_resumed_over_another(ashlar):
+    command = "user: where true increment n"
+    stop_job(ashlar, command)
+    ashlar("set", "user:9", '{"n": "text"}')
+    later = ashlar("update", "user: where n != 1 increment n", "--in-batches", "--job", "rest",
+                   code=2).err
+    assert "again if it were resumed" in later and "key 'user:9'" in later
+    assert "unfinished job 'rest'" in ashlar("update", command, "--in-batches", code=2).err
+    assert ashlar("count", "user:", "where", "n = 1").out == "9\n"
+
+
 def test_a_job_that_changes_what_it_filters_is_known_until_it_is_removed(ashlar):
     name = stop_job(ashlar, f'user: where n != 1 and n != "{"long" * 60}" increment n')
     assert "unfinished job" in ashlar(*ADD, code=2).err

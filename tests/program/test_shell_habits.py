@@ -236,3 +236,14 @@ def test_errors_in_program_options_escape_control_characters(ashlar, words):
 def test_a_clause_written_as_an_option_gets_a_suggestion(ashlar):
     message = ashlar("update", "u: where n = 1 set m = 2", "--upsert", code=2).err
     assert "did you mean the clause 'upsert'" in message
+
+
+def test_a_change_that_excludes_keys_by_a_missing_field_is_refused(ashlar):
+    ashlar(stdin='set user:1 {"n": 1}\nset user:2 {"n": 2}\nset row:1 {"id": 1}\nset row:2 {}\n')
+    for statement in ('delete user: where key != "user:1"',
+                      'delete user: where n > 0 and _id not in ("user:1") --in-batches',
+                      'update user: where not (id = 1) set n = 0'):
+        assert "would spare none" in ashlar(stdin=statement + "\n", code=None).err
+    assert ashlar("count", "user:", "where", "n > 0").out == "2\n"
+    assert ashlar("delete", "row:", "where", "id != 1").out == "1 deleted\n"
+    assert ashlar("update", "user:", "where", "not id exists set id = 0").out == "2 updated\n"

@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "bulk/repeat_check.h"
 #include "tools/commands/command.h"
+#include "tools/commands/hints.h"
 #include "tools/commands/session.h"
 #include "tools/io/interrupt.h"
 #include "tools/io/json_text.h"
@@ -72,18 +73,28 @@ Outcome change_in_batches(Session& session, const Arguments& arguments, const Qu
 }
 
 // Other failures are left to the update itself: a server's user may have no access to the jobs.
-Status check_stopped_jobs(Session& session, const QueryText& query) {
+Status check_stopped_jobs(Session& session, const Arguments& arguments, const QueryText& query) {
   bulk::JobChange change(query.prefix, query.filter, query.update);
   if (session.in_transaction() || !change.prepare().ok()) return {};
-  const auto repeat =
-      bulk::describe_repeat(session.db(), change, {}, [] { return !interrupted(); });
-  return repeat.ok() && !repeat->empty() ? Status::invalid_argument(*repeat) : Status();
+  std::string name(arguments.value("--job"));
+  if (name.empty() && wants_batches(arguments)) name = std::to_string(change.definition());
+  const auto describe = [&](bulk::Repeat repeat) {
+    return bulk::describe_repeat(
+               session.db(), change, name, [] { return !interrupted(); }, repeat)
+        .value_or("");
+  };
+  if (const std::string refusal = describe(bulk::Repeat::kNow); !refusal.empty())
+    return Status::invalid_argument(refusal);
+  if (const std::string warning = describe(bulk::Repeat::kOnResume); !warning.empty())
+    session.out().note("warning: " + warning);
+  return {};
 }
 
 Outcome update(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("update", arguments[0]));
+  ASHLAR_TRY(check_key_conditions(session, query.prefix, query.filter));
+  ASHLAR_TRY(check_stopped_jobs(session, arguments, query));
   if (wants_batches(arguments)) return change_in_batches(session, arguments, query, query.update);
-  ASHLAR_TRY(check_stopped_jobs(session, query));
   std::string inserted;
   query.options.upserted_key = &inserted;
   QueryWatch watch("update");
@@ -106,6 +117,7 @@ Outcome update(Session& session, const Arguments& arguments) {
 
 Outcome delete_matching(Session& session, const Arguments& arguments) {
   ASHLAR_TRY_ASSIGN(QueryText query, parse_query("delete", arguments[0]));
+  ASHLAR_TRY(check_key_conditions(session, query.prefix, query.filter));
   if (wants_batches(arguments)) return change_in_batches(session, arguments, query, std::nullopt);
   QueryWatch watch("delete");
   query.options.progress = watch.progress();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -168,6 +169,23 @@ void hint_for_query(Session& session, std::string_view command, std::string_view
   if (confirmed != probes.end()) session.hint(confirmed->hint);
 }
 
+// Recursion is bounded by kMaximumFilterDepth.
+void add_excluding_key_fields(const FilterNode& node, bool is_negated,
+                              std::set<std::string>* names) {
+  constexpr std::string_view kKeyNames[] = {"key", "Key", "KEY", "_key", "id",
+                                            "Id",  "ID",  "_id", "rowid"};
+  const std::vector<PathStep>& steps = node.path.steps();
+  const bool tests_presence = node.op == FilterOperator::kExists || accepts_missing(node);
+  if (is_negated && !tests_presence && steps.size() == 1 &&
+      std::ranges::count(kKeyNames, steps.front().name) > 0) {
+    names->insert(steps.front().name);
+  }
+  if (node.op == FilterOperator::kAnyElement) return;
+  for (const FilterNodePtr& child : node.children) {
+    add_excluding_key_fields(*child, is_negated != (node.op == FilterOperator::kNot), names);
+  }
+}
+
 void hint_for_range(Session& session, const Arguments& arguments) {
   if (hint_for_prefix(session, "prefix", arguments[0])) return;
   if (arguments.size() < 2 || arguments[1].empty()) return;
@@ -199,6 +217,25 @@ void hint_why_nothing(Session& session, std::string_view command, const Argument
   } else if (command != "index" && !clause_words(command).empty()) {
     hint_for_query(session, command, arguments[0]);
   }
+}
+
+// Other failures are left to the change itself.
+Status check_key_conditions(Session& session, std::string_view prefix, std::string_view filter) {
+  const auto parsed = Filter::parse(filter);
+  std::set<std::string> names;
+  if (parsed.ok()) add_excluding_key_fields(parsed->root(), false, &names);
+  const auto count = [&](std::string_view text) {
+    return session.db().count_where(prefix, text, {.limit = 1});
+  };
+  for (const std::string& name : names) {
+    const std::string exists = fmt::format(R"({{"{}": {{"$exists": true}}}})", name);
+    if (count(exists).value_or(1) > 0 || count(filter).value_or(0) == 0) continue;
+    return Status::invalid_argument(fmt::format(
+        "no document has a field '{}', so that condition would spare none. A filter reads fields, "
+        "not keys: choose keys by their prefix, or list them with 'keys' and use 'del'",
+        name));
+  }
+  return {};
 }
 
 void warn_of_signed_fields(Session& session, std::string_view command, std::string_view text) {

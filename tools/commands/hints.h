@@ -22,6 +22,10 @@ void hint_missing_where(Session& session, std::string_view command, std::string_
 // For an import of an AOF's folder or of several of its files, which is going to be refused.
 void hint_aof_folder(Session& session, const Arguments& arguments);
 
+// For an update or a deletion. Refuses a filter that excludes documents by a field such as `key`
+// which none of them has, because it would spare none.
+Status check_key_conditions(Session& session, std::string_view prefix, std::string_view filter);
+
 // Warns of a sort or index field such as -size, which names a member and not a direction.
 void warn_of_signed_fields(Session& session, std::string_view command, std::string_view text);
 
