@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
+#include <optional>
 #include <ranges>
 #include <set>
 #include <vector>
@@ -60,6 +61,7 @@ bool is_stored_name(std::string_view name) {
 }
 
 // A replica whose link is cut has the state of an earlier time. [KNOWN-1]
+// Call it right after the WAL has been copied.
 uint64_t time_of_state(Env& env, const std::string& database, const CheckpointInfo& info) {
   constexpr uint64_t kUsualLagUs = 2'000'000;
   const std::optional<ReplicaProgress> replica = ReplicaProgress::read(env, database);
@@ -110,9 +112,12 @@ class BackupRun {
     ASHLAR_TRY_ASSIGN(const auto own, NewFolder::create(env_, backup_path(folder_, number),
                                                         {.is_alone = true, .privacy = privacy_}));
     CheckpointInfo info;
-    ASHLAR_TRY(source(
-        own->path(), [&](const CheckpointFile& file) { return share(file, info.database_id); },
-        &info));
+    std::optional<uint64_t> taken_us;
+    const auto place = [&](const CheckpointFile& file) {
+      if (!taken_us) taken_us = time_of_state(env_, database, info);
+      return share(file, info.database_id);
+    };
+    ASHLAR_TRY(source(own->path(), place, &info));
     ASHLAR_TRY(env_.sync_folder(shared_));
     // Only now does a power cut not bring what was damaged back.
     for (const std::string& path : settled_) ASHLAR_TRY(env_.remove(path + kDoubtSuffix));
@@ -122,12 +127,14 @@ class BackupRun {
       const std::string note = join_path(own->path(), kReplacedPrefix + name);
       ASHLAR_TRY(env_.open_file(note, {.mode = OpenMode::kCreate}).status());
     }
-    index_.taken_us = time_of_state(env_, database, info);
+    index_.taken_us = taken_us ? *taken_us : time_of_state(env_, database, info);
     index_.last_sequence = info.last_sequence;
     index_.log_position = info.log_position;
     index_.database_id = info.database_id;
     ASHLAR_TRY(replace_file(env_, join_path(own->path(), kBackupIndexName), index_.encode()));
     ASHLAR_TRY(own->publish());
+    // The newest state no longer depends on commit files that were removed.
+    static_cast<void>(CommitLog(env_, folder_, info.database_id).forget_loss().ok());
     BackupInfo made = index_.info(number);
     made.new_bytes = new_bytes_;
     return made;

@@ -30,13 +30,14 @@ uint32_t record_checksum(const char* header, std::string_view payload, uint32_t 
 }  // namespace
 
 std::string CommitFile::name() const {
-  std::array<char, 160> text{};
-  const int start =
-      merged_from == 0 ? 0 : std::snprintf(text.data(), text.size(), "%09" PRIu64 "_", merged_from);
-  std::snprintf(text.data() + start, text.size() - static_cast<std::size_t>(start),
+  std::array<char, 128> text{};
+  std::snprintf(text.data(), text.size(),
                 "%09" PRIu64 "-%" PRIu64 "-%016" PRIx64 "-%" PRIu64 "-%016" PRIx64 "-%" PRIu64,
                 number, until_us, from.epoch, from.sequence, to.epoch, to.sequence);
-  return text.data();
+  if (merged_from == 0) return text.data();
+  std::array<char, 32> first{};
+  std::snprintf(first.data(), first.size(), "%09" PRIu64 "_", merged_from);
+  return std::string(first.data()) + text.data() + "-" + std::to_string(cksum);
 }
 
 std::optional<CommitFile> CommitFile::parse(std::string_view name) {
@@ -54,6 +55,9 @@ std::optional<CommitFile> CommitFile::parse(std::string_view name) {
     take(&position->epoch, 16);
     take(&position->sequence, 10);
   }
+  uint64_t cksum = 0;
+  take(&cksum, 10);
+  file.cksum = static_cast<uint32_t>(cksum);
   const bool is_valid = file.number > file.merged_from && file.from.sequence <= file.to.sequence;
   return is_valid && file.name() == name ? std::optional(file) : std::nullopt;
 }

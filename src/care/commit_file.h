@@ -40,6 +40,7 @@ struct CommitFile {
   Position from{};
   Position to{};
   uint64_t merged_from = 0;  // the number of a merged file's first part; `number` is its last's
+  uint32_t cksum = 0;        // of a merged file, as cksum(1) prints it: for an upload script
 };
 
 // Threads: one at a time. After an error it is of no more use.

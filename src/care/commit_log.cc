@@ -189,9 +189,7 @@ Result<CommitSurvey> CommitLog::survey(std::span<const BaseBackup> bases) const 
   if (idle) check_gap_before(idle->number + 1, idle->to.sequence, idle->until_us);
   found.highest_number = std::max(previous.number, idle ? idle->number : 0);
   if (had_files && !found.newest && found.gaps.empty()) {
-    note_gap(
-        path_ + ": all commit files are missing. If that is intended, remove " + followed_path_,
-        UINT64_MAX, UINT64_MAX);
+    note_gap(path_ + ": all commit files are missing", UINT64_MAX, UINT64_MAX);
   }
   for (BackupReach& reach : found.reaches) {
     const bool is_idle = idle && idle->number == reach.last.number && idle->to == reach.last.to;
@@ -229,6 +227,13 @@ Status CommitLog::read_chain(const BackupReach& reach, const VisitCommit& visit,
 Status CommitLog::note_followed() const {
   if (was_followed()) return {};
   return env_.open_file(followed_path_, {.mode = OpenMode::kCreate}).status();
+}
+
+Status CommitLog::forget_loss() const {
+  if (!was_followed()) return {};
+  bool has_files = false;
+  ASHLAR_TRY(for_each_file(0, [&](const CommitFile&) { return !(has_files = true); }));
+  return has_files ? Status() : env_.remove(followed_path_);
 }
 
 Status CommitLog::note_idle(const CommitFile& newest) const {

@@ -79,6 +79,8 @@ class CommitLog {
 
   // Notes outside path() that there are files, so that their loss is noticed.
   Status note_followed() const;
+  // Removes that note if there are no files.
+  Status forget_loss() const;
   bool was_followed() const { return env_.is_name_taken(followed_path_); }
   // Notes that `newest` is still the last file at its until_us. It need not survive a power cut.
   Status note_idle(const CommitFile& newest) const;

@@ -1,5 +1,7 @@
 #include "care/commit_merger.h"
 
+#include <isa-l/crc.h>
+
 #include <algorithm>
 #include <optional>
 #include <vector>
@@ -83,29 +85,37 @@ bool CommitMerger::is_small(const CommitFile& file) const {
   return opened.ok() && (*opened)->size().value_or(UINT64_MAX) <= kLargestMergedPartBytes;
 }
 
-Status CommitMerger::concatenate(std::span<const CommitFile> parts, const std::string& path) const {
+Result<uint32_t> CommitMerger::concatenate(std::span<const CommitFile> parts,
+                                           const std::string& path) const {
   ASHLAR_TRY_ASSIGN(const auto file, env_.open_file(path, {.mode = OpenMode::kCreate}));
   Privacy::of(env_, std::string(parent_folder(path))).apply(path);
   uint64_t offset = 0;
+  uint32_t crc = UINT32_MAX;
   for (const CommitFile& part : parts) {
     ASHLAR_TRY_ASSIGN(const std::string bytes,
                       read_file(env_, log_.path_of(part), kLargestMergedPartBytes));
     ASHLAR_TRY(file->write(std::exchange(offset, offset + bytes.size()), bytes));
+    crc = crc32_ieee(crc, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size());
   }
-  return file->sync();
+  ASHLAR_TRY(file->sync());
+  for (; offset != 0; offset >>= 8) {  // POSIX appends the length
+    const auto byte = static_cast<unsigned char>(offset);
+    crc = crc32_ieee(crc, &byte, 1);
+  }
+  return crc;
 }
 
 // [MERGE-1]
-Status CommitMerger::merge_run(std::span<const CommitFile> parts, const CommitFile& merged) const {
-  const std::string path = log_.path_of(merged);
-  const std::string subfolder(parent_folder(path));
+Status CommitMerger::merge_run(std::span<const CommitFile> parts, CommitFile merged) const {
+  const std::string subfolder(parent_folder(log_.path_of(merged)));
   const std::string unfinished = join_path(subfolder, kUnfinishedMergeName);
   remove_if_possible(env_, unfinished);
-  Status status = concatenate(parts, unfinished);
-  if (status.ok()) status = check_commit_file(env_, unfinished, merged);
+  const Result<uint32_t> cksum = concatenate(parts, unfinished);
+  merged.cksum = cksum.value_or(0);
+  const Status status = cksum.ok() ? check_commit_file(env_, unfinished, merged) : cksum.status();
   if (!status.ok()) remove_if_possible(env_, unfinished);
   ASHLAR_TRY(status);
-  ASHLAR_TRY(env_.rename(unfinished, path));
+  ASHLAR_TRY(env_.rename(unfinished, log_.path_of(merged)));
   ASHLAR_TRY(env_.sync_folder(subfolder));
   for (const CommitFile& part : parts) ASHLAR_TRY(env_.remove(log_.path_of(part)));
   return {};

@@ -35,8 +35,9 @@ class CommitMerger {
 
  private:
   bool is_small(const CommitFile& file) const;
-  Status concatenate(std::span<const CommitFile> parts, const std::string& path) const;
-  Status merge_run(std::span<const CommitFile> parts, const CommitFile& merged) const;
+  // Returns the cksum.
+  Result<uint32_t> concatenate(std::span<const CommitFile> parts, const std::string& path) const;
+  Status merge_run(std::span<const CommitFile> parts, CommitFile merged) const;
   Status remove_covered(std::span<const CommitFile> files) const;
 
   Env& env_;

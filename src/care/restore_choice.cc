@@ -27,6 +27,22 @@ bool uses_commit_files(Env& env, const std::string& folder, const RestoreOptions
          (is_scheduled(env, folder) && !env.is_name_taken(archive_of(folder, options)));
 }
 
+// Unlike read_base_backups() it reads no manifest, so that a damaged one hides no database. The
+// positions lack their epochs.
+Result<std::vector<BaseBackup>> indexed_backups(Env& env, const std::string& folder,
+                                                std::vector<uint64_t>* unreadable) {
+  ASHLAR_TRY_ASSIGN(const auto numbers, backup_numbers(env, folder));
+  std::vector<BaseBackup> bases;
+  for (const uint64_t number : numbers) {
+    if (const auto index = read_backup_index(env, folder, number); index.ok()) {
+      bases.push_back({number, index->taken_us, index->database_id, {0, index->last_sequence}});
+    } else {
+      unreadable->push_back(number);
+    }
+  }
+  return bases;
+}
+
 struct NewestCommit {
   uint64_t time_us = 0;  // 0 if the database has none
   SequenceNumber sequence = 0;
@@ -153,9 +169,10 @@ Result<RestoreChoice> choose_restore(Env& env, const std::string& folder,
                                      const RestoreOptions& options,
                                      std::optional<uint64_t> database_id) {
   RestoreChoice choice;
+  std::vector<uint64_t> unreadable;
   if (!database_id && options.number == 0) {
     const uint64_t to_us = options.to_us.value_or(UINT64_MAX);
-    ASHLAR_TRY_ASSIGN(auto bases, read_base_backups(env, folder));
+    ASHLAR_TRY_ASSIGN(auto bases, indexed_backups(env, folder, &unreadable));
     std::erase_if(bases, [&](const BaseBackup& base) { return base.taken_us > to_us; });
     if (std::ranges::adjacent_find(bases, std::not_equal_to(), &BaseBackup::database_id) !=
         bases.end()) {
@@ -170,6 +187,12 @@ Result<RestoreChoice> choose_restore(Env& env, const std::string& folder,
   if (skipped != 0 && !options.to_us && (!choice.chain || choice.chain->first_number == 0)) {
     choice.warnings.push_back(backup_path(folder, skipped) + " is incomplete, so the older " +
                               backup_name(choice.number) + " was restored");
+  }
+  for (const uint64_t number : unreadable) {
+    // An upload or a deletion in a bucket leaves a folder without an index.
+    const std::string index = join_path(backup_path(folder, number), kBackupIndexName);
+    if (!env.is_name_taken(index) && choice.index.last_sequence != 0) continue;
+    choice.warnings.push_back(index + " cannot be read; that backup may be of another database");
   }
   return choice;
 }

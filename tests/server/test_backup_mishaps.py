@@ -16,6 +16,8 @@ from followers import UPLOAD, ashlar, fill_disk, listed, metrics_in, restore
 from replicas import offset, send, wait_for_link
 from servers import free_port, run_to_exit, wait_until
 
+RELEASED = pathlib.Path(__file__).parents[1] / "format/backups/followed.tar.gz"
+
 
 @pytest.fixture(autouse=True)
 def in_scratch_folder(tmp_path, monkeypatch):
@@ -99,6 +101,7 @@ def test_the_bucket_loses_only_what_is_pruned():
         upload(number)
     shell("rm -r backups/000001 backups/shared")
     flip_a_bit(next(pathlib.Path("backups/000002").glob("MANIFEST*")))
+    shell("echo junk >> backups/000003/CURRENT")
     upload(4)
     assert in_bucket() == [[1, 2, 3, 4]]
     upload(5, keep=2)
@@ -123,6 +126,15 @@ def test_a_repaired_file_replaces_the_damaged_one_in_the_bucket():
     assert in_bucket() == [[1, 1]]
 
 
+def test_an_upload_that_was_cut_off_is_repeated(tmp_path):
+    upload(1)
+    [copy] = tmp_path.glob("bucket/*/shared/*")
+    os.truncate(copy, 10)
+    (tmp_path / "backups/.uploading").write_text(f"shared/{copy.name}\n")
+    ashlar("db", "backup", "backups", "--after", f"{UPLOAD} bucket")
+    assert in_bucket() == [[1, 1]]
+
+
 def test_an_upload_that_delivers_nothing_fails(tmp_path, monkeypatch):
     upload(1)
     (tmp_path / "rclone").write_text(
@@ -136,8 +148,7 @@ def test_an_upload_that_delivers_nothing_fails(tmp_path, monkeypatch):
 
 
 def test_a_released_folder_and_bucket_continue_with_merged_files(follow, tmp_path):
-    archive = pathlib.Path(__file__).parents[1] / "format/backups/followed.tar.gz"
-    subprocess.run(["tar", "-xf", archive], check=True)
+    subprocess.run(["tar", "-xf", RELEASED], check=True)
     [subfolder] = (tmp_path / "bucket").iterdir()
     ends = [path.name.split("-") for path in commit_files("backups")[1::12]]
     expected = [(f"@{int(end[1]) // 1000 + 1}ms", end[-1]) for end in ends]
@@ -167,6 +178,35 @@ def test_a_released_folder_and_bucket_continue_with_merged_files(follow, tmp_pat
     assert follower.start().catch_up().stop() == 0
     assert "was cleared or set back" in follower.log.read_text()
     assert sorted(restored(each)[0] for each in (tmp_path / "bucket").iterdir()) == ["126", "127"]
+
+
+def test_a_damaged_merged_file_does_not_replace_its_parts_in_the_bucket(follow, tmp_path):
+    subprocess.run(["tar", "-xf", RELEASED], check=True)
+    follower = follow("db", "--follow", "--every", "36500d")
+    wait_until(lambda: len(commit_files("backups")) < 40)
+    follower.stop()
+    flip_a_bit(next(tmp_path.glob("backups/commits/*/*/*_*")))
+    assert "is damaged" in ashlar("db", "backup", "backups", "--after", f"{UPLOAD} bucket").stderr
+    ashlar("backups", *(tmp_path / "bucket").iterdir(), "--verify")
+
+
+def test_a_schedule_replaces_removed_commit_files_once(server, follow):
+    follow(server.dir, "--follow").catch_up().stop()
+    shell("rm -r backups/commits")
+    schedule = follow(server.dir, "--every", "1h", "--keep", 1)
+    schedule.wait_for("000002")
+    time.sleep(2.5)
+    assert len(listed("number", "backups")) == 2
+    ashlar("backups", "backups", "--verify")
+
+
+@pytest.mark.parametrize("name", ["MANIFEST*", "BACKUP"])
+def test_damage_does_not_hide_a_database_behind_an_empty_one(name):
+    back_up(1)
+    ashlar("empty", "compact")
+    ashlar("empty", "backup", "backups")
+    flip_a_bit(next(pathlib.Path("backups/000001").glob(name)))
+    assert "000001" in ashlar("restore", "backups", "new", code=None).stderr
 
 
 def test_the_database_with_the_newest_commit_is_restored(follow):

@@ -153,8 +153,10 @@ class FolderBackups {
     // An idle database gets no new backup, so its last one must be sound.
     if (is_unchanged()) check([] { return !interrupted(); });
     const bool is_needed = !is_unchanged();
+    const bool replaces_damage = is_damaged_;
     Status made = is_needed ? add_base_beside_writer() : Status();
-    if (interrupted()) return made;
+    // A disk that damages every backup must not push the sound ones out.
+    if (interrupted() || (replaces_damage && made.ok())) return made;
     Result<std::size_t> pruned = prune(is_needed && made.ok());
     if (made.is(StatusCode::kNoSpace) && pruned.value_or(0) > 0) {
       loop_.note(

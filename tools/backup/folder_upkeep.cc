@@ -52,6 +52,11 @@ bool FolderUpkeep::finds_damage(const BaseBackup& newest, const std::function<bo
                                                    kShortestCheckPause, kLongestCheckPause);
   if (reads) must_read_ = false;
   const bool is_damaged = status.is(StatusCode::kCorruption);
+  // Damage that keeps coming back must not fill the disk with base backups.
+  damage_pause_ = is_damaged
+                      ? std::clamp(4 * damage_pause_, kShortestCheckPause, kLongestCheckPause)
+                      : std::chrono::seconds(0);
+  if (is_damaged) next_read_ = next_check_ = ended + damage_pause_;
   loop_.report("checking the backup", is_damaged ? Status() : status);
   if (is_damaged)
     loop_.note(fmt::format("warning: {}; starting a new base backup", status.message()));

@@ -41,6 +41,7 @@ class FolderUpkeep {
   std::chrono::steady_clock::time_point next_merge_;
   std::chrono::steady_clock::time_point next_check_;
   std::chrono::steady_clock::time_point next_read_;
+  std::chrono::seconds damage_pause_{0};
   bool must_read_ = true;
 };
 
