@@ -272,6 +272,16 @@ JsonUpdate& JsonUpdate::merge(JsonValue patch) {
   return add(Reads::kNothing, {"merge", SingularPath(), std::move(action)});
 }
 
+JsonUpdate& JsonUpdate::merge_into_object(JsonValue patch) {
+  routes_.add_patch(patch);
+  auto action = [patch = std::move(patch)](JsonValue* root, const SingularPath&) {
+    if (!root->is_object()) return Status::invalid_argument("the value is not an object");
+    merge_patch(patch, root);
+    return Status();
+  };
+  return add(Reads::kTop, {"merge", SingularPath(), std::move(action)});
+}
+
 Status JsonUpdate::apply(JsonValue* document, bool is_insert) const {
   JsonValue changed = *document;
   Run run;

@@ -68,7 +68,7 @@ Status add_changes(JsonValue changes, JsonUpdate* update) {
   const auto& members = changes.as_object();
   if (std::none_of(members.begin(), members.end(), is_operator)) {
     ASHLAR_TRY(check_merge_patch(changes));
-    update->merge(std::move(changes));
+    update->merge_into_object(std::move(changes));
     return {};
   }
   const auto field = std::find_if_not(members.begin(), members.end(), is_operator);
